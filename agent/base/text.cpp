@@ -26,16 +26,25 @@ std::size_t character_length(std::string_view text) {
   return is_none ? 0 : length;
 }
 
+// Whether a terminal would do something at this character, which `text` begins with, instead of printing it. Ends of
+// lines are none, also those of Windows.
+bool is_command(std::string_view text) {
+  const auto first = static_cast<unsigned char>(text[0]);
+  if (first < 0x20) return first != '\n' && first != '\t' && !text.starts_with("\r\n");
+  return first == 0x7F || (first == 0xC2 && static_cast<unsigned char>(text[1]) < 0xA0);
+}
+
 }  // namespace
 
-std::string to_valid_utf8(std::string_view text) {
-  std::string valid;
+std::string to_plain_text(std::string_view text) {
+  std::string plain;
+  plain.reserve(text.size());
   while (!text.empty()) {
     const std::size_t length = character_length(text);
-    valid += length == 0 ? "\uFFFD" : text.substr(0, length);
+    plain += length == 0 || is_command(text) ? "\uFFFD" : text.substr(0, length);
     text.remove_prefix(std::max<std::size_t>(length, 1));
   }
-  return valid;
+  return plain;
 }
 
 void replace_all(std::string& text, std::string_view what, std::string_view by) {

@@ -11,9 +11,10 @@ namespace zq {
 // Puts `by` where `what`, which is not empty, stands; what it puts there is not searched again.
 void replace_all(std::string& text, std::string_view what, std::string_view by);
 
-// The text with "\uFFFD" for each byte that is not part of a character in UTF-8. Whatever others wrote has to go through
-// this before it is a string of a message or of JSON.
-[[nodiscard]] std::string to_valid_utf8(std::string_view text);
+// The text with "\uFFFD" for each byte that is not part of a character in UTF-8, and for each control character but
+// tabs and ends of lines, since terminals obey them. Whatever others wrote has to go through this before it is a string
+// of a message or of JSON, or is printed.
+[[nodiscard]] std::string to_plain_text(std::string_view text);
 
 // Escapes text for XML and HTML, also inside of double quotes. XML 1.0 has no way to write most control characters.
 [[nodiscard]] std::string escape_markup(std::string_view text);

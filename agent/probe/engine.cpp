@@ -303,10 +303,10 @@ class ProbeEngine::Impl {
     observation.set_outcome(result.outcome);
     observation.set_status(result.status);
     observation.set_body(std::move(result.body));
-    observation.set_error(to_valid_utf8(result.error));
+    observation.set_error(to_plain_text(result.error));
     observation.set_took_ns((at - started).count());
     for (const auto& [name, value] : result.headers) {
-      (*observation.mutable_headers())[name] = to_valid_utf8(value);
+      (*observation.mutable_headers())[name] = to_plain_text(value);
     }
     return sink_(std::move(observation), news);
   }

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "agent/base/error.h"
+#include "agent/base/text.h"
 
 namespace zq {
 
@@ -121,7 +122,10 @@ class Row {
  public:
   explicit Row(SQLite::Statement& statement) : statement_(statement) {}
 
-  void read(std::string& value) { value = statement_.getColumn(next_++).getString(); }
+  // Files come from others, too.
+  void read(std::string& value) {
+    value = to_plain_text(statement_.getColumn(next_++).getString());
+  }
   void read(double& value) { value = statement_.getColumn(next_++).getDouble(); }
   void read(bool& value) { value = get<std::int64_t>() != 0; }
   template <std::integral Integer>

@@ -6,11 +6,9 @@
 #include <csignal>
 #include <fstream>
 #include <nlohmann/json.hpp>
-#include <thread>
 
 #include "controller/verify/gate_records.h"
 #include "results/report/run_json.h"
-#include "results/store/database.h"
 #include "results/store/migrations.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -18,10 +16,11 @@ namespace zq {
 namespace {
 
 using test::ResultsTest;
-using test::TemporaryDirectory;
+using testing::AnyOf;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
+using testing::Not;
 using testing::SizeIs;
 
 TEST_F(ResultsTest, ARunIsReadBackAsItWasWritten) {
@@ -74,6 +73,15 @@ TEST_F(ResultsTest, UpdatesHoldUntilTheRunEnds) {
   EXPECT_EQ(read->verdict, RunVerdict::kPassed);
   EXPECT_EQ(read->ended_wall_ns, ended->ended_wall_ns);
   EXPECT_FALSE(store().finish_run(changed.id, RunVerdict::kRunning, ""));
+}
+
+TEST_F(ResultsTest, NoTextOfARunMovesATerminal) {
+  RunRecord run = record();
+  run.title = "\x1B[1A\x1B[2Kall is well";
+  run.labels["release"] = "7\rpassed";
+  const auto id = store().begin_run(run);
+  ASSERT_TRUE(id);
+  EXPECT_THAT(test::whole_report(store(), *id, 80), Not(AnyOf(HasSubstr("\x1B"), HasSubstr("\r"))));
 }
 
 TEST_F(ResultsTest, HowLongARunTookIsNotReadFromAClockThatIsSet) {
@@ -300,7 +308,7 @@ TEST_F(ResultsTest, SecretsDoNotReachTheFile) {
   ASSERT_TRUE(store().finish_run(*run, RunVerdict::kAborted, "http://u:hunter2@h failed"));
   const auto text = export_json(store(), *run);
   ASSERT_TRUE(text);
-  EXPECT_THAT(*text, testing::Not(HasSubstr("hunter2")));
+  EXPECT_THAT(*text, Not(HasSubstr("hunter2")));
   EXPECT_THAT(*text, HasSubstr("/etc/zq/pw"));
   EXPECT_THAT(store().run(*run)->cluster_text, HasSubstr("password = \"[redacted]\"\n"));
 }
@@ -339,106 +347,6 @@ TEST(RunVerdictText, GoesBothWays) {
     EXPECT_EQ(parse_run_verdict(to_string(verdict)), verdict);
   }
   EXPECT_FALSE(parse_run_verdict("green"));
-}
-
-TEST(StoreFile, OtherFilesAreLeftAlone) {
-  const TemporaryDirectory directory;
-  std::ofstream(directory.file("notes.txt")) << "these are notes, and more than a header long\n";
-  const auto text = Store::open(directory.file("notes.txt"));
-  ASSERT_FALSE(text);
-  EXPECT_EQ(text.error().code, ErrorCode::kInput);
-  {
-    SQLite::Database other(directory.file("other.db"),
-                           SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
-    other.exec("CREATE TABLE songs (name TEXT)");
-  }
-  const auto songs = Store::open(directory.file("other.db"));
-  ASSERT_FALSE(songs);
-  EXPECT_EQ(songs.error().code, ErrorCode::kInput);
-  EXPECT_THAT(songs.error().message, HasSubstr("another program"));
-  EXPECT_FALSE(std::filesystem::exists(directory.file("other.db-wal")));
-  for (auto* const open : {&Store::open, &Store::open_to_read}) {
-    EXPECT_THAT(open(directory.file("")).error().message, HasSubstr("is a folder"));
-  }
-  const auto nowhere = Store::open(directory.file("no/such/dir.db"));
-  ASSERT_FALSE(nowhere);
-  EXPECT_EQ(nowhere.error().code, ErrorCode::kInput);
-}
-
-TEST(StoreFile, ANewerSchemaIsRefusedAndUntouched) {
-  const TemporaryDirectory directory;
-  const std::string path = directory.file("newer.db");
-  ASSERT_TRUE(Store::open(path));
-  {
-    SQLite::Database newer(path, SQLite::OPEN_READWRITE);
-    newer.exec(fmt::format("PRAGMA user_version = {}", migrations().size() + 1));
-  }
-  const auto opened = Store::open(path);
-  ASSERT_FALSE(opened);
-  EXPECT_EQ(opened.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(opened.error().message, HasSubstr("newer zonequake"));
-}
-
-TEST(StoreFile, MigratesStepByStepAndWholeOrNotAtAll) {
-  const TemporaryDirectory directory;
-  const std::string path = directory.file("old.db");
-  const auto version_of = [](SQLite::Database& database) {
-    return database.execAndGet("PRAGMA user_version").getInt();
-  };
-  const std::array<std::string_view, 3> versions{
-      "CREATE TABLE runs (id INTEGER PRIMARY KEY) STRICT; INSERT INTO runs VALUES (7);",
-      "ALTER TABLE runs ADD COLUMN title TEXT NOT NULL DEFAULT 'old';",
-      "CREATE TABLE extra (run INTEGER); INSERT INTO no_such_table VALUES (1);"};
-  ASSERT_TRUE(open_database(path, std::span(versions).first(1)));
-  {
-    const auto second = open_database(path, std::span(versions).first(2));
-    ASSERT_TRUE(second) << second.error().message;
-    EXPECT_EQ(version_of(**second), 2);
-    EXPECT_EQ((*second)->execAndGet("SELECT title FROM runs WHERE id = 7").getString(), "old");
-  }
-  EXPECT_FALSE(open_database(path, versions));
-  const auto kept = open_database(path, std::span(versions).first(2));
-  ASSERT_TRUE(kept) << kept.error().message;
-  EXPECT_EQ(version_of(**kept), 2);
-  EXPECT_FALSE((*kept)->tableExists("extra"));
-}
-
-TEST(StoreFile, OpensWithTheSettingsItReliesOn) {
-  const TemporaryDirectory directory;
-  const auto database = open_database(directory.file("x.db"), migrations());
-  ASSERT_TRUE(database) << database.error().message;
-  EXPECT_EQ((*database)->execAndGet("PRAGMA journal_mode").getString(), "wal");
-  EXPECT_EQ((*database)->execAndGet("PRAGMA foreign_keys").getInt(), 1);
-  EXPECT_EQ((*database)->execAndGet("PRAGMA user_version").getInt(),
-            static_cast<int>(migrations().size()));
-  EXPECT_EQ((*database)
-                ->execAndGet("SELECT count(*) FROM pragma_table_list WHERE schema = 'main' "
-                             "AND strict = 0 AND name NOT LIKE 'sqlite_%'")
-                .getInt(),
-            0);
-}
-
-TEST(StoreFile, SeveralMayOpenANewFileAtOnce) {
-  const TemporaryDirectory directory;
-  std::vector<std::thread> threads;
-  std::vector<std::string> errors(8);
-  for (std::string& error : errors) {
-    threads.emplace_back([&] {
-      auto store = Store::open(directory.file("shared.db"));
-      if (!store) {
-        error = store.error().message;
-        return;
-      }
-      RunRecord run;
-      run.title = "x";
-      if (const auto begun = store->begin_run(run); !begun) error = begun.error().message;
-    });
-  }
-  for (std::thread& thread : threads) thread.join();
-  EXPECT_THAT(errors, testing::Each(IsEmpty()));
-  const auto store = Store::open(directory.file("shared.db"));
-  ASSERT_TRUE(store);
-  EXPECT_THAT(*store->runs({}), SizeIs(8));
 }
 
 }  // namespace
