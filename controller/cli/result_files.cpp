@@ -35,8 +35,16 @@ Status spare_databases(const std::string& path) {
   return fail(ErrorCode::kInput, "{} is a database, perhaps with results; give another name", path);
 }
 
-Status write_file(const std::string& path, std::ios::openmode mode, const std::string& text) {
+// What has to be so before a file is written.
+Status prepare(const std::string& path) {
   ZQ_CHECK(spare_databases(path));
+  const Status made = testbed::make_directories(std::filesystem::absolute(path).parent_path());
+  if (made) return {};
+  return fail(ErrorCode::kInput, "{} cannot be written: {}", path, made.error().message);
+}
+
+Status write_file(const std::string& path, std::ios::openmode mode, const std::string& text) {
+  ZQ_CHECK(prepare(path));
   std::ofstream file(path, std::ios::binary | mode);
   file << text;
   file.close();
@@ -111,9 +119,7 @@ int write_to(const std::string& path, std::string_view text) {
 }  // namespace
 
 Status write_results(const std::string& path, std::string_view text) {
-  ZQ_CHECK(spare_databases(path));
-  const Status made = testbed::make_directories(std::filesystem::absolute(path).parent_path());
-  if (!made) return fail(ErrorCode::kInput, "{} cannot be written: {}", path, made.error().message);
+  ZQ_CHECK(prepare(path));
   const int error = write_to(path, text);
   if (error == 0) return {};
   return fail(ErrorCode::kInput, "{} cannot be written: {}", path, std::strerror(error));

@@ -78,6 +78,16 @@ TEST_F(WrittenResults, LeaveAPipeOpenUntilThereAreSome) {
   }
 }
 
+TEST_F(WrittenResults, MakeTheirFolder) {
+  for (const Writer& writer : writers_) {
+    const std::string file = folder_.file("new/folder/results");
+    const Status written = writer.write(file);
+    EXPECT_TRUE(written) << written.error().message;
+    EXPECT_THAT(read_file(file).value_or("nothing"), StartsWith(writer.begin));
+    fs::remove_all(folder_.file("new"));
+  }
+}
+
 TEST_F(WrittenResults, GoWhereALinkLeads) {
   fs::create_directory(folder_.file("elsewhere"));
   const std::string link = folder_.file("link"), target = folder_.file("elsewhere/target");
