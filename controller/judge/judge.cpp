@@ -53,6 +53,17 @@ Verdict judge_statement(const Expectation& expectation, const JudgeContext& of_r
   return verdict;
 }
 
+// `visit` gets each aggregate of the user's own signals, and the indices of its series.
+template <class Visitor>
+void for_each_own(const Expression& condition, const JudgeContext& context,
+                  std::span<const Series> series, const Visitor& visit) {
+  for_each_node(condition.root(), [&](const ExprNode& node) {
+    const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
+    if (aggregate == nullptr || !own_signal(aggregate->signal)) return;
+    visit(node, matching_series(*aggregate, context, series));
+  });
+}
+
 std::vector<Series> without_cpu_wait(std::span<const Series> series) {
   std::vector<Series> others;
   std::ranges::copy_if(series, std::back_inserter(others),
@@ -157,16 +168,27 @@ std::vector<std::string> silent_own_signals(const Expression& condition,
                                             const JudgeContext& context,
                                             std::span<const Series> series, MonoTime at) {
   std::vector<std::string> silent;
-  for_each_node(condition.root(), [&](const ExprNode& node) {
-    const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
-    if (aggregate == nullptr || !own_signal(aggregate->signal)) return;
-    const std::vector<std::uint32_t> members = matching_series(*aggregate, context, series);
+  for_each_own(condition, context, series, [&](const ExprNode& node, const auto& members) {
     if (members.empty()) add_once(silent, describe(node));
     for (const std::uint32_t member : members) {
       if (!series[member].at(at)) add_once(silent, describe(series[member]));
     }
   });
   return silent;
+}
+
+std::set<std::pair<std::string, std::string>> asked_own_signals(const Expression& condition,
+                                                                const JudgeContext& context,
+                                                                std::span<const Series> series) {
+  std::set<std::pair<std::string, std::string>> asked;
+  for_each_own(condition, context, series, [&](const ExprNode&, const auto& members) {
+    for (const std::uint32_t member : members) {
+      const Labels& labels = series[member].labels;
+      const auto node = labels.find("node");
+      asked.emplace(*own_signal(series[member].signal), node == labels.end() ? "" : node->second);
+    }
+  });
+  return asked;
 }
 
 Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context,

@@ -36,6 +36,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "agent/base/error.h"
@@ -123,6 +124,12 @@ Result<std::optional<bool>> evaluate_condition(const Expression& condition,
 std::vector<std::string> silent_own_signals(const Expression& condition,
                                             const JudgeContext& context,
                                             std::span<const Series> series, MonoTime at);
+
+// The user's own signals that a condition asks for, with the names of the nodes that watch them for it; "" is the
+// controller's machine.
+std::set<std::pair<std::string, std::string>> asked_own_signals(const Expression& condition,
+                                                                const JudgeContext& context,
+                                                                std::span<const Series> series);
 
 // For how long a condition held between two instants, and for how long nobody can say whether it did.
 struct TimeHeld {

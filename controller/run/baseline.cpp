@@ -96,7 +96,7 @@ Status wait_until_well(RunContext& run, Watch& watch, const Plan& plan,
                             !is   ? "unknown, as its signals are silent"
                             : *is ? "true"
                                   : "false",
-                            run.hub.own_troubles(one.text));
+                            run.hub.own_troubles(one.text, context, series));
       guard = one.guard;
       break;
     }

@@ -168,7 +168,7 @@ class Sustained {
       Status status = limit.look(context, series, now);
       if (status) continue;
       run_.broken_guard = limit.title();
-      status.error().message += run_.hub.own_troubles(limit.condition());
+      status.error().message += run_.hub.own_troubles(limit.condition(), context, series);
       return status;
     }
     return {};

@@ -362,16 +362,16 @@ Result<NodeId> SignalHub::leader(const std::string& system) const {
   return fail(ErrorCode::kInput, "the cluster has no system '{}'", system);
 }
 
-std::string SignalHub::own_troubles(const Expression& condition) const {
+std::string SignalHub::own_troubles(const Expression& condition, const JudgeContext& context,
+                                    std::span<const Series> series) const {
+  const auto asked = asked_own_signals(condition, context, series);
   const std::lock_guard lock(mutex_);
   std::vector<std::string> troubles;
   for (const auto& [signal, access] : own_) {
-    const bool is_asked = std::ranges::any_of(condition.signals(), [&](const std::string& name) {
-      return own_signal(name) == signal->name();
-    });
-    if (!is_asked) continue;
-    for (std::string& trouble : signal->troubles())
-      troubles.push_back(access.take_secrets_out_of(std::move(trouble)));
+    for (const auto& [node, trouble] : signal->troubles()) {
+      if (asked.contains({signal->name(), node == kController ? "" : cluster_.nodes[node].name}))
+        troubles.push_back(access.take_secrets_out_of(trouble));
+    }
   }
   if (troubles.empty()) return "";
   // A command may have printed anything.

@@ -16,6 +16,7 @@
 #include "agent.pb.h"
 #include "agent/base/error.h"
 #include "agent/base/time.h"
+#include "controller/judge/judge.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/recorder.h"
 #include "controller/run/signals/series_memory.h"
@@ -88,7 +89,8 @@ class SignalHub {
   [[nodiscard]] Result<NodeId> leader(const std::string& system) const;
   // Why the user's own signals that the condition asks for are not good at the moment, in parentheses and behind a
   // blank: " (shop from b1: status 503)". Empty if all are.
-  [[nodiscard]] std::string own_troubles(const Expression& condition) const;
+  [[nodiscard]] std::string own_troubles(const Expression& condition, const JudgeContext& context,
+                                         std::span<const Series> series) const;
   // The user's own signals that tell nothing at the moment, and why: "errors: connection refused". Each with the node
   // that asks, or none.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> silent_signals() const;

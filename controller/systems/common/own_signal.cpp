@@ -108,12 +108,12 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
   return samples;
 }
 
-std::vector<std::string> OwnSignal::troubles() const {
-  std::vector<std::string> troubles;
+std::map<NodeId, std::string> OwnSignal::troubles() const {
+  std::map<NodeId, std::string> troubles;
   for (const auto& [node, reading] : newest_) {
     if (reading.trouble.empty()) continue;
     const std::string from = node == kController ? "" : " from " + cluster_.nodes[node].name;
-    troubles.push_back(fmt::format("{}{}: {}", spec_.name, from, reading.trouble));
+    troubles[node] = fmt::format("{}{}: {}", spec_.name, from, reading.trouble);
   }
   return troubles;
 }

@@ -20,8 +20,8 @@ class OwnSignal {
   [[nodiscard]] std::vector<NodeProbe> probes() const;
   // What cannot be told is unknown: the service is not bad because a probe could not be made.
   std::vector<Sample> interpret(const Answer& answer);
-  // Why it is not good, or not known, by whom: "shop from b1: no connection in time".
-  [[nodiscard]] std::vector<std::string> troubles() const;
+  // Why it is not good, or not known, by who asked: "shop from b1: no connection in time".
+  [[nodiscard]] std::map<NodeId, std::string> troubles() const;
   // Returns the nodes that cannot tell how the service is, and why: "shop: no such command".
   [[nodiscard]] std::map<NodeId, std::string> silent() const;
   // Returns the nodes that find the service bad, and why.

@@ -98,16 +98,21 @@ TEST_F(OwnSignals, OfTheControllersMachineAreAskedThere) {
 }
 
 TEST_F(OwnSignals, SayWhyTheyAreNotGoodToWhoeverAsksForThem) {
-  const auto condition = [](const char* text) { return *Expression::parse_condition(text, {}); };
+  const auto troubles = [&](const char* text) {
+    return hub_->own_troubles(*Expression::parse_condition(text, {}), {},
+                              hub_->series_at(mono_now()));
+  };
   zonequake::ObservationBatch batch;
   zonequake::Observation& seen = *batch.add_observations();
   seen.set_probe("[[signal]]/shop");
   seen.set_outcome(zonequake::Observation::ANSWER);
   seen.set_status(503);
   hub_->on_batch(1, batch, Nanos{0});
-  EXPECT_EQ(hub_->own_troubles(condition("min(shop.ok) == 1")), " (shop from b1: status 503)");
-  EXPECT_THAT(hub_->own_troubles(condition("min(orders.ok) == 1")), IsEmpty());
-  EXPECT_THAT(hub_->own_troubles(condition("min(net.reachable) == 1")), IsEmpty());
+  for (const char* const text : {"min(shop.ok) == 1", "min(shop.ok{zone!=a}) == 1"})
+    EXPECT_EQ(troubles(text), " (shop from b1: status 503)") << text;
+  for (const char* const text :
+       {"min(shop.ok{zone!=b}) == 1", "min(orders.ok) == 1", "min(net.reachable) == 1"})
+    EXPECT_THAT(troubles(text), IsEmpty()) << text;
   // A bad answer is an answer; a1 and the controller's machine have given none.
   EXPECT_THAT(hub_->silent_signals(),
               ElementsAre(Pair("a1", "shop: no answer"), Pair("", "orders: no answer")));

@@ -8,6 +8,7 @@
 namespace zq::test {
 namespace {
 
+using testing::_;
 using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::Key;
@@ -80,7 +81,7 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsStatus) {
   EXPECT_EQ(value_of(samples, "shop.latency_ms", {{"node", "b1"}}), 12.35);
   EXPECT_THAT(signal.troubles(), IsEmpty());
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "", 503)).first, 0);
-  EXPECT_THAT(signal.troubles(), ElementsAre("shop from b1: status 503"));
+  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "shop from b1: status 503")));
   SignalSpec one = http_signal();
   one.status = 404;
   OwnSignal strict(cluster_, one);
@@ -95,7 +96,8 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsBody) {
   EXPECT_EQ(signal.probes()[0].probe.http().look_for(), "ready");
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "ready")).first, 1);
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "")).first, 0);
-  EXPECT_THAT(signal.troubles(), ElementsAre("shop from b1: the answer does not contain 'ready'"));
+  EXPECT_THAT(signal.troubles(),
+              ElementsAre(Pair(_, "shop from b1: the answer does not contain 'ready'")));
 }
 
 // A service that cannot be reached is bad; a probe that could not be made says nothing about it.
@@ -141,7 +143,7 @@ TEST_F(OwnSignalTest, AQueryGivesOneNumber) {
   EXPECT_EQ(value_of_query(signal, vector("0.5")), (Values{0, 0.5}));
   EXPECT_EQ(value_of_query(signal, R"({"resultType":"scalar","result":[1798000000.1,"6"]})"),
             (Values{0, 6}));
-  EXPECT_THAT(signal.troubles(), ElementsAre("errors: 6"));
+  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "errors: 6")));
   // The judge takes it for granted that no signal is negative.
   for (const char* const number : {"-1", "NaN", "+Inf"}) {
     EXPECT_EQ(value_of_query(signal, vector(number)), (Values{kNone, kNone})) << number;
@@ -152,14 +154,14 @@ TEST_F(OwnSignalTest, AQueryWithoutANumberIsUnknownAndSaysWhy) {
   OwnSignal signal(cluster_, query_signal());
   EXPECT_EQ(value_of_query(signal, R"({"resultType":"vector","result":[]})"),
             (Values{kNone, kNone}));
-  EXPECT_THAT(signal.troubles(), ElementsAre("errors: the query finds nothing"));
+  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "errors: the query finds nothing")));
   EXPECT_EQ(
       value_of_query(signal,
                      R"({"resultType":"vector","result":[{"value":[1,"1"]},{"value":[1,"1"]}]})"),
       (Values{kNone, kNone}));
-  EXPECT_THAT(
-      signal.troubles(),
-      ElementsAre("errors: the query finds 2 series; expected one, as sum() or max() gives"));
+  EXPECT_THAT(signal.troubles(),
+              ElementsAre(Pair(
+                  _, "errors: the query finds 2 series; expected one, as sum() or max() gives")));
   for (const std::string data :
        {R"({"resultType":"matrix","result":[]})", R"({"resultType":"vector","result":[7]})",
         R"({"resultType":"scalar","result":[1,2]})", "{}", "7"}) {
@@ -170,7 +172,7 @@ TEST_F(OwnSignalTest, AQueryWithoutANumberIsUnknownAndSaysWhy) {
              answer(kController, "",
                     R"({"status":"error","errorType":"bad_data","error":"parse error"})", 400)),
       (Values{kNone, kNone}));
-  EXPECT_THAT(signal.troubles(), ElementsAre("errors: parse error"));
+  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "errors: parse error")));
   EXPECT_EQ(values(signal, answer(kController, "", "<html>", 502)), (Values{kNone, kNone}));
   EXPECT_EQ(values(signal, silence(kController, "", kTimedOut)), (Values{kNone, kNone}))
       << "Prometheus is silent, and not the service";
@@ -186,7 +188,7 @@ TEST_F(OwnSignalTest, ACommandIsGoodByItsExitCodeAndItsNumber) {
   Answer failed = answer(kController, "", "42", 3);
   failed.observation.set_error("no\x1b[31m such table\n");
   EXPECT_EQ(values(signal, failed), (Values{0, kNone}));
-  EXPECT_THAT(signal.troubles(), ElementsAre("orders: exit code 3: no?[31m such table"));
+  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "orders: exit code 3: no?[31m such table")));
   EXPECT_EQ(values(signal, silence(kController, "", kTimedOut)), (Values{0, kNone}));
   EXPECT_EQ(values(signal, silence(kController, "", kFailed)), (Values{kNone, kNone}));
   SignalSpec spec = command_signal();
