@@ -26,6 +26,14 @@ export class Series {
 
 const kWhile = 10; // seconds; what a fault did may be seen only so long after its end
 
+export const kSameInstant = 0.5; // seconds; borders of phases and of faults differ by less
+
+// What times count from: the begin of a fault, or its end.
+export interface Origin {
+  at: number;
+  healed: boolean;
+}
+
 // Text with the names of zones in their colours.
 export type Rich = (string | { text: string; zone?: string; strong?: boolean })[];
 
@@ -147,17 +155,26 @@ export class Run {
     return list(shown.length < nodes.length ? [...names, `${nodes.length - shown.length} more`] : names) as Rich;
   }
 
-  // "with the cut", "after 3.5 s", "4.3 s after the heal", "4.3 s after the fault ended", "2 s before the fault"
-  // Since the first fault or the last heal, if nothing else is given.
-  when(time: number, since?: { at: number; healed: boolean }): string {
+  // "with the cut", "after 3.5 s", "3.5 s after the cut at 30 s", "4.3 s after the heal", "2 s before the fault"
+  // Since the newest fault that was in force then, or the newest heal, which is named unless the reader knows `since`.
+  when(time: number, since?: Origin): string {
     if (!this.faults.length) return `${span(time - this.start)} into the run`;
-    const isBack = time >= this.heal && this.heal < this.end;
-    const { at, healed } = since ?? { at: isBack ? this.heal : 0, healed: isBack };
+    const { at, healed } = since ?? this.newest(time);
     const took = time - at;
     if (took < -0.005) return `${span(took)} before the ${this.noun}`;
-    if (!healed) return took < 0.05 ? `with the ${this.noun}` : `after ${span(took)}`;
-    if (took < 0.005) return this.noun === 'cut' ? 'with the heal' : 'as the fault ended';
-    return this.afterHeal(took);
+    const isOther = !since && Math.abs(at - (healed ? this.heal : 0)) > kSameInstant;
+    const which = isOther ? ` at ${span(at)}` : '';
+    if (healed && took < 0.005) return `${this.noun === 'cut' ? 'with the heal' : 'as the fault ended'}${which}`;
+    if (healed) return `${this.afterHeal(took)}${which}`;
+    if (took < 0.05) return `with the ${this.noun}${which}`;
+    return which ? `${span(took)} after the ${this.noun}${which}` : `after ${span(took)}`;
+  }
+  private newest(time: number): Origin {
+    const begun = this.faults.filter(({ from }) => from < time + 0.005);
+    const ended = Math.max(...begun.map(({ until }) => until));
+    if (begun.length && ended <= time && ended < this.end) return { at: ended, healed: true };
+    const from = Math.max(0, ...begun.filter(({ until }) => until > time).map(fault => fault.from));
+    return { at: from < kSameInstant ? 0 : from, healed: false };
   }
   afterHeal(seconds: number): string {
     return `${span(seconds)} after the ${this.noun === 'cut' ? 'heal' : 'fault ended'}`;

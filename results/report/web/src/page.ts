@@ -5,7 +5,7 @@ import { givenUp, judges, leaders, leadersAt } from './facts';
 import { map } from './map';
 import { ownInWords } from './measures';
 import { plain, type Run } from './model';
-import { predictions, reason, score } from './predictions';
+import { judgedAgain, predictions, reason, score } from './predictions';
 import { nodeTable, proof, reachability } from './proof';
 import { Story, type Sentence } from './story';
 import { Timeline } from './timeline';
@@ -23,7 +23,8 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
     timeZone: 'UTC',
   });
   const took = record.ended_wall_ns ? ` · took ${span((record.ended_wall_ns - record.started_wall_ns) / 1e9)}` : '';
-  const why = reason(run);
+  const why = reason(run),
+    again = judgedAgain(run);
   return h(
     'header',
     {},
@@ -44,6 +45,7 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
     why.length > 300
       ? h('details', { class: 'reason' }, h('summary', {}, `Because: ${why.split('; ')[0]} …`), why)
       : why && h('p', { class: 'reason' }, `Because: ${why}`),
+    again && h('p', { class: 'reason' }, `${again}.`),
     h(
       'div',
       { class: 'top' },

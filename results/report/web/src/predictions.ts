@@ -2,7 +2,7 @@
 import type { Verdict } from './data';
 import { h } from './dom';
 import type { Span } from './line';
-import type { Run } from './model';
+import { kSameInstant, type Origin, type Run } from './model';
 import { number, span, upper } from './words';
 
 const kMarks: Record<string, [string, string]> = {
@@ -25,11 +25,9 @@ interface Told {
 // A known deviation is a prediction that did not come true either.
 const failed = ({ verdict }: Verdict) => verdict === 'refuted' || verdict === 'known-deviation';
 
-const kSameInstant = 0.5; // seconds; borders of phases and of faults differ by less
-
 // What the times of a phase's predictions count from: the newest fault that is in force as the phase begins; else the
 // first that begins in it; else the heal, if no fault is in force any more; else the newest fault before.
-function zero({ faults }: Run, { from, until }: Span): { at: number; healed: boolean } {
+function zero({ faults }: Run, { from, until }: Span): Origin {
   const soon = from + kSameInstant;
   const begins = faults.flatMap(fault => fault.steps.map(step => step.at)).sort((a, b) => a - b);
   const faulty = faults.some(fault => fault.from < soon && fault.until > soon);
@@ -194,4 +192,10 @@ export function score(run: Run): string {
 // Why the run has its verdict, unless that only names predictions, which have their marks.
 export function reason({ verdict, document: { run } }: Run): string {
   return verdict === 'unfinished' || /^(refuted|inconclusive): /.test(run.reason) ? '' : run.reason;
+}
+
+// "Judged again under mine.toml: failed → passed", if the verdict came about so.
+export function judgedAgain({ document: { events } }: Run): string {
+  const { text } = events.findLast(({ kind }) => kind === 'judged') ?? { text: '' };
+  return upper(text.replace(/ \(sha256 [^)]*\)/, '').replace('->', '→'));
 }

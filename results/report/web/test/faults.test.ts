@@ -4,7 +4,7 @@ import type { Document, Segment } from '../src/data';
 import { plain, Run } from '../src/model';
 import { done, label } from '../src/done';
 import { map } from '../src/map';
-import { reason, tell } from '../src/predictions';
+import { judgedAgain, reason, tell } from '../src/predictions';
 import { points } from '../src/proof';
 import { Story } from '../src/story';
 import { cut, phase, plan, recorded } from './run';
@@ -242,6 +242,25 @@ test('with several faults, times count from the one that a prediction is about',
   assert.equal(told('second', cut(0, 70), ...ramp), 'after 3 s, at most 15 s, 20 %');
 });
 
+test('sentences name the fault that they count from, unless it is the first, or the last heal', () => {
+  const run = new Run(
+    recorded(document => {
+      document.phases = [phase('baseline', -10, 0), phase('rolling', 0, 70), phase('recovery', 70, 90)];
+      document.plan = plan(groups, [[0, 1, [cut(0, 20), cut(40, 70)]]]);
+    }),
+  );
+  for (const [time, told] of [
+    [-2, '2 s before the cut'],
+    [3, 'after 3 s'],
+    [20, 'with the heal at 20 s'],
+    [23, '3 s after the heal at 20 s'],
+    [40, 'with the cut at 40 s'],
+    [43, '3 s after the cut at 40 s'],
+    [73, '3 s after the heal'],
+  ] as const)
+    assert.equal(run.when(time), told);
+});
+
 test('times count from the fault, however late in its phase it comes', () => {
   const late = recorded(document => {
     const both = [cut(1, 30)];
@@ -373,6 +392,17 @@ test('a reason that does more than name predictions stands beside the verdict', 
     ['aborted', 'stopped', true],
   ] as const)
     assert.equal(reason(why(verdict, text)), shown ? text : '');
+});
+
+test('a verdict that came about later says so', () => {
+  const judged = recorded(({ events }) =>
+    events.push(
+      { at_mono_ns: 900e9, kind: 'judged', node: '', text: 'judged again under a.toml (sha256 12ab): passed -> failed' },
+      { at_mono_ns: 950e9, kind: 'judged', node: '', text: 'judged again under b.toml (sha256 34cd): failed -> passed' },
+    ),
+  );
+  assert.equal(judgedAgain(new Run(judged)), 'Judged again under b.toml: failed → passed');
+  assert.equal(judgedAgain(new Run(recorded())), '');
 });
 
 test('a run in which only the network was watched has its fault', () => {
