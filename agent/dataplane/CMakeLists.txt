@@ -1,18 +1,20 @@
-# The gate is compiled to BPF by clang and embedded as a skeleton header.
-set(gate_source ${CMAKE_CURRENT_SOURCE_DIR}/bpf/gate.bpf.c)
-set(gate_object ${CMAKE_CURRENT_BINARY_DIR}/gate.bpf.o)
-set(gate_skeleton ${CMAKE_CURRENT_BINARY_DIR}/gate.skel.h)
+# zq_gate(NAME FLAGS...): the gate is compiled to BPF by clang and embedded as a skeleton header, NAME.skel.h.
 file(GLOB gate_headers CONFIGURE_DEPENDS bpf/*.h)
 list(APPEND gate_headers ${PROJECT_SOURCE_DIR}/agent/base/flow_hash.h)
-add_custom_command(
-  OUTPUT ${gate_skeleton}
-  COMMAND ${BPF_CLANG} -O2 -g -target bpf -D__TARGET_ARCH_x86 -Wall -Werror
-          -I/usr/include/${CMAKE_LIBRARY_ARCHITECTURE} -I${CMAKE_CURRENT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}
-          -c ${gate_source} -o ${gate_object}
-  COMMAND ${BPFTOOL} gen skeleton ${gate_object} name gate > ${gate_skeleton}
-  DEPENDS ${gate_source} ${gate_headers}
-  VERBATIM)
-add_custom_target(zq_gate_skeleton DEPENDS ${gate_skeleton})
+function(zq_gate name)
+  set(source ${CMAKE_CURRENT_SOURCE_DIR}/bpf/gate.bpf.c)
+  add_custom_command(
+    OUTPUT ${name}.skel.h
+    COMMAND ${BPF_CLANG} -O2 -g -target bpf -D__TARGET_ARCH_x86 -Wall -Werror ${ARGN}
+            -I/usr/include/${CMAKE_LIBRARY_ARCHITECTURE} -I${CMAKE_CURRENT_SOURCE_DIR} -I${PROJECT_SOURCE_DIR}
+            -c ${source} -o ${name}.bpf.o
+    COMMAND ${BPFTOOL} gen skeleton ${name}.bpf.o name ${name} > ${name}.skel.h
+    DEPENDS ${source} ${gate_headers}
+    VERBATIM)
+endfunction()
+zq_gate(gate)
+zq_gate(older_gate -DZQ_OLDER_KERNEL)
+add_custom_target(zq_gate_skeleton DEPENDS gate.skel.h older_gate.skel.h)
 
 zq_library(zq_dataplane DIRS . LINK zq_base PkgConfig::NL PkgConfig::LIBBPF
            nlohmann_json::nlohmann_json)

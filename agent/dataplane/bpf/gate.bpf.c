@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 // The gate: decides about every packet of an uplink, in both directions (DESIGN 4.1 to 4.5).
-// Nothing newer than Linux 6.1 is used, and no kernel types, so that one object fits all kernels.
+// It uses no kernel types and nothing newer than Linux 5.17; gate_older.h says how it is built for 5.10.
 // libbpf's headers need linux/bpf.h first.
 // clang-format off
 #include <linux/bpf.h>
@@ -64,8 +64,9 @@ static __always_inline enum lease_state read_lease(__u64 now) {
 }
 
 // Tells the agent, which answers.
-__attribute__((noinline)) int tell_rejected(struct __sk_buff* skb, struct packet* packet,
+__attribute__((noinline)) int tell_rejected(struct __sk_buff* skb, packet_ref lent,
                                             __u32 direction) {
+  struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   struct zq_rejected* event = bpf_ringbuf_reserve(&zq_rejects, sizeof *event, 0);
   if (!event) {
@@ -179,7 +180,7 @@ static __always_inline int treat(struct __sk_buff* skb, struct packet* packet,
   struct zq_evidence* evidence = find_evidence(entry, segment);
   if (!evidence) return TC_ACT_UNSPEC;
   const enum lease_state lease = read_lease(now);
-  const int exempt = find_exemption(skb, packet, direction);
+  const int exempt = find_exemption(skb, ref_of(packet), direction);
   if (exempt) {
     evidence->exempt_packets += 1;
     counter->exempt_packets += 1;
@@ -197,7 +198,7 @@ static __always_inline int treat(struct __sk_buff* skb, struct packet* packet,
     return impair(skb, packet, entry, segment, evidence, counter, transport, now, direction);
   if (segment->treatment == ZQ_REJECT) {
     counter->rejected_packets += 1;
-    tell_rejected(skb, packet, direction);
+    tell_rejected(skb, ref_of(packet), direction);
   }
   note_dropped(evidence, counter, skb, now);
   return TC_ACT_STOLEN;
@@ -210,7 +211,7 @@ static __always_inline int second_pass(struct __sk_buff* skb, struct packet* pac
   if (found != NO_SEGMENT) {
     const struct zq_segment* segment = segment_at(entry, found);
     if (segment->treatment != ZQ_IMPAIR && read_lease(now) == LEASE_HELD &&
-        !find_exemption(skb, packet, direction)) {
+        !find_exemption(skb, ref_of(packet), direction)) {
       struct zq_evidence* evidence = find_evidence(entry, segment);
       if (evidence) {
         evidence->held_dropped_packets += 1;
@@ -261,7 +262,7 @@ static __always_inline const struct zq_programme_entry* find_entry(__u32 group,
 
 // Whether a cut hides from the node that somebody on its other side has an address.
 static __always_inline bool hides_claim(struct __sk_buff* skb, struct packet* packet) {
-  const __u32 group = find_claimant(skb, packet);
+  const __u32 group = find_claimant(skb, ref_of(packet));
   const struct zq_programme_entry* entry = group == NO_GROUP ? NULL : find_entry(group, ZQ_INGRESS);
   if (!entry) return false;
   const __u64 now = bpf_ktime_get_ns();
@@ -274,38 +275,41 @@ static __always_inline bool hides_claim(struct __sk_buff* skb, struct packet* pa
 // that was unwrapped ahead of the gate, else NULL.
 static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, const __u32 held,
                                   const struct bpf_xfrm_state* envelope) {
-  struct packet packet = {};
+  struct packet blank = {};
+  struct packet* packet = begin_packet(&blank, DECIDED);
+  if (!packet) return TC_ACT_UNSPEC;
   const bool first_pass = held == FIRST_PASS;
   const bool egress = direction == ZQ_EGRESS;
-  const bool parsed = parse(skb, &packet);
+  const bool parsed = parse(skb, packet);
   if (!parsed && first_pass) count_unreadable(skb);
-  const bool finds_neighbours = parsed ? !packet.v4 && packet.protocol == IPPROTO_ICMPV6
+  const bool finds_neighbours = parsed ? !packet->v4 && packet->protocol == IPPROTO_ICMPV6
                                        : (__u16)skb->protocol == bpf_htons(ETH_P_ARP);
-  if (finds_neighbours && !egress && !transit_zones && !has_doors && hides_claim(skb, &packet)) {
+  if (finds_neighbours && !egress && !transit_zones && !has_doors && hides_claim(skb, packet)) {
     return TC_ACT_STOLEN;
   }
   if (!parsed) return TC_ACT_UNSPEC;
-  const bool peer_v4 = envelope ? take_sender(&packet, envelope) : packet.v4;
-  const __u32 peer_place = find_place(egress ? &packet.destination : &packet.source, peer_v4);
+  const bool peer_v4 = envelope ? take_sender(packet, envelope) : packet->v4;
+  const __u32 peer_place = find_place(egress ? &packet->destination : &packet->source, peer_v4);
   if (peer_place == NO_GROUP) {
     if (first_pass && !transit_zones) {
-      count_stranger(skb, &packet, direction);
+      count_stranger(skb, ref_of(packet), direction);
       // What the node sends itself to strangers pays for no look-up.
       if (egress && skb->ingress_ifindex != 0 &&
-          group_at(find_place(&packet.source, packet.v4)) != own_group) {
-        note_sighting(skb, &packet);
+          group_at(find_place(&packet->source, packet->v4)) != own_group) {
+        note_sighting(skb, ref_of(packet));
       }
     }
     return TC_ACT_UNSPEC;
   }
-  const __u32 local_place = find_place(egress ? &packet.source : &packet.destination, packet.v4);
+  const __u32 local_place = find_place(egress ? &packet->source : &packet->destination, packet->v4);
   __u32 group = group_at(peer_place);
   const __u32 local = group_at(local_place);
   if (transit_zones) {
     group = egress ? find_transit(local, group) : find_transit(group, local);
     if (group == NO_GROUP) return TC_ACT_UNSPEC;
   }
-  if (egress && first_pass && !transit_zones && local != own_group) note_sighting(skb, &packet);
+  if (egress && first_pass && !transit_zones && local != own_group)
+    note_sighting(skb, ref_of(packet));
   const __u32 index = group * ZQ_DIRECTIONS + direction;
   struct zq_counter* counter = bpf_map_lookup_elem(&zq_counters, &index);
   if (!counter) return TC_ACT_UNSPEC;
@@ -313,8 +317,8 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
     if (first_pass) counter->transit_packets += 1;
     return TC_ACT_UNSPEC;
   }
-  if (probe_port != 0) count_probe(skb, &packet, direction);
-  packet.to_many = !egress && local == NO_GROUP && is_sent_to_many(skb, &packet, direction);
+  if (probe_port != 0) count_probe(skb, ref_of(packet), direction);
+  packet->to_many = !egress && local == NO_GROUP && is_sent_to_many(skb, packet, direction);
 
   const struct zq_programme_entry* entry = find_entry(group, direction);
   if (!entry) {
@@ -326,21 +330,21 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   __u64 transport = 0, inside = 0;
   if (entry->scoped) {
     const __u64 networks = network_bit(peer_place) | network_bit(local_place);
-    read_transport(skb, &packet);
-    transport = transport_word(&packet, networks);
-    inside = read_inside(skb, &packet, networks, direction);
+    read_transport(skb, ref_of(packet));
+    transport = transport_word(packet, networks);
+    inside = read_inside(skb, ref_of(packet), networks, direction);
   }
-  __u32 found = find_segment(entry, transport, now, packet.to_many);
+  __u32 found = find_segment(entry, transport, now, packet->to_many);
   if (inside != 0) {
-    const __u32 other = find_segment(entry, inside, now, packet.to_many);
+    const __u32 other = find_segment(entry, inside, now, packet->to_many);
     if (other < found) found = other;
   }
-  if (!first_pass) return second_pass(skb, &packet, entry, found, held, now, direction);
-  if (entry->scoped && hides_ports(&packet) && may_match(entry, &packet, transport, found)) {
-    count_hidden(skb, &packet);
+  if (!first_pass) return second_pass(skb, packet, entry, found, held, now, direction);
+  if (entry->scoped && hides_ports(packet) && may_match(entry, packet, transport, found)) {
+    count_hidden(skb, ref_of(packet));
   }
   if (found != NO_SEGMENT) {
-    return treat(skb, &packet, entry, segment_at(entry, found), counter, transport, now, direction);
+    return treat(skb, packet, entry, segment_at(entry, found), counter, transport, now, direction);
   }
   if (entry->noted) note_passage(entry, transport, now);
   count_passed(counter, skb);

@@ -58,11 +58,12 @@ static __always_inline bool in_prefix(const struct zq_address* address,
 
 // 1 + the index in zq_exempted of what exempts the packet; 0 = nothing does. Bounded by
 // kMaxExemptions; only packets that would be treated come here.
-__attribute__((noinline)) int find_exemption(struct __sk_buff* skb, struct packet* packet,
+__attribute__((noinline)) int find_exemption(struct __sk_buff* skb, packet_ref lent,
                                              __u32 direction) {
+  struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   if (packet->exempt) return packet->exempt;
-  read_transport(skb, packet);
+  read_transport(skb, ref_of(packet));
   if (packet->truncated) return 0;
   if (packet->neighbour_discovery) return 1 + ZQ_MAX_EXEMPTIONS;
   for (__u32 i = 0; i < ZQ_MAX_EXEMPTIONS; ++i) {
@@ -75,7 +76,7 @@ __attribute__((noinline)) int find_exemption(struct __sk_buff* skb, struct packe
       if (rule->v4 != packet->v4) continue;
       if (!in_prefix(&packet->source, rule) && !in_prefix(&packet->destination, rule)) continue;
     }
-    if (port == 0 || is_served(skb, packet, port, direction)) return 1 + (int)i;
+    if (port == 0 || is_served(skb, ref_of(packet), port, direction)) return 1 + (int)i;
   }
   return 0;
 }

@@ -86,7 +86,8 @@ static __always_inline bool loses(volatile struct zq_chance* chance) {
 }
 
 // The packet's transport header has been read.
-__attribute__((noinline)) int connection_number(const struct packet* packet) {
+__attribute__((noinline)) int connection_number(packet_ref lent) {
+  const struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   const __u32 from = packet->has_ports ? bpf_ntohs(packet->port[0]) : 0;
   const __u32 to = packet->has_ports ? bpf_ntohs(packet->port[1]) : 0;
@@ -103,7 +104,7 @@ static __always_inline bool in_gray_connection(const struct packet* packet, __u3
                                                struct zq_evidence* evidence) {
   if (!packet->has_ports && (packet->truncated || carries_ports(packet->protocol))) return false;
   struct zq_connection connection = {.load = entry->load, .evidence = segment->evidence};
-  connection.number = (__u32)connection_number(packet);
+  connection.number = (__u32)connection_number(ref_of(packet));
   const bool gray = connection.number <= threshold;
   const __u32 known = 1;
   if (!bpf_map_lookup_elem(&zq_connections, &connection) &&

@@ -55,7 +55,8 @@ static __always_inline bool read_claim(struct __sk_buff* skb, const struct packe
 
 // At ingress. Returns the group of a sender who says that he has an address which the book does not give to his
 // group, or NO_GROUP.
-__attribute__((noinline)) __u32 find_claimant(struct __sk_buff* skb, struct packet* packet) {
+__attribute__((noinline)) __u32 find_claimant(struct __sk_buff* skb, packet_ref lent) {
+  struct packet* packet = packet_at(lent);
   __u32 holder = NO_GROUP;
   if (!packet || !read_claim(skb, packet, &holder)) return NO_GROUP;
   const __u32 sender = find_frame_sender(skb);

@@ -20,9 +20,11 @@ static __always_inline bool is_timed(const struct __sk_buff* skb) {
 
 // The two ways of a connection do not wait for each other.
 static __always_inline __u32 flow_of(struct __sk_buff* skb, __u32 direction) {
-  struct packet packet = {};
-  if (parse(skb, &packet)) read_transport(skb, &packet);
-  return zq_mix((__u32)connection_number(&packet), direction);
+  struct packet blank = {};
+  struct packet* packet = begin_packet(&blank, QUEUED);
+  if (!packet) return 0;
+  if (parse(skb, packet)) read_transport(skb, ref_of(packet));
+  return zq_mix((__u32)connection_number(ref_of(packet)), direction);
 }
 
 static __always_inline void mark_as_timed(struct __sk_buff* skb, __u32 flow) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "bpf/gate_maps.h"
+#include "bpf/gate_older.h"
 
 #define MAX_VLAN_TAGS 2
 #define MAX_EXTENSION_HEADERS 6
@@ -37,8 +38,30 @@ struct packet {
   // These describe what is inside a tunnel, see gate_tunnel.h:
   bool sealed;    // what is in it cannot be read
   __u8 exempt;    // what is in it is exempt: as find_exemption()
+  __u8 role;      // see begin_packet()
   __u16 port[2];  // source, destination; as the wire has them
 };
+
+// A CPU reads one packet of each role at a time. The only one that comes between is a duplicate: nothing of its
+// original may be looked at after send_copy().
+enum packet_role { DECIDED, INSIDE, QUEUED, PACKET_ROLES };
+ZQ_LENDABLE(packet, PACKET_ROLES)
+
+#ifdef ZQ_OLDER_KERNEL
+// Returns where the packet is to be read into, which begins as `blank`; or NULL, for the verifier's sake.
+static __always_inline struct packet* begin_packet(const struct packet* blank,
+                                                   enum packet_role role) {
+  struct packet* packet = packet_at(role);
+  if (!packet) return NULL;
+  *packet = *blank;
+  packet->role = role;
+  return packet;
+}
+#define ref_of(packet) ((packet)->role)
+#else
+#define begin_packet(blank, role) (blank)
+#define ref_of(packet) lend_packet(packet, 0)
+#endif
 
 static __always_inline __u32 stamp_of(const struct __sk_buff* skb) {
   return skb->tc_index & ZQ_STAMP_MASK;
@@ -175,7 +198,8 @@ static __always_inline bool carries_ports(__u8 protocol) {
 
 // Later fragments have the ports of their first. Like the gate's other global functions, this one is looked at by
 // the verifier once and not at every call, and for each state there; it asks for the null check.
-__attribute__((noinline)) int read_transport(struct __sk_buff* skb, struct packet* packet) {
+__attribute__((noinline)) int read_transport(struct __sk_buff* skb, packet_ref lent) {
+  struct packet* packet = packet_at(lent);
   if (!packet || packet->transport_read) return 0;
   packet->transport_read = true;
   if (!(packet->v4 && packet->later_fragment) && !skip_extensions(skb, packet)) {

@@ -5,10 +5,10 @@
 #include "bpf/gate_maps.h"
 #include "bpf/gate_packet.h"
 
-__attribute__((noinline)) int count_probe(struct __sk_buff* skb, struct packet* packet,
-                                          __u32 direction) {
+__attribute__((noinline)) int count_probe(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
+  struct packet* packet = packet_at(lent);
   if (!packet) return 0;
-  read_transport(skb, packet);
+  read_transport(skb, ref_of(packet));
   const __u16 port = probe_port;
   const bool seen = packet->protocol == IPPROTO_UDP && packet->has_ports &&
                     packet->port[0] == port && packet->port[1] == port;

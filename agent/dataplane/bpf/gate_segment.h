@@ -30,7 +30,10 @@ static __always_inline __u64 transport_word(const struct packet* packet, __u64 n
   return word;
 }
 
-__attribute__((noinline)) int zq_matches(const struct zq_segment* segment, __u64 transport) {
+ZQ_LENDABLE(zq_segment, 1)
+
+__attribute__((noinline)) int zq_matches(zq_segment_ref lent, __u64 transport) {
+  const struct zq_segment* segment = zq_segment_at(lent);
   if (!segment || transport == 0) return 0;
   const __u32 protocol = (__u32)(transport >> 32) & 0xff;
   const __u32 source = (__u32)(transport >> 16) & 0xffff;
@@ -62,7 +65,6 @@ static __always_inline bool in_force(const struct zq_segment* segment, __u64 now
   return segment->period == 0 || (now - segment->from) % segment->period < segment->on;
 }
 
-// Segments are gone through by bpf_loop(), of which the verifier looks at one turn instead of all.
 struct search {
   const struct zq_programme_entry* entry;
   __u64 transport;
@@ -74,21 +76,51 @@ struct search {
   bool encrypted;
 };
 
+// SEARCH(step, search) calls `step` for each segment until it returns 1; SEARCH_STEP(step) has to follow its definition.
+#ifdef ZQ_OLDER_KERNEL
+// The verifier follows every turn of the loop, so there is only one of each.
+ZQ_LENDABLE(zq_programme_entry, 1)
+#define SEARCH_STEP(step)                                                                    \
+  __attribute__((noinline)) __u32 step##_in_turn(__u64 transport, __u64 now, __u32 class_id, \
+                                                 __u32 to_many, __u32 encrypted) {           \
+    struct search search = {.entry = zq_programme_entry_at(0),                               \
+                            .transport = transport,                                          \
+                            .now = now,                                                      \
+                            .class_id = class_id,                                            \
+                            .found = NO_SEGMENT,                                             \
+                            .to_many = to_many,                                              \
+                            .encrypted = encrypted};                                         \
+    for (__u32 i = 0; search.entry && i < ZQ_MAX_SEGMENTS; ++i) {                            \
+      if (i >= search.entry->segments || step(i, &search)) break;                            \
+    }                                                                                        \
+    return search.found;                                                                     \
+  }
+#define SEARCH(step, search)                                                                   \
+  lend_zq_programme_entry(search.entry, 0);                                                    \
+  search.found = step##_in_turn(search.transport, search.now, search.class_id, search.to_many, \
+                                search.encrypted)
+#else
+// The verifier looks at one turn instead of all.
+#define SEARCH_STEP(step)
+#define SEARCH(step, search) bpf_loop(search.entry->segments, step, &search, 0)
+#endif
+
 static long look_for_match(__u32 index, struct search* search) {
   const struct zq_segment* segment = segment_at(search->entry, index);
   if (!in_force(segment, search->now)) return 0;
   if (segment->to_many && !search->to_many) return 0;
-  if (segment->scoped && !zq_matches(segment, search->transport)) return 0;
+  if (segment->scoped && !zq_matches(lend_zq_segment(segment, 0), search->transport)) return 0;
   search->found = index;
   return 1;
 }
+SEARCH_STEP(look_for_match)
 
 // The first segment that is in force and matches, or NO_SEGMENT.
 static __noinline __u32 find_segment(const struct zq_programme_entry* entry, __u64 transport,
                                      __u64 now, bool to_many) {
   struct search search = {
       .entry = entry, .transport = transport, .now = now, .found = NO_SEGMENT, .to_many = to_many};
-  bpf_loop(entry->segments, look_for_match, &search, 0);
+  SEARCH(look_for_match, search);
   return search.found;
 }
 
@@ -105,6 +137,7 @@ static long look_for_ports(__u32 index, struct search* search) {
   search->found = index;
   return 1;
 }
+SEARCH_STEP(look_for_ports)
 
 // Whether a packet that hides its ports may be one of those that a segment before `decided` is about.
 static __noinline bool may_match(const struct zq_programme_entry* entry,
@@ -116,7 +149,7 @@ static __noinline bool may_match(const struct zq_programme_entry* entry,
                           .found = NO_SEGMENT,
                           .to_many = packet->to_many,
                           .encrypted = packet->truncated || is_encrypted(packet)};
-  bpf_loop(entry->segments, look_for_ports, &search, 0);
+  SEARCH(look_for_ports, search);
   return search.found != NO_SEGMENT;
 }
 
@@ -133,12 +166,13 @@ static long look_for_end(__u32 index, struct search* search) {
   }
   return 0;
 }
+SEARCH_STEP(look_for_end)
 
 // The segment that put a packet into the queue of a class, if it is over; else NO_SEGMENT.
 static __noinline __u32 find_ended(const struct zq_programme_entry* entry, __u32 class_id,
                                    __u64 now) {
   struct search search = {.entry = entry, .now = now, .class_id = class_id, .found = NO_SEGMENT};
-  bpf_loop(entry->segments, look_for_end, &search, 0);
+  SEARCH(look_for_end, search);
   return search.found;
 }
 
@@ -157,7 +191,7 @@ static long note_at(__u32 index, struct search* search) {
   const bool before = now < segment->from && now >= segment->note_from;
   const bool after = now >= segment->until && now < segment->note_until;
   if (!before && !after) return 0;
-  if (segment->scoped && !zq_matches(segment, search->transport)) return 0;
+  if (segment->scoped && !zq_matches(lend_zq_segment(segment, 0), search->transport)) return 0;
   struct zq_evidence* evidence = find_evidence(search->entry, segment);
   if (!evidence) return 0;
   if (before) {
@@ -167,11 +201,12 @@ static long note_at(__u32 index, struct search* search) {
   }
   return 0;
 }
+SEARCH_STEP(note_at)
 
 // Evidence of a packet that goes through, at the segments before and after which it does.
 static __noinline int note_passage(const struct zq_programme_entry* entry, __u64 transport,
                                    __u64 now) {
   struct search search = {.entry = entry, .transport = transport, .now = now};
-  bpf_loop(entry->segments, note_at, &search, 0);
+  SEARCH(note_at, search);
   return 0;
 }

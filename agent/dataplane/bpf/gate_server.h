@@ -76,8 +76,9 @@ static __always_inline int find_server(struct __sk_buff* skb, const struct packe
 }
 
 // Whether the end that has the port serves it. (`port` as the wire has it.)
-__attribute__((noinline)) int is_served(struct __sk_buff* skb, struct packet* packet, __u32 port,
+__attribute__((noinline)) int is_served(struct __sk_buff* skb, packet_ref lent, __u32 port,
                                         __u32 direction) {
+  struct packet* packet = packet_at(lent);
   if (!packet || !packet->has_ports) return false;
   const bool to = port == packet->port[1];
   if (to == (port == packet->port[0])) return to;

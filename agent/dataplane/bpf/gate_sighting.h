@@ -6,7 +6,8 @@
 #include "bpf/gate_maps.h"
 #include "bpf/gate_packet.h"
 
-__attribute__((noinline)) int note_sighting(struct __sk_buff* skb, const struct packet* packet) {
+__attribute__((noinline)) int note_sighting(struct __sk_buff* skb, packet_ref lent) {
+  const struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   const struct zq_address source = packet->source;
   const struct zq_sighting sighting = {.at_ns = bpf_ktime_get_ns(), .from = skb->ingress_ifindex};

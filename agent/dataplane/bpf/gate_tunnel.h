@@ -76,8 +76,9 @@ static __always_inline bool open_envelope(struct __sk_buff* skb, struct packet* 
 
 // The transport header has been read. Returns transport_word() of the packet that is inside, or 0 if there is none. One
 // whose ports cannot be found leaves those of the envelope unknown too.
-__attribute__((noinline)) __u64 read_inside(struct __sk_buff* skb, struct packet* packet,
-                                            __u64 networks, __u32 direction) {
+__attribute__((noinline)) __u64 read_inside(struct __sk_buff* skb, packet_ref lent, __u64 networks,
+                                            __u32 direction) {
+  struct packet* packet = packet_at(lent);
   if (!packet || packet->truncated || packet->later_fragment) return 0;
   struct next next = {.offset = packet->payload};
   if (!open_envelope(skb, packet, &next)) return 0;
@@ -86,13 +87,15 @@ __attribute__((noinline)) __u64 read_inside(struct __sk_buff* skb, struct packet
       return 0;
     next.offset += ETH_HLEN;
   }
-  struct packet inside = {.start = packet->start};
-  const bool parsed = next.protocol == bpf_htons(ETH_P_IP)     ? parse_v4(skb, &inside, next.offset)
-                      : next.protocol == bpf_htons(ETH_P_IPV6) ? parse_v6(skb, &inside, next.offset)
+  struct packet blank = {.start = packet->start};
+  struct packet* inside = begin_packet(&blank, INSIDE);
+  if (!inside) return 0;
+  const bool parsed = next.protocol == bpf_htons(ETH_P_IP)     ? parse_v4(skb, inside, next.offset)
+                      : next.protocol == bpf_htons(ETH_P_IPV6) ? parse_v6(skb, inside, next.offset)
                                                                : false;
   if (!parsed) return 0;  // ARP and the like
-  read_transport(skb, &inside);
-  packet->sealed = hides_ports(&inside);
-  packet->exempt = (__u8)find_exemption(skb, &inside, direction);
-  return transport_word(&inside, networks);
+  read_transport(skb, ref_of(inside));
+  packet->sealed = hides_ports(inside);
+  packet->exempt = (__u8)find_exemption(skb, ref_of(inside), direction);
+  return transport_word(inside, networks);
 }

@@ -49,7 +49,8 @@ static __always_inline void count_unreadable(const struct __sk_buff* skb) {
 }
 
 // A fault is about some ports, and nobody can say whether the packet has them.
-__attribute__((noinline)) int count_hidden(struct __sk_buff* skb, const struct packet* packet) {
+__attribute__((noinline)) int count_hidden(struct __sk_buff* skb, packet_ref lent) {
+  const struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   struct zq_unattributed* counts = find_unattributed(skb);
   if (!counts) return 0;
@@ -69,20 +70,21 @@ static __always_inline bool is_exempt_address(const struct zq_address* address, 
 }
 
 // The packet's far end is in no group.
-__attribute__((noinline)) int count_stranger(struct __sk_buff* skb, struct packet* packet,
+__attribute__((noinline)) int count_stranger(struct __sk_buff* skb, packet_ref lent,
                                              __u32 direction) {
+  struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   struct zq_unattributed* counts = find_unattributed(skb);
   if (!counts) return 0;
   const bool to_many = is_sent_to_many(skb, packet, direction);
-  if (!packet->v4) read_transport(skb, packet);
+  if (!packet->v4) read_transport(skb, ref_of(packet));
   // Neighbours and groups are found by these.
   if (packet->neighbour_discovery || packet->protocol == IPPROTO_IGMP ||
       (to_many && packet->protocol == IPPROTO_ICMPV6)) {
     return 0;
   }
   if (to_many && direction == ZQ_EGRESS) {
-    if (!find_exemption(skb, packet, direction)) counts->group_packets += 1;
+    if (!find_exemption(skb, ref_of(packet), direction)) counts->group_packets += 1;
     return 0;
   }
   struct zq_stranger stranger = {.ifindex = skb->ifindex};

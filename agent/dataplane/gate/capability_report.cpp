@@ -49,7 +49,7 @@ void probe_bpf(std::vector<std::string>& missing) {
   for (const MapKind& kind : kMapKinds) {
     if (libbpf_probe_bpf_map_type(kind.type, nullptr) != 1) {
       missing.push_back(fmt::format(
-          "BPF map type '{}': no fault can be injected on this node (needs Linux 6.1 or newer)",
+          "BPF map type '{}': no fault can be injected on this node (needs Linux 5.10 or newer)",
           kind.name));
     }
   }
@@ -130,7 +130,7 @@ std::vector<std::string> missing_capabilities() {
     if (const Status tried = in_new_netns(try_gate); !tried) {
       missing.push_back(fmt::format(
           "BPF programs on network devices ({}): no fault can be injected on this node (needs root or "
-          "CAP_NET_ADMIN and CAP_SYS_ADMIN, and Linux 6.1 or newer; before 6.6 with "
+          "CAP_NET_ADMIN and CAP_SYS_ADMIN, and Linux 5.10 or newer; before 6.6 with "
           "CONFIG_NET_CLS_ACT and CONFIG_NET_CLS_BPF)",
           tried.error().message));
     }

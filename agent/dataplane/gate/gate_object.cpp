@@ -8,17 +8,16 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <cstdarg>
 #include <cstring>
 #include <fstream>
 #include <functional>
 #include <numeric>
 #include <string>
 
-#include "agent/base/text.h"
 #include "agent/dataplane/gate/kernel_book.h"
 #include "agent/dataplane/gate/kernel_map.h"
 #include "agent/dataplane/gate/removal.h"
+#include "agent/dataplane/gate/skeleton.h"
 #include "agent/dataplane/netlink/links.h"
 #include "gate.skel.h"
 
@@ -32,44 +31,6 @@ constexpr std::size_t kLaterUplinks = 1000;
 static_assert(kMaxExemptions == ZQ_MAX_EXEMPTIONS);
 static_assert(static_cast<int>(Direction::kEgress) == ZQ_EGRESS &&
               static_cast<int>(Direction::kIngress) == ZQ_INGRESS);
-
-// libbpf reports through a process-wide printer; what it says while this thread loads is kept, so
-// that an error can tell the verifier's or the kernel's reason.
-thread_local std::string* captured_log = nullptr;
-
-int capture_log(libbpf_print_level level, const char* format, va_list arguments) {
-  if (captured_log == nullptr || level != LIBBPF_WARN) return 0;
-  char line[512];
-  va_list copy;
-  va_copy(copy, arguments);
-  const int length = std::vsnprintf(line, sizeof line, format, copy);
-  va_end(copy);
-  constexpr std::size_t kKept = 4096;
-  if (length > 0 && captured_log->size() < kKept) *captured_log += line;
-  return length;
-}
-
-class LogCapture {
- public:
-  LogCapture() : previous_(libbpf_set_print(capture_log)) { captured_log = &text_; }
-  ~LogCapture() {
-    captured_log = nullptr;
-    libbpf_set_print(previous_);
-  }
-  LogCapture(const LogCapture&) = delete;
-  LogCapture& operator=(const LogCapture&) = delete;
-  // Returns the log on one line, for an error message.
-  [[nodiscard]] std::string text() const {
-    std::string line = text_;
-    while (!line.empty() && line.back() == '\n') line.pop_back();
-    replace_all(line, "\n", "; ");
-    return line;
-  }
-
- private:
-  std::string text_;
-  libbpf_print_fn_t previous_;
-};
 
 zq_exemption to_kernel(const GateExemption& exemption) {
   zq_exemption result{};
@@ -92,13 +53,6 @@ PortRange client_ports() {
   PortRange range;
   if (file >> range.first >> range.last) return range;
   return {32'768, 60'999};  // the kernel's own choice
-}
-
-// A kernel without CONFIG_XFRM would not load a program that asks for the state of a packet.
-bool knows_ipsec() {
-  static const bool known =
-      libbpf_probe_bpf_helper(BPF_PROG_TYPE_SCHED_CLS, BPF_FUNC_skb_get_xfrm_state, nullptr) == 1;
-  return known;
 }
 
 // Addresses that may come while the gate is attached.
@@ -199,10 +153,8 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   ZQ_TRY(const std::vector<unsigned> bare, list_bare(config.uplinks));
   ZQ_TRY(const std::uint64_t netns, current_netns_inode());
 
-  const LogCapture log;
-  GateObject object(gate__open());
-  ::gate* skeleton = object.skeleton_.get();
-  if (skeleton == nullptr) return fail_errno(errno, "opening the gate's BPF object");
+  ZQ_TRY(::gate* const skeleton, open_skeleton());
+  GateObject object(skeleton);
   skeleton->rodata->own_group = config.own_group;
   skeleton->rodata->flow_seed = config.flow_seed;
   skeleton->rodata->transit_zones = config.transit.zones;
@@ -229,10 +181,7 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   set_size(skeleton->maps.zq_transit, config.transit.groups.size());
   set_size(skeleton->maps.zq_counters, std::size_t{config.groups} * ZQ_DIRECTIONS);
   set_size(skeleton->maps.zq_unattributed, config.uplinks.size() + kLaterUplinks);
-  if (const int rc = gate__load(skeleton); rc != 0) {
-    return fail(ErrorCode::kKernel, "loading the gate into the kernel: {}{}{}", std::strerror(-rc),
-                log.text().empty() ? "" : ": ", log.text());
-  }
+  ZQ_CHECK(load_skeleton(*skeleton));
   ZQ_TRY(object.book4_,
          BookTree::fill(bpf_map__fd(skeleton->maps.zq_book4), nodes, std::move(book.v4)));
   ZQ_CHECK(fill_part(skeleton->maps.zq_hosts6, book.hosts6));

@@ -10,6 +10,8 @@ namespace zq {
 namespace {
 
 constexpr std::size_t kBatch = 1000;
+// ENOTSUPP, which has no name outside the kernel. Tries say it of batches before Linux 5.13.
+constexpr int kNotSupported = 524;
 
 }  // namespace
 
@@ -30,8 +32,16 @@ Status fill_map(int fd, const char* name, const void* keys, std::size_t key_size
   for (std::size_t done = 0; done < count;) {
     const std::size_t part = std::min(kBatch, count - done);
     auto filled = static_cast<std::uint32_t>(part);
-    if (bpf_map_update_batch(fd, key + done * key_size, value + done * value_size, &filled,
-                             nullptr) != 0) {
+    int rc = bpf_map_update_batch(fd, key + done * key_size, value + done * value_size, &filled,
+                                  nullptr);
+    if (rc == -kNotSupported) {
+      for (filled = 0; filled < part; ++filled) {
+        const std::size_t i = done + filled;
+        rc = bpf_map_update_elem(fd, key + i * key_size, value + i * value_size, BPF_ANY);
+        if (rc != 0) break;
+      }
+    }
+    if (rc != 0) {
       return fail_errno(errno, fmt::format("filling BPF map {} with {} entries (failed at {})",
                                            name, count, done + filled));
     }
