@@ -247,7 +247,7 @@ void DelayLine::accept_frame(std::int64_t now_ns) {
   if (const auto& delay = (*current_)[frame.class_id]) {
     frame.release_ns += draw_delay(*delay, draws_[frame.class_id], random_);
   }
-  frame.release_ns = order_.admit(steered->flow, now_ns, frame.release_ns);
+  frame.release_ns = order_.admit(flows_.flow_of(*steered), now_ns, frame.release_ns);
   counters_.held_packets.add(1);
   counters_.classes[frame.class_id].held_packets.add(1);
   uplinks_[steered->uplink_slot].hold(frame);

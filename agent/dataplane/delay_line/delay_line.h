@@ -22,6 +22,7 @@
 #include "agent/base/capability.h"
 #include "agent/base/error.h"
 #include "agent/dataplane/delay_line/draw.h"
+#include "agent/dataplane/delay_line/frame.h"
 #include "agent/dataplane/delay_line/order.h"
 #include "agent/dataplane/delay_line/pool.h"
 #include "agent/dataplane/delay_line/uplink.h"
@@ -117,6 +118,7 @@ class DelayLine {
   LineCounters counters_;
   LineRandom random_;
   std::vector<LineUplink> uplinks_;
+  FragmentFlows flows_;
   FlowOrder order_;
   std::array<LineDrawState, ZQ_CLASS_MASK + 1> draws_{};
   std::uint64_t frames_ = 0;

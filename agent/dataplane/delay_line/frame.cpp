@@ -62,35 +62,45 @@ class Hash {
 struct Dissected {
   std::uint64_t flow = 0;
   std::size_t header_size = 0;  // up to the payload, as far as it could be read
+  std::uint64_t datagram = 0;   // as in SteeredFrame
+  bool is_later_fragment = false;
 };
 
-std::size_t transport(const Reader& packet, std::size_t at, std::uint8_t protocol, bool fragment,
+// `hash` has the addresses.
+void note_fragment(Hash hash, std::span<const std::uint8_t> identification, bool is_later,
+                   Dissected& found) {
+  hash.add(identification);
+  found.datagram = hash.value() | 1;
+  found.is_later_fragment = is_later;
+}
+
+std::size_t transport(const Reader& packet, std::size_t at, std::uint8_t protocol, bool is_later,
                       Hash& hash) {
   hash.add(protocol);
-  if (fragment || !has_ports(protocol) || !packet.has(at, 4)) return at;
+  if (is_later || !has_ports(protocol) || !packet.has(at, 4)) return at;
   hash.add(packet.part(at, 4));
   if (protocol == IPPROTO_UDP) return at + 8;
   if (protocol != IPPROTO_TCP || !packet.has(at, 13)) return at;
   return at + std::size_t{packet.u8(at + 12)} / 16 * 4;
 }
 
-std::size_t dissect_ipv4(const Reader& packet, std::size_t at, Hash& hash) {
+std::size_t dissect_ipv4(const Reader& packet, std::size_t at, Hash& hash, Dissected& found) {
   if (!packet.has(at, 20)) return at;
   hash.add(packet.part(at + 12, 8));
-  const bool fragment = (packet.u16(at + 6) & 0x3fff) != 0;  // offset or more fragments
+  const unsigned place = packet.u16(at + 6) & 0x3fffU;  // "more fragments", and the offset
+  if (place != 0) note_fragment(hash, packet.part(at + 4, 2), (place & 0x1fffU) != 0, found);
   const std::size_t length = std::size_t{packet.u8(at)} % 16 * 4;
-  return transport(packet, at + length, packet.u8(at + 9), fragment, hash);
+  return transport(packet, at + length, packet.u8(at + 9), found.is_later_fragment, hash);
 }
 
-std::size_t dissect_ipv6(const Reader& packet, std::size_t at, Hash& hash) {
+std::size_t dissect_ipv6(const Reader& packet, std::size_t at, Hash& hash, Dissected& found) {
   if (!packet.has(at, 40)) return at;
   hash.add(packet.part(at + 8, 32));
   std::uint8_t next = packet.u8(at + 6);
-  bool fragment = false;
   at += 40;
   for (int i = 0; i < kMaxExtensionHeaders && packet.has(at, 8); ++i) {
     if (next == IPPROTO_FRAGMENT) {
-      fragment = true;
+      note_fragment(hash, packet.part(at + 4, 4), packet.u16(at + 2) >> 3 != 0, found);
       next = packet.u8(at);
       at += 8;
     } else if (next == IPPROTO_HOPOPTS || next == IPPROTO_ROUTING || next == IPPROTO_DSTOPTS) {
@@ -100,7 +110,7 @@ std::size_t dissect_ipv6(const Reader& packet, std::size_t at, Hash& hash) {
       break;
     }
   }
-  return transport(packet, at, next, fragment, hash);
+  return transport(packet, at, next, found.is_later_fragment, hash);
 }
 
 Dissected dissect(std::span<const std::uint8_t> ethernet, unsigned uplink_slot) {
@@ -116,12 +126,15 @@ Dissected dissect(std::span<const std::uint8_t> ethernet, unsigned uplink_slot) 
     type = packet.u16(at + 2);
     at += 4;
   }
+  Dissected found;
   if (type == ETH_P_IP) {
-    at = dissect_ipv4(packet, at, hash);
+    at = dissect_ipv4(packet, at, hash, found);
   } else if (type == ETH_P_IPV6) {
-    at = dissect_ipv6(packet, at, hash);
+    at = dissect_ipv6(packet, at, hash, found);
   }
-  return {hash.value(), at};
+  found.flow = hash.value();
+  found.header_size = at;
+  return found;
 }
 
 void correct_virtio_header(std::uint8_t* at, std::size_t header_size, std::size_t frame_size) {
@@ -151,9 +164,18 @@ std::optional<SteeredFrame> take_steering_tag(std::span<std::uint8_t> head, std:
   frame.class_id = tci & ZQ_CLASS_MASK;
   const Dissected dissected = dissect(head.subspan(kVnetHeaderSize), frame.uplink_slot);
   frame.flow = dissected.flow;
+  frame.datagram = dissected.datagram;
+  frame.is_later_fragment = dissected.is_later_fragment;
   correct_virtio_header(head.data(), dissected.header_size,
                         size - kSteeringTagSize - kVnetHeaderSize);
   return frame;
+}
+
+std::uint64_t FragmentFlows::flow_of(const SteeredFrame& frame) {
+  if (frame.datagram == 0) return frame.flow;
+  First& first = firsts_[(frame.datagram >> 1) % firsts_.size()];
+  if (!frame.is_later_fragment) first = {frame.datagram, frame.flow};
+  return first.datagram == frame.datagram ? first.flow : frame.flow;
 }
 
 void take_link_header(std::uint8_t* frame) {

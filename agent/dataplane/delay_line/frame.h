@@ -1,6 +1,7 @@
 // Frames of the delay line as bytes: the steering tag comes off, the flow is told.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -26,8 +27,23 @@ struct SteeredFrame {
   unsigned uplink_slot = 0;
   std::uint16_t class_id = 0;
   // Equal for packets of one flow: uplink, addresses, protocol, and ports where they are visible
-  // (not in fragments, nor behind encryption).
+  // (not in later fragments, nor behind encryption).
   std::uint64_t flow = 0;
+  std::uint64_t datagram = 0;  // equal for the fragments of one; 0 = it is whole
+  bool is_later_fragment = false;
+};
+
+// Gives later fragments the flow of their first, so that no datagram overtakes one in fragments.
+class FragmentFlows {
+ public:
+  // To be called for every frame, in the order in which they come.
+  [[nodiscard]] std::uint64_t flow_of(const SteeredFrame& frame);
+
+ private:
+  struct First {
+    std::uint64_t datagram = 0, flow = 0;
+  };
+  std::array<First, 256> firsts_{};  // fragments come right after each other
 };
 
 // `head` is the beginning of a frame with its virtio header, all of it or at least all of its

@@ -108,16 +108,21 @@ TEST(LineFrame, FlowsAreToldByAddressesProtocolAndPorts) {
   EXPECT_NE(of_v6, flow(frame(ETH_P_IPV6, ipv6(IPPROTO_TCP, tcp(1000, 2001)))));
 }
 
-TEST(LineFrame, FragmentsOfADatagramAreOneFlow) {
+TEST(LineFrame, FragmentsAreOfTheFlowOfWholeDatagrams) {
+  FragmentFlows flows;
+  const auto of = [&](unsigned type, const Bytes& packet) {
+    return flows.flow_of(take(frame(type, packet)));
+  };
   const unsigned more = 0x2000;
-  EXPECT_EQ(flow(frame(ETH_P_IP, ipv4(IPPROTO_UDP, tcp(1000, 2000), more))),
-            flow(frame(ETH_P_IP, ipv4(IPPROTO_UDP, Bytes(64, 0x55), 185))));
-  const Bytes fragment_header{IPPROTO_UDP, 0, 0, 1, 0, 0, 0, 1};
-  Bytes first = fragment_header, second = fragment_header;
+  const auto of_v4 = of(ETH_P_IP, ipv4(IPPROTO_UDP, tcp(1000, 2000)));
+  EXPECT_EQ(of(ETH_P_IP, ipv4(IPPROTO_UDP, tcp(1000, 2000), more)), of_v4);
+  EXPECT_EQ(of(ETH_P_IP, ipv4(IPPROTO_UDP, Bytes(64, 0x55), 185)), of_v4);
+  Bytes first{IPPROTO_UDP, 0, 0, 1, 0, 0, 0, 1}, second{IPPROTO_UDP, 0, 5, 0xa8, 0, 0, 0, 1};
   put(first, tcp(1000, 2000));
   put(second, Bytes(64, 0x55));
-  EXPECT_EQ(flow(frame(ETH_P_IPV6, ipv6(IPPROTO_FRAGMENT, first))),
-            flow(frame(ETH_P_IPV6, ipv6(IPPROTO_FRAGMENT, second))));
+  const auto of_v6 = of(ETH_P_IPV6, ipv6(IPPROTO_UDP, tcp(1000, 2000)));
+  EXPECT_EQ(of(ETH_P_IPV6, ipv6(IPPROTO_FRAGMENT, first)), of_v6);
+  EXPECT_EQ(of(ETH_P_IPV6, ipv6(IPPROTO_FRAGMENT, second)), of_v6);
 }
 
 TEST(LineFrame, PortsAreFoundBehindVlansAndExtensionHeaders) {
