@@ -114,6 +114,10 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
   const ArmOrder& armed = run->order;
   ZQ_TRY(run->way_watch_, WayWatch::open(uplinks, armed, {peers.begin(), peers.end()}));
   ZQ_TRY(run->device_watch_, DeviceWatch::open(uplinks));
+  std::set<IpAddress> probed;
+  for (const PathTarget& target : armed.targets) probed.insert(target.address);
+  ZQ_TRY(const auto backstops, resolve_backstops(uplinks, peers, probed));
+  ZQ_CHECK(run->add_backstops(backstops));
   ZQ_TRY(run->prober, PathProber::start(armed, node));
   run->seen_guests_.emplace(uplinks, inventory.doors(), armed.group);
   run->gate_check_.emplace(run->gate, *run->prober, armed, uplinks);
@@ -284,7 +288,7 @@ Result<WhatRemains> HeldRun::let_go() {
 Status HeldRun::follow_devices() {
   if (!device_watch_ || healed_at_) return {};
   ZQ_TRY(const auto fresh, device_watch_->look());
-  for (const Uplink& device : fresh) {
+  for (const Uplink& device : fresh.uplinks) {
     if (auto added = gate.add_uplink(device); !added) {
       if (has_gone(device)) continue;
       return tl::unexpected(std::move(added).error().with_context(
@@ -296,6 +300,21 @@ Status HeldRun::follow_devices() {
     inspect_at_ = mono_now();
     uplinks.push_back(device);
     spdlog::info("run {}: the gate is on {}, which came meanwhile", name(), device.device);
+  }
+  return add_backstops(fresh.backstops);
+}
+
+Status HeldRun::add_backstops(const std::vector<Backstop>& backstops) {
+  for (const Backstop& backstop : backstops) {
+    const Uplink& tunnel = backstop.tunnel;
+    if (auto added = gate.add_backstop(backstop); !added) {
+      if (has_gone(tunnel)) continue;
+      return tl::unexpected(std::move(added).error().with_context(
+          fmt::format("the tunnel {} has no gate", tunnel.device)));
+    }
+    ZQ_CHECK(monitor_->add(tunnel));
+    spdlog::info("run {}: the gate is on the tunnel {}, where it only drops", name(),
+                 tunnel.device);
   }
   return {};
 }

@@ -115,8 +115,9 @@ class HeldRun {
   [[nodiscard]] bool is_faulty(MonoTime now) const;
   // Adds new ones to those that are known; heals if there are any, again and again until that succeeds.
   void heal_for(const std::vector<std::string>& found);
-  // Puts the gate on cards and doors that have come.
+  // Puts the gate on cards, doors and tunnels that have come.
   Status follow_devices();
+  Status add_backstops(const std::vector<Backstop>& backstops);
 
   zonequake::ArmRequest request_;
   const OwnNetwork network_;

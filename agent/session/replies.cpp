@@ -71,6 +71,7 @@ zonequake::Unattributed to_wire(const UnattributedPackets& traffic) {
   message.set_group_packets(traffic.group_packets);
   message.set_hidden_packets(traffic.hidden_packets);
   message.set_hidden_protocol(static_cast<std::uint32_t>(traffic.hidden_protocol));
+  message.set_tunnelled_packets(traffic.tunnelled_packets);
   message.set_stranger_packets(traffic.stranger_packets);
   for (const auto& [address, packets] : traffic.strangers) {
     zonequake::Unattributed::Stranger& stranger = *message.add_strangers();

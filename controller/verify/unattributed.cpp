@@ -9,6 +9,7 @@
 #include "controller/plan/faults.h"
 #include "controller/plan/prefix_set.h"
 #include "controller/verify/path_matrix.h"
+#include "experiments/format/toml/hint.h"
 
 namespace zq {
 namespace {
@@ -52,6 +53,7 @@ void UnattributedTraffic::add_uplink(const std::string& node, const zonequake::U
   if (told.hidden_packets() > 0) {
     hidden_[told.hidden_protocol()].add(place, told.hidden_packets());
   }
+  tunnelled_.add(place, told.tunnelled_packets());
   if (told.group_packets() > 0) to_many_[node] += told.group_packets();
   of_strangers_ += told.stranger_packets();
   for (const zonequake::Unattributed::Stranger& stranger : told.strangers()) {
@@ -85,6 +87,13 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
         "{} packets hid their ports (IP protocol {}) from the gates on {} while a fault was about "
         "some ports or protocols; whether it was about them is not known",
         counted.packets, protocol, some_places(counted.places)));
+  }
+  if (tunnelled_.packets > 0) {
+    findings.inconclusive.push_back(fmt::format(
+        "{} packets that were to be impaired went through {}, where a tunnel hides their ports, or "
+        "whether it leads to nodes or to a hub; list the nodes' addresses in it as a network of the "
+        "cluster file, so that path probes show it, and let the fault be about all ports",
+        tunnelled_.packets, some_places(tunnelled_.places)));
   }
   const NodeIndex nodes(cluster);
   for (const auto& [name, packets] : to_many_) {
@@ -137,6 +146,20 @@ std::vector<std::string> UnattributedTraffic::lines() const {
         of_strangers_, fmt::join(names, ", ")));
   }
   return lines;
+}
+
+Findings assess_ungated(const Plan& plan, const std::set<std::pair<NodeId, std::string>>& ungated) {
+  std::vector<std::string> cards;
+  for (const auto& [node, card] : ungated) {
+    if (!plan.programmes[node].entries.empty()) cards.push_back(card);
+  }
+  Findings findings;
+  if (cards.empty()) return findings;
+  findings.inconclusive.push_back(fmt::format(
+      "no gate is on the cards that containers have of their own: {}; exempt these addresses in the "
+      "cluster file if no system needs them, or make each container a node with an agent",
+      join_first(std::move(cards), kPlacesShown)));
+  return findings;
 }
 
 }  // namespace zq

@@ -39,8 +39,14 @@ class UnattributedTraffic {
   std::map<std::uint32_t, Counted> unreadable_;   // by EtherType
   std::map<std::uint32_t, Counted> hidden_;       // by IP protocol
   std::map<std::string, std::uint64_t> to_many_;  // by the node that sent them
+  Counted tunnelled_;
   std::map<IpAddress, Counted> strangers_;
   std::uint64_t of_strangers_ = 0;
 };
+
+// Cards of containers on which no gate is, as Attribution::ungated has them, leave a fault of packets open if it is about
+// their node.
+[[nodiscard]] Findings assess_ungated(const Plan& plan,
+                                      const std::set<std::pair<NodeId, std::string>>& ungated);
 
 }  // namespace zq

@@ -61,7 +61,7 @@ class Frame {
  public:
   explicit Frame(std::string_view bytes) : bytes_(bytes) {}
 
-  // Tells whether the gate has to drop the packet; nothing if that depends on packets before it.
+  // Tells whether the gate has to drop the packet; nothing if that depends on packets before it, or inside it.
   std::optional<bool> is_dropped() {
     std::size_t at = 12;
     std::uint16_t type = u16(at);
@@ -108,22 +108,33 @@ class Frame {
   std::optional<bool> is_v4_dropped(std::size_t at) {
     if (!has(at, 20) || u8(at) >> 4 != 4) return false;
     const int to = group_v4(at + 16), from = group_v4(at + 12);
+    const Transport transport = find_transport(at + (u8(at) & 0xfU) * 4U, u8(at + 9), true);
+    if (to < 0 && may_be_envelope(transport)) return std::nullopt;
     if (to <= 0 || from > 0) return false;
     if (to == 1) return true;
-    if ((u16(at + 6) & 0x1fff) != 0) return std::nullopt;
-    return has_port(find_transport(at + (u8(at) & 0xfU) * 4U, u8(at + 9), true));
+    if ((u16(at + 6) & 0x1fff) != 0 || may_be_envelope(transport)) return std::nullopt;
+    return has_port(transport);
   }
 
   std::optional<bool> is_v6_dropped(std::size_t at) {
     if (!has(at, 40) || u8(at) >> 4 != 6) return false;
     const int to = group_v6(at + 24), from = group_v6(at + 8);
-    if (to <= 0 || from > 0) return false;
     const Transport transport = find_transport(at + 40, u8(at + 6), false);
+    if ((to < 0 || to == 2) && may_be_envelope(transport)) return std::nullopt;
+    if (to <= 0 || from > 0) return false;
     if (transport.of_later_fragment) return to == 1 ? std::optional(true) : std::nullopt;
     // Neighbours find each other through every fault.
     const bool finds = transport.protocol == IPPROTO_ICMPV6 && has(transport.at, 1) &&
                        u8(transport.at) >= 133 && u8(transport.at) <= 137;
     return !finds && (to == 1 || has_port(transport));
+  }
+
+  // Whether there is room for another packet inside, which may then decide.
+  [[nodiscard]] bool may_be_envelope(const Transport& transport) const {
+    const int protocol = transport.protocol;
+    if (protocol == IPPROTO_UDP) return has(transport.at + 8, 20);
+    return (protocol == IPPROTO_IPIP || protocol == IPPROTO_IPV6 || protocol == IPPROTO_GRE) &&
+           has(transport.at, 20);
   }
 
   [[nodiscard]] bool has_port(const Transport& transport) const {

@@ -16,6 +16,7 @@
 #include <bpf/bpf_helpers.h>
 // clang-format on
 
+#include "bpf/gate_backstop.h"
 #include "bpf/gate_book.h"
 #include "bpf/gate_chance.h"
 #include "bpf/gate_claim.h"
@@ -24,6 +25,7 @@
 #include "bpf/gate_maps.h"
 #include "bpf/gate_packet.h"
 #include "bpf/gate_probe.h"
+#include "bpf/gate_programme.h"
 #include "bpf/gate_segment.h"
 #include "bpf/gate_server.h"
 #include "bpf/gate_shared.h"
@@ -35,33 +37,6 @@
 #define FAMILY_V4 2  // AF_INET, of which BPF has no header
 
 char zq_license[] SEC("license") = "Dual BSD/GPL";
-
-static __always_inline void count_passed(struct zq_counter* counter, const struct __sk_buff* skb) {
-  counter->passed_packets += 1;
-  counter->passed_bytes += skb->len;
-}
-
-static __always_inline void count_exempted(int found, const struct __sk_buff* skb) {
-  const __u32 index = (__u32)found - 1;
-  struct zq_exempted* exempted = bpf_map_lookup_elem(&zq_exempted, &index);
-  if (!exempted) return;
-  exempted->packets += 1;
-  exempted->bytes += skb->len;
-}
-
-enum lease_state { LEASE_HELD, LEASE_NONE_YET, LEASE_LAPSED };
-
-static __always_inline enum lease_state read_lease(__u64 now) {
-  __u32 zero = 0;
-  volatile struct zq_lease* lease = bpf_map_lookup_elem(&zq_lease, &zero);
-  if (!lease) return LEASE_NONE_YET;
-  const __u64 until = lease->until_ns;
-  if (until == 0) return LEASE_NONE_YET;
-  // A packet that saw the lease run out says so for good: a renewal that was half way then finds
-  // the mark after its write.
-  if (now >= until) lease->lapsed = 1;
-  return lease->lapsed ? LEASE_LAPSED : LEASE_HELD;
-}
 
 // Tells the agent, which answers.
 __attribute__((noinline)) int tell_rejected(struct __sk_buff* skb, packet_ref lent,
@@ -98,16 +73,6 @@ __attribute__((noinline)) int tell_rejected(struct __sk_buff* skb, packet_ref le
   return 0;
 }
 
-static __always_inline void note_dropped(struct zq_evidence* evidence, struct zq_counter* counter,
-                                         const struct __sk_buff* skb, __u64 now) {
-  evidence->dropped_packets += 1;
-  evidence->dropped_bytes += skb->len;
-  if (evidence->first_dropped_mono_ns == 0) evidence->first_dropped_mono_ns = now;
-  evidence->last_dropped_mono_ns = now;
-  counter->dropped_packets += 1;
-  counter->dropped_bytes += skb->len;
-}
-
 // The copy comes through the gate again; its stamp says that it has been decided about.
 static __always_inline bool send_copy(struct __sk_buff* skb, __u32 direction, __u32 class_id) {
   const __u16 before = (__u16)skb->tc_index;
@@ -139,6 +104,7 @@ static __always_inline int impair(struct __sk_buff* skb, const struct packet* pa
     volatile struct zq_chance* chance = bpf_map_lookup_elem(&zq_chances, &key);
     if (!chance) return TC_ACT_UNSPEC;
     const __u32 gray = chance->gray;
+    if (gray != 0 && !entry->scoped) read_inside(skb, ref_of(packet), 0, direction);
     if (gray != 0 && in_gray_connection(packet, gray, entry, segment, evidence)) {
       evidence->gray_packets += 1;
       counter->lost_packets += 1;
@@ -238,6 +204,10 @@ static __always_inline int pass_copy(struct __sk_buff* skb) {
   return TC_ACT_UNSPEC;
 }
 
+static __always_inline __u16 routed_here(void) {
+  return ZQ_STAMP_ROUTED | (seen_here & ZQ_CLASS_MASK);
+}
+
 // The packet was sent by whoever has sent its envelope. Returns whether that is IPv4.
 static __always_inline bool take_sender(struct packet* packet,
                                         const struct bpf_xfrm_state* envelope) {
@@ -248,16 +218,6 @@ static __always_inline bool take_sender(struct packet* packet,
   }
   __builtin_memcpy(&packet->source, envelope->remote_ipv6, sizeof packet->source);
   return false;
-}
-
-// What is programmed for a direction and group, or NULL.
-static __always_inline const struct zq_programme_entry* find_entry(__u32 group,
-                                                                   const __u32 direction) {
-  if (!programmed[(group * ZQ_DIRECTIONS + direction) % ZQ_PROGRAMMED]) return NULL;
-  __u32 zero = 0;
-  void* programme = bpf_map_lookup_elem(&zq_programme, &zero);
-  const struct zq_programme_key key = {.direction = direction, .group = group};
-  return programme ? bpf_map_lookup_elem(programme, &key) : NULL;
 }
 
 // Whether a cut hides from the node that somebody on its other side has an address.
@@ -289,7 +249,10 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   }
   if (!parsed) return TC_ACT_UNSPEC;
   const bool peer_v4 = envelope ? take_sender(packet, envelope) : packet->v4;
-  const __u32 peer_place = find_place(egress ? &packet->destination : &packet->source, peer_v4);
+  __u32 peer_place = find_place(egress ? &packet->destination : &packet->source, peer_v4);
+  if (peer_place == NO_GROUP && !transit_zones && packet->protocol != IPPROTO_TCP) {
+    peer_place = find_relayed(skb, ref_of(packet), direction);
+  }
   if (peer_place == NO_GROUP) {
     if (first_pass && !transit_zones) {
       count_stranger(skb, ref_of(packet), direction);
@@ -315,6 +278,10 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   if (!counter) return TC_ACT_UNSPEC;
   if (!transit_zones && local != NO_GROUP && local != own_group) {
     if (first_pass) counter->transit_packets += 1;
+    // A neighbour sends by this node, and has impaired the packet already.
+    if (!egress && group == own_group && role_of_device(skb) == ZQ_FROM_OUTSIDE) {
+      skb->tc_index = routed_here();
+    }
     return TC_ACT_UNSPEC;
   }
   if (probe_port != 0) count_probe(skb, ref_of(packet), direction);
@@ -344,7 +311,10 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
     count_hidden(skb, ref_of(packet));
   }
   if (found != NO_SEGMENT) {
-    return treat(skb, packet, entry, segment_at(entry, found), counter, transport, now, direction);
+    const struct zq_segment* segment = segment_at(entry, found);
+    if (!egress || segment->treatment != ZQ_IMPAIR || skb->tc_index != routed_here()) {
+      return treat(skb, packet, entry, segment, counter, transport, now, direction);
+    }
   }
   if (entry->noted) note_passage(entry, transport, now);
   count_passed(counter, skb);
@@ -356,12 +326,15 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
 static __always_inline int conclude(struct __sk_buff* skb, int decision, const __u32 direction) {
   if (decision == TC_ACT_STOLEN) return bpf_redirect(0, 0);
   if (stamp_of(skb) == ZQ_STAMP_QUEUE) return queue_up(skb, direction);
-  if (direction == ZQ_INGRESS && knows_ipsec) skb->tc_index = seen_here;
+  const bool is_routed = skb->tc_index == routed_here();
+  if (direction == ZQ_EGRESS && is_routed) skb->tc_index = 0;
+  if (direction == ZQ_INGRESS && !is_routed && knows_ipsec) skb->tc_index = seen_here;
   return TC_ACT_UNSPEC;
 }
 
 SEC("tc")
 int zq_gate_egress(struct __sk_buff* skb) {
+  if (is_backstop(skb)) return stop_in_tunnel(skb, ZQ_EGRESS);
   const __u32 mark = skb->mark;
   if (mark == ZQ_REPLY_MARK) {
     skb->mark = 0;
@@ -384,6 +357,7 @@ int zq_gate_egress(struct __sk_buff* skb) {
 
 SEC("tc")
 int zq_gate_ingress(struct __sk_buff* skb) {
+  if (is_backstop(skb)) return stop_in_tunnel(skb, ZQ_INGRESS);
   const __u32 mark = skb->mark;
   __u32 held = FIRST_PASS;
   if ((mark & ~ZQ_CLASS_MASK) == ZQ_LINE_MARK) {
@@ -399,7 +373,8 @@ int zq_gate_ingress(struct __sk_buff* skb) {
   const __u32 stamp = stamp_of(skb);
   if (stamp == ZQ_STAMP_COPY) return conclude(skb, pass_copy(skb), ZQ_INGRESS);
   // Between namespaces a stamp survives; a neighbour's means nothing here.
-  if (stamp == ZQ_STAMP_QUEUE || stamp == ZQ_STAMP_HELD) skb->tc_index = 0;
+  if (stamp == ZQ_STAMP_QUEUE || stamp == ZQ_STAMP_HELD || stamp == ZQ_STAMP_ROUTED)
+    skb->tc_index = 0;
   return conclude(skb, decide(skb, ZQ_INGRESS, held, unwrapped ? &envelope : NULL), ZQ_INGRESS);
 }
 

@@ -85,10 +85,11 @@ static __always_inline bool loses(volatile struct zq_chance* chance) {
   return false;
 }
 
-// The packet's transport header has been read.
+// The packet's transport header has been read. That of an envelope which has been opened is the connection inside.
 __attribute__((noinline)) int connection_number(packet_ref lent) {
   const struct packet* packet = packet_at(lent);
   if (!packet) return 0;
+  if (packet->inside == IP_INSIDE) return (int)packet->connection;
   const __u32 from = packet->has_ports ? bpf_ntohs(packet->port[0]) : 0;
   const __u32 to = packet->has_ports ? bpf_ntohs(packet->port[1]) : 0;
   return (int)zq_flow_hash(flow_seed, packet->protocol,
@@ -102,6 +103,7 @@ static __always_inline bool in_gray_connection(const struct packet* packet, __u3
                                                const struct zq_programme_entry* entry,
                                                const struct zq_segment* segment,
                                                struct zq_evidence* evidence) {
+  if (packet->inside == NO_IP_INSIDE) return false;
   if (!packet->has_ports && (packet->truncated || carries_ports(packet->protocol))) return false;
   struct zq_connection connection = {.load = entry->load, .evidence = segment->evidence};
   connection.number = (__u32)connection_number(ref_of(packet));

@@ -30,6 +30,7 @@ volatile __u64 doubted_since_ns = 0;
 volatile __u16 probe_port = 0;  // of path probes, as the wire has it, while they are counted
 // By the end of the index in zq_counters: whether the programme may have an entry for it. Most packets need not look.
 volatile __u8 programmed[ZQ_PROGRAMMED] = {};
+volatile __u8 has_backstops = 0;
 // Rejected packets of which no event could be made.
 volatile __u64 rejects_unheard = 0;
 
@@ -135,7 +136,9 @@ struct zq_first_fragment {
   __u16 port[2]; /* as the wire has them */
   __u8 protocol;
   __u8 has_ports;
-  __u16 reserved;
+  __u8 inside; /* as in struct packet */
+  __u8 reserved;
+  __u32 connection;
 };
 struct {
   __uint(type, BPF_MAP_TYPE_LRU_HASH);
@@ -160,6 +163,15 @@ struct {
   __type(key, __u32);
   __type(value, struct zq_unattributed);
 } zq_unattributed SEC(".maps");
+
+// The key is the device's index, the value a zq_role.
+struct {
+  __uint(type, BPF_MAP_TYPE_HASH);
+  __uint(map_flags, BPF_F_NO_PREALLOC);
+  __uint(max_entries, 1);
+  __type(key, __u32);
+  __type(value, __u32);
+} zq_roles SEC(".maps");
 
 // Packets from and to addresses that no node has.
 struct {

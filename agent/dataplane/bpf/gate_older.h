@@ -4,38 +4,36 @@
  *
  * The verifier looks at a global function once, and not at every call and for each state there; only so does the gate
  * stay within its limit. So in that build the argument is copied into a map of the CPU, and the function gets the
- * index. ZQ_LENDABLE(T, SLOTS) defines for `struct T`:
+ * index. ZQ_LENDABLE(T) defines for `struct T`:
  *   T_ref                  what a global function takes for a pointer
- *   lend_T(pointer, slot)  makes one; it is good until the slot is lent again
+ *   lend_T(pointer)        makes one; it is good until the next is made
  *   T_at(ref)              the pointer again, which the verifier wants to be checked for NULL */
 #pragma once
 
 #ifdef ZQ_OLDER_KERNEL
 
-#define ZQ_LENDABLE(T, SLOTS)                                                  \
-  typedef __u32 T##_ref;                                                       \
-  struct {                                                                     \
-    __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);                                   \
-    __uint(max_entries, SLOTS);                                                \
-    __type(key, __u32);                                                        \
-    __type(value, struct T);                                                   \
-  } lent_##T SEC(".maps");                                                     \
-  static __always_inline T##_ref lend_##T(const struct T* value, __u32 slot) { \
-    const __u32 key = slot;                                                    \
-    bpf_map_update_elem(&lent_##T, &key, value, BPF_ANY);                      \
-    return slot;                                                               \
-  }                                                                            \
-  static __always_inline struct T* T##_at(T##_ref slot) {                      \
-    return bpf_map_lookup_elem(&lent_##T, &slot);                              \
+#define ZQ_LENDABLE(T)                                             \
+  typedef __u32 T##_ref;                                           \
+  struct {                                                         \
+    __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);                       \
+    __uint(max_entries, 1);                                        \
+    __type(key, __u32);                                            \
+    __type(value, struct T);                                       \
+  } lent_##T SEC(".maps");                                         \
+  static __always_inline T##_ref lend_##T(const struct T* value) { \
+    const __u32 key = 0;                                           \
+    bpf_map_update_elem(&lent_##T, &key, value, BPF_ANY);          \
+    return key;                                                    \
+  }                                                                \
+  static __always_inline struct T* T##_at(T##_ref slot) {          \
+    return bpf_map_lookup_elem(&lent_##T, &slot);                  \
   }
 
 #else
 
-#define ZQ_LENDABLE(T, SLOTS)                                                  \
-  typedef struct T* T##_ref;                                                   \
-  static __always_inline T##_ref lend_##T(const struct T* value, __u32 slot) { \
-    return (struct T*)value;                                                   \
-  }                                                                            \
+#define ZQ_LENDABLE(T)                                                                        \
+  typedef struct T* T##_ref;                                                                  \
+  static __always_inline T##_ref lend_##T(const struct T* value) { return (struct T*)value; } \
   static __always_inline struct T* T##_at(T##_ref ref) { return ref; }
 
 #endif

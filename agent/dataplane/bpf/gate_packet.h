@@ -3,7 +3,6 @@
 #pragma once
 
 #include "bpf/gate_maps.h"
-#include "bpf/gate_older.h"
 
 #define MAX_VLAN_TAGS 2
 #define MAX_EXTENSION_HEADERS 6
@@ -16,6 +15,8 @@
 #define IPV6_OFFSET 0xfff8
 #define PORT_ESP_IN_UDP 4500
 
+enum inside { NOTHING_INSIDE, IP_INSIDE, NO_IP_INSIDE };
+
 struct packet {
   struct zq_address source;
   struct zq_address destination;
@@ -23,6 +24,7 @@ struct packet {
   __u32 header;          // offset of the IP header
   __u32 payload;         // offset of what follows it
   __u32 identification;  // of a datagram in fragments
+  __u32 connection;      // number of that of the packet inside, see `inside`
   __u8 protocol;
   __u8 series;  // IPv4: the protocol in the header, each of which numbers its datagrams by itself
   bool v4;
@@ -36,32 +38,57 @@ struct packet {
   bool neighbour_discovery;
   bool has_ports;
   // These describe what is inside a tunnel, see gate_tunnel.h:
+  __u8 inside;    // enum inside
   bool sealed;    // what is in it cannot be read
   __u8 exempt;    // what is in it is exempt: as find_exemption()
-  __u8 role;      // see begin_packet()
+  __u8 role;      // enum packet_role
   __u16 port[2];  // source, destination; as the wire has them
 };
 
 // A CPU reads one packet of each role at a time. The only one that comes between is a duplicate: nothing of its
 // original may be looked at after send_copy().
 enum packet_role { DECIDED, INSIDE, QUEUED, PACKET_ROLES };
-ZQ_LENDABLE(packet, PACKET_ROLES)
+struct {
+  __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+  __uint(max_entries, PACKET_ROLES);
+  __type(key, __u32);
+  __type(value, struct packet);
+} zq_packets SEC(".maps");
 
-#ifdef ZQ_OLDER_KERNEL
-// Returns where the packet is to be read into, which begins as `blank`; or NULL, for the verifier's sake.
-static __always_inline struct packet* begin_packet(const struct packet* blank,
-                                                   enum packet_role role) {
-  struct packet* packet = packet_at(role);
+static __always_inline void copy_packet(struct packet* to, const struct packet* from) {
+  const __u8 role = to->role;
+  *to = *from;
+  to->role = role;
+}
+
+// Returns a copy that is not on the stack, which has no room for two. The verifier wants it to be checked for NULL.
+static __always_inline struct packet* keep_packet(const struct packet* from, const __u32 role) {
+  struct packet* packet = bpf_map_lookup_elem(&zq_packets, &role);
   if (!packet) return NULL;
-  *packet = *blank;
-  packet->role = role;
+  *packet = *from;
+  packet->role = (__u8)role;
   return packet;
 }
+
+// As ZQ_LENDABLE, without a copy for each call. begin_packet() returns where a packet is to be read into.
+#ifdef ZQ_OLDER_KERNEL
+typedef __u32 packet_ref;
+#define begin_packet(blank, role) keep_packet(blank, role)
 #define ref_of(packet) ((packet)->role)
+#define packet_at(ref) ((struct packet*)bpf_map_lookup_elem(&zq_packets, &(__u32){ref}))
 #else
+typedef struct packet* packet_ref;
 #define begin_packet(blank, role) (blank)
-#define ref_of(packet) lend_packet(packet, 0)
+#define ref_of(pointer) ((struct packet*)(pointer))
+#define packet_at(ref) (ref)
 #endif
+
+// 0, or a zq_role.
+static __always_inline __u32 role_of_device(const struct __sk_buff* skb) {
+  const __u32 device = skb->ifindex;
+  const __u32* role = bpf_map_lookup_elem(&zq_roles, &device);
+  return role ? *role : 0;
+}
 
 static __always_inline __u32 stamp_of(const struct __sk_buff* skb) {
   return skb->tc_index & ZQ_STAMP_MASK;
@@ -176,7 +203,9 @@ static __always_inline void remember_first_fragment(const struct packet* packet)
   const struct zq_datagram datagram = datagram_of(packet);
   const struct zq_first_fragment first = {.port = {packet->port[0], packet->port[1]},
                                           .protocol = packet->protocol,
-                                          .has_ports = packet->has_ports};
+                                          .has_ports = packet->has_ports,
+                                          .inside = packet->inside,
+                                          .connection = packet->connection};
   bpf_map_update_elem(&zq_fragments, &datagram, &first, BPF_ANY);
 }
 
@@ -189,6 +218,8 @@ static __always_inline void follow_first_fragment(struct packet* packet) {
   packet->port[1] = first->port[1];
   packet->protocol = first->protocol;
   packet->has_ports = first->has_ports;
+  packet->inside = first->inside;
+  packet->connection = first->connection;
 }
 
 static __always_inline bool carries_ports(__u8 protocol) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "bpf/gate_maps.h"
+#include "bpf/gate_older.h"
 #include "bpf/gate_packet.h"
 
 #define NO_SEGMENT 0xffffffffU
@@ -30,7 +31,7 @@ static __always_inline __u64 transport_word(const struct packet* packet, __u64 n
   return word;
 }
 
-ZQ_LENDABLE(zq_segment, 1)
+ZQ_LENDABLE(zq_segment)
 
 __attribute__((noinline)) int zq_matches(zq_segment_ref lent, __u64 transport) {
   const struct zq_segment* segment = zq_segment_at(lent);
@@ -79,7 +80,7 @@ struct search {
 // SEARCH(step, search) calls `step` for each segment until it returns 1; SEARCH_STEP(step) has to follow its definition.
 #ifdef ZQ_OLDER_KERNEL
 // The verifier follows every turn of the loop, so there is only one of each.
-ZQ_LENDABLE(zq_programme_entry, 1)
+ZQ_LENDABLE(zq_programme_entry)
 #define SEARCH_STEP(step)                                                                    \
   __attribute__((noinline)) __u32 step##_in_turn(__u64 transport, __u64 now, __u32 class_id, \
                                                  __u32 to_many, __u32 encrypted) {           \
@@ -96,7 +97,7 @@ ZQ_LENDABLE(zq_programme_entry, 1)
     return search.found;                                                                     \
   }
 #define SEARCH(step, search)                                                                   \
-  lend_zq_programme_entry(search.entry, 0);                                                    \
+  lend_zq_programme_entry(search.entry);                                                       \
   search.found = step##_in_turn(search.transport, search.now, search.class_id, search.to_many, \
                                 search.encrypted)
 #else
@@ -109,7 +110,7 @@ static long look_for_match(__u32 index, struct search* search) {
   const struct zq_segment* segment = segment_at(search->entry, index);
   if (!in_force(segment, search->now)) return 0;
   if (segment->to_many && !search->to_many) return 0;
-  if (segment->scoped && !zq_matches(lend_zq_segment(segment, 0), search->transport)) return 0;
+  if (segment->scoped && !zq_matches(lend_zq_segment(segment), search->transport)) return 0;
   search->found = index;
   return 1;
 }
@@ -191,7 +192,7 @@ static long note_at(__u32 index, struct search* search) {
   const bool before = now < segment->from && now >= segment->note_from;
   const bool after = now >= segment->until && now < segment->note_until;
   if (!before && !after) return 0;
-  if (segment->scoped && !zq_matches(lend_zq_segment(segment, 0), search->transport)) return 0;
+  if (segment->scoped && !zq_matches(lend_zq_segment(segment), search->transport)) return 0;
   struct zq_evidence* evidence = find_evidence(search->entry, segment);
   if (!evidence) return 0;
   if (before) {

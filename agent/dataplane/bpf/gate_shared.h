@@ -25,6 +25,8 @@
 #define ZQ_STAMP_SEEN 0xb000U  /* let in; instead of a class there is a number of the gate's */
 #define ZQ_STAMP_TIMED 0xb400U /* in a lane until its time comes; then it is HELD or QUEUE: */
 #define ZQ_STAMP_TIMED_IN 0xb800U
+#define ZQ_STAMP_ROUTED \
+  0xbc00U /* as SEEN, and only passes through: its sender's gate has decided */
 #define ZQ_CLASS_MASK 0x03ffU
 /* The lanes' root qdisc. Not 1:, which others use: HTB takes a packet's priority for a class where
  * the major numbers agree. */
@@ -259,6 +261,14 @@ struct zq_unattributed {
   __u64 stranger_packets;
   __u64 hidden_packets;
   __u64 hidden_protocol; /* IPPROTO_* of one of them */
+  __u64 tunnelled_packets;
+};
+
+/* What is special about one of the gate's devices. */
+enum zq_role {
+  ZQ_FROM_OUTSIDE = 1,   /* see Uplink::from_outside */
+  ZQ_BACKSTOP = 2,       /* see gate_backstop.h */
+  ZQ_PROBED_BACKSTOP = 3 /* and path probes go through it */
 };
 
 /* An address that no node has, and the uplink that its packets passed. */

@@ -71,6 +71,7 @@ struct Gate::Impl {
   UniqueFd netns;
   std::uint64_t netns_inode = 0;
   std::vector<Uplink> uplinks;
+  std::vector<Uplink> backstops;
   bool by_tcx = false;
   std::unique_ptr<Hold> hold;  // none = detached
 };
@@ -207,6 +208,13 @@ Status Gate::add_uplink(const Uplink& uplink) {
   return {};
 }
 
+Status Gate::add_backstop(const Backstop& backstop) {
+  ZQ_CHECK(impl_->object.add_backstop(backstop));
+  ZQ_CHECK(impl_->hold->add({backstop.tunnel}));
+  impl_->backstops.push_back(backstop.tunnel);
+  return {};
+}
+
 Result<bool> Gate::renew_lease(Nanos length) {
   if (length <= Nanos::zero()) {
     return fail(ErrorCode::kInput, "a lease of {} ns is none", length.count());
@@ -234,7 +242,9 @@ void Gate::count_probes(std::uint16_t port) { impl_->object.count_probes(port); 
 Result<std::vector<ProbeCount>> Gate::probe_counts() const { return impl_->object.probe_counts(); }
 Result<std::vector<WindowEvidence>> Gate::evidence() const { return impl_->programme.evidence(); }
 Result<std::vector<UnattributedPackets>> Gate::unattributed() const {
-  return impl_->object.unattributed(impl_->uplinks);
+  std::vector<Uplink> devices = impl_->uplinks;
+  devices.insert(devices.end(), impl_->backstops.begin(), impl_->backstops.end());
+  return impl_->object.unattributed(devices);
 }
 Result<std::vector<Sighting>> Gate::sightings() const { return impl_->object.sightings(); }
 Result<std::vector<zq_exempted>> Gate::exempted() const { return impl_->object.exempted(); }

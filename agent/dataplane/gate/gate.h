@@ -115,6 +115,9 @@ class Gate {
   // where the delay line is at work, which serves those only that were there when it began.
   Status add_uplink(const Uplink& uplink);
 
+  // The same for a tunnel on which it only drops.
+  Status add_backstop(const Backstop& backstop);
+
   // Moves the lease to now + length, unless it has lapsed since the first renewal: then it stays
   // lapsed for the life of the gate and the answer is false. Checked and written inside the kernel,
   // so that a process stopped half way cannot revive it.
@@ -129,7 +132,7 @@ class Gate {
 
   [[nodiscard]] Result<std::vector<GateCounter>> counters() const;
   [[nodiscard]] Result<std::vector<WindowEvidence>> evidence() const;
-  // One for each uplink, in their order, and each door that was added.
+  // One for each uplink, in their order, each that was added, and each backstop.
   [[nodiscard]] Result<std::vector<UnattributedPackets>> unattributed() const;
   // Since attach(), the last thousand or so.
   [[nodiscard]] Result<std::vector<Sighting>> sightings() const;

@@ -102,6 +102,17 @@ Status fill_tails(const ::gate& skeleton) {
   return {};
 }
 
+Status set_role(const ::gate& skeleton, const Uplink& device, zq_role role) {
+  return fill_map(bpf_map__fd(skeleton.maps.zq_roles), "zq_roles", std::vector{device.index},
+                  std::vector<std::uint32_t>{role});
+}
+
+Status begin_counts(const ::gate& skeleton, const Uplink& device) {
+  ZQ_TRY(const std::size_t cpus, possible_cpus());
+  return fill_map(bpf_map__fd(skeleton.maps.zq_unattributed), "zq_unattributed",
+                  std::vector{device.index}, std::vector<zq_unattributed>(cpus));
+}
+
 // Over all CPUs.
 UnattributedPackets sum_up(const std::vector<zq_unattributed>& values) {
   UnattributedPackets sum{};
@@ -110,6 +121,7 @@ UnattributedPackets sum_up(const std::vector<zq_unattributed>& values) {
     sum.unreadable_protocol = std::max(sum.unreadable_protocol, value.unreadable_protocol);
     sum.group_packets += value.group_packets;
     sum.stranger_packets += value.stranger_packets;
+    sum.tunnelled_packets += value.tunnelled_packets;
     sum.hidden_packets += value.hidden_packets;
     sum.hidden_protocol = std::max(sum.hidden_protocol, value.hidden_protocol);
   }
@@ -181,6 +193,7 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   set_size(skeleton->maps.zq_transit, config.transit.groups.size());
   set_size(skeleton->maps.zq_counters, std::size_t{config.groups} * ZQ_DIRECTIONS);
   set_size(skeleton->maps.zq_unattributed, config.uplinks.size() + kLaterUplinks);
+  set_size(skeleton->maps.zq_roles, config.uplinks.size() + kLaterUplinks);
   ZQ_CHECK(load_skeleton(*skeleton));
   ZQ_TRY(object.book4_,
          BookTree::fill(bpf_map__fd(skeleton->maps.zq_book4), nodes, std::move(book.v4)));
@@ -218,9 +231,15 @@ Status GateObject::change_book(const BookChange& change) {
 
 Status GateObject::add_uplink(const Uplink& uplink, std::size_t slot) const {
   if (slot < ZQ_MAX_UPLINKS) skeleton_->bss->uplink_slot[slot] = uplink.index;
-  ZQ_TRY(const std::size_t cpus, possible_cpus());
-  return fill_map(bpf_map__fd(skeleton_->maps.zq_unattributed), "zq_unattributed",
-                  std::vector{uplink.index}, std::vector<zq_unattributed>(cpus));
+  if (uplink.from_outside) ZQ_CHECK(set_role(*skeleton_, uplink, ZQ_FROM_OUTSIDE));
+  return begin_counts(*skeleton_, uplink);
+}
+
+Status GateObject::add_backstop(const Backstop& backstop) const {
+  ZQ_CHECK(
+      set_role(*skeleton_, backstop.tunnel, backstop.is_probed ? ZQ_PROBED_BACKSTOP : ZQ_BACKSTOP));
+  skeleton_->bss->has_backstops = 1;
+  return begin_counts(*skeleton_, backstop.tunnel);
 }
 
 int GateObject::program_fd(Direction direction) const {

@@ -30,6 +30,7 @@ class GateObject {
   Status change_book(const BookChange& change);  // as Gate::change_book()
   // For one more device of the gate. `slot`: its place among them.
   Status add_uplink(const Uplink& uplink, std::size_t slot) const;
+  Status add_backstop(const Backstop& backstop) const;
 
   [[nodiscard]] int program_fd(Direction direction) const;
   // Another program that does the same: a hook takes none twice.

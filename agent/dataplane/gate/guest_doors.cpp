@@ -16,6 +16,7 @@
 #include "agent/dataplane/gate/placement.h"
 #include "agent/dataplane/netlink/addresses.h"
 #include "agent/dataplane/netlink/links.h"
+#include "agent/os/clocks.h"
 #include "agent/os/socket_address.h"
 #include "agent/os/unique_fd.h"
 
@@ -27,6 +28,8 @@ constexpr Nanos kLookEach = std::chrono::milliseconds(20);
 constexpr std::uint16_t kDiscardPort = 9;
 // The kernel begins to forget neighbours of others when it knows more than this (gc_thresh1).
 constexpr std::size_t kAskedAtOnce = 100;
+// Routes may be many, and change all the time: to follow them takes one part in so many of a processor at most.
+constexpr int kWatchShare = 20;
 
 using Mac = std::vector<std::uint8_t>;
 
@@ -173,6 +176,14 @@ Uplink door_at(const std::vector<Link>& links, unsigned port) {
   return {.device = find_link(links, port)->name, .index = port, .is_door = true, .may_go = true};
 }
 
+Result<Surroundings> list_links_and_routes() {
+  ZQ_TRY(auto socket, NetlinkSocket::open());
+  Surroundings around;
+  ZQ_TRY(around.links, list_links(socket));
+  ZQ_TRY(around.routes, list_routes(socket));
+  return around;
+}
+
 }  // namespace
 
 Result<std::map<IpAddress, Uplink>> find_guest_nodes(const std::vector<Uplink>& uplinks,
@@ -216,39 +227,47 @@ Result<std::vector<Uplink>> find_guest_doors(const std::vector<Uplink>& uplinks,
 }
 
 Result<DeviceWatch> DeviceWatch::open(const std::vector<Uplink>& uplinks) {
-  ZQ_TRY(auto notices, Notices::open(RTMGRP_LINK));
+  ZQ_TRY(auto notices, Notices::open(RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE));
   DeviceWatch watch(std::move(notices));
   for (const Uplink& uplink : uplinks) {
     if (!uplink.is_door) watch.gates_.insert(uplink.index);
     watch.has_guests_ = watch.has_guests_ || uplink.is_door;
     watch.known_.insert(uplink.index);
   }
-  if (!watch.has_guests_) return watch;
-  ZQ_TRY(auto socket, NetlinkSocket::open());
-  ZQ_TRY(const auto links, list_links(socket));
-  watch.known_.merge(find_doors(links, watch.gates_));
+  ZQ_TRY(const Surroundings around, list_links_and_routes());
+  watch.known_.merge(place_backstops(around, watch.gates_));
+  if (watch.has_guests_) watch.known_.merge(find_doors(around.links, watch.gates_));
   return watch;
 }
 
-Result<std::vector<Uplink>> DeviceWatch::look() {
+Result<DeviceWatch::Fresh> DeviceWatch::look() {
   ZQ_TRY(const bool told, notices_.any());
-  if (!told && has_looked_) return std::vector<Uplink>{};
-  has_looked_ = true;  // cards may have come while the gate was made
-  return take_new();
+  changed_ = changed_ || told;
+  if (!changed_ || mono_now() < look_at_) return Fresh{};
+  changed_ = false;
+  const Nanos before = thread_cpu_time();
+  auto fresh = take_new();
+  look_at_ = mono_now() + kWatchShare * (thread_cpu_time() - before);
+  return fresh;
 }
 
-Result<std::vector<Uplink>> DeviceWatch::take_new() {
-  ZQ_TRY(auto socket, NetlinkSocket::open());
-  ZQ_TRY(const auto links, list_links(socket));
-  std::vector<Uplink> fresh;
-  for (const unsigned card : find_cards(links)) {
+Result<DeviceWatch::Fresh> DeviceWatch::take_new() {
+  ZQ_TRY(const Surroundings around, list_links_and_routes());
+  const auto uplink_at = [&](unsigned index) {
+    return Uplink{.device = find_link(around.links, index)->name, .index = index, .may_go = true};
+  };
+  Fresh fresh;
+  for (const unsigned card : find_ways_out(around)) {
     if (!known_.insert(card).second) continue;
-    fresh.push_back({.device = find_link(links, card)->name, .index = card, .may_go = true});
+    fresh.uplinks.push_back(uplink_at(card));
     gates_.insert(card);
   }
+  for (const unsigned tunnel : place_backstops(around, gates_)) {
+    if (known_.insert(tunnel).second) fresh.backstops.push_back({uplink_at(tunnel)});
+  }
   if (!has_guests_) return fresh;
-  for (const unsigned port : find_doors(links, gates_)) {
-    if (known_.insert(port).second) fresh.push_back(door_at(links, port));
+  for (const unsigned port : find_doors(around.links, gates_)) {
+    if (known_.insert(port).second) fresh.uplinks.push_back(door_at(around.links, port));
   }
   return fresh;
 }

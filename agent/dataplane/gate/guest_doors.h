@@ -9,6 +9,7 @@
 
 #include "agent/base/error.h"
 #include "agent/base/ip.h"
+#include "agent/base/time.h"
 #include "agent/dataplane/gate/uplink.h"
 #include "agent/dataplane/netlink/notices.h"
 
@@ -24,27 +25,34 @@ Result<std::vector<Uplink>> find_guest_doors(const std::vector<Uplink>& uplinks,
                                              const std::vector<IpAddress>& nodes);
 
 // Notices devices that came later and need a gate too:
-//   - cards, as clouds plug them in for the addresses of new containers;
+//   - cards, as clouds plug them in for the addresses of new containers, and further veth of a node that is one;
+//   - tunnels that need a backstop;
 //   - where nodes are guests, ports of such bridges: a guest that starts again has another one. Who is behind it shows
 //     later than a fault must reach him, so each gets a gate; that of a container of this node's own has nothing to
 //     treat there.
 class DeviceWatch {
  public:
+  struct Fresh {
+    std::vector<Uplink> uplinks;
+    std::vector<Backstop> backstops;
+  };
+
   // `uplinks`: all devices with a gate. In the calling thread's network namespace; so is look().
   static Result<DeviceWatch> open(const std::vector<Uplink>& uplinks);
 
   // Tells those that came since the last call.
-  [[nodiscard]] Result<std::vector<Uplink>> look();
+  [[nodiscard]] Result<Fresh> look();
 
  private:
   explicit DeviceWatch(Notices notices) : notices_(std::move(notices)) {}
-  [[nodiscard]] Result<std::vector<Uplink>> take_new();
+  [[nodiscard]] Result<Fresh> take_new();
 
   Notices notices_;
   std::set<unsigned> gates_;  // but those of doors
   std::set<unsigned> known_;
   bool has_guests_ = false;
-  bool has_looked_ = false;
+  bool changed_ = true;  // cards may have come while the gate was made
+  MonoTime look_at_{};   // not before
 };
 
 }  // namespace zq

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <string_view>
+#include <utility>
 
 #include "agent/base/list.h"
 
@@ -26,6 +27,9 @@ constexpr std::string_view kMasterKinds[] = {"bridge", "bond",        "team",  "
 constexpr std::string_view kTunnelKinds[] = {
     "vxlan", "geneve", "gre", "gretap", "erspan", "ip6gre", "ip6gretap", "ip6erspan", "ipip",
     "sit",   "ip6tnl", "vti", "vti6",   "xfrm",   "tun",    "wireguard", "bareudp",   "gtp"};
+// The gate on a card reads what is inside the packets of these: bpf/gate_tunnel.h.
+constexpr std::string_view kReadableKinds[] = {"vxlan",     "geneve", "gre", "gretap", "ip6gre",
+                                               "ip6gretap", "ipip",   "sit", "ip6tnl"};
 // The device below sees no IP packets of theirs: MACsec encrypts, and a partition of InfiniBand
 // does not pass through its parent at all.
 constexpr std::string_view kApartKinds[] = {"macsec", "ipoib"};
@@ -55,12 +59,27 @@ class Placement {
     return gated_;
   }
 
-  [[nodiscard]] std::set<unsigned> cards() const {
-    std::set<unsigned> cards;
-    for (const auto& [index, device] : devices_) {
-      if (device.nature == Nature::kCard) cards.insert(index);
+  std::set<unsigned> ways_out() {
+    gated_ = cards();
+    if (gated_.empty()) return select(routed().cards, Nature::kDoor);
+    place_on_ways();
+    return gated_;
+  }
+
+  [[nodiscard]] std::set<unsigned> backstops(const std::set<unsigned>& gates) const {
+    std::set<unsigned> used;
+    for (const unsigned way : around_.ways) used.merge(bottoms_of(way));
+    // Addresses of nodes may come to lie behind any. A tap that leads to none is a virtual machine's.
+    for (const Route& route : around_.routes) {
+      const Link* const link = find_link(around_.links, route.device);
+      if (link != nullptr && link->framing == Framing::kBare) used.insert(route.device);
     }
-    return cards;
+    std::set<unsigned> tunnels = select(used, Nature::kTunnel);
+    std::erase_if(tunnels, [&](unsigned tunnel) {
+      const Link& link = *devices_.at(tunnel).link;
+      return gates.contains(tunnel) || is_readable(link) || leads_to_node(link);
+    });
+    return tunnels;
   }
 
   [[nodiscard]] WayOut way_out(const std::set<unsigned>& gates, unsigned device) const {
@@ -79,6 +98,19 @@ class Placement {
     Nature nature = Nature::kSilent;
     std::vector<unsigned> members;
   };
+
+  [[nodiscard]] std::set<unsigned> cards() const {
+    std::set<unsigned> cards;
+    for (const auto& [index, device] : devices_) {
+      if (device.nature == Nature::kCard) cards.insert(index);
+    }
+    return cards;
+  }
+  static bool is_readable(const Link& tunnel) { return contains(kReadableKinds, tunnel.kind); }
+  [[nodiscard]] bool leads_to_node(const Link& tunnel) const {
+    return std::ranges::any_of(tunnel.far_ends,
+                               [&](const IpAddress& end) { return around_.nodes.contains(end); });
+  }
 
   static Nature nature_of(const Device& device) {
     const Link& link = *device.link;
@@ -142,14 +174,12 @@ class Placement {
     return std::ranges::any_of(devices, [&](unsigned device) { return gated_.contains(device); });
   }
 
-  // A tunnel to a hub that is no node: to the card both ends are strangers, the tunnel knows them.
+  // A tunnel to a hub that is no node, which the card cannot read: to it the far end is a stranger.
   void place_on_relayed_tunnels() {
     for (const auto& [index, device] : devices_) {
-      const auto& ends = device.link->far_ends;
-      if (device.nature != Nature::kTunnel || ends.empty()) continue;
-      const bool to_node = std::ranges::any_of(
-          ends, [&](const IpAddress& end) { return around_.nodes.contains(end); });
-      if (!to_node) gated_.insert(index);
+      const Link& link = *device.link;
+      if (device.nature != Nature::kTunnel || link.far_ends.empty()) continue;
+      if (!is_readable(link) && !leads_to_node(link)) gated_.insert(index);
     }
   }
 
@@ -173,23 +203,30 @@ class Placement {
   }
 
   // In a container nothing tells its own cards from the doors of containers inside, but that it has
-  // routes to those who live there, and no gateway. Any other door gets a gate: should only guests be
-  // behind it, no packet of another node passes it.
-  void place_on_other_doors() {
-    std::set<unsigned> guests;
-    std::set<unsigned> cards;
+  // routes to those who live there, and no gateway. These are the bottoms that routes take for either.
+  struct Routed {
+    std::set<unsigned> cards, guests;
+  };
+  [[nodiscard]] Routed routed() const {
+    std::set<std::pair<unsigned, bool>> devices;  // and whether guests are behind it
     for (const Route& route : around_.routes) {
       if (!devices_.contains(route.device)) continue;
       const bool joined = !devices_.at(base_of(route.device)).members.empty();
-      (joined || route.one_host ? guests : cards).insert(route.device);
+      devices.emplace(route.device, joined || route.one_host);
     }
-    std::set<unsigned> inside;
-    for (const unsigned device : guests) inside.merge(bottoms_of(device));
-    for (const unsigned device : cards) {
-      for (const unsigned bottom : bottoms_of(device)) inside.erase(bottom);
+    Routed found;
+    for (const auto& [device, to_guests] : devices) {
+      (to_guests ? found.guests : found.cards).merge(bottoms_of(device));
     }
+    return found;
+  }
+
+  // Any door but those of guests gets a gate: should only guests be behind it, no packet of another node passes it.
+  void place_on_other_doors() {
+    const auto [cards, guests] = routed();
     for (const auto& [index, device] : devices_) {
-      if (device.nature == Nature::kDoor && !inside.contains(index)) gated_.insert(index);
+      const bool is_inside = guests.contains(index) && !cards.contains(index);
+      if (device.nature == Nature::kDoor && !is_inside) gated_.insert(index);
     }
   }
 
@@ -206,7 +243,8 @@ class Placement {
     // One that was made outside and moved into this container has no card here to carry it.
     const bool is_alone = gated_.empty();
     for (const unsigned tunnel : tunnels) {
-      if (is_alone || devices_.at(tunnel).link->far_ends.empty()) gated_.insert(tunnel);
+      const Link& link = *devices_.at(tunnel).link;
+      if (is_alone || (link.far_ends.empty() && !is_readable(link))) gated_.insert(tunnel);
     }
   }
 
@@ -220,9 +258,12 @@ class Placement {
 
 std::set<unsigned> place_gates(const Surroundings& around) { return Placement(around).place(); }
 
-std::set<unsigned> find_cards(const std::vector<Link>& links) {
-  const Surroundings around{.links = links, .routes = {}, .ways = {}, .nodes = {}};
-  return Placement(around).cards();
+std::set<unsigned> find_ways_out(const Surroundings& around) {
+  return Placement(around).ways_out();
+}
+
+std::set<unsigned> place_backstops(const Surroundings& around, const std::set<unsigned>& gates) {
+  return Placement(around).backstops(gates);
 }
 
 WayOut way_out(const std::vector<Link>& links, const std::set<unsigned>& gates, unsigned device) {

@@ -25,8 +25,13 @@ struct Surroundings {
 // routes tell: what a program in user space or a guest does with a packet they do not.
 [[nodiscard]] std::set<unsigned> place_gates(const Surroundings& around);
 
-// Of these the cards alone, whatever leads over them.
-[[nodiscard]] std::set<unsigned> find_cards(const std::vector<Link>& links);
+// Returns only those that surely lead out of the node, whoever is behind them: cards, and what has a gateway or a
+// network of its own. `around` needs no ways and nodes.
+[[nodiscard]] std::set<unsigned> find_ways_out(const Surroundings& around);
+
+// Returns the tunnels that need a Backstop (uplink.h) beside these gates.
+[[nodiscard]] std::set<unsigned> place_backstops(const Surroundings& around,
+                                                 const std::set<unsigned>& gates);
 
 // How packets that are sent by a device leave the node.
 enum class WayOut {

@@ -19,6 +19,34 @@ std::set<unsigned> indexes_of(const std::vector<Uplink>& uplinks) {
   return indexes;
 }
 
+// A port of a bridge may be a guest's; and what a guest with a macvlan says to the node's own macvlan comes in by the
+// card.
+bool may_have_guests(const std::vector<Link>& links, const Link& gated) {
+  if (gated.kind == "bridge" || (!gated.kind.empty() && is_port(links, gated.index))) return true;
+  return std::ranges::any_of(links, [&](const Link& link) {
+    return (link.kind == "macvlan" || link.kind == "ipvlan") && link.lower != 0 &&
+           way_out(links, {gated.index}, link.index) == WayOut::kGated;
+  });
+}
+
+// Has no routes where there are no ways.
+Result<Surroundings> look_around(NetlinkSocket& socket, const std::vector<IpAddress>& peers) {
+  Surroundings around;
+  around.nodes = {peers.begin(), peers.end()};
+  ZQ_TRY(around.links, list_links(socket));
+  ZQ_TRY(const Ways ways, list_ways(socket, around.links, around.nodes));
+  if (ways.empty()) return around;
+  for (const auto& [way, reached] : ways) {
+    around.ways.insert(way);
+    const auto link = std::ranges::find(around.links, way, &Link::index);
+    if (link->kind != "wireguard") continue;
+    ZQ_TRY(const auto ends, wireguard_ends(*link, reached, around.nodes));
+    link->far_ends.assign(ends.begin(), ends.end());
+  }
+  ZQ_TRY(around.routes, list_routes(socket));
+  return around;
+}
+
 }  // namespace
 
 bool has_gone(const Uplink& uplink) {
@@ -28,29 +56,38 @@ bool has_gone(const Uplink& uplink) {
 
 Result<std::vector<Uplink>> resolve_uplinks(const std::vector<IpAddress>& peers) {
   ZQ_TRY(auto socket, NetlinkSocket::open());
-  Surroundings around;
-  around.nodes = {peers.begin(), peers.end()};
-  ZQ_TRY(around.links, list_links(socket));
-  ZQ_TRY(const Ways ways, list_ways(socket, around.links, around.nodes));
+  ZQ_TRY(const Surroundings around, look_around(socket, peers));
   std::vector<Uplink> uplinks;
-  if (ways.empty()) return uplinks;
-  ZQ_CHECK(add_learnt_far_ends(socket, around.links));
-  for (const auto& [way, reached] : ways) {
-    around.ways.insert(way);
-    const auto link = std::ranges::find(around.links, way, &Link::index);
-    if (link->kind != "wireguard") continue;
-    ZQ_TRY(const auto ends, wireguard_ends(*link, reached, around.nodes));
-    link->far_ends.assign(ends.begin(), ends.end());
-  }
-  ZQ_TRY(around.routes, list_routes(socket));
+  if (around.ways.empty()) return uplinks;
   for (const unsigned index : place_gates(around)) {
     const bool is_used = std::ranges::any_of(around.ways, [&](unsigned way) {
       return way_out(around.links, {index}, way) != WayOut::kUngated;
     });
-    uplinks.push_back(
-        {.device = find_link(around.links, index)->name, .index = index, .may_go = !is_used});
+    const Link& link = *find_link(around.links, index);
+    uplinks.push_back({.device = link.name,
+                       .index = index,
+                       .may_go = !is_used,
+                       .from_outside = is_used && !may_have_guests(around.links, link)});
   }
   return uplinks;
+}
+
+Result<std::vector<Backstop>> resolve_backstops(const std::vector<Uplink>& uplinks,
+                                                const std::vector<IpAddress>& peers,
+                                                const std::set<IpAddress>& probed) {
+  ZQ_TRY(auto socket, NetlinkSocket::open());
+  ZQ_TRY(const Surroundings around, look_around(socket, peers));
+  ZQ_TRY(const Ways of_probes, list_ways(socket, around.links, probed));
+  std::vector<Backstop> backstops;
+  for (const unsigned index : place_backstops(around, indexes_of(uplinks))) {
+    const bool is_probed = std::ranges::any_of(of_probes, [&](const auto& way) {
+      return way_out(around.links, {index}, way.first) == WayOut::kGated;
+    });
+    backstops.push_back(
+        {{.device = find_link(around.links, index)->name, .index = index, .may_go = true},
+         is_probed});
+  }
+  return backstops;
 }
 
 Result<std::map<IpAddress, std::string>> ungated_ways(const std::vector<Uplink>& uplinks,

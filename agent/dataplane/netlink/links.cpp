@@ -2,7 +2,6 @@
 
 #include <linux/if_ether.h>
 #include <linux/if_link.h>
-#include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
 #include <net/if_arp.h>
 
@@ -19,19 +18,13 @@ namespace {
 // Where the options of a tunnel name its far end. Numbers of linux/if_tunnel.h, which does not go
 // together with net/if.h.
 constexpr int kGreRemote = 7;
-constexpr int kIpRemote = 3;
 constexpr int kVtiRemote = 5;
 struct FarEndOption {
   std::string_view kind;
   int attribute;
 };
 constexpr FarEndOption kFarEndOptions[] = {
-    {"vxlan", IFLA_VXLAN_GROUP},     {"vxlan", IFLA_VXLAN_GROUP6}, {"geneve", IFLA_GENEVE_REMOTE},
-    {"geneve", IFLA_GENEVE_REMOTE6}, {"gre", kGreRemote},          {"gretap", kGreRemote},
-    {"erspan", kGreRemote},          {"ip6gre", kGreRemote},       {"ip6gretap", kGreRemote},
-    {"ip6erspan", kGreRemote},       {"ipip", kIpRemote},          {"sit", kIpRemote},
-    {"ip6tnl", kIpRemote},           {"vti", kVtiRemote},          {"vti6", kVtiRemote},
-};
+    {"erspan", kGreRemote}, {"ip6erspan", kGreRemote}, {"vti", kVtiRemote}, {"vti6", kVtiRemote}};
 
 // Neither "any" nor a multicast group, behind which there may be anybody.
 bool is_one_host(const IpAddress& address) {
@@ -159,25 +152,6 @@ Result<std::vector<Link>> list_links_of(NetlinkSocket& socket, int netns) {
   message.header(ifinfomsg{}).put(IFLA_TARGET_NETNSID, netns);
   message.put(IFLA_EXT_MASK, std::uint32_t{RTEXT_FILTER_SKIP_STATS});
   return dump_links(socket, message);
-}
-
-Status add_learnt_far_ends(NetlinkSocket& socket, std::vector<Link>& links) {
-  NetlinkMessage message(RTM_GETNEIGH, 0);
-  ndmsg table{};
-  table.ndm_family = AF_BRIDGE;
-  message.header(table);
-  // An entry that an interrupted dump leaves behind does no harm.
-  const NetlinkAnswer answer = socket.dump(
-      message, [] {},
-      [&](const nlmsghdr* header) {
-        if (header->nlmsg_type != RTM_NEWNEIGH) return;
-        const auto* entry = static_cast<const ndmsg*>(nlmsg_data(header));
-        const auto link =
-            std::ranges::find(links, static_cast<unsigned>(entry->ndm_ifindex), &Link::index);
-        if (link == links.end()) return;
-        add_far_end(*link, Attributes<NDA_MAX + 1>::of(header, sizeof(ndmsg)).address(NDA_DST));
-      });
-  return answer.status("listing where tunnels lead to");
 }
 
 const Link* find_link(const std::vector<Link>& links, unsigned index) {

@@ -39,7 +39,7 @@ struct Link {
   Framing framing = Framing::kEthernet;
   std::optional<IpAddress> by_hardware;     // see address_by_hardware()
   std::string kind;                         // "" for physical ones and loopback
-  std::vector<IpAddress> far_ends;          // outer addresses of a tunnel, as far as it knows them
+  std::vector<IpAddress> far_ends;          // outer addresses of a tunnel that the gate cannot read
   std::vector<std::uint32_t> xdp_programs;  // ids, each once
   std::uint64_t rx_packets = 0, tx_packets = 0, rx_dropped = 0, tx_dropped = 0;
 };
@@ -51,8 +51,6 @@ struct Link {
 Result<std::vector<Link>> list_links(NetlinkSocket& socket);
 // Lists the links of another namespace, without their counters.
 Result<std::vector<Link>> list_links_of(NetlinkSocket& socket, int netns);
-// Adds the far ends that tunnels have learnt or been told one by one, by their forwarding tables.
-Status add_learnt_far_ends(NetlinkSocket& socket, std::vector<Link>& links);
 [[nodiscard]] const Link* find_link(const std::vector<Link>& links, unsigned index);
 // Whether the frames of this device are its master's, as those of a bridge's port; a VRF leaves its
 // devices what is theirs.

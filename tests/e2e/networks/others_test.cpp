@@ -69,7 +69,7 @@ TEST(Others, ChangesThatLeadPastAFaultMakeTheRunInvalid) {
   const Meddled run(
       {{"/bin/ip", "link", "add", "x0", "type", "veth", "peer", "name", "x1", "netns", "CORE"},
        {"/bin/ip", "link", "set", "x0", "up"},
-       {"/bin/ip", "route", "replace", "10.66.2.0/24", "dev", "x0"}});
+       {"/bin/ip", "route", "replace", "10.66.2.1", "dev", "x0"}});  // as to a container
   EXPECT_EQ(run.done.exit_code, 2) << run.done.out << run.done.err;
   EXPECT_EQ(run.run_record.verdict, RunVerdict::kInvalid);
   EXPECT_THAT(run.run_record.reason, HasSubstr("moved to x0, which has no gate"));

@@ -153,14 +153,14 @@ TEST(Describe, TellsOfANodeThatIsAVirtualMachineHere) {
   EXPECT_THAT(guests(), testing::ElementsAre(at.fleet[1].v4() + " by tap1"));
 }
 
-// A second link between the first two nodes, which their agents have not seen.
+// A second link between the first two nodes, which their agents have not seen, and take for a container's.
 void add_late_link(Fleet& fleet) {
   const TestNetns& a = fleet[0].netns();
   const TestNetns& b = fleet[1].netns();
   connect_veth(a, "late0", b, "late0");
   shell(fmt::format("ip netns exec {} sysctl -qw net.ipv4.conf.all.rp_filter=2", b.name()));
-  add_address(a, "late0", "10.67.0.1/24");
-  add_address(b, "late0", "10.67.0.2/24");
+  a.ip("addr add 10.67.0.1 peer 10.67.0.2 dev late0");
+  b.ip("addr add 10.67.0.2 peer 10.67.0.1 dev late0");
 }
 
 TEST(GateCheck, ProbesThatPassTheGateByAreRefused) {
@@ -213,6 +213,42 @@ TEST(DeviceWatch, ACardThatComesDuringAFaultIsCutAsWell) {
   node.ip("link delete card0");
   EXPECT_FALSE(wait_until([&] { return !fleet.heart(0).violations().empty(); }, 1s))
       << fleet.heart(0).violations();
+}
+
+TEST(DeviceWatch, ASecondVethOfAContainerIsCutAsWell) {
+  Fleet fleet(2);
+  fleet.arm();
+  fleet.load_cut(mono_now(), mono_now() + 60s);
+  const TestNetns& node = fleet[0].netns();
+  connect_veth(node, "up1", fleet.core(), "late1");
+  fleet.core().ip("link set late1 master br0");
+  add_address(node, "up1", "10.66.0.100/24");
+  node.ip("route add 10.66.0.0/24 dev up1 table 100");
+  node.ip("rule add from 10.66.0.100 table 100");
+  ASSERT_TRUE(
+      wait_until([&] { return fleet[0].log().find("the gate is on up1") != std::string::npos; }));
+  const UdpSocket from(node, "10.66.0.100", 7001), to(fleet[1].netns(), fleet[1].v4(), 7001);
+  EXPECT_EQ(from.send(fleet[1].v4(), 7001), 0);
+  EXPECT_FALSE(to.receive(300ms));
+  EXPECT_EQ(fleet.heart(0).violations(), "");
+}
+
+// The cards see nothing of it, as little as of a VPN through a hub.
+TEST(Backstops, CutATunnelThatDoesNotTellWhereItLeads) {
+  Fleet fleet(2);
+  const VirtualCard vpn(fleet[0].netns(), "vpn0", fleet[1].netns(), "vpn0");
+  for (std::size_t i = 0; i < 2; ++i) {
+    fleet[i].netns().ip(
+        fmt::format("route add {} dev vpn0 src {}", fleet[1 - i].v4(), fleet[i].v4()));
+  }
+  fleet.arm();
+  ASSERT_TRUE(Flow(fleet[0], fleet[1]).to_b(5s));
+  const MonoTime now = mono_now();
+  ASSERT_EQ(fleet[0].load(fleet.cut_request({1}, now, now + 60s)).code(), kOk);
+  EXPECT_TRUE(Flow(fleet[0], fleet[1]).is_cut(200ms));
+  ASSERT_EQ(fleet[0].heal(fleet.run()).code(), kOk);
+  EXPECT_TRUE(Flow(fleet[0], fleet[1]).to_a(5s));
+  EXPECT_EQ(fleet[0].disarm(fleet.run()).code(), kOk);
 }
 
 TEST(WayWatch, AWayThatMovesAfterTheHealTouchesNoFault) {

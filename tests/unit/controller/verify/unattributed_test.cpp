@@ -104,6 +104,24 @@ TEST(UnattributedTraffic, PacketsToManyLeaveTheFaultOpenWhereSomebodyCannotTreat
                                 HasSubstr("at b1 (no agent), c1 (no netem)"))));
 }
 
+TEST(UnattributedTraffic, ATunnelThatNobodyProbedLeavesAnImpairmentOpen) {
+  UnattributedTraffic traffic;
+  zonequake::EvidenceReply told;
+  by_device(told, "tun0").set_tunnelled_packets(5);
+  traffic.add("a1", told);
+  EXPECT_THAT(traffic.findings({}, {}, {}).inconclusive,
+              ElementsAre(HasSubstr("5 packets that were to be impaired went through tun0 of a1")));
+}
+
+TEST(Ungated, CardsLeaveOpenTheFaultsThatAreAboutTheirNode) {
+  Plan plan;
+  plan.programmes.resize(2);
+  plan.programmes[1].entries.emplace_back();
+  EXPECT_THAT(assess_ungated(plan, {{0, "net1 of a1"}}).inconclusive, IsEmpty());
+  EXPECT_THAT(assess_ungated(plan, {{0, "net1 of a1"}, {1, "net1 of b1"}}).inconclusive,
+              ElementsAre(HasSubstr("of their own: net1 of b1; exempt")));
+}
+
 TEST(UnattributedTraffic, WhatCannotBeReadLeavesTheFaultOpen) {
   UnattributedTraffic traffic;
   zonequake::EvidenceReply told;

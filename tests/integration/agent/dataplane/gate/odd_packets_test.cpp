@@ -121,7 +121,8 @@ TEST_F(OddPackets, PortsAreFoundInTunnels) {
   scope.protocol = IPPROTO_TCP;
   scope.ports = {{7000, 7000}};
   cut(scope);
-  const std::string empty(8, '\0'), options("\x02\0\x65\x58\0\0\0\0\0\0\0\0\0\0\0\0", 16);
+  const std::string vxlan("\x08\0\0\0\0\0\x01\0", 8),
+      options("\x02\0\x65\x58\0\0\0\0\0\0\0\0\0\0\0\0", 16);
   const auto udp = [](unsigned port, const std::string& payload) {
     return ipv4(IPPROTO_UDP,
                 word(40000) + word(port) + word(8 + payload.size()) + word(0) + payload);
@@ -136,12 +137,20 @@ TEST_F(OddPackets, PortsAreFoundInTunnels) {
         {"GRE", ipv4(IPPROTO_GRE, word(0) + word(ETH_P_IP) + v4)},
         {"GRE with a key",
          ipv4(IPPROTO_GRE, word(0x2000) + word(ETH_P_IPV6) + word(0) + word(9) + v6)},
-        {"VXLAN", udp(4789, empty + of_link)},
-        {"VXLAN of Linux", udp(8472, empty + of_link)},
+        {"VXLAN", udp(4789, vxlan + of_link)},
+        {"VXLAN on any port", udp(7777, vxlan + of_link)},
+        {"VXLAN in VXLAN", udp(4789, vxlan + frame(ETH_P_IP, udp(8472, vxlan + of_link)))},
+        {"IPv4 in UDP", udp(1194, v4)},
+        {"IPv6 in UDP", udp(1194, v6)},
         {"Geneve", udp(6081, options + of_link)}};
     for (const auto& [name, bytes] : tunnels) {
       EXPECT_EQ(send(frame(ETH_P_IP, bytes)), fate) << name;
     }
+  }
+  std::string deep = ipv4(IPPROTO_TCP, ports(40000, 7001));
+  for (int envelopes = 1; envelopes <= 4; ++envelopes) {
+    deep = ipv4(IPPROTO_IPIP, deep);
+    EXPECT_EQ(send(frame(ETH_P_IP, deep)), envelopes < 4 ? "passed" : "hidden") << envelopes;
   }
   const std::string sealed = std::string("\x04\0\0\0", 4) + std::string(44, 'x');
   EXPECT_EQ(send(frame(ETH_P_IP, udp(51820, sealed))), "hidden") << "WireGuard";

@@ -44,6 +44,7 @@ class Network {
     link.lower = device.on.empty() ? 0 : index(device.on);
     link.master = device.port_of.empty() ? 0 : index(device.port_of);
     link.lower_away = device.away;
+    if (device.name.starts_with("tun") || device.kind == "wireguard") link.framing = Framing::kBare;
     for (const std::string& end : device.leads_to) link.far_ends.push_back(*IpAddress::parse(end));
     around_.links.push_back(link);
     return *this;
@@ -67,13 +68,20 @@ class Network {
   [[nodiscard]] WayOut way_out_by(const std::string& device) const {
     return way_out(around_.links, place_gates(around_), index(device));
   }
-  [[nodiscard]] std::vector<std::string> gates() const {
-    std::vector<std::string> names;
-    for (const unsigned gate : place_gates(around_)) names.push_back(around_.links[gate - 1].name);
-    return names;
+  [[nodiscard]] std::vector<std::string> gates() const { return names_of(place_gates(around_)); }
+  [[nodiscard]] std::vector<std::string> backstops() const {
+    return names_of(place_backstops(around_, place_gates(around_)));
+  }
+  [[nodiscard]] std::vector<std::string> ways_out() const {
+    return names_of(find_ways_out(around_));
   }
 
  private:
+  [[nodiscard]] std::vector<std::string> names_of(const std::set<unsigned>& devices) const {
+    std::vector<std::string> names;
+    for (const unsigned device : devices) names.push_back(around_.links[device - 1].name);
+    return names;
+  }
   Network& route(const Route& route) {
     around_.routes.push_back(route);
     return *this;
@@ -267,21 +275,49 @@ TEST(Placement, TheCardSeesTheNodesAroundATunnel) {
 
 TEST(Placement, ATunnelThatTheCardCannotAttribute) {
   EXPECT_THAT(machine().add({.name = "gre1", .kind = "gre", .leads_to = {kHub}}).gates(),
-              ElementsAre("eth0", "gre1"))
-      << "through a hub";
+              ElementsAre("eth0"))
+      << "the card reads who is inside";
   EXPECT_THAT(
       machine().add({.name = "wg0", .kind = "wireguard", .leads_to = {kHub}}).way("wg0").gates(),
       ElementsAre("eth0", "wg0"))
-      << "the same";
+      << "through a hub";
   Network inside;  // the cluster is known by its addresses in the tunnel alone
   inside.add({.name = "eth0"}).gateway("eth0").add({.name = "wg0", .kind = "wireguard"});
   EXPECT_THAT(inside.way("wg0").gates(), ElementsAre("eth0", "wg0"));
   Network bridged;
   bridged.add({.name = "eth0"})
       .add({.name = "br0", .kind = "bridge"})
-      .add({.name = "vx0", .kind = "vxlan", .port_of = "br0"})
+      .add({.name = "span0", .kind = "erspan", .port_of = "br0"})
       .add({.name = "veth1", .kind = "veth", .port_of = "br0", .away = true});
-  EXPECT_THAT(bridged.way("br0").gates(), ElementsAre("eth0", "vx0"));
+  EXPECT_THAT(bridged.way("br0").gates(), ElementsAre("eth0", "span0"));
+}
+
+TEST(Placement, BackstopsWhereNobodyKnowsWhetherTheCardDoesIt) {
+  const auto beside = [](const Device& tunnel) {
+    return machine().add(tunnel).subnet(tunnel.name);
+  };
+  EXPECT_THAT(beside({.name = "tun0", .kind = "tun"}).backstops(), ElementsAre("tun0"));
+  EXPECT_THAT(beside({.name = "tap0", .kind = "tun"}).way("tap0").backstops(), ElementsAre("tap0"));
+  EXPECT_THAT(beside({.name = "tap0", .kind = "tun"}).backstops(), IsEmpty())
+      << "a virtual machine";
+  EXPECT_THAT(beside({.name = "vx0", .kind = "vxlan"}).way("vx0").backstops(), IsEmpty());
+  for (const char* end : {kNode, kHub}) {
+    EXPECT_THAT(
+        beside({.name = "wg0", .kind = "wireguard", .leads_to = {end}}).way("wg0").backstops(),
+        IsEmpty())
+        << end;
+  }
+}
+
+TEST(Placement, WaysOutAreNoDoorsOfGuests) {
+  const auto with_doors = [](Network network) {
+    network.add({.name = "eth1", .kind = "veth", .away = true}).subnet("eth1");
+    network.add({.name = "cali1", .kind = "veth", .away = true}).host("cali1");
+    return network.add({.name = "new", .kind = "veth", .away = true});
+  };
+  EXPECT_THAT(with_doors(container()).ways_out(), ElementsAre("eth0", "eth1"));
+  EXPECT_THAT(with_doors(machine()).ways_out(), ElementsAre("eth0"));
+  EXPECT_THAT(with_doors(machine()).gateway("eth1").ways_out(), ElementsAre("eth0", "eth1"));
 }
 
 TEST(Placement, NothingWhereNothingLeavesTheNode) {

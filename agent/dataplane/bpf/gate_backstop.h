@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause */
+/* The gate on a tunnel that hides what it carries and where it leads: see Backstop in gate/uplink.h. */
+#pragma once
+
+#include "bpf/gate_book.h"
+#include "bpf/gate_many.h"
+#include "bpf/gate_programme.h"
+#include "bpf/gate_segment.h"
+#include "bpf/gate_unattributed.h"
+
+static __always_inline bool is_backstop(const struct __sk_buff* skb) {
+  return has_backstops && role_of_device(skb) >= ZQ_BACKSTOP;
+}
+
+// Returns the verdict for the hook. What it lets pass is the card's to count.
+__attribute__((noinline)) int stop_in_tunnel(struct __sk_buff* skb, __u32 direction) {
+  const struct packet blank = {};
+  struct packet* packet = keep_packet(&blank, DECIDED);
+  if (!packet || !parse(skb, packet)) return TC_ACT_UNSPEC;
+  const bool egress = direction == ZQ_EGRESS;
+  const __u32 peer = find_place(egress ? &packet->destination : &packet->source, packet->v4);
+  const __u32 local = find_place(egress ? &packet->source : &packet->destination, packet->v4);
+  if (peer == NO_GROUP || (local != NO_GROUP && group_at(local) != own_group)) return TC_ACT_UNSPEC;
+  const struct zq_programme_entry* entry = find_entry(group_at(peer), direction);
+  if (!entry) return TC_ACT_UNSPEC;
+  const __u64 now = bpf_ktime_get_ns();
+  read_transport(skb, ref_of(packet));
+  const __u64 transport = transport_word(packet, network_bit(peer) | network_bit(local));
+  const bool to_many = !egress && local == NO_GROUP && is_sent_to_many(skb, packet, direction);
+  const __u32 found = find_segment(entry, transport, now, to_many);
+  if (found == NO_SEGMENT || read_lease(now) != LEASE_HELD ||
+      find_exemption(skb, ref_of(packet), direction)) {
+    return TC_ACT_UNSPEC;
+  }
+  const struct zq_segment* segment = segment_at(entry, found);
+  if (segment->treatment == ZQ_IMPAIR) {
+    const bool is_proven =
+        role_of_device(skb) == ZQ_PROBED_BACKSTOP && segment->protocol == 0 && segment->sides == 0;
+    struct zq_unattributed* counts = is_proven ? NULL : find_unattributed(skb);
+    if (counts) counts->tunnelled_packets += 1;
+    return TC_ACT_UNSPEC;
+  }
+  const __u32 index = group_at(peer) * ZQ_DIRECTIONS + direction;
+  struct zq_counter* counter = bpf_map_lookup_elem(&zq_counters, &index);
+  struct zq_evidence* evidence = find_evidence(entry, segment);
+  if (counter && evidence) note_dropped(evidence, counter, skb, now);
+  return bpf_redirect(0, 0);
+}

@@ -1,0 +1,210 @@
+// Packets that reach other nodes indirectly: in tunnels, through hubs, by a neighbour that is a gateway.
+#include "agent/base/flow.h"
+#include "agent/dataplane/gate/guest_doors.h"
+#include "tests/support/placed_gate.h"
+#include "tests/support/virtual_card.h"
+
+namespace zq::test {
+namespace {
+
+constexpr const char* kInnerA = "10.67.0.1";
+constexpr const char* kInnerB = "10.67.0.2";
+
+// Impairs what is sent to the group from now on.
+Programme impair_sent(std::uint32_t group, const Impairment& impairment, const Scope& scope = {}) {
+  const Nanos now = since_boot();
+  const FaultSegment segment{
+      .window = {now, now + 60s}, .scope = scope, .treatment = Treatment::kImpair};
+  return {{{kEgress, group, {segment}}}, {impairment}};
+}
+// Loses nothing, but is counted.
+Impairment harmless() {
+  Impairment impairment;
+  impairment.duplicate = 1e-9;
+  return impairment;
+}
+
+// Two nodes with a VXLAN on a port of its own.
+struct Overlay : TwoNodes {
+  Overlay() {
+    for (const auto& [node, own, other] :
+         {std::tuple(&a, kInnerA, kB4), std::tuple(&b, kInnerB, kA4)}) {
+      shell(fmt::format("ip netns exec {} sysctl -qw net.ipv6.conf.default.disable_ipv6=1",
+                        node->name()));
+      node->ip(fmt::format("link add vx0 type vxlan id 42 remote {} dstport 7777", other));
+      node->ip("link set vx0 up mtu 4000");  // envelopes may come in fragments
+      add_address(*node, "vx0", fmt::format("{}/24", own));
+    }
+  }
+};
+
+TEST(Tunnels, AGrayFailureTakesTheConnectionsInside) {
+  constexpr std::uint16_t kServer = 7000;
+  constexpr double kShare = 0.8;
+  const Overlay nodes;
+  Gate gate = nodes.attach();
+  ASSERT_TRUE(value_of(gate.renew_lease(60s)));
+  Impairment gray;
+  gray.gray = kShare;
+  check(gate.load(impair_sent(1, gray)));  // ARP has to pass it
+  const UdpSocket server(nodes.b, kInnerB, kServer);
+  for (const std::size_t size : {1U, 3000U}) {
+    for (std::uint16_t port = 20'000; port < 20'040; ++port) {
+      const Flow flow{
+          {prefix(kInnerA).address(), port}, {prefix(kInnerB).address(), kServer}, IPPROTO_UDP};
+      const bool is_taken = is_gray(flow_number(flow, 0), kShare);
+      ASSERT_EQ(UdpSocket(nodes.a, kInnerA, port).send(kInnerB, kServer, std::string(size, 'x')),
+                0);
+      if (!is_taken) {
+        EXPECT_TRUE(server.receive()) << size << " bytes from " << port;
+      }
+    }
+    EXPECT_FALSE(server.receive(100ms)) << size;
+  }
+}
+
+TEST(Tunnels, ThroughAHubAreCutByWhoIsInside) {
+  const Overlay nodes;  // to the gate the far end is no node
+  PlacedGate gate(nodes.a, {TwoNodes::kA4, kInnerA}, {kInnerB});
+  EXPECT_THAT(gate.devices(), testing::ElementsAre("up0"));
+  EXPECT_EQ(gate.exchange(nodes.a, kInnerA, nodes.b, kInnerB), (Passed{5, 5}));
+  check((*gate).load(cut(1)));
+  ASSERT_TRUE(value_of((*gate).renew_lease(60s)));
+  const UdpSocket here(nodes.a, kInnerA, 7001), there(nodes.b, kInnerB, 7001);
+  EXPECT_EQ(here.send(kInnerB, 7001), 0);
+  EXPECT_EQ(there.send(kInnerA, 7001), 0);
+  EXPECT_FALSE(there.receive(100ms));
+  EXPECT_FALSE(here.receive(100ms));
+
+  add_address(nodes.a, "vx0", "10.67.0.9/24");
+  EXPECT_EQ(UdpSocket(nodes.a, "10.67.0.9", 7001).send(kInnerB, 7001), 0);
+  EXPECT_TRUE(there.receive()) << "somebody else's network, in which one address is the same";
+}
+
+// Two nodes with a tunnel of which their cards see nothing.
+struct Hidden : TwoNodes {
+  VirtualCard vpn{a, "vpn0", b, "vpn0"};
+  Gate gate = attach(with_inner());
+
+  explicit Hidden(bool is_probed) {
+    add_address(a, "vpn0", fmt::format("{}/24", kInnerA));
+    add_address(b, "vpn0", fmt::format("{}/24", kInnerB));
+    a.run([&] { check(gate.add_backstop({{"vpn0", a.device_index("vpn0")}, is_probed})); });
+    EXPECT_TRUE(value_of(gate.renew_lease(60s)));
+  }
+  [[nodiscard]] GateConfig with_inner() const {
+    GateConfig all = config();
+    all.book.insert(all.book.end(), {{prefix(kInnerA), 0}, {prefix(kInnerB), 1}});
+    return all;
+  }
+  [[nodiscard]] bool passes(std::uint16_t port, std::chrono::milliseconds within) const {
+    const UdpSocket there(b, kInnerB, port);
+    EXPECT_EQ(UdpSocket(a, kInnerA, 20'000).send(kInnerB, port), 0);
+    return there.receive(within);
+  }
+  [[nodiscard]] std::uint64_t in_doubt() const {
+    return value_of(gate.unattributed()).back().tunnelled_packets;
+  }
+};
+
+TEST(Backstops, DropByPortsAndOnlyUnderTheLease) {
+  Hidden nodes(/*is_probed=*/false);
+  Programme programme = cut(1);
+  for (ProgrammeEntry& entry : programme.entries)
+    entry.segments.front().scope.ports = {{7000, 7000}};
+  check(nodes.gate.load(programme));
+  EXPECT_TRUE(nodes.passes(7001, 5s));
+  EXPECT_FALSE(nodes.passes(7000, 100ms));
+  EXPECT_EQ(evidence(nodes.gate, kEgress, 1).dropped_packets, 1);
+  check(nodes.gate.end_lease());
+  EXPECT_TRUE(nodes.passes(7000, 5s));
+}
+
+TEST(Backstops, CountWhatNoProbeShowsToBeImpaired) {
+  Scope port;
+  port.ports = {{7000, 7000}};
+  for (const bool is_probed : {false, true}) {
+    Hidden nodes(is_probed);
+    check(nodes.gate.load(impair_sent(1, harmless())));
+    EXPECT_TRUE(nodes.passes(7000, 5s));
+    EXPECT_EQ(nodes.in_doubt(), is_probed ? 0 : 1);
+    check(nodes.gate.load(impair_sent(1, harmless(), port)));
+    EXPECT_TRUE(nodes.passes(7000, 5s));
+    EXPECT_EQ(nodes.in_doubt(), is_probed ? 1 : 2) << "the card does not see the port";
+    EXPECT_EQ(evidence(nodes.gate, kEgress, 1).impaired_packets, 0);
+  }
+}
+
+TEST(Backstops, GoOnTunnelsThatComeLater) {
+  const TwoNodes nodes;
+  nodes.a.run([&] {
+    DeviceWatch watch = value_of(DeviceWatch::open(nodes.config().uplinks));
+    nodes.a.ip("tuntap add vpn0 mode tun");
+    nodes.a.ip("link set vpn0 up");
+    nodes.a.ip("route add 10.67.0.0/24 dev vpn0");
+    const DeviceWatch::Fresh fresh = value_of(watch.look());
+    ASSERT_EQ(fresh.backstops.size(), 1U);
+    EXPECT_EQ(fresh.backstops.front().tunnel.device, "vpn0");
+  });
+}
+
+// A neighbour, which is of the node's group, sends to the other node by it.
+struct WithNeighbour : TwoNodes {
+  static constexpr const char* kNeighbour = "10.68.0.2";
+  TestNetns neighbour;
+
+  WithNeighbour() {
+    connect_veth(a, "up1", neighbour, "up0");
+    add_address(a, "up1", "10.68.0.1/24");
+    add_address(neighbour, "up0", "10.68.0.2/24");
+    neighbour.ip("route add default via 10.68.0.1");
+    b.ip("route add 10.68.0.0/24 via 10.66.0.1");
+    shell(fmt::format("ip netns exec {} sysctl -qw net.ipv4.ip_forward=1", a.name()));
+  }
+  [[nodiscard]] Gate attach_at_both(bool from_outside) const {
+    GateConfig all = config();
+    all.book.push_back({prefix(kNeighbour), 0});
+    all.uplinks.push_back(
+        {.device = "up1", .index = a.device_index("up1"), .from_outside = from_outside});
+    return attach(all);
+  }
+};
+
+TEST(Gateway, ImpairsWhatItsGuestsSendButNotAgainWhatItsNeighboursDo) {
+  for (const bool is_node : {true, false}) {
+    const WithNeighbour nodes;
+    Gate gate = nodes.attach_at_both(is_node);
+    ASSERT_TRUE(value_of(gate.renew_lease(60s)));
+    check(gate.load(impair_sent(1, harmless())));
+    const UdpSocket from(nodes.neighbour, WithNeighbour::kNeighbour, 7001),
+        to(nodes.b, TwoNodes::kB4, 7001);
+    EXPECT_EQ(from.send(TwoNodes::kB4, 7001), 0);
+    EXPECT_TRUE(to.receive());
+    EXPECT_EQ(evidence(gate, kEgress, 1).impaired_packets, is_node ? 0 : 1);
+    check(gate.load(cut(1)));
+    EXPECT_EQ(from.send(TwoNodes::kB4, 7001), 0);
+    EXPECT_FALSE(to.receive(100ms)) << "to drop twice does no harm";
+  }
+}
+
+TEST(Gateway, TakesForNeighboursOnlyWhoCannotBeItsGuest) {
+  const TwoNodes nodes;
+  const auto from_outside = [&] {
+    return nodes.a.run([&] {
+      return value_of(resolve_uplinks({prefix(TwoNodes::kB4).address()})).at(0).from_outside;
+    });
+  };
+  EXPECT_TRUE(from_outside());
+  nodes.a.ip("link add shim link up0 type macvlan mode bridge");
+  EXPECT_FALSE(from_outside()) << "guests with a macvlan reach the node by it";
+  nodes.a.ip("link delete shim");
+  nodes.a.ip("addr flush dev up0");
+  nodes.a.ip("link add br0 type bridge");
+  nodes.a.ip("link set up0 master br0");
+  nodes.a.ip("link set br0 up");
+  add_address(nodes.a, "br0", "10.66.0.1/24");
+  EXPECT_FALSE(from_outside()) << "it is a veth like those of guests";
+}
+
+}  // namespace
+}  // namespace zq::test
