@@ -26,6 +26,25 @@ Result<std::vector<LocalAddress>> read_local(const LocalAddresses& message) {
   return addresses;
 }
 
+using WireNetworks = google::protobuf::RepeatedPtrField<zonequake::Network>;
+
+void write_networks(const std::vector<IpPrefix>& networks, WireNetworks& message) {
+  for (const IpPrefix& network : networks) {
+    zonequake::Network& written = *message.Add();
+    written.set_address(to_wire(network.address()));
+    written.set_length(network.mapped_length());
+  }
+}
+
+Result<std::vector<IpPrefix>> read_networks(const WireNetworks& message) {
+  std::vector<IpPrefix> networks;
+  for (const zonequake::Network& network : message) {
+    ZQ_TRY(const IpPrefix prefix, read_prefix(network.address(), network.length(), "inventory"));
+    networks.push_back(prefix);
+  }
+  return networks;
+}
+
 }  // namespace
 
 zonequake::BookEntry to_wire(const BookAddress& entry) {
@@ -86,12 +105,10 @@ zonequake::Inventory to_wire(const Inventory& inventory) {
     zonequake::Guest& written = *message.add_guests();
     written.set_netns(guest.netns);
     write_local(guest.addresses, *written.mutable_addresses());
+    write_local(guest.ungated, *written.mutable_ungated());
   }
-  for (const IpPrefix& network : inventory.inner) {
-    zonequake::Network& written = *message.add_inner();
-    written.set_address(to_wire(network.address()));
-    written.set_length(network.mapped_length());
-  }
+  write_networks(inventory.inner, *message.mutable_inner());
+  write_networks(inventory.local, *message.mutable_local());
   for (const SeenAddress& seen : inventory.seen) {
     zonequake::SeenAddress& written = *message.add_seen();
     written.set_address(to_wire(seen.address));
@@ -109,12 +126,11 @@ Result<Inventory> read_inventory(const zonequake::Inventory& message) {
   inventory.netns = message.netns();
   for (const auto& guest : message.guests()) {
     ZQ_TRY(auto addresses, read_local(guest.addresses()));
-    inventory.guests.push_back({guest.netns(), std::move(addresses)});
+    ZQ_TRY(auto ungated, read_local(guest.ungated()));
+    inventory.guests.push_back({guest.netns(), std::move(addresses), std::move(ungated)});
   }
-  for (const auto& network : message.inner()) {
-    ZQ_TRY(const IpPrefix prefix, read_prefix(network.address(), network.length(), "inventory"));
-    inventory.inner.push_back(prefix);
-  }
+  ZQ_TRY(inventory.inner, read_networks(message.inner()));
+  ZQ_TRY(inventory.local, read_networks(message.local()));
   for (const auto& seen : message.seen()) {
     ZQ_TRY(const IpAddress address, read_address(seen.address(), "inventory"));
     inventory.seen.push_back({address, seen.device(), mono_from_ns(seen.since_mono_ns())});

@@ -19,8 +19,10 @@ struct LocalAddress {
 // Another network namespace on the node whose packets leave by the node's devices: a container's.
 struct Guest {
   std::uint64_t netns = 0;  // as Inventory::netns; 0 = not known: it has no process and no name
-  // Ordered. `device` is the node's own by which the guest is reached. No link-local ones.
+  // Ordered. `device` is the node's own by which the guest is reached. Link-local ones only where that leads out.
   std::vector<LocalAddress> addresses;
+  // Ordered: those on cards of its own, as with SR-IOV, whose packets pass no device of the node. `device` is the card.
+  std::vector<LocalAddress> ungated = {};
   auto operator<=>(const Guest&) const = default;
 };
 
@@ -41,6 +43,8 @@ struct Inventory {
   // Ordered: networks that are attached inside the node only, like those of container bridges.
   std::vector<IpPrefix> inner = {};
   std::vector<SeenAddress> seen = {};  // ordered; only while a run holds the node
+  // Ordered: networks of which the node takes every address for its own, by a route of type `local`.
+  std::vector<IpPrefix> local = {};
   bool operator==(const Inventory&) const = default;
 };
 

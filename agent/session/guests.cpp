@@ -86,6 +86,16 @@ Guests find_guests(const Surroundings& around, int own, const std::vector<OtherN
   return Machine(around, own, others).guests();
 }
 
+std::set<unsigned> find_own_cards(const OtherNetns& guest, int own, const Guests& guests) {
+  const Surroundings inside{.links = guest.links, .routes = {}, .ways = {}, .nodes = {}};
+  std::set<unsigned> cards = find_ways_out(inside);
+  std::erase_if(cards, [&](unsigned card) {
+    const Link& link = *find_link(guest.links, card);
+    return link.lower_away && (link.away_netns == own || guests.by.contains(link.away_netns));
+  });
+  return cards;
+}
+
 std::set<unsigned> find_inner_bridges(const Surroundings& around) {
   std::set<unsigned> inner;
   const std::set<unsigned> gates = place_gates(around);

@@ -26,6 +26,10 @@ struct Guests {
 [[nodiscard]] Guests find_guests(const Surroundings& around, int own,
                                  const std::vector<OtherNetns>& others);
 
+// Returns the devices of a guest that are cards of its own: what it sends by them passes no device of the node.
+[[nodiscard]] std::set<unsigned> find_own_cards(const OtherNetns& guest, int own,
+                                                const Guests& guests);
+
 // Bridges that join guests and no way out.
 [[nodiscard]] std::set<unsigned> find_inner_bridges(const Surroundings& around);
 

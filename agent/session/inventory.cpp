@@ -23,6 +23,11 @@ std::string name_of(const std::vector<Link>& links, unsigned index) {
   return link == nullptr ? "" : link->name;
 }
 
+// As loopback and dummy devices do: what is sent there needs no gate.
+bool leads_nowhere(const std::vector<Link>& links, unsigned device) {
+  return way_out(links, {}, device) == WayOut::kGated;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<InventoryKeeper>> InventoryKeeper::open() {
@@ -30,18 +35,20 @@ Result<std::unique_ptr<InventoryKeeper>> InventoryKeeper::open() {
   ZQ_TRY(auto addresses, Notices::open_for_all(RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR));
   // A card tells also when somebody makes a macvlan of it in a namespace that is not known yet.
   ZQ_TRY(auto links, Notices::open_for_all(RTMGRP_LINK));
+  ZQ_TRY(auto routes, Notices::open(RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE));
   ZQ_TRY(auto socket, NetlinkSocket::open_for_all());
   ZQ_TRY(const KnownNetns own, find_own_namespace(socket));
-  std::unique_ptr<InventoryKeeper> keeper(
-      new InventoryKeeper(std::move(socket), std::move(addresses), std::move(links), own));
+  std::unique_ptr<InventoryKeeper> keeper(new InventoryKeeper(
+      std::move(socket), std::move(addresses), std::move(links), std::move(routes), own));
   return keeper;
 }
 
 InventoryKeeper::InventoryKeeper(NetlinkSocket socket, Notices addresses, Notices links,
-                                 KnownNetns own)
+                                 Notices routes, KnownNetns own)
     : socket_(std::move(socket)),
       address_notices_(std::move(addresses)),
       link_notices_(std::move(links)),
+      route_notices_(std::move(routes)),
       own_(own) {}
 
 Result<std::shared_ptr<const Inventory>> InventoryKeeper::look() {
@@ -55,8 +62,17 @@ Result<std::shared_ptr<const Inventory>> InventoryKeeper::look() {
     found.seen = seen_;
     ZQ_TRY(const auto links, list_links(socket_));
     ZQ_TRY(const auto own, list_addresses(socket_, links));
+    if (with_guests) {
+      const Nanos before = thread_cpu_time();
+      ZQ_CHECK(read_guests(links, own, found));
+      read_guests_at_ = mono_now() + kGuestsShare * (thread_cpu_time() - before);
+    }
+    found.local = local_;
     found.addresses.clear();
     for (const AssignedAddress& one : own) {
+      // To other nodes it means somebody on their own link, as fe80::1 does their router.
+      if (one.address.is_link_local() && (leads_in(one.device) || leads_nowhere(links, one.device)))
+        continue;
       found.addresses.push_back({one.address, name_of(links, one.device)});
     }
     // Others tell by these addresses whose a frame is, also where IPv6 is off or makes its addresses otherwise.
@@ -67,11 +83,6 @@ Result<std::shared_ptr<const Inventory>> InventoryKeeper::look() {
     std::ranges::sort(found.addresses);
     const auto twice = std::ranges::unique(found.addresses);
     found.addresses.erase(twice.begin(), twice.end());
-    if (with_guests) {
-      const Nanos before = thread_cpu_time();
-      ZQ_CHECK(read_guests(links, own, found));
-      read_guests_at_ = mono_now() + kGuestsShare * (thread_cpu_time() - before);
-    }
     own_changed_ = false;
     guests_changed_ = guests_changed_ && !with_guests;
     // IPv6 tells of addresses whenever their lifetimes are renewed.
@@ -96,6 +107,10 @@ std::set<unsigned> InventoryKeeper::doors() {
   return doors_;
 }
 
+bool InventoryKeeper::leads_in(unsigned device) const {
+  return doors_.contains(device) || inner_bridges_.contains(device);
+}
+
 void InventoryKeeper::set_seen(std::vector<SeenAddress> seen) {
   const std::lock_guard lock(mutex_);
   own_changed_ = own_changed_ || seen != seen_;
@@ -114,6 +129,11 @@ Status InventoryKeeper::take_notices() {
   own_changed_ = own_changed_ || of_addresses.contains(kNoNetns) || of_links.contains(kNoNetns);
   guests_changed_ = guests_changed_ || links || concern_us(of_addresses);
   may_have_new_guests_ = may_have_new_guests_ || links;
+  ZQ_TRY(const bool routes, route_notices_.any());
+  if (!routes && newest_) return {};
+  ZQ_TRY(auto local, list_local_networks(socket_));
+  own_changed_ = own_changed_ || local != local_;
+  local_ = std::move(local);
   return {};
 }
 
@@ -133,6 +153,7 @@ Status InventoryKeeper::read_guests(const std::vector<Link>& links,
   const Surroundings around{.links = links, .routes = std::move(routes), .ways = {}, .nodes = {}};
   const Guests guests = find_guests(around, own_.id, others);
   doors_ = guests.doors;
+  inner_bridges_ = find_inner_bridges(around);
 
   guests_.clear();
   found.guests.clear();
@@ -144,22 +165,27 @@ Status InventoryKeeper::read_guests(const std::vector<Link>& links,
     if (!theirs) continue;  // gone
     const auto known = std::ranges::find(known_, other.id, &KnownNetns::id);
     Guest& told = found.guests.emplace_back(Guest{known->number, {}});
+    const std::set<unsigned> cards = find_own_cards(other, own_.id, guests);
     for (const AssignedAddress& one : *theirs) {
-      if (one.address.is_link_local()) continue;
       const Link* link = find_link(other.links, one.device);
       const bool direct = link != nullptr && link->away_netns == own_.id && link->away_index != 0;
       const unsigned by = direct ? joined_by(links, link->away_index) : guest->second;
+      if (one.address.is_link_local() && (!direct || leads_in(by))) continue;
       told.addresses.push_back({one.address, name_of(links, by)});
+      if (!cards.empty() && way_out(other.links, cards, one.device) == WayOut::kGated &&
+          !leads_nowhere(other.links, one.device)) {
+        told.ungated.push_back({one.address, name_of(other.links, one.device)});
+      }
     }
+    std::ranges::sort(told.ungated);
     std::ranges::sort(told.addresses);
   }
   std::ranges::sort(found.guests);
 
-  const std::set<unsigned> bridges = find_inner_bridges(around);
   std::set<IpPrefix> inner;
   for (const AssignedAddress& one : own) {
     const IpPrefix network = network_around(one.address, one.length);
-    if (bridges.contains(one.device) && !network.is_host() && !one.address.is_link_local()) {
+    if (inner_bridges_.contains(one.device) && !network.is_host() && !one.address.is_link_local()) {
       inner.insert(network);
     }
   }

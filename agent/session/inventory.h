@@ -30,14 +30,16 @@ class InventoryKeeper {
   void set_seen(std::vector<SeenAddress> seen);
 
  private:
-  InventoryKeeper(NetlinkSocket socket, Notices addresses, Notices links, KnownNetns own);
+  InventoryKeeper(NetlinkSocket socket, Notices addresses, Notices links, Notices routes,
+                  KnownNetns own);
   Status take_notices();
+  [[nodiscard]] bool leads_in(unsigned device) const;  // to guests alone
   Status read_guests(const std::vector<Link>& links, const std::vector<AssignedAddress>& own,
                      Inventory& found);
 
   std::mutex mutex_;
   NetlinkSocket socket_;
-  const Notices address_notices_, link_notices_;
+  const Notices address_notices_, link_notices_, route_notices_;
   const KnownNetns own_;
   bool own_changed_ = true, guests_changed_ = true;
   bool may_have_new_guests_ = true;
@@ -45,6 +47,8 @@ class InventoryKeeper {
   std::vector<KnownNetns> known_;  // the machine's namespaces
   std::set<int> guests_;           // ids of those that live here
   std::set<unsigned> doors_;
+  std::set<unsigned> inner_bridges_;
+  std::vector<IpPrefix> local_;
   MonoTime looked_at_{}, looked_at_guests_{};  // the latter when nothing was left to a later call
   std::vector<SeenAddress> seen_;
   std::shared_ptr<const Inventory> newest_;

@@ -77,8 +77,9 @@ std::string SeenGuests::name_door(const std::vector<Link>& links, unsigned devic
   }
   const Link* door = find_link(links, device);
   if (door == nullptr) return "";
-  // A tap on a bridge is a virtual machine's card, also where it has a gate.
-  const bool is_machine = door->kind == "tun" && door->master != 0;
+  // A tap is a virtual machine's card: on a bridge also where it has a gate.
+  const bool is_tap = door->kind == "tun" && door->framing == Framing::kEthernet;
+  const bool is_machine = is_tap && (door->master != 0 || !gates_.contains(device));
   if (!is_machine && way_out(links, gates_, device) != WayOut::kUngated) return "";
   return find_link(links, joined_by(links, device))->name;
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 
 #include "controller/plan/prefix_set.h"
@@ -87,6 +88,36 @@ std::vector<Owned> list_held(const Cluster& cluster, const Attribution& told) {
   return held;
 }
 
+// Networks that are local to a node as a whole, and that the file lacks. One in which another node has something is none: then others
+// mean other machines by its addresses.
+std::vector<Owned> list_local_networks(const Attribution& told, const std::vector<Owned>& claims,
+                                       const std::vector<Owned>& held) {
+  std::vector<Owned> networks;
+  for (NodeId node = 0; node < told.nodes.size(); ++node) {
+    if (!told.nodes[node]) continue;
+    for (const IpPrefix& network : told.nodes[node]->local) networks.push_back({network, node});
+  }
+  if (networks.empty()) return networks;
+  std::vector<Owned> all = networks;
+  all.insert(all.end(), claims.begin(), claims.end());
+  all.insert(all.end(), held.begin(), held.end());
+  std::ranges::sort(all);
+  std::set<IpPrefix> shared;
+  std::vector<const Owned*> open;  // each contains those after it
+  for (const Owned& one : all) {
+    while (!open.empty() && !open.back()->prefix.overlaps(one.prefix)) open.pop_back();
+    for (const Owned* around : open) {
+      if (around->node != one.node) shared.insert({around->prefix, one.prefix});
+    }
+    if (!one.prefix.is_host()) open.push_back(&one);
+  }
+  std::erase_if(networks, [&](const Owned& network) {
+    return shared.contains(network.prefix) ||
+           std::ranges::binary_search(claims, network.prefix, {}, &Owned::prefix);
+  });
+  return networks;
+}
+
 // The part that is about one address.
 std::vector<std::span<const Owned>> by_address(const std::vector<Owned>& held) {
   std::vector<std::span<const Owned>> parts;
@@ -165,8 +196,16 @@ std::vector<std::string> describe_differences(const Cluster& cluster, const Attr
         join_first(std::move(nowhere), kDifferencesShown));
   }
   if (!shared.empty()) {
-    sentences.push_back("on several nodes at once, and so counted as none's: " +
-                        join_first(std::move(shared), kDifferencesShown));
+    sentences.push_back(
+        "on several nodes at once, and so counted as none's where a fault treats these differently: " +
+        join_first(std::move(shared), kDifferencesShown));
+  }
+  std::vector<std::string> ungated;
+  for (const auto& [node, card] : told.ungated) ungated.push_back(card);
+  if (!ungated.empty()) {
+    sentences.push_back(
+        "on cards that no gate is on, so that faults of packets cannot be proven: " +
+        join_first(std::move(ungated), kDifferencesShown));
   }
   return sentences;
 }
@@ -196,7 +235,16 @@ Result<std::vector<BookAddress>> make_address_book(const Cluster& cluster,
   }
   for (const std::span<const Owned> part : by_address(held)) {
     const Owned& owner = part.front();
-    if (part.size() == 1) book.push_back({owner.prefix, group_of[owner.node], owner.network});
+    const auto is_alike = [&](const Owned& other) {
+      return group_of[other.node] == group_of[owner.node] && other.network == owner.network;
+    };
+    // Each link has its own link-local addresses.
+    const bool is_one = part.size() == 1 || (!owner.prefix.address().is_link_local() &&
+                                             std::ranges::all_of(part, is_alike));
+    if (is_one) book.push_back({owner.prefix, group_of[owner.node], owner.network});
+  }
+  for (const Owned& network : list_local_networks(told, claims, held)) {
+    book.push_back({network.prefix, group_of[network.node], 0});
   }
   std::ranges::sort(book, {}, &BookAddress::prefix);
   return book;

@@ -2,7 +2,7 @@
 //
 // The rule: an address belongs to the node that has it, as its agent tells, or that somebody lives on who has it
 // (attribution.h). The cluster file counts where no agent does: for nodes without one, for prefixes, for
-// addresses that are translated on the way. An address that several nodes have at once belongs to none of them,
+// addresses that are translated on the way. An address that nodes of several groups have at once belongs to none,
 // because others cannot tell which one a packet means. Their own gates go by the packet's other end.
 #pragma once
 

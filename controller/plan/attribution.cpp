@@ -1,5 +1,7 @@
 #include "controller/plan/attribution.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -140,6 +142,12 @@ class Hosts {
   std::map<IpAddress, std::set<NodeId>> tables_;
 };
 
+bool is_exempt(const Cluster& cluster, const IpAddress& address) {
+  return std::ranges::any_of(cluster.exempt, [&](const Exemption& one) {
+    return one.prefix && one.prefix->contains(address) && one.protocol.empty() && one.port == 0;
+  });
+}
+
 bool is_settled(const Inventory& inventory) {
   return inventory.guests.empty() && inventory.inner.empty() && inventory.seen.empty();
 }
@@ -165,6 +173,13 @@ Attribution attribute_guests(const Cluster& cluster, const Inventories& told) {
         if (silent.find(local.address) != nullptr) continue;
         if (guest.netns == 0 && hosts.is_others(node, local.address)) continue;
         all.addresses.push_back(local);
+      }
+      for (const LocalAddress& local : guest.ungated) {
+        if (silent.find(local.address) != nullptr || is_exempt(cluster, local.address)) continue;
+        if (guest.netns == 0 && hosts.is_others(node, local.address)) continue;
+        result.ungated.emplace(
+            node, fmt::format("{} on {} of a container on {}", local.address.to_string(),
+                              local.device, cluster.nodes[node].name));
       }
     }
     std::set<IpPrefix> left_out;

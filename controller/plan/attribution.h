@@ -9,7 +9,9 @@
 //     ones of other nodes.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "agent/base/inventory.h"
@@ -26,6 +28,9 @@ struct Attribution {
   // Networks of which somebody who lives there was left out. If others can reach it all the same, no gate knows
   // whose its packets are.
   std::vector<IpPrefix> left_out;
+  // Containers have these addresses on cards of their own, which no gate is on, and no exemption names them: "10.1.0.7
+  // on net1 of a container on a1". The key is the node.
+  std::multimap<NodeId, std::string> ungated = {};
 };
 [[nodiscard]] Attribution attribute_guests(const Cluster& cluster, const Inventories& told);
 

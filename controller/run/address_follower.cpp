@@ -47,6 +47,7 @@ Status AddressFollower::take(const std::vector<AgentHealth>& health) {
   if (!changed) return {};
   const Attribution held = attribute_guests(run_.cluster, known_);
   left_out_.insert(held.left_out.begin(), held.left_out.end());
+  ungated_.insert(held.ungated.begin(), held.ungated.end());
   std::ranges::move(moves_.update(held), std::back_inserter(news_));
   ZQ_TRY(const auto book, make_address_book(run_.cluster, group_of_, held));
   wanted_ = change_between(armed_, book);

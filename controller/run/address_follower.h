@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "controller/plan/address_moves.h"
@@ -22,6 +23,8 @@ class AddressFollower {
 
   // All that Attribution::left_out has named since.
   [[nodiscard]] const std::set<IpPrefix>& left_out() const { return left_out_; }
+  // All that Attribution::ungated has.
+  [[nodiscard]] const std::set<std::pair<NodeId, std::string>>& ungated() const { return ungated_; }
 
  private:
   Status take(const std::vector<AgentHealth>& health);
@@ -33,6 +36,7 @@ class AddressFollower {
   Inventories known_;
   AddressMoves moves_;
   std::set<IpPrefix> left_out_;
+  std::set<std::pair<NodeId, std::string>> ungated_;
   BookChange told_, wanted_;  // of the armed book
   std::string wanted_hash_;
   std::vector<std::string> news_;  // not recorded yet

@@ -9,6 +9,7 @@
 #include "controller/verify/evidence.h"
 #include "controller/verify/exempted.h"
 #include "controller/verify/unattributed.h"
+#include "results/store/strangers.h"
 
 namespace zq {
 namespace {
@@ -74,9 +75,13 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
     run.event("fault", fault_start(fault->at, counted.evidence).to_string());
   }
   for (const std::string& line : exempted.lines(run.cluster)) run.event("fault", line);
-  for (const std::string& line : unattributed.lines()) run.event("fault", line);
-  run.findings.merge_proof(
-      unattributed.findings(plan, run.cluster, watch.networks_left_out(), run.hub.unlisted()));
+  for (const std::string& line : unattributed.lines())
+    run.event(std::string(kStrangersEvent), line);
+  if (const auto& addresses = watch.addresses()) {
+    run.findings.merge_proof(
+        unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.unlisted()));
+    run.findings.merge_proof(assess_ungated(plan, addresses->ungated()));
+  }
   run.findings.merge(assess_queues(counted.queues));
   if (fault != nullptr && completed) {
     run.findings.merge_proof(

@@ -50,10 +50,8 @@ class Watch {
   void follow_addresses(const Plan& plan, const Inventories& inventories) {
     addresses_.emplace(run_, plan, inventories);
   }
-  // Returns the networks whose members nobody can tell apart: see AddressFollower::left_out().
-  [[nodiscard]] std::set<IpPrefix> networks_left_out() const {
-    return addresses_ ? addresses_->left_out() : std::set<IpPrefix>();
-  }
+  // None before that.
+  [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }
 
   // Agents that we keep busy may be silent for so long.
   void excuse_silence(Nanos length) { patient_until_ = mono_now() + length; }

@@ -9,6 +9,8 @@
 #include <cerrno>
 #include <functional>
 
+#include "agent/base/network.h"
+
 namespace zq {
 namespace {
 
@@ -105,6 +107,32 @@ Result<std::vector<Route>> list_routes(NetlinkSocket& socket) {
       });
   ZQ_CHECK(answer.status("listing routes"));
   return routes;
+}
+
+Result<std::vector<IpPrefix>> list_local_networks(NetlinkSocket& socket) {
+  rtmsg filter{};
+  filter.rtm_table = RT_TABLE_LOCAL;
+  filter.rtm_type = RTN_LOCAL;
+  std::set<IpPrefix> networks;
+  // Other families know no filters.
+  for (const int family : {AF_INET, AF_INET6}) {
+    filter.rtm_family = static_cast<unsigned char>(family);
+    NetlinkMessage message(RTM_GETROUTE, 0);
+    message.header(filter);
+    const NetlinkAnswer answer = socket.dump(
+        message, [] {},
+        [&](const nlmsghdr* header) {
+          const auto* route = static_cast<const rtmsg*>(nlmsg_data(header));
+          if (header->nlmsg_type != RTM_NEWROUTE || route->rtm_family != family) return;
+          const auto first = RouteAttributes::of(header, sizeof(rtmsg)).address(RTA_DST);
+          if (!first || first->means_this_machine() || first->is_link_local()) return;
+          const IpPrefix network = network_around(*first, route->rtm_dst_len);
+          if (!network.is_host()) networks.insert(network);
+        });
+    // The table is made with its first route.
+    if (answer.error != ENOENT) ZQ_CHECK(answer.status("listing local routes"));
+  }
+  return std::vector<IpPrefix>(networks.begin(), networks.end());
 }
 
 Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address,

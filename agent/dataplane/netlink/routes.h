@@ -24,6 +24,10 @@ struct Route {
 // addresses, which every device has, are left out.
 Result<std::vector<Route>> list_routes(NetlinkSocket& socket);
 
+// The networks of which every address is this node's, ordered: those of addresses on loopback, and routes of type
+// `local` in the table of that name. Not single addresses, nor 127.0.0.0/8. The socket is one for_all.
+Result<std::vector<IpPrefix>> list_local_networks(NetlinkSocket& socket);
+
 struct WaySearch {
   unsigned vrf = 0;  // the device of a VRF in whose table to look; 0: as for any program
   std::optional<IpAddress> source;  // the address of this node that packets come from

@@ -142,6 +142,68 @@ TEST(Inventory, HasWhoeverLivesOnTheNodeAndNobodyElse) {
   EXPECT_THAT(guests(*value_of(of_b->look())), IsEmpty());
 }
 
+// A node on a switch.
+struct Plugged {
+  Switch sw;
+  TestNetns node;
+  Plugged() {
+    sw.connect(node, "pa");
+    add_address(node, "eth0", "10.66.0.1/24");
+    node.ip("route add default via 10.66.0.254");
+  }
+  [[nodiscard]] Inventory look() const { return *value_of(keeper_in(node)->look()); }
+};
+
+TEST(Inventory, HasLinkLocalAddressesOnlyOnLinksThatLeadOut) {
+  const Plugged at;
+  const TestNetns beside, behind;
+  at.node.ip("link add mv0 link eth0 netns " + beside.name() + " type macvlan mode bridge");
+  beside.ip("link set mv0 up");
+  add_address(beside, "mv0", "fe80::b/64");
+  at.node.ip("link add docker0 type bridge");
+  at.node.ip("link set docker0 up");
+  add_address(at.node, "docker0", "172.17.0.1/16");
+  add_address(at.node, "docker0", "fe80::1/64");
+  add_address(at.node, "lo", "169.254.20.10/32");
+  add_address(at.node, "eth0", "fe80::a/64");
+  const auto own = testing::AllOf(Contains("fe80::a on eth0"), Not(Contains("fe80::1 on docker0")),
+                                  Not(Contains("169.254.20.10 on lo")));
+  EXPECT_THAT(found(*keeper_in(at.node)), own);
+  connect_container(at.node, "veth1", behind, "fe80::c/64");
+  at.node.ip("link set veth1 master docker0");
+  EXPECT_THAT(found(*keeper_in(at.node)), own);
+  EXPECT_THAT(guests(at.look()),
+              testing::AllOf(Contains("fe80::b by eth0"), Not(Contains("fe80::c by docker0"))));
+}
+
+TEST(Inventory, TellsOfCardsThatContainersHaveOfTheirOwn) {
+  const Plugged at;
+  const TestNetns pod;
+  connect_container(at.node, "cali1", pod, "10.80.1.2/32");
+  at.node.ip("route add 10.80.1.2 dev cali1");
+  at.node.ip("link add net1 link eth0 netns " + pod.name() + " type macvlan mode bridge");
+  add_address(pod, "net1", "10.66.0.101/24");
+  add_address(pod, "lo", "10.82.0.1/32");
+  EXPECT_THAT(at.look().guests.at(0).ungated, IsEmpty()) << "the node's card carries it";
+  at.sw.netns.ip("link add net2 link br0 netns " + pod.name() + " type macvlan mode bridge");
+  add_address(pod, "net2", "10.81.0.1/24");
+  EXPECT_THAT(at.look().guests.at(0).ungated,
+              ElementsAre(LocalAddress{prefix("10.81.0.1").address(), "net2"}));
+}
+
+TEST(Inventory, HasWholeNetworksThatAreLocal) {
+  const Plugged at;
+  const auto keeper = keeper_in(at.node);
+  EXPECT_THAT(value_of(keeper->look())->local, IsEmpty());
+  at.node.ip("route add local fd66:77::/64 dev lo");
+  at.node.ip(
+      "route add local 10.78.0.0/16 dev lo table 100");  // for marked packets, as proxies have it
+  EXPECT_THAT(value_of(keeper->look())->local, ElementsAre(prefix("fd66:77::/64")));
+  add_address(at.node, "lo", "10.77.1.1/24");
+  EXPECT_THAT(value_of(keeper->look())->local,
+              ElementsAre(prefix("10.77.1.0/24"), prefix("fd66:77::/64")));
+}
+
 TEST(Inventory, FollowsContainersAlsoWhereTheirNoticesCannotBeHeard) {
   const Switch sw;
   const TestNetns a, container;
@@ -232,12 +294,12 @@ TEST(Inventory, IsEveryAddressThatOthersCanMean) {
   nodes.a.ip("link set port0 master br0");
   add_address(nodes.a, "lo", "10.68.0.1/32");
   add_address(nodes.a, "br0", "172.17.0.1/16");
-  add_address(nodes.a, "br0", "fe80::6/64");
+  add_address(nodes.a, "up0", "fe80::6/64");
   add_address(nodes.a, "port0", "fe80::5/64");
   add_address(nodes.a, "up0", "10.69.0.1 peer 10.69.0.2");
   const auto keeper = nodes.a.run([] { return value_of(InventoryKeeper::open()); });
   for (const char* line : {"10.66.0.1 on up0", "fd66::1 on up0", "10.68.0.1 on lo",
-                           "172.17.0.1 on br0", "fe80::6 on br0", "10.69.0.1 on up0"}) {
+                           "172.17.0.1 on br0", "fe80::6 on up0", "10.69.0.1 on up0"}) {
     EXPECT_THAT(found(*keeper), Contains(line));
   }
   for (const char* line : {"127.0.0.1 on lo", "::1 on lo", "10.69.0.2 on up0"}) {

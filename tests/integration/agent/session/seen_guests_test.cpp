@@ -23,6 +23,8 @@ struct Seen {
     nodes.a.ip("link set br0 up");
     nodes.a.ip("tuntap add tap0 mode tap");
     nodes.a.ip("link set tap0 master br0");
+    nodes.a.ip("tuntap add routed mode tap");
+    nodes.a.ip("tuntap add vpn mode tun");
   }
   void see(const std::string& address, const std::string& device) {
     const unsigned from = device.empty() ? 0 : nodes.a.device_index(device);
@@ -45,10 +47,13 @@ TEST(SeenGuests, AreWhoeverComesByADeviceThatLeadsNotOut) {
   it.see("10.66.0.50", "tap0");
   it.see("192.0.2.1", "up0");  // routed through the node
   it.see("192.0.2.2", "");     // made here: a translated address, or somebody's proxy
+  it.see("10.91.0.2", "routed");
+  it.see("10.92.0.2", "vpn");
   it.see("169.254.1.1", "door");
   it.see("0.0.0.0", "tap0");
   it.see("fe80::1", "tap0");
-  EXPECT_THAT(it.told(), ElementsAre("10.66.0.50 by br0", "10.90.0.2 by door"));
+  EXPECT_THAT(it.told(),
+              ElementsAre("10.66.0.50 by br0", "10.90.0.2 by door", "10.91.0.2 by routed"));
 }
 
 TEST(SeenGuests, AreToldNoMoreWhereTheyHaveGoneUntilTheyAreBack) {

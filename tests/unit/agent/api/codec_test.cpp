@@ -174,9 +174,11 @@ TEST(BookCodec, ReadsWhatItWrites) {
                             static_cast<std::uint8_t>(dice.roll(0, kMaxNetworks))});
       change.gone.push_back(IpPrefix::host(random_address(dice)));
       inventory.addresses.push_back({random_address(dice), std::to_string(dice.roll(0, 9))});
-      inventory.guests.push_back({dice.roll(0, 9), inventory.addresses});
+      inventory.guests.push_back(
+          {dice.roll(0, 9), inventory.addresses, {{random_address(dice), "net1"}}});
       inventory.seen.push_back({random_address(dice), "tap0", mono_from_ns(dice.roll(0, 1000))});
       inventory.inner.push_back(network_around(random_address(dice), dice.roll(0, 32)));
+      inventory.local.push_back(network_around(random_address(dice), dice.roll(0, 32)));
     }
     ASSERT_EQ(value(read_book_change(sent(to_wire(change)), kGroups)), change);
     ASSERT_EQ(value(read_inventory(sent(to_wire(inventory)))), inventory);

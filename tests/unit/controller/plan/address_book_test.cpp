@@ -115,6 +115,35 @@ TEST(AddressBook, FollowsWhoeverHasAnAddressOfTheFile) {
   EXPECT_EQ(owner(nodes.inventories()), "0");
 }
 
+TEST(AddressBook, GivesWhatNodesOfOneGroupShareToThatGroup) {
+  Nodes nodes;
+  nodes.groups = {0, 0, 1, 1, 2, 2};
+  for (const NodeId node : {0U, 1U}) {
+    nodes.had[node].emplace_back("10.60.0.1", "eth0");
+    nodes.had[node].emplace_back("fe80::1", "eth0");
+  }
+  const std::vector<std::string> book = nodes.book(nodes.inventories());
+  EXPECT_THAT(book, Contains("10.60.0.1 0"));
+  EXPECT_THAT(book, testing::Not(Contains(HasSubstr("fe80::1"))));
+}
+
+TEST(AddressBook, HasNetworksThatAreLocalToOneNode) {
+  const Nodes nodes;
+  Inventories told = nodes.inventories();
+  const auto add = [&](NodeId node, const char* network) {
+    Inventory with = *told[node];
+    with.local.push_back(*IpPrefix::parse(network));
+    told[node] = std::make_shared<const Inventory>(std::move(with));
+  };
+  add(0, "10.77.1.0/24");
+  add(1, "10.66.0.0/16");  // others are there
+  add(2, "10.78.0.0/16");
+  add(3, "10.78.1.0/24");
+  std::vector<std::string> expected = nodes.book(nodes.inventories());
+  expected.emplace_back("10.77.1.0/24 0/0");
+  EXPECT_EQ(nodes.book(told), expected);
+}
+
 TEST(AddressBook, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   Nodes nodes;
   EXPECT_EQ(nodes.claims(), "");
@@ -151,11 +180,13 @@ TEST(AddressBook, TellsWhatElseIsDifferent) {
   for (Had& had : nodes.had) had.emplace_back("172.17.0.1", "docker0");
   for (Had& had : nodes.had) had.emplace_back("fe80::1", "docker0");
   nodes.had[2].front().first = "192.168.7.7";
-  EXPECT_THAT(nodes.differences(nodes.inventories()),
-              ElementsAre(HasSubstr("on no node, as is right only where addresses are translated: "
-                                    "10.66.2.1 of b1 (zone b, cluster.toml:12:1)"),
-                          "on several nodes at once, and so counted as none's: 172.17.0.1 on a1, "
-                          "a2, b1, b2, c1, c2"));
+  EXPECT_THAT(
+      nodes.differences(nodes.inventories()),
+      ElementsAre(
+          HasSubstr("on no node, as is right only where addresses are translated: "
+                    "10.66.2.1 of b1 (zone b, cluster.toml:12:1)"),
+          "on several nodes at once, and so counted as none's where a fault treats these differently: 172.17.0.1 on a1, "
+          "a2, b1, b2, c1, c2"));
 }
 
 // Agents' reports on containers, by node. The number of a node's own namespace is 100 + its id.
@@ -209,6 +240,19 @@ TEST(Attribution, WhoeverLivesOnANodeCountsAsTheNode) {
   std::swap(nodes.guests[0], nodes.guests[4]);
   EXPECT_THAT(moves.update(nodes.attributed()),
               ElementsAre("10.80.1.2 moved from a1 (zone a) to c1 (zone c)"));
+}
+
+TEST(Attribution, NamesCardsOfContainersThatNoExemptionCovers) {
+  Lived nodes;
+  nodes.add(0, 7, "10.81.0.1");
+  nodes.guests[0].back().ungated = {{*IpAddress::parse("10.81.0.1"), "net1"}};
+  EXPECT_THAT(nodes.differences(nodes.told()),
+              ElementsAre(HasSubstr("cannot be proven: 10.81.0.1 on net1 of a container on a1")));
+  nodes.cluster.exempt.emplace_back().prefix = *IpPrefix::parse("10.81.0.0/24");
+  EXPECT_THAT(nodes.attributed().ungated, IsEmpty());
+  nodes.cluster.exempt.clear();
+  nodes.guests[0].back().netns = 101;
+  EXPECT_THAT(nodes.attributed().ungated, IsEmpty()) << "it is a node, with gates of its own";
 }
 
 TEST(Attribution, LeavesOutNetworksThatSeveralNodesHaveInside) {
