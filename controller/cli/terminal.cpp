@@ -110,9 +110,9 @@ void TerminalListener::planned(const Plan& plan) {
   line(fmt::format("  plan: {} impaired, {} of {} node pairs{}{}",
                    plural(blast.nodes_impaired.size(), "node"), blast.pairs_impaired,
                    blast.pairs_total,
-                   blast.zones_cut.empty()     ? ""
-                   : blast.pairs_impaired == 0 ? ", hits "
-                                               : ", cuts off ",
+                   blast.zones_cut.empty()   ? ""
+                   : !plan.processes.empty() ? ", hits "
+                                             : ", cuts off ",
                    fmt::join(blast.zones_cut, " and ")));
 }
 

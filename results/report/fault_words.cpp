@@ -14,6 +14,7 @@
 #include "agent/base/text.h"
 #include "results/report/verdict_words.h"
 #include "results/store/early_end.h"
+#include "results/store/strangers.h"
 
 namespace zq {
 namespace {
@@ -102,7 +103,8 @@ struct InForce {
     // Receivers have nothing left to do where senders did it all.
     const auto idle = static_cast<std::size_t>(
         std::ranges::count_if(first, [&](const auto& node) { return !met.contains(node); }));
-    return idle == 0 || met.empty() ? all : fmt::format("{} of {}", nodes.size() - idle, all);
+    return idle == 0 || met.empty() ? all
+                                    : fmt::format("{} (proven on {})", all, nodes.size() - idle);
   }
 
   // "was in force on 3 nodes for 20 s", or why nothing says so. Borders may have had it for different times.
@@ -291,6 +293,11 @@ std::string fault_in_words(const RunReport& report) {
   std::vector<std::string> sentences;
   if (!cut.nodes.empty()) sentences.push_back(cut_in_words(report, cut));
   if (!impaired.nodes.empty()) sentences.push_back(impairment_in_words(report, impaired));
+  // They may have been of a node that had not told its addresses yet.
+  if (const auto strangers = std::ranges::find(report.events, kStrangersEvent, &EventRecord::kind);
+      strangers != report.events.end() && !sentences.empty()) {
+    sentences.push_back(strangers->text.substr(0, strangers->text.find(',')) + ".");
+  }
   if (!report.processes.empty()) sentences.push_back(steps_in_words(report));
   // Nodes tell at the end what their gates did: till then silence does not mean that there was no fault.
   if (sentences.empty() && run.fault_mono_ns && run.goes_on()) {

@@ -5,6 +5,7 @@
 #include "agent/base/programme.h"
 #include "results/report/run_summary.h"
 #include "results/report/verdict_words.h"
+#include "results/store/strangers.h"
 #include "tests/unit/results/report/summary_fixture.h"
 
 namespace zq {
@@ -67,7 +68,7 @@ TEST_F(ProofTest, OfOneWayReceiversNeedNothingToDrop) {
   EXPECT_THAT(proof({{0, 2}, {1, 2}}),
               StartsWith("The cut from a+b to c was in force on all 3 nodes for 1m00s: 20 "));
   run_.evidence[2].told.set_dropped_packets(0);  // b1 sends nothing
-  EXPECT_THAT(fault_in_words(run_), HasSubstr(" was in force on 2 of all 3 nodes "));
+  EXPECT_THAT(fault_in_words(run_), HasSubstr(" was in force on all 3 nodes (proven on 2) "));
   run_.evidence[0].told.set_dropped_packets(0);
   EXPECT_THAT(
       fault_in_words(run_),
@@ -75,12 +76,23 @@ TEST_F(ProofTest, OfOneWayReceiversNeedNothingToDrop) {
                  "that nothing proves it."));
 }
 
+TEST_F(ProofTest, SaysThatStrangersPassed) {
+  EventRecord& event = run_.events.emplace_back();
+  event.kind = kStrangersEvent;
+  event.text =
+      "9 packets passed from and to addresses that no node had then, while faults were in force: 10.1.1.1";
+  EXPECT_THAT(
+      proof({{0, 2}}),
+      HasSubstr("none passed. 9 packets passed from and to addresses that no node had then."));
+}
+
 TEST_F(ProofTest, ReceiversDropWhatNodesWithoutAnAgentSend) {
   run_.nodes[0].agent_version = "none";
   run_.evidence = {evidence("b1", zonequake::INGRESS, 0, 7, -1, 1),
                    evidence("c1", zonequake::INGRESS, 0, 0, 0, 0)};
-  EXPECT_THAT(fault_in_words(run_),
-              StartsWith("The cut from a to b+c was in force on 1 of all 2 nodes for 1m00s: 7 "));
+  EXPECT_THAT(
+      fault_in_words(run_),
+      StartsWith("The cut from a to b+c was in force on all 2 nodes (proven on 1) for 1m00s: 7 "));
 }
 
 TEST_F(ProofTest, NamesTheSidesOfAnImpairment) {
