@@ -39,7 +39,7 @@ class ProcessControl {
   // changed when one of them is refused: see ProcessActor::prepare().
   Status schedule(const std::vector<ProcessAction>& actions, const PowerLoss& power_loss = {});
   // In addition to what is scheduled. Waits until those without an instant are done, at most
-  // `patience`. That one of them fails is said by its result.
+  // `patience`. An action that fails says so in its result.
   Status act(const std::vector<ProcessAction>& actions, Nanos patience);
   // In the order of being given; what undo() did comes last.
   [[nodiscard]] std::vector<ProcessResult> results() const;

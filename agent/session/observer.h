@@ -81,7 +81,7 @@ struct Lookout {
   ProbeEngine engine;          // feeds the observer
 };
 
-// Those that live. Not thread-safe.
+// Knows the lookouts that are alive. Not thread-safe.
 class Lookouts {
  public:
   void add(const std::string& run, const std::shared_ptr<Lookout>& lookout);

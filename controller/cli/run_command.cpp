@@ -65,7 +65,7 @@ struct Part {
   std::vector<Experiment> experiments;
   OwnedTestbed testbed;
   std::vector<const Experiment*> runs;  // to be made, in order
-  // Those that the store has, as far as they were asked for.
+  // The store has these already, as far as they were asked for.
   std::vector<std::pair<const Experiment*, RunRecord>> done;
 };
 

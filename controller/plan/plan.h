@@ -67,7 +67,7 @@ struct BlastRadius {
   std::vector<NodeId> nodes_impaired;  // nodes with at least one entry, or acted upon
   std::size_t pairs_impaired = 0;      // ordered node pairs with a segment
   std::size_t pairs_total = 0;
-  // Systems of which, at some instant, no majority of voters is alive and mutually reachable.
+  // These systems lose their quorum: at some instant no majority of their voters is alive and mutually reachable.
   // See voters_of() in experiments/format/cluster/cluster.h. What was dead still counts as dead to the end of the
   // phase in which it is started. A paused node is dead, and so is one that a hook was run for; a
   // border is cut where any of TCP's or UDP's ports is, any of several networks, or any share of

@@ -11,7 +11,7 @@
 namespace zq {
 
 // When the run's newest event or observation was, in ns of the controller's monotonic clock; nothing if it has none.
-// That it was judged again is no part of the run.
+// A later judging does not count.
 std::optional<std::int64_t> newest_instant(SQLite::Database& database, RunId run);
 
 // Where nobody can see the controller, as that of a container from outside, its silence tells.
