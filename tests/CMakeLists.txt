@@ -13,7 +13,7 @@ zq_library(zq_test_support DIRS support LINK zq_load zq_probe zq_results OpenSSL
 target_compile_options(zq_test_support PRIVATE -include ${PROJECT_BINARY_DIR}/tests/paths.h)
 
 # zq_vm_test(NAME binary FILTER filter [LABEL timed|vm] [TIMEOUT processor-seconds] [REAL_TIME] [WITHOUT module]
-# [KERNEL 6.1|6.12]): tests of a binary in a kernel of Debian's (scripts/vm). On virtual time, which counts
+# [KERNEL 5.10|6.1|6.12]): tests of a binary in a kernel of Debian's (scripts/vm). On virtual time, which counts
 # instructions and so is exact whatever else the host does, or on real time with two CPUs, where threads
 # race. WITHOUT a module of the kernel, zonequake has to do by itself what that would do.
 function(zq_vm_test name binary)
@@ -185,8 +185,8 @@ add_dependencies(vm_clocks_test zonequake zonequake-agent zq_clock_server)
 
 # Everything else that Debian's kernel does differently from the one that builds. The floods of the
 # gate's tests belong to real time, and there is another for it below.
-foreach(kernel 6.1 6.12)
-  zq_vm_test(gate_${kernel} dataplane_test TIMEOUT 800 KERNEL ${kernel}
+foreach(kernel 5.10 6.1 6.12)
+  zq_vm_test(gate_${kernel} dataplane_test TIMEOUT 1600 KERNEL ${kernel}
              FILTER "-${timed_suites}:Window.SwappingProgrammes*:Queued.UnimpairedTraffic*")
 endforeach()
 zq_vm_test(shaper shaper_test FILTER "-${timed_suites}")
@@ -206,6 +206,7 @@ endif()
 set(first_cells "Cell/*_Delay_BothEnds")
 zq_vm_test(matrix_first vm_places_test FILTER ${first_cells} LABEL timed)
 zq_vm_test(matrix_others vm_places_test FILTER "-MatrixDocument.*:${first_cells}" TIMEOUT 3600)
+zq_vm_test(matrix_5.10 vm_places_test FILTER ${first_cells} TIMEOUT 1600 KERNEL 5.10)
 zq_vm_test(matrix_6.12 vm_places_test FILTER "-MatrixDocument.*" TIMEOUT 3600 KERNEL 6.12)
 zq_vm_test(agent agent_test FILTER "Survival.*:Command.*:ProcessSurvival.TheGuardian*" REAL_TIME)
 # Through the delay line.
