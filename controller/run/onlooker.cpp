@@ -185,11 +185,23 @@ class Onlooker {
     return {};
   }
 
+  // An agent that refuses one probe makes none.
+  [[nodiscard]] Status check_observers() const {
+    const std::vector<AgentHealth> health = fleet_.health();
+    for (NodeId id = 0; id < health.size(); ++id) {
+      // Where the heartbeats have ended too, the agent is gone, and the others can still tell.
+      if (health[id].blind.empty() || health[id].error || !health[id].last_reply) continue;
+      return fail(ErrorCode::kUnavailable, "{}: {}", cluster_.nodes[id].name, health[id].blind);
+    }
+    return {};
+  }
+
   // Returns when all systems have told everything, and a moment later.
   Status wait_for_systems() {
     const MonoTime deadline = mono_now() + options_.patience;
     while (mono_now() < deadline) {
       ZQ_CHECK(pause(kLookEach));
+      ZQ_CHECK(check_observers());
       Facts told;
       hub_->add_facts(told);
       if (hub_->ready() && told.missing.empty() && ports_.complete(facts_)) break;
