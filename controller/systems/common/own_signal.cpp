@@ -18,6 +18,9 @@ using nlohmann::json;
 using zonequake::Observation;
 
 constexpr std::size_t kMostWords = 200;  // of what others say
+// A request that comes to nothing counts as failed this long after it was sent, whatever its timeout is. Not at once:
+// one that a fault meets on its way was sent while all was well.
+constexpr Nanos kOverdue = std::chrono::seconds(1);
 
 // RFC 3986, section 2.
 std::string percent_encoded(std::string_view text) {
@@ -105,7 +108,13 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
       latency = std::round(static_cast<double>(seen.took_ns()) / 1e4) / 100;
     samples.push_back({spec_.name + ".latency_ms", labels, answer.at, latency});
   }
-  return samples;
+  const Nanos overdue = Nanos{seen.took_ns()} - kOverdue;
+  if (reading.ok == 1 || overdue <= Nanos{}) return samples;
+  // The answer before must not stand for the time in which this one was waited for.
+  std::vector<Sample> since_then = samples;
+  for (Sample& sample : since_then) sample.at -= overdue;
+  since_then.insert(since_then.end(), samples.begin(), samples.end());
+  return since_then;
 }
 
 std::map<NodeId, std::string> OwnSignal::troubles() const {

@@ -100,6 +100,30 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsBody) {
               ElementsAre(Pair(_, "shop from b1: the answer does not contain 'ready'")));
 }
 
+// With a timeout that is longer than a cut, the last good answer would cover all of the cut.
+TEST_F(OwnSignalTest, WhatFailsSlowlyHasFailedSinceItWasOverdue) {
+  using std::chrono::seconds;
+  const auto told = [&](const SignalSpec& spec, Answer slow, Nanos took) {
+    slow.at = MonoTime{seconds(100) + took};
+    slow.observation.set_took_ns(took.count());
+    std::vector<std::pair<double, std::optional<double>>> all;
+    for (const Sample& sample : OwnSignal(cluster_, spec).interpret(slow)) {
+      if (sample.signal.ends_with(".ok"))
+        all.emplace_back(to_seconds(sample.at - MonoTime{}), sample.value);
+    }
+    return all;
+  };
+  const Answer none = silence(kAsksInB, "", kTimedOut);
+  for (const Answer& bad :
+       {none, silence(kAsksInB, "", kUnreachable), answer(kAsksInB, "", "", 504)}) {
+    EXPECT_THAT(told(http_signal(), bad, seconds(10)), ElementsAre(Pair(101, 0), Pair(110, 0)));
+  }
+  EXPECT_THAT(told(query_signal(), none, seconds(10)),
+              ElementsAre(Pair(101, kNone), Pair(110, kNone)));
+  EXPECT_THAT(told(http_signal(), none, seconds(1)), ElementsAre(Pair(101, 0)));
+  EXPECT_THAT(told(http_signal(), answer(kAsksInB, "", ""), seconds(9)), ElementsAre(Pair(109, 1)));
+}
+
 // A service that cannot be reached is bad; a probe that could not be made says nothing about it.
 TEST_F(OwnSignalTest, SilenceOfTheServiceIsBadAndThatOfTheCheckIsUnknown) {
   OwnSignal signal(cluster_, http_signal());
