@@ -192,6 +192,36 @@ TEST(Plan, RefusesWhatCannotBePlanned) {
   }
 }
 
+TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
+  Cluster cluster = three_zones();
+  SignalSpec& shop = cluster.signals.emplace_back();
+  shop.name = "shop";
+  shop.position = {"cluster.toml", 15, 1};
+  Experiment cut = experiment({phase("cut", "8s")});
+  Expectation& good = cut.expectations.emplace_back();
+  good.during = "cut";
+  good.position = {"experiment.toml", 30, 1};
+  good.condition = Expression::parse_condition("min(shop.ok) == 1", {}).value();
+  const auto said = [&] { return message_of(plan_of(cluster, cut)); };
+  EXPECT_EQ(said(), "planned");
+  good.hold = 7_sec;
+  EXPECT_THAT(said(), HasSubstr("`for` forgives 7s"));
+  good.hold = {};
+  shop.timeout = 10_sec;
+  EXPECT_THAT(said(),
+              testing::AllOf(HasSubstr("experiment.toml:30:1"), HasSubstr("cluster.toml:15:1"),
+                             HasSubstr("timeout 10s"), HasSubstr("make the phase longer")));
+  shop.timeout = 1_sec;
+  shop.every = 10_sec;
+  EXPECT_THAT(said(), HasSubstr("every 10s"));
+  good.during = "recovery";
+  EXPECT_EQ(said(), "planned");
+  good.temporal = Temporal::kEventually;
+  EXPECT_THAT(said(), HasSubstr("from before phase 'cut'"));
+  shop.name = "another";
+  EXPECT_EQ(said(), "planned");
+}
+
 TEST(Plan, RefusesToEndWithDeadNodes) {
   const Cluster cluster = three_zones();
   Experiment kills = experiment({});
