@@ -102,6 +102,12 @@ RunOutcome conclude(RunContext& run, const Conducted& conducted, Recorder& recor
     for (const auto& [node, why] : run.hub.silent_signals()) {
       run.event(std::string(kSilentEvent), why, node);
     }
+    // What ends a run early leaves the service no time to recover.
+    if (!conducted.early) {
+      for (const auto& [node, why] : run.hub.bad_signals()) {
+        run.event(std::string(kBadAtEndEvent), why, node);
+      }
+    }
     run.recorder.update_run(run.record);  // the clocks' uncertainty grows
   }
   recorder.finish();

@@ -339,6 +339,7 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
   std::string middle =
       judging(report) +
       own_signals(report, kBadBeforeEvent, "Your own service was bad before the fault") +
+      own_signals(report, kBadAtEndEvent, "Your own service was bad at the end") +
       own_signals(report, kSilentEvent, "Your own service was not seen");
   if (!why.empty()) middle += paragraph(report, "Because: " + why);
   const std::vector<VerdictRecord> verdicts = verdicts_that_count(report);

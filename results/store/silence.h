@@ -10,5 +10,7 @@ namespace zq {
 inline constexpr std::string_view kSilentEvent = "silent";
 // The same of one that was bad already when the first fault came.
 inline constexpr std::string_view kBadBeforeEvent = "unwell";
+// The same of one that was bad when the run had come to its planned end.
+inline constexpr std::string_view kBadAtEndEvent = "unwell-at-end";
 
 }  // namespace zq

@@ -54,7 +54,7 @@ TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
   }
 }
 
-TEST_F(SummaryTest, SaysWhichOwnSignalsWereSilentOrBadBeforeAndWhy) {
+TEST_F(SummaryTest, SaysWhichOwnSignalsWereSilentOrBadAndWhy) {
   RunReport run = report(RunVerdict::kPassed);
   const auto add = [&run](std::string_view kind, const std::string& node, const std::string& why) {
     run.events.push_back(
@@ -67,6 +67,9 @@ TEST_F(SummaryTest, SaysWhichOwnSignalsWereSilentOrBadBeforeAndWhy) {
       render_summary(run, {}),
       HasSubstr("Your own service was bad before the fault: b1 asking shop: status 503.\n"
                 "Your own service was not seen: errors: refused; b1 asking shop: no answer.\n"));
+  add(kBadAtEndEvent, "a1", "shop: status 500");
+  EXPECT_THAT(render_summary(run, {}),
+              HasSubstr("Your own service was bad at the end: a1 asking shop: status 500.\n"));
 }
 
 TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
