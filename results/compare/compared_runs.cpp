@@ -9,6 +9,7 @@
 #include <tuple>
 
 #include "agent/base/json.h"
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "results/compare/selection.h"
 #include "results/report/report.h"
@@ -248,6 +249,38 @@ void explain_texts(std::vector<NotCompared>& not_compared, const Comparison& com
   }
 }
 
+// Whether the last side has runs enough for anything to be named against the one before it.
+bool tells_of_newest(const ComparedExperiment& experiment) {
+  return std::ranges::any_of(experiment.quantities, [&](const ComparedQuantity& quantity) {
+    return std::ranges::any_of(quantity.differences, [&](const Difference& difference) {
+      return !difference.trend && difference.to + 1 >= experiment.sides.size() &&
+             difference.word != Word::kTooFewRuns;
+    });
+  });
+}
+
+std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
+  std::vector<std::string> doubts;
+  for (std::size_t i = 0; i < experiment.sides.size(); ++i) {
+    const Side& side = experiment.sides[i];
+    // An older version that never ran it hides nothing.
+    const bool is_needed = i + 1 == experiment.sides.size() || !side.left_out.empty();
+    if (side.runs.empty() && is_needed) doubts.push_back(letter(i) + " has no run that counts");
+  }
+  if (doubts.empty() && experiment.sides.size() != 1 && !tells_of_newest(experiment)) {
+    doubts.emplace_back("there are too few runs");
+  }
+  std::vector<std::string> lost;
+  for (const ComparedQuantity& compared : experiment.quantities) {
+    if (compared.is_lost()) add_once(lost, fmt::format("\"{}\"", compared.quantity.title));
+  }
+  if (!lost.empty()) {
+    doubts.push_back(
+        fmt::format("known on one side, and on another in no run: {}", fmt::join(lost, ", ")));
+  }
+  return doubts;
+}
+
 }  // namespace
 
 std::string letter(std::size_t side) {
@@ -268,17 +301,17 @@ bool Comparison::has(Word word) const {
   return false;
 }
 
-bool Comparison::could_tell() const {
-  const auto told = [](const ComparedQuantity& quantity) {
-    return std::ranges::any_of(quantity.differences, [](const Difference& difference) {
-      return difference.word != Word::kTooFewRuns;
-    });
-  };
-  return !experiments.empty() && std::ranges::none_of(not_compared, &NotCompared::tried) &&
-         std::ranges::all_of(experiments, [&](const ComparedExperiment& experiment) {
-           return std::ranges::any_of(experiment.quantities, told) &&
-                  std::ranges::none_of(experiment.quantities, &ComparedQuantity::is_lost);
-         });
+std::vector<std::string> Comparison::doubts() const {
+  std::vector<std::string> all;
+  for (const ComparedExperiment& experiment : experiments) {
+    for (const std::string& doubt : doubts_about(experiment)) {
+      all.push_back(fmt::format("{}: {}.", experiment.title, doubt));
+    }
+  }
+  for (const NotCompared& one : not_compared) {
+    if (!one.is_new) all.push_back(fmt::format("{}: {}.", one.title, one.why));
+  }
+  return all;
 }
 
 Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
@@ -313,7 +346,8 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
           {.title = candidates.title,
            .caveat = candidates.caveat,
            .why = missing(candidates, experiment.sides),
-           .tried = std::ranges::none_of(candidates.sides, &std::vector<RunRecord>::empty)});
+           .is_new = std::all_of(candidates.sides.begin(), candidates.sides.end() - 1,
+                                 [](const auto& side) { return side.empty(); })});
       continue;
     }
     for (QuantityValues& quantity : quantities_of(measured)) {

@@ -39,8 +39,8 @@ struct ComparedExperiment {
 // An experiment that has runs on some side and cannot be compared.
 struct NotCompared {
   std::string title, caveat;
-  std::string why;     // a sentence without a final period
-  bool tried = false;  // on every side, but on some in vain
+  std::string why;      // a sentence without a final period
+  bool is_new = false;  // only the last side ran it, so that it cannot have become worse
 };
 
 struct Comparison {
@@ -51,8 +51,9 @@ struct Comparison {
   Family family = {};
 
   [[nodiscard]] bool has(Word word) const;
-  // Whether a regression could have been named in every experiment that was run on all sides.
-  [[nodiscard]] bool could_tell() const;
+  // Sentences: where a regression could not have been named.
+  [[nodiscard]] std::vector<std::string> doubts() const;
+  [[nodiscard]] bool could_tell() const { return !experiments.empty() && doubts().empty(); }
 };
 
 // "A", "B" ...: how texts call a side.

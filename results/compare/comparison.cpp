@@ -173,8 +173,13 @@ std::string_view to_string(Word word) {
 bool ComparedQuantity::is_lost() const {
   const auto judged = [](const Summary& side) { return side.runs > 0; };
   const auto silent = [](const Summary& side) { return side.runs == 0 && side.unknown > 0; };
-  return quantity.yes_or_no && std::ranges::any_of(summaries, judged) &&
-         std::ranges::any_of(summaries, silent);
+  if (quantity.yes_or_no) {
+    return std::ranges::any_of(summaries, judged) && std::ranges::any_of(summaries, silent);
+  }
+  // What only a few runs could tell may be missing from a side by chance.
+  const auto measured =
+      std::ranges::find_if(summaries, [](const Summary& side) { return side.runs > side.unknown; });
+  return std::any_of(measured, summaries.end(), silent);
 }
 
 ComparedQuantity compare_sides(QuantityValues values, bool strict) {

@@ -57,6 +57,7 @@ struct ComparedQuantity {
   std::vector<Difference> differences = {};
 
   // A prediction that was judged on some side, and on another in no run: nobody can say that it still comes true.
+  // Likewise what was measured in most runs of a side, and in none of a later one.
   [[nodiscard]] bool is_lost() const;
 };
 

@@ -124,6 +124,7 @@ std::string comparison_json(const Comparison& comparison) {
                          {"tested", comparison.family.tested},
                          {"named", comparison.family.named},
                          {"promise", promise(comparison.family)},
+                         {"doubts", comparison.doubts()},
                          {"experiments", std::move(experiments)},
                          {"not_compared", std::move(not_compared)}};
   return document.dump(2, ' ', false, json::error_handler_t::replace) + "\n";

@@ -141,6 +141,7 @@ std::string shown_difference(const ComparedQuantity& compared) {
 }
 
 bool is_constant(const ComparedQuantity& compared) {
+  if (compared.is_lost()) return false;
   std::set<double> values;
   for (const Summary& summary : compared.summaries) {
     if (compared.quantity.yes_or_no && summary.unknown > 0) return false;
@@ -335,6 +336,11 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
         paragraph(fmt::format("Not compared: {}.", one.why), width, Style::kWarning, color) + "\n";
   }
   if (comparison.experiments.empty()) return text + "Nothing could be compared.\n";
+  if (const std::vector<std::string> doubts = comparison.doubts(); !doubts.empty()) {
+    text += styled("A regression may have gone unseen:", Style::kWarning, color) + "\n";
+    for (const std::string& doubt : doubts) text += paragraph(doubt, width, Style::kPlain, color);
+    text += "\n";
+  }
   for (const std::string& line : wrap(promise(comparison.family), width)) text += line + "\n";
   return text;
 }

@@ -47,6 +47,7 @@ export interface Comparison {
   zonequake_version: string;
   sides: { side: string; argument: string }[];
   promise: string;
+  doubts: string[];
   experiments: Experiment[];
   not_compared: { title: string; caveat: string; why: string }[];
 }
@@ -281,11 +282,13 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
       ? 'nothing to compare'
       : regressions
         ? `${regressions} regression${regressions === 1 ? '' : 's'}`
-        : improvements
-          ? 'better'
-          : many('no evidence')
-            ? 'no evidence of a change'
-            : 'too few runs to tell';
+        : !improvements && !many('no evidence')
+          ? 'too few runs to tell'
+          : comparison.doubts.length
+            ? 'not all could be compared'
+            : improvements
+              ? 'better'
+              : 'no evidence of a change';
   const bad = alone ? runs.some(run => run.verdict === 'failed') : regressions > 0;
   const counts = [
     [improvements, 'improved'],
@@ -316,6 +319,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
       ),
       h('h1', {}, ...title),
       told.length > 0 && h('ul', { class: 'story' }, ...told),
+      ...comparison.doubts.map(doubt => h('p', { class: 'warning' }, doubt)),
       h(
         'p',
         { class: 'hint' },

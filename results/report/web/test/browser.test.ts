@@ -286,6 +286,14 @@ test('a series over versions counts each change', async () => {
   assert.match(text, /A to B, improvement B to C/);
 });
 
+test('a comparison that may hide a regression says so first', async () => {
+  const times = quantity('zone b was given up', [ten(3), ten(3)], { differences: [difference('no evidence', 0, 0, 0)] });
+  const data = comparison([['v=1', verdicts(0)], ['v=2', verdicts(0)]], [times]);
+  const page = await open({ ...data, doubts: ['A cut: B has no run of it.'] });
+  assert.match(await page.title(), /^not all could be compared/);
+  assert.match(await page.locator('header').innerText(), /B has no run of it/);
+});
+
 test('a series shows how much its runs differ', async () => {
   const times = quantity('zone b was given up', [ten(3, 4, 5)]);
   const page = await open(comparison([['last:10', verdicts(2)]], [times]));

@@ -56,6 +56,7 @@ export function comparison(sides: [string, string[]][], quantities: Quantity[]):
     zonequake_version: '0',
     promise:
       '12 comparisons; at most 5 % of the words "regression" and "improvement" are expected to be false.',
+    doubts: [],
     not_compared: [],
     sides: sides.map(([argument], side) => ({ side: 'ABCDEFGH'[side], argument })),
     experiments: [

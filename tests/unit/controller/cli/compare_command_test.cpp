@@ -59,7 +59,7 @@ TEST_F(CompareCommand, RunsThatAreAllAlikeAreAnAnswer) {
   EXPECT_EQ(compare(gate).exit_code, kExitPassed);
   // Of another experiment the new release has none that counts.
   record({.release = "1", .text = "y"});
-  EXPECT_EQ(compare(gate).exit_code, kExitPassed) << "it was not tried";
+  EXPECT_EQ(compare(gate).exit_code, kExitUndecided) << "it was not even tried";
   record({.release = "2", .text = "y", .verdict = RunVerdict::kAborted});
   EXPECT_EQ(compare(gate).exit_code, kExitUndecided);
 }

@@ -115,6 +115,51 @@ TEST_F(ComparedRuns, APredictionThatNobodyJudgesAnyMoreIsNotTheSame) {
   EXPECT_THAT(text, testing::Not(HasSubstr("came out the same")));
 }
 
+// Releases 1 and 2 have runs enough, all alike.
+class Doubts : public ComparedRuns {
+ protected:
+  void record_alike(double shop_gone_in_1 = 0, double shop_gone_in_2 = 0) {
+    for (int i = 0; i < 5; ++i) {
+      record({.release = "1", .shop_gone = shop_gone_in_1});
+      record({.release = "2", .shop_gone = shop_gone_in_2});
+    }
+  }
+  std::vector<std::string> doubts(const std::vector<std::string>& arguments = {"release=1",
+                                                                               "release=2"}) {
+    const Comparison comparison = compare(arguments);
+    EXPECT_EQ(comparison.could_tell(), comparison.doubts().empty());
+    EXPECT_EQ(render_comparison(comparison, 80, false).find("gone unseen") == std::string::npos,
+              comparison.could_tell());
+    return comparison.doubts();
+  }
+};
+
+TEST_F(Doubts, AreAboutAnExperimentThatTheNewerSideLacks) {
+  record_alike();
+  EXPECT_THAT(doubts(), IsEmpty());
+  record({.release = "2", .text = "with a comment", .verdict = RunVerdict::kFailed});
+  EXPECT_THAT(doubts(), IsEmpty()) << "what is new cannot have become worse";
+  record({.release = "1", .text = "without"});
+  EXPECT_THAT(doubts(), ElementsAre(HasSubstr("B has no run of it")));
+}
+
+TEST_F(Doubts, AreAboutTheNewestOfASeries) {
+  record_alike();
+  const std::vector<std::string> series{"release=1", "release=2", "release=3"};
+  record({.release = "3", .text = "another"});
+  EXPECT_THAT(doubts(series), ElementsAre(HasSubstr("C has no run that counts")));
+  record({.release = "3", .verdict = RunVerdict::kAborted});
+  EXPECT_THAT(doubts(series), ElementsAre(HasSubstr("C has no run that counts")));
+  record({.release = "3"});
+  EXPECT_THAT(doubts(series), ElementsAre(HasSubstr("too few runs")));
+}
+
+TEST_F(Doubts, AreAboutWhatIsNoLongerMeasured) {
+  record_alike(2, 0);
+  EXPECT_THAT(doubts(), ElementsAre(HasSubstr("in no run: \"shop was not good")));
+  EXPECT_THAT(doubts({"release=2", "release=1"}), IsEmpty()) << "a new signal";
+}
+
 TEST_F(ComparedRuns, WhatAFaultDidThatIsNotProvenIsLeftOutWhole) {
   record({.release = "1"});
   record({.release = "2"});
