@@ -124,10 +124,22 @@ void leave_out(Side& side, const std::string& why, RunId run) {
   same->runs.push_back(run);
 }
 
+// LimitGuard words these reasons; the store has nothing else that tells them from a Ctrl-C.
+bool was_ended_by_limit(const RunRecord& run) {
+  return run.verdict == RunVerdict::kAborted &&
+         (run.reason.find("the limit abort_if") != std::string::npos ||
+          run.reason.find("the guard '") != std::string::npos);
+}
+
 Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<RunRecord> runs,
                                               Side& side) {
   std::vector<MeasuredRun> measured;
   for (RunRecord& run : runs) {
+    if (was_ended_by_limit(run)) {
+      leave_out(side, "aborted by abort_if or a guard", run.id);
+      ++side.ended_by_limit;
+      continue;
+    }
     if (!says_something(run.verdict)) {
       leave_out(side, std::string(to_string(run.verdict)), run.id);
       continue;
@@ -266,6 +278,12 @@ std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
     // An older version that never ran it hides nothing.
     const bool is_needed = i + 1 == experiment.sides.size() || !side.left_out.empty();
     if (side.runs.empty() && is_needed) doubts.push_back(letter(i) + " has no run that counts");
+    // Without its bad runs the baseline is only harder to match.
+    if (i > 0 && side.ended_by_limit > 0) {
+      doubts.push_back(
+          fmt::format("abort_if or a guard ended {} of {}, and only the others are compared",
+                      plural(side.ended_by_limit, "run"), letter(i)));
+    }
   }
   if (doubts.empty() && experiment.sides.size() != 1 && !tells_of_newest(experiment)) {
     doubts.emplace_back("there are too few runs");
@@ -338,6 +356,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
       ZQ_TRY(std::vector<MeasuredRun> side,
              measure_side(store, runs, experiment.sides.emplace_back()));
       measured.push_back(std::move(side));
+      comparison.ended_by_limit += experiment.sides.back().ended_by_limit;
     }
     const auto filled = static_cast<std::size_t>(
         std::ranges::count_if(measured, [](const auto& side) { return !side.empty(); }));

@@ -14,8 +14,7 @@
 
 namespace zq::comparison {
 
-// Runs of a side that do not count, all for the same reason: how they ended or what they ran on, never what
-// they measured.
+// Runs of a side that do not count, all for the same reason: how they ended or what they ran on.
 struct LeftOut {
   std::string why;  // "aborted", "short of CPU"
   std::vector<RunId> runs;
@@ -25,6 +24,8 @@ struct LeftOut {
 struct Side {
   std::vector<RunRecord> runs;  // that are compared, in order of time, without texts
   std::vector<LeftOut> left_out;
+  // Of those left out. A limit picks the runs that went badly, so that the others look better than the side is.
+  std::size_t ended_by_limit = 0;
 };
 
 struct ComparedExperiment {
@@ -49,6 +50,7 @@ struct Comparison {
   std::vector<ComparedExperiment> experiments = {};
   std::vector<NotCompared> not_compared = {};
   Family family = {};
+  std::size_t ended_by_limit = 0;  // runs of all sides, also of experiments that are not compared
 
   [[nodiscard]] bool has(Word word) const;
   // Sentences: where a regression could not have been named.

@@ -125,6 +125,7 @@ std::string comparison_json(const Comparison& comparison) {
                          {"named", comparison.family.named},
                          {"promise", promise(comparison.family)},
                          {"doubts", comparison.doubts()},
+                         {"ended_by_limit", comparison.ended_by_limit},
                          {"experiments", std::move(experiments)},
                          {"not_compared", std::move(not_compared)}};
   return document.dump(2, ' ', false, json::error_handler_t::replace) + "\n";

@@ -12,6 +12,7 @@ namespace zq::comparison {
 //   sides           [{side: "A", argument: "release=6"}]
 //   comparisons, tested, named, promise, strict
 //   doubts          [sentence]: where a regression could not have been named
+//   ended_by_limit  how many runs abort_if or a guard ended
 //   experiments     [{title, caveat, path, text, warnings, sides, quantities}]
 //     sides         [{side, runs: [{id, started, verdict, cluster, labels, versions}],
 //                     left_out: [{why, runs: [id]}]}]

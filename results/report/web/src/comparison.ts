@@ -48,6 +48,7 @@ export interface Comparison {
   sides: { side: string; argument: string }[];
   promise: string;
   doubts: string[];
+  ended_by_limit: number;
   experiments: Experiment[];
   not_compared: { title: string; caveat: string; why: string }[];
 }
@@ -276,8 +277,10 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
   const alone = names.length === 1;
   const runs = comparison.experiments.flatMap(one => one.sides.flatMap(side => side.runs));
   const passed = runs.filter(run => run.verdict === 'passed').length;
+  // A run that a limit ended is not measured, but it has gone badly.
+  const tried = runs.length + comparison.ended_by_limit;
   const verdict = alone
-    ? `${passed} of ${runs.length} passed`
+    ? `${passed} of ${tried} passed`
     : !comparison.experiments.length
       ? 'nothing to compare'
       : regressions
@@ -289,7 +292,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
             : improvements
               ? 'better'
               : 'no evidence of a change';
-  const bad = alone ? runs.some(run => run.verdict === 'failed') : regressions > 0;
+  const bad = alone ? tried > runs.length || runs.some(run => run.verdict === 'failed') : regressions > 0;
   const counts = [
     [improvements, 'improved'],
     [many('no evidence'), 'without evidence of a change'],
@@ -299,7 +302,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
     .map(([n, what]) => `${n} ${what}`);
   const sides = comparison.sides.map(({ side, argument }) => h('b', { class: tint(side) }, argument));
   const title = alone
-    ? [`${runs.length} runs: `, ...sides]
+    ? [`${tried} runs: `, ...sides]
     : sides.length === 2
       ? [sides[1], ' compared with ', sides[0]]
       : sides.flatMap((side, i) => (i ? [' → ', side] : side));

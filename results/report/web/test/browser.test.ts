@@ -303,6 +303,8 @@ test('a series shows how much its runs differ', async () => {
   assert.match(text, /4\ss 3 to 5/);
   assert.doesNotMatch(text, /regression/);
   await picture(page, 'series');
+  const ended = await open({ ...comparison([['last:14', verdicts(0)]], [times]), ended_by_limit: 4 });
+  assert.equal(await ended.title(), '10 of 14 passed: 14 runs: last:14');
 });
 
 test('what zonequake writes of a comparison is what the page reads', async () => {

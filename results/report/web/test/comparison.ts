@@ -57,6 +57,7 @@ export function comparison(sides: [string, string[]][], quantities: Quantity[]):
     promise:
       '12 comparisons; at most 5 % of the words "regression" and "improvement" are expected to be false.',
     doubts: [],
+    ended_by_limit: 0,
     not_compared: [],
     sides: sides.map(([argument], side) => ({ side: 'ABCDEFGH'[side], argument })),
     experiments: [

@@ -154,6 +154,22 @@ TEST_F(Doubts, AreAboutTheNewestOfASeries) {
   EXPECT_THAT(doubts(series), ElementsAre(HasSubstr("too few runs")));
 }
 
+TEST_F(Doubts, AreAboutRunsThatALimitEnded) {
+  record_alike();
+  record({.release = "2", .verdict = RunVerdict::kAborted, .reason = "stopped by the user"});
+  EXPECT_THAT(doubts(), IsEmpty());
+  for (
+      const char* const reason :
+      {"the limit abort_if = \"min(shop.ok) < 1\" was reached (shop from a1: status 500)",
+       "nobody can say whether the limit abort_if = \"min(shop.ok) < 1\" was reached; silent: shop.ok",
+       "the guard 'the shop is open' no longer holds"}) {
+    record({.release = "2", .verdict = RunVerdict::kAborted, .reason = reason});
+  }
+  EXPECT_THAT(doubts(), ElementsAre(HasSubstr("ended 3 runs of B")));
+  EXPECT_THAT(doubts({"release=2", "release=1"}), IsEmpty());
+  EXPECT_EQ(compare({"release=2"}).ended_by_limit, 3U);
+}
+
 TEST_F(Doubts, AreAboutWhatIsNoLongerMeasured) {
   record_alike(2, 0);
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("in no run: \"shop was not good")));

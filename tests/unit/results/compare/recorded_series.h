@@ -28,6 +28,7 @@ class RecordedSeries : public ResultsTest {
     std::string unproven = {};           // why the fault is not; empty: it is
     double cpu_wait = 0;                 // share of the time
     double shop_gone = 0;                // seconds after the fault in which shop.ok is 0
+    std::string reason = {};
   };
 
   // Runs begin a minute after one another.
@@ -73,7 +74,7 @@ class RecordedSeries : public ResultsTest {
           store().add_event(*id, {30 * kSecond, std::string(kUnprovenEvent), "", as.unproven}));
     }
     ASSERT_TRUE(store().put_verdicts(*id, std::vector{verdict}));
-    ASSERT_TRUE(store().finish_run(*id, as.verdict, ""));
+    ASSERT_TRUE(store().finish_run(*id, as.verdict, as.reason));
   }
 
   // Records the versions in the order A B B A A B ..., with up to half a second of noise.
