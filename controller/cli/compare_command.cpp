@@ -55,7 +55,8 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       "Exit code: 0, 64 bad input, 70 internal error, or the results cannot be reached; with --fail-on 1 if there "
       "is a regression, and 2 if one may have gone unseen: too few runs count, abort_if or a guard ended a "
       "run of a newer side, the newest side lacks an experiment "
-      "or has another text of it, or something is no longer judged or measured. The last lines say which.");
+      "or has another text of it, or something is no longer measured, or not judged by the same "
+      "prediction. The last lines say which.");
   command
       ->add_option("runs", arguments->sides,
                    "The baseline, and what to compare with it; more than two are a series")

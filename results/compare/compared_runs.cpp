@@ -90,6 +90,10 @@ std::set<std::string> zones_cut(const RunRecord& run) {
   return blast->at("zones_cut").get<std::set<std::string>>();
 }
 
+bool contains_kind(const std::vector<EventRecord>& events, std::string_view kind) {
+  return std::ranges::find(events, kind, &EventRecord::kind) != events.end();
+}
+
 // Null where the run does not count for what it ran on.
 Result<std::optional<MeasuredRun>> measure(const Store& store, const RunRecord& run) {
   std::vector<std::string> signals = general_signals();
@@ -109,7 +113,7 @@ Result<std::optional<MeasuredRun>> measure(const Store& store, const RunRecord& 
   MeasuredRun measured = measure_run(context, zones_cut(run), nodes, series, measurements);
   ZQ_TRY(measured.verdicts, store.verdicts(run.id));
   ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
-  if (std::ranges::find(events, kEarlyEndEvent, &EventRecord::kind) != events.end()) {
+  if (contains_kind(events, kEarlyEndEvent)) {
     leave_out_totals(measured);
   }
   return std::optional(std::move(measured));
@@ -145,7 +149,7 @@ Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<Ru
       continue;
     }
     ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
-    if (std::ranges::find(events, kUnprovenEvent, &EventRecord::kind) != events.end()) {
+    if (contains_kind(events, kUnprovenEvent)) {
       leave_out(side, "with a fault that is not proven", run.id);
       continue;
     }
@@ -154,6 +158,7 @@ Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<Ru
       leave_out(side, "short of CPU", run.id);
       continue;
     }
+    if (contains_kind(events, kJudgedEvent)) side.judged_again.push_back(run.id);
     measured.push_back(std::move(*one));
     run.plan_json.clear();
     side.runs.push_back(std::move(run));
@@ -211,6 +216,19 @@ void warn_of_clusters(ComparedExperiment& experiment) {
   if (different.size() < 2) return;
   experiment.warnings.push_back(
       fmt::format("They ran on different clusters: {}.", fmt::join(names, ", ")));
+}
+
+// Warns of the runs that a list of each side names.
+void warn_of_runs(ComparedExperiment& experiment, std::vector<RunId> Side::*list,
+                  std::string_view what) {
+  std::vector<std::string> counts;
+  for (std::size_t i = 0; i < experiment.sides.size(); ++i) {
+    const std::vector<RunId>& runs = experiment.sides[i].*list;
+    if (!runs.empty())
+      counts.push_back(fmt::format("{} of {}", plural(runs.size(), "run"), letter(i)));
+  }
+  if (counts.empty()) return;
+  experiment.warnings.push_back(fmt::format("{}: {}.", fmt::join(counts, " and "), what));
 }
 
 // Warns where what is named a regression or an improvement moved from run to run within a side.
@@ -296,6 +314,11 @@ std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
     doubts.push_back(
         fmt::format("known on one side, and on another in no run: {}", fmt::join(lost, ", ")));
   }
+  for (const std::string& title : experiment.judged_differently) {
+    doubts.push_back(fmt::format(
+        "\"{}\" is not compared, as its runs were judged by different predictions; judge them all by one file",
+        title));
+  }
   return doubts;
 }
 
@@ -372,6 +395,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     for (QuantityValues& quantity : quantities_of(measured)) {
       experiment.quantities.push_back(compare_sides(std::move(quantity), strict));
     }
+    experiment.judged_differently = judged_differently(measured);
     comparison.experiments.push_back(std::move(experiment));
   }
   explain_texts(comparison.not_compared, comparison);
@@ -385,6 +409,8 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     warn_of_clusters(experiment);
     warn_of_order(experiment);
     warn_of_drift(experiment);
+    warn_of_runs(experiment, &Side::judged_again,
+                 "judged again. If that was with another `for`, the verdicts differ by it");
   }
   return comparison;
 }

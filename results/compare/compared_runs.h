@@ -26,6 +26,7 @@ struct Side {
   std::vector<LeftOut> left_out;
   // Of those left out. A limit picks the runs that went badly, so that the others look better than the side is.
   std::size_t ended_by_limit = 0;
+  std::vector<RunId> judged_again = {};  // of those compared
 };
 
 struct ComparedExperiment {
@@ -33,6 +34,8 @@ struct ComparedExperiment {
   std::uint64_t text = 0;        // short_hash(); the same for all runs
   std::vector<Side> sides = {};  // as Comparison::arguments; some may have no runs
   std::vector<ComparedQuantity> quantities = {};
+  std::vector<std::string> judged_differently =
+      {};  // titles of predictions that are left out for it
   // Sentences: what else than the side may make the difference.
   std::vector<std::string> warnings = {};
 };

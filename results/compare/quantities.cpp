@@ -275,6 +275,22 @@ std::vector<VerdictRecord> one_of_each(std::span<const std::vector<MeasuredRun>>
   return examples;
 }
 
+bool is_judged_alike(const VerdictRecord& example,
+                     std::span<const std::vector<MeasuredRun>> sides) {
+  for (const std::vector<MeasuredRun>& side : sides) {
+    for (const MeasuredRun& run : side) {
+      const auto other =
+          std::ranges::find(run.verdicts, example.expectation, &VerdictRecord::expectation);
+      if (other == run.verdicts.end()) continue;
+      // Older records do not have the phase.
+      const bool has_phases = !other->during.empty() && !example.during.empty();
+      if (other->predicted != example.predicted || (has_phases && other->during != example.during))
+        return false;
+    }
+  }
+  return true;
+}
+
 void add_own_signals(std::span<const std::vector<MeasuredRun>> sides,
                      std::vector<QuantityValues>& quantities) {
   std::set<std::string> signals;
@@ -389,10 +405,18 @@ void leave_out_totals(MeasuredRun& run) {
   }
 }
 
+std::vector<std::string> judged_differently(std::span<const std::vector<MeasuredRun>> sides) {
+  std::vector<std::string> titles;
+  for (const VerdictRecord& example : one_of_each(sides)) {
+    if (!is_judged_alike(example, sides)) titles.push_back(example.title);
+  }
+  return titles;
+}
+
 std::vector<QuantityValues> quantities_of(std::span<const std::vector<MeasuredRun>> sides) {
   std::vector<QuantityValues> quantities;
   for (const VerdictRecord& example : one_of_each(sides)) {
-    add_prediction(example, sides, quantities);
+    if (is_judged_alike(example, sides)) add_prediction(example, sides, quantities);
   }
   for (std::size_t i = 0; i < kRecipes.size(); ++i) {
     QuantityValues general{.quantity = general_quantities()[i], .sides = {}};

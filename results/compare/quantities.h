@@ -75,8 +75,13 @@ struct QuantityValues {
 // Takes out what depends on how long the faults lasted, of a run that ended them early.
 void leave_out_totals(MeasuredRun& run);
 
-// All that the runs of one experiment can be compared by, but for what says nothing: general quantities
-// that no run has, or that are a prediction's under another name.
+// The titles of expectations that have the same id in all runs, but not the same statement or phase: some runs were
+// judged again by another file.
+[[nodiscard]] std::vector<std::string> judged_differently(
+    std::span<const std::vector<MeasuredRun>> sides);
+
+// All that the runs of one experiment can be compared by, but for what says nothing: what was judged differently, and
+// general quantities that no run has, or that are a prediction's under another name.
 [[nodiscard]] std::vector<QuantityValues> quantities_of(
     std::span<const std::vector<MeasuredRun>> sides);
 

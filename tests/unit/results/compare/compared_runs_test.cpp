@@ -170,6 +170,21 @@ TEST_F(Doubts, AreAboutRunsThatALimitEnded) {
   EXPECT_EQ(compare({"release=2"}).ended_by_limit, 3U);
 }
 
+TEST_F(Doubts, AreAboutVerdictsOfAnotherPredictionUnderTheSameId) {
+  for (int i = 0; i < 7; ++i) {
+    record({.release = "1", .shop_gone = 2});
+    record({.release = "2",
+            .given_up = {},
+            .shop_gone = 2,
+            .judged_by = "max(master.leads) == 0 within 20s"});
+  }
+  const Comparison comparison = compare({"release=1", "release=2"});
+  EXPECT_FALSE(comparison.has(Word::kRegression));
+  EXPECT_THAT(comparison.experiments.at(0).warnings,
+              ElementsAre(HasSubstr("7 runs of B: judged again")));
+  EXPECT_THAT(doubts(), ElementsAre(HasSubstr("\"zone is given up\" is not compared")));
+}
+
 TEST_F(Doubts, AreAboutWhatIsNoLongerMeasured) {
   record_alike(2, 0);
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("in no run: \"shop was not good")));

@@ -29,6 +29,7 @@ class RecordedSeries : public ResultsTest {
     double cpu_wait = 0;                 // share of the time
     double shop_gone = 0;                // seconds after the fault in which shop.ok is 0
     std::string reason = {};
+    std::string judged_by = {};  // another prediction than the experiment's
   };
 
   // Runs begin a minute after one another.
@@ -64,6 +65,10 @@ class RecordedSeries : public ResultsTest {
     verdict.expectation = "zone-is-given-up";
     verdict.title = "zone is given up";
     verdict.predicted = "max(known member.state{zone=cut}) == 0 within 20s";
+    if (!as.judged_by.empty()) {
+      verdict.predicted = as.judged_by;
+      ASSERT_TRUE(store().add_event(*id, {50 * kSecond, std::string(kJudgedEvent), "", "again"}));
+    }
     verdict.unit = "s";
     verdict.bound = 20;
     verdict.watched = 30;
