@@ -11,6 +11,7 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "results/compare/own_signals.h"
 #include "results/compare/selection.h"
 #include "results/report/report.h"
 #include "results/store/early_end.h"
@@ -73,7 +74,6 @@ Result<std::vector<Candidates>> group(const Store& store,
         same = std::prev(by_text.end());
       }
       run.experiment_text.clear();
-      run.cluster_text.clear();
       same->sides[side].push_back(std::move(run));
     }
   }
@@ -111,6 +111,7 @@ Result<std::optional<MeasuredRun>> measure(const Store& store, const RunRecord& 
   ZQ_TRY(const std::vector<NodeRecord> nodes, store.nodes(run.id));
   ZQ_TRY(const std::vector<MeasurementRecord> measurements, store.measurements(run.id));
   MeasuredRun measured = measure_run(context, zones_cut(run), nodes, series, measurements);
+  if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
   ZQ_TRY(measured.verdicts, store.verdicts(run.id));
   ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
   if (contains_kind(events, kEarlyEndEvent)) {
@@ -161,6 +162,7 @@ Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<Ru
     if (contains_kind(events, kJudgedEvent)) side.judged_again.push_back(run.id);
     measured.push_back(std::move(*one));
     run.plan_json.clear();
+    run.cluster_text.clear();
     side.runs.push_back(std::move(run));
   }
   return measured;

@@ -150,6 +150,7 @@ bool all_equal(const ComparedQuantity& compared, const Difference& difference) {
 }
 
 Word direction(const Quantity& quantity, const Difference& difference) {
+  if (quantity.less_is_worse_too) return Word::kRegression;
   const bool more = difference.chance.above < difference.chance.below;
   return more == quantity.more_is_worse ? Word::kRegression : Word::kImprovement;
 }

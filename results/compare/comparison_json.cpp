@@ -84,7 +84,9 @@ json quantity_json(const ComparedQuantity& compared, const std::vector<Side>& si
           {"unit", quantity.unit},
           {"definition", quantity.definition},
           {"prediction", quantity.yes_or_no},
-          {"worse", quantity.more_is_worse ? "more" : "less"},
+          {"worse", quantity.less_is_worse_too ? "either"
+                    : quantity.more_is_worse   ? "more"
+                                               : "less"},
           {"smallest_relevant", {{"share", quantity.relative}, {"absolute", quantity.absolute}}},
           {"limit", nullable(compared.limit)},
           {"sides", std::move(of_sides)},

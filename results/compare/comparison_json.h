@@ -16,7 +16,7 @@ namespace zq::comparison {
 //   experiments     [{title, caveat, path, text, warnings, sides, quantities}]
 //     sides         [{side, runs: [{id, started, verdict, cluster, labels, versions}],
 //                     left_out: [{why, runs: [id]}]}]
-//     quantities    [{id, title, unit, definition, prediction, worse: "more" | "less",
+//     quantities    [{id, title, unit, definition, prediction, worse: "more" | "less" | "either",
 //                     smallest_relevant, limit, sides, differences}]
 //       sides       [{side, runs, unknown, not_within, median, least, most, lower_quartile,
 //                     upper_quartile, values: [{run, value, not_within, not_ended}]}]

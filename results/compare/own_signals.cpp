@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <set>
 #include <utility>
+
+#include "experiments/format/toml/toml_document.h"
 
 namespace zq::comparison {
 namespace {
@@ -12,6 +15,8 @@ namespace {
 constexpr double kLeastMilliseconds = 1;  // a smaller difference matters to nobody
 
 std::string latency_of(const std::string& signal) { return signal + ".latency_ms"; }
+
+std::string number_of(const std::string& signal) { return signal + ".value"; }
 
 std::string not_good_in_fault(const std::string& signal) {
   return fmt::format("min({}.ok{{zone!=cut}}) == 0", signal);
@@ -21,11 +26,11 @@ std::string not_good_after_heal(const std::string& signal) {
   return fmt::format("min({}.ok) == 0", signal);
 }
 
-// The value that the series did not exceed for half of the time in which it had one.
-Value median_over_time(std::span<const Series> series, const std::string& signal, MonoTime from,
-                       MonoTime until) {
-  std::vector<std::pair<double, Nanos>> values;
-  Nanos left{};
+using Lasting = std::vector<std::pair<double, Nanos>>;  // values, and for how long
+
+Lasting values_over_time(std::span<const Series> series, const std::string& signal, MonoTime from,
+                         MonoTime until) {
+  Lasting values;
   for (const Series& one : series) {
     if (one.signal != signal) continue;
     for (std::size_t i = 0; i < one.segments.size(); ++i) {
@@ -37,9 +42,15 @@ Value median_over_time(std::span<const Series> series, const std::string& signal
       const Nanos lasted = end - std::max(from, segment.from);
       if (!segment.value || lasted <= Nanos{}) continue;
       values.emplace_back(*segment.value, lasted);
-      left += lasted;
     }
   }
+  return values;
+}
+
+// The value that was not exceeded for half of the time.
+Value median_over_time(Lasting values) {
+  Nanos left{};
+  for (const auto& [value, lasted] : values) left += lasted;
   left /= 2;
   std::ranges::sort(values);
   for (const auto& [value, lasted] : values) {
@@ -49,9 +60,46 @@ Value median_over_time(std::span<const Series> series, const std::string& signal
   return {};
 }
 
+// A median would not see the errors of the first few seconds.
+Value mean_over_time(const Lasting& values) {
+  if (values.empty()) return {};
+  double sum = 0, seconds = 0;
+  for (const auto& [value, lasted] : values) {
+    sum += value * to_seconds(lasted);
+    seconds += to_seconds(lasted);
+  }
+  // Equal numbers must not differ in their last bit.
+  constexpr double kSteps = 1e6;
+  return {.value = std::round(sum / seconds * kSteps) / kSteps};
+}
+
+// Null where the table lacks the key, or is none.
+const TomlValue* entry_of(const TomlValue& table, std::string_view key) {
+  const auto* const entries = std::get_if<TomlEntries>(&table.data);
+  if (entries == nullptr) return nullptr;
+  const auto found = std::ranges::find(*entries, key, &TomlEntry::key);
+  return found == entries->end() ? nullptr : &found->value;
+}
+
 }  // namespace
 
-std::vector<Quantity> own_quantities(const std::string& signal) {
+std::map<std::string, bool> own_directions(std::string_view cluster_text) {
+  std::map<std::string, bool> directions;
+  const auto file = parse_toml(cluster_text, "");
+  const TomlValue* const tables = file ? entry_of(*file, "signal") : nullptr;
+  const auto* const signals = tables != nullptr ? std::get_if<TomlList>(&tables->data) : nullptr;
+  if (signals == nullptr) return directions;
+  for (const TomlValue& signal : *signals) {
+    const TomlValue* const named = entry_of(signal, "name");
+    const auto* const name = named != nullptr ? std::get_if<std::string>(&named->data) : nullptr;
+    const bool has_most = entry_of(signal, "at_most") != nullptr;
+    const bool has_least = entry_of(signal, "at_least") != nullptr;
+    if (name != nullptr && has_most != has_least) directions[*name] = has_most;
+  }
+  return directions;
+}
+
+std::vector<Quantity> own_quantities(const std::string& signal, std::optional<bool> more_is_worse) {
   const auto quantity = [&](const char* id, std::string title, std::string definition) {
     return Quantity{.id = fmt::format("signal.{}.{}", signal, id),
                     .title = std::move(title),
@@ -70,6 +118,19 @@ std::vector<Quantity> own_quantities(const std::string& signal) {
                fmt::format("median of {} from the fault to the heal", latency_of(signal)))};
   quantities.back().unit = "ms";
   quantities.back().absolute = kLeastMilliseconds;
+  const auto add_number = [&](const char* id, const char* when) {
+    quantities.push_back(
+        {.id = fmt::format("signal.{}.{}", signal, id),
+         .title = fmt::format("{} {}, mean{}", signal, when,
+                              more_is_worse ? "" : " (any change counts)"),
+         .unit = "",
+         .definition = fmt::format("mean over time of {} {}", number_of(signal), when),
+         .more_is_worse = more_is_worse.value_or(true),
+         .less_is_worse_too = !more_is_worse,
+         .relative = kRelative});
+  };
+  add_number("value-in-fault", "during the fault");
+  add_number("value-after-heal", "after the heal");
   return quantities;
 }
 
@@ -90,7 +151,9 @@ std::map<std::string, std::vector<Value>> measure_own(const JudgeContext& contex
     };
     measured[signal] = {for_how_long(not_good_in_fault(signal), fault, heal),
                         for_how_long(not_good_after_heal(signal), heal, end),
-                        median_over_time(series, latency_of(signal), fault, heal)};
+                        median_over_time(values_over_time(series, latency_of(signal), fault, heal)),
+                        mean_over_time(values_over_time(series, number_of(signal), fault, heal)),
+                        mean_over_time(values_over_time(series, number_of(signal), heal, end))};
   }
   return measured;
 }

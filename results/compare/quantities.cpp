@@ -291,6 +291,19 @@ bool is_judged_alike(const VerdictRecord& example,
   return true;
 }
 
+// Nothing where no cluster file says it, or two disagree.
+std::optional<bool> direction_of(const std::string& signal,
+                                 std::span<const std::vector<MeasuredRun>> sides) {
+  std::set<bool> said;
+  for (const std::vector<MeasuredRun>& side : sides) {
+    for (const MeasuredRun& run : side) {
+      const auto found = run.more_is_worse.find(signal);
+      if (found != run.more_is_worse.end()) said.insert(found->second);
+    }
+  }
+  return said.size() == 1 ? std::optional(*said.begin()) : std::nullopt;
+}
+
 void add_own_signals(std::span<const std::vector<MeasuredRun>> sides,
                      std::vector<QuantityValues>& quantities) {
   std::set<std::string> signals;
@@ -301,7 +314,7 @@ void add_own_signals(std::span<const std::vector<MeasuredRun>> sides,
   }
   for (const std::string& signal : signals) {
     std::size_t place = 0;
-    for (Quantity& quantity : own_quantities(signal)) {
+    for (Quantity& quantity : own_quantities(signal, direction_of(signal, sides))) {
       QuantityValues own{.quantity = std::move(quantity), .sides = {}};
       for (const std::vector<MeasuredRun>& side : sides) {
         std::vector<Value>& values = own.sides.emplace_back();
@@ -394,7 +407,9 @@ MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones
 
 void leave_out_totals(MeasuredRun& run) {
   std::vector<Value>& general = run.general;
-  for (auto& [signal, values] : run.own) values.front() = {};
+  for (auto& [signal, values] : run.own) {
+    for (const std::size_t place : kOwnTotals) values[place] = {};
+  }
   for (std::size_t i = 0; i < general.size(); ++i) {
     const auto& [id, title, how, during, condition] = kRecipes[i];
     if (how == How::kLost || (how == How::kFor && during != During::kHealed)) general[i] = {};

@@ -28,6 +28,7 @@ struct Quantity {
   std::string definition;
   bool yes_or_no = false;  // a prediction: 0 it came true, 1 it did not
   bool more_is_worse = true;
+  bool less_is_worse_too = false;  // nobody has said which way is better
   // A smaller difference matters to nobody: the larger of a share of the baseline's median and this.
   double relative = 0;
   double absolute = 0;
@@ -50,6 +51,7 @@ struct MeasuredRun {
   std::vector<Value> general;  // in the order of general_quantities()
   // The key is the signal, and the order that of own_quantities().
   std::map<std::string, std::vector<Value>> own = {};
+  std::map<std::string, bool> more_is_worse = {};  // as own_directions()
 };
 
 // A quantity with its values: for each side, one of each of its runs in their order.

@@ -61,6 +61,22 @@ TEST_F(ComparedRuns, TheUsersOwnSignalsAreComparedWithoutAnExpectationOfThem) {
   EXPECT_EQ(gone->sides, (std::vector<std::vector<Value>>{{{.value = 2.5}}, {{.value = 12}}}));
 }
 
+TEST_F(ComparedRuns, TheClusterFileSaysWhichWayTheNumberOfAnOwnSignalIsWorse) {
+  const auto word_for_fewer = [&](const std::string& name, const std::string& keys) {
+    const std::string file = "[[signal]]\nname = \"orders\"\n" + keys;
+    for (int i = 0; i < 6; ++i) {
+      record({.release = name + "1", .orders = 100 + i, .cluster_text = file});
+      record({.release = name + "2", .orders = 50 + i, .cluster_text = file});
+    }
+    const Comparison comparison = compare({"release=" + name + "1", "release=" + name + "2"});
+    const ComparedQuantity* const orders = find(comparison, "signal.orders.value-in-fault");
+    return orders == nullptr ? Word::kNoEvidence : orders->differences.at(0).word;
+  };
+  EXPECT_EQ(word_for_fewer("floor", "at_least = 1"), Word::kRegression);
+  EXPECT_EQ(word_for_fewer("ceiling", "at_most = 500"), Word::kImprovement);
+  EXPECT_EQ(word_for_fewer("neither", ""), Word::kRegression);
+}
+
 TEST_F(ComparedRuns, WritesWhatTheFrontEndIsTestedWith) {
   for (const double given_up : {3.0, 8.0, 9.0, 3.5, 4.0, 8.5}) {
     record({.release = given_up < 5 ? "6" : "7", .given_up = given_up});

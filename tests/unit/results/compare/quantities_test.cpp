@@ -70,7 +70,7 @@ TEST_F(GeneralQuantities, EveryConditionIsRead) {
 TEST(EndedEarly, TellsNothingOfWhatDependsOnTheLengthOfTheFaults) {
   MeasuredRun run{.verdicts = {},
                   .general = std::vector<Value>(general_quantities().size(), {.value = 7}),
-                  .own = {{"shop", {{.value = 7}, {.value = 7}, {.value = 7}}}}};
+                  .own = {{"shop", std::vector<Value>(5, {.value = 7})}}};
   run.general.front() = {.not_within = 60};  // until members are given up
   leave_out_totals(run);
   EXPECT_TRUE(run.general.front().record_ended);
@@ -82,7 +82,8 @@ TEST(EndedEarly, TellsNothingOfWhatDependsOnTheLengthOfTheFaults) {
   EXPECT_EQ(of("duplicates"), 7);  // counts from the heal
   EXPECT_EQ(of("apps-missing"), std::nullopt);
   EXPECT_EQ(of("lost-writes"), std::nullopt);
-  EXPECT_EQ(run.own.at("shop"), (std::vector<Value>{{}, {.value = 7}, {.value = 7}}));
+  EXPECT_EQ(run.own.at("shop"),
+            (std::vector<Value>{{}, {.value = 7}, {.value = 7}, {}, {.value = 7}}));
 }
 
 TEST_F(GeneralQuantities, TimesCountFromTheFaultAndFromTheHeal) {
@@ -151,7 +152,8 @@ TEST_F(GeneralQuantities, OwnSignalsAreComparedByHowLongTheyWereNotGoodAndHowFas
              signal("shop.latency_ms", {{"node", "a1"}, {"zone", "a"}},
                     {{0, 900}, {12, 3}, {14, 250}, {16, 3}, {18, 251}, {20, 4}})};
   const MeasuredRun run = measured_run();
-  EXPECT_EQ(run.own.at("shop"), (std::vector<Value>{{.value = 35}, {.value = 4}, {.value = 4}}));
+  EXPECT_EQ(run.own.at("shop"),
+            (std::vector<Value>{{.value = 35}, {.value = 4}, {.value = 4}, {}, {}}));
 
   std::vector<std::string> shown;
   MeasuredRun run_without = run;
@@ -167,6 +169,12 @@ TEST_F(GeneralQuantities, OwnSignalsAreComparedByHowLongTheyWereNotGoodAndHowFas
               testing::ElementsAre("shop was not good outside the cut during the fault: 35 s",
                                    "shop was not good after the heal: 4 s",
                                    "shop answered during the fault, median: 4 ms"));
+}
+
+TEST_F(GeneralQuantities, TheNumberOfAnOwnSignalIsItsMeanOverTime) {
+  series_ = {signal("errors.value", {}, {{0, 900}, {10, 30}, {16, 0}, {70, 2}})};
+  EXPECT_EQ(measured_run().own.at("errors"),
+            (std::vector<Value>{{}, {}, {}, {.value = 3}, {.value = 2}}));
 }
 
 VerdictRecord verdict(const std::string& expectation, const std::string& outcome,

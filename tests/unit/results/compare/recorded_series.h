@@ -29,7 +29,9 @@ class RecordedSeries : public ResultsTest {
     double cpu_wait = 0;                 // share of the time
     double shop_gone = 0;                // seconds after the fault in which shop.ok is 0
     std::string reason = {};
-    std::string judged_by = {};  // another prediction than the experiment's
+    std::string judged_by = {};         // another prediction than the experiment's
+    std::optional<double> orders = {};  // orders.value, all the time
+    std::string cluster_text = {};
   };
 
   // Runs begin a minute after one another.
@@ -39,6 +41,7 @@ class RecordedSeries : public ResultsTest {
     run.experiment_text = as.text;
     run.experiment_path = as.path;
     run.cluster_name = as.cluster;
+    if (!as.cluster_text.empty()) run.cluster_text = as.cluster_text;
     run.labels = {{"release", as.release}};
     run.versions = {{"etcd", as.etcd}};
     run.started_wall_ns += 60'000'000'000 * ++recorded_;
@@ -60,6 +63,9 @@ class RecordedSeries : public ResultsTest {
         ASSERT_TRUE(
             add(*id, {"shop.ok", {}, MonoTime{from_seconds(at)}, ok}, std::chrono::hours(1)));
       }
+    }
+    if (as.orders) {
+      ASSERT_TRUE(add(*id, {"orders.value", {}, MonoTime{}, as.orders}, std::chrono::hours(1)));
     }
     VerdictRecord verdict;
     verdict.expectation = "zone-is-given-up";
