@@ -160,6 +160,7 @@ Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<Ru
       continue;
     }
     if (contains_kind(events, kJudgedEvent)) side.judged_again.push_back(run.id);
+    if (contains_kind(events, kEarlyEndEvent)) side.ended_early.push_back(run.id);
     measured.push_back(std::move(*one));
     run.plan_json.clear();
     run.cluster_text.clear();
@@ -413,6 +414,10 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     warn_of_drift(experiment);
     warn_of_runs(experiment, &Side::judged_again,
                  "judged again. If that was with another `for`, the verdicts differ by it");
+    warn_of_runs(
+        experiment, &Side::ended_early,
+        "ended early by --until-decided. What depends on the length of the fault is unknown there, and "
+        "the recovery is from a shorter one");
   }
   return comparison;
 }

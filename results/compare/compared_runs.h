@@ -26,7 +26,7 @@ struct Side {
   std::vector<LeftOut> left_out;
   // Of those left out. A limit picks the runs that went badly, so that the others look better than the side is.
   std::size_t ended_by_limit = 0;
-  std::vector<RunId> judged_again = {};  // of those compared
+  std::vector<RunId> judged_again = {}, ended_early = {};  // of those compared
 };
 
 struct ComparedExperiment {

@@ -6,6 +6,7 @@
 
 #include "results/compare/comparison_json.h"
 #include "results/compare/comparison_text.h"
+#include "results/store/early_end.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
 namespace zq::comparison {
@@ -250,6 +251,13 @@ TEST_F(ComparedRuns, OneAfterTheOtherIsSaid) {
   EXPECT_THAT(compare({"release=2", "release=1"}).experiments.at(0).warnings,
               ElementsAre(HasSubstr("B ran before A")));
   EXPECT_THAT(compare({"1,4", "2,3"}).experiments.at(0).warnings, IsEmpty());
+}
+
+TEST_F(ComparedRuns, RunsThatEndedTheirFaultsEarlyAreMarked) {
+  for (const char* const release : {"1", "2", "1"}) record({.release = release});
+  ASSERT_TRUE(store().add_event(2, {1, std::string(kEarlyEndEvent), "", "all was decided"}));
+  EXPECT_THAT(compare({"release=1", "release=2"}).experiments.at(0).warnings,
+              ElementsAre(HasSubstr("1 run of B: ended early by --until-decided")));
 }
 
 TEST_F(ComparedRuns, DriftWithinASideIsSaidOfWhatIsNamed) {
