@@ -24,6 +24,14 @@ std::string test_case(const std::string& place, std::string_view name, const std
                          : fmt::format("{}>\n      {}\n    </testcase>\n", begin, content);
 }
 
+// Counts what nobody can say, and returns its element. Servers show `skipped` green, which will do only where something
+// else has failed.
+std::string_view count_open(const RunRecord& run, Counts& counts) {
+  const bool decides = run.verdict == RunVerdict::kInconclusive;
+  ++(decides ? counts.errors : counts.skipped);
+  return decides ? "error" : "skipped";
+}
+
 std::string prediction(const RunReport& report, const VerdictRecord& verdict,
                        const std::string& place, Counts& counts) {
   const VerdictWords words = in_words(report, verdict);
@@ -40,8 +48,7 @@ std::string prediction(const RunReport& report, const VerdictRecord& verdict,
     ++counts.failures;
     content = outcome("failure");
   } else if (words.mark == "?") {
-    ++counts.skipped;
-    content = outcome("skipped");
+    content = outcome(count_open(report.run, counts));
   } else {
     content = fmt::format("<system-out>{}: {}</system-out>", escape_markup(measured),
                           escape_markup(verdict.evidence));
@@ -71,9 +78,8 @@ std::string junit_suite(const RunReport& report) {
     std::string content =
         fmt::format("<system-out>{}</system-out>", escape_markup(fault_in_words(report)));
     if (const std::string why = reason_beside_predictions(report); !why.empty()) {
-      ++counts.skipped;
-      content = fmt::format(R"(<skipped type="{}" message="{}"/>)", to_string(run.verdict),
-                            escape_markup(why)) +
+      content = fmt::format(R"(<{} type="{}" message="{}"/>)", count_open(run, counts),
+                            to_string(run.verdict), escape_markup(why)) +
                 content;
     }
     cases = test_case(place, "the fault was in force, and is gone", content);

@@ -9,8 +9,8 @@
 namespace zq {
 
 // One <testsuite> for the run: a <testcase> for the run itself, which an invalid or aborted one fails
-// with an <error>, and one for each prediction that counts. Refuted is a <failure>, inconclusive is <skipped>. Names
-// are the same in every run, so that servers can compare.
+// with an <error>, and one for each prediction that counts. Refuted is a <failure>, inconclusive an <error>, or
+// <skipped> in a run that failed anyway. Names are the same in every run, so that servers can compare.
 [[nodiscard]] std::string junit_suite(const RunReport& report);
 // One with an <error> for what ended a command, or kept it from running anything.
 [[nodiscard]] std::string junit_suite(const Error& error);

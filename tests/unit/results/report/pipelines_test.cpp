@@ -147,10 +147,24 @@ TEST_F(PipelinesTest, ARunWhoseFaultIsNotProvenIsNotGreen) {
   ASSERT_TRUE(store().put_verdicts(run, std::vector{held}));
   finish(run, RunVerdict::kInconclusive, "14 packets that no gate can read");
   EXPECT_THAT(junit_suite(loaded(run)),
-              testing::AllOf(testing::HasSubstr("skipped=\"1\""),
+              testing::AllOf(testing::HasSubstr("errors=\"1\""),
                              testing::HasSubstr("message=\"14 packets that no gate can read\"")));
   EXPECT_THAT(render_markdown(loaded(run)),
               testing::HasSubstr("14 packets that no gate can read\n"));
+}
+
+TEST_F(PipelinesTest, TheXmlIsGreenOnlyWhereTheExitCodeIs) {
+  VerdictRecord open = verdicts().front();
+  open.verdict = "inconclusive";
+  for (const RunVerdict verdict : {RunVerdict::kInconclusive, RunVerdict::kInvalid,
+                                   RunVerdict::kAborted, RunVerdict::kInterrupted}) {
+    const RunId run = recorded();
+    ASSERT_TRUE(store().put_verdicts(run, std::vector{open}));
+    finish(run, verdict, std::string(RunRecord::kOpen) + open.expectation);
+    EXPECT_THAT(junit_suite(loaded(run)),
+                AllOf(HasSubstr(R"(errors="1" skipped="0")"), HasSubstr("<error ")))
+        << to_string(verdict);
+  }
 }
 
 TEST_F(PipelinesTest, AVerdictThatWasReplacedSaysSo) {
