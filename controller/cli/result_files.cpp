@@ -52,6 +52,29 @@ Status write_file(const std::string& path, std::ios::openmode mode, const std::s
   return fail(ErrorCode::kInput, "{} cannot be written: {}", path, std::strerror(errno));
 }
 
+// A link may be /dev/stdout, to which others write too.
+bool is_plain_file(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::is_regular_file(std::filesystem::symlink_status(path, error));
+}
+
+// Removes the end of a file, unless somebody else has written behind it.
+void take_back(const std::string& path, const std::string& end) {
+  if (end.empty()) return;
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(path, error);
+  if (error || size < end.size()) return;
+  std::string found(end.size(), ' ');
+  std::ifstream(path, std::ios::binary)
+      .seekg(static_cast<std::streamoff>(size - end.size()))
+      .read(found.data(), static_cast<std::streamsize>(found.size()));
+  if (found == end) std::filesystem::resize_file(path, size - end.size(), error);
+}
+
+std::string markdown_document(const std::vector<std::string>& sections) {
+  return fmt::format("{}\n", fmt::join(sections, "\n"));
+}
+
 // What sudo says of whoever called it; `otherwise` if nobody did.
 unsigned number_in(const char* variable, unsigned otherwise) {
   const std::string_view text = std::getenv(variable) != nullptr ? std::getenv(variable) : "";
@@ -166,10 +189,21 @@ void ResultFiles::add(const Error& error) {
   sections_.push_back(render_markdown(published));
 }
 
+void ResultFiles::write_so_far() {
+  ResultFiles unfinished = *this;
+  if (!is_plain_file(junit_)) unfinished.junit_.clear();
+  if (!is_plain_file(markdown_)) unfinished.markdown_.clear();
+  unfinished.add(Error{ErrorCode::kCancelled,
+                       "zonequake was killed before its last run had ended, or still runs"});
+  if (unfinished.write() && !unfinished.markdown_.empty())
+    so_far_ = markdown_document(unfinished.sections_);
+}
+
 Status ResultFiles::write() const {
   if (!junit_.empty()) ZQ_CHECK(write_file(junit_, std::ios::trunc, junit_document(suites_)));
   if (!markdown_.empty()) {
-    ZQ_CHECK(write_file(markdown_, std::ios::app, fmt::format("{}\n", fmt::join(sections_, "\n"))));
+    take_back(markdown_, so_far_);
+    ZQ_CHECK(write_file(markdown_, std::ios::app, markdown_document(sections_)));
   }
   return {};
 }

@@ -28,12 +28,16 @@ class ResultFiles {
   [[nodiscard]] Status add(const Store& store, RunId run);
   // What ended the command: whoever reads only the files must not take what is missing for passed.
   void add(const Error& error);
+  // For a command that may be killed: what was added so far, and an error that says that it is not all. Only to plain
+  // files, where the next writing can take it back. What goes wrong is left for write() to tell.
+  void write_so_far();
   // All that was added. Without options nothing.
   [[nodiscard]] Status write() const;
 
  private:
   std::string junit_, markdown_;  // paths
   std::vector<std::string> suites_, sections_;
+  std::string so_far_;  // what write_so_far() has appended to the Markdown
 };
 
 }  // namespace zq

@@ -246,6 +246,8 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
     if (stop.stop_requested()) {  // what was asked for and never ran
       const std::lock_guard lock(mutex_);
       worst_ = worse_exit_code(worst_, kExitAborted);
+      files_.add(Error{ErrorCode::kCancelled,
+                       fmt::format("stopped before all runs on {} had begun", part.cluster.name)});
       break;
     }
     if (Testbed* testbed = part.testbed.get()) {
@@ -299,6 +301,7 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
     return {};
   }
   ZQ_CHECK(files_.add(store, outcome.id));
+  files_.write_so_far();
   runs_.add(experiment, part.cluster, outcome.verdict, took);
   worst_ = worse_exit_code(worst_, exit_code_of(outcome));
   return {};
@@ -343,6 +346,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   }
   ExperimentSeries series(arguments, options, page.get(), asked, files);
   for (const Part& part : parts) ZQ_CHECK(series.take_over(store, part));
+  files.write_so_far();
   const Status status = series.run(parts);
   std::fputs(series.summary().c_str(), arguments.out());
   std::fflush(arguments.out());

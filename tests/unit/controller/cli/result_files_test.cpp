@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <poll.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -12,6 +14,7 @@
 #include "agent/os/file.h"
 #include "agent/os/unique_fd.h"
 #include "controller/cli/exit_code.h"
+#include "controller/cli/interrupt.h"
 #include "controller/cli/run_command.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/results_fixture.h"
@@ -23,6 +26,36 @@ namespace fs = std::filesystem;
 using testing::AllOf;
 using testing::HasSubstr;
 using testing::StartsWith;
+
+constexpr const char* kTwoNodes = R"(name = "two"
+[[region]]
+name = "east"
+[[region.zone]]
+name = "a"
+node = [{ name = "a1", roles = ["agent"], addresses = ["192.0.2.1"], agent = "unix:/nowhere/a1" }]
+[[region.zone]]
+name = "b"
+node = [{ name = "b1", roles = ["agent"], addresses = ["192.0.2.2"], agent = "unix:/nowhere/b1" }]
+)";
+constexpr const char* kCut = R"(title = "A cut"
+[[phase]]
+name = "baseline"
+lasts = "2s"
+[[phase]]
+name = "cut"
+lasts = "8s"
+[[phase.fault]]
+kind = "partition"
+between = ["zone:a", "zone:b"]
+[[phase]]
+name = "recovery"
+lasts = "4s"
+[[expect]]
+id = "heals"
+during = "recovery"
+eventually = "min(net.reachable) == 1"
+within = "4s"
+)";
 
 class WrittenResults : public testing::Test {
  protected:
@@ -126,6 +159,44 @@ TEST_F(WrittenResults, SpareADatabase) {
     EXPECT_EQ(refused.error().code, ErrorCode::kInput);
     EXPECT_EQ(read_file(path), text) << writer.begin;
   }
+}
+
+TEST_F(WrittenResults, AreThereAndNotGreenWhenTheCommandIsKilled) {
+  for (const char* const option : {"--junit", "--markdown"}) {
+    const std::string path = folder_.file(option + 2), whole = path + ".whole";
+    for (const std::string& file : {path, whole}) std::ofstream(file) << "of another step\n";
+    ResultFiles files = asked_for(option, path), at_once = asked_for(option, whole);
+    for (const char* const run : {"first", "second"}) {
+      for (ResultFiles* const one : {&files, &at_once}) one->add(Error{ErrorCode::kInput, run});
+      files.write_so_far();
+      EXPECT_THAT(read_file(path).value_or(""), AllOf(HasSubstr(run), HasSubstr("was killed")));
+    }
+    ASSERT_TRUE(files.write() && at_once.write());
+    EXPECT_THAT(read_file(path).value_or("was killed"), testing::Not(HasSubstr("was killed")));
+    EXPECT_EQ(fs::file_size(path), fs::file_size(whole)) << "nothing is there twice";
+  }
+}
+
+// In a process of its own, as a signal stops all that follows.
+TEST_F(WrittenResults, SayThatASignalKeptRunsFromBeginning) {
+  const auto run_after_signal = [&] {
+    const std::stop_token stop = interrupt_token();
+    std::raise(SIGTERM);
+    while (!stop.stop_requested()) ::usleep(1000);
+    const std::string cluster = folder_.file("cluster.toml"), experiment = folder_.file("e.toml"),
+                      junit = folder_.file("junit.xml");
+    std::ofstream(cluster) << kTwoNodes;
+    std::ofstream(experiment) << kCut;
+    const test::Called called = test::call_command(
+        add_run_command,
+        {"run", experiment, "--cluster", cluster, "--db", folder_.file("db"), "--junit", junit});
+    std::fputs(read_file(junit).value_or(called.err).c_str(), stderr);
+    fs::remove_all(fs::path(junit).parent_path());
+    ::_exit(called.exit_code);
+  };
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(run_after_signal(), testing::ExitedWithCode(kExitAborted),
+              "<error .*stopped before all runs");
 }
 
 TEST_F(WrittenResults, SayWhyNothingWasRun) {
