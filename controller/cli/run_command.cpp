@@ -14,7 +14,6 @@
 
 #include "agent/api/protocol.h"
 #include "agent/base/json.h"
-#include "agent/base/list.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -101,18 +100,18 @@ Result<std::vector<Experiment>> load_named(const RunArguments& arguments, const 
   return experiments;
 }
 
-// The catalogue's experiments that run on the cluster and are not in `taken` yet. What it lacks for others is added to
-// `lacks`.
+// The catalogue's experiments that run on the cluster and are not in `taken` yet. Those that do not run there are
+// added to `unfit`.
 Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments,
                                                const Cluster& cluster, std::set<std::string>& taken,
-                                               std::vector<std::string>& lacks) {
+                                               std::vector<CatalogueEntry>& unfit) {
   std::vector<Experiment> experiments;
   ZQ_TRY(std::vector<CatalogueEntry> entries, read_catalogue({}, &cluster));
   ZQ_CHECK(check_selection(entries, arguments.select));
   for (CatalogueEntry& entry : entries) {
     if (!is_selected(entry.experiment, arguments.select)) continue;
     if (!entry.blast) {
-      add_once(lacks, entry.why_not.front());
+      unfit.push_back(std::move(entry));
     } else if (taken.insert(entry.name).second) {
       experiments.push_back(std::move(entry.experiment));
     }
@@ -136,23 +135,22 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
   ZQ_CHECK(check_arguments(arguments));
   std::list<Part> parts;
   std::set<std::string> taken;
-  std::vector<std::string> lacks;
+  std::vector<const Experiment*> chosen;
+  std::vector<CatalogueEntry> unfit;
   for (const std::string& file : arguments.clusters) {
     Part& part = parts.emplace_back();
     ZQ_TRY(part.cluster, find_cluster(file));
     if (part.cluster.testbed) part.cluster.testbed->name = arguments.testbed_name;
     ZQ_TRY(part.experiments, arguments.from_catalogue()
-                                 ? load_catalogue(arguments, part.cluster, taken, lacks)
+                                 ? load_catalogue(arguments, part.cluster, taken, unfit)
                                  : load_named(arguments, part.cluster));
     ZQ_CHECK(check_systems(part.cluster));
-    if (part.experiments.empty()) continue;
-    ZQ_CHECK(check_testbed(arguments.testbed, part.cluster, part.testbed));
+    for (const Experiment& experiment : part.experiments) chosen.push_back(&experiment);
   }
-  // A pipeline that tries nothing must not be green.
-  if (std::ranges::all_of(parts, [](const Part& part) { return part.experiments.empty(); })) {
-    return fail(ErrorCode::kInput, "no experiment is selected that runs on {}{}{}",
-                fmt::join(arguments.clusters, " or "), lacks.empty() ? "" : ": ",
-                fmt::join(lacks, "; "));
+  ZQ_CHECK(check_all_selected_run(arguments.select, arguments.clusters, chosen, unfit));
+  for (Part& part : parts) {
+    if (!part.experiments.empty())
+      ZQ_CHECK(check_testbed(arguments.testbed, part.cluster, part.testbed));
   }
   return parts;
 }
@@ -389,8 +387,8 @@ void add_run_command(CLI::App& app, int& exit_code) {
       "that it fits");
   run->add_option(
          "--select", arguments->select,
-         "Only experiments of this topology (T2) or caveat (T2-C6), or with this tag; several: of any. "
-         "Without names: of the catalogue")
+         "Only experiments of this topology (T2) or caveat (T2-C6), or with this tag; several: of any, and "
+         "each must select one that runs. Without names: of the catalogue")
       ->allow_extra_args(false);
   run->add_option(
          "--cluster,-c", arguments->clusters,

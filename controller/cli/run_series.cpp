@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "agent/base/list.h"
 #include "results/report/report.h"
 #include "results/report/table.h"
 
@@ -37,6 +38,26 @@ Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& e
   }
   std::ranges::reverse(done);
   return done;
+}
+
+Status check_all_selected_run(const std::vector<std::string>& words,
+                              const std::vector<std::string>& clusters,
+                              const std::vector<const Experiment*>& chosen,
+                              const std::vector<CatalogueEntry>& unfit) {
+  // No word means any experiment.
+  const auto check = [&](const std::vector<std::string>& word) -> Status {
+    const auto is_meant = [&](const Experiment* one) { return is_selected(*one, word); };
+    if (std::ranges::any_of(chosen, is_meant)) return {};
+    std::vector<std::string> lacks;
+    for (const CatalogueEntry& entry : unfit) {
+      if (is_meant(&entry.experiment)) add_once(lacks, entry.why_not.front());
+    }
+    return fail(ErrorCode::kInput, "{}no experiment is selected that runs on {}{}{}",
+                word.empty() ? "" : fmt::format("--select {}: ", word.front()),
+                fmt::join(clusters, " or "), lacks.empty() ? "" : ": ", fmt::join(lacks, "; "));
+  };
+  for (const std::string& word : words) ZQ_CHECK(check({word}));
+  return check({});
 }
 
 std::string RunSeries::begin() {

@@ -8,6 +8,7 @@
 
 #include "agent/base/error.h"
 #include "agent/base/time.h"
+#include "controller/cli/catalogue.h"
 #include "controller/run/runner.h"
 #include "results/store/store.h"
 
@@ -19,6 +20,13 @@ Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& e
                                          const Cluster& cluster,
                                          const std::map<std::string, std::string>& labels,
                                          std::size_t most);
+
+// kInput unless each word of --select means one of `chosen`, and there is one: a pipeline that tries nothing of what it
+// asks for must not be green. The message says what `clusters` lack for those in `unfit`.
+Status check_all_selected_run(const std::vector<std::string>& words,
+                              const std::vector<std::string>& clusters,
+                              const std::vector<const Experiment*>& chosen,
+                              const std::vector<CatalogueEntry>& unfit);
 
 class RunSeries {
  public:

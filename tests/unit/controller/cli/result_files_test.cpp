@@ -201,10 +201,13 @@ TEST_F(WrittenResults, SayThatASignalKeptRunsFromBeginning) {
 
 TEST_F(WrittenResults, SayWhyNothingWasRun) {
   const std::string junit = folder_.file("junit.xml"), markdown = folder_.file("summary.md");
-  const std::vector<std::vector<std::string>> refused{{"no-such-experiment"},
-                                                      {"--select", "no-such-word"},
-                                                      {"--all", "--label", "no-pair"},
-                                                      {"--all", "--lease", "a while"}};
+  const std::vector<std::vector<std::string>> refused{
+      {"no-such-experiment"},
+      {"--select", "no-such-word"},
+      {"--select", "T2-C6", "--select", "T1-C2"},  // only the first fits
+      {"t2-c6-etcd-peer-port", "--select", "T2", "--select", "T1"},
+      {"--all", "--label", "no-pair"},
+      {"--all", "--lease", "a while"}};
   for (const std::vector<std::string>& one : refused) {
     for (const std::string& file : {junit, markdown}) std::ofstream(file) << "of an earlier run\n";
     std::vector<std::string> arguments{"run",  "--cluster",        "etcd-3",
