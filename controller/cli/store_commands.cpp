@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 #include <iterator>
 #include <optional>
@@ -33,8 +34,8 @@ Result<Store> open_file(const std::string& db) {
 struct PruneArguments {
   std::string database = default_db();
   std::vector<std::string> runs;
-  std::string older_than;
-  std::optional<std::size_t> keep_last;
+  // As they were written: a variable that is not set must not be taken for no condition.
+  std::optional<std::string> older_than, keep_last;
   bool dry_run = false, yes = false;
 };
 
@@ -62,6 +63,14 @@ Result<std::vector<RunRecord>> all_runs(const Store& store) {
   return store.runs(everything);
 }
 
+Result<std::size_t> parse_kept(const std::string& text) {
+  std::size_t number = 0;
+  const char* const last = text.data() + text.size();
+  const auto [end, error] = std::from_chars(text.data(), last, number);
+  if (error == std::errc{} && end == last) return number;
+  return fail(ErrorCode::kInput, "--keep-last: '{}' is not a number of runs", text);
+}
+
 // Newest first.
 Result<std::vector<RunRecord>> runs_to_remove(const Store& store, const PruneArguments& arguments) {
   ZQ_TRY(std::vector<RunRecord> runs, all_runs(store));
@@ -69,10 +78,11 @@ Result<std::vector<RunRecord>> runs_to_remove(const Store& store, const PruneArg
     ZQ_TRY(const std::set<RunId> named, named_runs(arguments.runs, runs));
     std::erase_if(runs, [&](const RunRecord& run) { return !named.contains(run.id); });
   }
-  const std::size_t kept = std::min(runs.size(), arguments.keep_last.value_or(0));
+  ZQ_TRY(const std::size_t keep_last, parse_kept(arguments.keep_last.value_or("0")));
+  const std::size_t kept = std::min(runs.size(), keep_last);
   runs.erase(runs.begin(), runs.begin() + static_cast<std::ptrdiff_t>(kept));
-  if (!arguments.older_than.empty()) {
-    ZQ_TRY(const Nanos age, parse_age_of("--older-than", arguments.older_than));
+  if (arguments.older_than) {
+    ZQ_TRY(const Nanos age, parse_age_of("--older-than", *arguments.older_than));
     const std::int64_t until = wall_now_ns() - age.count();
     std::erase_if(runs, [&](const RunRecord& run) { return run.started_wall_ns >= until; });
   }
@@ -99,7 +109,7 @@ Status check_idle(const Store& store) {
 }
 
 Result<int> prune(const PruneArguments& arguments) {
-  if (arguments.runs.empty() && arguments.older_than.empty() && !arguments.keep_last) {
+  if (arguments.runs.empty() && !arguments.older_than && !arguments.keep_last) {
     return fail(ErrorCode::kInput,
                 "which runs are to go? Name them, or say --older-than or --keep-last");
   }
@@ -248,9 +258,14 @@ void add_prune(CLI::App& app, int& exit_code) {
       "zonequake prune 3,5,7..9\n"
       "zonequake prune release=6 --dry-run");
   command->add_option("runs", arguments->runs, "Only these")->option_text("RUNS...");
-  command->add_option("--older-than", arguments->older_than,
-                      "Only runs that began longer ago than this, like 90d or 12h");
-  command->add_option("--keep-last", arguments->keep_last, "Not the newest so many of them");
+  command->add_option_function<std::string>(
+      "--older-than", [arguments](const std::string& text) { arguments->older_than = text; },
+      "Only runs that began longer ago than this, like 90d or 12h");
+  command
+      ->add_option_function<std::string>(
+          "--keep-last", [arguments](const std::string& text) { arguments->keep_last = text; },
+          "Not the newest so many of them")
+      ->type_name("UINT");
   command->add_flag("--dry-run", arguments->dry_run, "Only list what would be removed");
   command->add_flag("--yes,-y", arguments->yes, "Do not ask");
   command->add_option("--db", arguments->database, kDbHelp)->capture_default_str();

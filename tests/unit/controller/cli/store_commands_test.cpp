@@ -85,6 +85,19 @@ TEST_F(StoreCommands, PruneAsksForWhatItNeeds) {
   EXPECT_THAT(numbers(path()), ElementsAre(1));
 }
 
+// As in `--keep-last "$KEPT"`, where nobody has set that.
+TEST_F(StoreCommands, PruneTakesNoConditionForAnotherThanWasWritten) {
+  for (int i = 0; i < 10; ++i) recorded();
+  for (const char* const option : {"--keep-last", "--older-than"}) {
+    for (const char* const text : {"", " ", "0x2", "2 runs"}) {
+      EXPECT_EQ(call({"prune", "1..10", option, text, "--yes"}).exit_code, kExitBadInput)
+          << option << text;
+    }
+  }
+  EXPECT_THAT(call({"prune", "--keep-last", "010", "--yes"}).out, HasSubstr("nothing to remove"));
+  EXPECT_EQ(numbers(path()).size(), 10U);
+}
+
 TEST_F(StoreCommands, BackupMakesAFileThatCanBeRead) {
   recorded();
   const std::string copy = path() + ".copy";
