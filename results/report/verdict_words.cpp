@@ -26,8 +26,9 @@ constexpr std::int64_t kSameInstant =
 // What `always` and `never` compare with their bound.
 struct Comparison {
   CompareOp op{};
-  std::string unit;     // as unit_of_amounts()
-  bool counts = false;  // from the run's begin: its numbers say nothing of one phase
+  std::string unit;       // as unit_of_amounts()
+  bool counts = false;    // from the run's begin: its numbers say nothing of one phase
+  bool is_check = false;  // 1 is good, and 0 is not
 };
 
 // None where several comparisons are joined: nobody knows which one the numbers are of.
@@ -52,6 +53,7 @@ std::optional<Comparison> comparison_of(std::string_view predicted) {
     if (observed->signal.ends_with("_ms")) comparison.unit = "ms";
     if (observed->signal.ends_with("_mbps")) comparison.unit = "Mbit/s";
     comparison.counts = observed->signal.starts_with("write.") && comparison.unit.empty();
+    comparison.is_check = observed->signal.ends_with(".ok") && observed->op == AggregateOp::kMin;
   }
   return comparison;
 }
@@ -195,10 +197,13 @@ void say_how_much(const RunReport& report, const VerdictRecord& verdict, Verdict
     words.measured = at_times ? "but for brief moments"
                      : lasted ? "watched for " + rounded(*lasted)
                               : "all the time";
+  } else if (compared && comparison->is_check && *verdict.measured == 0) {
+    words.measured = "was not good";
+    words.bound = "must stay good";
   } else if (compared) {
-    words.measured = amount(*verdict.measured);
-    words.bound =
-        (comparison->op == CompareOp::kEqual ? "always " : "never ") + amount(*verdict.bound);
+    words.measured = "was " + amount(*verdict.measured);
+    words.bound = (comparison->op == CompareOp::kEqual ? "must stay " : "must never be ") +
+                  amount(*verdict.bound);
   } else if (words.mark == "FAIL") {
     words.measured = "not all the time";
   }

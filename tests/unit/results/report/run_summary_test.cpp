@@ -83,7 +83,9 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   never.watched = 69.3;
   EXPECT_EQ(words(never), "FAIL: not in 1m09s, at most 40 s");
   EXPECT_EQ(words(verdict("confirmed", one, 1, 1)), "ok: watched for 1m00s");
-  EXPECT_EQ(words(verdict("refuted", one, 0, 1)), "FAIL: 0, always 1");
+  EXPECT_EQ(words(verdict("refuted", one, 0, 1)), "FAIL: was 0, must stay 1");
+  EXPECT_EQ(words(verdict("refuted", "always min(shop.ok) == 1", 0, 1)),
+            "FAIL: was not good, must stay good");
   EXPECT_EQ(words(verdict("confirmed", least, 4, 3)), "ok: never below 4, at least 3");
   EXPECT_EQ(words(verdict("refuted", least, 2, 3)), "FAIL: down to 2, at least 3");
   EXPECT_EQ(words(verdict("confirmed", most, 12.5, 20)), "ok: never above 12.5 ms, at most 20 ms");
