@@ -1,5 +1,7 @@
 // What was observed of one thing, as steps. Seconds since the fault; NaN is unknown.
 
+export const kCountedEach = 1; // seconds from one report of a workload to the next
+
 export class Line {
   // The value v[i] counts from t[i] until t[i + 1], and was last seen at seen[i].
   constructor(
@@ -67,6 +69,25 @@ export class Line {
     const kept = Array.from(this.v.keys()).filter(i => !Number.isNaN(this.v[i]));
     const pick = (from: Float64Array) => Float64Array.from(kept, i => from[i]);
     return new Line(pick(this.t), pick(this.v), pick(this.seen));
+  }
+
+  // A counter as what it grew by in a second, from each count to the next.
+  get rate(): Line {
+    const t: number[] = [],
+      v: number[] = [];
+    for (let i = 1; i < this.t.length; i++) {
+      // It stood still for as long as it was seen to.
+      const from = Math.min(this.seen[i - 1], this.t[i] - kCountedEach);
+      const stood = from - this.t[i - 1] > kCountedEach / 2 && !Number.isNaN(this.v[i - 1]);
+      if (stood) {
+        t.push(this.t[i - 1]);
+        v.push(0);
+      }
+      t.push(stood ? from : this.t[i - 1]);
+      v.push(Math.max(0, this.v[i] - this.v[i - 1]) / (this.t[i] - t.at(-1)!));
+    }
+    const times = Float64Array.from(t);
+    return new Line(times, Float64Array.from(v), times);
   }
 
   // The same for what cannot come back: once 0 it stays so, whoever still looks.

@@ -1,7 +1,7 @@
 // The part of the story that numbers tell: writes, probes, the user's own service, and the machine itself.
 import type { Path } from './data';
 import { longest, ownSignals, silences } from './facts';
-import { length, sum, type Span } from './line';
+import { kCountedEach, length, sum, type Span } from './line';
 import type { Rich, Run } from './model';
 import { isCutOff } from './proof';
 import { strong, type Sentence, type Story } from './story';
@@ -41,7 +41,11 @@ export function writes({ run, sentences, findings }: Story) {
   const inside = sum(counters('write.acknowledged', hit));
   const last = inside.t.findLast((t, i) => t < run.heal && inside.v[i] > (inside.v[i - 1] ?? 0));
   if (last !== undefined) {
-    const until = `acknowledged its last ${run.when(Math.max(0.1, last))}`;
+    // That is when it was counted: it came at some time since the count before.
+    const until =
+      Math.abs(last) <= kCountedEach
+        ? 'stopped acknowledging at once, as far as a count each second tells'
+        : `acknowledged its last ${run.when(last)}, or up to a second earlier`;
     const off = isCutOff(run, hit) ? ', cut off,' : '';
     text.push('; ', ...run.place(hit), `${off} ${last < run.heal - 3 ? until : 'went on acknowledging'}`);
   }

@@ -292,28 +292,12 @@ function band(label: string, lines: Line[], say: (most: number) => string, zone?
   };
 }
 
-// A counter as what it grows by in each second.
-function rate(line: Line): Line {
-  const t: number[] = [],
-    v: number[] = [];
-  let from = line.t[0],
-    before = line.v[0];
-  for (let i = 1; i < line.t.length; i++) {
-    if (line.t[i] - from < 1 && i + 1 < line.t.length) continue;
-    t.push(from);
-    v.push(Math.max(0, line.v[i] - before) / (line.t[i] - from));
-    [from, before] = [line.t[i], line.v[i]];
-  }
-  const times = Float64Array.from(t);
-  return new Line(times, Float64Array.from(v), times);
-}
-
 function writes(run: Run): Section {
   const rows = run
     .series('write.acknowledged')
     .slice(0, kMostRows)
     .map(({ labels, line }) =>
-      numbers(labels.node, [rate(line)], most => `${number(most)}/s`, run.zoneOf(labels.node)),
+      numbers(labels.node, [line.rate], most => `${number(most)}/s`, run.zoneOf(labels.node)),
     );
   const slow = run
     .series('write.latency_ms')
@@ -321,7 +305,7 @@ function writes(run: Run): Section {
     .map(({ labels, line }) => numbers(labels.node, [line], most => `${number(most)} ms`, run.zoneOf(labels.node)));
   return {
     title: 'Writes',
-    hint: 'acknowledged in each second, then how long that took; numbers are the highest',
+    hint: 'acknowledged, as counted once a second, then how long that took; numbers are the highest',
     rows: [...rows, ...slow].filter(row => row !== undefined),
   };
 }

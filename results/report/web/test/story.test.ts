@@ -209,6 +209,27 @@ test('how long writes paused, also if none came after it', () => {
   assert.equal(told(5, 70), 'For 25 s no write was acknowledged in zones a and c, from 5 s on.');
 });
 
+test('the time of a count is not taken for that of the last write', () => {
+  const told = (last: number) =>
+    story(({ series }) => {
+      const counts = [-3, -2, -1, 0].map((before, i): [number, number] => [last + before, i * 10]);
+      series.splice(0, series.length, writes(60, 60), signal('write.acknowledged', { node: 'b1' }, ...counts));
+    })
+      .sentences.map(one => plain(one.text))
+      .join();
+  assert.match(told(0.5), /stopped acknowledging at once, as far as a count each second tells/);
+  assert.match(told(4.5), /acknowledged its last after 4.5 s, or up to a second earlier/);
+});
+
+test('a rate changes only in the seconds in which its counter did', () => {
+  // Ten a second but from 0 to 10, counted a little more often than once a second.
+  const { rate } = read([-2.498, 0], [-1.499, 10], [-0.5, 20], [0.5, 25], [10.5, 30], [11.5, 40]);
+  assert.deepEqual(
+    [-2, -1, 0, 1, 9, 10, 11].map(time => Math.round(rate.at(time))),
+    [10, 10, 5, 0, 0, 5, 10],
+  );
+});
+
 test('lost writes come first', () => {
   const { findings, best } = story(({ series }) =>
     series.push(writes(60, 60), signal('write.lost', { node: 'm1', system: 'etcd' }, [50, 3])),
