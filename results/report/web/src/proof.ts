@@ -81,10 +81,13 @@ export function points(run: Run): Point[] {
       passed = sum(drops, one => one.passed_packets);
     const active = distinct(drops.filter(one => one.dropped_packets > 0).map(one => one.node));
     const good = cuts.every(cut => isProven(run, cut));
+    // The counters of a run without an end are those that were last fetched, which may be long before its record ends.
+    const isOpen = run.document.run.verdict === 'interrupted' || goesOn;
+    const lasted = isOpen ? 'when they were last counted' : `for ${span(Math.max(...cuts.map(length)))}`;
     points.push({
       good: good || !goesOn ? good : null,
       what: good ? 'The cut was real' : `The cut is not proven${goesOn ? ' yet' : ''}`,
-      detail: `${number(dropped)} packets dropped, ${number(passed)} let through, on ${active} of ${distinct(drops.map(one => one.node))} nodes, for ${span(Math.max(...cuts.map(length)))}`,
+      detail: `${number(dropped)} packets dropped, ${number(passed)} let through, on ${active} of ${distinct(drops.map(one => one.node))} nodes, ${lasted}`,
     });
     const cut = paths.filter(path => path.expected_cut);
     const crossed = sum(cut, path => path.received),

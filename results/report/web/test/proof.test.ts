@@ -35,6 +35,12 @@ test('a probe that crossed the border counts once', () => {
   assert.equal(points(new Run(run))[1].detail, '3 of 200 probes crossed the border');
 });
 
+test('counters of an interrupted run do not speak for all of its cut', () => {
+  const told = (verdict: string) => points(new Run(recorded(({ run }) => Object.assign(run, { verdict }))))[0].detail;
+  assert.match(told('passed'), /0 let through, .* for 30 s$/);
+  assert.match(told('interrupted'), /0 let through, .* when they were last counted$/);
+});
+
 test('what is left on a node that nobody looked at is not known', () => {
   const told = (change: (document: Document) => void) => {
     const { good, what } = points(new Run(recorded(change))).at(-1)!;
