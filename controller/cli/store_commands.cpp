@@ -170,6 +170,8 @@ std::string in_words(MergeOutcome outcome) {
       return "known already";
     case MergeOutcome::kGoesOn:
       return "left out: it goes on";
+    case MergeOutcome::kDisputed:
+      return "left out: it was judged again both here and there, with different verdicts";
   }
   return "";
 }
@@ -192,10 +194,12 @@ Result<int> merge(const MergeArguments& arguments) {
   ZQ_CHECK(check_idle(store));
   Table table;
   std::size_t added = 0, days = 0;
+  bool disputed = false;
   for (std::size_t i = 0; i < sources.size(); ++i) {
     ZQ_TRY(const std::vector<MergedRun> merged, merge_runs(sources[i], store));
     for (const MergedRun& run : merged) {
       if (run.outcome == MergeOutcome::kAdded) ++added;
+      disputed = disputed || run.outcome == MergeOutcome::kDisputed;
       std::vector<Table::Cell> row = row_of(run);
       row.insert(row.begin(), {"From", arguments.files[i]});
       table.add(std::move(row));
@@ -206,7 +210,7 @@ Result<int> merge(const MergeArguments& arguments) {
   fmt::print("{}{}{} added to {}\n", table.render(terminal_width(), wants_color(STDOUT_FILENO)),
              plural(added, "run"), days == 0 ? "" : " and " + plural(days, "game day"),
              arguments.database);
-  return kExitPassed;
+  return disputed ? kExitUndecided : kExitPassed;
 }
 
 struct PushArguments {
@@ -291,7 +295,8 @@ void add_merge(CLI::App& app, int& exit_code) {
       app.add_subcommand("merge", "Bring the results of several controllers together");
   command->footer(
       "Copies the runs of the files into the one of --db, where they get new numbers. Each is there once, however "
-      "often this is repeated; one that was judged again since is replaced. The files stay as they are, and may be "
+      "often this is repeated; one that was judged again since is replaced. One that was judged again in both files, with "
+      "different verdicts, stays as it is, and the exit code is 2: judge both by the same file. The files stay as they are, and may be "
       "of older versions.\n\n"
       "Example:\n"
       "zonequake merge berlin.db paris.db --db all.db");

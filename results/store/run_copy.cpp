@@ -77,6 +77,26 @@ void copy_series(SQLite::Database& from, SQLite::Database& to, RunId run, RunId 
   }
 }
 
+Result<std::vector<std::string>> judgings(const Store& store, RunId run) {
+  ZQ_TRY(const std::vector<EventRecord> events, store.events(run));
+  std::vector<std::string> texts;
+  for (const EventRecord& event : events) {
+    if (event.kind == kJudgedEvent) texts.push_back(event.text);
+  }
+  return texts;
+}
+
+// Revisions say which copy is the newer only where one has all the judgings of the other.
+Result<bool> is_disputed(const Store& one, RunId run, const Store& other, RunId same) {
+  ZQ_TRY(const std::vector<std::string> here, judgings(one, run));
+  ZQ_TRY(const std::vector<std::string> there, judgings(other, same));
+  const auto parting = std::ranges::mismatch(here, there);
+  if (parting.in1 == here.end() || parting.in2 == there.end()) return false;
+  ZQ_TRY(const RunRecord record, one.run(run));
+  ZQ_TRY(const RunRecord copy, other.run(same));
+  return record.verdict != copy.verdict;
+}
+
 }  // namespace
 
 Result<std::vector<RunIdentity>> identify_runs(const Store& store) {
@@ -140,10 +160,13 @@ Result<std::vector<MergedRun>> merge_runs(const Store& from, Store& into) {
     MergedRun& result = merged.emplace_back();
     result.from = run.id;
     const auto same = std::ranges::find(known, run.origin, &RunIdentity::origin);
-    if (same != known.end() && same->revision >= run.revision) {
-      result.into = same->id;
-      result.outcome = MergeOutcome::kKnown;
-      continue;
+    if (same != known.end()) {
+      ZQ_TRY(const bool disputed, is_disputed(from, run.id, into, same->id));
+      if (disputed || same->revision >= run.revision) {
+        result.into = same->id;
+        result.outcome = disputed ? MergeOutcome::kDisputed : MergeOutcome::kKnown;
+        continue;
+      }
     }
     ZQ_TRY(const RunRecord record, from.run(run.id));
     if (record.goes_on()) {

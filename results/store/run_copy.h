@@ -26,7 +26,8 @@ Result<std::vector<RunIdentity>> identify_runs(const Store& store);
 Result<RunId> copy_run(const Store& from, RunId run, Store& to,
                        std::optional<RunId> as = std::nullopt);
 
-enum class MergeOutcome { kAdded, kUpdated, kKnown, kGoesOn };
+// kDisputed: each store has judged it again by itself, with different verdicts; it is not copied.
+enum class MergeOutcome { kAdded, kUpdated, kKnown, kGoesOn, kDisputed };
 struct MergedRun {
   RunId from = 0;
   RunId into = 0;  // 0: it was left out, as it goes on

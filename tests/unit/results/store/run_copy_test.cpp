@@ -72,6 +72,24 @@ TEST_F(RunCopy, MergingReplacesWhatWasJudgedAgain) {
               Each(Field(&std::pair<MergeOutcome, RunId>::first, MergeOutcome::kKnown)));
 }
 
+TEST_F(RunCopy, MergingSaysWhereCopiesWereJudgedDifferently) {
+  const RunId run = recorded();
+  merge(store(), other_);
+  const auto judge = [run](Store& where, RunVerdict verdict) {
+    ASSERT_TRUE(
+        where.add_event(run, {1, std::string(kJudgedEvent), "", std::string(to_string(verdict))}));
+    ASSERT_TRUE(where.finish_run(run, verdict, ""));
+  };
+  judge(other_, RunVerdict::kPassed);
+  for (int i = 0; i < 2; ++i) {  // more judgings are not newer ones
+    judge(store(), RunVerdict::kFailed);
+    EXPECT_THAT(merge(store(), other_), ElementsAre(std::pair(MergeOutcome::kDisputed, run)));
+  }
+  EXPECT_EQ(other_.run(run)->verdict, RunVerdict::kPassed);
+  judge(other_, RunVerdict::kFailed);
+  EXPECT_THAT(merge(store(), other_), ElementsAre(std::pair(MergeOutcome::kKnown, run)));
+}
+
 TEST_F(RunCopy, RunsThatGoOnWaitForTheirEnd) {
   const RunId run = begin();
   EXPECT_THAT(merge(store(), other_), ElementsAre(std::pair(MergeOutcome::kGoesOn, 0)));
