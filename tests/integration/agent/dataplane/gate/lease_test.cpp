@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 
 #include <iostream>
+#include <thread>
 
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/gate/removal.h"
@@ -101,6 +102,13 @@ class RenewingChild {
   void signal(int number) const {
     if (pid_ > 0) ::kill(pid_, number);
   }
+  // Returns when the child stands still, and so renews no more.
+  void stop() const {
+    signal(SIGSTOP);
+    int status = 0;
+    EXPECT_EQ(::waitpid(pid_, &status, WUNTRACED), pid_);
+    EXPECT_TRUE(WIFSTOPPED(status));
+  }
   int wait() {
     int status = 0;
     ::waitpid(pid_, &status, 0);
@@ -133,10 +141,9 @@ TEST(Lease, AStoppedProcessHealsAndDoesNotComeBack) {
   RenewingChild child(nodes, nodes.config());
   ASSERT_TRUE(wait_until([&] { return !passes(a, b); }, 30s)) << "the cut never came";
   EXPECT_FALSE(passes(a, b, 2 * RenewingChild::kLength)) << "it must hold while renewed";
-  child.signal(SIGSTOP);
-  const MonoTime stopped = mono_now();
-  ASSERT_TRUE(wait_until([&] { return passes(a, b); }, 5s)) << "a stopped process must heal";
-  EXPECT_LT(mono_now() - stopped, RenewingChild::kLength + 1500ms);
+  child.stop();
+  std::this_thread::sleep_for(RenewingChild::kLength);
+  ASSERT_TRUE(passes(a, b, 5s)) << "the first packet after the last lease must pass";
   EXPECT_TRUE(passes(a, b, 1000ms));
   child.signal(SIGCONT);
   EXPECT_EQ(child.wait(), RenewingChild::kRefused) << "the renewal after waking must be refused";
@@ -176,9 +183,8 @@ TEST(Lease, AKilledProcessWithoutTcxHealsAndTheNextLifeCleansUp) {
     child.signal(SIGKILL);
     child.wait();
   }
-  const MonoTime killed = mono_now();
-  ASSERT_TRUE(wait_until([&] { return passes(a, b); }, 5s));
-  EXPECT_LT(mono_now() - killed, RenewingChild::kLength + 1500ms);
+  std::this_thread::sleep_for(RenewingChild::kLength);
+  ASSERT_TRUE(passes(a, b, 5s)) << "the first packet after the last lease must pass";
   EXPECT_THAT(network_of(nodes), testing::Not(testing::HasSubstr("link zq-")))
       << "the queues are gone";
   EXPECT_NE(network_of(nodes), before) << "the filters are still there";
