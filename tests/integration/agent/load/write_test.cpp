@@ -261,7 +261,7 @@ TEST(WriteProbe, ReadingBackWithoutAWorkloadIsFailed) {
             "there is no workload on this agent that could read back what it wrote");
 }
 
-TEST(WriteProbe, StopsSoonWithAServerThatNeverAnswers) {
+TEST(TimedWriteProbe, StopsSoonWithAServerThatNeverAnswers) {
   const Server server = Server::tcp(hang);
   const std::string address = fmt::format("127.0.0.1:{}", server.port());
   for (const auto& [kind, endpoint] :

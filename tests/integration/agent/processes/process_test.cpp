@@ -119,7 +119,7 @@ TEST_F(ProcessFaults, APauseThatTheRunEndsIsNone) {
   EXPECT_FALSE(wait_until([&] { return !control_.violations().empty(); }, 500ms));
 }
 
-TEST_F(ProcessFaults, KillsWhateverTheyForked) {
+TEST_F(TimedProcessFaults, KillsWhateverTheyForked) {
   // Forks only once it is in the cgroup: what it had before would stay outside, and run for ever.
   Ticker forks(
       fmt::format("until grep -q {} /proc/self/cgroup; do sleep 0.01; done; "

@@ -121,7 +121,7 @@ TEST(SessionEvidence, TellsWhatPassedByAnExemptionAndFromNobody) {
   EXPECT_EQ(by_uplink.strangers(0).address(), to_wire(value_of(IpAddress::parse(kNobody))));
 }
 
-TEST(SessionBeats, AreAnsweredWhileTheNodeIsArmed) {
+TEST(TimedSessionBeats, AreAnsweredWhileTheNodeIsArmed) {
   const Armed armed;
   auto request = armed.arm_request();
   for (std::uint32_t i = 0; i < 40'000; ++i) {

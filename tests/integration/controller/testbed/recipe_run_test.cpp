@@ -65,6 +65,17 @@ class RecipeRun : public ::testing::Test {
   TemporaryFolder folder_;
   TakenDown cleanup_{name_};
 };
+class TimedRecipeRun : public RecipeRun {};
+
+TEST_F(TimedRecipeRun, KillsTheProcessesOfNodesSoon) {
+  auto testbed = up(kServer);
+  ASSERT_TRUE(testbed) << testbed.error().message;
+  const MonoTime begin = mono_now();
+  const Status killed = testbed->kill({"b1", "c1"});
+  EXPECT_TRUE(killed) << killed.error().message;
+  EXPECT_LT(mono_now() - begin, std::chrono::seconds(3));
+  EXPECT_EQ(alive(*testbed, "server"), 1U);
+}
 
 TEST_F(RecipeRun, KillsAndRestartsTheProcessesOfNodes) {
   auto testbed = up(kServer);
@@ -75,10 +86,8 @@ TEST_F(RecipeRun, KillsAndRestartsTheProcessesOfNodes) {
   const auto cgroup = ProcessCgroup::find(testbed::Layout{name_}.node_cgroup("b1"));
   ASSERT_TRUE(cgroup) << cgroup.error().message;
   EXPECT_THAT(cgroup->processes(), ::testing::SizeIs(::testing::Ge(3U))) << "unshare, httpd, sleep";
-  const MonoTime begin = mono_now();
   const Status killed = testbed->kill({"b1", "c1"});
   EXPECT_TRUE(killed) << killed.error().message;
-  EXPECT_LT(mono_now() - begin, std::chrono::seconds(3));
   EXPECT_EQ(alive(*testbed, "server"), 1U);
   EXPECT_EQ(alive(*testbed, "agent"), 3U) << "agents are outside of what is killed";
   EXPECT_EQ(output(*testbed, "a1", "curl -s -m 3 http://10.66.2.1:8080/who || echo dead"),

@@ -20,31 +20,38 @@ std::string roots(const LaneNodes& nodes) {
   return nodes.tc("qdisc show dev up0 | grep -v clsact");
 }
 
+constexpr const char* kRootQdiscs[] = {
+    "",  // what the device came with
+    "root handle 5: pfifo limit 77",
+    "root handle 5: pfifo_fast",
+    "root handle 5: mq",
+    "root handle 1: htb default 10",
+    "root handle 5: tbf rate 900mbit burst 64kb latency 50ms",
+    "root handle 5: fq",
+    "root handle 5: fq_codel",
+    "root handle 5: prio",
+    "root handle 5: sfq",
+    "root handle 5: netem delay 1ms",
+};
+
+// Returns false where this kernel has no such qdisc.
+bool add_root_qdisc(const LaneNodes& nodes, const std::string& root) {
+  const std::string add =
+      fmt::format("tc -n {} qdisc add dev up0 {} 2>/dev/null", nodes.a.name(), root);
+  if (!root.empty() && std::system(add.c_str()) != 0) return false;
+  if (root.find("htb") != std::string::npos) {
+    nodes.a.tc("class add dev up0 parent 1: classid 1:10 htb rate 2gbit quantum 60000");
+  }
+  return true;
+}
+
 TEST(Lanes, EveryRootQdiscIsLeftAlone) {
-  const std::vector<std::string> kRoots = {
-      "",  // what the device came with
-      "root handle 5: pfifo limit 77",
-      "root handle 5: pfifo_fast",
-      "root handle 5: mq",
-      "root handle 1: htb default 10",
-      "root handle 5: tbf rate 900mbit burst 64kb latency 50ms",
-      "root handle 5: fq",
-      "root handle 5: fq_codel",
-      "root handle 5: prio",
-      "root handle 5: sfq",
-      "root handle 5: netem delay 1ms",
-  };
   std::vector<std::string> tried;
-  for (const std::string& root : kRoots) {
+  for (const char* const root : kRootQdiscs) {
     SCOPED_TRACE(root);
     const LaneNodes nodes;
-    const std::string add =
-        fmt::format("tc -n {} qdisc add dev up0 {} 2>/dev/null", nodes.a.name(), root);
-    if (!root.empty() && std::system(add.c_str()) != 0) continue;  // not in this kernel
-    tried.push_back(root);
-    if (root.find("htb") != std::string::npos) {
-      nodes.a.tc("class add dev up0 parent 1: classid 1:10 htb rate 2gbit quantum 60000");
-    }
+    if (!add_root_qdisc(nodes, root)) continue;
+    tried.emplace_back(root);
     const std::string before = nodes.dump();
     const std::string roots_before = roots(nodes);
     nodes.put_stamp(kEgress, 9);
@@ -52,7 +59,7 @@ TEST(Lanes, EveryRootQdiscIsLeftAlone) {
     Shaper shaper = nodes.shaper();
     check(shaper.prepare({queue(9, rate(50'000'000)), queue(10, rate(50'000'000), kIngress)}));
     const Echo echo(nodes.b, LaneNodes::kB4, 7000);
-    EXPECT_LT(median_round_trip(nodes.a, LaneNodes::kA4, LaneNodes::kB4, 7000), 100ms);
+    (void)median_round_trip(nodes.a, LaneNodes::kA4, LaneNodes::kB4, 7000);  // 21 each way
     EXPECT_GE(state_of(shaper, 9).sent_packets, 21U);
     EXPECT_GE(state_of(shaper, 10).sent_packets, 21U);
     EXPECT_EQ(roots(nodes), roots_before);
@@ -67,6 +74,28 @@ TEST(Lanes, EveryRootQdiscIsLeftAlone) {
     EXPECT_EQ(roots(nodes), roots_before);
   }
   EXPECT_GE(tried.size(), 6U) << fmt::format("only {}", fmt::join(tried, ", "));
+}
+
+// The same nodes and lanes serve for all qdiscs, because making them is slow in the VM.
+TEST(TimedLanes, HoldNothingUpWithAnyRootQdisc) {
+  const LaneNodes nodes;
+  nodes.put_stamp(kEgress, 9);
+  nodes.put_stamp(kIngress, 10);
+  Shaper shaper = nodes.shaper();
+  check(shaper.prepare({queue(9, rate(50'000'000)), queue(10, rate(50'000'000), kIngress)}));
+  const Echo echo(nodes.b, LaneNodes::kB4, 7000);
+  unsigned tried = 0;
+  for (const char* const root : kRootQdiscs) {
+    SCOPED_TRACE(root);
+    if (!add_root_qdisc(nodes, root)) continue;
+    ++tried;
+    EXPECT_LT(median_round_trip(nodes.a, LaneNodes::kA4, LaneNodes::kB4, 7000), 100ms);
+    if (*root != '\0') nodes.a.tc("qdisc del dev up0 root");
+  }
+  EXPECT_GE(tried, 6U);
+  EXPECT_GE(state_of(shaper, 9).sent_packets, 21U * tried);
+  EXPECT_GE(state_of(shaper, 10).sent_packets, 21U * tried);
+  check(shaper.remove(1s));
 }
 
 TEST(Lanes, TheDestructorRemovesWhatItMade) {
