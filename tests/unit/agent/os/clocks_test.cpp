@@ -12,8 +12,12 @@ TEST(Clocks, AreReadAtOneInstant) {
   const ClockReading second = read_clocks();
   EXPECT_LT(std::chrono::abs(second.wall - first.wall), kSmallestStep);
   EXPECT_GE(second.suspended, -kSmallestStep);
+  // The readings before and after it enclose the instant, however long the test is held up.
+  const Nanos before{wall_now_ns()};
   const Nanos wall = mono_now().time_since_epoch() + first.wall;
-  EXPECT_LT(std::chrono::abs(wall - Nanos{wall_now_ns()}), seconds(1));
+  const Nanos after{wall_now_ns()};
+  EXPECT_GT(wall, before - seconds(1));
+  EXPECT_LT(wall, after + seconds(1));
 }
 
 }  // namespace
