@@ -16,6 +16,8 @@
 #include "controller/run/limit_guard.h"
 #include "controller/run/live_reading.h"
 #include "controller/systems/files.h"
+#include "controller/testbed/program.h"
+#include "controller/testbed/recipe.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/experiment/presets.h"
 #include "results/report/table.h"
@@ -90,12 +92,27 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
   return leaders;
 }
 
+// A testbed cannot be made if its recipe asks for nodes that the cluster lacks. What the recipe needs
+// of the machine is not checked, because the run may be on another.
+Status check_nodes_of_recipe(const Cluster& cluster) {
+  if (!cluster.testbed) return {};
+  ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe));
+  for (const testbed::ProcessRecipe& process : recipe.processes) {
+    ZQ_CHECK(process.on.resolve(cluster, {}, nullptr));
+  }
+  for (const testbed::StepRecipe& step : recipe.steps) {
+    ZQ_CHECK(testbed::step_targets(step, cluster));
+  }
+  return {};
+}
+
 Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_TRY(const std::string path, find_experiment(arguments.experiment));
   ZQ_TRY(const Experiment experiment, load_experiment(path));
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_CHECK(check_against(experiment, cluster));
   ZQ_CHECK(check_systems(cluster));
+  ZQ_CHECK(check_nodes_of_recipe(cluster));
 
   PlanAssumptions given;
   ZQ_TRY(given.timers, parse_timers(arguments.timers));

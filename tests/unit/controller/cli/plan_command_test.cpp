@@ -44,6 +44,13 @@ nodes = ")" << nodes << "\"\n"
     return file;
   }
 
+  // The same cluster as a testbed, whose recipe has one process on these nodes.
+  std::string testbed_with_process_on(const std::string& nodes) {
+    std::ofstream(folder_.file("own.toml"))
+        << "[[process]]\nname = \"idle\"\ncommand = [\"/bin/true\"]\non = \"" << nodes << "\"\n";
+    return cluster_with("endpoint = \"{ip}:2181\"\n[testbed]\nrecipe = \"own.toml\"\n");
+  }
+
   static Called plan(const std::string& cluster, std::vector<std::string> more = {}) {
     std::vector<std::string> words{"plan", "t2-c5-coordinator-follower-zone", "--cluster", cluster};
     words.insert(words.end(), more.begin(), more.end());
@@ -66,6 +73,14 @@ TEST_F(PlanCommand, RefusesASystemThatARunCouldNotAsk) {
     EXPECT_EQ(listed.exit_code, kExitBadInput) << wrong << listed.out;
     EXPECT_EQ(listed.err, planned.err);
   }
+}
+
+TEST_F(PlanCommand, RefusesATestbedWhoseRecipeAsksForOtherNodes) {
+  const Called fitting = plan(testbed_with_process_on("role:master"), {"--leader", "keeper=a1"});
+  EXPECT_EQ(fitting.exit_code, kExitPassed) << fitting.err;
+  const Called refused = plan(testbed_with_process_on("role:worker"), {"--leader", "keeper=a1"});
+  EXPECT_EQ(refused.exit_code, kExitBadInput) << refused.out;
+  EXPECT_THAT(refused.err, HasSubstr("has no node with the role 'worker'"));
 }
 
 TEST_F(PlanCommand, TakesTheLeadersOfSystemsThatTheClusterHas) {
