@@ -19,10 +19,17 @@ std::set<unsigned> indexes_of(const std::vector<Uplink>& uplinks) {
   return indexes;
 }
 
-// A port of a bridge may be a guest's; and what a guest with a macvlan says to the node's own macvlan comes in by the
-// card.
-bool may_have_guests(const std::vector<Link>& links, const Link& gated) {
-  if (gated.kind == "bridge" || (!gated.kind.empty() && is_port(links, gated.index))) return true;
+// Whether packets of this node's guests may come in by a device that has a gate.
+bool may_have_guests(const Surroundings& around, const Link& gated, bool is_only_gate) {
+  const std::vector<Link>& links = around.links;
+  if (gated.kind == "bridge") return true;
+  if (gated.kind == "veth" || gated.kind == "netkit" || gated.kind == "tun") {
+    const bool has_gateway = std::ranges::any_of(around.routes, [&](const Route& route) {
+      return route.device == gated.index && route.gateway && !route.one_host;
+    });
+    if (is_port(links, gated.index) || !(is_only_gate || has_gateway)) return true;
+  }
+  // What a guest with a macvlan says to the node's own macvlan comes in by the card.
   return std::ranges::any_of(links, [&](const Link& link) {
     return (link.kind == "macvlan" || link.kind == "ipvlan") && link.lower != 0 &&
            way_out(links, {gated.index}, link.index) == WayOut::kGated;
@@ -59,7 +66,8 @@ Result<std::vector<Uplink>> resolve_uplinks(const std::vector<IpAddress>& peers)
   ZQ_TRY(const Surroundings around, look_around(socket, peers));
   std::vector<Uplink> uplinks;
   if (around.ways.empty()) return uplinks;
-  for (const unsigned index : place_gates(around)) {
+  const std::set<unsigned> gates = place_gates(around);
+  for (const unsigned index : gates) {
     const bool is_used = std::ranges::any_of(around.ways, [&](unsigned way) {
       return way_out(around.links, {index}, way) != WayOut::kUngated;
     });
@@ -67,7 +75,7 @@ Result<std::vector<Uplink>> resolve_uplinks(const std::vector<IpAddress>& peers)
     uplinks.push_back({.device = link.name,
                        .index = index,
                        .may_go = !is_used,
-                       .from_outside = is_used && !may_have_guests(around.links, link)});
+                       .from_outside = !may_have_guests(around, link, gates.size() == 1)});
   }
   return uplinks;
 }
@@ -76,9 +84,14 @@ Result<std::vector<Backstop>> resolve_backstops(const std::vector<Uplink>& uplin
                                                 const std::vector<IpAddress>& peers,
                                                 const std::set<IpAddress>& probed) {
   ZQ_TRY(auto socket, NetlinkSocket::open());
+  std::vector<Backstop> backstops;
+  // To find the way to every peer takes long, and most nodes have no such tunnel at all.
+  Surroundings any_way;
+  ZQ_TRY(any_way.links, list_links(socket));
+  for (const Link& link : any_way.links) any_way.ways.insert(link.index);
+  if (place_backstops(any_way, indexes_of(uplinks)).empty()) return backstops;
   ZQ_TRY(const Surroundings around, look_around(socket, peers));
   ZQ_TRY(const Ways of_probes, list_ways(socket, around.links, probed));
-  std::vector<Backstop> backstops;
   for (const unsigned index : place_backstops(around, indexes_of(uplinks))) {
     const bool is_probed = std::ranges::any_of(of_probes, [&](const auto& way) {
       return way_out(around.links, {index}, way.first) == WayOut::kGated;

@@ -1,4 +1,6 @@
 // Packets that reach other nodes indirectly: in tunnels, through hubs, by a neighbour that is a gateway.
+#include <map>
+
 #include "agent/base/flow.h"
 #include "agent/dataplane/gate/guest_doors.h"
 #include "tests/support/placed_gate.h"
@@ -204,6 +206,21 @@ TEST(Gateway, TakesForNeighboursOnlyWhoCannotBeItsGuest) {
   nodes.a.ip("link set br0 up");
   add_address(nodes.a, "br0", "10.66.0.1/24");
   EXPECT_FALSE(from_outside()) << "it is a veth like those of guests";
+}
+
+TEST(Gateway, TakesNoDoorOfAContainerForAWayOut) {
+  const Overlay nodes;
+  const TestNetns guest;
+  connect_veth(nodes.a, "pod0", guest, "eth0");
+  add_address(nodes.a, "pod0", "10.80.1.1/24");
+  nodes.a.ip("route add default via 10.66.0.2");
+  const auto uplinks = nodes.a.run([] {
+    return value_of(resolve_uplinks({prefix(TwoNodes::kB4).address(), prefix(kInnerB).address()}));
+  });
+  std::map<std::string, bool> from_outside;
+  for (const Uplink& uplink : uplinks) from_outside[uplink.device] = uplink.from_outside;
+  EXPECT_THAT(from_outside,
+              testing::ElementsAre(testing::Pair("pod0", false), testing::Pair("up0", true)));
 }
 
 }  // namespace
