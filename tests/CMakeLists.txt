@@ -22,7 +22,7 @@ function(zq_vm_test name binary)
     set(ARG_LABEL vm)
   endif()
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 600)
+    set(ARG_TIMEOUT 1500)  # it only ends what hangs; some machines emulate half as fast as others
   endif()
   if(NOT ARG_KERNEL)
     set(ARG_KERNEL 6.1)
@@ -186,7 +186,7 @@ add_dependencies(vm_clocks_test zonequake zonequake-agent zq_clock_server)
 # Everything else that Debian's kernel does differently from the one that builds. The floods of the
 # gate's tests belong to real time, and there is another for it below.
 foreach(kernel 5.10 6.1 6.12)
-  zq_vm_test(gate_${kernel} dataplane_test TIMEOUT 1600 KERNEL ${kernel}
+  zq_vm_test(gate_${kernel} dataplane_test TIMEOUT 3000 KERNEL ${kernel}
              FILTER "-${timed_suites}:Window.SwappingProgrammes*:Queued.UnimpairedTraffic*")
 endforeach()
 zq_vm_test(shaper shaper_test FILTER "-${timed_suites}")
@@ -206,7 +206,7 @@ endif()
 set(first_cells "Cell/*_Delay_BothEnds")
 zq_vm_test(matrix_first vm_places_test FILTER ${first_cells} LABEL timed)
 zq_vm_test(matrix_others vm_places_test FILTER "-MatrixDocument.*:${first_cells}" TIMEOUT 3600)
-zq_vm_test(matrix_5.10 vm_places_test FILTER ${first_cells} TIMEOUT 1600 KERNEL 5.10)
+zq_vm_test(matrix_5.10 vm_places_test FILTER ${first_cells} KERNEL 5.10)
 zq_vm_test(matrix_6.12 vm_places_test FILTER "-MatrixDocument.*" TIMEOUT 3600 KERNEL 6.12)
 zq_vm_test(agent agent_test FILTER "Survival.*:Command.*:ProcessSurvival.TheGuardian*" REAL_TIME)
 # Through the delay line.
