@@ -13,9 +13,11 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/result_files.h"
 #include "controller/cli/run_series.h"
+#include "controller/plan/refutable.h"
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/deed.h"
+#include "experiments/format/expression/signal.h"
 #include "results/report/junit.h"
 #include "results/report/markdown.h"
 #include "results/report/report.h"
@@ -163,6 +165,31 @@ Result<NewVerdict> judge_copy(const Store& recorded, const RunRecord& record,
   return NewVerdict{verdict, std::move(copy)};
 }
 
+bool asks_for_own_signal(const Expectation& expectation) {
+  return !expectation.condition.empty() &&
+         std::ranges::any_of(expectation.condition.signals(),
+                             [](const std::string& name) { return own_signal(name).has_value(); });
+}
+
+// Refuses the predictions that the run's plan would have refused.
+Status check_refutable_by(const Store& store, const RunRecord& record,
+                          const Experiment& experiment) {
+  ZQ_TRY(const std::vector<PhaseRecord> recorded, store.phases(record.id));
+  std::vector<PlannedPhase> phases;
+  phases.reserve(recorded.size());
+  for (const PhaseRecord& phase : recorded) {
+    phases.push_back({.name = phase.name,
+                      .from = Nanos{phase.planned_from_ns},
+                      .until = Nanos{phase.planned_until_ns}});
+  }
+  // The cluster file of an old run may be unreadable today, so it is read only where it matters.
+  Cluster cluster;
+  if (std::ranges::any_of(experiment.expectations, asks_for_own_signal)) {
+    ZQ_TRY(cluster, parse_cluster_offline(record.cluster_text, record.cluster_path));
+  }
+  return check_refutable(experiment, phases, cluster.signals);
+}
+
 Result<int> judge_again(const ResultsArguments& arguments) {
   const std::string& db = arguments.database;
   std::optional<Store> recorded;
@@ -185,6 +212,7 @@ Result<int> judge_again(const ResultsArguments& arguments) {
                   "other phases, faults, workloads and selections need a new run",
                   place->to_string(), id);
     }
+    ZQ_CHECK(check_refutable_by(*recorded, record, experiment));
   }
   // While another process writes to a file, SQLite lets none write to it that has it open to read.
   if (!ResultsServer::is_address(db)) recorded.reset();

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "agent/os/file.h"
@@ -18,12 +19,21 @@ using test::Called;
 using testing::HasSubstr;
 using testing::Not;
 
-class ResultsCommands : public test::WholeRun {
- protected:
-  // A run that failed, and is inconclusive when it is judged again.
-  RunId failed_run() {
-    RunRecord as = record();
-    as.experiment_text = R"(
+constexpr const char* kCluster = R"(
+name = "one"
+[[region]]
+name = "r"
+[[region.zone]]
+name = "a"
+node = [{ name = "a1", roles = ["master"], addresses = ["10.66.1.1"], agent = "unix:/run/a1" }]
+[[signal]]
+name = "shop"
+tcp = "10.66.1.1:80"
+every = "1m"
+)";
+
+std::string predicting(const std::string& statement) {
+  return R"(
 title = "x"
 caveat = "control"
 [[phase]]
@@ -36,10 +46,21 @@ lasts = "5s"
 id = "apps-run-on"
 title = "apps ran on"
 during = "recovery"
-always = "sum(app.answers) >= 1"
-)";
+)" + statement +
+         "\n";
+}
+
+class ResultsCommands : public test::WholeRun {
+ protected:
+  // A run that failed, and is inconclusive when it is judged again.
+  RunId failed_run() {
+    RunRecord as = record();
+    as.experiment_text = predicting("always = \"sum(app.answers) >= 1\"");
+    as.cluster_text = kCluster;
     const RunId run = store().begin_run(as).value_or(0);
-    const std::vector<PhaseRecord> phases{{"baseline", -5, 0, 1, 5}, {"recovery", 0, 5, 5, 10}};
+    constexpr std::int64_t kPlanned = 5'000'000'000;
+    const std::vector<PhaseRecord> phases{{"baseline", -kPlanned, 0, 1, 5},
+                                          {"recovery", 0, kPlanned, 5, 10}};
     EXPECT_TRUE(store().put_phases(run, phases));
     EXPECT_TRUE(store().finish_run(run, RunVerdict::kFailed, "refuted: apps-run-on"));
     return run;
@@ -83,6 +104,25 @@ TEST_F(ResultsCommands, JudgeAnswersAlsoWhereNothingCanBeRecorded) {
   store().database().exec("DROP TRIGGER full");
   EXPECT_THAT(judge().err, Not(HasSubstr("not recorded")));
   EXPECT_EQ(store().run(run)->verdict, RunVerdict::kInconclusive);
+}
+
+TEST_F(ResultsCommands, JudgeRefusesPredictionsThatTheRunCouldNotRefute) {
+  const RunId run = failed_run();
+  const auto judge = [&](const std::string& statement) {
+    const std::string file = path() + ".toml";
+    std::ofstream(file) << predicting(statement);
+    return test::call_command(add_results_commands,
+                              {"judge", "last", "--experiment", file, "--db", path()});
+  };
+  for (const auto& [statement, why] :
+       {std::pair{"always = \"sum(app.answers) >= 1\"\nfor = \"5s\"", "could never be refuted"},
+        {"always = \"min(shop.ok) == 1\"", "could be confirmed by an answer from before"}}) {
+    const Called refused = judge(statement);
+    EXPECT_EQ(refused.exit_code, kExitBadInput) << refused.out;
+    EXPECT_THAT(refused.err, HasSubstr(why));
+    EXPECT_EQ(store().run(run)->verdict, RunVerdict::kFailed);
+  }
+  EXPECT_EQ(judge("always = \"sum(app.answers) >= 1\"\nfor = \"4s\"").exit_code, kExitUndecided);
 }
 
 TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
