@@ -255,6 +255,16 @@ bool met_nothing(const RunReport& report) {
          });
 }
 
+// What an inconclusive run lacks. The same run once more helps only where somebody failed to look.
+const char* how_to_decide(const RunReport& report) {
+  if (met_nothing(report)) {
+    return "Let something use what the fault is about, and run it again: else it decides nothing.";
+  }
+  return reason_beside_predictions(report).empty()
+             ? "What nobody saw confirms nothing. Run it again to decide it."
+             : "What is not proven confirms nothing. Remove the cause, and run it again.";
+}
+
 // What to do now.
 std::string next_steps(const RunReport& report, const Invocation& invocation) {
   const RunRecord& run = report.run;
@@ -265,11 +275,7 @@ std::string next_steps(const RunReport& report, const Invocation& invocation) {
                          invocation.command(fmt::format("judge {} --experiment FILE", run.id)));
       break;
     case RunVerdict::kInconclusive:
-      steps.emplace_back(
-          met_nothing(report)
-              ? "Let something use what the fault is about, and run it again: else it decides nothing."
-              : "What nobody saw confirms nothing. Run it again to decide it.",
-          "");
+      steps.emplace_back(how_to_decide(report), "");
       break;
     case RunVerdict::kInvalid:
       steps.emplace_back("This says nothing about the cluster. Remove the cause, and run it again.",

@@ -174,9 +174,13 @@ TEST_F(SummaryTest, OnlyWhatWasMeasuredDuringAnImpairmentTellsOfIt) {
 }
 
 TEST_F(SummaryTest, NobodyIsToldToRepeatARunThatNothingCanDecide) {
-  RunReport run = report(RunVerdict::kInconclusive, "no packet from a to b met 'drop'");
+  RunReport run =
+      report(RunVerdict::kInconclusive, std::string(RunRecord::kOpen) + "apps-continue");
   constexpr const char* kAgain = "Run it again to decide it.";
   EXPECT_THAT(render_summary(run, {}), HasSubstr(kAgain));
+  run.run.reason = "no gate is on the cards that containers have of their own";
+  EXPECT_THAT(render_summary(run, {}),
+              AllOf(HasSubstr("Remove the cause"), Not(HasSubstr(kAgain))));
   for (FaultEvidenceRecord& one : run.evidence) one.told.set_dropped_packets(0);
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Let something use what the fault is about"),
                                              Not(HasSubstr(kAgain))));
