@@ -11,7 +11,8 @@ foreach(folder catalogue clusters examples gamedays page recipes)
 endforeach()
 # The README, and what it links to, where it does.
 foreach(page README.md agent/README.md agent/deaths.md controller/systems/README.md experiments/README.md
-             experiments/page/results.md results/run.schema.json scripts/README.md tests/README.md)
+             experiments/page/results.md results/comparison.schema.json results/run.schema.json
+             scripts/README.md tests/README.md)
   cmake_path(GET page PARENT_PATH folder)
   install(FILES ${page} DESTINATION share/doc/zonequake/${folder} COMPONENT controller)
 endforeach()

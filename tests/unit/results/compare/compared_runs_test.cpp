@@ -2,11 +2,13 @@
 
 #include <gmock/gmock.h>
 
+#include <fstream>
 #include <nlohmann/json.hpp>
 
 #include "results/compare/comparison_json.h"
 #include "results/compare/comparison_text.h"
 #include "results/store/early_end.h"
+#include "tests/support/zonequake.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
 namespace zq::comparison {
@@ -86,6 +88,27 @@ TEST_F(ComparedRuns, WritesWhatTheFrontEndIsTestedWith) {
   auto document = nlohmann::json::parse(comparison_json(compare({"release=6", "release=7"})));
   document["zonequake_version"] = "0";
   test::expect_front_end_has("compared.json", document.dump(1) + "\n");
+}
+
+TEST_F(ComparedRuns, TheJsonIsThatOfThePublishedSchema) {
+  record_versions({"3.4", "3.5", "3.6"}, 6, [](std::size_t version, double noise) {
+    RunAs run{.given_up = 3 + 4 * static_cast<double>(version) + noise, .shop_gone = 2};
+    if (version == 1 && noise > 0.3) run.given_up.reset();
+    return run;
+  });
+  record({.release = "1", .verdict = RunVerdict::kInvalid});
+  record({.release = "1", .text = "only here"});
+  record({.release = "1", .verdict = RunVerdict::kFailed, .given_up = {}});
+  record({.release = "2", .shop_gone = 2});
+  for (const auto& arguments :
+       {std::vector<std::string>{"etcd=3.4", "etcd=3.5", "etcd=3.6"}, {"19..21", "22"}}) {
+    const std::string file = path() + ".json";
+    std::ofstream(file) << comparison_json(compare(arguments));
+    const auto valid = e2e::run_to_end({ZQ_SOURCE_DIR "/tests/unit/results/report/validate_json",
+                                        ZQ_SOURCE_DIR "/results/comparison.schema.json", file},
+                                       std::chrono::seconds(60));
+    EXPECT_EQ(valid.exit_code, 0) << valid.err;
+  }
 }
 
 TEST_F(ComparedRuns, ASingleSideIsASeries) {

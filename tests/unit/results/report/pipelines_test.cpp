@@ -75,7 +75,6 @@ TEST_F(PipelinesTest, TheJsonIsThatOfThePublishedSchema) {
 }
 
 TEST(PublishedSchema, DescribesInWholeSentences) {
-  std::ifstream file(ZQ_SOURCE_DIR "/results/run.schema.json");
   const std::function<void(const nlohmann::json&)> check = [&](const nlohmann::json& part) {
     if (!part.is_structured()) return;
     if (part.is_object() && part.contains("description")) {
@@ -85,7 +84,10 @@ TEST(PublishedSchema, DescribesInWholeSentences) {
     }
     for (const nlohmann::json& inner : part) check(inner);
   };
-  check(nlohmann::json::parse(file));
+  for (const char* const file : {ZQ_SOURCE_DIR "/results/run.schema.json",
+                                 ZQ_SOURCE_DIR "/results/comparison.schema.json"}) {
+    check(nlohmann::json::parse(std::ifstream(file)));
+  }
 }
 
 TEST_F(PipelinesTest, TheXmlIsThatOfJUnit) {
