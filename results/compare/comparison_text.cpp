@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cmath>
 #include <set>
+#include <span>
 
 #include "agent/base/text.h"
 #include "results/report/table.h"
@@ -109,9 +110,8 @@ std::string shown_side(const ComparedQuantity& compared, const Summary& summary)
     }
   }
   if (summary.not_within > 0) {
-    lines.push_back(fmt::format("{} of {} not", summary.not_within, summary.runs));
-    lines.push_back(
-        fmt::format("within {}", with_unit(numbers.text(*compared.limit), compared.quantity)));
+    lines.push_back(fmt::format("{} of {} not within {}", summary.not_within, summary.runs,
+                                with_unit(numbers.text(*compared.limit), compared.quantity)));
   }
   if (summary.unended > 0) lines.push_back(fmt::format("{} not ended", summary.unended));
   if (summary.unknown > 0) lines.push_back(fmt::format("{} unknown", summary.unknown));
@@ -166,9 +166,42 @@ std::string paragraph(const std::string& text, std::size_t width, Style style, b
   return result;
 }
 
+// A cell on one line, behind the title of its column.
+std::string listed(const Table::Cell& cell, std::size_t width, bool color) {
+  std::vector<std::string_view> parts;
+  for (std::string_view line : lines_of(cell.text)) {
+    if (line.ends_with(',')) line.remove_suffix(1);
+    parts.push_back(line);
+  }
+  const std::string head = "    " + (cell.title.empty() ? "" : cell.title + "  ");
+  std::string text;
+  for (const std::string& line :
+       wrap(fmt::format("{}", fmt::join(parts, ", ")), width - std::min(width, length(head)))) {
+    text += text.empty() ? head : std::string(length(head), ' ');
+    text += styled(line, cell.style, color) + "\n";
+  }
+  return text;
+}
+
+// A table; where the sides are too many to stand beside each other, a list with a line for each.
+std::string render_rows(const std::vector<std::vector<Table::Cell>>& rows, std::size_t width,
+                        bool color) {
+  Table table;
+  for (const std::vector<Table::Cell>& row : rows) table.add(row);
+  if (table.fits(width)) return table.render(width, color);
+  std::string text = paragraph(rows.front().front().title, width, Style::kStrong, color);
+  for (const std::vector<Table::Cell>& row : rows) {
+    text += "\n" + paragraph(row.front().text, width, Style::kPlain, color);
+    for (const Table::Cell& cell : std::span(row).subspan(1)) {
+      if (!cell.text.empty()) text += listed(cell, width, color);
+    }
+  }
+  return text;
+}
+
 std::string render_predictions(const ComparedExperiment& experiment, std::size_t width,
                                bool color) {
-  Table table;
+  std::vector<std::vector<Table::Cell>> rows;
   std::size_t alike = 0;
   for (const ComparedQuantity& compared : experiment.quantities) {
     if (!compared.quantity.yes_or_no) continue;
@@ -197,9 +230,9 @@ std::string render_predictions(const ComparedExperiment& experiment, std::size_t
       row.emplace_back("By chance", fmt::format("p = {:.2g}", difference.chance.either()));
       row.emplace_back("", shown_words(compared), style_of(difference.word));
     }
-    table.add(std::move(row));
+    rows.push_back(std::move(row));
   }
-  std::string text = table.render(width, color);
+  std::string text = render_rows(rows, width, color);
   if (alike > 0) {
     text += paragraph(fmt::format("{}{} came out the same in all runs.",
                                   text.empty() ? "" : "... and ", count(alike, "prediction")),
@@ -209,20 +242,20 @@ std::string render_predictions(const ComparedExperiment& experiment, std::size_t
 }
 
 std::string render_quantities(const ComparedExperiment& experiment, std::size_t width, bool color) {
-  std::vector<const ComparedQuantity*> rows;
+  std::vector<const ComparedQuantity*> varying;
   std::size_t constant = 0;
   for (const ComparedQuantity& compared : experiment.quantities) {
     if (compared.quantity.yes_or_no || compared.differences.empty()) continue;
     if (is_constant(compared)) {
       ++constant;
     } else {
-      rows.push_back(&compared);
+      varying.push_back(&compared);
     }
   }
-  std::ranges::stable_sort(rows, {},
-                           [](const ComparedQuantity* row) { return telling(*row).word; });
-  Table table;
-  for (const ComparedQuantity* const compared : rows) {
+  std::ranges::stable_sort(varying, {},
+                           [](const ComparedQuantity* one) { return telling(*one).word; });
+  std::vector<std::vector<Table::Cell>> rows;
+  for (const ComparedQuantity* const compared : varying) {
     std::vector<std::string> sides;
     for (const Summary& summary : compared->summaries) {
       sides.push_back(shown_side(*compared, summary));
@@ -230,9 +263,9 @@ std::string render_quantities(const ComparedExperiment& experiment, std::size_t 
     std::vector<Table::Cell> row = row_of(*compared, "Measured", sides);
     row.emplace_back("Difference", shown_difference(*compared));
     row.emplace_back("", shown_words(*compared), style_of(telling(*compared).word));
-    table.add(std::move(row));
+    rows.push_back(std::move(row));
   }
-  std::string text = table.render(width, color);
+  std::string text = render_rows(rows, width, color);
   if (constant > 0) {
     text += paragraph(
         fmt::format("{}{} the same in all runs.", text.empty() ? "" : "... and ",

@@ -317,5 +317,20 @@ TEST_F(ComparedRuns, FitsIntoEightyColumns) {
   }
 }
 
+TEST_F(ComparedRuns, ALongSeriesHasALineForEachSide) {
+  record_versions({"1", "2", "3", "4", "5", "6", "7"}, 6, [](std::size_t version, double noise) {
+    RunAs run{.given_up = (version < 5 ? 3 : 8) + noise};
+    if (version == 6 && noise > 0.3) run.given_up.reset();
+    return run;
+  });
+  const Comparison series =
+      compare({"etcd=1", "etcd=2", "etcd=3", "etcd=4", "etcd=5", "etcd=6", "etcd=7"});
+  const std::string text = render_comparison(series, 80, false);
+  for (const std::string_view line : lines_of(text)) EXPECT_LE(line.size(), 80U) << text;
+  EXPECT_THAT(text, testing::ContainsRegex("\n    E  3[.0-9]* s, [.0-9]+ to [.0-9]+\n    F  8"));
+  EXPECT_THAT(text, HasSubstr("\n    E to F: regression"));
+  EXPECT_THAT(render_comparison(series, 200, false), testing::ContainsRegex("Measured +A +B +C"));
+}
+
 }  // namespace
 }  // namespace zq::comparison
