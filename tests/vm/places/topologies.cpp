@@ -206,8 +206,10 @@ void tunnel_in_container(Place& place) {
 void user_space_vpn(Place& place) {
   one_card(place);
   for (const auto& [node, own, other] : {std::tuple(&place.a, 1, 2), std::tuple(&place.b, 2, 1)}) {
+    // In real time, or packets would wait in the tunnel while the agents have the only processor.
     place.start(*node,
-                {"socat", fmt::format("TUN:10.67.0.{}/24,tun-name=tun0,iff-no-pi,up", own),
+                {"chrt", "--fifo", "20", "socat",
+                 fmt::format("TUN:10.67.0.{}/24,tun-name=tun0,iff-no-pi,up", own),
                  fmt::format("UDP4-DATAGRAM:10.66.0.{}:1194,bind=10.66.0.{}:1194", other, own)});
   }
   for (const TestNetns* node : {&place.a, &place.b}) {
