@@ -1,6 +1,7 @@
 #include "agent/api/tls.h"
 
 #include <grpc/support/log.h>
+#include <openssl/crypto.h>
 
 #include <cstdlib>
 
@@ -8,6 +9,10 @@ namespace zq {
 namespace {
 
 constexpr unsigned kLookAgainSeconds = 5;
+
+// Threads of gRPC outlive main(), and one may be in a handshake then. OpenSSL must not free what they use at exit, and
+// only the first call into it can say so.
+[[maybe_unused]] const int kOpenSslStays = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
 }  // namespace
 
