@@ -1,5 +1,7 @@
 #include "agent/base/json.h"
 
+#include "agent/base/text.h"
+
 namespace zq {
 namespace {
 
@@ -22,11 +24,34 @@ bool is_too_deep(std::string_view text) {
   return false;
 }
 
+// Recurses as deep as the value is, which is bounded by then.
+void make_plain(nlohmann::json& value) {
+  if (value.is_string()) {
+    value = to_plain_text(value.get_ref<const std::string&>());
+  } else if (value.is_array()) {
+    for (nlohmann::json& element : value) make_plain(element);
+  } else if (value.is_object()) {
+    nlohmann::json plain = nlohmann::json::object();
+    for (auto& [key, member] : value.get_ref<nlohmann::json::object_t&>()) {
+      make_plain(member);
+      plain[to_plain_text(key)] = std::move(member);
+    }
+    value = std::move(plain);
+  }
+}
+
 }  // namespace
 
-nlohmann::json parse_json(std::string_view text) {
+nlohmann::json parse_exact_json(std::string_view text) {
   if (is_too_deep(text)) return nlohmann::json::value_t::discarded;
   return nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+}
+
+nlohmann::json parse_json(std::string_view text) {
+  nlohmann::json value = parse_exact_json(text);
+  // JSON has a control character only as an escape, as DEL, or as two bytes of UTF-8 that begin with C2.
+  if (text.find_first_of("\\\x7F\xC2") != std::string_view::npos) make_plain(value);
+  return value;
 }
 
 }  // namespace zq

@@ -65,7 +65,7 @@ Result<std::optional<ProcessJournal>> read_process_journal(const std::string& st
   if (!text && text.error().code == ErrorCode::kNotFound) return std::optional<ProcessJournal>();
   if (!text) return tl::unexpected(std::move(text).error());
   try {
-    const auto document = parse_json(*text);
+    const auto document = parse_exact_json(*text);
     ProcessJournal journal;
     journal.life = document.at("life").get<std::string>();
     journal.boot_id = document.at("boot_id").get<std::string>();

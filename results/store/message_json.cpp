@@ -56,7 +56,9 @@ Status parse_message(const std::string& text, Message& message) {
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
   options.case_insensitive_enum_parsing = true;
-  const auto parsed = google::protobuf::util::JsonStringToMessage(text, &message, options);
+  // The file may come from others, and parse_json makes its strings fit to print.
+  const auto parsed =
+      google::protobuf::util::JsonStringToMessage(parse_json(text).dump(), &message, options);
   if (parsed.ok()) return {};
   return fail(ErrorCode::kInput, "not a {}: {}", message.GetTypeName(), parsed.ToString());
 }

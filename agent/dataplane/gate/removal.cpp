@@ -35,7 +35,7 @@ std::string encode(const Journal& journal) {
 }
 
 Journal decode_journal(const std::string& text) {
-  const auto document = parse_json(text);
+  const auto document = parse_exact_json(text);
   if (document.at("version").get<int>() != kVersion) {
     throw nlohmann::json::other_error::create(0, "unknown version", nullptr);
   }

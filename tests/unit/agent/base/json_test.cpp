@@ -32,6 +32,16 @@ TEST(Json, BracketsInStringsAreNoDepth) {
   EXPECT_EQ(parse_json(list + "]").size(), 10'001U);
 }
 
+TEST(Json, NoStringOrKeyMovesATerminal) {
+  for (const std::string command : {"\\u001b", "\\r", "\\b", "\x7F", "\u009B", "\\u009b"}) {
+    EXPECT_EQ(parse_json("[{\"a" + command + "\": [\"" + command + "z\", 1]}]"),
+              parse_json(R"([{"a\uFFFD": ["\uFFFDz", 1]}])"))
+        << command;
+  }
+  EXPECT_EQ(parse_json(R"("a\tb\n\"\u00b5s")"), "a\tb\n\"\u00b5s");
+  EXPECT_EQ(parse_exact_json(R"("\u001b")"), "\x1B");
+}
+
 TEST(Json, WhatIsNoneIsDiscarded) {
   for (const char* text : {"", "[", "]", "{\"a\"}", "\"", "\"\\", "nul", "[1] 2", "\xff"}) {
     EXPECT_TRUE(parse_json(text).is_discarded()) << text;
