@@ -97,14 +97,13 @@ void take_process_steps(RunContext& run, const Watch& watch, const std::vector<A
     const std::string& name = run.cluster.nodes[i].name;
     if (std::ranges::find(steps, i, &AgentStep::node) == steps.end()) continue;
     if (was_halted(replies[i])) continue;
+    const auto tell_of_stopped = [&](const std::vector<std::string>& stopped) {
+      if (stopped.empty()) return;
+      run.invalidate(fmt::format("may still be stopped: {} on {}", fmt::join(stopped, ", "), name));
+    };
     if (!replies[i]) {
       const Nanos heard = health[i].last_reply.value_or(fault_at) - fault_at;
-      const auto stopped =
-          may_be_stopped(steps, static_cast<NodeId>(i), heard, mono_now() - fault_at);
-      if (!stopped.empty()) {
-        run.invalidate(
-            fmt::format("may still be stopped: {} on {}", fmt::join(stopped, ", "), name));
-      }
+      tell_of_stopped(may_be_stopped(steps, static_cast<NodeId>(i), heard, mono_now() - fault_at));
       if (watch.has_lost(name)) continue;
       run.invalidate(fmt::format("{} did not say what became of its process steps: {}", name,
                                  replies[i].error().message));
@@ -113,6 +112,7 @@ void take_process_steps(RunContext& run, const Watch& watch, const std::vector<A
     const auto records = process_records(name, *replies[i], Nanos{run.nodes[i].clock_offset_ns});
     for (const ProcessRecord& record : records) run.recorder.put_process(record);
     if (completed) run.findings.merge(assess_steps(records));
+    tell_of_stopped(not_back_yet(records));
   }
 }
 
@@ -186,6 +186,14 @@ std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps, Nod
                                              : "containers and virtual machines");
   }
   return found;
+}
+
+std::vector<std::string> not_back_yet(const std::vector<ProcessRecord>& steps) {
+  std::vector<std::string> targets;
+  for (const ProcessRecord& step : steps) {
+    if (step.undoes() && step.began_mono_ns && !step.done_mono_ns) add_once(targets, step.target);
+  }
+  return targets;
 }
 
 void settle(RunContext& run, const Watch& watch, const Preparation& preparation,

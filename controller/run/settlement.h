@@ -26,4 +26,7 @@ void settle(RunContext& run, const Watch& watch, const Preparation& preparation,
 [[nodiscard]] std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps,
                                                       NodeId node, Nanos heard, Nanos now);
 
+// What an agent has begun to start or resume, and is still waiting for. "web.service".
+[[nodiscard]] std::vector<std::string> not_back_yet(const std::vector<ProcessRecord>& steps);
+
 }  // namespace zq

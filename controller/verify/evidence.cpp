@@ -413,6 +413,22 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
       findings.invalid.push_back(what + " was never begun");
     } else if (const Nanos late{*step.began_mono_ns - step.planned_mono_ns}; late > kLateStep) {
       findings.invalid.push_back(fmt::format("{} began {} too late", what, format_duration(late)));
+    } else if (!step.done_mono_ns && !step.undoes()) {
+      findings.invalid.push_back(what + " was not done when the run ended");
+    } else if (step.step == to_string(ProcessVerb::kStop)) {
+      const auto start = std::ranges::find_if(steps, [&](const ProcessRecord& other) {
+        return other.undoes() && other.target == step.target &&
+               other.planned_mono_ns > step.planned_mono_ns;
+      });
+      if (start == steps.end()) continue;
+      const Nanos took{*step.done_mono_ns - step.planned_mono_ns};
+      const Nanos lasted{start->planned_mono_ns - step.planned_mono_ns};
+      if (2 * took <= lasted) continue;
+      findings.unproven.push_back(fmt::format(
+          "{} took {} of the fault's {}, in which it may have gone on serving; make the fault "
+          "longer, or kill it",
+          what, format_duration(std::chrono::round<std::chrono::milliseconds>(took)),
+          format_duration(lasted)));
     }
   }
   return findings;

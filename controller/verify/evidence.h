@@ -85,7 +85,7 @@ struct QueueBalance {
 [[nodiscard]] std::vector<QueueBalance> balance_queues(
     const std::vector<FaultEvidenceRecord>& evidence, const std::vector<QueueRecord>& queues);
 
-// Steps that agents took not at all, too late, or in vain.
+// Steps that one agent took not at all, too late, or in vain; stops that took more than half of their fault.
 [[nodiscard]] Findings assess_steps(const std::vector<ProcessRecord>& steps);
 
 }  // namespace zq

@@ -45,6 +45,7 @@ TEST(ProcessResults, FailedLateAndForgottenStepsMakeTheRunInvalid) {
     result->mutable_action()->set_cgroup("x");
     result->mutable_action()->set_at_mono_ns(5'000'000'000);
     result->set_began_mono_ns(began_ms * 1'000'000);
+    result->set_done_mono_ns(began_ms * 1'000'000);
     result->set_error(error);
   };
   add(5'001, "");
@@ -59,6 +60,41 @@ TEST(ProcessResults, FailedLateAndForgottenStepsMakeTheRunInvalid) {
   EXPECT_THAT(assess_steps(records).invalid,
               ElementsAre(HasSubstr("no such cgroup"), HasSubstr("began 1s too late"),
                           HasSubstr("never begun")));
+}
+
+// A step that is due at `at` seconds, and begins then.
+ProcessRecord step(const std::string& verb, int at, std::optional<int> done) {
+  const auto ns = [](int count) { return Nanos{seconds(count)}.count(); };
+  return {.node = "a1",
+          .step = verb,
+          .target = "app.service",
+          .planned_mono_ns = ns(at),
+          .began_mono_ns = ns(at),
+          .done_mono_ns = done ? std::optional(ns(*done)) : std::nullopt};
+}
+
+TEST(ProcessResults, AFaultThatNeverTookEffectMakesTheRunInvalid) {
+  for (const std::string verb : {"kill", "stop", "pause", "restart"}) {
+    EXPECT_THAT(assess_steps({step(verb, 1, 1)}).invalid, IsEmpty()) << verb;
+    EXPECT_THAT(assess_steps({step(verb, 1, std::nullopt)}).invalid,
+                ElementsAre("a1: " + verb + " of app.service was not done when the run ended"));
+  }
+}
+
+TEST(ProcessResults, AStopThatTakesMostOfItsFaultProvesNothing) {
+  const auto unproven = [](int stopped_at) {
+    return assess_steps({step("stop", 1, 1), step("start", 9, 9), step("stop", 10, stopped_at),
+                         step("start", 18, 18)})
+        .unproven;
+  };
+  EXPECT_THAT(unproven(14), IsEmpty());
+  EXPECT_THAT(unproven(15), ElementsAre(HasSubstr("took 5s of the fault's 8s")));
+}
+
+TEST(Settlement, WhatHasNotFinishedStartingIsNamed) {
+  EXPECT_THAT(not_back_yet({step("stop", 1, 2), step("start", 8, 9)}), IsEmpty());
+  EXPECT_THAT(not_back_yet({step("start", 8, std::nullopt), step("start", 9, std::nullopt)}),
+              ElementsAre("app.service"));
 }
 
 }  // namespace
