@@ -304,6 +304,8 @@ std::string fault_in_words(const RunReport& report) {
     sentences.emplace_back("The nodes have not told yet what their gates do.");
   } else if (sentences.empty() && run.fault_mono_ns && run.is_cut_short()) {
     sentences.emplace_back("The nodes had not told yet what their gates did.");
+  } else if (sentences.empty() && run.fault_mono_ns && run.verdict == RunVerdict::kInvalid) {
+    sentences.emplace_back("No node has told what became of the fault.");
   } else if (sentences.empty()) {
     sentences.emplace_back(run.verdict == RunVerdict::kPassed ? "Nothing was cut or changed."
                                                               : "No fault was set.");

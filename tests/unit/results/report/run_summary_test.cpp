@@ -305,8 +305,16 @@ TEST_F(SummaryTest, WithoutItsControllerARunDoesNotClaimThatThereWasNoFault) {
                                          Not(HasSubstr("No fault"))));
 }
 
+TEST_F(SummaryTest, WithoutItsAgentsARunDoesNotClaimThatThereWasNoFault) {
+  RunReport run = report(RunVerdict::kInvalid, "the agent of b1 is gone");
+  run.evidence.clear();
+  EXPECT_THAT(fault_in_words(run),
+              AllOf(HasSubstr("No node has told"), Not(HasSubstr("No fault"))));
+}
+
 TEST_F(SummaryTest, ARunThatArmedNobodyHasNothingToSayOfNetworks) {
   RunReport run = report(RunVerdict::kInvalid, "m1: no gate");
+  run.run.fault_mono_ns.reset();
   run.evidence.clear();
   for (NodeRecord& node : run.nodes) node.dump_before.clear();
   EXPECT_EQ(fault_in_words(run), "No fault was set.");
