@@ -75,15 +75,16 @@ bool is_name_character(char letter) {
 }
 
 bool is_secret_name(std::string_view name) {
-  static constexpr std::array<std::string_view, 16>
-      kSecret{"password",   "passwd",      "passphrase",  "pass",       "pwd",
-              "secret",     "token",       "apikey",      "api_key",    "access_key",
-              "secret_key", "private_key", "credentials", "credential", "authorization",
-              "webhook"};  // whoever knows the URL may write there
+  static constexpr std::array<std::string_view, 15> kSecret{
+      "passwd",     "passphrase",    "pass",       "pwd",        "secret",      "token",
+      "apikey",     "api_key",       "access_key", "secret_key", "private_key", "credentials",
+      "credential", "authorization", "webhook"};  // whoever knows the URL may write there
   std::string normal(name);
   std::transform(normal.begin(), normal.end(), normal.begin(), [](unsigned char c) {
     return c == '-' ? '_' : static_cast<char>(std::tolower(c));
   });
+  // Programs' variables have it without a gap.
+  if (normal.ends_with("password") || normal == "sshpass" || normal == "rediscli_auth") return true;
   return std::any_of(kSecret.begin(), kSecret.end(), [&](std::string_view secret) {
     return normal.ends_with(secret) &&
            (normal.size() == secret.size() || normal[normal.size() - secret.size() - 1] == '_');

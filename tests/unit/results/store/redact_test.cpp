@@ -26,6 +26,8 @@ TEST(Redact, ValuesOfSecretKeys) {
       {"db_password='x'", "db_password='[redacted]'"},
       {"Auth-Token = \"a\\\"b\" # c", "Auth-Token = \"[redacted]\" # c"},
       {"secret = \"\"\"a\nb\"\"\"\nx = 1", "secret = \"\"\"[redacted]\"\"\"\nx = 1"},
+      {"env = { PGPASSWORD = \"a\", SSHPASS = 'b' }",
+       "env = { PGPASSWORD = \"[redacted]\", SSHPASS = '[redacted]' }"},
       {"token = 123\n", "token = \"[redacted]\"\n"},
       {"credentials = \"file:/etc/x\"\n", "credentials = \"file:/etc/x\"\n"},
       {"credentials='env:X'\n", "credentials='env:X'\n"},
