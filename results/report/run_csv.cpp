@@ -16,6 +16,12 @@ namespace {
 
 constexpr std::string_view kInstant = "_mono_ns";  // how a column's name ends that holds one
 
+// A spreadsheet would run such a cell, and texts come from others too; an apostrophe in front makes it a text.
+bool looks_like_formula(std::string_view text) {
+  return text.find_first_of("=+-@\t") == 0 &&
+         text.find_first_not_of("0123456789.e+-") != std::string_view::npos;
+}
+
 class Csv {
  public:
   explicit Csv(const RunRecord& run) : run_(run) {}
@@ -23,11 +29,12 @@ class Csv {
   void add(std::string_view text) {
     if (!is_first_) text_ += ',';
     is_first_ = false;
-    if (text.find_first_of(",\"\r\n") == std::string_view::npos) {
+    const bool is_formula = looks_like_formula(text);
+    if (!is_formula && text.find_first_of(",\"\r\n") == std::string_view::npos) {
       text_ += text;
       return;
     }
-    text_ += '"';
+    text_ += is_formula ? "\"'" : "\"";
     for (const char c : text) text_.append(c == '"' ? 2 : 1, c);
     text_ += '"';
   }

@@ -36,6 +36,16 @@ TEST_F(RunCsv, WhatNobodyCouldTellIsEmpty) {
   EXPECT_THAT(file("observations.csv", run), HasSubstr(",1.000000,,web,a\r\n"));
 }
 
+TEST_F(RunCsv, NoTextIsAFormula) {
+  const RunId run = begin();
+  for (const char* text : {"=cmd|x", "-2+cmd|x", "@SUM(A1)", "-1.5e+3"}) {
+    ASSERT_TRUE(store().add_event(run, {0, "note", "a1", text}));
+  }
+  EXPECT_THAT(file("events.csv", run),
+              testing::AllOf(HasSubstr(",\"'=cmd|x\"\r"), HasSubstr(",\"'-2+cmd|x\"\r"),
+                             HasSubstr(",\"'@SUM(A1)\"\r"), HasSubstr(",-1.5e+3\r")));
+}
+
 TEST_F(RunCsv, RecordsAreTablesWithInstantsInSeconds) {
   const RunId run = recorded();
   EXPECT_THAT(file("expectations.csv", run),
