@@ -288,6 +288,11 @@ Result<std::string> read_text_file(const std::string& path) {
   if (std::filesystem::is_directory(path, error)) {
     return fail(ErrorCode::kInput, "{}: is a directory; expected a TOML file", path);
   }
+  // /dev/zero has no end.
+  if (std::filesystem::is_character_file(path, error) && path != "/dev/null" &&
+      path != "/dev/stdin") {
+    return fail(ErrorCode::kInput, "{}: is a device; expected a file", path);
+  }
   auto text = read_file(path);
   if (!text) return fail(ErrorCode::kInput, "{}", text.error().message);
   return text;

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "experiments/format/toml/hint.h"
 
 namespace zq {
@@ -64,7 +65,7 @@ std::size_t offset_in(const TomlString& string, const Position& place) {
 }  // namespace
 
 void TomlReport::add_message(const Position& position, std::string message) {
-  problems_.push_back(Problem{position, shorten(std::move(message))});
+  problems_.push_back(Problem{position, to_plain_text(shorten(std::move(message)))});
 }
 
 void TomlReport::know_table(std::string_view key, const std::string& title) {

@@ -270,6 +270,9 @@ TEST(ClusterFile, LoadingNeedsTheFileAndTheRecipe) {
   const auto folder = load_cluster(ZQ_SOURCE_DIR);
   ASSERT_FALSE(folder);
   EXPECT_THAT(folder.error().message, HasSubstr("is a directory"));
+  const auto endless = load_cluster("/dev/zero");
+  ASSERT_FALSE(endless);
+  EXPECT_THAT(endless.error().message, HasSubstr("is a device"));
   const auto no_recipe = load_cluster(testing_files::path_of("example_cluster.toml"));
   ASSERT_FALSE(no_recipe);
   EXPECT_THAT(no_recipe.error().message, HasSubstr("there is no recipe file "));
