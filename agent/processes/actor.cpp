@@ -67,6 +67,13 @@ Status ProcessActor::prepare_unit(const ProcessAction& action, PreparedAction& p
     return fail(ErrorCode::kRefused, "unit {} has no processes: it is {}", action.unit,
                 state.active);
   }
+  // The name may be an alias. Its cgroup has the real one.
+  if (!cgroup.empty()) prepared.touched.push_back(cgroup.substr(cgroup.rfind('/') + 1));
+  if (action.verb == ProcessVerb::kRestart) {
+    ZQ_TRY(const auto along,
+           units_.ask([&](Units& all) { return all.dependants(action.unit, true); }));
+    prepared.touched.insert(prepared.touched.end(), along.begin(), along.end());
+  }
   if (ends && action.unit.ends_with(".service")) prepared.services.push_back(action.unit);
   return ends && ran_before_[action.unit] ? owe_start(action.unit, prepared) : Status{};
 }
@@ -84,6 +91,7 @@ Status ProcessActor::owe_start(const std::string& unit, PreparedAction& prepared
       prepared.debts.push_back({ProcessDebt::What::kStopped, trigger, action.at});
     }
     prepared.debts.push_back(debt);
+    prepared.touched.push_back(one);
     if (one != action.unit) dependants_[action.unit].try_emplace(one, false);
   }
   return {};
@@ -315,12 +323,7 @@ BegunAction ProcessActor::begin_unit(const ProcessAction& action) {
   BegunAction begun;
   begun.ask_each = kUnitEach;
   begun.patience = kStopPatience;
-  const bool stops = action.verb == ProcessVerb::kStop;
-  if (!stops) {
-    units_.release(action.unit);
-    for (const auto& [name, told] : dependants_[action.unit]) units_.release(name);
-  }
-  if (stops) {
+  if (action.verb == ProcessVerb::kStop) {
     const auto state = units_.state(action.unit);
     // Another stop of the run's may have taken it down, which then owes its start as well.
     const auto stops_of_it = std::ranges::count_if(debts_, [&](const Debt& debt) {
@@ -330,24 +333,23 @@ BegunAction ProcessActor::begin_unit(const ProcessAction& action) {
     if (state && !state->runs() && !state->starts() && stops_of_it < 2) {
       begun.status =
           fail(ErrorCode::kNotFound, "{}: it is {} already", to_string(action), state->active);
-      return begun;
+    } else if (auto stopping = units_.stop(action.unit)) {
+      begun.processes = stopping->processes;
+      begun.progress = std::move(stopping->done);
+    } else {
+      begun.status = tl::unexpected(stopping.error());
     }
-    if (state && !state->cgroup.empty()) {
-      if (const auto cgroup = ProcessCgroup::find(state->cgroup)) {
-        begun.processes = cgroup->processes().size();
-      }
-    }
-    units_.disarm({action.unit});
-    begun.status = units_.ask([&](Units& units) { return units.stop(action.unit); });
-  } else {
-    begun.status = action.verb == ProcessVerb::kStart
-                       ? units_.start(action.unit)
-                       : units_.ask([&](Units& units) { return units.restart(action.unit); });
+    return begun;
   }
-  begun.progress = [this, action, stops]() -> Result<bool> {
+  units_.release(action.unit);
+  for (const auto& [name, told] : dependants_[action.unit]) units_.release(name);
+  begun.status = action.verb == ProcessVerb::kStart
+                     ? units_.start(action.unit)
+                     : units_.ask([&](Units& units) { return units.restart(action.unit); });
+  begun.progress = [this, action]() -> Result<bool> {
     ZQ_TRY(const UnitState state, units_.state(action.unit));
     if (state.job) return false;
-    if (stops ? state.runs() : state.active == "failed") {
+    if (state.active == "failed") {
       return fail(ErrorCode::kKernel, "{}: systemd says that it is {}; see journalctl -u {}",
                   to_string(action), state.active, action.unit);
     }

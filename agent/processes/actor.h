@@ -28,6 +28,8 @@ struct PreparedAction {
   std::vector<std::string> services = {};                    // of systemd, that it ends
   // What an action on the whole node ends, as far as it is known when it is prepared.
   std::vector<ProcessCgroup> household = {};
+  // The real name of the action's unit, and the units that systemd takes down with it.
+  std::vector<std::string> touched = {};
 };
 
 struct BegunAction {

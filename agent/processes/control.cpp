@@ -31,12 +31,13 @@ ProcessControl::~ProcessControl() {
 }
 
 Status ProcessControl::schedule(const std::vector<ProcessAction>& actions,
-                                const PowerLoss& power_loss) {
-  return add(actions, true, power_loss);
+                                const PowerLoss& power_loss, const UnitRule& rule) {
+  return add(actions, true, power_loss, rule);
 }
 
-Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos patience) {
-  ZQ_CHECK(add(actions, false, {}));
+Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos patience,
+                           const UnitRule& rule) {
+  ZQ_CHECK(add(actions, false, {}, rule));
   std::unique_lock lock(mutex_);
   changed_.wait_for(lock, patience, [this] {
     return std::none_of(items_.begin(), items_.end(), [](const Item& item) {
@@ -47,7 +48,7 @@ Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos pati
 }
 
 Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool replace,
-                           const PowerLoss& power_loss) {
+                           const PowerLoss& power_loss, const UnitRule& rule) {
   const std::lock_guard acting(acting_);
   if (std::string why = actor_.guardian().intervention(); !why.empty()) {
     return fail(ErrorCode::kRefused, "processes are left alone for the rest of the run: {}", why);
@@ -71,6 +72,7 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
     }();
     if (begun) continue;
     ZQ_TRY(auto prepared, actor_.prepare(action));
+    for (const std::string& unit : prepared.touched) ZQ_CHECK(rule ? rule(action, unit) : Status{});
     if (power_loss && action.verb == ProcessVerb::kKill) prepared.powerless = power_loss(action.at);
     if (prepared.powerless) (void)can_end_orphans();  // found out before it is urgent
     Item& item = fresh.emplace_back();

@@ -27,6 +27,9 @@ namespace zq {
 // with all that it runs; else null.
 using PowerLoss = std::function<std::shared_ptr<const NodeAddresses>(MonoTime at)>;
 
+// Whether the action may touch this unit: see PreparedAction::touched. Empty = it may touch all.
+using UnitRule = std::function<Status(const ProcessAction& action, const std::string& unit)>;
+
 class ProcessControl {
  public:
   // `program`: the agent's own, for the guardian.
@@ -37,10 +40,11 @@ class ProcessControl {
 
   // Replaces what has not begun yet; an action that has begun already is not repeated. Nothing is
   // changed when one of them is refused: see ProcessActor::prepare().
-  Status schedule(const std::vector<ProcessAction>& actions, const PowerLoss& power_loss = {});
+  Status schedule(const std::vector<ProcessAction>& actions, const PowerLoss& power_loss = {},
+                  const UnitRule& rule = {});
   // In addition to what is scheduled. Waits until those without an instant are done, at most
   // `patience`. An action that fails says so in its result.
-  Status act(const std::vector<ProcessAction>& actions, Nanos patience);
+  Status act(const std::vector<ProcessAction>& actions, Nanos patience, const UnitRule& rule = {});
   // In the order of being given; what undo() did comes last.
   [[nodiscard]] std::vector<ProcessResult> results() const;
 
@@ -74,7 +78,8 @@ class ProcessControl {
   };
   using Items = std::list<Item>;
 
-  Status add(const std::vector<ProcessAction>& actions, bool replace, const PowerLoss& power_loss);
+  Status add(const std::vector<ProcessAction>& actions, bool replace, const PowerLoss& power_loss,
+             const UnitRule& rule);
   void run(const std::stop_token& stop);
   [[nodiscard]] Item* first_waiting();
   [[nodiscard]] Item* first_to_ask();

@@ -9,6 +9,8 @@ namespace {
 constexpr Nanos kTriggerPatience = std::chrono::milliseconds(200);
 // systemd is executed anew in less, and with it goes all that is asked meanwhile.
 constexpr Nanos kSystemdPatience = std::chrono::seconds(10);
+// An ExecStop= may only ask the process to end, and systemd does not wait where KillMode= is none.
+constexpr Nanos kStragglerPatience = std::chrono::seconds(2);
 
 std::string came_back(const std::string& unit, Nanos after) {
   return fmt::format(
@@ -63,6 +65,35 @@ void HeldUnits::disarm(const std::vector<std::string>& services) {
       if (mono_now() >= deadline) return;
     }
   }
+}
+
+Result<HeldUnits::Stopping> HeldUnits::stop(const std::string& unit) {
+  // Without these answers it is stopped all the same.
+  std::optional<ProcessCgroup> cgroup;
+  if (const auto before = state(unit); before && !before->cgroup.empty()) {
+    if (auto found = ProcessCgroup::find(before->cgroup)) cgroup = std::move(*found);
+  }
+  const int leader = ask([&](Units& units) { return units.main_process(unit); }).value_or(0);
+  const std::size_t processes = cgroup ? cgroup->processes().size() : 0;
+  disarm({unit});
+  ZQ_CHECK(ask([&](Units& units) { return units.stop(unit); }));
+  auto done = [this, unit, cgroup, leader, give_up = MonoTime::max()]() mutable -> Result<bool> {
+    ZQ_TRY(const UnitState now, state(unit));
+    if (now.job) return false;
+    if (now.runs()) {
+      return fail(ErrorCode::kKernel,
+                  "unit {} is {} again before its stop was done; see journalctl -u {}", unit,
+                  now.active, unit);
+    }
+    if (leader == 0 || !cgroup || !contains(cgroup->processes(), leader)) return true;
+    give_up = std::min(give_up, mono_now() + kStragglerPatience);
+    if (mono_now() < give_up) return false;
+    return fail(ErrorCode::kKernel,
+                "systemd calls unit {} stopped, but its main process {} goes on; see its KillMode= "
+                "and ExecStop=, or kill it instead",
+                unit, leader);
+  };
+  return Stopping{processes, std::move(done)};
 }
 
 Status HeldUnits::start(const std::string& unit) {

@@ -2,6 +2,7 @@
 // when it is needed.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -42,6 +43,12 @@ class HeldUnits {
   void hold(const std::string& service);
   // Ends the triggers of these: to be called right before their death, which they would notice.
   void disarm(const std::vector<std::string>& services);
+  struct Stopping {
+    std::size_t processes = 0;           // that it had
+    std::function<Result<bool>()> done;  // asked from time to time, while this lives
+  };
+  // Stops the unit as systemctl does. It is done when its main process is gone; others may outlive it by its KillMode=.
+  Result<Stopping> stop(const std::string& unit);
   // Starts its triggers first: systemd refuses to listen for a service that runs.
   Status start(const std::string& unit);
   // It may run again.

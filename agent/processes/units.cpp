@@ -218,6 +218,16 @@ Result<MonoTime> Units::started_at(const std::string& service) {
   return MonoTime{} + std::chrono::microseconds(microseconds);
 }
 
+Result<int> Units::main_process(const std::string& service) {
+  ZQ_TRY(const std::string path, path_of(service));
+  BusError error;
+  std::uint32_t pid = 0;
+  const int code = sd_bus_get_property_trivial(
+      bus_.get(), kService, path.c_str(), interface_of(service), "MainPID", error.get(), 'u', &pid);
+  if (code < 0) return fail(ErrorCode::kUnavailable, "unit {}: {}", service, error.text(code));
+  return static_cast<int>(pid);
+}
+
 Result<std::vector<std::string>> Units::triggers(const std::string& service) {
   ZQ_TRY(const std::string path, path_of(service));
   ZQ_TRY(auto names, list_property(bus_.get(), path, "TriggeredBy"));

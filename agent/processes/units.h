@@ -43,6 +43,8 @@ class Units {
 
   // When the service's newest main process was started; the epoch = never.
   [[nodiscard]] Result<MonoTime> started_at(const std::string& service);
+  // The service's main process; 0 = it has none.
+  [[nodiscard]] Result<int> main_process(const std::string& service);
   // Sockets, timers and paths that would start the service, now that they are active.
   [[nodiscard]] Result<std::vector<std::string>> triggers(const std::string& service);
   // Services that run now and that systemd takes down with the unit: when it dies, or also when it

@@ -99,6 +99,17 @@ TEST_F(UnitThatMayFail, IsToldOfWhenItDoesNotStartAgain) {
               testing::HasSubstr("was told to start, but is failed"));
 }
 
+class UnitThatSystemdDoesNotKill : public UnitFaults {
+ protected:
+  UnitThatSystemdDoesNotKill() : UnitFaults("KillMode=none\n") {}
+};
+
+TEST_F(UnitThatSystemdDoesNotKill, IsNotStoppedWhileItsProcessGoesOn) {
+  const ProcessCgroup survivors = cgroup();
+  EXPECT_THAT(act(ProcessVerb::kStop).error, testing::HasSubstr("but its main process"));
+  check(survivors.kill());
+}
+
 class RestartingUnit : public UnitFaults {
  protected:
   RestartingUnit() : UnitFaults("Restart=always\n") {}
@@ -234,6 +245,17 @@ TEST_F(UnitWithDependant, MayBeStoppedItselfAfterItWentDown) {
   for (const ProcessResult& stopped : control_.results()) EXPECT_EQ(stopped.error, "");
   check(control_.undo());
   EXPECT_TRUE(becomes("active", kReader));
+}
+
+TEST_F(UnitWithDependant, IsLeftAloneWhereTheNodeSparesThat) {
+  const UnitRule spare_reader = [](const ProcessAction&, const std::string& unit) {
+    return unit == kReader ? fail(ErrorCode::kRefused, "spared") : Status{};
+  };
+  for (const ProcessVerb verb : {ProcessVerb::kStop, ProcessVerb::kRestart}) {
+    EXPECT_EQ(error_of(control_.act({{verb, kUnit, "", {}}}, 10s, spare_reader)), "spared");
+  }
+  EXPECT_THAT(control_.results(), testing::IsEmpty());
+  check(control_.act({{ProcessVerb::kPause, kUnit, "", {}}}, 10s, spare_reader));
 }
 
 TEST_F(UnitWithDependant, BringsItBackWhenTheRunEnds) {
