@@ -2,8 +2,12 @@
 
 #include <grpc/support/log.h>
 #include <openssl/crypto.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
 
 #include <cstdlib>
+
+#include "agent/os/unique_fd.h"
 
 namespace zq {
 namespace {
@@ -14,6 +18,20 @@ constexpr unsigned kLookAgainSeconds = 5;
 // only the first call into it can say so.
 [[maybe_unused]] const int kOpenSslStays = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 
+void free_certificates(STACK_OF(X509) * all) { sk_X509_pop_free(all, X509_free); }
+using Certificates = std::unique_ptr<STACK_OF(X509), FreedBy<free_certificates>>;
+
+Certificates certificates_in(std::string_view pem) {
+  const std::unique_ptr<BIO, FreedBy<BIO_free>> text(
+      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  Certificates all(sk_X509_new_null());
+  while (X509* const one = PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr)) {
+    if (sk_X509_push(all.get(), one) == 0) X509_free(one);
+  }
+  ERR_clear_error();  // the text's end is one, and the thread's next TLS call would take it for its own
+  return all;
+}
+
 }  // namespace
 
 std::shared_ptr<grpc::experimental::CertificateProviderInterface> identity_provider(
@@ -21,6 +39,22 @@ std::shared_ptr<grpc::experimental::CertificateProviderInterface> identity_provi
   // Key and certificates come from one file, so that no mixture of old and new is ever read.
   return std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(path, path, path,
                                                                               kLookAgainSeconds);
+}
+
+Status verify_certificate(std::string_view shown, std::string_view identity) {
+  const Certificates chain = certificates_in(shown), trusted = certificates_in(identity);
+  const std::unique_ptr<X509_STORE_CTX, FreedBy<X509_STORE_CTX_free>> context(X509_STORE_CTX_new());
+  X509* const first = sk_X509_value(chain.get(), 0);
+  if (!context || first == nullptr ||
+      X509_STORE_CTX_init(context.get(), nullptr, first, chain.get()) != 1) {
+    return fail(ErrorCode::kRefused, "the certificate cannot be read");
+  }
+  X509_STORE_CTX_set0_trusted_stack(context.get(), trusted.get());
+  const bool is_good = X509_verify_cert(context.get()) == 1;
+  ERR_clear_error();
+  if (is_good) return {};
+  return fail(ErrorCode::kRefused, "the certificate of this connection is no longer good: {}",
+              X509_verify_cert_error_string(X509_STORE_CTX_get_error(context.get())));
 }
 
 void silence_grpc() {

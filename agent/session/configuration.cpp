@@ -1,5 +1,10 @@
 #include "agent/session/configuration.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+
 #include "agent/base/list.h"
 #include "experiments/format/toml/hint.h"
 #include "experiments/format/toml/toml_reader.h"
@@ -52,8 +57,24 @@ std::optional<Identity> read_controller(TomlTable& table) {
 
 }  // namespace
 
+Status check_guarded(const std::string& path, Content content) {
+  struct stat file {};
+  if (::stat(path.c_str(), &file) != 0) return fail_errno(errno, path);
+  if (!S_ISREG(file.st_mode)) return {};  // like /dev/null
+  const bool is_secret = content == Content::kSecret;
+  mode_t open_to_others = S_IWOTH | (is_secret ? S_IROTH : 0U);
+  if (file.st_gid != 0) open_to_others |= S_IWGRP | (is_secret ? S_IRGRP : 0U);
+  const bool is_own = file.st_uid == 0 || file.st_uid == ::geteuid();
+  if (is_own && (file.st_mode & open_to_others) == 0) return {};
+  return fail(ErrorCode::kInput,
+              "{0}: users other than root can {1}; mend it with: chown root: {0} && chmod {2} {0}",
+              path, is_secret ? "read or change this key" : "change what the node allows",
+              is_secret ? 600 : 644);
+}
+
 Result<Configuration> read_configuration(const std::string& path) {
   ZQ_TRY(const std::string text, read_text_file(path));
+  ZQ_CHECK(check_guarded(path, Content::kPublic));
   ZQ_TRY(const TomlValue document, parse_toml(text, path));
   TomlReport report(text);
   TomlTable root(document, "the file", report);

@@ -22,8 +22,8 @@ struct NodeLimits {
   std::optional<Nanos> longest_fault = {};
   // Units and cgroups that may be killed, stopped or paused, as patterns like "mesos-*"; without any, all.
   std::vector<std::string> units = {};
-  // What probes may use here for controllers that come by TCP: programs, unix sockets that they write to, files with
-  // secrets; for observers also sockets that they read, and URLs that take more than a GET.
+  // What probes may use here for controllers that come by TCP: for operators programs, unix sockets that they write to,
+  // and files with secrets; for observers sockets that they read, and URLs that take more than a GET.
   std::vector<std::string> commands = {};
   // Addresses that no fault may be about, unless the cluster file exempts them.
   std::vector<IpPrefix> spared = {};
@@ -40,6 +40,10 @@ struct Configuration {
   std::string state_dir = kDefaultStateDir;
   NodeLimits limits;
 };
+
+// Refuses a file that somebody but root or this process's user could change, or with kSecret also read.
+enum class Content { kPublic, kSecret };
+Status check_guarded(const std::string& path, Content content);
 
 // kInput with every mistake and its place.
 Result<Configuration> read_configuration(const std::string& path);

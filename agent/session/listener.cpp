@@ -14,6 +14,7 @@
 #include "agent/base/time.h"
 #include "agent/os/file.h"
 #include "agent/os/unix_socket.h"
+#include "agent/session/configuration.h"
 
 namespace zq {
 namespace {
@@ -56,6 +57,7 @@ Result<std::shared_ptr<grpc::ServerCredentials>> credentials_of(const std::strin
     return fail(ErrorCode::kInput, "{}: is the identity of {}, an {}, and no agent's", identity,
                 certificate->identity.name, to_string(certificate->identity.role));
   }
+  ZQ_CHECK(check_guarded(identity, Content::kSecret));
   grpc::experimental::TlsServerCredentialsOptions options(identity_provider(identity));
   options.watch_root_certs();
   options.watch_identity_key_cert_pairs();

@@ -8,6 +8,8 @@
 #include <cctype>
 #include <optional>
 
+#include "agent/base/list.h"
+
 namespace zq {
 namespace {
 
@@ -93,6 +95,26 @@ std::vector<std::string> commands_of(const zonequake::Probe& probe, Role role) {
   return commands;
 }
 
+const zonequake::HttpProbe& request_of(const zonequake::Probe& probe) {
+  return probe.has_stream() ? probe.stream().request() : probe.http();
+}
+
+// What no line of `commands` allows an observer; empty = nothing. Programs run as root, with the caller's arguments.
+std::string_view deed_of_operators(const zonequake::Probe& probe) {
+  if (probe.has_workload()) return "make load";
+  if (probe.has_exec()) return "run a program";
+  const zonequake::HttpProbe& request = request_of(probe);
+  return request.unix_socket().empty() || is_reading(request) ? "" : "write to a socket";
+}
+
+// "http://alice:x@host/a?token=x" -> "http://host/a"
+std::string without_secrets(std::string url) {
+  url.resize(std::min(url.find('?'), url.size()));
+  const std::size_t host = url.find("://"), at = url.rfind('@');
+  if (at != std::string::npos && host < at) url.erase(host + 3, at - host - 2);
+  return url;
+}
+
 // Returns the time in which something is planned to happen to the node, if anything is.
 std::optional<std::pair<MonoTime, MonoTime>> span_of(const Programme& programme,
                                                      const std::vector<ProcessAction>& actions) {
@@ -113,6 +135,19 @@ std::optional<std::pair<MonoTime, MonoTime>> span_of(const Programme& programme,
 
 }  // namespace
 
+std::vector<std::string> deeds_of(const zonequake::ProbeSet& probes) {
+  std::vector<std::string> deeds;
+  for (const zonequake::Probe& probe : probes.probes()) {
+    if (probe.has_workload()) add_once(deeds, "workload " + probe.id());
+    const zonequake::HttpProbe& request = request_of(probe);
+    if (!is_reading(request))
+      add_once(deeds, request.method() + " " + without_secrets(request.url()));
+    if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
+    for (const std::string& command : commands_of(probe, Role::kOperator)) add_once(deeds, command);
+  }
+  return deeds;
+}
+
 std::string Caller::to_string() const {
   return is_local ? identity.name : fmt::format("{} at {}", identity.name, address);
 }
@@ -127,7 +162,7 @@ std::shared_ptr<const NodeLimits> Permissions::limits() const {
   return limits_;
 }
 
-Result<Caller> Permissions::admit(const grpc::ServerContextBase& context, Role least) const {
+Result<Caller> Caller::of(const grpc::ServerContextBase& context) {
   Caller caller{.identity = {Role::kOperator, "root"}, .is_local = true, .address = context.peer()};
   // Only root can connect to the sockets of listener.h.
   if (caller.address.starts_with("unix:")) return caller;
@@ -141,6 +176,12 @@ Result<Caller> Permissions::admit(const grpc::ServerContextBase& context, Role l
     return fail(ErrorCode::kRefused, "{} shows no certificate of a controller", caller.address);
   }
   caller.identity = std::move(*shown);
+  return caller;
+}
+
+Result<Caller> Permissions::admit(const grpc::ServerContextBase& context, Role least) const {
+  ZQ_TRY(Caller caller, Caller::of(context));
+  if (caller.is_local) return caller;
   const auto limits = this->limits();
   if (!limits->controllers.empty()) {
     const auto listed =
@@ -163,9 +204,10 @@ Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probe
   if (caller.is_local) return {};
   const auto limits = this->limits();
   for (const zonequake::Probe& probe : probes.probes()) {
-    if (probe.has_workload() && caller.identity.role < Role::kOperator) {
-      return fail(ErrorCode::kRefused, "{} is an observer, who makes no load",
-                  caller.identity.name);
+    if (const std::string_view deed = deed_of_operators(probe);
+        !deed.empty() && caller.identity.role < Role::kOperator) {
+      return fail(ErrorCode::kRefused, "{} is an observer, and it takes an operator to {}",
+                  caller.identity.name, deed);
     }
     for (const std::string& command : commands_of(probe, caller.identity.role)) {
       if (std::ranges::find(limits->commands, command) != limits->commands.end()) continue;
@@ -198,7 +240,7 @@ Status Permissions::check(const ArmOrder& order) const {
     if (meant == order.book.end()) continue;
     return fail(
         ErrorCode::kRefused,
-        "this node spares {}, which the run could cut: add [[exempt]] with address = \"{}\" to the cluster "
+        "this node spares {}, which the run could cut: add [[exempt]] with prefix = \"{}\" to the cluster "
         "file",
         spared.to_string(), spared.to_string());
   }
@@ -227,6 +269,17 @@ Status Permissions::check(const Programme& programme, const std::vector<ProcessA
         name.empty() ? "\"*\", as all of the node dies" : name);
   }
   return {};
+}
+
+UnitRule Permissions::unit_rule() const {
+  return [limits = limits()](const ProcessAction& action, const std::string& unit) -> Status {
+    if (limits->units.empty() || matches(limits->units, unit)) return {};
+    return fail(
+        ErrorCode::kRefused,
+        "this node does not allow {}, which would also hit {}: 'units' under [limits] in its "
+        "{} would have to name that",
+        to_string(action), unit, kConfigurationPath);
+  };
 }
 
 Status Permissions::check_alone(const Programme& programme, MonoTime until) const {

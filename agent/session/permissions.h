@@ -15,6 +15,7 @@
 #include "agent/base/process_action.h"
 #include "agent/base/programme.h"
 #include "agent/probe/http.h"
+#include "agent/processes/control.h"
 #include "agent/session/configuration.h"
 
 namespace zq {
@@ -24,8 +25,14 @@ struct Caller {
   bool is_local = false;  // root of this machine, by a unix socket
   std::string address;    // as gRPC writes it
 
+  // As its certificate has it, whatever the node thinks of that.
+  static Result<Caller> of(const grpc::ServerContextBase& context);
   [[nodiscard]] std::string to_string() const;  // "alice at ipv4:10.0.0.9:4711"
 };
+
+// What the probes do beyond reading from the network, for the audit log: "redis-cli", "POST http://10.0.0.1/". No
+// arguments, users or queries, since they may hold secrets.
+[[nodiscard]] std::vector<std::string> deeds_of(const zonequake::ProbeSet& probes);
 
 // Any thread may call. Every refusal is kRefused, and says which line of which file would allow it.
 class Permissions {
@@ -45,6 +52,8 @@ class Permissions {
   // `power_is_lost`: the node dies with all that it runs, whatever the actions name.
   Status check(const Programme& programme, const std::vector<ProcessAction>& actions,
                bool power_is_lost) const;
+  // For what only systemd knows: the real name behind an alias, and what goes down with a unit.
+  [[nodiscard]] UnitRule unit_rule() const;
   // Whether the node may go on with the programme up to then without a controller, when nobody could halt it.
   Status check_alone(const Programme& programme, MonoTime until) const;
   // How long the node may be under a fault, whatever was planned.

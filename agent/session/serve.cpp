@@ -108,13 +108,11 @@ Status serve(const ServeOptions& options) {
   ZQ_TRY(const auto session,
          Session::open(node, configuration.state_dir, OwnNetwork(options.netns), permissions));
   int port = 0;
-  const auto service =
-      make_service(*session, {.node = node,
-                              .load_program = options.load_program,
-                              .identity = configuration.identity,
-                              .permissions = permissions,
-                              .audit = AuditLog(configuration.state_dir + "/audit.log"),
-                              .control_port = &port});
+  const auto service = make_service(*session, {.node = node,
+                                               .load_program = options.load_program,
+                                               .identity = configuration.identity,
+                                               .permissions = permissions,
+                                               .control_port = &port});
   ZQ_CHECK(listener->serve(*service, port));
   spdlog::info("node {}: zonequake-agent {} listens on {}", node, ZQ_VERSION,
                fmt::join(configuration.listen, " and "));

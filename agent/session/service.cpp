@@ -1,5 +1,7 @@
 #include "agent/session/service.h"
 
+#include <fmt/ranges.h>
+#include <grpc/grpc_security_constants.h>
 #include <netinet/in.h>
 
 #include <thread>
@@ -7,7 +9,11 @@
 #include "agent.grpc.pb.h"
 #include "agent/api/address_codec.h"
 #include "agent/api/identity.h"
+#include "agent/api/process_codec.h"
 #include "agent/api/protocol.h"
+#include "agent/api/tls.h"
+#include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "agent/probe/engine.h"
@@ -18,7 +24,8 @@ namespace zq {
 namespace {
 
 constexpr Nanos kBatchEach = std::chrono::milliseconds(50);
-constexpr int kMostNames = 1'000;  // of one request
+constexpr Nanos kVerifyEach = std::chrono::seconds(5);  // the certificate of who observes
+constexpr int kMostNames = 1'000;                       // of one request
 constexpr std::uint32_t kLongestLookUpMs = 60'000;
 
 grpc::StatusCode status_code(ErrorCode code) {
@@ -62,6 +69,30 @@ zonequake::LookUpReply look_up(const zonequake::LookUpRequest& request) {
   }
   return reply;
 }
+
+// What somebody typed, as one line that others' terminals only print.
+std::string in_one_line(std::string text) {
+  replace_all(text, "\n", " ");
+  return to_plain_text(text);
+}
+
+// "load faults: 2 of packets, stop of unit web.service", for the audit log.
+std::string with_faults(std::string_view command, int entries, const auto& actions) {
+  std::vector<std::string> faults;
+  if (entries > 0) faults.push_back(fmt::format("{} of packets", entries));
+  for (const ProcessAction& action :
+       read_process_actions(actions).value_or(std::vector<ProcessAction>{})) {
+    add_once(faults, to_string(action));
+  }
+  return fmt::format("{}{}{}", command, faults.empty() ? "" : ": ", fmt::join(faults, ", "));
+}
+
+// What a command does to the node decides who may give it.
+enum class Effect {
+  kHarms,     // the run's own controller, whose certificate is still good
+  kHarmless,  // the run's own controller; healing waits for no file
+  kEndsRun,   // any operator: the run's controller hears of it
+};
 
 class AgentService final : public zonequake::Agent::Service {
  public:
@@ -113,8 +144,8 @@ class AgentService final : public zonequake::Agent::Service {
   }
   grpc::Status MeasurePaths(grpc::ServerContext* context, const zonequake::PathsRequest* request,
                             zonequake::PathsReply* reply) override {
-    return look(
-        *context, [&] { return session_.measure_paths(*request); }, reply, Role::kOperator);
+    const auto caller = admit(*context, request->run().run(), Effect::kHarmless);
+    return caller ? answer(session_.measure_paths(*request), reply) : to_status(caller.error());
   }
   grpc::Status ReadEvidence(grpc::ServerContext* context, const zonequake::EvidenceRequest* request,
                             zonequake::EvidenceReply* reply) override {
@@ -141,17 +172,20 @@ class AgentService final : public zonequake::Agent::Service {
   grpc::Status Load(grpc::ServerContext* context, const zonequake::LoadRequest* request,
                     zonequake::LoadReply* reply) override {
     const auto load = [&](const Caller&) { return session_.load(*request); };
-    return command(*context, "load faults", request->run().run(), load, reply);
+    return command(
+        *context,
+        with_faults("load faults", request->programme().entries_size(), request->processes()),
+        request->run().run(), load, reply);
   }
   grpc::Status Heal(grpc::ServerContext* context, const zonequake::HealRequest* request,
                     zonequake::HealReply* reply) override {
     const auto heal = [&](const Caller&) { return session_.heal(*request); };
-    return command(*context, "heal", request->run().run(), heal, reply);
+    return command(*context, "heal", request->run().run(), heal, reply, Effect::kHarmless);
   }
   grpc::Status Disarm(grpc::ServerContext* context, const zonequake::DisarmRequest* request,
                       zonequake::DisarmReply* reply) override {
     const auto disarm = [&](const Caller&) { return session_.disarm(*request); };
-    return command(*context, "disarm", request->run().run(), disarm, reply);
+    return command(*context, "disarm", request->run().run(), disarm, reply, Effect::kEndsRun);
   }
   grpc::Status MeasureThroughput(grpc::ServerContext* context,
                                  const zonequake::ThroughputRequest* request,
@@ -167,14 +201,15 @@ class AgentService final : public zonequake::Agent::Service {
       return look(
           *context, [&] { return session_.control_processes(*request); }, reply);
     }
-    return command(*context, "control processes", request->run().run(), control, reply);
+    return command(*context, with_faults("control processes", 0, request->actions()),
+                   request->run().run(), control, reply);
   }
   grpc::Status Halt(grpc::ServerContext* context, const zonequake::HaltRequest* request,
                     zonequake::HaltReply* reply) override {
     const auto halt = [&](const Caller& caller) {
-      return session_.halt(request->why(), caller.to_string());
+      return session_.halt(in_one_line(request->why()), caller.to_string());
     };
-    return command(*context, "halt: " + request->why(), "", halt, reply);
+    return command(*context, "halt: " + request->why(), "", halt, reply, Effect::kEndsRun);
   }
   grpc::Status Resume(grpc::ServerContext* context, const zonequake::ResumeRequest* request,
                       zonequake::ResumeReply* reply) override {
@@ -190,7 +225,8 @@ class AgentService final : public zonequake::Agent::Service {
       // Each time: a controller that is struck off holds the node no longer.
       const auto caller = settings_.permissions->admit(*context, Role::kObserver);
       if (!caller) return to_status(caller.error());
-      const bool may_hold = caller->identity.role >= Role::kOperator;
+      const bool may_hold =
+          caller->identity.role >= Role::kOperator && check_owner(*caller, beat.run().run());
       auto reply = session_.beat(beat, mono_now(), may_hold);
       if (!reply) return to_status(reply.error());
       reply->set_sent_mono_ns(to_ns(mono_now()));
@@ -205,7 +241,19 @@ class AgentService final : public zonequake::Agent::Service {
     zonequake::ProbeSet set;
     if (!stream->Read(&set)) return grpc::Status::OK;
     auto lookout = take_lookout(*context, set);
-    if (!lookout) return to_status(lookout.error());
+    std::vector<std::string> audited;  // deeds: a controller sends its whole set with each change
+    const auto audit_probes = [&](const Status& outcome) {
+      std::vector<std::string> deeds = deeds_of(set);
+      std::erase_if(deeds, [&](const std::string& deed) { return contains(audited, deed); });
+      if (deeds.empty()) return;
+      audited.insert(audited.end(), deeds.begin(), deeds.end());
+      audit(*context, fmt::format("probe: {}", fmt::join(deeds, ", ")), set.run().run(),
+            outcome ? grpc::Status::OK : to_status(outcome.error()));
+    };
+    if (!lookout) {
+      audit_probes(tl::unexpected(lookout.error()));
+      return to_status(lookout.error());
+    }
     Observer& observer = (*lookout)->observer;
     std::stop_source ended;
     Status refused;  // written by the reader before it ends
@@ -214,6 +262,7 @@ class AgentService final : public zonequake::Agent::Service {
         if (const auto caller = may_observe(*context, set); !caller) {
           refused = tl::unexpected(caller.error());
         }
+        audit_probes(refused);
         if (!refused || set.hangs_up()) break;
         observer.keep_only(set);
         (*lookout)->engine.set_probes(set);
@@ -222,7 +271,13 @@ class AgentService final : public zonequake::Agent::Service {
     });
     std::mutex pause_mutex;
     std::condition_variable_any pause;
+    MonoTime verify_at = mono_now() + kVerifyEach;
     while (!ended.stop_requested()) {
+      if (mono_now() >= verify_at) {
+        if (!settings_.permissions->admit(*context, Role::kObserver) || !check_trust(*context))
+          break;
+        verify_at = mono_now() + kVerifyEach;
+      }
       const auto batch = observer.take(ended.get_token());
       // What was taken is sent, also to a controller that hangs up: it has listened up to now.
       if (batch.ByteSizeLong() == 0 || !stream->Write(batch)) break;
@@ -252,27 +307,62 @@ class AgentService final : public zonequake::Agent::Service {
     // A node goes on by itself without its controller: who decides that holds it.
     const Role least = set.hangs_up() || set.resumes() ? Role::kOperator : Role::kObserver;
     ZQ_TRY(Caller caller, settings_.permissions->admit(context, least));
+    ZQ_CHECK(check_trust(context));
     ZQ_CHECK(session_.may_observe(set.run()));
+    if (least == Role::kOperator) ZQ_CHECK(check_owner(caller, set.run().run()));
     ZQ_CHECK(settings_.permissions->check(caller, set));
     return caller;
   }
+  // TLS looks at a certificate once, and a connection may outlive it or its authority.
+  [[nodiscard]] Status check_trust(const grpc::ServerContext& context) const {
+    std::string shown;
+    for (const char* name :
+         {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME}) {
+      const auto peer = context.auth_context();
+      if (!peer) break;
+      for (const grpc::string_ref& pem : peer->FindPropertyValues(name))
+        shown.append(pem.data(), pem.size());
+    }
+    if (shown.empty()) return {};  // a unix socket
+    // gRPC, too, stays with what it has while the file cannot be read.
+    const auto own = read_file(settings_.identity);
+    return own && read_certificate(*own) ? verify_certificate(shown, *own) : Status{};
+  }
+  // Whoever else changed a run's faults would do so behind the back of its verdict. Root of the node could anyway.
+  Status check_owner(const Caller& caller, const std::string& run) {
+    const auto by = session_.armed_by(run);
+    if (!by || caller.is_local || by->starts_with(caller.identity.name + " at ")) return {};
+    return fail(ErrorCode::kRefused, "run {} is not one of {}; 'zonequake halt' ends it", run,
+                caller.identity.name);
+  }
+  Result<Caller> admit(const grpc::ServerContext& context, const std::string& run, Effect effect) {
+    ZQ_TRY(Caller caller, settings_.permissions->admit(context, Role::kOperator));
+    if (effect != Effect::kEndsRun) ZQ_CHECK(check_owner(caller, run));
+    if (effect == Effect::kHarms) ZQ_CHECK(check_trust(context));
+    return caller;
+  }
+  void audit(const grpc::ServerContext& context, std::string_view what, const std::string& run,
+             const grpc::Status& outcome) const {
+    const auto caller = Caller::of(context);
+    session_.audit().add({.who = caller ? caller->to_string() : context.peer(),
+                          .what = what,
+                          .run = run,
+                          .came_of_it = outcome.ok() ? "done" : outcome.error_message()});
+  }
   // What changes nothing on the node.
   template <class Reply>
-  grpc::Status look(const grpc::ServerContext& context, const auto& answer_it, Reply* reply,
-                    Role least = Role::kObserver) {
-    const auto caller = settings_.permissions->admit(context, least);
+  grpc::Status look(const grpc::ServerContext& context, const auto& answer_it, Reply* reply) {
+    const auto caller = settings_.permissions->admit(context, Role::kObserver);
     return caller ? answer(Result<Reply>(answer_it()), reply) : to_status(caller.error());
   }
   // What takes an operator, and is kept in the audit log.
   template <class Reply>
   grpc::Status command(const grpc::ServerContext& context, std::string_view what,
-                       const std::string& run, const auto& obey, Reply* reply) {
-    const auto caller = settings_.permissions->admit(context, Role::kOperator);
+                       const std::string& run, const auto& obey, Reply* reply,
+                       Effect effect = Effect::kHarms) {
+    const auto caller = admit(context, run, effect);
     grpc::Status status = caller ? answer(obey(*caller), reply) : to_status(caller.error());
-    settings_.audit.add({.who = caller ? caller->to_string() : context.peer(),
-                         .what = what,
-                         .run = run,
-                         .came_of_it = status.ok() ? "done" : status.error_message()});
+    audit(context, what, run, status);
     return status;
   }
 

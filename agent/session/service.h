@@ -9,7 +9,6 @@
 #include <optional>
 #include <string>
 
-#include "agent/os/audit_log.h"
 #include "agent/session/permissions.h"
 #include "agent/session/session.h"
 
@@ -20,7 +19,6 @@ struct ServiceSettings {
   std::string load_program;  // path of zonequake-load
   std::string identity;      // the agent's, whose end it tells; see agent/api/tls.h
   std::shared_ptr<const Permissions> permissions;
-  AuditLog audit;
   const int* control_port;  // of TCP, once it listens there; else 0. Outlives the service
 };
 // `session` outlives the service.

@@ -106,11 +106,6 @@ Result<HeldRun*> Session::held_by(const zonequake::RunRef& ref) {
   return fail(ErrorCode::kRefused, "node {} does not hold run {}: arm it first", node_, ref.run());
 }
 
-Status Session::may_observe(const zonequake::RunRef& run) {
-  const std::lock_guard lock(mutex_);
-  return check_fence(run);
-}
-
 Status Session::leave_alone(const zonequake::RunRef& run, std::shared_ptr<Lookout> lookout) {
   const std::lock_guard lock(mutex_);
   ZQ_TRY(HeldRun* const held, held_by(run));
@@ -224,7 +219,7 @@ Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request
   const PowerLoss power_loss = run->power_loss(programme, actions);
   lock.unlock();
   // Their journal is on disk when this returns.
-  ZQ_CHECK(processes->schedule(actions, power_loss));
+  ZQ_CHECK(processes->schedule(actions, power_loss, permissions_->unit_rule()));
   lock.lock();
   // Healing or releasing the run meanwhile has dropped the actions, too.
   ZQ_TRY(run, held_by(request.run()));
@@ -311,7 +306,9 @@ Result<zonequake::ProcessReply> Session::control_processes(
     if (!actions.empty()) ZQ_CHECK(run->check_open(node_));
     processes = run->processes;
   }
-  if (!actions.empty()) ZQ_CHECK(processes->act(actions, kProcessPatience));
+  if (!actions.empty()) {
+    ZQ_CHECK(processes->act(actions, kProcessPatience, permissions_->unit_rule()));
+  }
   return to_wire(processes->results());
 }
 
@@ -396,6 +393,7 @@ Status Session::let_go(const std::string& why) {
   if (why != kDisarmed) lookouts_.end_workloads(run_->name());
   ZQ_TRY(last_remains_, run_->let_go());
   spdlog::info("run {}: let go: {}", run_->name(), why);
+  if (why != kDisarmed) audit_.add({"the agent", "heal and let go: " + why, run_->name()});
   remember({run_->name(), run_->order.epoch, run_->uplinks, why, last_->by, {}});
   run_.reset();
   return {};

@@ -17,6 +17,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
+#include "agent/os/audit_log.h"
 #include "agent/session/held_run.h"
 #include "agent/session/inventory.h"
 #include "agent/session/own_network.h"
@@ -66,7 +67,10 @@ class Session {
   }
 
   // Whether the run may use the node's probes: it holds it, or nobody does.
-  Status may_observe(const zonequake::RunRef& run);
+  Status may_observe(const zonequake::RunRef& run) {
+    const std::lock_guard lock(mutex_);
+    return check_fence(run);
+  }
   // The load that it puts on the cluster ends when the node lets the run go, or is halted, also where the controller has
   // stopped and cannot say so. Not when the run is disarmed: then its controller decides.
   void look_after(const zonequake::RunRef& run, const std::shared_ptr<Lookout>& lookout) {
@@ -79,6 +83,13 @@ class Session {
   // It calls again, and goes on with what it has left. kRefused when there is nothing.
   Result<std::shared_ptr<Lookout>> end_solitude(const zonequake::RunRef& run);
   [[nodiscard]] std::string holder();  // the run, and who armed it; empty = nobody
+  // As arm() was told it; nothing unless this run holds the node.
+  [[nodiscard]] std::optional<std::string> armed_by(const std::string& run) {
+    const std::lock_guard lock(mutex_);
+    return run_ && last_->run == run ? std::optional(last_->by) : std::nullopt;
+  }
+  // The session itself adds the end of each run that nobody has disarmed.
+  [[nodiscard]] const AuditLog& audit() const { return audit_; }
   [[nodiscard]] const OwnNetwork& network() const { return network_; }
 
   // Heals, detaches, forgets the run and remembers why. Nothing to do when no run holds the node.
@@ -109,6 +120,7 @@ class Session {
 
   const std::string node_;
   const std::string state_dir_;
+  const AuditLog audit_{state_dir_ + "/audit.log"};
   const OwnNetwork network_;
   const std::shared_ptr<const Permissions> permissions_;
   const std::unique_ptr<InventoryKeeper> inventory_;

@@ -148,7 +148,7 @@ TEST_F(Access, LetsObserversLook) {
   EXPECT_THAT(arm(bob).error_message(), HasSubstr("takes an operator"));
   EXPECT_THAT(ask(bob, &zonequake::Agent::Stub::Halt, {}).error_message(),
               HasSubstr("takes an operator"));
-  EXPECT_TRUE(audited("\"who\":\"ipv4:10.66.0.1:")) << "who was refused is kept by address";
+  EXPECT_TRUE(audited("\"who\":\"bob at ipv4:10.66.0.1:")) << "who was refused is named";
 
   zonequake::Agent::Stub& alice = connect(Role::kOperator, "alice");
   EXPECT_TRUE(arm(alice).ok());
@@ -182,6 +182,9 @@ TEST_F(Access, RunsOnlyProgramsThatTheNodeNames) {
   start("[limits]\ncommands = [\"/bin/true\"]\n");
   EXPECT_TRUE(observe(connect(Role::kOperator, "alice"), "/bin/true").ok());
   EXPECT_FALSE(observe(connect(Role::kOperator, "alice"), "/bin/false").ok());
+  EXPECT_TRUE(
+      audited(R"(probe: /bin/true","run":")" + fleet_.run().run() + R"(","came_of_it":"done")"));
+  EXPECT_TRUE(audited("probe: /bin/false"));
 }
 
 // The machine's cloud tells its credentials to whoever asks from there.
@@ -228,6 +231,49 @@ TEST_F(Access, LetsNoObserverTakeARunOver) {
   EXPECT_THAT(observe(bob, "/bin/true", /*resumes=*/true).error_message(),
               HasSubstr("takes an operator"));
   EXPECT_EQ(fleet_[0].heal(fleet_.run()).code(), kOk) << "its own controller still has it";
+}
+
+// The run's controller would not hear of it, and would judge a fault that was over.
+TEST_F(Access, LetsAnotherOperatorEndARunButNotChangeIt) {
+  using Stub = zonequake::Agent::Stub;
+  Stub& alice = connect(Role::kOperator, "alice");
+  ASSERT_TRUE(arm(alice).ok());
+  const Heart heart(alice, fleet_.run());
+  const auto of_the_run = [&](auto request) {
+    *request.mutable_run() = fleet_.run();
+    return request;
+  };
+  auto resume = of_the_run(zonequake::ProcessRequest{});
+  resume.add_actions()->set_verb("resume");
+  const MonoTime now = mono_now();
+  const auto cut = fleet_.cut_request({1}, now, now + 60s);
+  Stub& other = connect(Role::kOperator, "ali");
+  for (const grpc::Status& status :
+       {ask(other, &Stub::ControlProcesses, resume), ask(other, &Stub::Load, cut),
+        ask(other, &Stub::Heal, of_the_run(zonequake::HealRequest{})),
+        ask(other, &Stub::ChangeBook, of_the_run(zonequake::BookRequest{})),
+        ask(other, &Stub::MeasurePaths, of_the_run(zonequake::PathsRequest{}))}) {
+    EXPECT_THAT(status.error_message(), HasSubstr("is not one of ali; 'zonequake halt' ends it"));
+  }
+  EXPECT_EQ(ask(alice, &Stub::Load, cut).error_message(), "");
+  EXPECT_TRUE(audited(" of packets"));
+
+  zonequake::HaltRequest halt;
+  halt.set_why("a\x1B[2J\nb");
+  EXPECT_TRUE(ask(other, &Stub::Halt, halt).ok());
+  EXPECT_TRUE(wait_until([&] { return heart.ended().has_value(); }));
+  EXPECT_EQ(fleet_[0].describe().reply.last_halt().why(), "a\uFFFD[2J b");
+  EXPECT_TRUE(audited("heal and let go: halted by ali"));
+}
+
+TEST_F(Access, TakesNoCommandOnAConnectionOfADroppedAuthority) {
+  zonequake::Agent::Stub& alice = connect(Role::kOperator, "alice");
+  ASSERT_TRUE(describe(alice).ok());
+  Authority authority = value_of(Authority::open(authority_.folder()));
+  ASSERT_TRUE(authority.rotate(Authority::Old::kDropped));
+  (void)identity(Role::kAgent, "n0");
+  EXPECT_THAT(arm(alice).error_message(), HasSubstr("no longer good"));
+  EXPECT_THAT(observe(alice, zonequake::Probe{}).error_message(), HasSubstr("no longer good"));
 }
 
 TEST_F(Access, LetsNobodyHoldTheNodeWhoIsStruckOff) {

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <fstream>
 #include <functional>
@@ -32,7 +33,7 @@ TEST(Permissions, SpareAddresses) {
   order.book = {{prefix("10.2.0.0/16"), 1}, {prefix("10.1.0.6"), 1}};
   EXPECT_EQ(refusal(permissions.check(order)), "");
   order.book.push_back({prefix("10.1.0.0/24"), 1});
-  EXPECT_THAT(refusal(permissions.check(order)), HasSubstr("spares 10.1.0.5"));
+  EXPECT_THAT(refusal(permissions.check(order)), HasSubstr("[[exempt]] with prefix = \"10.1.0.5"));
   order.exempt = {exempt("10.1.0.5", 22)};
   EXPECT_THAT(refusal(permissions.check(order)), HasSubstr("spares 10.1.0.5"))
       << "all of it is spared";
@@ -69,11 +70,13 @@ TEST(Permissions, BoundHowLongProcessesAreAway) {
 }
 
 // Returns the refusal of a probe by a client that comes by TCP.
-std::string used(Role role, const std::function<void(zonequake::Probe&)>& make) {
+std::string used(Role role, const std::function<void(zonequake::Probe&)>& make,
+                 const std::vector<std::string>& commands = {}) {
   zonequake::ProbeSet set;
   make(*set.add_probes());
   return refusal(
-      Permissions().check(Caller{.identity = {role, "alice"}, .address = "ipv4:10.0.0.9:1"}, set));
+      Permissions({.commands = commands})
+          .check(Caller{.identity = {role, "alice"}, .address = "ipv4:10.0.0.9:1"}, set));
 }
 
 TEST(Permissions, LetObserversOnlyLook) {
@@ -101,6 +104,38 @@ TEST(Permissions, LetObserversOnlyLook) {
   EXPECT_THAT(used(Role::kOperator, http("GET", docker, "", "Content-Length")), HasSubstr(docker));
 }
 
+// With arguments of its own choice nearly any program reads and writes all files, and so does Docker's socket.
+TEST(Permissions, MakeNoObserverRootByWhatTheNodeNames) {
+  const std::vector<std::string> named{"/usr/bin/redis-cli", "/run/docker.sock"};
+  const auto program = [&](zonequake::Probe& probe) { probe.mutable_exec()->add_argv(named[0]); };
+  const auto request = [&](const std::string& method, bool streams) {
+    return [=](zonequake::Probe& probe) {
+      auto& http = streams ? *probe.mutable_stream()->mutable_request() : *probe.mutable_http();
+      http.set_method(method);
+      http.set_unix_socket(named[1]);
+    };
+  };
+  EXPECT_EQ(used(Role::kOperator, program, named), "");
+  EXPECT_THAT(used(Role::kObserver, program, named), HasSubstr("takes an operator"));
+  for (const bool streams : {false, true}) {
+    EXPECT_EQ(used(Role::kOperator, request("POST", streams), named), "");
+    EXPECT_EQ(used(Role::kObserver, request("GET", streams), named), "");
+    EXPECT_THAT(used(Role::kObserver, request("POST", streams), named),
+                HasSubstr("takes an operator"));
+  }
+}
+
+TEST(Permissions, TellTheDeedsOfProbesWithoutTheirSecrets) {
+  zonequake::ProbeSet set;
+  set.add_probes()->mutable_http()->set_url("http://10.0.0.1/health");
+  zonequake::HttpProbe& post = *set.add_probes()->mutable_http();
+  post.set_method("POST");
+  post.set_url("http://root:hunter2@10.0.0.1/v3/kv/put?token=hunter3");
+  zonequake::ExecProbe& program = *set.add_probes()->mutable_exec();
+  for (const char* word : {"redis-cli", "-a", "hunter4"}) program.add_argv(word);
+  EXPECT_THAT(deeds_of(set), testing::ElementsAre("POST http://10.0.0.1/v3/kv/put", "redis-cli"));
+}
+
 TEST(Permissions, TakeWordsThatOnlyAsk) {
   const auto word = [](const std::string& text) {
     return [=](zonequake::Probe& probe) { probe.mutable_four_letter()->set_word(text); };
@@ -121,6 +156,10 @@ TEST(Permissions, NameTheUnitsThatMayBeTouched) {
   EXPECT_THAT(check("", "system.slice/sshd.service"), HasSubstr("sshd.service"));
   EXPECT_THAT(check("", ""), HasSubstr("\"*\"")) << "the whole node";
   EXPECT_THAT(check("docker.service", "", true), HasSubstr("\"*\"")) << "everything dies with it";
+  const ProcessAction stop{ProcessVerb::kStop, "docker.service", ""};
+  EXPECT_EQ(refusal(permissions.unit_rule()(stop, "mesos-slave.service")), "");
+  EXPECT_THAT(refusal(permissions.unit_rule()(stop, "db.service")),
+              HasSubstr("also hit db.service"));
   EXPECT_EQ(refusal(Permissions({.units = {"*"}}).check({}, {{ProcessVerb::kKill, "", ""}}, true)),
             "");
 }
@@ -161,6 +200,19 @@ role = "operator"
        {"agent.toml:1:1", "did you mean 'node'", "agent.toml:3:", "'Bob'", "no 'agent'"}) {
     EXPECT_THAT(wrong.error().message, HasSubstr(part));
   }
+}
+
+TEST(Permissions, AreNotReadFromWhatOthersCanChange) {
+  const test::TempDir dir;
+  const std::string path = dir.path() + "/agent.toml";
+  std::ofstream(path) << "\"\\u001b[2J\" = 1";
+  const auto refusal_of = [&](mode_t mode) {
+    EXPECT_EQ(::chmod(path.c_str(), mode), 0);
+    return test::error_of(read_configuration(path));
+  };
+  EXPECT_THAT(refusal_of(0646), HasSubstr("chmod 644 " + path));
+  EXPECT_THAT(refusal_of(0644), HasSubstr("unknown key '\uFFFD[2J'"));
+  EXPECT_THAT(refusal(check_guarded(path, Content::kSecret)), HasSubstr("chmod 600"));
 }
 
 // A template whose variable nobody has set must not allow everything.

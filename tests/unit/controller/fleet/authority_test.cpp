@@ -11,6 +11,7 @@
 
 #include "agent.grpc.pb.h"
 #include "agent/api/tls.h"
+#include "agent/os/file.h"
 #include "tests/support/netns_fixture.h"
 
 namespace zq {
@@ -52,7 +53,12 @@ bool agree(const std::string& agent, const std::string& controller,
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));
   zonequake::DescribeReply reply;
-  return stub->Describe(&context, {}, &reply).ok();
+  if (!stub->Describe(&context, {}, &reply).ok()) return false;
+  // The agent looks at the certificate again later, and must find the same.
+  EXPECT_EQ(test::error_of(
+                verify_certificate(value_of(read_file(controller)), value_of(read_file(agent)))),
+            "");
+  return true;
 }
 
 class AuthorityTest : public testing::Test {
