@@ -218,7 +218,8 @@ TEST_F(ProcessFaults, ANewScheduleReplacesWhatHasNotBegunAndRepeatsNothing) {
 TEST_F(ProcessFaults, WhatIsDueWhileOthersAreScheduledIsUndoneAllTheSame) {
   cgroup_.add(ticker_.process().pid());
   const TestCgroup other;
-  const auto pause = on(cgroup_, ProcessVerb::kPause, mono_now() + 300ms);
+  // Before the thread's first look at all processes, after 200 ms, with which it would wait for the new schedule.
+  const auto pause = on(cgroup_, ProcessVerb::kPause, mono_now() + 190ms);
   check(control_.schedule({pause}));
   const auto take_time = [&](MonoTime /*at*/) {
     std::this_thread::sleep_until(pause.at + 200ms);
