@@ -8,6 +8,7 @@
 #include "agent/api/tls.h"
 #include "controller/fleet/authority.h"
 #include "controller/fleet/credentials.h"
+#include "controller/fleet/session.h"
 #include "tests/integration/agent/session/agent_fixture.h"
 
 namespace zq::test {
@@ -221,6 +222,45 @@ TEST_F(Access, EndsAFaultThatLastsLongerThanTheNodeAllows) {
   EXPECT_THAT(fleet_.heart(0).violations(), HasSubstr("longer than this node allows"));
 }
 
+TEST_F(Access, TakesNoAddressThatTheNodeSpares) {
+  start("[limits]\nspare = [\"10.66.0.9\"]\n");
+  zonequake::BookEntry spared;
+  spared.set_address(to_wire(*IpAddress::parse("10.66.0.9")));
+  spared.set_length(128);
+  spared.set_group(1);
+
+  auto with_it = fleet_.arm_request(fleet_[0]);
+  *with_it.add_book() = spared;
+  ASSERT_THAT(fleet_[0].arm(with_it).status.error_message(), HasSubstr("spares 10.66.0.9"));
+
+  fleet_.arm();
+  zonequake::BookRequest later;
+  *later.mutable_run() = fleet_.run();
+  *later.add_put() = spared;
+  EXPECT_THAT(fleet_[0].call(&zonequake::Agent::Stub::ChangeBook, later).status.error_message(),
+              HasSubstr("spares 10.66.0.9"));
+}
+
+TEST_F(Access, TouchesOnlyUnitsThatTheNodeNames) {
+  start("[limits]\nunits = [\"mesos-*\"]\n");
+  fleet_.arm();
+  zonequake::ProcessAction pause;
+  pause.set_verb("pause");
+  pause.set_cgroup(unique_name("other"));
+
+  zonequake::ProcessRequest now;
+  *now.mutable_run() = fleet_.run();
+  *now.add_actions() = pause;
+  EXPECT_THAT(fleet_[0].call(&zonequake::Agent::Stub::ControlProcesses, now).status.error_message(),
+              HasSubstr("this node does not allow"));
+
+  const MonoTime at = mono_now() + 1h;
+  auto later = fleet_.cut_request({}, at, at);
+  pause.set_at_mono_ns(to_ns(at));
+  *later.add_processes() = pause;
+  EXPECT_THAT(fleet_[0].load(later).status.error_message(), HasSubstr("this node does not allow"));
+}
+
 TEST_F(Access, LetsNoObserverTakeARunOver) {
   ASSERT_TRUE(arm(connect(Role::kOperator, "alice")).ok());
   zonequake::EvidenceRequest request;
@@ -336,6 +376,28 @@ TEST(Impostor, IsNoAgentToItsController) {
   EXPECT_TRUE(wait_until([&] {
     return error_of(check_listener("unix:" + path)).find("no agent to trust") != std::string::npos;
   })) << impostor.output();
+}
+
+// It hands everything on to a real agent, so that nothing is wrong with its answers.
+TEST(Impostor, ThatAnswersLikeAnAgentIsNoneToASession) {
+  Fleet fleet(1);
+  const TempDir dir;
+  std::filesystem::permissions(dir.path(), std::filesystem::perms::all);
+  const std::string path = dir.path() + "/agent.sock", open = dir.path() + "/open.sock";
+  const Child helper({"/usr/bin/socat", "UNIX-LISTEN:" + open + ",fork,mode=666",
+                      "UNIX-CONNECT:" + fleet[0].socket()},
+                     dir.path() + "/log");
+  const Child impostor({"/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
+                        "/usr/bin/socat", "UNIX-LISTEN:" + path + ",fork", "UNIX-CONNECT:" + open},
+                       dir.path() + "/log");
+  ASSERT_TRUE(wait_until([&] {
+    return std::filesystem::exists(open) && std::filesystem::exists(path);
+  })) << impostor.output();
+
+  Cluster cluster;
+  cluster.nodes.emplace_back().name = fleet[0].name();
+  FleetSession session(cluster, {"unix:" + path}, "test");
+  EXPECT_THAT(session.describe(20s).front().error, HasSubstr("no agent to trust"));
 }
 
 TEST_F(Access, RefusesMessagesThatAreTooLarge) {
