@@ -209,6 +209,8 @@ zq_vm_test(matrix_others vm_places_test FILTER "-MatrixDocument.*:${first_cells}
 zq_vm_test(matrix_5.10 vm_places_test FILTER ${first_cells} KERNEL 5.10)
 zq_vm_test(matrix_6.12 vm_places_test FILTER "-MatrixDocument.*" TIMEOUT 3600 KERNEL 6.12)
 zq_vm_test(agent agent_test FILTER "Survival.*:Command.*:ProcessSurvival.TheGuardian*" REAL_TIME)
+# Alone in a fresh kernel: it looks for a module that any agent before it would have loaded.
+zq_vm_test(describe agent_test FILTER Command.DescribesTheNode)
 # Through the delay line.
 zq_vm_test(delays_without_netem vm_faults_test FILTER "*Delay*:*Jitter*" WITHOUT sch_netem)
 zq_vm_test(shaper_without_netem shaper_test FILTER "*Delay*" WITHOUT sch_netem)

@@ -1,6 +1,9 @@
 // The command line: what it prints, what it refuses, how it ends.
+#include "agent/dataplane/gate/gate_object.h"
 #include "agent/dataplane/netlink/tcx.h"
+#include "agent/dataplane/netlink/traffic_control.h"
 #include "tests/integration/agent/session/agent_fixture.h"
+#include "tests/support/two_nodes.h"
 
 namespace zq::test {
 namespace {
@@ -134,9 +137,30 @@ TEST(Command, CleansAfterAnAgentThatDied) {
   EXPECT_EQ(second.output, "");
 }
 
+TEST(Command, CleansWithoutAStateDirectory) {
+  const TwoNodes nodes;
+  const GateConfig config = nodes.config();
+  // What an agent leaves that dies where the kernel has no tcx.
+  nodes.a.run([&] {
+    const GateObject object = value_of(GateObject::load(config));
+    auto socket = value_of(NetlinkSocket::open());
+    ASSERT_TRUE(value_of(add_clsact(socket, config.uplinks.front())));
+    for (const Hook& hook : hooks_of(config.uplinks)) {
+      check(add_gate_filter(socket, hook, object.program_fd(hook.direction)));
+    }
+  });
+  const auto cleaned =
+      run_agent({"clean", "--state-dir", nodes.state.path() + "/gone", "--netns", nodes.a.name()});
+  EXPECT_EQ(cleaned.code, 0) << cleaned.output;
+  nodes.a.run([&] {
+    auto socket = value_of(NetlinkSocket::open());
+    EXPECT_EQ(value_of(ingress_qdisc(socket, config.uplinks.front().index)), "") << cleaned.output;
+  });
+}
+
 TEST(Command, DescribesTheNode) {
-  // The module ifb, where it is one, creates two devices when it is loaded.
-  const auto lasting = [] { return read_file("/proc/net/dev").find("ifb0") != std::string::npos; };
+  // The module ifb, where it is one, creates two devices when it is loaded, unless the machine has options against that.
+  const auto lasting = [] { return std::filesystem::exists("/sys/module/ifb"); };
   const bool before = lasting();
   Fleet fleet(2);
   const auto finished =

@@ -107,7 +107,7 @@ TEST(Ownership, ADoorMayGoAwayWithTheGuestBehindIt) {
 
 TEST(Ownership, AProgrammeThatFailsHalfWayLeavesNothing) {
   const TwoNodes nodes;
-  nodes.a.ip("link add zq-ingress type ifb");
+  nodes.a.ip("link add zq-ingress type bridge");
   const std::string before = dump(nodes);
   Gate gate = nodes.attach();
   FaultSegment slow{.window = {Nanos{0}, since_boot() + 60s}};
