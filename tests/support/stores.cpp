@@ -61,6 +61,10 @@ class Etcd : public Store {
   bool add(const std::string& prefix, const std::string& name) override {
     return overwrite(prefix, name);
   }
+  bool expires(const std::string& prefix, const std::string& name) override {
+    return run(client({"get", "--write-out=json", prefix + name})).find("\"lease\":") !=
+           std::string::npos;
+  }
   std::vector<std::string> names(const std::string& prefix) override {
     std::vector<std::string> names =
         lines_of(run(client({"get", "--prefix", "--keys-only", prefix})));
@@ -236,6 +240,9 @@ class Redis : public Store {
   }
   bool add(const std::string& prefix, const std::string& name) override {
     return overwrite(prefix, name);
+  }
+  bool expires(const std::string& prefix, const std::string& name) override {
+    return std::stol(run(client({"TTL", prefix + name}))) > 0;
   }
   std::vector<std::string> names(const std::string& prefix) override {
     std::vector<std::string> names = lines_of(run(client({"KEYS", prefix + "*"})));

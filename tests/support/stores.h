@@ -25,6 +25,8 @@ class Store {
   virtual bool overwrite(const std::string& prefix, const std::string& name) = 0;
   virtual bool add(const std::string& prefix, const std::string& name) = 0;
   virtual std::vector<std::string> names(const std::string& prefix) = 0;
+  // Whether the store will remove the value by itself.
+  virtual bool expires(const std::string& /*prefix*/, const std::string& /*name*/) { return false; }
 
  protected:
   Store() = default;

@@ -261,6 +261,20 @@ TEST(WriteProbe, ReadingBackWithoutAWorkloadIsFailed) {
             "there is no workload on this agent that could read back what it wrote");
 }
 
+// Where everybody is killed at once, nobody cleans.
+TEST(WriteProbe, ValuesExpireInStoresThatCanDoThat) {
+  for (const auto make : {make_etcd, make_redis}) {
+    const std::unique_ptr<Store> store = make();
+    store->start();
+    Collector collector;
+    ProbeEngine engine(collector.sink(), kLoadProgram);
+    engine.set_probes(make_set({write_probe(store->kind(), store->endpoint(), kPrefix)}));
+    ASSERT_TRUE(collector.wait(
+        "write", [](const Observation& o) { return count_of(o, "acknowledged") > 0; }));
+    EXPECT_TRUE(store->expires(kPrefix, store->names(kPrefix).at(0))) << store->kind();
+  }
+}
+
 TEST(TimedWriteProbe, StopsSoonWithAServerThatNeverAnswers) {
   const Server server = Server::tcp(hang);
   const std::string address = fmt::format("127.0.0.1:{}", server.port());
