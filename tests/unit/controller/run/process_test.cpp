@@ -274,6 +274,21 @@ TEST_F(Hooks, GetSecretsByReferenceThatNoRecordHolds) {
               HasSubstr("the environment has no ZQ_HOOK_SECRET; export it"));
 }
 
+TEST_F(Hooks, ThatFailAreToldWithoutTheirPasswords) {
+  cluster_ = two_nodes();
+  const ControllerStep step{.node = 0,
+                            .name = "hook power",
+                            .argv = {"/bin/false", "--password", "hunter2", "--token=hunter3"},
+                            .timeout = seconds(5)};
+  ProcessSteps steps(cluster_, nullptr, {step}, mono_now(),
+                     {.put = [this](const ProcessRecord& record) { told_.push_back(record); },
+                      .is_written = [] { return true; }});
+  const Status failed = run_until_told(steps, 2);
+  ASSERT_FALSE(failed);
+  EXPECT_THAT(failed.error().message,
+              HasSubstr("/bin/false --password [redacted] --token=[redacted]"));
+}
+
 TEST(Secrets, ThatWereCutOffAreTakenOutOfTextsToo) {
   ::setenv("ZQ_HOOK_SECRET", "abcdefgh", 1);
   Secrets secrets;
