@@ -1,11 +1,15 @@
 #include "results/store/store.h"
 
 #include <gmock/gmock.h>
+#include <sched.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 
 #include <csignal>
 #include <fstream>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "controller/verify/gate_records.h"
 #include "results/report/run_json.h"
@@ -295,6 +299,43 @@ TEST_F(ResultsTest, ARunWhoseControllerNobodySeesGoesOnAsLongAsItRecords) {
   EXPECT_EQ(marked->at(0).id, *silent);
   EXPECT_EQ(store().run(*fresh)->verdict, RunVerdict::kRunning);
   EXPECT_EQ(store().run(*recording)->verdict, RunVerdict::kRunning);
+}
+
+// Runs in a child process: says who it is as the first process of a container, which lives until the socket is closed.
+[[noreturn]] void tell_identity_in_container(int socket) {
+  if (unshare(CLONE_NEWPID | CLONE_NEWNS | (getuid() == 0 ? 0 : CLONE_NEWUSER)) != 0) _exit(1);
+  if (fork() != 0) _exit(wait(nullptr) < 0 ? 1 : 0);
+  if (mount("none", "/", "none", MS_REC | MS_PRIVATE, nullptr) != 0) _exit(1);
+  if (mount("proc", "/proc", "proc", 0, nullptr) != 0) _exit(1);
+  const ProcessIdentity own = own_identity().value();
+  std::string text = fmt::format("{} {} {}", own.pid, own.start_ticks, own.boot_id);
+  (void)!write(socket, text.data(), text.size());
+  _exit(read(socket, text.data(), 1) < 0 ? 1 : 0);
+}
+
+// Outside of the container its number is another process's.
+TEST_F(ResultsTest, ARunInAContainerIsNotEndedFromOutside) {
+  int ends[2];
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+  const pid_t child = fork();
+  ASSERT_GE(child, 0);
+  if (child == 0) {
+    close(ends[0]);
+    tell_identity_in_container(ends[1]);
+  }
+  close(ends[1]);
+  std::string told(200, '\0');
+  EXPECT_GT(read(ends[0], told.data(), told.size() - 1), 0) << "no container can be made";
+  RunRecord inside = record();
+  std::istringstream(told.c_str()) >> inside.controller_pid >> inside.controller_start_ticks >>
+      inside.boot_id;
+  inside.started_wall_ns = wall_now_ns();
+  inside.started_mono_ns = to_ns(mono_now());
+  EXPECT_TRUE(store().begin_run(inside));
+
+  EXPECT_THAT(store().mark_interrupted().value(), IsEmpty());
+  close(ends[0]);
+  EXPECT_EQ(waitpid(child, nullptr, 0), child);
 }
 
 TEST_F(ResultsTest, SecretsDoNotReachTheFile) {
