@@ -19,13 +19,13 @@ bool matches(const std::vector<std::string>& patterns, const std::string& name) 
   });
 }
 
-bool contains(const IpPrefix& outer, const IpPrefix& inner) {
+bool covers(const IpPrefix& outer, const IpPrefix& inner) {
   return outer.mapped_length() <= inner.mapped_length() && outer.contains(inner.address());
 }
 
 bool is_exempt(const IpPrefix& address, const std::vector<GateExemption>& exemptions) {
   return std::ranges::any_of(exemptions, [&](const GateExemption& one) {
-    return !one.any_address && one.protocol == 0 && one.port == 0 && contains(one.prefix, address);
+    return !one.any_address && one.protocol == 0 && one.port == 0 && covers(one.prefix, address);
   });
 }
 
