@@ -6,6 +6,7 @@
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
 #include "agent/load/write.h"
+#include "agent/probe/cloud_secrets.h"
 #include "agent/probe/http.h"
 
 namespace zq {
@@ -137,7 +138,7 @@ class EtcdTarget : public WriteTarget {
 
   const WriteTargetOptions options_;
   std::string lease_;  // which the values go with; empty = none yet
-  HttpClient client_;
+  HttpClient client_{refuse_cloud_secrets};
 };
 
 Result<std::unique_ptr<WriteTarget>> open_etcd(WriteTargetOptions options) {

@@ -15,6 +15,7 @@
 #include "agent/base/json.h"
 #include "agent/base/time.h"
 #include "agent/load/launched_tasks.h"
+#include "agent/probe/cloud_secrets.h"
 #include "agent/probe/event_stream.h"
 #include "agent/probe/http.h"
 
@@ -376,7 +377,7 @@ class LaunchWorkload : public RunningWorkload {
   std::atomic<bool> stopping_{false};
 
   // The thread's own, but for waking `http_`.
-  HttpClient http_;
+  HttpClient http_{refuse_cloud_secrets};
   std::vector<Question> masters_, agents_;
   std::size_t asked_ = 0;  // of masters_
   std::string leader_;     // "//HOST:PORT"

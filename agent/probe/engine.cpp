@@ -62,7 +62,8 @@ class ProbeEngine::Impl {
   Impl(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_workloads)
       : sink_(std::move(sink)),
         load_program_(std::move(load_program)),
-        http_(std::move(rule)),
+        rule_(std::move(rule)),
+        http_(rule_),
         no_workloads_(std::move(no_workloads)),
         end_of_workloads_(no_workloads_, [this] { http_.wake(); }),
         thread_([this] { run(); }) {}
@@ -221,9 +222,23 @@ class ProbeEngine::Impl {
     }
     if (slot.probe.has_workload()) {
       start_workload(slot);
+    } else if (std::string why = forbidden(slot.probe); !why.empty()) {
+      slot.attempt = start_known(failed_result(std::move(why)));
     } else {
       slot.attempt = start_attempt(slot.probe, http_);
     }
+  }
+
+  // The client asks the rule itself about HTTP, whose names it may have to look up. Other probes take pinned ones only.
+  [[nodiscard]] std::string forbidden(const zonequake::Probe& probe) const {
+    if (!rule_) return {};
+    for (const std::string& host : {probe.tcp().host(), probe.four_letter().host(),
+                                    probe.exec().host(), probe.canary().host()}) {
+      for (const IpAddress& address : http_.names().addresses_of(host)) {
+        if (std::string why = rule_(address); !why.empty()) return why;
+      }
+    }
+    return {};
   }
 
   void start_workload(Slot& slot) {
@@ -313,6 +328,7 @@ class ProbeEngine::Impl {
 
   const Sink sink_;
   const std::string load_program_;
+  const ConnectRule rule_;
   HttpClient http_;
 
   const std::stop_token no_workloads_;

@@ -28,7 +28,7 @@ class ProbeEngine {
   // `sink` gets one result at a time, always from the engine's own thread, in the order in which
   // the results came about (at_mono_ns is not decreasing per probe). It must not block for long
   // (every probe waits for it) and must not call the engine back. No call begins after stop().
-  // `load_program`: path of zonequake-load, for workloads. `rule`: for HTTP requests. When `no_workloads` is requested
+  // `load_program`: path of zonequake-load, for workloads. `rule`: for all other probes. When `no_workloads` is requested
   // they end for good, whatever set_probes() says, and are FAILED from then on.
   explicit ProbeEngine(Sink sink, std::string load_program = {}, ConnectRule rule = {},
                        std::stop_token no_workloads = {});

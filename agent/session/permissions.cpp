@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "agent/base/list.h"
+#include "agent/probe/cloud_secrets.h"
 
 namespace zq {
 namespace {
@@ -221,10 +222,7 @@ ConnectRule Permissions::connect_rule(const Caller& caller) const {
   if (caller.is_local) return {};
   const bool looks = caller.identity.role < Role::kOperator;
   return [limits = limits(), looks](const IpAddress& address) -> std::string {
-    static const IpAddress kCloud = *IpAddress::parse("fd00:ec2::254");  // of AWS, too
-    const bool tells_secrets =
-        address.is_link_local() || address == kCloud || (looks && address.means_this_machine());
-    if (!tells_secrets) return {};
+    if (!may_tell_cloud_secrets(address) && !(looks && address.means_this_machine())) return {};
     if (std::ranges::find(limits->commands, address.to_string()) != limits->commands.end()) {
       return {};
     }

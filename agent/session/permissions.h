@@ -45,7 +45,7 @@ class Permissions {
   Result<Caller> admit(const grpc::ServerContextBase& context, Role least) const;
 
   Status check(const Caller& caller, const zonequake::ProbeSet& probes) const;
-  // For the HTTP requests of that caller's probes. Link-local addresses tell the secrets of the machine (its cloud's
+  // For the connections of that caller's probes. Link-local addresses tell the secrets of the machine (its cloud's
   // credentials, at 169.254.169.254), and some services trust whoever comes from the machine itself.
   [[nodiscard]] ConnectRule connect_rule(const Caller& caller) const;
   Status check(const ArmOrder& order) const;

@@ -252,6 +252,17 @@ TEST(WriteProbe, WhatCannotBeWrittenToIsFailed) {
   EXPECT_EQ(outcome("patroni", "port=5432", "/a/"), Observation::FAILED);
 }
 
+// Without a device such an address leads nowhere, whatever the workload does.
+TEST(WriteProbe, AsksNoLinkLocalAddress) {
+  Collector collector;
+  ProbeEngine engine(collector.sink(), kLoadProgram);
+  engine.set_probes(make_set({write_probe("etcd", "http://[fe80::1]:2379", kPrefix)}));
+  const auto failed =
+      collector.wait("write", [](const Observation& o) { return count_of(o, "failed") > 0; });
+  ASSERT_TRUE(failed);
+  EXPECT_THAT(failed->body(), testing::HasSubstr("no HTTP to link-local addresses"));
+}
+
 TEST(WriteProbe, ReadingBackWithoutAWorkloadIsFailed) {
   zonequake::Probe probe = write_probe("etcd", "http://127.0.0.1:1", "/a/");
   probe.mutable_workload()->set_read_back(true);

@@ -208,6 +208,26 @@ TEST_F(Access, AsksNobodyForTheMachinesSecrets) {
               testing::Not(HasSubstr("does not let")));
 }
 
+TEST_F(Access, LetsNoKindOfAnObserversProbesReachLoopback) {
+  std::vector<zonequake::Probe> probes(3);
+  probes[0].mutable_tcp()->set_host("localhost");
+  probes[0].mutable_tcp()->set_port(1);
+  probes[1].mutable_four_letter()->set_host("127.0.0.1");
+  probes[1].mutable_four_letter()->set_port(1);
+  probes[1].mutable_four_letter()->set_word("envi");
+  probes[2].mutable_canary()->set_host("0.0.0.0");
+  probes[2].mutable_canary()->set_port_first(1);
+  probes[2].mutable_canary()->set_port_last(2);
+  start("");
+  for (const zonequake::Probe& probe : probes) {
+    zonequake::Observation seen;
+    ASSERT_TRUE(observe(connect(Role::kObserver, "bob"), probe, false, &seen).ok());
+    EXPECT_THAT(seen.error(), HasSubstr("does not let controllers use")) << probe.DebugString();
+    ASSERT_TRUE(observe(connect(Role::kOperator, "alice"), probe, false, &seen).ok());
+    EXPECT_NE(seen.outcome(), zonequake::Observation::FAILED) << seen.error();
+  }
+}
+
 TEST_F(Access, EndsAFaultThatLastsLongerThanTheNodeAllows) {
   start("[limits]\nlongest_fault = \"1s\"\n");
   fleet_.arm();
