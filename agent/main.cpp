@@ -62,6 +62,11 @@ Status run_daemon(const std::string& netns, const std::string& log_level,
   return daemon();
 }
 
+// Empty = there is none.
+std::string configuration_path(const std::string& given) {
+  return given.empty() && std::filesystem::exists(kConfigurationPath) ? kConfigurationPath : given;
+}
+
 Status run_clean(const std::string& state_dir, const std::string& netns) {
   ZQ_CHECK(enter_netns(netns));
   ZQ_TRY(const auto removed, clean_node(state_dir));
@@ -171,9 +176,7 @@ int run(int argc, char** argv) {
       ->capture_default_str();
   serve->callback([&] {
     exit_code = finish(run_daemon(netns, level, [&]() -> Status {
-      if (configured_by.empty() && std::filesystem::exists(kConfigurationPath)) {
-        configured_by = kConfigurationPath;
-      }
+      configured_by = configuration_path(configured_by);
       ServeOptions all{.configuration = {},
                        .configured_by = configured_by,
                        .load_program = options.load_program,
@@ -187,6 +190,18 @@ int run(int argc, char** argv) {
       if (!options.state_dir.empty()) all.configuration.state_dir = options.state_dir;
       return zq::serve(all);
     }));
+  });
+
+  auto* const check = app.add_subcommand(
+      "check", "Says what is wrong with a configuration, and nothing if it is right");
+  check
+      ->add_option("--config", configured_by,
+                   fmt::format("Without this option {}, if there is one", kConfigurationPath))
+      ->check(CLI::ExistingFile);
+  check->callback([&] {
+    if (const std::string path = configuration_path(configured_by); !path.empty()) {
+      exit_code = finish(read_configuration(path).map([](const auto&) {}));
+    }
   });
 
   auto* const clean =

@@ -14,9 +14,21 @@ TEST(Command, TellsItsVersionAndHelp) {
   EXPECT_NE(version.output.find("zonequake-agent " ZQ_VERSION), std::string::npos);
   const auto help = run_agent({"--help"});
   EXPECT_EQ(help.code, 0);
-  for (const auto* const word : {"serve", "clean", "describe"}) {
+  for (const auto* const word : {"serve", "check", "clean", "describe"}) {
     EXPECT_NE(help.output.find(word), std::string::npos) << word;
   }
+}
+
+TEST(Command, ChecksAConfiguration) {
+  const TempDir dir;
+  const std::string path = dir.path() + "/agent.toml";
+  std::ofstream(path) << "[limits]\nlongest_fault = \"1m\"\n";
+  const Finished right = run_agent({"check", "--config", path});
+  EXPECT_EQ(right.code, 0) << right.output;
+  std::ofstream(path, std::ios::app) << "longest = 1\n";
+  const Finished wrong = run_agent({"check", "--config", path});
+  EXPECT_EQ(wrong.code, 64);
+  EXPECT_NE(wrong.output.find("agent.toml:3"), std::string::npos) << wrong.output;
 }
 
 TEST(Command, RefusesBadArguments) {
