@@ -81,11 +81,12 @@ PerAgent<Reply> FleetSession::noted(std::string_view what, PerAgent<Reply> repli
     if (reply) ++obeyed;
     if (!reply && why_not.empty()) why_not = "; " + reply.error().message;
   }
-  audit_.add({.who = user_at_host(),
-              .what = what,
-              .run = run_.run(),
-              .came_of_it = fmt::format("done on {} of {} nodes{}", obeyed, asked, why_not)});
+  note(what, fmt::format("done on {} of {} nodes{}", obeyed, asked, why_not));
   return replies;
+}
+
+void FleetSession::note(std::string_view what, std::string_view came_of_it) const {
+  audit_.add({.who = user_at_host(), .what = what, .run = run_.run(), .came_of_it = came_of_it});
 }
 
 FleetSession::~FleetSession() {

@@ -150,6 +150,9 @@ class FleetSession {
   PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout);
   PerAgent<zonequake::ProcessReply> read_process_results(Nanos timeout);
 
+  // Adds to the controller's audit log what this user did in this run.
+  void note(std::string_view what, std::string_view came_of_it) const;
+
  private:
   struct Connection;
 

@@ -375,9 +375,10 @@ FaultInForce set_fault(RunContext& run, const Preparation& preparation, Baseline
   run.recorder.put_nodes(run.nodes);
   const auto put = [&run](const ProcessRecord& record) {
     run.recorder.put_process(record);
-    if (!record.done_mono_ns) return;
     const std::string end = record.error.empty() ? "done" : record.error;
-    run.event("process", record.step + ": " + end, record.node);
+    // No agent hears of these steps, so that no other audit log has them.
+    run.fleet.note(record.step + " on " + record.node, record.done_mono_ns ? end : "due");
+    if (record.done_mono_ns) run.event("process", record.step + ": " + end, record.node);
   };
   const auto is_written = [&run] { return run.recorder.wait_written(kRecordWait); };
   fault.steps = std::make_unique<ProcessSteps>(

@@ -12,6 +12,7 @@
 #include <set>
 
 #include "agent/os/cgroup.h"
+#include "agent/os/file.h"
 #include "tests/support/zonequake.h"
 
 namespace zq::e2e {
@@ -89,8 +90,13 @@ nodes = "node:a1"
 after = "1s"
 )";
   auto command = work.run_command(work.file("e.toml", experiment(phases)), {"--keep"});
+  const std::filesystem::path state = std::filesystem::path(work.db()).parent_path();
+  command.insert(command.begin(), {"/usr/bin/env", "XDG_STATE_HOME=" + state.string()});
   const auto done = run_to_end(command, seconds(120));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
+  EXPECT_THAT(read_file(state / "zonequake/audit.log").value_or(""),
+              testing::AllOf(testing::ContainsRegex(R"(hook power on a1"[^}]*"due")"),
+                             testing::ContainsRegex(R"(hook power undo on a1"[^}]*"done")")));
   const Store store = work.store();
   std::map<std::string, std::set<std::string>> steps;  // step -> nodes
   for (const ProcessRecord& one : value_of(store.processes(1))) {
