@@ -43,6 +43,7 @@ struct InForce {
   std::set<std::pair<std::uint32_t, std::uint32_t>> borders;
   std::set<std::string> asked;
   std::uint64_t packets = 0, passed = 0;
+  bool exempt = false;  // some packets were
   // By border: two groups, the lower one first.
   std::map<std::pair<std::uint32_t, std::uint32_t>, std::vector<Span>> windows;
 
@@ -66,6 +67,7 @@ struct InForce {
     asked.insert(std::move(what));
     packets += count;
     passed += told.passed_packets();
+    exempt = exempt || told.exempt_packets() > 0;
     windows[std::minmax(group, told.group())].emplace_back(
         told.from_mono_ns(), std::min<std::int64_t>(told.until_mono_ns(), healed));
   }
@@ -172,8 +174,10 @@ std::string cut_in_words(const RunReport& report, const InForce& cut) {
       fmt::format("The cut{}{} {}", cut.where(report),
                   whole ? "" : fmt::format(" ({})", fmt::join(cut.asked, ", ")), cut.proof(report));
   if (cut.packets + cut.passed == 0) return text + ".";
-  return fmt::format("{}: {} packets dropped, {} passed.", text, grouped(cut.packets),
-                     cut.passed == 0 ? "none" : grouped(cut.passed));
+  // Sender and receiver both count what is exempt, so that no number is given.
+  return fmt::format("{}: {} packets dropped, {} passed{}.", text, grouped(cut.packets),
+                     cut.passed == 0 ? "none" : grouped(cut.passed),
+                     cut.exempt ? " apart from exempt traffic" : "");
 }
 
 // What measurements during the fault say of each thing that was asked for, like "delay", "loss" and "rate". Those from

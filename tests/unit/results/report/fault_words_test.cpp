@@ -76,6 +76,12 @@ TEST_F(ProofTest, OfOneWayReceiversNeedNothingToDrop) {
                  "that nothing proves it."));
 }
 
+TEST_F(ProofTest, SaysThatExemptTrafficPassed) {
+  (void)proof({{0, 2}});
+  run_.evidence[0].told.set_exempt_packets(3);
+  EXPECT_THAT(fault_in_words(run_), HasSubstr("none passed apart from exempt traffic."));
+}
+
 TEST_F(ProofTest, SaysThatStrangersPassed) {
   EventRecord& event = run_.events.emplace_back();
   event.kind = kStrangersEvent;
