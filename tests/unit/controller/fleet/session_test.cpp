@@ -13,8 +13,8 @@
 #include <mutex>
 #include <thread>
 
-#include "agent.grpc.pb.h"
 #include "agent/base/capability.h"
+#include "tests/support/beating_agent.h"
 
 namespace zq {
 namespace {
@@ -26,8 +26,13 @@ using ::testing::IsEmpty;
 using ::testing::Truly;
 
 // Remembers who armed it.
-class ArmedAgent final : public zonequake::Agent::Service {
+class ArmedAgent final : public test::BeatingAgent {
  public:
+  ArmedAgent() {
+    ahead = std::chrono::seconds(5);
+    wall = std::chrono::hours(1);
+  }
+
   grpc::Status Describe(grpc::ServerContext*, const zonequake::DescribeRequest* request,
                         zonequake::DescribeReply* reply) override {
     reply->set_protocol(request->protocol());
@@ -45,23 +50,6 @@ class ArmedAgent final : public zonequake::Agent::Service {
                       zonequake::DisarmReply*) override {
     const std::lock_guard lock(mutex_);
     if (holder_ == request->run().run()) holder_.clear();
-    return grpc::Status::OK;
-  }
-  grpc::Status Heartbeat(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
-    zonequake::Beat beat;
-    while (stream->Read(&beat)) {
-      zonequake::BeatReply reply;
-      reply.set_sequence(beat.sequence());
-      reply.set_controller_mono_ns(beat.controller_mono_ns());
-      const std::int64_t now = to_ns(mono_now() + ahead.load());
-      reply.set_received_mono_ns(now);
-      reply.set_sent_mono_ns(now);
-      reply.set_wall_ns(wall.load().count());
-      ++beats;
-      if (!stream->Write(reply)) break;
-    }
     return grpc::Status::OK;
   }
   grpc::Status Load(grpc::ServerContext*, const zonequake::LoadRequest*,
@@ -89,10 +77,6 @@ class ArmedAgent final : public zonequake::Agent::Service {
     const std::lock_guard lock(mutex_);
     return holder_;
   }
-
-  std::atomic<Nanos> ahead = Nanos{std::chrono::seconds(5)};  // its monotonic clock, of ours
-  std::atomic<Nanos> wall = Nanos{std::chrono::hours(1)};
-  std::atomic<int> beats = 0;
 
  private:
   std::mutex mutex_;

@@ -5,29 +5,10 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "agent.grpc.pb.h"
+#include "tests/support/beating_agent.h"
 
 namespace zq {
 namespace {
-
-// Its clock is ours.
-class BeatingAgent final : public zonequake::Agent::Service {
- public:
-  grpc::Status Heartbeat(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
-    zonequake::Beat beat;
-    while (stream->Read(&beat)) {
-      zonequake::BeatReply reply;
-      reply.set_sequence(beat.sequence());
-      reply.set_controller_mono_ns(beat.controller_mono_ns());
-      reply.set_received_mono_ns(to_ns(mono_now()));
-      reply.set_sent_mono_ns(reply.received_mono_ns());
-      if (!stream->Write(reply)) break;
-    }
-    return grpc::Status::OK;
-  }
-};
 
 class NoListener final : public RunListener {
  public:
@@ -44,7 +25,7 @@ TEST(Watch, AClockThatHasMovedSinceTWidensTheUncertaintyOfTheRun) {
   constexpr Nanos kMoved = std::chrono::milliseconds(700);
   const std::string address =
       "unix:" + testing::TempDir() + "zq-watch-" + std::to_string(::getpid());
-  BeatingAgent agent;
+  test::BeatingAgent agent;
   const auto server = grpc::ServerBuilder()
                           .AddListeningPort(address, grpc::InsecureServerCredentials())
                           .RegisterService(&agent)
