@@ -39,7 +39,11 @@ TEST_P(DelayLineCapacity, LosesNoneOfManySmallPacketsUncounted) {
   nodes.start({line_class(1, delayed(10ms))});
   const SmallPackets got = send_small_packets(nodes.a, from(), nodes.b, to());
   EXPECT_EQ(got.sent, 150'000U);
-  EXPECT_EQ(got.received + nodes.line->stats().overflowed, got.sent);
+  const std::uint64_t counted = got.received + nodes.line->stats().overflowed;
+  EXPECT_GE(counted, got.sent);
+  // On a new link the node's kernel looks for neighbours and routers, and joins groups. That may overflow, too.
+  constexpr std::uint64_t kOfTheKernel = 10;
+  EXPECT_LE(counted, got.sent + kOfTheKernel);
 }
 
 std::string family_name(const ::testing::TestParamInfo<bool>& v6) {
