@@ -205,7 +205,9 @@ Result<ProcessCgroup> ProcessCgroup::find(const std::string& name) {
 
 bool ProcessCgroup::exists() const {
   struct stat info {};
-  return ::stat(directory_.c_str(), &info) == 0 && S_ISDIR(info.st_mode);
+  if (::stat(directory_.c_str(), &info) == 0) return S_ISDIR(info.st_mode);
+  // Any other error, like ENOMEM, does not say that it is gone, and nobody would resume it.
+  return errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG;
 }
 
 std::vector<int> ProcessCgroup::processes() const {

@@ -27,11 +27,12 @@ Result<std::string> resume(const std::string& name) {
   // Gone with everything in it.
   if (!cgroup && cgroup.error().code == ErrorCode::kRefused) return std::string();
   if (!cgroup) return tl::unexpected(cgroup.error());
-  if (!cgroup->freeze_requested()) return std::string();
+  // Only for the words: where memory is short the reading may fail, which looks like "no".
+  const bool was_paused = cgroup->freeze_requested();
   if (auto thawed = cgroup->freeze(false); !thawed && cgroup->exists()) {
     return tl::unexpected(std::move(thawed).error());
   }
-  return fmt::format("cgroup {} was paused: resumed", name);
+  return was_paused ? fmt::format("cgroup {} was paused: resumed", name) : std::string();
 }
 
 // Whether it still lives the life that a fault ended at `from`: processes take a moment to die, and systemd another
