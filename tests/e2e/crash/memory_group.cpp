@@ -14,7 +14,9 @@ namespace zq::e2e {
 namespace {
 
 constexpr const char* kVersion1 = "/sys/fs/cgroup/memory";
-constexpr std::int64_t kLeft = 8 << 20;  // bytes
+// In bytes. The highest score counts as much as the group's limit, which has to outweigh what any other process there
+// has mapped, also of libraries that are charged to other groups.
+constexpr std::int64_t kLeft = 64 << 20;
 
 }  // namespace
 
@@ -45,8 +47,12 @@ std::vector<std::string> MemoryGroup::with(std::vector<std::string> command) con
 
 void MemoryGroup::run_out(pid_t process) const {
   std::ofstream(folder_ + "/cgroup.procs") << process;
-  // A high score makes the kernel choose this process.
-  std::ofstream(fmt::format("/proc/{}/oom_score_adj", process)) << 1000;
+  // A high score makes the kernel choose this process. A guardian that is just starting lowers its own.
+  const auto is_gone = [&] {
+    std::ofstream(fmt::format("/proc/{}/oom_score_adj", process)) << 1000;
+    return !lives(process);
+  };
+  (void)is_gone();
   std::string used = folder_ + "/memory.usage_in_bytes";
   if (!std::filesystem::exists(used)) used = folder_ + "/memory.current";
   std::int64_t bytes = 0;
@@ -55,7 +61,7 @@ void MemoryGroup::run_out(pid_t process) const {
   {
     const Running eater(
         with({"/usr/bin/tail", "/dev/zero"}));  // keeps the last line, which never ends
-    if (!test::wait_until([&] { return !lives(process); }, std::chrono::seconds(20))) {
+    if (!test::wait_until(is_gone, std::chrono::seconds(20))) {
       throw std::runtime_error("the kernel did not end the process that is short of memory");
     }
   }
