@@ -12,7 +12,7 @@
 namespace zq::test {
 namespace {
 
-constexpr ArmSettings kShort{.rate = 200, .lease = 600ms, .orphan = 900ms};
+const ArmSettings kShort{.rate = 200, .lease = 600ms, .orphan = 900ms};
 
 std::string network(Node& node, const std::string& peer) {
   return node.describe({peer}).reply.dump();

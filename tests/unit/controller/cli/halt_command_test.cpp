@@ -43,14 +43,23 @@ class HeldAgent final : public zonequake::Agent::Service {
   }
   grpc::Status Resume(grpc::ServerContext*, const zonequake::ResumeRequest* request,
                       zonequake::ResumeReply* reply) override {
-    why = request->why();
+    const std::lock_guard lock(mutex_);
+    why_ = request->why();
     reply->set_halted("halted by ann at 2026-12-22T10:00:00.000Z: checkout is slow");
     return grpc::Status::OK;
+  }
+  std::string why() {
+    const std::lock_guard lock(mutex_);
+    return why_;
   }
 
   bool answers_last = false;
   std::atomic<bool> saw_others = false;
-  std::string why, left;
+  std::string left;
+
+ private:
+  std::mutex mutex_;
+  std::string why_;
 };
 
 class HaltCommand : public ::testing::Test {
@@ -133,11 +142,11 @@ TEST_F(HaltCommand, IsLiftedForAReasonOnly) {
     const Called refused = call("resume", none);
     EXPECT_EQ(refused.exit_code, kExitBadInput);
     EXPECT_THAT(refused.err, HasSubstr("--reason"));
-    EXPECT_EQ(first_.why, "");
+    EXPECT_EQ(first_.why(), "");
   }
   ASSERT_EQ(::dup2(terminal.get(), STDIN_FILENO), STDIN_FILENO);
   const Called resumed = call("resume", {"--reason", "rolled back"});
-  EXPECT_EQ(first_.why, "rolled back");
+  EXPECT_EQ(first_.why(), "rolled back");
   EXPECT_THAT(resumed.out,
               HasSubstr("a1: takes runs again; it was halted by ann at 2026-12-22T10:00:00.000Z: "
                         "checkout is slow\n"));

@@ -1,0 +1,61 @@
+// What ThreadSanitizer has to be told about Debian's gRPC, which is not instrumented, so that it sees neither its locks
+// nor its atomics. Every program of the preset `tsan` links this: agents and workloads get no environment from a test.
+//
+// A suppression like "race:grpc" would match all that an RPC's handler does, and so hide the races that matter most.
+#include <dlfcn.h>
+#include <grpc/grpc.h>
+#include <sanitizer/tsan_interface.h>
+
+namespace {
+
+template <class Function>
+Function* original(const char* name) {
+  return reinterpret_cast<Function*>(::dlsym(RTLD_NEXT, name));
+}
+
+grpc_event after_its_start(grpc_event event) {
+  if (event.type == GRPC_OP_COMPLETE) __tsan_acquire(event.tag);
+  return event;
+}
+
+}  // namespace
+
+// gRPC promises that what came before the start of a batch comes before its completion, on whichever thread.
+extern "C" grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op* ops, size_t nops,
+                                                 void* tag, void* reserved) {
+  __tsan_release(tag);
+  return original<decltype(grpc_call_start_batch)>(__func__)(call, ops, nops, tag, reserved);
+}
+
+extern "C" grpc_event grpc_completion_queue_next(grpc_completion_queue* cq, gpr_timespec deadline,
+                                                 void* reserved) {
+  return after_its_start(
+      original<decltype(grpc_completion_queue_next)>(__func__)(cq, deadline, reserved));
+}
+
+// The sanitizer calls these two by their names.
+// NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming)
+extern "C" const char* __tsan_default_options() {
+  // Reports go to files, as nobody reads what an agent prints. Some tests start threads in a child of fork().
+  return "log_path='" ZQ_BUILD_DIR
+         "/race' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer";
+}
+
+// What gRPC and the libraries that it calls under its locks copy, compare and free.
+extern "C" const char* __tsan_default_suppressions() {
+  return "called_from_lib:libgrpc.so\n"
+         "called_from_lib:libgrpc++.so\n"
+         "called_from_lib:libgpr.so\n"
+         "called_from_lib:libupb.so\n"
+         "called_from_lib:libssl.so\n"
+         "called_from_lib:libcrypto.so\n"
+         "called_from_lib:libabsl_cord.so\n"
+         "called_from_lib:libabsl_cord_internal.so\n"
+         "called_from_lib:libabsl_graphcycles_internal.so\n"
+         "called_from_lib:libabsl_malloc_internal.so\n"
+         "called_from_lib:libabsl_status.so\n"
+         "called_from_lib:libabsl_strings.so\n"
+         "called_from_lib:libabsl_time.so\n"
+         "called_from_lib:libabsl_time_zone.so\n";
+}
+// NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)
