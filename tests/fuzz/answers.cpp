@@ -1,5 +1,8 @@
 // Answers of systems, as their adapters read them: JSON, XML, four-letter words and what commands
-// print. Each input is the answer to every probe.
+// print. A seed is the answer to every probe of every system. What is made of it ends with two bytes that choose one
+// system, as asking all takes ten times as long.
+#include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "agent/load/launched_tasks.h"
@@ -40,9 +43,19 @@ Cluster cluster_of_all_kinds() {
   return std::move(*cluster);
 }
 
-void answer_all(const std::string& body, int status) {
+constexpr std::uint8_t kChoice = 0xff;  // no text in UTF-8 has it
+
+// Takes the choice of a system off the input's end, if it has one.
+std::optional<std::uint8_t> take_choice(const std::uint8_t* data, std::size_t& size) {
+  if (size < 2 || data[size - 2] != kChoice) return std::nullopt;
+  size -= 2;
+  return data[size + 1];
+}
+
+void answer_all(const std::string& body, int status, std::optional<std::uint8_t> choice) {
   static const Cluster kCluster = cluster_of_all_kinds();
   for (const SystemSpec& system : kCluster.systems) {
+    if (choice && &system != &kCluster.systems[*choice % kCluster.systems.size()]) continue;
     auto adapter = make_adapter(kCluster, system);
     fuzz::require(adapter.has_value(), adapter ? "" : adapter.error().message);
     for (const NodeProbe& probe : (*adapter)->probes()) {
@@ -82,10 +95,23 @@ void tell_tasks(const std::string& body) {
 }  // namespace
 }  // namespace zq
 
+extern "C" std::size_t LLVMFuzzerMutate(std::uint8_t* data, std::size_t size, std::size_t most);
+
+extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t size,
+                                               std::size_t most, unsigned seed) {
+  if (most <= 2) return size;
+  const auto choice = zq::take_choice(data, size).value_or(static_cast<std::uint8_t>(seed));
+  size = LLVMFuzzerMutate(data, std::min(size, most - 2), most - 2);
+  data[size] = zq::kChoice;
+  data[size + 1] = choice;
+  return size + 2;
+}
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const auto choice = zq::take_choice(data, size);
   const std::string body = zq::fuzz::Input(data, size).rest();
-  zq::answer_all(body, 200);
-  zq::answer_all(body, 0);  // of commands
+  zq::answer_all(body, 200, choice);
+  zq::answer_all(body, 0, choice);  // of commands
   zq::tell_tasks(body);
   return 0;
 }
