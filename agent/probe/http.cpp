@@ -31,6 +31,14 @@ ProbeResult closed_result(std::string why) {
   return {.outcome = Observation::REFUSED, .error = std::move(why)};
 }
 
+// RFC 9110, section 5.6.2.
+bool is_token(std::string_view text) {
+  return !text.empty() && std::ranges::all_of(text, [](char letter) {
+    return std::isalnum(static_cast<unsigned char>(letter)) != 0 ||
+           std::string_view("!#$%&'*+-.^_`|~").find(letter) != std::string_view::npos;
+  });
+}
+
 }  // namespace
 
 bool has_header(const zonequake::HttpProbe& request, const char* name) {
@@ -79,6 +87,8 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos patience) {
   easy_.reset(curl_easy_init());
   if (!easy_) return fail(ErrorCode::kInternal, "libcurl has no memory for a request");
   const std::string& method = request_.method();
+  if (!method.empty() && !is_token(method))
+    return fail(ErrorCode::kInput, "'{}' is no method of HTTP", method);
   const bool with_body =
       !request_.body().empty() || method == "POST" || method == "PUT" || method == "PATCH";
   if (with_body && !has_header(request_, "content-type"))
@@ -114,6 +124,8 @@ Status HttpTransfer::pin_host(const PinnedNames& names, Nanos patience) {
 }
 
 Status HttpTransfer::add_header(const std::string& name, const std::string& value) {
+  // A server of lines, like Redis, would take "SET x" for a command.
+  if (!is_token(name)) return fail(ErrorCode::kInput, "'{}' is no name of a header", name);
   // "Name;" is how libcurl is told to send a header without a value.
   const std::string line = value.empty() ? name + ";" : fmt::format("{}: {}", name, value);
   if (line.find_first_of("\r\n") != std::string::npos)

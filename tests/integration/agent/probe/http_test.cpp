@@ -203,6 +203,19 @@ TEST(HttpProbe, NotHttpIsFailed) {
   EXPECT_NE(result.error(), "");
 }
 
+// Redis would obey such a line.
+TEST(HttpProbe, SendsNoCommandAsAHeaderOrMethod) {
+  const Server server = Server::tcp([](int) { ADD_FAILURE() << "something was sent"; });
+  for (const char* words : {"DEL orders", "DEL\torders", "Host:", ""}) {
+    zonequake::Probe probe = http_probe(server.url("/"));
+    (*probe.mutable_http()->mutable_headers())[words] = "x";
+    EXPECT_NE(first_result(probe).error().find("no name of a header"), std::string::npos) << words;
+  }
+  zonequake::Probe probe = http_probe(server.url("/"));
+  probe.mutable_http()->set_method("DEL orders\r\nGET");
+  EXPECT_NE(first_result(probe).error().find("no method"), std::string::npos);
+}
+
 TEST(HttpProbe, BadUrlsAreFailed) {
   for (const char* url :
        {"", "http://", "ftp://127.0.0.1/", "file:///etc/hostname", "http://[::"}) {
