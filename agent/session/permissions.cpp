@@ -1,11 +1,11 @@
 #include "agent/session/permissions.h"
 
+#include <fmt/ranges.h>
 #include <fnmatch.h>
 #include <grpc/grpc_security_constants.h>
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <optional>
 
 #include "agent/base/list.h"
@@ -30,18 +30,35 @@ bool is_exempt(const IpPrefix& address, const std::vector<GateExemption>& exempt
   });
 }
 
-bool has_header(const zonequake::HttpProbe& request, std::string_view name) {
-  return std::ranges::any_of(request.headers(), [&](const auto& header) {
-    return std::ranges::equal(header.first, name, {},
-                              [](unsigned char c) { return std::tolower(c); });
-  });
+// "http://alice:x@host/a?token=x" -> "http://host/a"
+std::string without_secrets(std::string url) {
+  url.resize(std::min(url.find('?'), url.size()));
+  const std::size_t host = url.find("://"), at = url.rfind('@');
+  if (at != std::string::npos && host < at) url.erase(host + 3, at - host - 2);
+  return url;
 }
 
-// Nothing can be changed by it: a body could hold another request.
+// Docker's socket gives away any container's files for a GET. These paths only tell the state of a cluster.
+bool asks_for_state(std::string_view url) {
+  constexpr std::string_view kScheme = "http://";
+  constexpr std::array<std::string_view, 9> kPaths{"/_ping",    "/containers/json", "/health",
+                                                   "/info",     "/metrics",         "/nodes",
+                                                   "/services", "/tasks",           "/version"};
+  url = url.substr(0, url.find_first_of("?#"));
+  const std::size_t path = url.find('/', kScheme.size());
+  return url.starts_with(kScheme) && path != std::string_view::npos &&
+         std::ranges::find(kPaths, url.substr(path)) != kPaths.end();
+}
+
+// Nothing can be changed by it: a body could hold another request, and some servers take the method from a header.
 bool is_reading(const zonequake::HttpProbe& request) {
+  constexpr std::array kHeaders{"content-length", "transfer-encoding", "x-http-method",
+                                "x-http-method-override", "x-method-override"};
   return (request.method().empty() || request.method() == "GET" || request.method() == "HEAD") &&
-         request.body().empty() && !has_header(request, "content-length") &&
-         !has_header(request, "transfer-encoding");
+         request.body().empty() &&
+         std::ranges::none_of(kHeaders,
+                              [&](const char* name) { return has_header(request, name); }) &&
+         (request.unix_socket().empty() || asks_for_state(request.url()));
 }
 
 // What the caller may do only where the node names it; empty = nothing of that kind. Sockets are often as good as root,
@@ -105,15 +122,9 @@ std::string_view deed_of_operators(const zonequake::Probe& probe) {
   if (probe.has_workload()) return "make load";
   if (probe.has_exec()) return "run a program";
   const zonequake::HttpProbe& request = request_of(probe);
-  return request.unix_socket().empty() || is_reading(request) ? "" : "write to a socket";
-}
-
-// "http://alice:x@host/a?token=x" -> "http://host/a"
-std::string without_secrets(std::string url) {
-  url.resize(std::min(url.find('?'), url.size()));
-  const std::size_t host = url.find("://"), at = url.rfind('@');
-  if (at != std::string::npos && host < at) url.erase(host + 3, at - host - 2);
-  return url;
+  return request.unix_socket().empty() || is_reading(request)
+             ? ""
+             : "ask a socket for more than the cluster's state";
 }
 
 // Returns the time in which something is planned to happen to the node, if anything is.
@@ -139,10 +150,15 @@ std::optional<std::pair<MonoTime, MonoTime>> span_of(const Programme& programme,
 std::vector<std::string> deeds_of(const zonequake::ProbeSet& probes) {
   std::vector<std::string> deeds;
   for (const zonequake::Probe& probe : probes.probes()) {
-    if (probe.has_workload()) add_once(deeds, "workload " + probe.id());
+    if (probe.has_workload()) {
+      const auto& words = probe.workload().arguments();  // which hold no secrets
+      add_once(deeds, fmt::format("workload {}", fmt::join(words, " ")));
+    }
     const zonequake::HttpProbe& request = request_of(probe);
-    if (!is_reading(request))
-      add_once(deeds, request.method() + " " + without_secrets(request.url()));
+    if (!is_reading(request)) {
+      const std::string method = request.method().empty() ? "GET" : request.method();
+      add_once(deeds, method + " " + without_secrets(request.url()));
+    }
     if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
     for (const std::string& command : commands_of(probe, Role::kOperator)) add_once(deeds, command);
   }

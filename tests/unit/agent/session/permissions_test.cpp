@@ -84,7 +84,7 @@ TEST(Permissions, LetObserversOnlyLook) {
                        const std::string& body = "", const std::string& header = "") {
     return [=](zonequake::Probe& probe) {
       zonequake::HttpProbe& request = *probe.mutable_http();
-      request.set_url("http://10.0.0.1:8080/v2/apps");
+      request.set_url("http://10.0.0.1:8080/services");
       request.set_method(method);
       request.set_unix_socket(socket);
       request.set_body(body);
@@ -93,7 +93,9 @@ TEST(Permissions, LetObserversOnlyLook) {
   };
   const std::string docker = "/run/docker.sock";
   EXPECT_EQ(used(Role::kObserver, http("GET", "")), "");
-  EXPECT_THAT(used(Role::kObserver, http("DELETE", "")), HasSubstr("http://10.0.0.1:8080/v2/apps"));
+  EXPECT_THAT(used(Role::kObserver, http("DELETE", "")),
+              HasSubstr("http://10.0.0.1:8080/services"));
+  EXPECT_NE(used(Role::kObserver, http("GET", "", "", "X-HTTP-Method-Override")), "");
   EXPECT_THAT(used(Role::kObserver, http("GET", docker)), HasSubstr(docker)) << "it tells secrets";
   EXPECT_EQ(used(Role::kOperator, http("POST", "")), "");
   EXPECT_EQ(used(Role::kOperator, http("GET", docker)), "");
@@ -111,6 +113,7 @@ TEST(Permissions, MakeNoObserverRootByWhatTheNodeNames) {
   const auto request = [&](const std::string& method, bool streams) {
     return [=](zonequake::Probe& probe) {
       auto& http = streams ? *probe.mutable_stream()->mutable_request() : *probe.mutable_http();
+      http.set_url("http://localhost/nodes");
       http.set_method(method);
       http.set_unix_socket(named[1]);
     };
@@ -122,6 +125,22 @@ TEST(Permissions, MakeNoObserverRootByWhatTheNodeNames) {
     EXPECT_EQ(used(Role::kObserver, request("GET", streams), named), "");
     EXPECT_THAT(used(Role::kObserver, request("POST", streams), named),
                 HasSubstr("takes an operator"));
+  }
+}
+
+TEST(Permissions, LetNobodyReadFilesThroughASocketThatIsNotForThat) {
+  const std::string docker = "/run/docker.sock";
+  for (const char* url :
+       {"http://d/containers/db/archive?path=/etc/shadow", "http://d/containers/db/export#/info",
+        "d/containers/db/export#://d/info", "http://d/containers/db/export?/info",
+        "http://d/info/../containers/db/export", "http://d/containers/db/info"}) {
+    const auto get = [&](zonequake::Probe& probe) {
+      probe.mutable_http()->set_url(url);
+      probe.mutable_http()->set_unix_socket(docker);
+    };
+    EXPECT_THAT(used(Role::kOperator, get), HasSubstr(docker)) << url;
+    EXPECT_EQ(used(Role::kOperator, get, {docker}), "") << url;
+    EXPECT_THAT(used(Role::kObserver, get, {docker}), HasSubstr("takes an operator")) << url;
   }
 }
 
