@@ -174,9 +174,7 @@ std::vector<BegunAction> ProcessActor::begin(const std::vector<const PreparedAct
   }
   std::vector<BegunAction> begun;
   const ProcessVerb verb = together.front()->action.verb;
-  for (const PreparedAction* prepared : together) {
-    if (verb != ProcessVerb::kPause) forget_paused(*prepared);
-  }
+  for (const PreparedAction* prepared : together) forget_paused(*prepared);
   if (verb == ProcessVerb::kKill) {
     begun = kill(together);
   } else {
@@ -190,9 +188,12 @@ std::vector<BegunAction> ProcessActor::begin(const std::vector<const PreparedAct
   return begun;
 }
 
-// What is done to it now, or to a group around it, ends the pause.
+// What is done to it now, or to a group around it, ends the pause. Another pause of it takes its place.
 void ProcessActor::forget_paused(const PreparedAction& prepared) {
-  std::erase_if(paused_, [&](const ProcessCgroup& cgroup) {
+  pauses_.forget([&](const ProcessCgroup& cgroup) {
+    if (prepared.action.verb == ProcessVerb::kPause) {
+      return prepared.cgroup && cgroup.name() == prepared.cgroup->name();
+    }
     return is_on_node(prepared.action) ||
            (prepared.cgroup && (cgroup.name() + "/").starts_with(prepared.cgroup->name() + "/"));
   });
@@ -362,7 +363,7 @@ void ProcessActor::finished(const PreparedAction& prepared) {
   const ProcessVerb verb = prepared.action.verb;
   const std::string& unit = prepared.action.unit;
   const auto before = debts_.size();
-  if (verb == ProcessVerb::kPause) paused_.push_back(*prepared.cgroup);
+  if (verb == ProcessVerb::kPause) pauses_.add(*prepared.cgroup);
   if (verb == ProcessVerb::kStart) {
     std::vector<std::string> started{unit};
     for (const auto& [name, told] : dependants_[unit]) started.push_back(name);
@@ -407,13 +408,7 @@ BegunAction ProcessActor::expect_running(const std::string& unit) {
 
 std::vector<std::string> ProcessActor::tend() {
   std::vector<std::string> returned = units_.take_returned();
-  std::erase_if(paused_, [&](const ProcessCgroup& cgroup) {
-    if (cgroup.freeze_requested() && cgroup.populated()) return false;
-    returned.push_back(fmt::format(
-        "cgroup {} did not stay paused: somebody has resumed, ended or restarted what is in it",
-        cgroup.name()));
-    return true;
-  });
+  for (std::string& line : pauses_.take_disturbed()) returned.push_back(std::move(line));
   if (journal_is_old_) {
     if (auto written = write_journal(); !written) spdlog::error("{}", written.error().message);
   }
@@ -423,7 +418,7 @@ std::vector<std::string> ProcessActor::tend() {
 
 std::vector<ProcessResult> ProcessActor::settle_all() {
   units_.release_all();
-  paused_.clear();
+  pauses_ = {};
   std::vector<ProcessResult> undone;
   std::vector<Debt> rest;
   for (const auto& debt : debts_) {

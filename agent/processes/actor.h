@@ -16,6 +16,7 @@
 #include "agent/processes/held_units.h"
 #include "agent/processes/journal.h"
 #include "agent/processes/killing.h"
+#include "agent/processes/pauses.h"
 
 namespace zq {
 
@@ -98,7 +99,7 @@ class ProcessActor {
   HeldUnits units_;
   Guardian guardian_;
   std::vector<Debt> debts_;
-  std::vector<ProcessCgroup> paused_;       // all of it stands still, and has to
+  Pauses pauses_;
   std::map<std::string, bool> ran_before_;  // units, when they were first prepared
   // By unit: services that went down with it, and whether they were told to start again.
   std::map<std::string, std::map<std::string, bool>> dependants_;

@@ -109,8 +109,31 @@ TEST_F(ProcessFaults, APauseThatSomebodyElseEndsIsAViolation) {
   EXPECT_THAT(control_.violations().front(), testing::HasSubstr("did not stay paused"));
 }
 
+TEST_F(ProcessFaults, AThawBetweenTwoLooksIsAViolation) {
+  cgroup_.add(ticker_.process().pid());
+  check(control_.act({on(cgroup_, ProcessVerb::kPause)}, 5s));
+  cgroup_.write("cgroup.freeze", "0");
+  cgroup_.write("cgroup.freeze", "1");
+  ASSERT_TRUE(wait_until([&] { return !control_.violations().empty(); }));
+  EXPECT_THAT(control_.violations().front(), testing::HasSubstr("did not stay paused"));
+}
+
+TEST_F(ProcessFaults, AProcessThatIsMovedOutOfAPauseIsAViolation) {
+  const TestCgroup elsewhere;
+  Ticker stays;
+  cgroup_.add(ticker_.process().pid());
+  cgroup_.add(stays.process().pid());
+  check(control_.act({on(cgroup_, ProcessVerb::kPause)}, 5s));
+  cgroup_.add(ticker_.process().pid(), "below");
+  EXPECT_FALSE(wait_until([&] { return !control_.violations().empty(); }, 500ms));
+  elsewhere.add(ticker_.process().pid());
+  ASSERT_TRUE(wait_until([&] { return !control_.violations().empty(); }));
+  EXPECT_THAT(control_.violations().front(), testing::HasSubstr("did not stay paused"));
+}
+
 TEST_F(ProcessFaults, APauseThatTheRunEndsIsNone) {
   cgroup_.add(ticker_.process().pid());
+  check(control_.act({on(cgroup_, ProcessVerb::kPause)}, 5s));
   check(control_.act({on(cgroup_, ProcessVerb::kPause)}, 5s));
   check(control_.act({on(cgroup_, ProcessVerb::kResume)}, 5s));
   EXPECT_FALSE(wait_until([&] { return !control_.violations().empty(); }, 500ms));
