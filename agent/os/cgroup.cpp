@@ -11,6 +11,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "agent/os/pause_mark.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -232,7 +233,10 @@ bool ProcessCgroup::freeze_requested() const {
 }
 
 Status ProcessCgroup::freeze(bool on) const {
-  return write_control(directory_ + "/cgroup.freeze", on ? "1" : "0");
+  if (on) mark_paused(directory_, true);
+  ZQ_CHECK(write_control(directory_ + "/cgroup.freeze", on ? "1" : "0"));
+  if (!on) mark_paused(directory_, false);
+  return {};
 }
 
 Status ProcessCgroup::kill() const {

@@ -6,6 +6,7 @@
 
 #include "agent/dataplane/gate/removal.h"
 #include "agent/os/cgroup.h"
+#include "agent/os/pause_mark.h"
 #include "agent/processes/journal.h"
 #include "agent/session/serve.h"
 
@@ -44,6 +45,10 @@ Result<std::vector<std::string>> clean_node(const std::string& state_dir) {
     add(std::move(by_journal));
     ZQ_TRY(auto undone, settle_process_journal(state_dir));
     add(std::move(undone));
+  }
+  for (const std::string& name : orphaned_pauses()) {
+    ZQ_TRY(std::string resumed, settle({ProcessDebt::What::kPaused, name, MonoTime{}}));
+    if (!resumed.empty()) removed.push_back(std::move(resumed));
   }
   ZQ_TRY(auto orphans, remove_orphaned_gates());
   add(std::move(orphans));

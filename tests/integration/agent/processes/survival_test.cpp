@@ -112,6 +112,26 @@ TEST_F(ProcessSurvival, AgentAndGuardianKilled) {
   EXPECT_FALSE(std::filesystem::exists(journal()));
 }
 
+TEST_F(ProcessSurvival, AgentGuardianAndJournalGone) {
+  const TestCgroup of_others;
+  of_others.write("cgroup.freeze", "1");
+  const pid_t guards = stop_both();
+  const auto clean = [&](std::size_t node) {
+    return run_agent({"clean", "--state-dir", fleet_[node].state_dir() + "/none", "--netns",
+                      fleet_[node].netns().name()});
+  };
+  EXPECT_EQ(clean(0).code, 0);
+  EXPECT_TRUE(cgroup_.frozen()) << "its agent still lives";
+  ASSERT_EQ(::kill(guards, SIGKILL), 0);
+  fleet_[0].process().signal(SIGKILL);
+  (void)fleet_[0].process().wait();
+  EXPECT_EQ(clean(1).code, 0);
+  EXPECT_TRUE(cgroup_.frozen()) << "it is another node's";
+  EXPECT_THAT(clean(0).output, testing::HasSubstr(cgroup_.name() + " was paused: resumed"));
+  EXPECT_TRUE(ticker_.runs_within(5s));
+  EXPECT_TRUE(of_others.frozen());
+}
+
 TEST_F(ProcessSurvival, GuardianKilledOrStopped) {
   arm();
   pause();

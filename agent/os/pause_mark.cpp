@@ -1,0 +1,61 @@
+#include "agent/os/pause_mark.h"
+
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include <array>
+#include <filesystem>
+
+#include "agent/os/cgroup.h"
+#include "agent/os/file.h"
+#include "agent/os/netns.h"
+
+namespace zq {
+namespace {
+
+constexpr const char* kPausedBy = "user.zonequake.paused_by";  // "NETNS PID"
+
+// Several agents may share a machine's cgroups, as those of a testbed do.
+const std::string& node_in_marks() {
+  static const std::string kNode = fmt::format("{} ", own_netns_number().value_or(0));
+  return kNode;
+}
+
+bool has_orphaned_mark(const std::string& directory) {
+  std::array<char, 64> value{};
+  if (::getxattr(directory.c_str(), kPausedBy, value.data(), value.size() - 1) < 0) return false;
+  const std::string mark = value.data();
+  if (!mark.starts_with(node_in_marks())) return false;
+  // Its number may have gone to another program.
+  const auto name = read_file("/proc/" + mark.substr(node_in_marks().size()) + "/comm");
+  return !name || *name != read_file("/proc/self/comm").value_or("");
+}
+
+}  // namespace
+
+void mark_paused(const std::string& directory, bool paused) {
+  if (!paused) return (void)::removexattr(directory.c_str(), kPausedBy);
+  const std::string mark = node_in_marks() + std::to_string(::getpid());
+  (void)::setxattr(directory.c_str(), kPausedBy, mark.data(), mark.size(), 0);
+}
+
+std::vector<std::string> orphaned_pauses() {
+  std::vector<std::string> names;
+  const auto root = cgroup2_mount();
+  if (!root) return names;
+  // Not by a recursive iterator, which ends at the first cgroup that goes away meanwhile.
+  for (std::vector<std::string> left{*root}; !left.empty();) {
+    const std::string directory = std::move(left.back());
+    left.pop_back();
+    if (directory != *root && has_orphaned_mark(directory))
+      names.push_back(directory.substr(root->size() + 1));
+    std::error_code error, gone;
+    for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
+         entry.increment(error)) {
+      if (entry->is_directory(gone)) left.push_back(entry->path());
+    }
+  }
+  return names;
+}
+
+}  // namespace zq
