@@ -224,9 +224,10 @@ class AgentService final : public zonequake::Agent::Service {
     while (stream->Read(&beat)) {
       // Each time: a controller that is struck off holds the node no longer.
       const auto caller = settings_.permissions->admit(*context, Role::kObserver);
+      const bool is_operator = caller && caller->identity.role >= Role::kOperator;
+      if (!is_operator) end_run_of_former_operator(*context, beat.run());
       if (!caller) return to_status(caller.error());
-      const bool may_hold =
-          caller->identity.role >= Role::kOperator && check_owner(*caller, beat.run().run());
+      const bool may_hold = is_operator && check_owner(*caller, beat.run().run());
       auto reply = session_.beat(beat, mono_now(), may_hold);
       if (!reply) return to_status(reply.error());
       reply->set_sent_mono_ns(to_ns(mono_now()));
@@ -334,6 +335,20 @@ class AgentService final : public zonequake::Agent::Service {
     if (!by || caller.is_local || by->starts_with(caller.identity.name + " at ")) return {};
     return fail(ErrorCode::kRefused, "run {} is not one of {}; 'zonequake halt' ends it", run,
                 caller.identity.name);
+  }
+  // Its faults must not wait for the orphan time, which it has chosen itself.
+  void end_run_of_former_operator(const grpc::ServerContext& context,
+                                  const zonequake::RunRef& run) {
+    const auto shown = Caller::of(context);
+    if (!shown || shown->identity.role < Role::kOperator || !session_.armed_by(run.run()) ||
+        !check_owner(*shown, run.run())) {
+      return;
+    }
+    zonequake::DisarmRequest request;
+    *request.mutable_run() = run;
+    zonequake::DisarmReply reply;
+    audit(context, "disarm, as this node obeys its operator no more", run.run(),
+          answer(session_.disarm(request), &reply));
   }
   Result<Caller> admit(const grpc::ServerContext& context, const std::string& run, Effect effect) {
     ZQ_TRY(Caller caller, settings_.permissions->admit(context, Role::kOperator));

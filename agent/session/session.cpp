@@ -259,7 +259,7 @@ Result<zonequake::BeatReply> Session::beat(const zonequake::Beat& beat, MonoTime
   if (!run_ && !is_over(beat.run())) return reply;
   ZQ_TRY(HeldRun* const run, held_by(beat.run()));
   if (!may_hold)
-    return fail(ErrorCode::kRefused, "run {}: it takes an operator to hold a node", run->name());
+    return fail(ErrorCode::kRefused, "run {}: only its own operator holds a node", run->name());
   run->keeper->beat(received);
   reply.set_lease_held(run->keeper->held());
   for (const auto& violation : run->violations()) reply.add_violations(violation);

@@ -56,7 +56,10 @@ Status Watch::check_findings() {
 Status Watch::check_agents() {
   const auto health = run_.fleet.health();
   const MonoTime now = mono_now();
-  const std::string lapses = format_duration(run_.options.arm.lease);
+  // An agent that is only cut off from us renews its lease until the orphan time is over.
+  const auto& arm = run_.options.arm;
+  const std::string lapses = fmt::format("{}, or {} if it still runs", format_duration(arm.lease),
+                                         format_duration(arm.lease + arm.orphan));
   const Status clocks = check_clocks(health);  // an agent's own words come before ours
   for (std::size_t i = 0; i < health.size(); ++i) {
     const std::string& node = run_.cluster.nodes[i].name;

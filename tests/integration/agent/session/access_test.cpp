@@ -345,6 +345,8 @@ TEST_F(Access, LetsNobodyHoldTheNodeWhoIsStruckOff) {
   configure("[[controller]]\nname = \"carol\"\nrole = \"operator\"\n");
   fleet_[0].process().signal(SIGHUP);
   EXPECT_TRUE(wait_until([&] { return heart.ended().has_value(); }));
+  EXPECT_EQ(fleet_[0].describe().reply.holder(), "") << "at once, not after the orphan time";
+  EXPECT_TRUE(audited("obeys its operator no more"));
 }
 
 TEST_F(Access, TakesAnIdentityThatIsReplaced) {
