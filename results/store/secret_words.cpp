@@ -101,6 +101,12 @@ std::optional<std::size_t> find_secret(Words before, std::string_view word) {
     const std::string_view last = before.back();
     const Words earlier = before.first(before.size() - 1);
     if (last.starts_with('-') && takes_secret(earlier, last)) return unless_reference(0);
+    // "-u admin:x"
+    if (const std::size_t colon = word.find(':');
+        (last == "-u" || last == "--user") && colon != std::string_view::npos &&
+        !is_secret_reference(word) && word.find("://") != colon) {
+      return unless_reference(colon + 1);
+    }
     // "password = x", "password: x"
     if (!last.empty() && is_sign(last.back())) {
       const bool is_apart = last.size() == 1 && !earlier.empty();
@@ -115,6 +121,10 @@ std::optional<std::size_t> find_secret(Words before, std::string_view word) {
   for (std::size_t sign = 0; sign < std::min(url, word.size()); ++sign) {
     if (!is_sign(word[sign]) || !is_secret_name(name_at_end(word.substr(0, sign)))) continue;
     return unless_reference(std::min(word.find_first_not_of(' ', sign + 1), word.size()));
+  }
+  if (const std::size_t colon = word.find(':');
+      word.starts_with("--user=") && colon != std::string_view::npos) {
+    return unless_reference(colon + 1);
   }
   // "-pX" is "-p X".
   if (word.size() > 2 && word[0] == '-' && word[1] != '-' &&

@@ -72,6 +72,8 @@ TEST(Redact, WhatFollowsOptionsOfCommands) {
   const std::vector<std::pair<const char*, const char*>> cases{
       {R"(run = ["ipmi", "-H", "b1", "-U", "admin", "-P", "x", "--password", "y", "--token=z", "off"])",
        R"(run = ["ipmi", "-H", "b1", "-U", "admin", "-P", "[redacted]", "--password", "[redacted]", "--token=[redacted]", "off"])"},
+      {R"(run = ["power", "-u", "admin:x", "--user=admin:y", "-u", "admin:env:PASS", "-u", "bob"])",
+       R"(run = ["power", "-u", "admin:[redacted]", "--user=admin:[redacted]", "-u", "admin:env:PASS", "-u", "bob"])"},
       {"run = [\n  'power', # -P x\n  '--db-password', 'it is x'\n]",
        "run = [\n  'power', # -P x\n  '--db-password', '[redacted]'\n]"},
       {"run = [\"sh\", \"-c\", \"ipmitool -U a -P 'x y' off\"]",
