@@ -189,6 +189,8 @@ void CrashTest::expect_a_good_end(const std::string& what, const std::vector<std
                                   Running& run) {
   const Finished done = run.wait(seconds(120));
   cluster_.recover();
+  // What a dead controller had just asked for may still arrive, and holds a node for the orphan time.
+  std::this_thread::sleep_until(struck_at_ + kOrphan);
   const auto is_as_before = [&] { return cluster_.network() == network_; };
   (void)eventually(kLease + kOrphan + kPatience, is_as_before);
   EXPECT_EQ(cluster_.network(), network_);
