@@ -56,6 +56,8 @@ extern "C" const char* __tsan_default_suppressions() {
          "called_from_lib:libabsl_status.so\n"
          "called_from_lib:libabsl_strings.so\n"
          "called_from_lib:libabsl_time.so\n"
-         "called_from_lib:libabsl_time_zone.so\n";
+         "called_from_lib:libabsl_time_zone.so\n"
+         // Copies the words of an error, which gRPC has made with libstdc++'s strings. It calls nothing of ours.
+         "race:grpc::internal::CallOpClientRecvStatus::FinishOp\n";
 }
 // NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)
