@@ -58,6 +58,8 @@ extern "C" const char* __tsan_default_suppressions() {
          "called_from_lib:libabsl_time.so\n"
          "called_from_lib:libabsl_time_zone.so\n"
          // Copies the words of an error, which gRPC has made with libstdc++'s strings. It calls nothing of ours.
-         "race:grpc::internal::CallOpClientRecvStatus::FinishOp\n";
+         "race:grpc::internal::CallOpClientRecvStatus::FinishOp\n"
+         // gRPC hands this verifier to another thread after it was made; it only writes a name under a mutex.
+         "race:AnyAgent::Verify\n";
 }
 // NOLINTEND(bugprone-reserved-identifier, readability-identifier-naming)
