@@ -1,12 +1,13 @@
 #include "agent/processes/pauses.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <set>
+#include <system_error>
+#include <utility>
 
 namespace zq {
 namespace {
@@ -35,14 +36,16 @@ bool has_lost_one(const ProcessCgroup& cgroup, const std::vector<int>& before) {
 }  // namespace
 
 void Pauses::add(const ProcessCgroup& cgroup) {
-  forget([&](const ProcessCgroup& other) { return other.name() == cgroup.name(); });
   if (!writes_) writes_.reset(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
   const std::string file =
       fmt::format("{}/{}/cgroup.freeze", cgroup2_mount().value_or(""), cgroup.name());
   const int watch = writes_ ? ::inotify_add_watch(writes_.get(), file.c_str(), IN_MODIFY) : -1;
   if (watch < 0) {
-    spdlog::warn("{}; a short thaw would go unnoticed",
-                 fail_errno(errno, "watching " + file).value().message);
+    const std::string why = std::generic_category().message(errno);
+    unwatched_.push_back(
+        fmt::format("nobody can tell whether cgroup {} stays paused: inotify: {}; raise "
+                    "fs.inotify.max_user_instances and max_user_watches on this node",
+                    cgroup.name(), why));
   }
   pauses_.push_back({cgroup, cgroup.processes(), watch});
 }
@@ -61,7 +64,7 @@ void Pauses::forget_if(const std::function<bool(const Pause&)>& which) {
 
 std::vector<std::string> Pauses::take_disturbed() {
   const std::set<int> written = take_written(writes_);
-  std::vector<std::string> disturbed;
+  std::vector<std::string> disturbed = std::exchange(unwatched_, {});
   forget_if([&](const Pause& pause) {
     const ProcessCgroup& cgroup = pause.cgroup;
     if (!written.contains(pause.watch) && cgroup.freeze_requested() && cgroup.populated() &&

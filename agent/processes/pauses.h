@@ -17,7 +17,8 @@ class Pauses {
   void add(const ProcessCgroup& cgroup);
   // Before the run itself does something to them.
   void forget(const std::function<bool(const ProcessCgroup&)>& which);
-  // Pauses that somebody else has ended, for however short a time or for one process only: a sentence each, once.
+  // Pauses that somebody else has ended, for however short a time or for one process only, and pauses that cannot be
+  // watched for that: a sentence each, once.
   std::vector<std::string> take_disturbed();
 
  private:
@@ -30,6 +31,7 @@ class Pauses {
 
   UniqueFd writes_;  // inotify, of the files cgroup.freeze: a thaw may be over before the next look
   std::vector<Pause> pauses_;
+  std::vector<std::string> unwatched_;  // sentences
 };
 
 }  // namespace zq

@@ -1,4 +1,8 @@
 // Process faults on cgroups: what is done, when, and to whom never.
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/syscall.h>
+
 #include <algorithm>
 
 #include "agent/processes/control.h"
@@ -10,6 +14,16 @@ namespace {
 
 ProcessAction on(const TestCgroup& cgroup, ProcessVerb verb, MonoTime at = {}) {
   return {verb, "", cgroup.name(), at};
+}
+
+// For this thread and all that it starts.
+void use_up_inotify_instances() {
+  std::vector<sock_filter> program{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                                   BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_inotify_init1, 0, 1),
+                                   BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EMFILE),
+                                   BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)};
+  const sock_fprog filter{static_cast<unsigned short>(program.size()), program.data()};
+  ASSERT_EQ(::syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &filter), 0);
 }
 
 class ProcessFaults : public testing::Test {
@@ -129,6 +143,20 @@ TEST_F(ProcessFaults, AProcessThatIsMovedOutOfAPauseIsAViolation) {
   elsewhere.add(ticker_.process().pid());
   ASSERT_TRUE(wait_until([&] { return !control_.violations().empty(); }));
   EXPECT_THAT(control_.violations().front(), testing::HasSubstr("did not stay paused"));
+}
+
+// As on a node with many containers.
+TEST_F(ProcessFaults, APauseThatCannotBeWatchedIsAViolation) {
+  cgroup_.add(ticker_.process().pid());
+  std::jthread([&] {
+    use_up_inotify_instances();
+    const TempDir dir;
+    ProcessControl control(dir.path(), kAgent);
+    check(control.act({on(cgroup_, ProcessVerb::kPause)}, 5s));
+    ASSERT_TRUE(wait_until([&] { return !control.violations().empty(); }));
+    EXPECT_THAT(control.violations(),
+                testing::ElementsAre(testing::HasSubstr("raise fs.inotify.max_user_instances")));
+  }).join();
 }
 
 TEST_F(ProcessFaults, APauseThatTheRunEndsIsNone) {
