@@ -88,7 +88,7 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos patience) {
   if (!easy_) return fail(ErrorCode::kInternal, "libcurl has no memory for a request");
   const std::string& method = request_.method();
   if (!method.empty() && !is_token(method))
-    return fail(ErrorCode::kInput, "'{}' is no method of HTTP", method);
+    return fail(ErrorCode::kInput, "'{}' is no method of HTTP; write one word, like GET", method);
   const bool with_body =
       !request_.body().empty() || method == "POST" || method == "PUT" || method == "PATCH";
   if (with_body && !has_header(request_, "content-type"))
@@ -125,7 +125,10 @@ Status HttpTransfer::pin_host(const PinnedNames& names, Nanos patience) {
 
 Status HttpTransfer::add_header(const std::string& name, const std::string& value) {
   // A server of lines, like Redis, would take "SET x" for a command.
-  if (!is_token(name)) return fail(ErrorCode::kInput, "'{}' is no name of a header", name);
+  if (!is_token(name))
+    return fail(
+        ErrorCode::kInput,
+        "'{}' is no name of a header; write it without spaces or a colon, like Content-Type", name);
   // "Name;" is how libcurl is told to send a header without a value.
   const std::string line = value.empty() ? name + ";" : fmt::format("{}: {}", name, value);
   if (line.find_first_of("\r\n") != std::string::npos)
