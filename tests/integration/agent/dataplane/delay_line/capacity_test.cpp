@@ -36,14 +36,16 @@ TEST_P(TimedDelayLineCapacity, StaysExactWhileSixProcessesCompete) {
 
 // The number of packets that it carries depends on the machine: scripts/bench measures that.
 TEST_P(DelayLineCapacity, LosesNoneOfManySmallPacketsUncounted) {
+  // On a new link the kernel looks for neighbours and routers, and joins groups. With the line's mark those packets
+  // go past it, and so cannot be among those that overflow.
+  shell(fmt::format(
+      "ip netns exec {} nft 'table ip6 own {{ chain out {{ type filter hook output priority 0; "
+      "meta l4proto ipv6-icmp meta mark set {}; }}; }}'",
+      nodes.a.name(), ZQ_LINE_MARK));
   nodes.start({line_class(1, delayed(10ms))});
   const SmallPackets got = send_small_packets(nodes.a, from(), nodes.b, to());
   EXPECT_EQ(got.sent, 150'000U);
-  const std::uint64_t counted = got.received + nodes.line->stats().overflowed;
-  EXPECT_GE(counted, got.sent);
-  // On a new link the node's kernel looks for neighbours and routers, and joins groups. That may overflow, too.
-  constexpr std::uint64_t kOfTheKernel = 10;
-  EXPECT_LE(counted, got.sent + kOfTheKernel);
+  EXPECT_EQ(got.received + nodes.line->stats().overflowed, got.sent);
 }
 
 std::string family_name(const ::testing::TestParamInfo<bool>& v6) {
