@@ -36,7 +36,7 @@ bool install() {
   action.sa_handler = on_signal;
   action.sa_flags = SA_RESTART;
   sigemptyset(&action.sa_mask);
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) ::sigaction(signal, &action, nullptr);
+  for (const int signal : {SIGINT, SIGQUIT, SIGTERM, SIGHUP}) ::sigaction(signal, &action, nullptr);
   // A reader of our output that has gone ends no run. Ignoring the signal would be inherited.
   action.sa_handler = [](int) {};
   ::sigaction(SIGPIPE, &action, nullptr);

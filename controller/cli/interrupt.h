@@ -1,4 +1,4 @@
-// Ctrl-C, SIGTERM and the loss of the terminal (SIGHUP) as a stop token.
+// Ctrl-C, Ctrl-\ (SIGQUIT), SIGTERM and the loss of the terminal (SIGHUP) as a stop token.
 #pragma once
 
 #include <stop_token>

@@ -227,6 +227,11 @@ void expect_clean_abort(int signal, const std::string& moment, const std::string
 
 TEST(Cli, CtrlCDuringTheBaseline) { expect_clean_abort(SIGINT, "baseline for", "baseline"); }
 
+// By default it would end the controller on the spot, and nobody would undo a hook.
+TEST(Cli, CtrlBackslashDuringTheBaseline) {
+  expect_clean_abort(SIGQUIT, "baseline for", "baseline");
+}
+
 TEST(Cli, LossOfTheTerminalDuringTheRecovery) {
   expect_clean_abort(SIGHUP, "recovery for", "recovery");
 }
