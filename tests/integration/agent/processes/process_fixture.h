@@ -12,8 +12,12 @@ namespace zq::test {
 // A process that writes a line every 5 ms, so that a test sees whether it runs.
 class Ticker {
  public:
+  // Its command is like no other's: an agent takes one that was killed for back if the same command runs anywhere.
   explicit Ticker(const std::string& prelude = "")
-      : child_({"sh", "-c", prelude + "while :; do echo; sleep 0.005; done"}, path()) {}
+      : child_(
+            {"sh", "-c",
+             fmt::format(": {}; {}while :; do echo; sleep 0.005; done", unique_name("t"), prelude)},
+            path()) {}
 
   [[nodiscard]] Child& process() { return child_; }
   [[nodiscard]] std::uintmax_t ticks() const { return std::filesystem::file_size(path()); }
