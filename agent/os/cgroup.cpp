@@ -225,6 +225,15 @@ bool ProcessCgroup::event(const std::string& key) const {
   return false;
 }
 
+std::optional<Nanos> ProcessCgroup::cpu_time() const {
+  std::ifstream file(directory_ + "/cpu.stat");
+  std::int64_t value = 0;
+  for (std::string name; file >> name >> value;) {
+    if (name == "usage_usec") return std::chrono::microseconds(value);
+  }
+  return std::nullopt;
+}
+
 bool ProcessCgroup::populated() const { return event("populated"); }
 bool ProcessCgroup::frozen() const { return event("frozen"); }
 

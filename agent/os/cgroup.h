@@ -2,11 +2,13 @@
 // /sys/fs/cgroup/unified beside cgroup-1.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/time.h"
 
 namespace zq {
 
@@ -25,6 +27,8 @@ class ProcessCgroup {
   [[nodiscard]] std::vector<int> processes() const;
   // Whether a live process is in it or below.
   [[nodiscard]] bool populated() const;
+  // The processor time that was spent in it and below, to a microsecond. Nothing where that cannot be read.
+  [[nodiscard]] std::optional<Nanos> cpu_time() const;
 
   // SIGKILL to all of them and to what they fork meanwhile; does not wait until they are gone.
   [[nodiscard]] Status kill() const;

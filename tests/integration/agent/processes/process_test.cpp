@@ -145,6 +145,30 @@ TEST_F(ProcessFaults, AProcessThatIsMovedOutOfAPauseIsAViolation) {
   EXPECT_THAT(control_.violations().front(), testing::HasSubstr("did not stay paused"));
 }
 
+// Between two looks, and just before the end.
+TEST_F(ProcessFaults, AProcessThatRanElsewhereAndIsBackIsAViolation) {
+  const TestCgroup elsewhere;
+  Ticker busy("while :; do echo; done; ");
+  cgroup_.add(ticker_.process().pid());
+  cgroup_.add(busy.process().pid());
+  const ProcessCgroup paused = value_of(ProcessCgroup::find(cgroup_.name()));
+  check(paused.freeze(true));
+  ASSERT_TRUE(wait_until([&] { return paused.frozen(); }));
+  Pauses pauses;
+  pauses.add(paused);
+  for (int i = 0; i < 2000; ++i) {  // each signal costs it time, though it does not run
+    busy.process().signal(SIGCHLD);
+    ASSERT_THAT(pauses.take_disturbed(), testing::IsEmpty()) << i;
+  }
+  elsewhere.add(busy.process().pid());
+  const auto ticks = busy.ticks();
+  ASSERT_TRUE(wait_until([&] { return busy.ticks() > ticks + 10'000; }));
+  cgroup_.add(busy.process().pid());
+  pauses.forget([](const ProcessCgroup&) { return true; });
+  EXPECT_THAT(pauses.take_disturbed(),
+              testing::ElementsAre(testing::HasSubstr("did not stay paused")));
+}
+
 // As on a node with many containers.
 TEST_F(ProcessFaults, APauseThatCannotBeWatchedIsAViolation) {
   cgroup_.add(ticker_.process().pid());
