@@ -184,7 +184,7 @@ Status ResultFiles::add(const Store& store, RunId run) {
 
 void ResultFiles::add(const Error& error) {
   // Pipelines publish these files.
-  const Error published{error.code, redact_urls(error.message)};
+  const Error published{error.code, redact_line(error.message)};
   suites_.push_back(junit_suite(published));
   sections_.push_back(render_markdown(published));
 }

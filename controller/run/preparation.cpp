@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <ranges>
 
 #include "controller/plan/plan_json.h"
 #include "controller/plan/shortening.h"
@@ -57,7 +56,7 @@ Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation&
          schedule_processes(run.cluster, plan, run.testbed != nullptr, targets));
   for (ControllerStep& step : schedule.controller) {
     std::vector<std::string> words = step.argv;
-    std::ranges::copy(std::views::values(step.env), std::back_inserter(words));
+    for (const auto& [name, value] : step.env) words.insert(words.end(), {name + "=", value});
     if (Status read = step.secrets.read(words); !read) {
       return tl::unexpected<Error>(std::move(read).error().with_context(
           fmt::format("{} for {}", step.name, run.cluster.nodes[step.node].name)));

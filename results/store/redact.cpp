@@ -47,6 +47,20 @@ std::size_t url_end(std::string_view text) {
   return text.size();
 }
 
+// Behind the user, the host and the port that a URL without its scheme begins with.
+std::size_t authority_end(std::string_view url) {
+  const auto end_from = [&](std::size_t from) {
+    return std::min(url.find_first_of("/?#", from), url.size());
+  };
+  // "user:pa/ss@host" is no URL, but people write it. What follows the colon is no port there.
+  const std::string_view first = url.substr(0, end_from(0));
+  const std::size_t colon = first.find(':'), at = url.substr(0, url.find('?')).find('@');
+  const bool goes_on = colon != std::string_view::npos && at != std::string_view::npos &&
+                       !first.starts_with('[') &&
+                       first.find_first_not_of("0123456789", colon + 1) != std::string_view::npos;
+  return end_from(goes_on ? at : 0);
+}
+
 // Redacts a URL's query: "token=SECRET&x=1".
 std::string redact_query(std::string_view text) {
   std::string out;
@@ -179,14 +193,17 @@ std::string redact_urls(std::string_view text) {
     const std::size_t scheme = text.find("://");
     if (scheme == std::string_view::npos) return out.append(text);
     const std::size_t start = scheme + 3;
+    const bool is_http =
+        text.substr(0, scheme).ends_with("http") || text.substr(0, scheme).ends_with("https");
     out.append(text.substr(0, start));
     text.remove_prefix(start);
     const std::size_t end = url_end(text);
-    const std::size_t host_end = std::min(text.find_first_of("/?#"), end);
+    const std::size_t host_end = authority_end(text.substr(0, end));
     const std::size_t at = text.substr(0, host_end).rfind('@');
     const std::size_t colon = text.substr(0, at).find(':');
-    if (at != std::string_view::npos && colon < at) {
-      out.append(text.substr(0, colon + 1))
+    // A user of HTTP without a password is a token.
+    if (at != std::string_view::npos && (colon < at || is_http)) {
+      out.append(text.substr(0, colon < at ? colon + 1 : 0))
           .append(kRedacted)
           .append(text.substr(at, host_end - at));
     } else {

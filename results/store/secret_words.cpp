@@ -75,16 +75,23 @@ bool is_name_character(char letter) {
 }
 
 bool is_secret_name(std::string_view name) {
-  static constexpr std::array<std::string_view, 15> kSecret{
-      "passwd",     "passphrase",    "pass",       "pwd",        "secret",      "token",
-      "apikey",     "api_key",       "access_key", "secret_key", "private_key", "credentials",
-      "credential", "authorization", "webhook"};  // whoever knows the URL may write there
-  std::string normal(name);
-  std::transform(normal.begin(), normal.end(), normal.begin(), [](unsigned char c) {
-    return c == '-' ? '_' : static_cast<char>(std::tolower(c));
-  });
+  static constexpr std::array<std::string_view, 17>
+      kSecret{"passwd",        "passphrase", "pass",        "pwd",         "pw",
+              "secret",        "token",      "cookie",      "apikey",      "api_key",
+              "access_key",    "secret_key", "private_key", "credentials", "credential",
+              "authorization", "webhook"};  // whoever knows the URL may write there
+  std::string normal;                       // "--authToken" -> "__auth_token"
+  unsigned char before = 0;
+  for (const char each : name) {
+    const auto letter = static_cast<unsigned char>(each);
+    if (std::islower(before) != 0 && std::isupper(letter) != 0) normal += '_';
+    normal += letter == '-' ? '_' : static_cast<char>(std::tolower(letter));
+    before = letter;
+  }
   // Programs' variables have it without a gap.
-  if (normal.ends_with("password") || normal == "sshpass" || normal == "rediscli_auth") return true;
+  if (normal.ends_with("password") || normal.ends_with("pass_word") || normal == "sshpass" ||
+      normal == "rediscli_auth")
+    return true;
   return std::any_of(kSecret.begin(), kSecret.end(), [&](std::string_view secret) {
     return normal.ends_with(secret) &&
            (normal.size() == secret.size() || normal[normal.size() - secret.size() - 1] == '_');

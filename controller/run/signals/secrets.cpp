@@ -9,6 +9,7 @@
 
 #include "agent/base/text.h"
 #include "experiments/format/cluster/secret_reference.h"
+#include "results/store/secret_words.h"
 
 namespace zq {
 namespace {
@@ -50,7 +51,13 @@ Result<std::string> read_secret(const std::string& reference) {
 }
 
 Status Secrets::read(const std::vector<std::string>& words) {
+  std::vector<std::string_view> before;
   for (const std::string& word : words) {
+    // Shorter ones would be found in any text.
+    if (const auto at = find_secret(before, word); at && word.size() - *at >= kTelling) {
+      written_.push_back(word.substr(*at));
+    }
+    before.push_back(word);
     const std::string reference(secret_reference_in(word));
     if (reference.empty() || values_.contains(reference)) continue;
     ZQ_TRY(std::string secret, read_secret(reference));
@@ -71,7 +78,7 @@ std::string Secrets::put_into(const std::string& word) const {
 }
 
 std::string Secrets::take_out_of(std::string text) const {
-  std::vector<std::string_view> secrets;
+  std::vector<std::string_view> secrets(written_.begin(), written_.end());
   for (const auto& [reference, secret] : values_) secrets.push_back(secret);
   // One may be a part of another.
   std::ranges::sort(secrets, std::greater<>(), &std::string_view::size);

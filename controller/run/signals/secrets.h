@@ -17,10 +17,10 @@ Result<std::string> read_small_file(const std::string& path);
 // no such variable or file.
 Result<std::string> read_secret(const std::string& reference);
 
-// The secrets that words of commands refer to, as secret_reference_in() finds them.
+// The secrets that words of a command refer to, as secret_reference_in() finds them, or hold, as find_secret() does.
 class Secrets {
  public:
-  // Errors as of read_secret().
+  // A variable is two words, "NAME=" and its value. Errors as of read_secret().
   Status read(const std::vector<std::string>& words);
 
   // The word as the program gets it.
@@ -30,6 +30,7 @@ class Secrets {
 
  private:
   std::map<std::string, std::string, std::less<>> values_;  // by reference
+  std::vector<std::string> written_;                        // in the words themselves
 };
 
 }  // namespace zq

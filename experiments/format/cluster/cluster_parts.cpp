@@ -283,6 +283,13 @@ void check_placeholders(const TomlString& text, std::string_view key,
     }
     const std::string_view word = value.substr(open + 1, close - open - 1);
     if (contains(known, word)) continue;
+    // Not quoted: it may be JSON, with a password.
+    if (word.find_first_of("\"':=") != std::string_view::npos) {
+      report.add_in(text, open,
+                    "braces in '{}' are for placeholders; put other text that has some into a file",
+                    key);
+      continue;
+    }
     report.add_in(text, open, "unknown placeholder '{{{}}}' in '{}'{}", word, key,
                   nearest_hint(word, known, "known placeholders"));
   }

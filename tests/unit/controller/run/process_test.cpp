@@ -274,6 +274,14 @@ TEST_F(Hooks, GetSecretsByReferenceThatNoRecordHolds) {
               HasSubstr("the environment has no ZQ_HOOK_SECRET; export it"));
 }
 
+TEST(Secrets, ThatStandInTheFileAreTakenOutOfWhatAProgramPrints) {
+  Secrets secrets;
+  ASSERT_TRUE(secrets.read({"power", "--password", "first", "--token=second", "-H", "bmc-1",
+                            "IPMI_PASSWORD=", "third", "PASS=", "on"}));
+  EXPECT_EQ(secrets.take_out_of("first, second and third on bmc-1"),
+            "[redacted], [redacted] and [redacted] on bmc-1");
+}
+
 TEST_F(Hooks, ThatFailAreToldWithoutTheirPasswords) {
   cluster_ = two_nodes();
   const ControllerStep step{.node = 0,

@@ -15,7 +15,10 @@ TEST(Redact, PasswordsInUrls) {
   EXPECT_EQ(redact_urls("http://u:p@h:80/x?y=1 and https://a:b@c"),
             "http://u:[redacted]@h:80/x?y=1 and https://a:[redacted]@c");
   EXPECT_EQ(redact_urls("http://u:p@ss@h/"), "http://u:[redacted]@h/");
-  for (const char* plain : {"http://h:80/x", "http://u@h/", "http://h/a:b@c", "a:b@c", "://", ""}) {
+  EXPECT_EQ(redact_urls("http://u:pa/ss@h/"), "http://u:[redacted]@h/");
+  EXPECT_EQ(redact_urls("https://TOKEN@h/"), "https://[redacted]@h/");
+  for (const char* plain : {"http://h:80/x@y", "http://[::1]/x@y", "postgresql://u@h/",
+                            "http://h/a:b@c", "a:b@c", "://", ""}) {
     EXPECT_EQ(redact_urls(plain), plain);
   }
 }
@@ -103,13 +106,16 @@ TEST(Redact, LinesOfPrograms) {
   const std::vector<std::pair<const char*, const char*>> cases{
       {"+ ipmitool -U admin -P x off", "+ ipmitool -U admin -P [redacted] off"},
       {"Authorization: Bearer x", "Authorization: [redacted] [redacted]"},
+      {"cloud --authToken x --clientSecret=y --pw z",
+       "cloud --authToken [redacted] --clientSecret=[redacted] --pw [redacted]"},
+      {"Cookie: session=x", "Cookie: [redacted]"},
       {"password: x", "password: [redacted]"},
       {"{\"password\": \"x y\"}", "{\"password\": [redacted]"},
       {"asked http://h/?a=1&token=x&b=2 twice", "asked http://h/?a=1&token=[redacted]&b=2 twice"},
   };
   for (const auto& [text, expected] : cases) EXPECT_EQ(redact_line(text), expected);
-  EXPECT_EQ(redact_command({"power", "--password", "x y", "PW=a b", "on"}),
-            "power --password [redacted] PW=a b on");
+  EXPECT_EQ(redact_command({"power", "--password", "x y", "PATH=a b", "on"}),
+            "power --password [redacted] PATH=a b on");
 }
 
 // A random secret wherever a credential can stand in a file: none of it is left, and the file is still TOML.
