@@ -41,7 +41,10 @@ bool is_same_work(const zonequake::Probe& old, const zonequake::Probe& wanted) {
   return MessageDifferencer::Equals(reading, wanted);
 }
 
-// What is no address says nothing: the name's probes find none and say so.
+Nanos or_default(std::uint32_t ms) { return std::chrono::milliseconds(ms == 0 ? 1000 : ms); }
+
+}  // namespace
+
 PinnedNames names_of(const zonequake::ProbeSet& set) {
   PinnedNames names;
   for (const zonequake::HostName& name : set.names()) {
@@ -52,10 +55,6 @@ PinnedNames names_of(const zonequake::ProbeSet& set) {
   }
   return names;
 }
-
-Nanos or_default(std::uint32_t ms) { return std::chrono::milliseconds(ms == 0 ? 1000 : ms); }
-
-}  // namespace
 
 class ProbeEngine::Impl {
  public:

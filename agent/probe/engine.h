@@ -19,6 +19,9 @@ enum class ProbeNews {
   kAlive,   // a stream lives; only the probe's id and the time are set
 };
 
+// The addresses that the set's names stand for. What is no address says nothing: the name's probes find none and say so.
+[[nodiscard]] PinnedNames names_of(const zonequake::ProbeSet& set);
+
 class ProbeEngine {
  public:
   // Returns whether the news was taken. Only an event that was not has consequences: its stream is

@@ -47,6 +47,25 @@ bool has_header(const zonequake::HttpProbe& request, const char* name) {
   });
 }
 
+RequestTarget target_of(const zonequake::HttpProbe& request) {
+  const std::unique_ptr<CURLU, FreedBy<curl_url_cleanup>> url(curl_url());
+  if (!url || curl_url_set(url.get(), CURLUPART_URL, request.url().c_str(),
+                           CURLU_GUESS_SCHEME | CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK) {
+    return {};
+  }
+  const auto part = [&](CURLUPart which) {
+    char* text = nullptr;
+    (void)curl_url_get(url.get(), which, &text, 0);
+    const std::unique_ptr<char, FreedBy<curl_free>> owned(text);
+    return std::string(text == nullptr ? "" : text);
+  };
+  const std::string host = part(CURLUPART_HOST), port = part(CURLUPART_PORT);
+  return {.server = fmt::format("{}://{}{}{}", part(CURLUPART_SCHEME), host,
+                                port.empty() ? "" : ":", port),
+          .host = host.starts_with('[') ? host.substr(1, host.size() - 2) : host,
+          .path = part(CURLUPART_PATH)};
+}
+
 HttpTransfer::~HttpTransfer() {
   if (multi_ != nullptr) curl_multi_remove_handle(multi_, easy_.get());
 }

@@ -32,6 +32,15 @@ using ConnectRule = std::function<std::string(const IpAddress&)>;
 // `name` in any case of letters.
 [[nodiscard]] bool has_header(const zonequake::HttpProbe& request, const char* name);
 
+// A URL as libcurl takes it for a request, which is not always as it looks.
+struct RequestTarget {
+  std::string server;  // "http://db.example:8080", without a user
+  std::string host;    // an IPv6 address is without brackets
+  std::string path;    // "/health", without a query
+};
+// All is empty for what is no URL.
+[[nodiscard]] RequestTarget target_of(const zonequake::HttpProbe& request);
+
 // A request under way. Destroying it gives it up.
 class HttpTransfer : public Attempt {
  public:

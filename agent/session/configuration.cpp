@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <filesystem>
 
 #include "agent/base/list.h"
 #include "experiments/format/toml/hint.h"
@@ -39,13 +40,17 @@ NodeLimits read_limits(TomlTable& table) {
   return limits;
 }
 
-std::optional<Identity> read_controller(TomlTable& table) {
+std::optional<Identity> read_controller(TomlTable& table, const std::vector<Identity>& earlier) {
   const auto name = table.required_string("name", "who its certificate names, like \"alice\"");
   const auto role = table.required_string("role", "\"observer\" or \"operator\"");
   table.finish();
   if (!name || !role) return std::nullopt;
   if (const Status valid = check_identity_name(name->value); !valid) {
     table.report().add_in(*name, 0, "{}", valid.error().message);
+  }
+  if (std::ranges::find(earlier, name->value, &Identity::name) != earlier.end()) {
+    table.report().add_in(*name, 0, "{} is named twice; keep the entry with the right role",
+                          name->value);
   }
   const auto known = find_role(role->value);
   if (known && *known != Role::kAgent) return Identity{*known, name->value};
@@ -55,6 +60,24 @@ std::optional<Identity> read_controller(TomlTable& table) {
   return std::nullopt;
 }
 
+// `access`: S_IWOTH, S_IROTH or both. Root's group counts as root.
+bool is_closed(const struct stat& file, mode_t access) {
+  const mode_t of_others = file.st_gid == 0 ? access : access | access << 3;
+  return (file.st_uid == 0 || file.st_uid == ::geteuid()) && (file.st_mode & of_others) == 0;
+}
+
+// Whoever can write to a folder can put another file in this one's place, unless the folder is sticky.
+Status check_folder_of(const std::string& path) {
+  const std::string folder = std::filesystem::absolute(path).parent_path();
+  struct stat found {};
+  if (::stat(folder.c_str(), &found) != 0) return fail_errno(errno, folder);
+  if (is_closed(found, (found.st_mode & S_ISVTX) != 0 ? 0 : S_IWOTH)) return {};
+  return fail(
+      ErrorCode::kInput,
+      "{0}: users other than root can replace it; mend that with: chown root: {1} && chmod go-w {1}",
+      path, folder);
+}
+
 }  // namespace
 
 Status check_guarded(const std::string& path, Content content) {
@@ -62,10 +85,7 @@ Status check_guarded(const std::string& path, Content content) {
   if (::stat(path.c_str(), &file) != 0) return fail_errno(errno, path);
   if (!S_ISREG(file.st_mode)) return {};  // like /dev/null
   const bool is_secret = content == Content::kSecret;
-  mode_t open_to_others = S_IWOTH | (is_secret ? S_IROTH : 0U);
-  if (file.st_gid != 0) open_to_others |= S_IWGRP | (is_secret ? S_IRGRP : 0U);
-  const bool is_own = file.st_uid == 0 || file.st_uid == ::geteuid();
-  if (is_own && (file.st_mode & open_to_others) == 0) return {};
+  if (is_closed(file, is_secret ? S_IWOTH | S_IROTH : S_IWOTH)) return check_folder_of(path);
   return fail(ErrorCode::kInput,
               "{0}: users other than root can {1}; mend it with: chown root: {0} && chmod {2} {0}",
               path, is_secret ? "read or change this key" : "change what the node allows",
@@ -92,7 +112,7 @@ Result<Configuration> read_configuration(const std::string& path) {
                "'controller' names nobody; leave it out where all who have a certificate may come");
   }
   for (TomlTable& table : root.tables("controller")) {
-    if (auto controller = read_controller(table)) {
+    if (auto controller = read_controller(table, configuration.limits.controllers)) {
       configuration.limits.controllers.push_back(std::move(*controller));
     }
   }

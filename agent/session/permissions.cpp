@@ -10,6 +10,7 @@
 
 #include "agent/base/list.h"
 #include "agent/probe/cloud_secrets.h"
+#include "agent/probe/engine.h"
 
 namespace zq {
 namespace {
@@ -30,35 +31,26 @@ bool is_exempt(const IpPrefix& address, const std::vector<GateExemption>& exempt
   });
 }
 
-// "http://alice:x@host/a?token=x" -> "http://host/a"
-std::string without_secrets(std::string url) {
-  url.resize(std::min(url.find('?'), url.size()));
-  const std::size_t host = url.find("://"), at = url.rfind('@');
-  if (at != std::string::npos && host < at) url.erase(host + 3, at - host - 2);
-  return url;
-}
-
 // Docker's socket gives away any container's files for a GET. These paths only tell the state of a cluster.
-bool asks_for_state(std::string_view url) {
-  constexpr std::string_view kScheme = "http://";
+bool asks_for_state(const zonequake::HttpProbe& request) {
   constexpr std::array<std::string_view, 9> kPaths{"/_ping",    "/containers/json", "/health",
                                                    "/info",     "/metrics",         "/nodes",
                                                    "/services", "/tasks",           "/version"};
-  url = url.substr(0, url.find_first_of("?#"));
-  const std::size_t path = url.find('/', kScheme.size());
-  return url.starts_with(kScheme) && path != std::string_view::npos &&
-         std::ranges::find(kPaths, url.substr(path)) != kPaths.end();
+  return std::ranges::find(kPaths, target_of(request).path) != kPaths.end();
 }
 
-// Nothing can be changed by it: a body could hold another request, and some servers take the method from a header.
-bool is_reading(const zonequake::HttpProbe& request) {
+// By these a body could hold another request, and some servers take the method from a header.
+bool has_misleading_header(const zonequake::HttpProbe& request) {
   constexpr std::array kHeaders{"content-length", "transfer-encoding", "x-http-method",
                                 "x-http-method-override", "x-method-override"};
+  return std::ranges::any_of(kHeaders, [&](const char* name) { return has_header(request, name); });
+}
+
+// Nothing can be changed by it.
+bool is_reading(const zonequake::HttpProbe& request) {
   return (request.method().empty() || request.method() == "GET" || request.method() == "HEAD") &&
-         request.body().empty() &&
-         std::ranges::none_of(kHeaders,
-                              [&](const char* name) { return has_header(request, name); }) &&
-         (request.unix_socket().empty() || asks_for_state(request.url()));
+         request.body().empty() && !has_misleading_header(request) &&
+         (request.unix_socket().empty() || asks_for_state(request));
 }
 
 // What the caller may do only where the node names it; empty = nothing of that kind. Sockets are often as good as root,
@@ -122,9 +114,32 @@ std::string_view deed_of_operators(const zonequake::Probe& probe) {
   if (probe.has_workload()) return "make load";
   if (probe.has_exec()) return "run a program";
   const zonequake::HttpProbe& request = request_of(probe);
-  return request.unix_socket().empty() || is_reading(request)
+  if (is_reading(request)) return "";
+  if (!request.unix_socket().empty()) return "ask a socket for more than the cluster's state";
+  if (has_misleading_header(request)) return "set a request's length or method by a header";
+  // The caller says what a name stands for.
+  return IpAddress::parse(target_of(request).host)
              ? ""
-             : "ask a socket for more than the cluster's state";
+             : "send more than GET and HEAD to a name; write the host's address in the URL";
+}
+
+// "POST http://db.example/put at 10.0.0.1"
+std::string deed_of(const zonequake::HttpProbe& request, const PinnedNames& names) {
+  const RequestTarget target = target_of(request);
+  std::string deed = fmt::format("{} {}{}", request.method().empty() ? "GET" : request.method(),
+                                 target.server, target.path);
+  if (!request.unix_socket().empty() || IpAddress::parse(target.host)) return deed;
+  for (const IpAddress& address : names.addresses_of(target.host))
+    deed += " at " + address.to_string();
+  return deed;
+}
+
+// The caller's role on a node with these limits; none where it does not name the caller.
+std::optional<Role> role_of(const Identity& caller, const NodeLimits& limits) {
+  if (limits.controllers.empty()) return caller.role;
+  const auto listed = std::ranges::find(limits.controllers, caller.name, &Identity::name);
+  if (listed == limits.controllers.end()) return std::nullopt;
+  return std::min(caller.role, listed->role);
 }
 
 // Returns the time in which something is planned to happen to the node, if anything is.
@@ -149,16 +164,14 @@ std::optional<std::pair<MonoTime, MonoTime>> span_of(const Programme& programme,
 
 std::vector<std::string> deeds_of(const zonequake::ProbeSet& probes) {
   std::vector<std::string> deeds;
+  const PinnedNames names = names_of(probes);
   for (const zonequake::Probe& probe : probes.probes()) {
     if (probe.has_workload()) {
       const auto& words = probe.workload().arguments();  // which hold no secrets
       add_once(deeds, fmt::format("workload {}", fmt::join(words, " ")));
     }
     const zonequake::HttpProbe& request = request_of(probe);
-    if (!is_reading(request)) {
-      const std::string method = request.method().empty() ? "GET" : request.method();
-      add_once(deeds, method + " " + without_secrets(request.url()));
-    }
+    if (!is_reading(request)) add_once(deeds, deed_of(request, names));
     if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
     for (const std::string& command : commands_of(probe, Role::kOperator)) add_once(deeds, command);
   }
@@ -168,6 +181,8 @@ std::vector<std::string> deeds_of(const zonequake::ProbeSet& probes) {
 std::string Caller::to_string() const {
   return is_local ? identity.name : fmt::format("{} at {}", identity.name, address);
 }
+
+std::string Caller::name_in(const std::string& text) { return text.substr(0, text.find(" at ")); }
 
 void Permissions::replace(NodeLimits limits) {
   const std::lock_guard lock(mutex_);
@@ -199,22 +214,22 @@ Result<Caller> Caller::of(const grpc::ServerContextBase& context) {
 Result<Caller> Permissions::admit(const grpc::ServerContextBase& context, Role least) const {
   ZQ_TRY(Caller caller, Caller::of(context));
   if (caller.is_local) return caller;
-  const auto limits = this->limits();
-  if (!limits->controllers.empty()) {
-    const auto listed =
-        std::ranges::find(limits->controllers, caller.identity.name, &Identity::name);
-    if (listed == limits->controllers.end()) {
-      return fail(
-          ErrorCode::kRefused,
-          "{} is none of the controllers that this node obeys: see [[controller]] in its {}",
-          caller.identity.name, kConfigurationPath);
-    }
-    caller.identity.role = std::min(caller.identity.role, listed->role);
+  const auto role = role_of(caller.identity, *limits());
+  if (!role) {
+    return fail(ErrorCode::kRefused,
+                "{} is none of the controllers that this node obeys: see [[controller]] in its {}",
+                caller.identity.name, kConfigurationPath);
   }
+  caller.identity.role = *role;
   if (caller.identity.role >= least) return caller;
   return fail(ErrorCode::kRefused, "{} may not do this here: it takes an {}, and {} is an {}",
               caller.identity.name, zq::to_string(least), caller.identity.name,
               zq::to_string(caller.identity.role));
+}
+
+bool Permissions::lets_hold(const std::string& by) const {
+  return by.empty() ||
+         role_of({Role::kOperator, Caller::name_in(by)}, *limits()) == Role::kOperator;
 }
 
 Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probes) const {
@@ -222,7 +237,7 @@ Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probe
   const auto limits = this->limits();
   for (const zonequake::Probe& probe : probes.probes()) {
     if (const std::string_view deed = deed_of_operators(probe);
-        !deed.empty() && caller.identity.role < Role::kOperator) {
+        !deed.empty() && !caller.is_operator()) {
       return fail(ErrorCode::kRefused, "{} is an observer, and it takes an operator to {}",
                   caller.identity.name, deed);
     }
@@ -236,9 +251,10 @@ Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probe
 
 ConnectRule Permissions::connect_rule(const Caller& caller) const {
   if (caller.is_local) return {};
-  const bool looks = caller.identity.role < Role::kOperator;
-  return [limits = limits(), looks](const IpAddress& address) -> std::string {
+  const bool looks = !caller.is_operator();
+  return [this, looks](const IpAddress& address) -> std::string {
     if (!may_tell_cloud_secrets(address) && !(looks && address.means_this_machine())) return {};
+    const auto limits = this->limits();
     if (std::ranges::find(limits->commands, address.to_string()) != limits->commands.end()) {
       return {};
     }

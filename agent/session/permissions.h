@@ -27,7 +27,9 @@ struct Caller {
 
   // As its certificate has it, whatever the node thinks of that.
   static Result<Caller> of(const grpc::ServerContextBase& context);
+  [[nodiscard]] bool is_operator() const { return identity.role >= Role::kOperator; }
   [[nodiscard]] std::string to_string() const;  // "alice at ipv4:10.0.0.9:4711"
+  [[nodiscard]] static std::string name_in(const std::string& text);  // "alice", in that
 };
 
 // What the probes do beyond reading from the network, for the audit log: "redis-cli", "POST http://10.0.0.1/". No
@@ -44,9 +46,13 @@ class Permissions {
   // The caller, if its role is at least this one.
   Result<Caller> admit(const grpc::ServerContextBase& context, Role least) const;
 
+  // Whether who has armed a run still is an operator. `by`: as Caller::to_string() has it; empty = root of the node.
+  [[nodiscard]] bool lets_hold(const std::string& by) const;
+
   Status check(const Caller& caller, const zonequake::ProbeSet& probes) const;
   // For the connections of that caller's probes. Link-local addresses tell the secrets of the machine (its cloud's
-  // credentials, at 169.254.169.254), and some services trust whoever comes from the machine itself.
+  // credentials, at 169.254.169.254), and some services trust whoever comes from the machine itself. The rule
+  // follows replace(), and must not outlive this.
   [[nodiscard]] ConnectRule connect_rule(const Caller& caller) const;
   Status check(const ArmOrder& order) const;
   // `power_is_lost`: the node dies with all that it runs, whatever the actions name.
@@ -58,10 +64,10 @@ class Permissions {
   Status check_alone(const Programme& programme, MonoTime until) const;
   // How long the node may be under a fault, whatever was planned.
   [[nodiscard]] std::optional<Nanos> longest_fault() const;
-
- private:
+  // Another object after each replace().
   [[nodiscard]] std::shared_ptr<const NodeLimits> limits() const;
 
+ private:
   mutable std::mutex mutex_;
   std::shared_ptr<const NodeLimits> limits_;
 };

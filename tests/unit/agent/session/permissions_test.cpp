@@ -133,7 +133,7 @@ TEST(Permissions, LetNobodyReadFilesThroughASocketThatIsNotForThat) {
   for (const char* url :
        {"http://d/containers/db/archive?path=/etc/shadow", "http://d/containers/db/export#/info",
         "d/containers/db/export#://d/info", "http://d/containers/db/export?/info",
-        "http://d/info/../containers/db/export", "http://d/containers/db/info"}) {
+        "http://d/info/../containers/db/export", "http://d/containers/db/info", "http:///info"}) {
     const auto get = [&](zonequake::Probe& probe) {
       probe.mutable_http()->set_url(url);
       probe.mutable_http()->set_unix_socket(docker);
@@ -153,6 +153,38 @@ TEST(Permissions, TellTheDeedsOfProbesWithoutTheirSecrets) {
   zonequake::ExecProbe& program = *set.add_probes()->mutable_exec();
   for (const char* word : {"redis-cli", "-a", "hunter4"}) program.add_argv(word);
   EXPECT_THAT(deeds_of(set), testing::ElementsAre("POST http://10.0.0.1/v3/kv/put", "redis-cli"));
+}
+
+TEST(Permissions, TellWhereARequestReallyGoes) {
+  zonequake::ProbeSet set;
+  for (const char* url : {"http://10.0.0.1:2379/delete#@status.example/health",
+                          "http://[fd66::1]/health/../delete?@x", "http://Status.example/delete"}) {
+    zonequake::HttpProbe& post = *set.add_probes()->mutable_http();
+    post.set_method("POST");
+    post.set_url(url);
+  }
+  set.add_names()->set_name("status.example");
+  set.mutable_names(0)->add_addresses("10.0.0.2");
+  EXPECT_THAT(deeds_of(set), testing::ElementsAre("POST http://10.0.0.1:2379/delete",
+                                                  "POST http://[fd66::1]/delete",
+                                                  "POST http://Status.example/delete at 10.0.0.2"));
+}
+
+// The caller says what a name stands for.
+TEST(Permissions, LetObserversWriteToListedAddressesAndToNoName) {
+  const auto post_to_listed = [](const std::string& url, const char* header = "Accept") {
+    const auto post = [&](zonequake::Probe& probe) {
+      probe.mutable_http()->set_method("POST");
+      probe.mutable_http()->set_url(url);
+      (*probe.mutable_http()->mutable_headers())[header] = "0";
+    };
+    return used(Role::kObserver, post, {url});
+  };
+  EXPECT_EQ(post_to_listed("http://10.0.0.1:2379/v3/maintenance/status"), "");
+  EXPECT_THAT(post_to_listed("http://10.0.0.1/status", "Content-Length"), HasSubstr("by a header"))
+      << "the body would be a request of its own";
+  EXPECT_THAT(post_to_listed("http://etcd.example:2379/v3/maintenance/status"),
+              HasSubstr("write the host's address"));
 }
 
 TEST(Permissions, TakeWordsThatOnlyAsk) {
@@ -232,6 +264,18 @@ TEST(Permissions, AreNotReadFromWhatOthersCanChange) {
   EXPECT_THAT(refusal_of(0646), HasSubstr("chmod 644 " + path));
   EXPECT_THAT(refusal_of(0644), HasSubstr("unknown key '\uFFFD[2J'"));
   EXPECT_THAT(refusal(check_guarded(path, Content::kSecret)), HasSubstr("chmod 600"));
+  EXPECT_EQ(::chmod(dir.path().c_str(), 0777), 0);
+  EXPECT_THAT(refusal_of(0644), HasSubstr("chmod go-w " + dir.path()));
+  EXPECT_EQ(::chmod(dir.path().c_str(), 01777), 0);
+  EXPECT_THAT(refusal_of(0644), HasSubstr("unknown key"));
+}
+
+TEST(Permissions, AreNotReadWhereSomebodyHasTwoRoles) {
+  const test::TempDir dir;
+  const std::string path = dir.path() + "/agent.toml";
+  std::ofstream(path)
+      << R"(controller = [{name = "al", role = "operator"}, {name = "al", role = "observer"}])";
+  EXPECT_THAT(test::error_of(read_configuration(path)), HasSubstr("al is named twice"));
 }
 
 // A template whose variable nobody has set must not allow everything.
