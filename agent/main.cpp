@@ -19,6 +19,7 @@
 #include "agent/session/clean.h"
 #include "agent/session/configuration.h"
 #include "agent/session/describe.h"
+#include "agent/session/listener.h"
 #include "agent/session/serve.h"
 #include "agent/session/wan.h"
 
@@ -69,9 +70,14 @@ std::string configuration_path(const std::string& given) {
 
 Status run_clean(const std::string& state_dir, const std::string& netns) {
   ZQ_CHECK(enter_netns(netns));
-  ZQ_TRY(const auto removed, clean_node(state_dir));
-  for (const auto& line : removed) fmt::print("{}\n", line);
-  return {};
+  const Cleaned cleaned = clean_node(state_dir);
+  for (const auto& line : cleaned.lines) fmt::print("{}\n", line);
+  return cleaned.status;
+}
+
+Status run_check(const std::string& path) {
+  ZQ_TRY(const Configuration configuration, read_configuration(path));
+  return Listener::check(configuration.listen, configuration.identity);
 }
 
 Status run_describe(const std::vector<std::string>& texts, const std::string& netns,
@@ -200,7 +206,7 @@ int run(int argc, char** argv) {
       ->check(CLI::ExistingFile);
   check->callback([&] {
     if (const std::string path = configuration_path(configured_by); !path.empty()) {
-      exit_code = finish(read_configuration(path).map([](const auto&) {}));
+      exit_code = finish(run_check(path));
     }
   });
 

@@ -13,7 +13,8 @@
 namespace zq {
 namespace {
 
-constexpr const char* kPausedBy = "user.zonequake.paused_by";  // "NETNS PID"
+// "NETNS PID PROGRAM". An attribute of the kind "user" could be set and taken off by whom a cgroup is delegated to.
+constexpr const char* kPausedBy = "trusted.zonequake.paused_by";
 
 // Several agents may share a machine's cgroups, as those of a testbed do.
 const std::string& node_in_marks() {
@@ -21,21 +22,25 @@ const std::string& node_in_marks() {
   return kNode;
 }
 
+// The number alone may have gone to another program.
+std::string mark_of(const std::string& process) {
+  return node_in_marks() + process + " " + read_file("/proc/" + process + "/comm").value_or("");
+}
+
 bool has_orphaned_mark(const std::string& directory) {
   std::array<char, 64> value{};
   if (::getxattr(directory.c_str(), kPausedBy, value.data(), value.size() - 1) < 0) return false;
   const std::string mark = value.data();
   if (!mark.starts_with(node_in_marks())) return false;
-  // Its number may have gone to another program.
-  const auto name = read_file("/proc/" + mark.substr(node_in_marks().size()) + "/comm");
-  return !name || *name != read_file("/proc/self/comm").value_or("");
+  const std::string process = mark.substr(node_in_marks().size());
+  return mark != mark_of(process.substr(0, process.find(' ')));
 }
 
 }  // namespace
 
 void mark_paused(const std::string& directory, bool paused) {
   if (!paused) return (void)::removexattr(directory.c_str(), kPausedBy);
-  const std::string mark = node_in_marks() + std::to_string(::getpid());
+  const std::string mark = mark_of(std::to_string(::getpid()));
   (void)::setxattr(directory.c_str(), kPausedBy, mark.data(), mark.size(), 0);
 }
 

@@ -33,27 +33,43 @@ std::vector<std::string> remove_empty_cgroups() {
 
 }  // namespace
 
-Result<std::vector<std::string>> clean_node(const std::string& state_dir) {
-  std::vector<std::string> removed;
-  const auto add = [&](std::vector<std::string> lines) {
-    removed.insert(removed.end(), lines.begin(), lines.end());
-  };
-  UniqueFd lock;
+void Cleaned::add(Result<std::vector<std::string>> step) {
+  if (step) {
+    lines.insert(lines.end(), step->begin(), step->end());
+  } else if (status) {
+    status = tl::unexpected(std::move(step).error());
+  }
+}
+
+Cleaned put_processes_back(const std::string& state_dir) {
+  Cleaned cleaned;
   if (std::error_code error; fs::exists(state_dir, error)) {
-    ZQ_TRY(lock, lock_state_dir(state_dir));
-    ZQ_TRY(auto by_journal, clean_leftovers(state_dir));
-    add(std::move(by_journal));
-    ZQ_TRY(auto undone, settle_process_journal(state_dir));
-    add(std::move(undone));
+    cleaned.add(settle_process_journal(state_dir));
   }
   for (const std::string& name : orphaned_pauses()) {
-    ZQ_TRY(std::string resumed, settle({ProcessDebt::What::kPaused, name, MonoTime{}}));
-    if (!resumed.empty()) removed.push_back(std::move(resumed));
+    cleaned.add(settle({ProcessDebt::What::kPaused, name, MonoTime{}}).map([](std::string line) {
+      return std::vector{std::move(line)};
+    }));
   }
-  ZQ_TRY(auto orphans, remove_orphaned_gates());
-  add(std::move(orphans));
-  add(remove_empty_cgroups());
-  return removed;
+  std::erase(cleaned.lines, "");
+  return cleaned;
+}
+
+Cleaned clean_node(const std::string& state_dir) {
+  UniqueFd lock;
+  if (std::error_code error; fs::exists(state_dir, error)) {
+    auto locked = lock_state_dir(state_dir);
+    if (!locked) return {{}, tl::unexpected(std::move(locked).error())};
+    lock = std::move(*locked);
+  }
+  // The network first: processes may need it to start.
+  auto by_journal = lock ? clean_leftovers(state_dir) : std::vector<std::string>{};
+  auto orphans = remove_orphaned_gates();
+  Cleaned cleaned = put_processes_back(state_dir);
+  cleaned.add(std::move(by_journal));
+  cleaned.add(std::move(orphans));
+  cleaned.add(remove_empty_cgroups());
+  return cleaned;
 }
 
 }  // namespace zq

@@ -8,9 +8,20 @@
 
 namespace zq {
 
-// By the journals in `state_dir`, which may be missing or gone, and by the names of what no living agent holds. In the
-// calling thread's network namespace. Returns what was removed or put back, a line each. kRefused when an agent runs
-// with that directory.
-Result<std::vector<std::string>> clean_node(const std::string& state_dir);
+// What cannot be done keeps nothing else from being done.
+struct Cleaned {
+  std::vector<std::string> lines;  // what was removed or put back
+  Status status;                   // the first failure
+
+  void add(Result<std::vector<std::string>> step);
+};
+
+// Both work in the calling thread's network namespace, by the journals in `state_dir` and by the names and marks of what
+// no living agent holds.
+
+// Resumes and starts processes. The caller has locked the directory, or there is none.
+[[nodiscard]] Cleaned put_processes_back(const std::string& state_dir);
+// That, and all else. The directory may be missing or gone. kRefused when an agent runs with it.
+[[nodiscard]] Cleaned clean_node(const std::string& state_dir);
 
 }  // namespace zq

@@ -42,7 +42,7 @@ Status check_tcp(const std::string& address) {
   return {};
 }
 
-Result<std::shared_ptr<grpc::ServerCredentials>> credentials_of(const std::string& identity) {
+Status check_identity(const std::string& identity) {
   const auto pem = read_file(identity);
   if (!pem) {
     return fail(
@@ -57,7 +57,10 @@ Result<std::shared_ptr<grpc::ServerCredentials>> credentials_of(const std::strin
     return fail(ErrorCode::kInput, "{}: is the identity of {}, an {}, and no agent's", identity,
                 certificate->identity.name, to_string(certificate->identity.role));
   }
-  ZQ_CHECK(check_guarded(identity, Content::kSecret));
+  return check_guarded(identity, Content::kSecret);
+}
+
+std::shared_ptr<grpc::ServerCredentials> credentials_of(const std::string& identity) {
   grpc::experimental::TlsServerCredentialsOptions options(identity_provider(identity));
   options.watch_root_certs();
   options.watch_identity_key_cert_pairs();
@@ -67,25 +70,35 @@ Result<std::shared_ptr<grpc::ServerCredentials>> credentials_of(const std::strin
 
 }  // namespace
 
+Status Listener::check(const std::vector<std::string>& addresses, const std::string& identity) {
+  std::string tcp;
+  for (const std::string& address : addresses) {
+    if (unix_path(address)) continue;
+    ZQ_CHECK(check_tcp(address));
+    if (!tcp.empty()) {
+      return fail(
+          ErrorCode::kInput,
+          "--listen {}: it is to listen on {} already, and has one port; [::]:PORT means all addresses",
+          address, tcp);
+    }
+    tcp = address;
+  }
+  return tcp.empty() ? Status{} : check_identity(identity);
+}
+
 Result<std::unique_ptr<Listener>> Listener::open(const std::vector<std::string>& addresses,
                                                  const std::string& identity) {
+  ZQ_CHECK(check(addresses, identity));
   silence_grpc();
   std::unique_ptr<Listener> listener(new Listener);
   for (const std::string& address : addresses) {
     if (const auto path = unix_path(address)) {
       ZQ_TRY(auto socket, listen_on_unix(*path));
       listener->doors_.push_back({*path, std::move(socket)});
-      continue;
+    } else {
+      listener->tcp_ = address;
+      listener->credentials_ = credentials_of(identity);
     }
-    ZQ_CHECK(check_tcp(address));
-    if (!listener->tcp_.empty()) {
-      return fail(
-          ErrorCode::kInput,
-          "--listen {}: it is to listen on {} already, and has one port; [::]:PORT means all addresses",
-          address, listener->tcp_);
-    }
-    listener->tcp_ = address;
-    ZQ_TRY(listener->credentials_, credentials_of(identity));
   }
   return listener;
 }

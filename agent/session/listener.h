@@ -22,6 +22,8 @@ class Listener {
   // identity; kRefused when somebody listens there.
   static Result<std::unique_ptr<Listener>> open(const std::vector<std::string>& addresses,
                                                 const std::string& identity);
+  // Fails as open() would for what the addresses and the identity say, and takes nothing.
+  static Status check(const std::vector<std::string>& addresses, const std::string& identity);
   ~Listener();  // ends what is under way
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;

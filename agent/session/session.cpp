@@ -11,6 +11,7 @@
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/gate/removal.h"
 #include "agent/os/clocks.h"
+#include "agent/session/clean.h"
 #include "agent/session/replies.h"
 
 namespace zq {
@@ -28,11 +29,9 @@ Result<std::unique_ptr<Session>> Session::open(const std::string& node,
                                                const std::string& state_dir, OwnNetwork network,
                                                std::shared_ptr<const Permissions> permissions) {
   ZQ_TRY(auto removed, clean_leftovers(state_dir));
-  if (const auto undone = settle_process_journal(state_dir)) {
-    removed.insert(removed.end(), undone->begin(), undone->end());
-  } else {
-    spdlog::error("left by an earlier life: {}", undone.error().message);
-  }
+  const Cleaned undone = put_processes_back(state_dir);
+  if (!undone.status) spdlog::error("left by an earlier life: {}", undone.status.error().message);
+  removed.insert(removed.end(), undone.lines.begin(), undone.lines.end());
   for (const auto& line : removed) spdlog::warn("left by an earlier life, removed: {}", line);
   ZQ_TRY(auto inventory, InventoryKeeper::open());
   std::unique_ptr<Session> session(new Session(node, state_dir, std::move(network),

@@ -1,5 +1,8 @@
 // Paused processes run again after any failure of the agent; and only some callers may pause them.
+#include <sys/xattr.h>
+
 #include "agent/base/process_action.h"
+#include "agent/os/cgroup.h"
 #include "agent/os/shortage.h"
 #include "tests/integration/agent/processes/process_fixture.h"
 #include "tests/integration/agent/session/agent_fixture.h"
@@ -110,6 +113,34 @@ TEST_F(ProcessSurvival, AgentAndGuardianKilled) {
   EXPECT_TRUE(ticker_.runs_within(1s));
   EXPECT_THAT(fleet_[0].log(), testing::HasSubstr("was paused: resumed"));
   EXPECT_FALSE(std::filesystem::exists(journal()));
+}
+
+TEST_F(ProcessSurvival, AgentAndGuardianGoneAndTheJournalDamaged) {
+  ASSERT_EQ(::kill(stop_both(), SIGKILL), 0);
+  fleet_[0].process().signal(SIGKILL);
+  (void)fleet_[0].process().wait();
+  std::ofstream(journal()) << "";
+  const auto cleaned = run_agent(
+      {"clean", "--state-dir", fleet_[0].state_dir(), "--netns", fleet_[0].netns().name()});
+  EXPECT_EQ(cleaned.code, 64) << "it cannot know of stopped units";
+  EXPECT_THAT(cleaned.output, testing::HasSubstr("is damaged"));
+  EXPECT_TRUE(ticker_.runs_within(5s));
+}
+
+TEST_F(ProcessSurvival, AgentStartsAgainWithoutGuardianAndJournal) {
+  ASSERT_EQ(::kill(stop_both(), SIGKILL), 0);
+  fleet_[0].process().signal(SIGKILL);
+  (void)fleet_[0].process().wait();
+  std::filesystem::remove(journal());
+  // Whom a cgroup is delegated to can change attributes of this kind.
+  std::array<char, 1000> names{};
+  const std::string directory = value_of(cgroup2_mount()) + "/" + cgroup_.name();
+  const auto size = ::listxattr(directory.c_str(), names.data(), names.size());
+  ASSERT_GT(size, 0);
+  EXPECT_THAT(std::string(names.data(), static_cast<std::size_t>(size)),
+              testing::Not(testing::HasSubstr("user.")));
+  fleet_[0].start();
+  EXPECT_TRUE(ticker_.runs_within(5s));
 }
 
 TEST_F(ProcessSurvival, AgentGuardianAndJournalGone) {

@@ -29,6 +29,11 @@ TEST(Command, ChecksAConfiguration) {
   const Finished wrong = run_agent({"check", "--config", path});
   EXPECT_EQ(wrong.code, 64);
   EXPECT_NE(wrong.output.find("agent.toml:3"), std::string::npos) << wrong.output;
+  for (const char* refused_by_serve :
+       {"listen = [\"nonsense\"]", "listen = [\"[::]:7667\"]\nidentity = \"/none.pem\""}) {
+    std::ofstream(path) << refused_by_serve;
+    EXPECT_EQ(run_agent({"check", "--config", path}).code, 64) << refused_by_serve;
+  }
 }
 
 TEST(Command, RefusesBadArguments) {
