@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <condition_variable>
 #include <deque>
@@ -12,6 +13,7 @@
 #include <nlohmann/json.hpp>
 #include <system_error>
 #include <thread>
+#include <utility>
 
 #include "agent/base/time.h"
 #include "agent/os/unique_fd.h"
@@ -21,6 +23,9 @@ namespace {
 
 constexpr std::chrono::seconds kLastLines{1};
 constexpr std::size_t kMostWaiting = 10'000;
+constexpr std::size_t kLongestSparing = 500;  // bytes of each text
+constexpr int kSparingBurst = 100;
+constexpr Nanos kSparingEach = std::chrono::seconds(10);
 
 void append(const std::string& path, const std::string& line) {
   std::error_code ignored;  // opening tells
@@ -58,6 +63,8 @@ struct AuditLog::Writer {
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<std::string> lines;  // the first is being written
+  std::size_t left_out = 0;       // since the last line
+  MonoTime spared_until;  // when the sparing lines so far would be over, one after the other
   bool ended = false;
 };
 
@@ -80,11 +87,29 @@ void AuditLog::add(const Entry& entry) const {
   if (!entry.run.empty()) line["run"] = entry.run;
   line["came_of_it"] = entry.came_of_it;
   const std::lock_guard lock(writer_->mutex);
-  if (writer_->lines.size() == kMostWaiting)
-    return;  // the disk hangs, and has been complained about
+  if (writer_->lines.size() == kMostWaiting) {  // the disk hangs
+    ++writer_->left_out;
+    return;
+  }
+  if (writer_->left_out > 0) line["lines_left_out"] = std::exchange(writer_->left_out, 0);
   writer_->lines.push_back(
       line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n");
   writer_->changed.notify_all();
+}
+
+void AuditLog::add_sparingly(const Entry& entry) const {
+  {
+    const std::lock_guard lock(writer_->mutex);
+    const MonoTime now = mono_now();
+    const MonoTime until = std::max(writer_->spared_until, now) + kSparingEach;
+    if (until > now + kSparingBurst * kSparingEach) {
+      ++writer_->left_out;
+      return;
+    }
+    writer_->spared_until = until;
+  }
+  const auto cut = [](std::string_view text) { return text.substr(0, kLongestSparing); };
+  add({cut(entry.who), cut(entry.what), cut(entry.run), cut(entry.came_of_it)});
 }
 
 }  // namespace zq

@@ -23,7 +23,10 @@ class AuditLog {
     std::string_view run;   // empty = of none
     std::string_view came_of_it = "done";
   };
+  // Where lines were left out, the next says how many: "lines_left_out".
   void add(const Entry& entry) const;
+  // For callers who must not fill the disk: long texts are cut, and after 100 lines there is one each 10 s.
+  void add_sparingly(const Entry& entry) const;
 
  private:
   struct Writer;

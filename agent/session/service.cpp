@@ -17,6 +17,7 @@
 #include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "agent/probe/engine.h"
+#include "agent/session/allowance.h"
 #include "agent/session/describe.h"
 #include "agent/session/observer.h"
 
@@ -24,8 +25,9 @@ namespace zq {
 namespace {
 
 constexpr Nanos kBatchEach = std::chrono::milliseconds(50);
-constexpr Nanos kVerifyEach = std::chrono::seconds(5);  // the certificate of who observes
-constexpr int kMostNames = 1'000;                       // of one request
+constexpr Nanos kVerifyEach = std::chrono::seconds(5);         // the certificate of who observes
+constexpr Nanos kLimitsEach = std::chrono::milliseconds(100);  // whether they were read again
+constexpr int kMostNames = 1'000;                              // of one request
 constexpr std::uint32_t kLongestLookUpMs = 60'000;
 
 grpc::StatusCode status_code(ErrorCode code) {
@@ -68,6 +70,14 @@ zonequake::LookUpReply look_up(const zonequake::LookUpRequest& request) {
     for (const IpAddress& address : found.addresses) name.add_addresses(address.to_string());
   }
   return reply;
+}
+
+// Returns whether the time has passed without a stop.
+bool rest(Nanos time, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, stop, time, [] { return false; });
+  return !stop.stop_requested();
 }
 
 // What somebody typed, as one line that others' terminals only print.
@@ -220,14 +230,15 @@ class AgentService final : public zonequake::Agent::Service {
   grpc::Status Heartbeat(
       grpc::ServerContext* context,
       grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
+    Allowance::Share share(of_observers_);
+    if (const auto caller = admit_to_look(*context, share); !caller)
+      return to_status(caller.error());
     zonequake::Beat beat;
     while (stream->Read(&beat)) {
       // Each time: a controller that is struck off holds the node no longer.
-      const auto caller = settings_.permissions->admit(*context, Role::kObserver);
-      const bool is_operator = caller && caller->identity.role >= Role::kOperator;
-      if (!is_operator) end_run_of_former_operator(*context, beat.run());
+      const auto caller = admit_to_look(*context, share);
       if (!caller) return to_status(caller.error());
-      const bool may_hold = is_operator && check_owner(*caller, beat.run().run());
+      const bool may_hold = caller->is_operator() && check_owner(*caller, beat.run().run());
       auto reply = session_.beat(beat, mono_now(), may_hold);
       if (!reply) return to_status(reply.error());
       reply->set_sent_mono_ns(to_ns(mono_now()));
@@ -239,9 +250,16 @@ class AgentService final : public zonequake::Agent::Service {
   grpc::Status Observe(
       grpc::ServerContext* context,
       grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
+    Allowance::Share share(of_observers_);
+    const auto limits = settings_.permissions->limits();
+    const auto caller = admit_to_look(*context, share);
+    if (!caller) {
+      audit(*context, "probe", "", to_status(caller.error()));
+      return to_status(caller.error());
+    }
     zonequake::ProbeSet set;
     if (!stream->Read(&set)) return grpc::Status::OK;
-    auto lookout = take_lookout(*context, set);
+    auto lookout = take_lookout(*context, set, share);
     std::vector<std::string> audited;  // deeds: a controller sends its whole set with each change
     const auto audit_probes = [&](const Status& outcome) {
       std::vector<std::string> deeds = deeds_of(set);
@@ -258,33 +276,32 @@ class AgentService final : public zonequake::Agent::Service {
     Observer& observer = (*lookout)->observer;
     std::stop_source ended;
     Status refused;  // written by the reader before it ends
+    std::mutex mutex;
+    zonequake::ProbeSet running;  // guarded by that
     std::jthread reader([&] {
       do {
-        if (const auto caller = may_observe(*context, set); !caller) {
-          refused = tl::unexpected(caller.error());
-        }
+        const std::lock_guard lock(mutex);
+        refused = may_observe(*context, set, share).map([](const Caller&) {});
         audit_probes(refused);
         if (!refused || set.hangs_up()) break;
+        running = set;
         observer.keep_only(set);
         (*lookout)->engine.set_probes(set);
       } while (stream->Read(&set));
       ended.request_stop();
     });
-    std::mutex pause_mutex;
-    std::condition_variable_any pause;
-    MonoTime verify_at = mono_now() + kVerifyEach;
+    // In a thread of its own, since a caller who does not read keeps this one waiting.
+    const std::jthread warden([&] {
+      watch_rights(*context, limits, ended.get_token(), [&](const Caller& now) {
+        const std::lock_guard lock(mutex);
+        return now.identity == caller->identity && settings_.permissions->check(now, running);
+      });
+    });
     while (!ended.stop_requested()) {
-      if (mono_now() >= verify_at) {
-        if (!settings_.permissions->admit(*context, Role::kObserver) || !check_trust(*context))
-          break;
-        verify_at = mono_now() + kVerifyEach;
-      }
       const auto batch = observer.take(ended.get_token());
       // What was taken is sent, also to a controller that hangs up: it has listened up to now.
       if (batch.ByteSizeLong() == 0 || !stream->Write(batch)) break;
-      if (observer.keeps_all()) continue;
-      std::unique_lock lock(pause_mutex);
-      pause.wait_for(lock, ended.get_token(), kBatchEach, [] { return false; });
+      if (!observer.keeps_all()) rest(kBatchEach, ended.get_token());
     }
     // A controller that no longer reads may still hold its half open.
     if (!ended.stop_requested()) context->TryCancel();
@@ -296,23 +313,37 @@ class AgentService final : public zonequake::Agent::Service {
  private:
   // A new one, or that of a run whose controller had hung up.
   Result<std::shared_ptr<Lookout>> take_lookout(const grpc::ServerContext& context,
-                                                const zonequake::ProbeSet& set) {
-    ZQ_TRY(const Caller caller, may_observe(context, set));
+                                                const zonequake::ProbeSet& set,
+                                                Allowance::Share& share) {
+    ZQ_TRY(const Caller caller, may_observe(context, set, share));
     if (set.resumes()) return session_.end_solitude(set.run());
     auto lookout = std::make_shared<Lookout>(settings_.load_program,
                                              settings_.permissions->connect_rule(caller));
     session_.look_after(set.run(), lookout);
     return lookout;
   }
-  Result<Caller> may_observe(const grpc::ServerContext& context, const zonequake::ProbeSet& set) {
+  Result<Caller> may_observe(const grpc::ServerContext& context, const zonequake::ProbeSet& set,
+                             Allowance::Share& share) {
     // A node goes on by itself without its controller: who decides that holds it.
     const Role least = set.hangs_up() || set.resumes() ? Role::kOperator : Role::kObserver;
     ZQ_TRY(Caller caller, settings_.permissions->admit(context, least));
+    if (!caller.is_operator()) ZQ_CHECK(share.cover(set));
     ZQ_CHECK(check_trust(context));
     ZQ_CHECK(session_.may_observe(set.run()));
     if (least == Role::kOperator) ZQ_CHECK(check_owner(caller, set.run().run()));
     ZQ_CHECK(settings_.permissions->check(caller, set));
     return caller;
+  }
+  // Cancels the call when its certificate is no longer good, or other limits than these do not allow what it does.
+  void watch_rights(grpc::ServerContext& context, std::shared_ptr<const NodeLimits> limits,
+                    const std::stop_token& ended, const auto& is_allowed) const {
+    for (MonoTime verify_at = mono_now() + kVerifyEach; rest(kLimitsEach, ended);) {
+      const auto before = std::exchange(limits, settings_.permissions->limits());
+      if (before == limits && mono_now() < verify_at) continue;
+      verify_at = mono_now() + kVerifyEach;
+      const auto caller = settings_.permissions->admit(context, Role::kObserver);
+      if (!caller || !check_trust(context) || !is_allowed(*caller)) return context.TryCancel();
+    }
   }
   // TLS looks at a certificate once, and a connection may outlive it or its authority.
   [[nodiscard]] Status check_trust(const grpc::ServerContext& context) const {
@@ -332,23 +363,14 @@ class AgentService final : public zonequake::Agent::Service {
   // Whoever else changed a run's faults would do so behind the back of its verdict. Root of the node could anyway.
   Status check_owner(const Caller& caller, const std::string& run) {
     const auto by = session_.armed_by(run);
-    if (!by || caller.is_local || by->starts_with(caller.identity.name + " at ")) return {};
+    if (!by || caller.is_local || Caller::name_in(*by) == caller.identity.name) return {};
     return fail(ErrorCode::kRefused, "run {} is not one of {}; 'zonequake halt' ends it", run,
                 caller.identity.name);
   }
-  // Its faults must not wait for the orphan time, which it has chosen itself.
-  void end_run_of_former_operator(const grpc::ServerContext& context,
-                                  const zonequake::RunRef& run) {
-    const auto shown = Caller::of(context);
-    if (!shown || shown->identity.role < Role::kOperator || !session_.armed_by(run.run()) ||
-        !check_owner(*shown, run.run())) {
-      return;
-    }
-    zonequake::DisarmRequest request;
-    *request.mutable_run() = run;
-    zonequake::DisarmReply reply;
-    audit(context, "disarm, as this node obeys its operator no more", run.run(),
-          answer(session_.disarm(request), &reply));
+  Result<Caller> admit_to_look(const grpc::ServerContext& context, Allowance::Share& share) {
+    ZQ_TRY(Caller caller, settings_.permissions->admit(context, Role::kObserver));
+    if (!caller.is_operator()) ZQ_CHECK(share.cover());
+    return caller;
   }
   Result<Caller> admit(const grpc::ServerContext& context, const std::string& run, Effect effect) {
     ZQ_TRY(Caller caller, settings_.permissions->admit(context, Role::kOperator));
@@ -359,15 +381,19 @@ class AgentService final : public zonequake::Agent::Service {
   void audit(const grpc::ServerContext& context, std::string_view what, const std::string& run,
              const grpc::Status& outcome) const {
     const auto caller = Caller::of(context);
-    session_.audit().add({.who = caller ? caller->to_string() : context.peer(),
-                          .what = what,
-                          .run = run,
-                          .came_of_it = outcome.ok() ? "done" : outcome.error_message()});
+    const std::string who = caller ? caller->to_string() : context.peer();
+    const std::string came_of_it = outcome.ok() ? "done" : outcome.error_message();
+    if (settings_.permissions->admit(context, Role::kOperator)) {
+      session_.audit().add({who, what, run, came_of_it});
+    } else {
+      session_.audit().add_sparingly({who, what, run, came_of_it});
+    }
   }
   // What changes nothing on the node.
   template <class Reply>
   grpc::Status look(const grpc::ServerContext& context, const auto& answer_it, Reply* reply) {
-    const auto caller = settings_.permissions->admit(context, Role::kObserver);
+    Allowance::Share share(of_observers_);
+    const auto caller = admit_to_look(context, share);
     return caller ? answer(Result<Reply>(answer_it()), reply) : to_status(caller.error());
   }
   // What takes an operator, and is kept in the audit log.
@@ -383,6 +409,7 @@ class AgentService final : public zonequake::Agent::Service {
 
   Session& session_;
   const ServiceSettings settings_;
+  Allowance of_observers_;
 };
 
 }  // namespace

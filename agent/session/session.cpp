@@ -437,10 +437,12 @@ void Session::look_for_controller(Nanos stalled) {
   if (stalled > orphan / 2) {
     release_at_ = now + std::min<Nanos>(orphan / 2, std::chrono::seconds(1));
   }
-  if (run_->keeper->silence(now) <= orphan || now < release_at_) return;
+  const bool is_obeyed = permissions_->lets_hold(last_->by);
+  if ((is_obeyed && run_->keeper->silence(now) <= orphan) || now < release_at_) return;
   release_at_ = now + kReleaseRetry;
   const std::string why =
-      fmt::format("no heartbeat of its controller for {}", format_duration(orphan));
+      is_obeyed ? fmt::format("no heartbeat of its controller for {}", format_duration(orphan))
+                : "this node obeys its operator no more";
   if (auto released = let_go(why); !released) spdlog::error("{}", released.error().message);
 }
 

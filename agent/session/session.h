@@ -112,8 +112,8 @@ class Session {
   Status check_epoch(const zonequake::RunRef& ref, std::uint64_t newest) const;
   Status let_go(const std::string& why);
   void remember(LastRun run);
-  // Lets the run go once its controller has been silent for the orphan time. `stalled`: how late this
-  // process looks.
+  // Lets the run go once its controller has been silent for the orphan time, or is struck off. `stalled`: how late
+  // this process looks.
   void look_for_controller(Nanos stalled);
 
   void watch(const std::stop_token& stop);

@@ -1,134 +1,14 @@
 // Permissions of clients that reach the agent by TCP, and attacks that must fail.
-#include <gmock/gmock.h>
-#include <grpcpp/security/tls_credentials_options.h>
 #include <sys/wait.h>
 
-#include <fstream>
-
-#include "agent/api/tls.h"
-#include "controller/fleet/authority.h"
 #include "controller/fleet/credentials.h"
 #include "controller/fleet/session.h"
-#include "tests/integration/agent/session/agent_fixture.h"
+#include "tests/integration/agent/session/access_fixture.h"
 
 namespace zq::test {
 namespace {
 
-using std::chrono::days;
 using testing::HasSubstr;
-
-constexpr const char* kTcp = "10.66.0.1:7667";
-
-class Access : public testing::Test {
- protected:
-  void SetUp() override { start(""); }
-
-  // Starts the agent again with these lines in its configuration.
-  void start(const std::string& configuration) {
-    stubs_.clear();
-    bridge_.reset();
-    fleet_[0].process().signal(SIGTERM);
-    EXPECT_EQ(fleet_[0].process().wait(), 0);
-    configure(configuration);
-    const std::string agent = value_of(authority_.issue({Role::kAgent, "n0"}, days(9))).path;
-    fleet_[0].start("", {}, {"--listen", kTcp, "--identity", agent, "--config", file()});
-    // Clients are outside of the node's network.
-    const std::string bridge = dir_.path() + "/bridge";
-    std::filesystem::remove(bridge);
-    bridge_ = std::make_unique<Child>(
-        std::vector<std::string>{"/usr/bin/nsenter", "--net=/run/netns/" + fleet_[0].netns().name(),
-                                 "--", "/usr/bin/socat", "UNIX-LISTEN:" + bridge + ",fork",
-                                 std::string("TCP:") + kTcp},
-        dir_.path() + "/log");
-    EXPECT_TRUE(wait_until([&] { return std::filesystem::exists(bridge); }));
-  }
-  void configure(const std::string& text) const { std::ofstream(file()) << text; }
-  [[nodiscard]] std::string file() const { return dir_.path() + "/agent.toml"; }
-  // Waits until the agent's audit log has the text.
-  [[nodiscard]] bool audited(const std::string& text) {
-    const std::string path = fleet_[0].state_dir() + "/audit.log";
-    return wait_until([&] { return read_file(path).find(text) != std::string::npos; });
-  }
-
-  [[nodiscard]] std::string identity(Role role, const std::string& name,
-                                     days valid = days(9)) const {
-    return value_of(authority_.issue({role, name}, valid)).path;
-  }
-  // Connects with this identity, or without a certificate if it is empty.
-  zonequake::Agent::Stub& connect(const std::string& identity) {
-    grpc::ChannelArguments arguments;
-    arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, "n0");
-    std::shared_ptr<grpc::ChannelCredentials> credentials = grpc::InsecureChannelCredentials();
-    if (!identity.empty()) {
-      grpc::experimental::TlsChannelCredentialsOptions options;
-      options.set_certificate_provider(identity_provider(identity));
-      options.watch_root_certs();
-      options.watch_identity_key_cert_pairs();
-      credentials = grpc::experimental::TlsCredentials(options);
-    }
-    stubs_.push_back(zonequake::Agent::NewStub(
-        grpc::CreateCustomChannel("unix:" + dir_.path() + "/bridge", credentials, arguments)));
-    return *stubs_.back();
-  }
-  zonequake::Agent::Stub& connect(Role role, const std::string& name) {
-    return connect(identity(role, name));
-  }
-
-  template <class Request, class Reply>
-  static grpc::Status ask(zonequake::Agent::Stub& stub,
-                          grpc::Status (zonequake::Agent::Stub::*method)(grpc::ClientContext*,
-                                                                         const Request&, Reply*),
-                          const Request& request) {
-    grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + 20s);
-    Reply reply;
-    return (stub.*method)(&context, request, &reply);
-  }
-  static grpc::Status describe(zonequake::Agent::Stub& stub) {
-    zonequake::DescribeRequest request;
-    request.set_protocol(kProtocol);
-    return ask(stub, &zonequake::Agent::Stub::Describe, request);
-  }
-  grpc::Status arm(zonequake::Agent::Stub& stub) {
-    return ask(stub, &zonequake::Agent::Stub::Arm, fleet_.arm_request(fleet_[0]));
-  }
-  grpc::Status observe(zonequake::Agent::Stub& stub, const std::string& program,
-                       bool resumes = false) {
-    zonequake::Probe probe;
-    probe.mutable_exec()->add_argv(program);
-    return observe(stub, probe, resumes);
-  }
-  // `seen`: the first observation.
-  grpc::Status observe(zonequake::Agent::Stub& stub, zonequake::Probe probe, bool resumes = false,
-                       zonequake::Observation* seen = nullptr) {
-    grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + 20s);
-    const auto stream = stub.Observe(&context);
-    zonequake::ProbeSet set;
-    *set.mutable_run() = fleet_.run();
-    set.set_resumes(resumes);
-    probe.set_id("p");
-    probe.set_interval_ms(100);
-    probe.set_timeout_ms(1000);
-    *set.add_probes() = std::move(probe);
-    stream->Write(set);
-    zonequake::ObservationBatch batch;
-    if (stream->Read(&batch)) {
-      if (seen != nullptr && batch.observations_size() > 0) *seen = batch.observations(0);
-      context.TryCancel();
-      (void)stream->Finish();
-      return grpc::Status::OK;
-    }
-    return stream->Finish();
-  }
-
-  TempDir dir_;
-  Fleet fleet_{2};
-  const Authority authority_ = value_of(Authority::create(dir_.path() + "/pki"));
-  std::unique_ptr<Child> bridge_;
-  std::vector<std::unique_ptr<zonequake::Agent::Stub>> stubs_;
-};
 
 TEST_F(Access, TakesACertificateOfTheAuthority) {
   EXPECT_TRUE(describe(connect(Role::kOperator, "alice")).ok());
@@ -168,11 +48,9 @@ TEST_F(Access, ObeysTheControllersThatItNames) {
   EXPECT_THAT(describe(connect(Role::kOperator, "carol")).error_message(),
               HasSubstr("none of the controllers"));
 
-  configure("[[controller]]\nname = \"carol\"\nrole = \"operator\"\n");
-  fleet_[0].process().signal(SIGHUP);
+  reload("[[controller]]\nname = \"carol\"\nrole = \"operator\"\n");
   EXPECT_TRUE(wait_until([&] { return !describe(alice).ok(); }));
-  configure("[[controler]]\n");  // what cannot be read changes nothing
-  fleet_[0].process().signal(SIGHUP);
+  reload("[[controler]]\n");  // what cannot be read changes nothing
   ASSERT_TRUE(wait_until([&] { return fleet_[0].log().find("controler") != std::string::npos; }));
   EXPECT_TRUE(arm(connect(Role::kOperator, "carol")).ok());
 }
@@ -337,16 +215,76 @@ TEST_F(Access, TakesNoCommandOnAConnectionOfADroppedAuthority) {
 }
 
 TEST_F(Access, LetsNobodyHoldTheNodeWhoIsStruckOff) {
-  start("[[controller]]\nname = \"alice\"\nrole = \"operator\"\n");
-  zonequake::Agent::Stub& alice = connect(Role::kOperator, "alice");
-  ASSERT_TRUE(arm(alice).ok());
-  const Heart heart(alice, fleet_.run());
-  ASSERT_TRUE(wait_until([&] { return heart.newest().lease_held(); }));
-  configure("[[controller]]\nname = \"carol\"\nrole = \"operator\"\n");
-  fleet_[0].process().signal(SIGHUP);
-  EXPECT_TRUE(wait_until([&] { return heart.ended().has_value(); }));
-  EXPECT_EQ(fleet_[0].describe().reply.holder(), "") << "at once, not after the orphan time";
+  for (const char* later :
+       {"name = \"carol\"\nrole = \"operator\"", "name = \"alice\"\nrole = \"observer\""}) {
+    start("");
+    auto request = fleet_.arm_request(fleet_[0], {.orphan = 1h});
+    request.mutable_run()->set_run(unique_name("run"));
+    ASSERT_TRUE(ask(connect(Role::kOperator, "alice"), &zonequake::Agent::Stub::Arm, request).ok());
+    reload(fmt::format("[[controller]]\n{}\n", later));
+    EXPECT_TRUE(wait_until([&] { return fleet_[0].describe().reply.holder().empty(); }))
+        << "she says nothing, and has chosen the orphan time: " << later;
+  }
   EXPECT_TRUE(audited("obeys its operator no more"));
+}
+
+// Its caller reads nothing, and sends nothing more.
+TEST_F(Access, EndsProbesThatTheNodeAllowsNoLonger) {
+  const std::string shell = "[limits]\ncommands = [\"/bin/sh\"]\n";
+  const std::string path = dir_.path() + "/pid";
+  zonequake::ProbeSet set;
+  *set.mutable_run() = fleet_.run();
+  zonequake::Probe& probe = *set.add_probes();
+  probe.set_timeout_ms(3'600'000);
+  for (const std::string& word :
+       std::vector<std::string>{"/bin/sh", "-c", "echo $$ >" + path + "; exec sleep 1h"}) {
+    probe.mutable_exec()->add_argv(word);
+  }
+  for (const std::string& later :
+       {std::string(), shell + "[[controller]]\nname = \"alice\"\nrole = \"observer\"\n"}) {
+    start(shell);
+    std::ofstream(path) << "";
+    grpc::ClientContext context;
+    const auto stream = connect(Role::kOperator, "alice").Observe(&context);
+    ASSERT_TRUE(stream->Write(set));
+    ASSERT_TRUE(wait_until([&] { return read_file(path).ends_with('\n'); }));
+    const pid_t program = std::stoi(read_file(path));
+    reload(shell);
+    EXPECT_FALSE(wait_until([&] { return ::kill(program, 0) != 0; }, 500ms));
+    reload(later);
+    EXPECT_TRUE(wait_until([&] { return ::kill(program, 0) != 0; })) << later;
+    context.TryCancel();
+  }
+}
+
+TEST_F(Access, GivesObserversTogetherOnlySoMuch) {
+  using Stub = zonequake::Agent::Stub;
+  Stub &bob = connect(Role::kObserver, "bob"), &alice = connect(Role::kOperator, "alice");
+  zonequake::Probe wide;
+  wide.mutable_canary()->set_host("10.66.0.2");
+  wide.mutable_canary()->set_port_first(1);
+  wide.mutable_canary()->set_port_last(5000);
+  EXPECT_THAT(observe(bob, wide).error_message(), HasSubstr("observers ask for more"));
+  EXPECT_TRUE(observe(alice, wide).ok());
+
+  std::vector<grpc::ClientContext> contexts(200);
+  std::vector<decltype(bob.Observe(nullptr))> silent;
+  for (grpc::ClientContext& context : contexts) silent.push_back(bob.Observe(&context));
+  EXPECT_TRUE(wait_until([&] { return !describe(connect(Role::kObserver, "eve")).ok(); }));
+  EXPECT_TRUE(arm(alice).ok());
+  for (grpc::ClientContext& context : contexts) context.TryCancel();
+  EXPECT_TRUE(wait_until([&] { return describe(bob).ok(); }));
+}
+
+TEST_F(Access, LetsNoObserverFillTheDisk) {
+  zonequake::HaltRequest halt;
+  halt.set_why(std::string(100'000, 'x'));
+  zonequake::Agent::Stub& bob = connect(Role::kObserver, "bob");
+  for (int i = 0; i < 300; ++i) ASSERT_FALSE(ask(bob, &zonequake::Agent::Stub::Halt, halt).ok());
+  ASSERT_TRUE(arm(connect(Role::kOperator, "alice")).ok());
+  ASSERT_TRUE(audited(R"("what":"arm")"));
+  EXPECT_TRUE(audited(R"("lines_left_out":)"));
+  EXPECT_LT(std::filesystem::file_size(fleet_[0].state_dir() + "/audit.log"), 150'000U);
 }
 
 TEST_F(Access, TakesAnIdentityThatIsReplaced) {

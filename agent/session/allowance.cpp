@@ -1,0 +1,46 @@
+#include "agent/session/allowance.h"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+
+namespace zq {
+namespace {
+
+constexpr std::size_t kWhole = 4'096;
+constexpr std::size_t kOfACall = 32;  // for its threads and its messages
+constexpr std::size_t kOfAProbe = 4;  // for its connection and its answer
+
+std::size_t whole() {
+  rlimit files{};
+  return ::getrlimit(RLIMIT_NOFILE, &files) == 0 ? std::min<std::size_t>(kWhole, files.rlim_cur / 4)
+                                                 : kWhole;
+}
+
+std::size_t need_of(const zonequake::ProbeSet& probes) {
+  std::size_t need = kOfACall;
+  for (const zonequake::Probe& probe : probes.probes()) {
+    const zonequake::CanaryProbe& canary = probe.canary();  // asks all its ports at once
+    need += kOfAProbe + canary.port_last() - std::min(canary.port_first(), canary.port_last());
+  }
+  return need;
+}
+
+}  // namespace
+
+Status Allowance::Share::cover(const zonequake::ProbeSet& probes) {
+  const std::size_t more = std::max(need_of(probes), size_) - size_;
+  std::size_t taken = of_.taken_;
+  do {
+    if (more > 0 && taken + more > whole()) {
+      return fail(
+          ErrorCode::kRefused,
+          "observers ask for more at a time than this node gives them; wait for the others, "
+          "send fewer probes, or come as an operator");
+    }
+  } while (!of_.taken_.compare_exchange_weak(taken, taken + more));
+  size_ += more;
+  return {};
+}
+
+}  // namespace zq
