@@ -13,8 +13,9 @@
 namespace zq {
 namespace {
 
-// "NETNS PID PROGRAM". An attribute of the kind "user" could be set and taken off by whom a cgroup is delegated to.
-constexpr const char* kPausedBy = "trusted.zonequake.paused_by";
+// "NETNS PID PROGRAM", and it takes both. Whom a cgroup is delegated to could set the first, and a guardian, which
+// lacks CAP_SYS_ADMIN, cannot take the second off.
+constexpr std::array kPausedBy{"user.zonequake.paused_by", "trusted.zonequake.paused_by"};
 
 // Several agents may share a machine's cgroups, as those of a testbed do.
 const std::string& node_in_marks() {
@@ -29,7 +30,10 @@ std::string mark_of(const std::string& process) {
 
 bool has_orphaned_mark(const std::string& directory) {
   std::array<char, 64> value{};
-  if (::getxattr(directory.c_str(), kPausedBy, value.data(), value.size() - 1) < 0) return false;
+  for (const char* name : kPausedBy) {
+    value = {};
+    if (::getxattr(directory.c_str(), name, value.data(), value.size() - 1) < 0) return false;
+  }
   const std::string mark = value.data();
   if (!mark.starts_with(node_in_marks())) return false;
   const std::string process = mark.substr(node_in_marks().size());
@@ -39,9 +43,11 @@ bool has_orphaned_mark(const std::string& directory) {
 }  // namespace
 
 void mark_paused(const std::string& directory, bool paused) {
-  if (!paused) return (void)::removexattr(directory.c_str(), kPausedBy);
-  const std::string mark = mark_of(std::to_string(::getpid()));
-  (void)::setxattr(directory.c_str(), kPausedBy, mark.data(), mark.size(), 0);
+  const std::string mark = paused ? mark_of(std::to_string(::getpid())) : "";
+  for (const char* name : kPausedBy) {
+    (void)(paused ? ::setxattr(directory.c_str(), name, mark.data(), mark.size(), 0)
+                  : ::removexattr(directory.c_str(), name));
+  }
 }
 
 std::vector<std::string> orphaned_pauses() {

@@ -8,8 +8,7 @@
 namespace zq {
 
 // Sets the mark of this process and its network namespace on a cgroup's directory, or takes any off. A pause does
-// not depend on it, so that failures are not told. Takes CAP_SYS_ADMIN: what a guardian resumes keeps its mark until
-// an agent starts or cleans.
+// not depend on it, so that failures are not told.
 void mark_paused(const std::string& directory, bool paused);
 
 // The names of the cgroups that an agent in this network namespace has marked before it died.

@@ -2,7 +2,6 @@
 #include <sys/xattr.h>
 
 #include "agent/base/process_action.h"
-#include "agent/os/cgroup.h"
 #include "agent/os/shortage.h"
 #include "tests/integration/agent/processes/process_fixture.h"
 #include "tests/integration/agent/session/agent_fixture.h"
@@ -132,15 +131,29 @@ TEST_F(ProcessSurvival, AgentStartsAgainWithoutGuardianAndJournal) {
   fleet_[0].process().signal(SIGKILL);
   (void)fleet_[0].process().wait();
   std::filesystem::remove(journal());
-  // Whom a cgroup is delegated to can change attributes of this kind.
-  std::array<char, 1000> names{};
-  const std::string directory = value_of(cgroup2_mount()) + "/" + cgroup_.name();
-  const auto size = ::listxattr(directory.c_str(), names.data(), names.size());
-  ASSERT_GT(size, 0);
-  EXPECT_THAT(std::string(names.data(), static_cast<std::size_t>(size)),
-              testing::Not(testing::HasSubstr("user.")));
   fleet_[0].start();
   EXPECT_TRUE(ticker_.runs_within(5s));
+}
+
+TEST_F(ProcessSurvival, AgentThatStartsAgainLeavesPausesOfOthers) {
+  arm();
+  pause();
+  constexpr const char* kOfItsOwner = "user.zonequake.paused_by";
+  std::array<char, 100> mark{};
+  const auto size = ::getxattr(cgroup_.directory().c_str(), kOfItsOwner, mark.data(), mark.size());
+  ASSERT_GT(size, 0);
+  const TestCgroup forged;
+  ASSERT_EQ(::setxattr(forged.directory().c_str(), kOfItsOwner, mark.data(),
+                       static_cast<std::size_t>(size), 0),
+            0);
+  fleet_[0].process().signal(SIGKILL);
+  (void)fleet_[0].process().wait();
+  ASSERT_TRUE(wait_until([&] { return !std::filesystem::exists(journal()); })) << "by its guardian";
+  cgroup_.write("cgroup.freeze", "1");
+  forged.write("cgroup.freeze", "1");
+  fleet_[0].start();
+  EXPECT_EQ(cgroup_.read("cgroup.freeze"), "1\n");
+  EXPECT_EQ(forged.read("cgroup.freeze"), "1\n");
 }
 
 TEST_F(ProcessSurvival, AgentGuardianAndJournalGone) {
