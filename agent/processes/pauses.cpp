@@ -99,8 +99,9 @@ void Pauses::look_at(const std::function<bool(const ProcessCgroup&)>& which,
   std::erase_if(pauses_, [&](const Pause& pause) {
     const ProcessCgroup& cgroup = pause.cgroup;
     if (!which(cgroup)) return false;
-    if (pause.has_run || !cgroup.freeze_requested() || !cgroup.populated() ||
-        pause.has_lost_one()) {
+    // What has emptied it since the last look may be the run's own action of this instant.
+    if (cgroup.populated() ? pause.has_run || !cgroup.freeze_requested() || pause.has_lost_one()
+                           : !for_the_last_time) {
       untold_.push_back(fmt::format(
           "cgroup {} did not stay paused: somebody has resumed, moved, ended or restarted what is in it",
           cgroup.name()));
