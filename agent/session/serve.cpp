@@ -6,10 +6,12 @@
 #include <signal.h>
 #include <spdlog/spdlog.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <filesystem>
@@ -42,6 +44,15 @@ void read_limits_again(const std::string& path, Permissions& permissions) {
   }
   permissions.replace(std::move(configuration->limits));
   spdlog::info("{}: limits and controllers are in force", path);
+}
+
+// As its unit does, where something else starts it. Shells give 1,024.
+void allow_many_descriptors() {
+  constexpr rlim_t kWanted = 65'536;
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= kWanted) return;
+  files.rlim_cur = std::min(kWanted, files.rlim_max);
+  (void)::setrlimit(RLIMIT_NOFILE, &files);  // its observers get less then
 }
 
 // Returns upon SIGTERM or SIGINT.
@@ -97,6 +108,7 @@ Result<UniqueFd> take_signals(std::initializer_list<int> signals) {
 
 Status serve(const ServeOptions& options) {
   share_shortages();  // systemd starts it as one that survives them, so that its guardian may
+  allow_many_descriptors();
   const Configuration& configuration = options.configuration;
   const std::string node = configuration.node.empty() ? host_name() : configuration.node;
   ZQ_TRY(const UniqueFd lock, lock_state_dir(configuration.state_dir));
