@@ -87,6 +87,7 @@ std::vector<Result<zonequake::Observation>> ask_once(FleetSession& fleet, const 
     while (answers.size() < asked && mono_now() < deadline && !stop.stop_requested())
       arrived.wait_for(lock, kLookAtStop);
   }
+  const std::vector<AgentHealth> health = fleet.health();
   fleet.stop_observing();
   std::vector<Result<zonequake::Observation>> results;
   for (const NodeProbe& probe : probes) {
@@ -97,6 +98,9 @@ std::vector<Result<zonequake::Observation>> ask_once(FleetSession& fleet, const 
       results.emplace_back(fail(ErrorCode::kCancelled, "stopped by the user"));
     else if (Status names = check_names(probe, unknown[probe.node]); !names)
       results.emplace_back(tl::unexpected(std::move(names).error()));
+    else if (!health[probe.node].blind.empty())
+      results.emplace_back(fail(ErrorCode::kUnavailable, "the agent of {}: {}",
+                                cluster.nodes[probe.node].name, health[probe.node].blind));
     else
       results.emplace_back(fail(ErrorCode::kUnavailable, "the agent of {} did not answer in time",
                                 cluster.nodes[probe.node].name));

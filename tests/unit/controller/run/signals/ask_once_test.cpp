@@ -49,6 +49,8 @@ class NamingAgent final : public zonequake::Agent::Service {
     while (stream->Read(&set)) {
       zonequake::ObservationBatch batch;
       for (const zonequake::Probe& probe : set.probes()) {
+        if (probe.id() == "forbidden")
+          return {grpc::StatusCode::FAILED_PRECONDITION, "not this one"};
         zonequake::Observation& seen = *batch.add_observations();
         seen.set_probe(probe.id());
         for (const zonequake::HostName& name : set.names()) {
@@ -87,6 +89,9 @@ TEST(AskOnce, LooksUpWhomProbesAsk) {
     EXPECT_EQ(answers[1].error().message,
               "'zk2.example' cannot be looked up: no such name is known");
     EXPECT_TRUE(answers[2]) << "it needs no name server";
+    const auto refused = ask_once(fleet, cluster, {four_letter("forbidden", "10.66.1.1")}, {});
+    ASSERT_FALSE(refused.at(0));
+    EXPECT_EQ(refused[0].error().message, "the agent of a1: not this one");
   }
   server->Shutdown(std::chrono::system_clock::now());
 }
