@@ -118,7 +118,8 @@ std::optional<std::size_t> find_secret(Words before, std::string_view word) {
     if (!last.empty() && is_sign(last.back())) {
       const bool is_apart = last.size() == 1 && !earlier.empty();
       const std::string_view name = is_apart ? earlier.back() : last.substr(0, last.size() - 1);
-      if (is_secret_name(name_at_end(name))) return unless_reference(0);
+      const bool is_file = name.starts_with('/') || name.starts_with("file:/");  // of an error
+      if (!is_file && is_secret_name(name_at_end(name))) return unless_reference(0);
     }
     // "Authorization: Bearer x"
     if ((last == "Bearer" || last == "Basic") && find_secret(earlier, last)) return 0;

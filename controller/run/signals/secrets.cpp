@@ -53,10 +53,11 @@ Result<std::string> read_secret(const std::string& reference) {
 Status Secrets::read(const std::vector<std::string>& words) {
   std::vector<std::string_view> before;
   for (const std::string& word : words) {
-    // Shorter ones would be found in any text.
-    if (const auto at = find_secret(before, word); at && word.size() - *at >= kTelling) {
-      written_.push_back(word.substr(*at));
-    }
+    const std::string written = word.substr(find_secret(before, word).value_or(word.size()));
+    // Shorter ones would be found in any text, and in "-U postgres -p 5432" it is a port.
+    const bool is_port =
+        written.size() <= 5 && written.find_first_not_of("0123456789") == std::string::npos;
+    if (written.size() >= kTelling && !is_port) written_.push_back(written);
     before.push_back(word);
     const std::string reference(secret_reference_in(word));
     if (reference.empty() || values_.contains(reference)) continue;

@@ -276,10 +276,11 @@ TEST_F(Hooks, GetSecretsByReferenceThatNoRecordHolds) {
 
 TEST(Secrets, ThatStandInTheFileAreTakenOutOfWhatAProgramPrints) {
   Secrets secrets;
-  ASSERT_TRUE(secrets.read({"power", "--password", "first", "--token=second", "-H", "bmc-1",
-                            "IPMI_PASSWORD=", "third", "PASS=", "on"}));
-  EXPECT_EQ(secrets.take_out_of("first, second and third on bmc-1"),
-            "[redacted], [redacted] and [redacted] on bmc-1");
+  ASSERT_TRUE(
+      secrets.read({"power", "--password", "first", "--token=second", "-H", "bmc-1",
+                    "IPMI_PASSWORD=", "third", "PASS=", "on", "-U", "admin", "-p", "6230"}));
+  EXPECT_EQ(secrets.take_out_of("first, second and third on bmc-1:6230"),
+            "[redacted], [redacted] and [redacted] on bmc-1:6230");
 }
 
 TEST_F(Hooks, ThatFailAreToldWithoutTheirPasswords) {

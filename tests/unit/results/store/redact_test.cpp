@@ -109,6 +109,7 @@ TEST(Redact, LinesOfPrograms) {
       {"cloud --authToken x --clientSecret=y --pw z",
        "cloud --authToken [redacted] --clientSecret=[redacted] --pw [redacted]"},
       {"Cookie: session=x", "Cookie: [redacted]"},
+      {"/etc/dcos-token: Permission denied", "/etc/dcos-token: Permission denied"},
       {"password: x", "password: [redacted]"},
       {"{\"password\": \"x y\"}", "{\"password\": [redacted]"},
       {"asked http://h/?a=1&token=x&b=2 twice", "asked http://h/?a=1&token=[redacted]&b=2 twice"},
