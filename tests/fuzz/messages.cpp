@@ -7,6 +7,7 @@
 #include "agent/api/book_codec.h"
 #include "agent/api/process_codec.h"
 #include "agent/api/programme_codec.h"
+#include "agent/base/text.h"
 #include "results/store/message_json.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -26,7 +27,7 @@ void check(const std::string& bytes, const Read& read) {
   fuzz::require(*again == *value, "a value is another after the wire");
 }
 
-// Counters are stored as JSON.
+// Counters are stored as JSON. Their texts come back as they may be printed.
 template <class Message>
 void check_stored(const std::string& bytes) {
   Message message;
@@ -34,8 +35,15 @@ void check_stored(const std::string& bytes) {
   Message again;
   fuzz::require(parse_message(message_json(message).dump(), again).has_value(),
                 "a stored message is not read");
+  const auto& fields = *message.GetReflection();
+  for (int i = 0; i < message.GetDescriptor()->field_count(); ++i) {
+    const auto* const field = message.GetDescriptor()->field(i);
+    if (field->type() != google::protobuf::FieldDescriptor::TYPE_STRING || field->is_repeated())
+      continue;
+    fields.SetString(&message, field, to_plain_text(fields.GetString(message, field)));
+  }
   fuzz::require(again.SerializeAsString() == message.SerializeAsString() ||
-                    !message.GetReflection()->GetUnknownFields(message).empty(),
+                    !fields.GetUnknownFields(message).empty(),
                 "a stored message is another");
 }
 
