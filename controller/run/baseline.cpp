@@ -105,11 +105,13 @@ Status wait_until_well(RunContext& run, Watch& watch, const Plan& plan,
     if (since && now - *since >= hold_for) return {};
     if (now - started > timeout) {
       run.broken_guard = guard;
-      return fail(ErrorCode::kUnavailable, "{} within {}: {}; nothing was impaired",
-                  guard.empty() ? "the cluster was not in its steady state"
-                                : fmt::format("the guard '{}' did not hold", guard),
-                  format_duration(timeout),
-                  missing.empty() ? "it did not hold long enough" : missing);
+      return run.end_with(
+          {FindingCode::kNotSteady,
+           fmt::format("{} within {}: {}; nothing was impaired",
+                       guard.empty() ? "the cluster was not in its steady state"
+                                     : fmt::format("the guard '{}' did not hold", guard),
+                       format_duration(timeout),
+                       missing.empty() ? "it did not hold long enough" : missing)});
     }
     ZQ_CHECK(watch.wait(now + kSteadyEach, {}));
   }
@@ -146,9 +148,9 @@ Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& prepa
   for (const auto& [node, why] : run.hub.bad_signals()) {
     run.event(std::string(kBadBeforeEvent), why, node);
   }
-  if (const auto problems = std::exchange(run.findings.invalid, {}); !problems.empty()) {
-    return fail(ErrorCode::kUnavailable, "the paths are not whole before the fault: {}",
-                fmt::join(problems, "; "));
+  if (Status whole = run.end_if_invalid(); !whole) {
+    return tl::unexpected(
+        std::move(whole).error().with_context("the paths are not whole before the fault"));
   }
   return baseline;
 }
@@ -241,7 +243,8 @@ Result<Baseline> measure_baseline(RunContext& run, Watch& watch, Preparation& pr
   ZQ_CHECK(predict_waiting(run, preparation.plan));
   // A fault that cannot be recorded proves nothing, so nobody has to suffer it.
   if (!run.recorder.wait_written(kResultsPatience)) {
-    return fail(ErrorCode::kUnavailable, "the results cannot be written; nothing was impaired");
+    return run.end_with(
+        {FindingCode::kStoreFailed, "the results cannot be written; nothing was impaired"});
   }
   ZQ_CHECK(check_time(run.options.lead));
   return baseline;

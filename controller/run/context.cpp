@@ -13,10 +13,24 @@ void RunContext::event(const std::string& kind, const std::string& text, const s
   recorder.add_event({.at_mono_ns = to_ns(mono_now()), .kind = kind, .node = node, .text = text});
 }
 
-void RunContext::invalidate(const std::string& reason) {
-  findings.invalid.push_back(reason);
-  event("violation", reason);
-  listener.trouble(reason);
+void RunContext::invalidate(RunFinding finding) {
+  event("violation", finding.text);
+  listener.trouble(finding.text);
+  findings.add(std::move(finding));
+}
+
+tl::unexpected<Error> RunContext::end_with(RunFinding finding) {
+  auto error = fail(ErrorCode::kUnavailable, "{}", finding.text);
+  ended_by = {};
+  ended_by.add(std::move(finding));
+  return error;
+}
+
+Status RunContext::end_if_invalid() {
+  if (!findings.has(FindingEffect::kInvalid)) return {};
+  ended_by = findings.take(FindingEffect::kInvalid);
+  return fail(ErrorCode::kUnavailable, "{}",
+              fmt::join(ended_by.texts(FindingEffect::kInvalid), "; "));
 }
 
 void RunContext::put_phase(const PlannedPhase& phase, MonoTime from, MonoTime until) {
@@ -39,9 +53,9 @@ void RunContext::record_samples() {
   recorder.add_samples(hub.take_samples());
   for (std::string& problem : recorder.take_problems()) {
     if (fleet.may_be_faulty()) {  // the watch ends the fault for it, and says why
-      findings.invalid.push_back(std::move(problem));
+      findings.add({FindingCode::kStoreFailed, std::move(problem)});
     } else {
-      invalidate(problem);
+      invalidate({FindingCode::kStoreFailed, std::move(problem)});
     }
   }
 }
@@ -65,19 +79,23 @@ void RunContext::take_stage(const Preparation& preparation, const PathSnapshot& 
                     preparation.plan, settings);
   PathMeasurement measurement = measure_paths(stage, cluster, preparation.plan, first, last);
   allow_losses(measurement.records, asked);
-  take_paths(std::move(measurement));
-  take_measurements(asked);
+  const std::string phase = stage.window ? phase_at(preparation.plan, stage.window->from_t) : "";
+  take_paths(std::move(measurement), phase);
+  take_measurements(asked, phase);
 }
 
-void RunContext::take_paths(PathMeasurement measurement) {
-  findings.merge(assess_paths(measurement.records));
+void RunContext::take_paths(PathMeasurement measurement, const std::string& phase) {
+  findings.merge(assess_paths(measurement.records), phase);
   recorder.add_paths(measurement.records);
-  std::ranges::move(measurement.unmeasured, std::back_inserter(findings.inconclusive));
+  for (std::string& why : measurement.unmeasured) {
+    findings.add({FindingCode::kPathNotProbed, std::move(why), {}, phase});
+  }
   std::ranges::move(measurement.records, std::back_inserter(paths));
 }
 
-void RunContext::take_measurements(const std::vector<MeasurementRecord>& asked) {
-  findings.merge(assess_measurements(asked));
+void RunContext::take_measurements(const std::vector<MeasurementRecord>& asked,
+                                   const std::string& phase) {
+  findings.merge(assess_measurements(asked), phase);
   recorder.add_measurements(asked);
 }
 

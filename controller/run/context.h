@@ -44,6 +44,8 @@ struct RunContext {
   std::vector<PhaseWindow> phases = {};
   // Proof that the fault was as planned, or was not.
   Findings findings = {};
+  // The findings that ended the run early, the end cause first. They are not in `findings`.
+  Findings ended_by = {};
   std::vector<PathRecord> paths = {};
   std::map<NodeId, zonequake::EvidenceReply> evidence = {};  // as each node last told it
   std::unique_ptr<OwnMachine> own_machine = {};  // observes beside the agents; ends before the hub
@@ -54,7 +56,11 @@ struct RunContext {
   // `node`: that it is about; empty = none.
   void event(const std::string& kind, const std::string& text, const std::string& node = {});
   // The run says nothing about the cluster: a finding, an event, and told to the listener.
-  void invalidate(const std::string& reason);
+  void invalidate(RunFinding finding);
+  // Makes the finding the run's end cause, and returns the error that the current phase has to return.
+  [[nodiscard]] tl::unexpected<Error> end_with(RunFinding finding);
+  // Returns such an error if there are findings that make the run invalid.
+  Status end_if_invalid();
   // Records the phase, or that it was another stretch of time than it was recorded with.
   void put_phase(const PlannedPhase& phase, MonoTime from, MonoTime until);
   // Records what was observed since the last call.
@@ -69,9 +75,9 @@ struct RunContext {
   void take_stage(const Preparation& preparation, const PathSnapshot& reference,
                   const PathStage& stage, const PathSnapshot& first, const PathSnapshot& last);
   // Takes only whether each path was open or cut, as planned.
-  void take_paths(PathMeasurement measurement);
+  void take_paths(PathMeasurement measurement, const std::string& phase);
   // Takes asked against measured.
-  void take_measurements(const std::vector<MeasurementRecord>& asked);
+  void take_measurements(const std::vector<MeasurementRecord>& asked, const std::string& phase);
 
   // The systems' leaders at this moment.
   [[nodiscard]] LiveCluster live_cluster() const;

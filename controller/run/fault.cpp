@@ -168,8 +168,10 @@ class Sustained {
       Status status = limit.look(context, series, now);
       if (status) continue;
       run_.broken_guard = limit.title();
-      status.error().message += run_.hub.own_troubles(limit.condition(), context, series);
-      return status;
+      if (status.error().code != ErrorCode::kRefused) return status;
+      return run_.end_with(
+          {limit.title().empty() ? FindingCode::kAbortLimit : FindingCode::kGuardBroken,
+           status.error().message + run_.hub.own_troubles(limit.condition(), context, series)});
     }
     return {};
   }
@@ -282,14 +284,18 @@ class Sustained {
       const auto left = borders.end() - at;
       if (const MonoTime now = mono_now(); now + kEach > end) {
         const PlannedPath& path = border.paths.front();
-        run_.findings.inconclusive.push_back(fmt::format(
-            "{}: the phase is too short to measure the throughput of {} -> {}{}; let it last {} "
-            "longer",
-            window.stage, run_.cluster.nodes[path.key.from].name,
-            run_.cluster.nodes[path.key.to].name,
-            left == 1 ? "" : fmt::format(" and {} more borders", left - 1),
-            format_duration(
-                std::chrono::ceil<std::chrono::milliseconds>(now + left * kEach - end))));
+        run_.findings.add(
+            {FindingCode::kThroughputNotMeasured,
+             fmt::format(
+                 "{}: the phase is too short to measure the throughput of {} -> {}{}; let it last {} "
+                 "longer",
+                 window.stage, run_.cluster.nodes[path.key.from].name,
+                 run_.cluster.nodes[path.key.to].name,
+                 left == 1 ? "" : fmt::format(" and {} more borders", left - 1),
+                 format_duration(
+                     std::chrono::ceil<std::chrono::milliseconds>(now + left * kEach - end))),
+             {},
+             phase.name});
         break;
       }
       std::map<std::size_t, IpAddress> targets;
@@ -320,9 +326,11 @@ class Sustained {
       const Node& to = run_.cluster.nodes[path.key.to];
       const Result<double>& bps = throughput[path.key.from];
       if (!bps) {
-        run_.findings.inconclusive.push_back(
-            fmt::format("{}: the throughput of {} -> {} could not be measured: {}", window.stage,
-                        from.name, to.name, bps.error().message));
+        run_.findings.add({FindingCode::kThroughputNotMeasured,
+                           fmt::format("{}: the throughput of {} -> {} could not be measured: {}",
+                                       window.stage, from.name, to.name, bps.error().message),
+                           {},
+                           phase_at(plan_, window.begin)});
         return;
       }
       total += *bps;
@@ -335,10 +343,13 @@ class Sustained {
     run_.hub.add(samples, kThroughputStale);
     const std::size_t senders = border.paths.size();
     const PlannedPath& path = border.paths.front();
-    run_.take_measurements({throughput_record(
-        window.stage, run_.cluster.nodes[path.key.from].name, run_.cluster.nodes[path.key.to].name,
-        senders > 1 ? fmt::format("{} senders at once", senders) : path.address.to_string(),
-        border.rate_bps, total, border.held_back)});
+    run_.take_measurements(
+        {throughput_record(
+            window.stage, run_.cluster.nodes[path.key.from].name,
+            run_.cluster.nodes[path.key.to].name,
+            senders > 1 ? fmt::format("{} senders at once", senders) : path.address.to_string(),
+            border.rate_bps, total, border.held_back)},
+        phase_at(plan_, window.begin));
   }
 
   RunContext& run_;

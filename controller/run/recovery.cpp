@@ -63,7 +63,7 @@ Status watch_phase(RunContext& run, Watch& watch, const Preparation& preparation
   const bool early = mono_now() < until - kSettle;
   const PathSnapshot after = watch.poll_paths(mono_now() + kLastCountTimeout);
   run.take_stage(preparation, fault.before.reference, run.path_stage("after"), before, after);
-  std::ranges::move(leaks(run.cluster, after), std::back_inserter(run.findings.invalid));
+  run.findings.merge(leaks(run.cluster, after));
   if (early) {
     ZQ_CHECK(watch.wait(mono_now(), duties));  // tells what the last count has found
     run.event("note", fmt::format("all is decided {} before the planned end",
@@ -117,17 +117,20 @@ void call_severed(RunContext& run, Watch& watch, MonoTime end, bool completed, H
   const std::vector<std::string> lost = run.severed.give_up();
   for (const std::string& node : lost) watch.give_up(node);
   if (!lost.empty() && mono_now() < end) {
-    run.invalidate(fmt::format("still severed: {}; their faults end by themselves at {}",
-                               fmt::join(lost, ", "), in_words(end)));
+    run.invalidate({FindingCode::kHealFailed,
+                    fmt::format("still severed: {}; their faults end by themselves at {}",
+                                fmt::join(lost, ", "), in_words(end))});
   } else if (!lost.empty()) {
     run.invalidate(
-        fmt::format("no answer after they were severed: {}; their faults ended by themselves",
-                    fmt::join(lost, ", ")));
+        {FindingCode::kHealFailed,
+         fmt::format("no answer after they were severed: {}; their faults ended by themselves",
+                     fmt::join(lost, ", "))});
   } else if (!late.empty() && !completed) {
     run.invalidate(
-        fmt::format("healed {} after the others, as they were severed: {}",
-                    format_duration(std::chrono::ceil<std::chrono::seconds>(healed.at - began)),
-                    fmt::join(late, ", ")));
+        {FindingCode::kHealFailed,
+         fmt::format("healed {} after the others, as they were severed: {}",
+                     format_duration(std::chrono::ceil<std::chrono::seconds>(healed.at - began)),
+                     fmt::join(late, ", "))});
   }
 }
 
@@ -170,13 +173,17 @@ Healed heal(RunContext& run, Watch& watch, const Plan& plan, const FaultInForce*
     const std::string& node = run.cluster.nodes[i].name;
     if (watch.has_lost(node)) continue;
     run.invalidate(
-        fmt::format("{} could not be told to heal ({}); its gate passes everything within {}", node,
-                    unhealed[i], format_duration(run.options.arm.lease + run.options.arm.orphan)));
+        {FindingCode::kHealFailed,
+         fmt::format("{} could not be told to heal ({}); its gate passes everything within {}",
+                     node, unhealed[i],
+                     format_duration(run.options.arm.lease + run.options.arm.orphan)),
+         node});
   }
   run.event("fault", "healed");
   if (fault != nullptr) {
     fault->steps->undo_all();
-    for (const std::string& problem : fault->steps->take_problems()) run.invalidate(problem);
+    for (const std::string& problem : fault->steps->take_problems())
+      run.invalidate({FindingCode::kStepFailed, problem});
     call_severed(run, watch, fault->at + plan.phases.back().from, completed, healed);
   }
   for (const PlannedPhase& phase : plan.phases) {
@@ -210,13 +217,13 @@ void prove_healed(RunContext& run, Watch& watch, const Plan& plan, const Healed&
   std::this_thread::sleep_until(healed.drained + kReadBackAfter);
   PathMeasurement measurement =
       measure_paths(run.path_stage("after"), run.cluster, plan, before, watch.poll_paths());
-  if (assess_paths(measurement.records).invalid.empty()) {
+  if (!assess_paths(measurement.records).has(FindingEffect::kInvalid)) {
     run.event("fault",
               fmt::format("traffic flows again on all paths between agents that answer, seen {} "
                           "after the heal",
                           format_duration(mono_now() - healed.at)));
   }
-  run.take_paths(std::move(measurement));
+  run.take_paths(std::move(measurement), phase.name);
   const MonoTime deadline = healed.drained + run.options.arm.lease + kReadBackAfter;
   while (!has_all(run) && mono_now() < deadline) {
     std::this_thread::sleep_for(kPause);

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <optional>
+#include <utility>
 
 #include "controller/run/announcer.h"
 #include "controller/run/judging.h"
@@ -16,18 +17,33 @@ namespace {
 
 // Why a run ended before its plan did.
 struct EarlyEnd {
-  RunVerdict verdict;
+  Findings causes;  // At least one; the first is the end cause.
   std::string reason;
-  bool unfit = false;  // as RunOutcome
+
+  [[nodiscard]] FindingCode cause() const { return causes.all().front().code; }
+  [[nodiscard]] RunVerdict verdict() const {
+    return causes.has(FindingEffect::kAborted) ? RunVerdict::kAborted : RunVerdict::kInvalid;
+  }
 };
 
-EarlyEnd end_early(RunContext& run, const Error& error, bool fault_was_set) {
-  const bool aborted =
-      error.code == ErrorCode::kCancelled || (fault_was_set && error.code == ErrorCode::kRefused);
-  run.event(aborted ? "abort" : "violation", error.message);
+// Returns the end cause of an error that no phase has given a code.
+FindingCode cause_of(const Error& error, bool is_planned, bool fault_was_set) {
+  if (error.code == ErrorCode::kCancelled) return FindingCode::kStopped;
+  if (error.code == ErrorCode::kInput && !is_planned) return FindingCode::kExperimentUnfit;
+  if (error.code == ErrorCode::kRefused && fault_was_set) return FindingCode::kFaultRefused;
+  return FindingCode::kRunError;
+}
+
+EarlyEnd end_early(RunContext& run, const Error& error, bool is_planned, bool fault_was_set) {
+  if (run.ended_by.all().empty() || error.code == ErrorCode::kCancelled) {
+    run.ended_by = {};
+    run.ended_by.add({cause_of(error, is_planned, fault_was_set), error.message});
+  }
+  // Healing may find more, which must not replace the cause.
+  EarlyEnd early{.causes = std::exchange(run.ended_by, {}), .reason = error.message};
+  run.event(early.verdict() == RunVerdict::kAborted ? "abort" : "violation", error.message);
   run.listener.trouble(error.message);
-  return {.verdict = aborted ? RunVerdict::kAborted : RunVerdict::kInvalid,
-          .reason = error.message};
+  return early;
 }
 
 // An exception in a phase must not keep the nodes from being healed.
@@ -52,11 +68,7 @@ Conducted conduct(RunContext& run) {
     ZQ_TRY(LiveReading live, read_live(run, watch));
     return prepare(run, std::move(live));
   });
-  if (!preparation) {
-    EarlyEnd early = end_early(run, preparation.error(), false);
-    early.unfit = preparation.error().code == ErrorCode::kInput;
-    return {.early = std::move(early)};
-  }
+  if (!preparation) return {.early = end_early(run, preparation.error(), false, false)};
 
   std::optional<FaultInForce> fault;
   const Status sustained = guarded([&]() -> Status {
@@ -66,14 +78,14 @@ Conducted conduct(RunContext& run) {
   });
   const FaultInForce* set = fault ? &*fault : nullptr;
   std::optional<EarlyEnd> early;
-  if (!sustained) early = end_early(run, sustained.error(), fault.has_value());
+  if (!sustained) early = end_early(run, sustained.error(), true, fault.has_value());
 
   const Healed healed = heal(run, watch, preparation->plan, set, !early);
   if (fault && early) {
     prove_healed(run, watch, preparation->plan, healed);
   } else if (fault) {
     const Status recovered = watch_recovery(run, watch, *preparation, *fault, healed);
-    if (!recovered) early = end_early(run, recovered.error(), true);
+    if (!recovered) early = end_early(run, recovered.error(), true, true);
   }
   if (fault && healed.everywhere && healed.at < fault->at) {  // it never came into force
     set = nullptr;
@@ -89,14 +101,13 @@ RunOutcome conclude(RunContext& run, const Conducted& conducted, Recorder& recor
   run.record_samples();
   Findings& findings = run.findings;
   if (run.hub.dropped_observations() > 0) {
-    findings.inconclusive.push_back(
-        fmt::format("{} observations were lost in full buffers", run.hub.dropped_observations()));
+    findings.add(
+        {FindingCode::kObservationsLost,
+         fmt::format("{} observations were lost in full buffers", run.hub.dropped_observations())});
   }
-  for (const std::string& problem : findings.invalid) run.event("invalid", problem);
   // Stored as events, so that judging the run again finds them.
-  for (const std::string& open : findings.unproven) run.event(std::string(kUnprovenEvent), open);
-  for (const std::string& open : findings.inconclusive) {
-    run.event(std::string(kInconclusiveEvent), open);
+  for (const RunFinding& finding : findings.all()) {
+    run.event(std::string(to_string(finding.effect())), finding.text);
   }
   if (conducted.has_signals) {
     for (const auto& [node, why] : run.hub.silent_signals()) {
@@ -113,7 +124,7 @@ RunOutcome conclude(RunContext& run, const Conducted& conducted, Recorder& recor
   recorder.finish();
   for (std::string& problem : recorder.take_problems()) {
     run.listener.trouble(problem);
-    findings.invalid.push_back(std::move(problem));
+    findings.add({FindingCode::kStoreFailed, std::move(problem)});
   }
 
   RunOutcome outcome{.id = run.record.id,
@@ -130,18 +141,19 @@ RunOutcome conclude(RunContext& run, const Conducted& conducted, Recorder& recor
       outcome.verdict = judged->verdict;
       outcome.reason = judged->reason;
     } else {
-      findings.invalid.push_back("judging failed: " + stored.error().message);
+      findings.add({FindingCode::kStoreFailed, "judging failed: " + stored.error().message});
     }
   }
-  if (!findings.invalid.empty()) outcome.verdict = RunVerdict::kInvalid;
+  std::vector<std::string> reasons = findings.texts(FindingEffect::kInvalid);
+  if (!reasons.empty()) outcome.verdict = RunVerdict::kInvalid;
   if (const auto& early = conducted.early) {
     // A node that could not be healed or put back must not hide behind the reason of the early end.
-    findings.invalid.insert(findings.invalid.begin(), early->reason);
-    outcome.verdict = early->verdict;
-    outcome.unfit = early->unfit;
+    reasons.insert(reasons.begin(), early->reason);
+    outcome.verdict = early->verdict();
+    outcome.unfit = early->cause() == FindingCode::kExperimentUnfit;
   }
-  if (!findings.invalid.empty()) {
-    outcome.reason = fmt::format("{}", fmt::join(findings.invalid, "; "));
+  if (!reasons.empty()) {
+    outcome.reason = fmt::format("{}", fmt::join(reasons, "; "));
   }
   if (Status finished = store.finish_run(outcome.id, outcome.verdict, outcome.reason); !finished) {
     run.listener.trouble("the run's end could not be stored: " + finished.error().message);

@@ -36,7 +36,9 @@ void compare_network(RunContext& run, const NodeRecord& node,
   changes.left.insert(changes.left.end(), disarmed.left().begin(), disarmed.left().end());
   if (changes.left.empty()) return;
   run.invalidate(
-      fmt::format("{} is not as it was before: {}", node.name, fmt::join(changes.left, "; ")));
+      {FindingCode::kNotRestored,
+       fmt::format("{} is not as it was before: {}", node.name, fmt::join(changes.left, "; ")),
+       node.name});
 }
 
 // The user who halted a node was told there what became of it.
@@ -60,7 +62,9 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
     } else if (run.fleet.has_agent(i) && !watch.has_lost(name) && !was_halted(replies[i]) &&
                fault != nullptr) {
       run.invalidate(
-          fmt::format("{} did not give its evidence: {}", name, replies[i].error().message));
+          {FindingCode::kCountersMissing,
+           fmt::format("{} did not give its evidence: {}", name, replies[i].error().message),
+           name});
     }
   }
   // What those told before that are gone or have let the run go stays recorded. Windows that were planned for
@@ -78,14 +82,13 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
   for (const std::string& line : unattributed.lines())
     run.event(std::string(kStrangersEvent), line);
   if (const auto& addresses = watch.addresses()) {
-    run.findings.merge_proof(
+    run.findings.merge(
         unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.unlisted()));
-    run.findings.merge_proof(assess_ungated(plan, addresses->ungated()));
+    run.findings.merge(assess_ungated(plan, addresses->ungated()));
   }
   run.findings.merge(assess_queues(counted.queues));
   if (fault != nullptr && completed) {
-    run.findings.merge_proof(
-        assess_gates(plan, run.cluster, fault->at, counted.evidence, run.paths));
+    run.findings.merge(assess_gates(plan, run.cluster, fault->at, counted.evidence, run.paths));
   }
 }
 
@@ -99,14 +102,18 @@ void take_process_steps(RunContext& run, const Watch& watch, const std::vector<A
     if (was_halted(replies[i])) continue;
     const auto tell_of_stopped = [&](const std::vector<std::string>& stopped) {
       if (stopped.empty()) return;
-      run.invalidate(fmt::format("may still be stopped: {} on {}", fmt::join(stopped, ", "), name));
+      run.invalidate({FindingCode::kNotRestored,
+                      fmt::format("may still be stopped: {} on {}", fmt::join(stopped, ", "), name),
+                      name});
     };
     if (!replies[i]) {
       const Nanos heard = health[i].last_reply.value_or(fault_at) - fault_at;
       tell_of_stopped(may_be_stopped(steps, static_cast<NodeId>(i), heard, mono_now() - fault_at));
       if (watch.has_lost(name)) continue;
-      run.invalidate(fmt::format("{} did not say what became of its process steps: {}", name,
-                                 replies[i].error().message));
+      run.invalidate({FindingCode::kStepsNotReported,
+                      fmt::format("{} did not say what became of its process steps: {}", name,
+                                  replies[i].error().message),
+                      name});
       continue;
     }
     const auto records = process_records(name, *replies[i], Nanos{run.nodes[i].clock_offset_ns});
@@ -119,8 +126,8 @@ void take_process_steps(RunContext& run, const Watch& watch, const std::vector<A
 // What agents that were alone have told of the paths, with what the others had.
 void take_severed(RunContext& run, const Preparation& preparation, const FaultInForce& fault) {
   if (!run.severed.take_in()) {
-    run.findings.inconclusive.emplace_back(
-        "not every agent that was severed has handed in all that it saw");
+    run.findings.add({FindingCode::kObservationsLost,
+                      "not every agent that was severed has handed in all that it saw"});
   }
   for (const Severed::KeptStage& kept : run.severed.take_stages()) {
     run.take_stage(preparation, fault.before.reference, kept.stage, kept.first, kept.last);
@@ -147,9 +154,11 @@ void disarm(RunContext& run) {
       // It was never armed; or it is alone, and what becomes of it has been said.
       if (node.dump_before.empty() || run.fleet.is_away(i)) continue;
       run.invalidate(
-          fmt::format("{} could not be disarmed ({}); its gate passes everything, and its "
-                      "agent removes it at its next start",
-                      node.name, disarmed[i].error().message));
+          {FindingCode::kHealFailed,
+           fmt::format("{} could not be disarmed ({}); its gate passes everything, and its "
+                       "agent removes it at its next start",
+                       node.name, disarmed[i].error().message),
+           node.name});
       continue;
     }
     node.dump_after = disarmed[i]->dump();

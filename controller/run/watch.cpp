@@ -48,9 +48,7 @@ Status Watch::wait(MonoTime until, const Duties& duties) {
 }
 
 Status Watch::check_findings() {
-  if (!run_.fleet.may_be_faulty() || run_.findings.invalid.empty()) return {};
-  return fail(ErrorCode::kUnavailable, "{}",
-              fmt::join(std::exchange(run_.findings.invalid, {}), "; "));
+  return run_.fleet.may_be_faulty() ? run_.end_if_invalid() : Status();
 }
 
 Status Watch::check_agents() {
@@ -64,25 +62,33 @@ Status Watch::check_agents() {
   for (std::size_t i = 0; i < health.size(); ++i) {
     const std::string& node = run_.cluster.nodes[i].name;
     if (!health[i].violations.empty()) {
-      return fail(ErrorCode::kUnavailable, "{}: {}", node, fmt::join(health[i].violations, "; "));
+      return run_.end_with({FindingCode::kAgentViolation,
+                            fmt::format("{}: {}", node, fmt::join(health[i].violations, "; ")),
+                            node});
     }
     if (health[i].error && health[i].error->code == ErrorCode::kCancelled)
       return tl::unexpected(*health[i].error);
     if (health[i].error) {
       lost_.insert(node);
-      return fail(ErrorCode::kUnavailable,
-                  "the agent of {} is gone ({}); its gate passes everything within {}", node,
-                  health[i].error->message, lapses);
+      return run_.end_with(
+          {FindingCode::kAgentLost,
+           fmt::format("the agent of {} is gone ({}); its gate passes everything within {}", node,
+                       health[i].error->message, lapses),
+           node});
     }
     if (!health[i].blind.empty()) {
-      return fail(ErrorCode::kUnavailable, "{} can no longer be watched: {}", node,
-                  health[i].blind);
+      return run_.end_with({FindingCode::kAgentLost,
+                            fmt::format("{} can no longer be watched: {}", node, health[i].blind),
+                            node});
     }
     if (health[i].last_reply && now - *health[i].last_reply > kSilence && now > patient_until_) {
       lost_.insert(node);
-      return fail(ErrorCode::kUnavailable,
-                  "the agent of {} has not answered for {}; its gate passes everything within {}",
-                  node, format_duration(kSilence), lapses);
+      return run_.end_with(
+          {FindingCode::kAgentLost,
+           fmt::format(
+               "the agent of {} has not answered for {}; its gate passes everything within {}",
+               node, format_duration(kSilence), lapses),
+           node});
     }
   }
   ZQ_CHECK(clocks);
@@ -96,8 +102,10 @@ Status Watch::check_clocks(const std::vector<AgentHealth>& health) {
   const auto take = [&](const ClockNews& news, const std::string& node) {
     for (const std::string& note : news.notes) run_.event("clock", note, node);
     if (!news.violation || !run_.fleet.may_be_armed() || !status) return;
-    status = fail(ErrorCode::kUnavailable, "{}: {}: a fault that nobody planned",
-                  node.empty() ? "the controller" : node, *news.violation);
+    status = run_.end_with({FindingCode::kClockJump,
+                            fmt::format("{}: {}: a fault that nobody planned",
+                                        node.empty() ? "the controller" : node, *news.violation),
+                            node});
   };
   take(own_clocks_.look(read_clocks()), {});
   clocks_.resize(health.size());
@@ -136,8 +144,8 @@ PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
     // A fault must not last until an agent answers that is gone.
     if (const Status status = check_agents(); !status) found_in_poll_ = status.error();
   } while (!found_in_poll_ && mono_now() < *complete_until);
-  if (run_.fleet.may_be_faulty() && run_.findings.invalid.empty()) {
-    run_.findings.invalid = leaks(run_.cluster, snapshot);
+  if (run_.fleet.may_be_faulty() && !run_.findings.has(FindingEffect::kInvalid)) {
+    run_.findings.merge(leaks(run_.cluster, snapshot));
   }
   const MonoTime now = mono_now();
   // The few probes between two polls that a stage's begin or end brought together may all be on

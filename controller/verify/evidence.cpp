@@ -105,17 +105,11 @@ std::string group_name(const Plan& plan, const Cluster& cluster, GroupId group) 
 
 }  // namespace
 
-void Findings::merge(Findings other) {
-  std::move(other.invalid.begin(), other.invalid.end(), std::back_inserter(invalid));
-  std::move(other.inconclusive.begin(), other.inconclusive.end(), std::back_inserter(inconclusive));
-  std::move(other.unproven.begin(), other.unproven.end(), std::back_inserter(unproven));
-}
-
-void Findings::merge_proof(Findings other) {
-  std::move(other.inconclusive.begin(), other.inconclusive.end(),
-            std::back_inserter(other.unproven));
-  other.inconclusive.clear();
-  merge(std::move(other));
+std::string phase_at(const Plan& plan, Nanos instant) {
+  for (const PlannedPhase& phase : plan.phases) {
+    if (phase.from <= instant && instant < phase.until) return phase.name;
+  }
+  return {};
 }
 
 FaultStart fault_start(MonoTime fault_at, const std::vector<FaultEvidenceRecord>& evidence) {
@@ -190,23 +184,27 @@ Findings assess_paths(const std::vector<PathRecord>& records) {
   for (const PathRecord& record : records) {
     if (record.expected_cut) {
       if (record.received_in_window > 0) {
-        findings.invalid.push_back(fmt::format(
-            "{}: {} of {} probes that were sent inside the fault's window on {} arrived",
-            record.stage, record.received_in_window, record.sent_in_window, path_name(record)));
+        findings.add(
+            {FindingCode::kProbeLeak,
+             fmt::format(
+                 "{}: {} of {} probes that were sent inside the fault's window on {} arrived",
+                 record.stage, record.received_in_window, record.sent_in_window,
+                 path_name(record))});
       } else if (record.received > 0) {
-        findings.invalid.push_back(fmt::format("{}: {} packets arrived on {}, which is cut",
-                                               record.stage, record.received, path_name(record)));
+        findings.add({FindingCode::kProbeLeak,
+                      fmt::format("{}: {} packets arrived on {}, which is cut", record.stage,
+                                  record.received, path_name(record))});
       } else if (record.sent == 0) {
-        findings.inconclusive.push_back(
-            fmt::format("{}: nothing was sent on {}, so nothing proves the cut", record.stage,
-                        path_name(record)));
+        findings.add({FindingCode::kPathNotProbed,
+                      fmt::format("{}: nothing was sent on {}, so nothing proves the cut",
+                                  record.stage, path_name(record))});
       }
     } else if (record.sent == 0) {
-      findings.inconclusive.push_back(
-          fmt::format("{}: nothing was sent on {}, so nothing proves that it passes", record.stage,
-                      path_name(record)));
+      findings.add({FindingCode::kPathNotProbed,
+                    fmt::format("{}: nothing was sent on {}, so nothing proves that it passes",
+                                record.stage, path_name(record))});
     } else if (!path_passes(record)) {
-      findings.invalid.push_back(describe_silence(record));
+      findings.add({FindingCode::kPathBroken, describe_silence(record)});
     }
   }
   return findings;
@@ -248,28 +246,34 @@ void assess_border(const BorderSegment& border, const Seen& seen, const Probed& 
   const FaultSegment& segment = *seen.segment;
   if (segment.treatment == Treatment::kImpair) {
     if (seen.impaired > 0) return;
-    findings.inconclusive.push_back(fmt::format(
-        "no packet from {} to {} met '{}', so nothing proves it", from, to, border.what));
+    findings.add({FindingCode::kFaultNotHit,
+                  fmt::format("no packet from {} to {} met '{}', so nothing proves it", from, to,
+                              border.what)});
     return;
   }
   const bool whole = segment.scope.everything();
   const bool flaps = segment.period > Nanos{0};
   if (flaps && whole && seen.dropped > 0 && probed.sent > 0 && probed.received == 0) {
-    findings.invalid.push_back(
-        fmt::format("'{}' from {} to {} never let anything pass", border.what, from, to));
+    findings.add(
+        {FindingCode::kFlapNeverOpened,
+         fmt::format("'{}' from {} to {} never let anything pass", border.what, from, to)});
   }
   if (seen.dropped > 0) return;
   const bool surely_probed =
       probed.in_window && border.window.until - border.window.from >= kSurelyProbed;
   if (whole && !flaps && surely_probed) {
-    findings.invalid.push_back(
-        fmt::format("the fault did not bite: no packet from {} to {} was dropped", from, to));
+    findings.add(
+        {FindingCode::kNothingDropped,
+         fmt::format("the fault did not bite: no packet from {} to {} was dropped", from, to)});
   } else if (whole) {
-    findings.inconclusive.push_back(fmt::format(
-        "nothing was sent from {} to {} while that was cut, so nothing proves it", from, to));
+    findings.add(
+        {FindingCode::kFaultNotHit,
+         fmt::format("nothing was sent from {} to {} while that was cut, so nothing proves it",
+                     from, to)});
   } else {
-    findings.inconclusive.push_back(fmt::format(
-        "no packet from {} to {} met '{}', so nothing proves it", from, to, border.what));
+    findings.add({FindingCode::kFaultNotHit,
+                  fmt::format("no packet from {} to {} met '{}', so nothing proves it", from, to,
+                              border.what)});
   }
 }
 
@@ -287,10 +291,14 @@ void assess_gray(const Plan& plan, const Borders& borders, Findings& findings) {
   }
   for (const auto& [failure, all] : failures) {
     if (all.gray > 0 || all.spared == 0) continue;
-    findings.inconclusive.push_back(fmt::format(
-        "'{}' took none of the {} connections that there were, so nothing proves it; let "
-        "it take more of them, or have more",
-        failure.second, all.spared));
+    findings.add(
+        {FindingCode::kFaultNotHit,
+         fmt::format(
+             "'{}' took none of the {} connections that there were, so nothing proves it; let "
+             "it take more of them, or have more",
+             failure.second, all.spared),
+         {},
+         phase_at(plan, failure.first.from)});
   }
 }
 
@@ -302,33 +310,42 @@ Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_a
   Findings findings;
   const NodeIndex nodes(cluster);
   Borders borders;
-  for (std::string& node : nodes_without_evidence(plan, cluster, nodes, evidence, borders)) {
-    findings.invalid.push_back(std::move(node) +
-                               " gave no evidence of every window that it should have opened");
+  for (const std::string& node : nodes_without_evidence(plan, cluster, nodes, evidence, borders)) {
+    findings.add({FindingCode::kCountersMissing,
+                  node + " gave no evidence of every window that it should have opened", node});
   }
   for (const FaultEvidenceRecord& record : evidence) {
     if (record.told.passed_packets() == 0 || record.impairs()) continue;
-    findings.invalid.push_back(fmt::format(
-        "{} let {} packets pass ({} from or to {}) inside the fault's window: its lease had lapsed",
-        record.node, record.told.passed_packets(), record.egress() ? "egress" : "ingress",
-        group_name(plan, cluster, record.told.group())));
+    findings.add(
+        {FindingCode::kGateLeak,
+         fmt::format(
+             "{} let {} packets pass ({} from or to {}) inside the fault's window: its lease had lapsed",
+             record.node, record.told.passed_packets(), record.egress() ? "egress" : "ingress",
+             group_name(plan, cluster, record.told.group())),
+         record.node});
   }
   ProbedBorders probed = probed_borders(plan, nodes, paths);
   for (const auto& [border, seen] : borders) {
     if (seen.dropped == 0 && lacks_questions(borders, border, seen)) continue;
+    Findings found;
     assess_border(border, seen, probed[{border.from, border.to}],
                   group_name(plan, cluster, border.from), group_name(plan, cluster, border.to),
-                  findings);
+                  found);
+    findings.merge(std::move(found), phase_at(plan, border.window.from));
   }
   assess_gray(plan, borders, findings);
   for (const FaultStart::AtNode& start : fault_start(fault_at, evidence).nodes) {
     if (start.first_dropped && *start.first_dropped < Nanos{0}) {
-      findings.invalid.push_back(fmt::format("{} dropped a packet {} before T", start.node,
-                                             format_duration(-*start.first_dropped)));
+      findings.add({FindingCode::kFaultMistimed,
+                    fmt::format("{} dropped a packet {} before T", start.node,
+                                format_duration(-*start.first_dropped)),
+                    start.node});
     }
     if (start.last_passed && *start.last_passed >= Nanos{0}) {
-      findings.invalid.push_back(fmt::format("{} let a packet pass {} after T", start.node,
-                                             format_duration(*start.last_passed)));
+      findings.add({FindingCode::kFaultMistimed,
+                    fmt::format("{} let a packet pass {} after T", start.node,
+                                format_duration(*start.last_passed)),
+                    start.node});
     }
   }
   return findings;
@@ -341,10 +358,13 @@ Findings assess_counters(const std::string& node, const zonequake::EvidenceReply
     unqueued += counter.unqueued_packets();
   }
   if (unqueued > 0) {
-    findings.invalid.push_back(fmt::format(
-        "{} let {} packets go undelayed because its queues were not served in time; give the "
-        "agent more of the machine, or send less through it",
-        node, unqueued));
+    findings.add(
+        {FindingCode::kPacketsNotDelayed,
+         fmt::format(
+             "{} let {} packets go undelayed because its queues were not served in time; give the "
+             "agent more of the machine, or send less through it",
+             node, unqueued),
+         node});
   }
   return findings;
 }
@@ -354,53 +374,16 @@ Findings assess_queues(const std::vector<QueueRecord>& queues) {
   for (const QueueRecord& queue : queues) {
     if (queue.told.dropped_packets() == 0)
       continue;  // what a cap on the rate drops is not among them
-    findings.invalid.push_back(fmt::format(
-        "{}: the queue for '{}' ({}) overflowed and lost {} packets that nobody asked for (it "
-        "holds {}); send less through it, or ask for less delay",
-        queue.node, queue.asked, queue.told.lane(), queue.told.dropped_packets(),
-        queue.told.limit_packets()));
+    findings.add(
+        {FindingCode::kQueueOverflow,
+         fmt::format(
+             "{}: the queue for '{}' ({}) overflowed and lost {} packets that nobody asked for (it "
+             "holds {}); send less through it, or ask for less delay",
+             queue.node, queue.asked, queue.told.lane(), queue.told.dropped_packets(),
+             queue.told.limit_packets()),
+         queue.node});
   }
   return findings;
-}
-
-std::string QueueBalance::to_string() const {
-  std::string text =
-      fmt::format("{}: {} given {} {} sent", queue, given, balances() ? "=" : "but", sent);
-  const auto add = [&](std::uint64_t packets, const char* what) {
-    if (packets > 0) text += fmt::format(" + {} {}", packets, what);
-  };
-  add(dropped, "lost by the queue");
-  add(excess, "over the rate");
-  add(discarded, "discarded at its removal");
-  add(held, "held");
-  return text;
-}
-
-std::vector<QueueBalance> balance_queues(const std::vector<FaultEvidenceRecord>& evidence,
-                                         const std::vector<QueueRecord>& queues) {
-  using Key = std::tuple<std::string, bool, std::uint32_t, std::uint32_t>;
-  std::map<Key, std::uint64_t> given;
-  std::uint64_t total = 0;
-  for (const FaultEvidenceRecord& one : evidence) {
-    const zonequake::WindowEvidence& told = one.told;
-    given[{one.node, one.egress(), told.group(), told.impairment()}] += told.queued_segments();
-    total += told.queued_segments();
-  }
-  std::vector<QueueBalance> balances;
-  if (total == 0) return balances;
-  for (const QueueRecord& one : queues) {
-    const zonequake::QueueEvidence& told = one.told;
-    balances.push_back(
-        {.queue = fmt::format("{} {} group {}: {}", one.node,
-                              one.egress() ? "egress to" : "ingress from", told.group(), one.asked),
-         .given = given[{one.node, one.egress(), told.group(), told.impairment()}],
-         .sent = told.sent_packets(),
-         .dropped = told.dropped_packets(),
-         .excess = told.excess_packets(),
-         .discarded = told.discarded_packets(),
-         .held = told.backlog_packets()});
-  }
-  return balances;
 }
 
 Findings assess_steps(const std::vector<ProcessRecord>& steps) {
@@ -408,13 +391,15 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
   for (const ProcessRecord& step : steps) {
     const std::string what = fmt::format("{}: {} of {}", step.node, step.step, step.target);
     if (!step.error.empty()) {
-      findings.invalid.push_back(what + " failed: " + step.error);
+      findings.add({FindingCode::kStepFailed, what + " failed: " + step.error, step.node});
     } else if (!step.began_mono_ns) {
-      findings.invalid.push_back(what + " was never begun");
+      findings.add({FindingCode::kStepFailed, what + " was never begun", step.node});
     } else if (const Nanos late{*step.began_mono_ns - step.planned_mono_ns}; late > kLateStep) {
-      findings.invalid.push_back(fmt::format("{} began {} too late", what, format_duration(late)));
+      findings.add({FindingCode::kStepLate,
+                    fmt::format("{} began {} too late", what, format_duration(late)), step.node});
     } else if (!step.done_mono_ns && !step.undoes()) {
-      findings.invalid.push_back(what + " was not done when the run ended");
+      findings.add(
+          {FindingCode::kStepFailed, what + " was not done when the run ended", step.node});
     } else if (step.step == to_string(ProcessVerb::kStop)) {
       const auto start = std::ranges::find_if(steps, [&](const ProcessRecord& other) {
         return other.undoes() && other.target == step.target &&
@@ -424,11 +409,14 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
       const Nanos took{*step.done_mono_ns - step.planned_mono_ns};
       const Nanos lasted{start->planned_mono_ns - step.planned_mono_ns};
       if (2 * took <= lasted) continue;
-      findings.unproven.push_back(fmt::format(
-          "{} took {} of the fault's {}, in which it may have gone on serving; make the fault "
-          "longer, or kill it",
-          what, format_duration(std::chrono::round<std::chrono::milliseconds>(took)),
-          format_duration(lasted)));
+      findings.add(
+          {FindingCode::kSlowStop,
+           fmt::format(
+               "{} took {} of the fault's {}, in which it may have gone on serving; make the fault "
+               "longer, or kill it",
+               what, format_duration(std::chrono::round<std::chrono::milliseconds>(took)),
+               format_duration(lasted)),
+           step.node});
     }
   }
   return findings;

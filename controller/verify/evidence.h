@@ -10,22 +10,15 @@
 #include "agent.pb.h"
 #include "agent/base/time.h"
 #include "controller/plan/plan.h"
+#include "controller/verify/findings.h"
 #include "controller/verify/gate_records.h"
 #include "controller/verify/records.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {
 
-struct Findings {
-  std::vector<std::string> invalid;
-  std::vector<std::string> inconclusive;  // directions in which nothing was attempted
-  // Why a fault may not have been in force as it was planned.
-  std::vector<std::string> unproven = {};
-
-  void merge(Findings other);
-  // Merges what was found while looking for the fault's proof: what that leaves open is unproven.
-  void merge_proof(Findings other);
-};
+// Returns the name of the planned phase that contains an instant relative to T; empty if none does.
+[[nodiscard]] std::string phase_at(const Plan& plan, Nanos instant);
 
 // How exactly a fault began: per node the packets around T, over all nodes the spread.
 struct FaultStart {
@@ -54,11 +47,11 @@ struct FaultStart {
 // The gates' own counters against the plan: evidence of every segment on every node; nothing passed
 // inside a window; on every node last passed < T <= first dropped for the windows that open at T;
 // and for every border, direction and segment
-// - drops and rejects of everything: at least one (inconclusive where no probe of `paths` was sent
+// - drops and rejects of everything: at least one (unproven where no probe of `paths` was sent
 //   into a window either), and where they flap, something passed as well;
-// - drops and rejects of a part: at least one, else inconclusive, as nothing matched; of ports that are
+// - drops and rejects of a part: at least one, else unproven, as nothing matched; of ports that are
 //   cut both ways, one in either direction is enough, as what is not asked is not answered;
-// - impairments: at least one packet, else inconclusive; of a gray failure, over all its borders, at
+// - impairments: at least one packet, else unproven; of a gray failure, over all its borders, at
 //   least one connection that it took.
 [[nodiscard]] Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
                                     const std::vector<FaultEvidenceRecord>& evidence,
@@ -69,21 +62,6 @@ struct FaultStart {
                                        const zonequake::EvidenceReply& reply);
 // Packets that a queue lost although nobody asked for that.
 [[nodiscard]] Findings assess_queues(const std::vector<QueueRecord>& queues);
-// What went into a queue and what became of it, in packets on the wire.
-struct QueueBalance {
-  std::string queue;  // "a1 egress to group 1: delay 50ms"
-  std::uint64_t given = 0;
-  std::uint64_t sent = 0, dropped = 0, excess = 0, discarded = 0, held = 0;  // held: still in it
-
-  [[nodiscard]] bool balances() const {
-    return given == sent + dropped + excess + discarded + held;
-  }
-  // "a1 egress to group 1: delay 50ms: 100 given = 93 sent + 7 held"
-  [[nodiscard]] std::string to_string() const;
-};
-// One for every queue of a run that is over. Runs of before WindowEvidence.queued_segments have none.
-[[nodiscard]] std::vector<QueueBalance> balance_queues(
-    const std::vector<FaultEvidenceRecord>& evidence, const std::vector<QueueRecord>& queues);
 
 // Steps that one agent took not at all, too late, or in vain; stops that took more than half of their fault.
 [[nodiscard]] Findings assess_steps(const std::vector<ProcessRecord>& steps);

@@ -244,13 +244,14 @@ PathMeasurement measure_paths(const PathStage& stage, const Cluster& cluster, co
   return measured;
 }
 
-std::vector<std::string> leaks(const Cluster& cluster, const PathSnapshot& last) {
-  std::vector<std::string> found;
+Findings leaks(const Cluster& cluster, const PathSnapshot& last) {
+  Findings found;
   for (const auto& [key, counters] : last.paths()) {
     if (counters.received_in_window == 0) continue;
-    found.push_back(fmt::format("{} of {} probes that were sent inside a window on {} arrived",
-                                counters.received_in_window, counters.sent_in_window,
-                                path_name(cluster, key)));
+    found.add({FindingCode::kProbeLeak,
+               fmt::format("{} of {} probes that were sent inside a window on {} arrived",
+                           counters.received_in_window, counters.sent_in_window,
+                           path_name(cluster, key))});
   }
   return found;
 }

@@ -12,6 +12,7 @@
 #include "agent.pb.h"
 #include "controller/plan/plan.h"
 #include "controller/verify/clock.h"
+#include "controller/verify/findings.h"
 #include "controller/verify/path_asked.h"
 #include "controller/verify/records.h"
 #include "experiments/format/cluster/cluster.h"
@@ -127,8 +128,8 @@ struct PathMeasurement {
                                             const PathSnapshot& after);
 
 // Probes that their sender knew to be inside a window, by its own clock and programme, and that
-// arrived all the same at any time since arming: one line per path, none = no leak.
-[[nodiscard]] std::vector<std::string> leaks(const Cluster& cluster, const PathSnapshot& last);
+// arrived all the same at any time since arming: one finding per path, none = no leak.
+[[nodiscard]] Findings leaks(const Cluster& cluster, const PathSnapshot& last);
 
 // The labels of signals about a pair of nodes.
 [[nodiscard]] Labels path_labels(const Cluster& cluster, NodeId from, NodeId to);

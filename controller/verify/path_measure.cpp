@@ -356,14 +356,15 @@ Findings assess_measurements(const std::vector<MeasurementRecord>& measurements)
         fmt::format("{}: {} of {} -> {} ({})", one.stage,
                     one.quantity.substr(0, one.quantity.find('_')), one.from, one.to, one.address);
     if (one.within == "no") {
-      findings.invalid.push_back(
-          fmt::format("{} was {}, asked was {}; {} to {} are within tolerance", what,
-                      with_unit(one.quantity, *one.measured), with_unit(one.quantity, one.asked),
-                      with_unit(one.quantity, one.low), with_unit(one.quantity, one.high)));
+      findings.add(
+          {FindingCode::kImpairmentOutOfTolerance,
+           fmt::format("{} was {}, asked was {}; {} to {} are within tolerance", what,
+                       with_unit(one.quantity, *one.measured), with_unit(one.quantity, one.asked),
+                       with_unit(one.quantity, one.low), with_unit(one.quantity, one.high))});
     } else if (one.within == "unknown") {
-      findings.inconclusive.push_back(
-          fmt::format("{}: {} samples are too few to compare it with {}", what, one.samples,
-                      with_unit(one.quantity, one.asked)));
+      findings.add({FindingCode::kTooFewSamples,
+                    fmt::format("{}: {} samples are too few to compare it with {}", what,
+                                one.samples, with_unit(one.quantity, one.asked))});
     }
   }
   return findings;

@@ -70,30 +70,38 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
   for (const auto& [address, counted] : strangers_) {
     const auto member = unlisted.find(address);
     if (member == unlisted.end()) continue;
-    findings.inconclusive.push_back(fmt::format(
-        "{} at {}, which {} does not have: {} packets from and to it passed by {} while faults were in "
-        "force; add it to the file, or exempt its address",
-        member->second, address.to_string(), cluster.path, counted.packets,
-        some_places(counted.places)));
+    findings.add(
+        {FindingCode::kUnlistedMember,
+         fmt::format(
+             "{} at {}, which {} does not have: {} packets from and to it passed by {} while faults were in "
+             "force; add it to the file, or exempt its address",
+             member->second, address.to_string(), cluster.path, counted.packets,
+             some_places(counted.places))});
   }
   for (const auto& [protocol, counted] : unreadable_) {
-    findings.inconclusive.push_back(fmt::format(
-        "{} packets that no gate can read (EtherType {:#06x}) passed by {} while faults were in "
-        "force; whose they were is not known",
-        counted.packets, protocol, some_places(counted.places)));
+    findings.add(
+        {FindingCode::kUnreadablePackets,
+         fmt::format(
+             "{} packets that no gate can read (EtherType {:#06x}) passed by {} while faults were in "
+             "force; whose they were is not known",
+             counted.packets, protocol, some_places(counted.places))});
   }
   for (const auto& [protocol, counted] : hidden_) {
-    findings.inconclusive.push_back(fmt::format(
-        "{} packets hid their ports (IP protocol {}) from the gates on {} while a fault was about "
-        "some ports or protocols; whether it was about them is not known",
-        counted.packets, protocol, some_places(counted.places)));
+    findings.add(
+        {FindingCode::kUnreadablePackets,
+         fmt::format(
+             "{} packets hid their ports (IP protocol {}) from the gates on {} while a fault was about "
+             "some ports or protocols; whether it was about them is not known",
+             counted.packets, protocol, some_places(counted.places))});
   }
   if (tunnelled_.packets > 0) {
-    findings.inconclusive.push_back(fmt::format(
-        "{} packets that were to be impaired went through {}, where a tunnel hides their ports, or "
-        "whether it leads to nodes or to a hub; list the nodes' addresses in it as a network of the "
-        "cluster file, so that path probes show it, and let the fault be about all ports",
-        tunnelled_.packets, some_places(tunnelled_.places)));
+    findings.add(
+        {FindingCode::kTunnelNotImpaired,
+         fmt::format(
+             "{} packets that were to be impaired went through {}, where a tunnel hides their ports, or "
+             "whether it leads to nodes or to a hub; list the nodes' addresses in it as a network of the "
+             "cluster file, so that path probes show it, and let the fault be about all ports",
+             tunnelled_.packets, some_places(tunnelled_.places))});
   }
   const NodeIndex nodes(cluster);
   for (const auto& [name, packets] : to_many_) {
@@ -105,10 +113,13 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
           "{} ({})", list_nodes(cluster, plan.groups[border.to], kPlacesShown), border.why));
     }
     if (receivers.empty()) continue;
-    findings.inconclusive.push_back(fmt::format(
-        "{} packets went from {} to multicast groups or everybody while faults were in force, and "
-        "nothing treats them at {}; exempt their ports in the cluster file if no system needs them",
-        packets, name, fmt::join(receivers, ", ")));
+    findings.add(
+        {FindingCode::kMulticastNotFiltered,
+         fmt::format(
+             "{} packets went from {} to multicast groups or everybody while faults were in force, and "
+             "nothing treats them at {}; exempt their ports in the cluster file if no system needs them",
+             packets, name, fmt::join(receivers, ", ")),
+         name});
   }
   const PrefixSet hidden_homes({left_out.begin(), left_out.end()});
   std::map<IpPrefix, Counted> of_homes;
@@ -118,11 +129,13 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
     for (const auto& [packets, place] : counted.places) of_homes[*home].add(place, packets);
   }
   for (const auto& [home, counted] : of_homes) {
-    findings.inconclusive.push_back(fmt::format(
-        "{} packets passed by {} from and to {} while faults were in force: networks there are inside "
-        "several nodes, so that whose they were is not known; where such addresses can be reached from "
-        "other nodes, list each node's part in the cluster file",
-        counted.packets, some_places(counted.places), home.to_string()));
+    findings.add(
+        {FindingCode::kAmbiguousAddress,
+         fmt::format(
+             "{} packets passed by {} from and to {} while faults were in force: networks there are inside "
+             "several nodes, so that whose they were is not known; where such addresses can be reached from "
+             "other nodes, list each node's part in the cluster file",
+             counted.packets, some_places(counted.places), home.to_string())});
   }
   return findings;
 }
@@ -155,10 +168,12 @@ Findings assess_ungated(const Plan& plan, const std::set<std::pair<NodeId, std::
   }
   Findings findings;
   if (cards.empty()) return findings;
-  findings.inconclusive.push_back(fmt::format(
-      "no gate is on the cards that containers have of their own: {}; exempt these addresses in the "
-      "cluster file if no system needs them, or make each container a node with an agent",
-      join_first(std::move(cards), kPlacesShown)));
+  findings.add(
+      {FindingCode::kInterfaceWithoutGate,
+       fmt::format(
+           "no gate is on the cards that containers have of their own: {}; exempt these addresses in the "
+           "cluster file if no system needs them, or make each container a node with an agent",
+           join_first(std::move(cards), kPlacesShown))});
   return findings;
 }
 

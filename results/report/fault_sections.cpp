@@ -10,6 +10,7 @@
 
 #include "agent/base/json.h"
 #include "controller/verify/evidence.h"
+#include "controller/verify/queue_balance.h"
 #include "results/report/table.h"
 
 namespace zq {

@@ -9,6 +9,7 @@
 
 #include "controller/verify/evidence.h"
 #include "controller/verify/gate_records.h"
+#include "controller/verify/queue_balance.h"
 #include "controller/verify/records.h"
 #include "tests/support/zonequake.h"
 

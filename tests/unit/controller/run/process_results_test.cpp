@@ -57,7 +57,7 @@ TEST(ProcessResults, FailedLateAndForgottenStepsMakeTheRunInvalid) {
   EXPECT_EQ(records[0].planned_mono_ns, 4'000'000'000);
   EXPECT_EQ(records[0].step, "pause");
   EXPECT_TRUE(records[0].by_agent);
-  EXPECT_THAT(assess_steps(records).invalid,
+  EXPECT_THAT(assess_steps(records).texts(FindingEffect::kInvalid),
               ElementsAre(HasSubstr("no such cgroup"), HasSubstr("began 1s too late"),
                           HasSubstr("never begun")));
 }
@@ -75,8 +75,8 @@ ProcessRecord step(const std::string& verb, int at, std::optional<int> done) {
 
 TEST(ProcessResults, AFaultThatNeverTookEffectMakesTheRunInvalid) {
   for (const std::string verb : {"kill", "stop", "pause", "restart"}) {
-    EXPECT_THAT(assess_steps({step(verb, 1, 1)}).invalid, IsEmpty()) << verb;
-    EXPECT_THAT(assess_steps({step(verb, 1, std::nullopt)}).invalid,
+    EXPECT_THAT(assess_steps({step(verb, 1, 1)}).texts(FindingEffect::kInvalid), IsEmpty()) << verb;
+    EXPECT_THAT(assess_steps({step(verb, 1, std::nullopt)}).texts(FindingEffect::kInvalid),
                 ElementsAre("a1: " + verb + " of app.service was not done when the run ended"));
   }
 }
@@ -85,7 +85,7 @@ TEST(ProcessResults, AStopThatTakesMostOfItsFaultProvesNothing) {
   const auto unproven = [](int stopped_at) {
     return assess_steps({step("stop", 1, 1), step("start", 9, 9), step("stop", 10, stopped_at),
                          step("start", 18, 18)})
-        .unproven;
+        .texts(FindingEffect::kUnproven);
   };
   EXPECT_THAT(unproven(14), IsEmpty());
   EXPECT_THAT(unproven(15), ElementsAre(HasSubstr("took 5s of the fault's 8s")));

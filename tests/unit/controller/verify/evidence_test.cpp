@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "controller/verify/queue_balance.h"
+
 namespace zq {
 namespace {
 
@@ -66,8 +68,8 @@ struct Fixture {
 
 TEST(Gates, SoundEvidenceHasNoFindings) {
   const Findings findings = Fixture().assess();
-  EXPECT_THAT(findings.invalid, IsEmpty());
-  EXPECT_THAT(findings.inconclusive, IsEmpty());
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid), IsEmpty());
+  EXPECT_THAT(findings.texts(FindingEffect::kUnproven), IsEmpty());
 }
 
 // The receivers' part of an impairment is about packets to many, of which there may be none.
@@ -83,10 +85,10 @@ TEST(Gates, PacketsToManyProveNothingAndNeedNotCome) {
     told.set_treatment(zonequake::IMPAIR);
     told.set_impaired_packets(egress ? 5 : 0);
   }
-  EXPECT_THAT(fixture.assess().inconclusive, IsEmpty());
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
   fixture.evidence[0].told.set_impaired_packets(0);
   fixture.evidence[3].told.set_impaired_packets(5);
-  EXPECT_THAT(fixture.assess().inconclusive,
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven),
               testing::ElementsAre(HasSubstr("no packet from {a1} to {b1} met")));
 }
 
@@ -94,8 +96,8 @@ TEST(Gates, BorderWithoutDropsDidNotBite) {
   Fixture fixture;
   fixture.evidence[2].told.set_dropped_packets(0);  // b1's egress, the only one that saw b -> a
   const Findings findings = fixture.assess();
-  ASSERT_THAT(findings.invalid, SizeIs(1));
-  EXPECT_THAT(findings.invalid[0], HasSubstr("from {b1} to {a1}"));
+  ASSERT_THAT(findings.texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0], HasSubstr("from {b1} to {a1}"));
 }
 
 TEST(Gates, WithoutAnAttemptItIsOpenWhetherItBites) {
@@ -103,27 +105,28 @@ TEST(Gates, WithoutAnAttemptItIsOpenWhetherItBites) {
   fixture.evidence[2].told.set_dropped_packets(0);
   fixture.paths[1].sent_in_window = 0;
   const Findings findings = fixture.assess();
-  EXPECT_THAT(findings.invalid, IsEmpty());
-  ASSERT_THAT(findings.inconclusive, SizeIs(1));
-  EXPECT_THAT(findings.inconclusive[0], HasSubstr("from {b1} to {a1}"));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid), IsEmpty());
+  ASSERT_THAT(findings.texts(FindingEffect::kUnproven), SizeIs(1));
+  EXPECT_THAT(findings.texts(FindingEffect::kUnproven)[0], HasSubstr("from {b1} to {a1}"));
 }
 
 TEST(Gates, EveryNodeMustTellOfEveryWindow) {
   Fixture fixture;
   fixture.evidence.erase(fixture.evidence.begin() + 1);  // a1's ingress
   Findings findings = fixture.assess();
-  ASSERT_THAT(findings.invalid, SizeIs(1));
-  EXPECT_THAT(findings.invalid[0], HasSubstr("a1 gave no evidence"));
+  ASSERT_THAT(findings.texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0], HasSubstr("a1 gave no evidence"));
   fixture.evidence.clear();
-  EXPECT_THAT(fixture.assess().invalid, SizeIs(4));  // two nodes, two directions that did not bite
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid),
+              SizeIs(4));  // two nodes, two directions that did not bite
 }
 
 TEST(Gates, PacketsPassedInsideTheWindowMakeItInvalid) {
   Fixture fixture;
   fixture.evidence[1].told.set_passed_packets(3);
   const Findings findings = fixture.assess();
-  ASSERT_THAT(findings.invalid, SizeIs(1));
-  EXPECT_THAT(findings.invalid[0], HasSubstr("a1 let 3 packets pass"));
+  ASSERT_THAT(findings.texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0], HasSubstr("a1 let 3 packets pass"));
 }
 
 TEST(Gates, DropBeforeTAndPassAfterTAreFound) {
@@ -131,9 +134,11 @@ TEST(Gates, DropBeforeTAndPassAfterTAreFound) {
   fixture.evidence[0].told.set_first_dropped_mono_ns(kT - 5);
   fixture.evidence[3].told.set_last_passed_mono_ns(kT + 5);
   const Findings findings = fixture.assess();
-  ASSERT_THAT(findings.invalid, SizeIs(2));
-  EXPECT_THAT(findings.invalid[0], HasSubstr("a1 dropped a packet 5ns before T"));
-  EXPECT_THAT(findings.invalid[1], HasSubstr("b1 let a packet pass 5ns after T"));
+  ASSERT_THAT(findings.texts(FindingEffect::kInvalid), SizeIs(2));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0],
+              HasSubstr("a1 dropped a packet 5ns before T"));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[1],
+              HasSubstr("b1 let a packet pass 5ns after T"));
 }
 
 // Both nodes' egress and ingress segments become that of the test.
@@ -161,11 +166,11 @@ TEST(Gates, APartThatNothingMatchesProvesNothing) {
   FaultSegment segment = whole_window();
   segment.scope.protocol = 6;
   treat(fixture, segment, zonequake::DROP);
-  EXPECT_THAT(fixture.assess().invalid, IsEmpty());
-  ASSERT_THAT(fixture.assess().inconclusive, SizeIs(2));
-  EXPECT_THAT(fixture.assess().inconclusive[0], HasSubstr("met 'drop of tcp'"));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid), IsEmpty());
+  ASSERT_THAT(fixture.assess().texts(FindingEffect::kUnproven), SizeIs(2));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven)[0], HasSubstr("met 'drop of tcp'"));
   for (FaultEvidenceRecord& record : fixture.evidence) record.told.set_dropped_packets(1);
-  EXPECT_THAT(fixture.assess().inconclusive, IsEmpty());
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
 }
 
 // A request that is dropped gets no answer that could be.
@@ -175,9 +180,9 @@ TEST(Gates, CutPortsAreProvenByQuestionsAlone) {
   segment.scope.protocol = 6;
   segment.scope.ports = {{8080, 8080}};
   treat(fixture, segment, zonequake::DROP);
-  EXPECT_THAT(fixture.assess().inconclusive, SizeIs(2));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), SizeIs(2));
   fixture.evidence[0].told.set_dropped_packets(3);  // a1's egress
-  EXPECT_THAT(fixture.assess().inconclusive, IsEmpty());
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
   // Of other ports nobody asked.
   for (ProgrammeEntry& entry : fixture.plan.programmes[1].entries) {
     if (entry.direction == Direction::kEgress) entry.segments[0].scope.ports = {{80, 80}};
@@ -185,7 +190,8 @@ TEST(Gates, CutPortsAreProvenByQuestionsAlone) {
   for (ProgrammeEntry& entry : fixture.plan.programmes[0].entries) {
     if (entry.direction == Direction::kIngress) entry.segments[0].scope.ports = {{80, 80}};
   }
-  EXPECT_THAT(fixture.assess().inconclusive, ElementsAre(HasSubstr("from {b1} to {a1} met")));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven),
+              ElementsAre(HasSubstr("from {b1} to {a1} met")));
 }
 
 TEST(Gates, FlappingHasToDropAndToPass) {
@@ -194,14 +200,15 @@ TEST(Gates, FlappingHasToDropAndToPass) {
   segment.period = std::chrono::seconds(1);
   segment.on = std::chrono::milliseconds(300);
   treat(fixture, segment, zonequake::DROP);
-  EXPECT_THAT(fixture.assess().inconclusive, SizeIs(2));  // dropped nothing
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), SizeIs(2));  // dropped nothing
   for (FaultEvidenceRecord& record : fixture.evidence) record.told.set_dropped_packets(30);
   for (PathRecord& path : fixture.paths) path.received = 70;
-  EXPECT_THAT(fixture.assess().invalid, IsEmpty());
-  EXPECT_THAT(fixture.assess().inconclusive, IsEmpty());
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid), IsEmpty());
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
   fixture.paths[0].received = 0;
-  ASSERT_THAT(fixture.assess().invalid, SizeIs(1));
-  EXPECT_THAT(fixture.assess().invalid[0], HasSubstr("never let anything pass"));
+  ASSERT_THAT(fixture.assess().texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid)[0],
+              HasSubstr("never let anything pass"));
 }
 
 TEST(Gates, ImpairmentsHaveToMeetPacketsOnEveryBorderAndDirection) {
@@ -213,9 +220,10 @@ TEST(Gates, ImpairmentsHaveToMeetPacketsOnEveryBorderAndDirection) {
   treat(fixture, segment, zonequake::IMPAIR);
   fixture.evidence[0].told.set_impaired_packets(10);  // a1's egress
   const Findings findings = fixture.assess();
-  EXPECT_THAT(findings.invalid, IsEmpty());
-  ASSERT_THAT(findings.inconclusive, SizeIs(1));
-  EXPECT_THAT(findings.inconclusive[0], HasSubstr("from {b1} to {a1} met 'delay 50ms'"));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid), IsEmpty());
+  ASSERT_THAT(findings.texts(FindingEffect::kUnproven), SizeIs(1));
+  EXPECT_THAT(findings.texts(FindingEffect::kUnproven)[0],
+              HasSubstr("from {b1} to {a1} met 'delay 50ms'"));
 }
 
 TEST(Gates, AGrayFailureHasToTakeAConnectionSomewhere) {
@@ -230,11 +238,12 @@ TEST(Gates, AGrayFailureHasToTakeAConnectionSomewhere) {
     record.told.set_spared_connections(3);
   }
   const Findings findings = fixture.assess();
-  EXPECT_THAT(findings.invalid, IsEmpty());
-  ASSERT_THAT(findings.inconclusive, SizeIs(1));
-  EXPECT_THAT(findings.inconclusive[0], HasSubstr("'gray 20%' took none of the 12 connections"));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid), IsEmpty());
+  ASSERT_THAT(findings.texts(FindingEffect::kUnproven), SizeIs(1));
+  EXPECT_THAT(findings.texts(FindingEffect::kUnproven)[0],
+              HasSubstr("'gray 20%' took none of the 12 connections"));
   fixture.evidence[2].told.set_gray_connections(1);
-  EXPECT_THAT(fixture.assess().inconclusive, IsEmpty());
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
 }
 
 TEST(Queues, OverflowsAndPacketsThatWentPastAQueueMakeTheRunInvalid) {
@@ -242,16 +251,18 @@ TEST(Queues, OverflowsAndPacketsThatWentPastAQueueMakeTheRunInvalid) {
   queue.asked = "delay 50ms";
   queue.told.set_lane("netem");
   queue.told.set_dropped_packets(3);
-  ASSERT_THAT(assess_queues({queue}).invalid, SizeIs(1));
-  EXPECT_THAT(assess_queues({queue}).invalid[0], HasSubstr("lost 3 packets that nobody asked for"));
+  ASSERT_THAT(assess_queues({queue}).texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(assess_queues({queue}).texts(FindingEffect::kInvalid)[0],
+              HasSubstr("lost 3 packets that nobody asked for"));
   queue.told.set_dropped_packets(0);
-  EXPECT_THAT(assess_queues({queue}).invalid, IsEmpty());
+  EXPECT_THAT(assess_queues({queue}).texts(FindingEffect::kInvalid), IsEmpty());
   zonequake::EvidenceReply reply;
   reply.add_counters();
-  EXPECT_THAT(assess_counters("a1", reply).invalid, IsEmpty());
+  EXPECT_THAT(assess_counters("a1", reply).texts(FindingEffect::kInvalid), IsEmpty());
   reply.mutable_counters(0)->set_unqueued_packets(2);
-  ASSERT_THAT(assess_counters("a1", reply).invalid, SizeIs(1));
-  EXPECT_THAT(assess_counters("a1", reply).invalid[0], HasSubstr("let 2 packets go undelayed"));
+  ASSERT_THAT(assess_counters("a1", reply).texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(assess_counters("a1", reply).texts(FindingEffect::kInvalid)[0],
+              HasSubstr("let 2 packets go undelayed"));
 }
 
 TEST(Queues, EveryPacketThatWasGivenToOneIsAccountedFor) {
@@ -290,41 +301,43 @@ PathRecord path(bool cut, std::uint64_t sent, std::uint64_t received) {
 }
 
 TEST(Paths, CutAndWholePathsAreToldApart) {
-  EXPECT_THAT(assess_paths({path(true, 100, 0), path(false, 100, 99)}).invalid, IsEmpty());
-  EXPECT_THAT(assess_paths({path(true, 100, 1)}).invalid, SizeIs(1));
-  EXPECT_THAT(assess_paths({path(false, 100, 50)}).invalid, SizeIs(1));
-  EXPECT_THAT(assess_paths({path(false, 100, 0)}).invalid, SizeIs(1));
+  EXPECT_THAT(
+      assess_paths({path(true, 100, 0), path(false, 100, 99)}).texts(FindingEffect::kInvalid),
+      IsEmpty());
+  EXPECT_THAT(assess_paths({path(true, 100, 1)}).texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(assess_paths({path(false, 100, 50)}).texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(assess_paths({path(false, 100, 0)}).texts(FindingEffect::kInvalid), SizeIs(1));
 }
 
 TEST(Paths, WhatWasTriedIsSaidWhereNobodyAnswers) {
   PathRecord silent = path(false, 100, 0);
   silent.tried = "pings";
-  EXPECT_THAT(assess_paths({silent}).invalid,
+  EXPECT_THAT(assess_paths({silent}).texts(FindingEffect::kInvalid),
               ElementsAre(AllOf(HasSubstr("b1 answered none of 100 pings of a1"),
                                 HasSubstr("answers_on = 5432"))));
   silent.tried = "attempts to connect with port 5432";
-  EXPECT_THAT(assess_paths({silent}).invalid,
+  EXPECT_THAT(assess_paths({silent}).texts(FindingEffect::kInvalid),
               ElementsAre(AllOf(HasSubstr("none of 100 attempts to connect with port 5432"),
                                 HasSubstr("neither accepted nor refused"))));
 }
 
 TEST(Paths, FewPacketsMayMissTwo) {
-  EXPECT_THAT(assess_paths({path(false, 5, 3)}).invalid, IsEmpty());
-  EXPECT_THAT(assess_paths({path(false, 2, 0)}).invalid, SizeIs(1));
+  EXPECT_THAT(assess_paths({path(false, 5, 3)}).texts(FindingEffect::kInvalid), IsEmpty());
+  EXPECT_THAT(assess_paths({path(false, 2, 0)}).texts(FindingEffect::kInvalid), SizeIs(1));
 }
 
 TEST(Paths, NoAttemptIsInconclusiveNotProof) {
   const Findings findings = assess_paths({path(true, 0, 0), path(false, 0, 0)});
-  EXPECT_THAT(findings.invalid, IsEmpty());
-  EXPECT_THAT(findings.inconclusive, SizeIs(2));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid), IsEmpty());
+  EXPECT_THAT(findings.texts(FindingEffect::kInconclusive), SizeIs(2));
 }
 
 TEST(Paths, ProbesSentInsideTheWindowThatArriveAreALeak) {
   PathRecord leak = path(true, 100, 1);
   leak.received_in_window = 1;
   const Findings findings = assess_paths({leak});
-  ASSERT_THAT(findings.invalid, SizeIs(1));
-  EXPECT_THAT(findings.invalid[0], HasSubstr("1 of 100 probes"));
+  ASSERT_THAT(findings.texts(FindingEffect::kInvalid), SizeIs(1));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0], HasSubstr("1 of 100 probes"));
 }
 
 }  // namespace

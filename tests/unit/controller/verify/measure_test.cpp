@@ -21,15 +21,15 @@ TEST_F(Measure, DelayIsTheChangeOfTheMedianOneWay) {
   EXPECT_EQ(one.within, "yes");
   EXPECT_EQ(one.samples, 400U);
   EXPECT_EQ(row(rows, "loss").within, "yes");
-  EXPECT_THAT(assess_measurements(rows).invalid, IsEmpty());
-  EXPECT_THAT(assess_measurements(rows).inconclusive, IsEmpty());
+  EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInvalid), IsEmpty());
+  EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInconclusive), IsEmpty());
 }
 
 TEST_F(Measure, ADelayThatIsNotThereMakesTheRunInvalid) {
   delay(milliseconds(50));
   const auto rows = measure({.sent = 500, .received = 500, .one_way_us = 1'300, .rtt_us = 2'500});
   EXPECT_THAT(
-      assess_measurements(rows).invalid,
+      assess_measurements(rows).texts(FindingEffect::kInvalid),
       ElementsAre(AllOf(HasSubstr("delay of a1 -> b1 (10.66.2.1) was 0.300 ms"),
                         HasSubstr("asked was 50.000 ms"), HasSubstr("42.500 ms to 57.500 ms"))));
 }
@@ -90,8 +90,8 @@ TEST_F(Measure, FewSamplesAreInconclusive) {
   delay(milliseconds(50));
   const auto rows =
       measure({.sent = 10, .received = 10, .one_way_us = 51'000, .rtt_us = 52'000, .latencies = 8});
-  EXPECT_THAT(assess_measurements(rows).invalid, IsEmpty());
-  EXPECT_THAT(assess_measurements(rows).inconclusive, SizeIs(2));
+  EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInvalid), IsEmpty());
+  EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInconclusive), SizeIs(2));
 }
 
 TEST_F(Measure, LossHasToBeThatOfTheModel) {
@@ -113,9 +113,9 @@ TEST_F(Measure, LossHasToBeThatOfTheModel) {
   paths[0].address = "10.66.2.1";
   paths[0].sent = 1000;
   paths[0].received = 865;
-  EXPECT_THAT(assess_paths(paths).invalid, SizeIs(1));
+  EXPECT_THAT(assess_paths(paths).texts(FindingEffect::kInvalid), SizeIs(1));
   allow_losses(paths, {with(865)});
-  EXPECT_THAT(assess_paths(paths).invalid, IsEmpty());
+  EXPECT_THAT(assess_paths(paths).texts(FindingEffect::kInvalid), IsEmpty());
 }
 
 TEST_F(Measure, ASenderThatCountsLaterThanItsReceiverIsNotTakenForLoss) {
@@ -136,7 +136,8 @@ TEST_F(Measure, ASenderThatCountsLaterThanItsReceiverIsNotTakenForLoss) {
                       cluster, plan, {});
     auto paths = measure_paths(stage, cluster, plan, snapshot({}), last);
     std::erase_if(paths.records, [](const PathRecord& path) { return path.from != "a1"; });
-    EXPECT_EQ(assess_paths(paths.records).invalid.empty(), row(rows, "loss").within == "yes");
+    EXPECT_EQ(assess_paths(paths.records).texts(FindingEffect::kInvalid).empty(),
+              row(rows, "loss").within == "yes");
     return row(rows, "loss").within;
   };
   EXPECT_EQ(within(Nanos{0}), "no");

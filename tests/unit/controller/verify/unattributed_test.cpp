@@ -43,7 +43,7 @@ TEST(UnattributedTraffic, NamesTheStrangersOfTheMostPacketsAndWhereTheyPassed) {
                   "5611 packets passed from and to addresses that no node had then, while "
                   "faults were in force: 10.80.2.2 (4711 by eth1 of a1, eth0 of b1, eth0 of a1), "
                   "10.0.0.53 (900 by eth0 of a1)")));
-  EXPECT_THAT(traffic.findings({}, {}, {}).inconclusive, IsEmpty());
+  EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kUnproven), IsEmpty());
 }
 
 // Pods whose networks overlap another's are in no book: a cut does not stop them.
@@ -55,13 +55,13 @@ TEST(UnattributedTraffic, WhoeverWasLeftOutOfTheBookLeavesTheFaultOpen) {
   zonequake::Unattributed& told = by_device(reply, "eth0");
   add_stranger(told, "10.0.0.53", 900);
   traffic.add("a1", reply);
-  EXPECT_THAT(traffic.findings({}, {}, left_out).inconclusive, IsEmpty());
+  EXPECT_THAT(traffic.findings({}, {}, left_out).texts(FindingEffect::kUnproven), IsEmpty());
   add_stranger(told, "10.244.1.2", 5);
   add_stranger(told, "10.244.2.2", 7);
   traffic.add("b1", reply);
-  EXPECT_THAT(traffic.findings({}, {}, left_out).inconclusive,
+  EXPECT_THAT(traffic.findings({}, {}, left_out).texts(FindingEffect::kUnproven),
               ElementsAre(HasSubstr("12 packets passed by eth0 of b1 from and to 10.244.0.0/16")));
-  EXPECT_THAT(traffic.findings({}, {}, {}).inconclusive, IsEmpty());
+  EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kUnproven), IsEmpty());
 }
 
 // A worker that joined after the file was written: a cut of its zone does not stop it.
@@ -76,10 +76,11 @@ TEST(UnattributedTraffic, WhoeverBelongsToASystemAndNotToTheFileLeavesTheFaultOp
   zonequake::Unattributed& told = by_device(reply, "eth0");
   add_stranger(told, "10.0.0.53", 900);
   traffic.add("a1", reply);
-  EXPECT_THAT(traffic.findings({}, cluster, {}, unlisted).inconclusive, IsEmpty());
+  EXPECT_THAT(traffic.findings({}, cluster, {}, unlisted).texts(FindingEffect::kUnproven),
+              IsEmpty());
   add_stranger(told, "10.2.0.23", 7);
   traffic.add("a1", reply);
-  EXPECT_THAT(traffic.findings({}, cluster, {}, unlisted).inconclusive,
+  EXPECT_THAT(traffic.findings({}, cluster, {}, unlisted).texts(FindingEffect::kUnproven),
               ElementsAre(AllOf(HasSubstr("swarm lists b3 at 10.2.0.23, which prod.toml does not"),
                                 HasSubstr("7 packets"), HasSubstr("eth0 of a1"))));
 }
@@ -97,9 +98,10 @@ TEST(UnattributedTraffic, PacketsToManyLeaveTheFaultOpenWhereSomebodyCannotTreat
   by_device(told, "eth0").set_group_packets(5);
   by_device(told, "eth1").set_group_packets(7);
   traffic.add("a1", told);
-  EXPECT_THAT(traffic.findings(plan, cluster, {}).inconclusive, IsEmpty()) << "all receivers do";
+  EXPECT_THAT(traffic.findings(plan, cluster, {}).texts(FindingEffect::kUnproven), IsEmpty())
+      << "all receivers do";
   plan.untreated = {{0, 1, "no agent"}, {0, 2, "no netem"}, {1, 2, "no netem"}};
-  EXPECT_THAT(traffic.findings(plan, cluster, {}).inconclusive,
+  EXPECT_THAT(traffic.findings(plan, cluster, {}).texts(FindingEffect::kUnproven),
               ElementsAre(AllOf(HasSubstr("12 packets went from a1 to multicast groups"),
                                 HasSubstr("at b1 (no agent), c1 (no netem)"))));
 }
@@ -109,7 +111,7 @@ TEST(UnattributedTraffic, ATunnelThatNobodyProbedLeavesAnImpairmentOpen) {
   zonequake::EvidenceReply told;
   by_device(told, "tun0").set_tunnelled_packets(5);
   traffic.add("a1", told);
-  EXPECT_THAT(traffic.findings({}, {}, {}).inconclusive,
+  EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kUnproven),
               ElementsAre(HasSubstr("5 packets that were to be impaired went through tun0 of a1")));
 }
 
@@ -117,9 +119,10 @@ TEST(Ungated, CardsLeaveOpenTheFaultsThatAreAboutTheirNode) {
   Plan plan;
   plan.programmes.resize(2);
   plan.programmes[1].entries.emplace_back();
-  EXPECT_THAT(assess_ungated(plan, {{0, "net1 of a1"}}).inconclusive, IsEmpty());
-  EXPECT_THAT(assess_ungated(plan, {{0, "net1 of a1"}, {1, "net1 of b1"}}).inconclusive,
-              ElementsAre(HasSubstr("of their own: net1 of b1; exempt")));
+  EXPECT_THAT(assess_ungated(plan, {{0, "net1 of a1"}}).texts(FindingEffect::kUnproven), IsEmpty());
+  EXPECT_THAT(
+      assess_ungated(plan, {{0, "net1 of a1"}, {1, "net1 of b1"}}).texts(FindingEffect::kUnproven),
+      ElementsAre(HasSubstr("of their own: net1 of b1; exempt")));
 }
 
 TEST(UnattributedTraffic, WhatCannotBeReadLeavesTheFaultOpen) {
@@ -132,8 +135,8 @@ TEST(UnattributedTraffic, WhatCannotBeReadLeavesTheFaultOpen) {
   by_eth0.set_hidden_packets(3);
   by_eth0.set_hidden_protocol(50);
   traffic.add("b1", told);
-  EXPECT_THAT(traffic.findings({}, {}, {}).invalid, IsEmpty());
-  EXPECT_THAT(traffic.findings({}, {}, {}).inconclusive,
+  EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kInvalid), IsEmpty());
+  EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kUnproven),
               ElementsAre(HasSubstr("14 packets that no gate can read (EtherType 0x8847) passed by "
                                     "eth0 of a1, eth0 of b1"),
                           HasSubstr("3 packets hid their ports (IP protocol 50) from the gates on "

@@ -137,8 +137,9 @@ TEST_F(Matrix, SilentAndLateAgentsLeavePathsOpen) {
 }
 
 TEST_F(Matrix, ProbesSentInsideAWindowThatArriveAreLeaksWheneverTheyDo) {
-  EXPECT_TRUE(leaks(cluster, snapshot(60, 10)).empty());
-  EXPECT_EQ(leaks(cluster, snapshot(60, 10, at(1), {}, 3)).size(), 2U);
+  EXPECT_TRUE(leaks(cluster, snapshot(60, 10)).all().empty());
+  EXPECT_EQ(leaks(cluster, snapshot(60, 10, at(1), {}, 3)).codes(),
+            std::vector(2, FindingCode::kProbeLeak));
 }
 
 TEST_F(Matrix, SignalsSayReachableUnreachableAndUnknown) {

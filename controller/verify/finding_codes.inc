@@ -1,0 +1,135 @@
+// The table of finding codes, which `zonequake explain` prints. Adding a code takes one row:
+//   ZQ_FINDING(enumerator, code, FindingEffect, FindingSubject, cause, remedy)
+// Codes are stored with runs and appear in JSON and JUnit, so they are never renamed or reused.
+// clang-format off
+
+// Path probes between the agents.
+ZQ_FINDING(kProbeLeak, "probe-leak", kInvalid, kPackets,
+  "Path probes arrived across a partition, so some packets bypass the gates.",
+  "Look for an interface, tunnel or address that the cluster file does not list, and for an exemption that covers the probes.")
+ZQ_FINDING(kPathBroken, "path-broken", kInvalid, kPackets,
+  "A path that the experiment leaves open lost most of its probes.",
+  "Check the nodes' addresses in the cluster file, and allow the probe port in firewalls between the nodes.")
+ZQ_FINDING(kPathNotProbed, "path-not-probed", kInconclusive, kPackets,
+  "No probe was counted on a path during one stage, because none was sent or an agent reported too late.",
+  "Make the phase longer, and check the load on the path's nodes.")
+ZQ_FINDING(kImpairmentOutOfTolerance, "impairment-out-of-tolerance", kInvalid, kPackets,
+  "The measured delay, loss or rate of a path is outside the tolerance around the requested value.",
+  "Check for other traffic shaping and for overloaded nodes. On a network with jitter, raise delay_tolerance in [verify].")
+ZQ_FINDING(kTooFewSamples, "too-few-samples", kInconclusive, kPackets,
+  "Too few probes arrived to compare a measured impairment with the requested one.",
+  "Make the phase longer.")
+ZQ_FINDING(kThroughputNotMeasured, "throughput-not-measured", kInconclusive, kPackets,
+  "The experiment requests a throughput measurement, and it failed or did not fit into the phase.",
+  "Make the phase longer, and allow TCP to the probe port between the nodes.")
+
+// The gates' counters.
+ZQ_FINDING(kCountersMissing, "counters-missing", kInvalid, kPackets,
+  "An agent did not report its gate's counters for every fault window.",
+  "Read that agent's log; it may have restarted during the run.")
+ZQ_FINDING(kGateLeak, "gate-leak", kInvalid, kPackets,
+  "A gate passed packets that it should have dropped. Usually its lease expired because the agent did not renew it in time.",
+  "Check the load on the node and its connection to the controller.")
+ZQ_FINDING(kFaultMistimed, "fault-mistimed", kInvalid, kPackets,
+  "A gate dropped a packet before the fault's start, or passed one after it.",
+  "Run the experiment again. If it recurs, report a bug and attach the exported run.")
+ZQ_FINDING(kNothingDropped, "nothing-dropped", kInvalid, kPackets,
+  "Probes were sent into a partition, but no gate dropped a packet in that direction.",
+  "Check that the cluster file lists the addresses and interfaces that the nodes use.")
+ZQ_FINDING(kFlapNeverOpened, "flap-never-opened", kInvalid, kPackets,
+  "A flapping partition passed no probe while it should have been open.",
+  "Make the open part of the period longer, and check that the path works without a fault.")
+ZQ_FINDING(kFaultNotHit, "fault-not-hit", kUnproven, kPackets,
+  "No packet or connection matched the fault in at least one direction, so its effect was not observed.",
+  "Check the fault's ports and protocol, make it longer, or add a [[workload]] that sends such traffic.")
+ZQ_FINDING(kPacketsNotDelayed, "packets-not-delayed", kInvalid, kPackets,
+  "An agent did not serve its queues in time, so packets passed without the requested delay.",
+  "Give the agent more CPU, or send less traffic through the node.")
+ZQ_FINDING(kQueueOverflow, "queue-overflow", kInvalid, kPackets,
+  "A delay queue overflowed and dropped packets, although no loss was requested.",
+  "Send less traffic through the node, or request less delay.")
+
+// Traffic that no fault could be applied to.
+ZQ_FINDING(kUnlistedMember, "unlisted-member", kUnproven, kPackets,
+  "A system has a member that the cluster file does not list, and its traffic passed during the fault.",
+  "Add the member to the cluster file, or exempt its address.")
+ZQ_FINDING(kUnreadablePackets, "unreadable-packets", kUnproven, kPackets,
+  "Packets passed during the fault whose addresses or ports the gates cannot read.",
+  "Find the sender of the protocol that the message names. If only ports are hidden, apply the fault to all ports.")
+ZQ_FINDING(kTunnelNotImpaired, "tunnel-not-impaired", kUnproven, kPackets,
+  "Packets that should have been impaired went through a tunnel that hides their ports or their destination.",
+  "List the nodes' tunnel addresses as a network in the cluster file, and apply the fault to all ports.")
+ZQ_FINDING(kMulticastNotFiltered, "multicast-not-filtered", kUnproven, kPackets,
+  "Multicast or broadcast packets were sent during the fault, and some receivers cannot filter them.",
+  "Run an agent on those receivers, or exempt the ports if no system needs them.")
+ZQ_FINDING(kAmbiguousAddress, "ambiguous-address", kUnproven, kPackets,
+  "Traffic of a network that exists on several nodes passed during the fault and cannot be assigned to a node.",
+  "List each node's part of that network in the cluster file.")
+ZQ_FINDING(kInterfaceWithoutGate, "interface-without-gate", kUnproven, kPackets,
+  "A container has its own network interface, on which there is no gate.",
+  "Make the container a node with an agent, or exempt its addresses if no system needs them.")
+
+// Faults of processes, and hooks.
+ZQ_FINDING(kStepFailed, "step-failed", kInvalid, kProcesses,
+  "A kill, stop, pause, restart or hook failed, or did not run to its end.",
+  "Check the unit, cgroup or command in the cluster file. `zonequake show --all` lists each step's error.")
+ZQ_FINDING(kStepLate, "step-late", kInvalid, kProcesses,
+  "An agent began a process step more than 0.5 s after its planned time.",
+  "Check the load on the node.")
+ZQ_FINDING(kSlowStop, "slow-stop", kUnproven, kProcesses,
+  "Stopping a service took more than half of the fault's duration, and it may have served requests meanwhile.",
+  "Make the fault longer, or use kill.")
+ZQ_FINDING(kStepsNotReported, "steps-not-reported", kInvalid, kProcesses,
+  "An agent did not report the results of its process steps.",
+  "Read that agent's log, and check that the node's services run.")
+
+// Signals and the observation of the cluster.
+ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
+  "Observations were dropped from a full buffer, or a disconnected agent did not deliver all of its own.",
+  "Poll less often, and check the load on the controller and the nodes.")
+ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
+  "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
+  "Repair the cluster, or correct the condition that the message names.")
+
+// Agents and clocks.
+ZQ_FINDING(kAgentLost, "agent-lost", kInvalid, kFaults,
+  "An agent stopped answering, or its node could no longer be observed. Its gate passes all traffic once its lease expires.",
+  "Read the agent's log, and check the node's load and its connection to the controller.")
+ZQ_FINDING(kAgentViolation, "agent-violation", kInvalid, kFaults,
+  "An agent detected that the fault on its node was no longer as planned, for example because another program changed an interface.",
+  "Remove the cause that the message names, and run the experiment again.")
+ZQ_FINDING(kClockJump, "clock-jump", kInvalid, kFaults,
+  "A clock jumped or a machine was suspended during the run, which is an unplanned fault.",
+  "Make the time service slew the clock instead of stepping it, and do not suspend or migrate machines during a run.")
+
+// Healing and cleaning up.
+ZQ_FINDING(kHealFailed, "heal-failed", kInvalid, kRun,
+  "The controller could not heal or disarm a node in time. Its packet faults end when its lease or its schedule expires.",
+  "Run `zonequake heal` when the node is reachable again, and check its services.")
+ZQ_FINDING(kNotRestored, "not-restored", kInvalid, kRun,
+  "After the run a service may still be stopped, or a node's network configuration has a leftover of zonequake.",
+  "Run `zonequake heal`, then start or remove what the message names.")
+
+// The run itself.
+ZQ_FINDING(kStoreFailed, "store-failed", kInvalid, kRun,
+  "The results could not be written to the store, or could not be read back and judged.",
+  "Check the free space and permissions of the store's file, and that no other program locks it.")
+ZQ_FINDING(kExperimentUnfit, "experiment-unfit", kInvalid, kRun,
+  "The experiment cannot be planned for the live cluster. No node was armed.",
+  "Correct what the message names; `zonequake plan --live` checks it without a fault.")
+ZQ_FINDING(kRunError, "run-error", kInvalid, kFaults,
+  "A step of the run failed, such as reaching the agents, querying a system or arming a node.",
+  "Follow the message. `zonequake doctor` checks the agents and their nodes.")
+ZQ_FINDING(kStopped, "stopped", kAborted, kRun,
+  "A user stopped the run with Ctrl-C, a signal or `zonequake halt`.",
+  "Run the experiment again; after a halt, lift it first.")
+ZQ_FINDING(kAbortLimit, "abort-limit", kAborted, kRun,
+  "The experiment's abort_if condition was true, or had no data, for longer than abort_after. The faults were healed early.",
+  "Treat it as a result: the fault did more harm than the experiment allows. If the condition had no data, repair its signal.")
+ZQ_FINDING(kGuardBroken, "guard-broken", kAborted, kRun,
+  "A guard of the game day stopped holding, or had no data. The faults were healed early.",
+  "Find out why the guarded service suffered before running the game day again.")
+ZQ_FINDING(kFaultRefused, "fault-refused", kAborted, kRun,
+  "A later fault of the run was refused, for example because it would exceed [limits] with the current leader.",
+  "Follow the message.")
+// clang-format on
