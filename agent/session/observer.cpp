@@ -47,7 +47,7 @@ bool Observer::add(zonequake::Observation observation, ProbeNews news) {
   if (news == ProbeNews::kAlive) {
     // A stream without an entry belongs to a probe that has left the set.
     if (const auto found = probes_.find(observation.probe()); found != probes_.end())
-      confirm(found->first, found->second, observation.at_mono_ns());
+      confirm(found->second, observation);
     return true;
   }
   const bool has_room = waiting_bytes_ + size_of(observation) <= max_bytes_;
@@ -60,7 +60,7 @@ bool Observer::add(zonequake::Observation observation, ProbeNews news) {
   const auto [entry, is_new] = probes_.try_emplace(observation.probe());
   Probe& probe = entry->second;
   if (!is_new && news != ProbeNews::kTimed && says_the_same(probe.sent, observation)) {
-    confirm(entry->first, probe, observation.at_mono_ns());
+    confirm(probe, observation);
     return true;
   }
   if (!has_room) {
@@ -75,9 +75,11 @@ bool Observer::add(zonequake::Observation observation, ProbeNews news) {
   return true;
 }
 
-void Observer::confirm(const std::string& id, Probe& probe, std::int64_t at_ns) {
-  if (keeps_all_) return keep(id, probe, at_ns);
-  if (at_ns - probe.reported_at_ns < kConfirmEachNs) return;
+void Observer::confirm(Probe& probe, const zonequake::Observation& again) {
+  const std::int64_t at_ns = again.at_mono_ns();
+  if (!keeps_all_ && at_ns - probe.reported_at_ns < kConfirmEachNs) return;
+  probe.took_ns = again.took_ns();
+  if (keeps_all_) return keep(again.probe(), probe, at_ns);
   if (probe.confirmed_at_ns == 0) ++confirmations_;
   probe.confirmed_at_ns = at_ns;
   probe.reported_at_ns = at_ns;
@@ -91,12 +93,14 @@ void Observer::keep(const std::string& id, Probe& probe, std::int64_t at_ns) {
       known == pauses_ns_.end() ? stale_after(zonequake::Probe()).count() : known->second;
   if (probe.kept != nullptr && at_ns - probe.kept->at_mono_ns() <= pause) {
     probe.kept->set_at_mono_ns(at_ns);
+    probe.kept->set_took_ns(probe.took_ns);
     return;
   }
   zonequake::Confirmation confirmation;
   confirmation.set_probe(id);
   confirmation.set_at_mono_ns(at_ns);
   confirmation.set_since_mono_ns(at_ns);
+  confirmation.set_took_ns(probe.took_ns);
   probe.kept = wait_with(std::move(confirmation))
                    ? &std::get<zonequake::Confirmation>(waiting_.back())
                    : nullptr;
@@ -190,6 +194,7 @@ zonequake::ObservationBatch Observer::take(const std::stop_token& stop) {
       auto* const confirmation = batch.add_confirmations();
       confirmation->set_probe(id);
       confirmation->set_at_mono_ns(probe.confirmed_at_ns);
+      confirmation->set_took_ns(probe.took_ns);
       probe.confirmed_at_ns = 0;
     }
     confirmations_ = 0;

@@ -46,13 +46,14 @@ class Observer {
     zonequake::Observation sent;       // the last result handed on
     std::int64_t reported_at_ns = 0;   // the newest time that the controller knows of
     std::int64_t confirmed_at_ns = 0;  // to be confirmed; 0 = nothing
+    std::int64_t took_ns = 0;          // of the result that is to be confirmed
     // In waiting_, where it can be extended: nothing of the probe has come after it.
     zonequake::Confirmation* kept = nullptr;
   };
   using Waiting =
       std::variant<zonequake::Observation, zonequake::Confirmation, zonequake::PathsReply>;
 
-  void confirm(const std::string& id, Probe& probe, std::int64_t at_ns);
+  void confirm(Probe& probe, const zonequake::Observation& again);
   void keep(const std::string& id, Probe& probe, std::int64_t at_ns);
   void hand_on(Probe& probe, zonequake::Observation observation);
   // Adds it if there is room.

@@ -16,6 +16,7 @@
 #include "agent/base/shell_word.h"
 #include "controller/cli/exit_code.h"
 #include "controller/systems/files.h"
+#include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/toml/hint.h"
 #include "results/compare/selection.h"
 #include "results/server/server.h"
@@ -118,6 +119,14 @@ Result<std::vector<Deviation>> known_deviations() {
   std::error_code error;
   if (!fs::exists(file, error)) return std::vector<Deviation>{};
   return load_deviations(file.string());
+}
+
+Result<Experiment> load_with_warnings(const std::string& path) {
+  ZQ_TRY(Experiment experiment, load_experiment(path));
+  for (const std::string& warning : warnings_about(experiment)) {
+    fmt::print(stderr, "zonequake: warning: {}\n", warning);
+  }
+  return experiment;
 }
 
 std::string default_db() {

@@ -22,6 +22,8 @@ namespace zq {
 // A path as it is, or the name of an experiment of the catalogue ("t1-c2-agent-zone-partitioned",
 // or a part of it that only one has). kInput names the candidates.
 Result<std::string> find_experiment(const std::string& name);
+// Loads an experiment file, and prints the warnings about it to standard error.
+Result<Experiment> load_with_warnings(const std::string& path);
 inline constexpr const char* kClusterHelp =
     "Cluster file, or the name of one that comes with zonequake (bare-3-zones)";
 // Whether names among the nodes' addresses are looked up. What needs the agents only leaves them open: a fault may have

@@ -108,7 +108,7 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 
 Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_TRY(const std::string path, find_experiment(arguments.experiment));
-  ZQ_TRY(const Experiment experiment, load_experiment(path));
+  ZQ_TRY(const Experiment experiment, load_with_warnings(path));
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_CHECK(check_against(experiment, cluster));
   ZQ_CHECK(check_systems(cluster));

@@ -205,7 +205,7 @@ Result<int> judge_again(const ResultsArguments& arguments) {
     ZQ_TRY(experiment, parse_experiment(record.experiment_text, record.experiment_path));
   } else {
     ZQ_TRY(const std::string path, find_experiment(arguments.experiment));
-    ZQ_TRY(experiment, load_experiment(path));
+    ZQ_TRY(experiment, load_with_warnings(path));
     if (const auto place = find_other_deed(record.experiment_text, experiment)) {
       return fail(ErrorCode::kInput,
                   "{}: this is not what was done in run {}. Only its predictions can be replaced: "

@@ -91,7 +91,7 @@ Result<std::vector<Experiment>> load_named(const RunArguments& arguments, const 
   std::vector<Experiment> experiments;
   for (const std::string& name : arguments.experiments) {
     ZQ_TRY(const std::string path, find_experiment(name));
-    ZQ_TRY(Experiment experiment, load_experiment(path));
+    ZQ_TRY(Experiment experiment, load_with_warnings(path));
     if (!is_selected(experiment, arguments.select)) continue;
     ZQ_CHECK(check_against(experiment, cluster));
     ZQ_CHECK(check_plannable(experiment, cluster));

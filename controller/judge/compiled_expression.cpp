@@ -191,9 +191,10 @@ std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate,
                                            std::span<const Series> series) {
   std::vector<CompiledMatcher> matchers;
   for (const LabelMatcher& matcher : aggregate.matchers) matchers.emplace_back(matcher, context);
+  const std::string name = aggregate.series_name();
   std::vector<std::uint32_t> result;
   for (std::uint32_t i = 0; i < series.size(); ++i) {
-    if (series[i].signal != aggregate.signal) continue;
+    if (series[i].signal != name) continue;
     const bool all = std::ranges::all_of(
         matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(series[i].labels); });
     if (all) result.push_back(i);

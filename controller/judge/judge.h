@@ -9,25 +9,24 @@
 // a segment without a value). An aggregate in which no series takes part is unknown, not 0: silence
 // is no evidence. Division by what may be zero is unknown.
 //
-//   always      over [start, end) of `during`. A violation shorter than `for` is forgiven, one that
-//               runs past the end of the phase counts with its part inside.
-//   never       always of the opposite.
-//   eventually  the earliest t in [start of `during`, start + within] from which the condition
-//               holds for `for`. That window does not care where the phase ends: later phases count
-//               too, up to the end of the last one. A first success after the bound is still
-//               measured.
-//   baseline    the value at the last instant of the phase "baseline".
-//   within      is evaluated at the start of `during`.
+// An expectation is about its window: from the start of `during` to the end of `through`, or of `during`. Only
+// answers to queries that began in the window count. The wait for the first of them is not judged.
 //
-// A bound met or missed by less than the clocks' uncertainty is inconclusive: the time of
-// `eventually`, the length of a violation against `for`, and a violation that lies wholly that
-// close to an edge of its phase. So is a moment no longer than that of which different nodes told
-// the begin and the end, like two leaders that may have followed each other.
-// So is an `eventually` that came true late, and a violation that lasted longer than `for` forgives,
-// but by no more than the time for which a testbed's processes had to wait for a CPU meanwhile
-// (signal kCpuWait).
-// Where they waited for half of the time or more, nothing that never came true, came late or was
-// violated for longer than `for` forgives is refuted.
+//   always      The condition holds throughout the window. `tolerate` bounds the total of the violations, and
+//               of the time without data. `for` instead ignores each violation that is shorter.
+//   never       `always` of the opposite.
+//   eventually  From some instant within the bound the condition holds to the end of the window, apart from
+//               what `tolerate` allows. That must be observed for at least `for`, and for two probe periods.
+//               The measured time is the earliest such instant, also if it is late.
+//   once        At some instant within the bound the condition, having been false, is true for `for`.
+//   baseline    The value at the last instant of the phase "baseline".
+//   within      It is evaluated at the start of the window.
+//
+// A limit that is met or missed by less than the clocks' uncertainty is inconclusive, and so is a violation that
+// lies that close to an edge of the window, or that is that short and was dated by two clocks (like two leaders that
+// may have followed each other).
+// Where a testbed's processes waited for a CPU (signal kCpuWait), a time that is over its limit by no more than that
+// wait is inconclusive. So is every time over its limit if they waited for half of it or more.
 #pragma once
 
 #include <map>
@@ -89,21 +88,61 @@ struct JudgeContext {
 enum class VerdictKind { kConfirmed, kRefuted, kInconclusive, kKnownDeviation, kFound };
 [[nodiscard]] std::string_view to_string(VerdictKind kind);
 
+// The version of the rules above, which is stored with each verdict. Under rules 1, `eventually` was confirmed by
+// any moment at which the condition held, also by an answer from before its phase.
+inline constexpr int kJudgeRules = 2;
+
+// Why a verdict is what it is.
+enum class VerdictCode {
+  kHeld,
+  kViolated,
+  kOverTolerance,
+  kLate,
+  kNeverHeld,
+  kRelapsed,
+  kNoData,
+  kPhaseTooShort,
+  kAlreadyTrue,
+  kClockUncertainty,
+  kShortOfCpu,
+  kFaultUnproven,
+  kNotEvaluated,
+  kSearched,
+};
+struct VerdictCodeInfo {
+  std::string_view name;  // stable: it is stored, and users search for it
+  VerdictKind kind;       // unless a known deviation explains the verdict
+  std::string_view cause, remedy;
+};
+// Returns a row for each VerdictCode, in the order of the enumeration.
+[[nodiscard]] std::span<const VerdictCodeInfo> verdict_codes();
+[[nodiscard]] const VerdictCodeInfo& info_of(VerdictCode code);
+[[nodiscard]] std::string_view to_string(VerdictCode code);
+
 struct Verdict {
   std::string expectation;
   VerdictKind kind = VerdictKind::kInconclusive;
-  // What was measured and what was asked, in the unit of the statement: seconds for `eventually`
-  // (time until it held; none if it never did), the worst value seen for `always` / `never` (of the
-  // comparison that decides, without what `for` forgives; none if nothing is known).
+  VerdictCode code = VerdictCode::kNotEvaluated;
+  // What was measured and what was required, in the unit of the expectation. For `eventually` and `once`: the
+  // seconds until it held, none if it never did. For `always` and `never`: the worst value of the deciding
+  // comparison outside of excused violations, none if nothing is known.
   std::optional<double> measured;
   std::optional<double> bound;
   std::optional<double> margin;  // positive = inside the bound
   std::string unit;              // "s" or ""
-  // `eventually`: seconds from the start of `during` to the end of the record. What has not held by
-  // then may still have held later.
+  // `eventually` and `once`: the length of the window in seconds. What did not hold in it may have held later.
   std::optional<double> watched;
   std::optional<MonoTime> at;  // the deciding instant
   std::string evidence;        // one sentence for people: the deciding observation, with labels
+  // The series whose change decided it, as "app.answers{node=b1,zone=b}"; empty if there is none.
+  std::string deciding_series = {};
+  // The total and the number of the violations, excused or not; for `eventually`, of those in its hold.
+  double violated_seconds = 0;
+  unsigned violations = 0;
+  // Of an expectation with `among`: the phases in which it held, and the first in which it did not.
+  std::vector<std::string> held_in = {};
+  std::string failed_in = {};
+  std::string deviation = {};  // the id of the known deviation that explains it
 };
 
 // Three-valued: unknown makes kInconclusive, never kConfirmed.
@@ -130,6 +169,12 @@ std::vector<std::string> silent_own_signals(const Expression& condition,
 std::set<std::pair<std::string, std::string>> asked_own_signals(const Expression& condition,
                                                                 const JudgeContext& context,
                                                                 std::span<const Series> series);
+
+// Returns the names of the health checks that expectations use and that have been healthy on no node since the
+// instant. Such a check would confirm every expectation that it fails, and refute every other.
+[[nodiscard]] std::vector<std::string> checks_never_healthy(const Experiment& experiment,
+                                                            std::span<const Series> series,
+                                                            MonoTime since);
 
 // For how long a condition held between two instants, and for how long nobody can say whether it did.
 struct TimeHeld {

@@ -34,9 +34,13 @@ std::string describe_aggregate(const AggregateExpr& aggregate) {
     labels.push_back(
         fmt::format("{}{}{}{}{}", matcher.label, symbol(matcher.op), quote, matcher.value, quote));
   }
+  std::string selector = aggregate.signal;
+  if (!labels.empty()) selector += fmt::format("{{{}}}", fmt::join(labels, ", "));
+  if (aggregate.function != SeriesFunction::kValue) {
+    selector = fmt::format("{}({})", to_string(aggregate.function), selector);
+  }
   std::string text = fmt::format("{}({}{}", kNames[static_cast<std::size_t>(aggregate.op)],
-                                 aggregate.known ? "known " : "", aggregate.signal);
-  if (!labels.empty()) text += fmt::format("{{{}}}", fmt::join(labels, ", "));
+                                 aggregate.known ? "known " : "", selector);
   if (aggregate.filter) {
     text += fmt::format(" {} {}", describe(aggregate.filter->first),
                         describe(aggregate.filter->second));
@@ -89,6 +93,19 @@ std::optional<Change> last_change(const Series& series, MonoTime time) {
   return std::nullopt;
 }
 
+// Returns those of the series that changed last at or before `time`, each with its change.
+std::vector<std::pair<const Series*, Change>> latest_changes(const std::vector<const Series*>& all,
+                                                             MonoTime time) {
+  std::vector<std::pair<const Series*, Change>> changes;
+  for (const Series* series : all) {
+    const auto change = last_change(*series, time);
+    if (!change || (!changes.empty() && change->at < changes.front().second.at)) continue;
+    if (!changes.empty() && change->at > changes.front().second.at) changes.clear();
+    changes.emplace_back(series, *change);
+  }
+  return changes;
+}
+
 }  // namespace
 
 std::string describe(double value) {
@@ -130,13 +147,13 @@ std::string Narrator::instant(MonoTime time) const {
   return fmt::format("{}{}", offset < Nanos{} ? "" : "+", format_duration(offset));
 }
 
-std::string Narrator::statement(const Finding& finding) const {
-  const CompiledComparison& comparison = compiled_.comparisons[finding.comparison];
+std::string Narrator::statement(const Evaluation& evaluation) const {
+  const CompiledComparison& comparison = compiled_.comparisons[evaluation.comparison];
   const std::string left = describe(*comparison.measured_source);
   const std::string right = describe(*comparison.bound_source);
   const std::string_view op = describe(comparison.op);
-  if (!finding.measure) return fmt::format("{} {} {}", left, op, right);
-  const Measure& measure = *finding.measure;
+  if (!evaluation.measure) return fmt::format("{} {} {}", left, op, right);
+  const Measure& measure = *evaluation.measure;
   const bool literal = std::holds_alternative<NumberExpr>(comparison.bound_source->value);
   const std::string bound =
       literal ? right : fmt::format("{} ({})", right, describe(measure.bound));
@@ -146,13 +163,13 @@ std::string Narrator::statement(const Finding& finding) const {
     about = measure.measured >= measure.bound ? "is at least " : "is at most ";
   }
   return fmt::format("{} {}{}{}{} {}", left, about, describe(measure.measured),
-                     finding.truth == Truth::kTrue ? " " : ", not ", op, bound);
+                     evaluation.truth == Truth::kTrue ? " " : ", not ", op, bound);
 }
 
-std::vector<const Series*> Narrator::members(const Finding& finding) const {
+std::vector<const Series*> Narrator::members(const Evaluation& evaluation) const {
   std::vector<const Series*> result;
   std::set<std::uint32_t> seen;
-  for (const std::size_t index : compiled_.comparisons[finding.comparison].aggregates) {
+  for (const std::size_t index : compiled_.comparisons[evaluation.comparison].aggregates) {
     for (const std::uint32_t member : compiled_.aggregates[index].members) {
       if (seen.insert(member).second) result.push_back(&series_[member]);
     }
@@ -160,16 +177,13 @@ std::vector<const Series*> Narrator::members(const Finding& finding) const {
   return result;
 }
 
-std::string Narrator::cause(const Finding& finding) const {
-  MonoTime latest = MonoTime::min();
-  std::vector<std::pair<const Series*, Change>> changes;
-  for (const Series* series : members(finding)) {
-    const auto change = last_change(*series, finding.at);
-    if (!change || change->at < latest) continue;
-    if (change->at > latest) changes.clear();
-    latest = change->at;
-    changes.emplace_back(series, *change);
-  }
+std::string Narrator::deciding_series(const Evaluation& evaluation) const {
+  const auto changes = latest_changes(members(evaluation), evaluation.at);
+  return changes.empty() ? "" : describe(*changes.front().first);
+}
+
+std::string Narrator::cause(const Evaluation& evaluation) const {
+  const auto changes = latest_changes(members(evaluation), evaluation.at);
   if (changes.empty()) return "nothing observed changed";
   std::vector<std::string> texts;
   texts.reserve(changes.size());
@@ -180,26 +194,26 @@ std::string Narrator::cause(const Finding& finding) const {
             : fmt::format("{} went from {} to {}", describe(*series), describe_value(change.before),
                           describe_value(change.after)));
   }
-  return fmt::format("{} at {}", name_some(texts), instant(latest));
+  return fmt::format("{} at {}", name_some(texts), instant(changes.front().second.at));
 }
 
-std::string Narrator::why_unknown(const Finding& finding) const {
-  const CompiledComparison& comparison = compiled_.comparisons[finding.comparison];
+std::string Narrator::why_unknown(const Evaluation& evaluation) const {
+  const CompiledComparison& comparison = compiled_.comparisons[evaluation.comparison];
   for (const std::size_t index : comparison.aggregates) {
     const CompiledAggregate& aggregate = compiled_.aggregates[index];
     const bool begun = std::ranges::any_of(aggregate.members, [&](std::uint32_t member) {
       const auto& segments = series_[member].segments;
-      return !segments.empty() && segments.front().from <= finding.at;
+      return !segments.empty() && segments.front().from <= evaluation.at;
     });
     if (!begun) return fmt::format("no series is there for {}", describe(*aggregate.source));
   }
   std::vector<std::string> texts;
-  for (const Series* series : members(finding)) {
-    if (series->segments.empty() || series->segments.front().from > finding.at ||
-        series->at(finding.at)) {
+  for (const Series* series : members(evaluation)) {
+    if (series->segments.empty() || series->segments.front().from > evaluation.at ||
+        series->at(evaluation.at)) {
       continue;
     }
-    const auto change = last_change(*series, finding.at);
+    const auto change = last_change(*series, evaluation.at);
     texts.push_back(change && change->before
                         ? fmt::format("{} was {} until {} and is unknown since", describe(*series),
                                       describe(*change->before), instant(change->at))

@@ -31,15 +31,17 @@ class Narrator {
   // "+1.2s"
   [[nodiscard]] std::string instant(MonoTime time) const;
   // "sum(app.answers) = 2, not >= 3" or "sum(app.answers) = 3 >= baseline (3)".
-  [[nodiscard]] std::string statement(const Finding& finding) const;
-  // "app.answers{...} went from 1 to 0 at +1.2s": which series made the finding what it is.
-  [[nodiscard]] std::string cause(const Finding& finding) const;
+  [[nodiscard]] std::string statement(const Evaluation& evaluation) const;
+  // "app.answers{...} went from 1 to 0 at +1.2s": which series made the evaluation what it is.
+  [[nodiscard]] std::string cause(const Evaluation& evaluation) const;
+  // Returns the first series that cause() names, or an empty text.
+  [[nodiscard]] std::string deciding_series(const Evaluation& evaluation) const;
   // "app.answers{...} had no news after +3s", "no series matches ...": why it is unknown.
-  [[nodiscard]] std::string why_unknown(const Finding& finding) const;
+  [[nodiscard]] std::string why_unknown(const Evaluation& evaluation) const;
 
  private:
   // Each series once, in the order of the expression.
-  [[nodiscard]] std::vector<const Series*> members(const Finding& finding) const;
+  [[nodiscard]] std::vector<const Series*> members(const Evaluation& evaluation) const;
 
   const CompiledExpression& compiled_;
   std::span<const Series> series_;

@@ -43,12 +43,12 @@ Measure measure(CompareOp op, Truth truth, Interval measured, Interval bound) {
   return result;
 }
 
-bool less_margin(const Finding& a, const Finding& b) {
+bool less_margin(const Evaluation& a, const Evaluation& b) {
   if (!a.measure || !b.measure) return a.measure.has_value() && !b.measure.has_value();
   return a.measure->margin < b.measure->margin;
 }
 
-bool greater_margin(const Finding& a, const Finding& b) {
+bool greater_margin(const Evaluation& a, const Evaluation& b) {
   if (!a.measure || !b.measure) return a.measure.has_value() && !b.measure.has_value();
   return a.measure->margin > b.measure->margin;
 }
@@ -59,6 +59,7 @@ struct MemberState {
   // it, and an observer that could not see feeds a series that says so.
   bool begun = false;
   std::optional<double> value;
+  bool waiting = false;  // the value answers a query from before the phase
 };
 
 // sum, min, max and count over many series of which one changes at a time. A change costs the
@@ -106,6 +107,8 @@ class AggregateTree {
     return Interval::everything();
   }
 
+  [[nodiscard]] bool is_waiting() const { return nodes_[1].waiting; }
+
  private:
   static inline const double kUnlimited = std::numeric_limits<double>::infinity();
 
@@ -116,13 +119,15 @@ class AggregateTree {
     std::uint32_t counted = 0;
     std::uint32_t unknown = 0;
     std::uint32_t members = 0;
+    bool waiting = false;
   };
 
   [[nodiscard]] Node leaf(const MemberState& state) const {
     Node node;
-    if (!state.begun || (aggregate_.known && !state.value)) return node;
+    if (!state.begun || (aggregate_.known && !state.value && !state.waiting)) return node;
+    node.waiting = state.waiting;
     node.members = 1;
-    if (!state.value || std::isnan(*state.value)) {
+    if (state.waiting || !state.value || std::isnan(*state.value)) {
       node.unknown = 1;
       return node;
     }
@@ -138,7 +143,8 @@ class AggregateTree {
     const Node& b = nodes_[2 * index + 1];
     nodes_[index] =
         Node{a.sum + b.sum,         std::min(a.least, b.least), std::max(a.greatest, b.greatest),
-             a.counted + b.counted, a.unknown + b.unknown,      a.members + b.members};
+             a.counted + b.counted, a.unknown + b.unknown,      a.members + b.members,
+             a.waiting || b.waiting};
   }
 
   const CompiledAggregate& aggregate_;
@@ -149,8 +155,10 @@ class AggregateTree {
 class Sweep {
  public:
   // Cost: the number of series.
-  Sweep(const CompiledExpression& compiled, std::span<const Series> series, MonoTime from)
+  Sweep(const CompiledExpression& compiled, std::span<const Series> series, MonoTime from,
+        MonoTime queried_since = MonoTime::min())
       : compiled_(compiled),
+        queried_since_(queried_since),
         now_(from),
         numbers_(compiled.numbers.size()),
         conditions_(compiled.conditions.size()) {
@@ -208,8 +216,8 @@ class Sweep {
     return numbers_.back();
   }
 
-  // The finding of an expression with conditions.
-  [[nodiscard]] Finding evaluate() {
+  // The evaluation of an expression with conditions.
+  [[nodiscard]] Evaluation evaluate() {
     work_out_numbers();
     for (std::size_t i = 0; i < conditions_.size(); ++i) {
       const CompiledCondition& condition = compiled_.conditions[i];
@@ -217,7 +225,10 @@ class Sweep {
       conditions_[i] = comparison != nullptr ? compare_now(comparison->index)
                                              : join(std::get<CompiledJoint>(condition));
     }
-    return conditions_.back();
+    Evaluation whole = conditions_.back();
+    whole.waiting =
+        whole.truth == Truth::kUnknown && std::ranges::any_of(trees_, &AggregateTree::is_waiting);
+    return whole;
   }
 
  private:
@@ -229,10 +240,11 @@ class Sweep {
     bool stale = false;
   };
 
-  static MemberState state(const Cursor& cursor) {
+  [[nodiscard]] MemberState state(const Cursor& cursor) const {
     if (cursor.next_segment == 0) return {};
     if (cursor.stale) return {true, std::nullopt};
-    return {true, cursor.series->segments[cursor.next_segment - 1].value};
+    const Segment& segment = cursor.series->segments[cursor.next_segment - 1];
+    return {true, segment.value, !segment.queried_since(queried_since_)};
   }
 
   static MonoTime next_change(const Cursor& cursor) {
@@ -265,11 +277,11 @@ class Sweep {
     }
   }
 
-  [[nodiscard]] Finding compare_now(std::size_t index) const {
+  [[nodiscard]] Evaluation compare_now(std::size_t index) const {
     const CompiledComparison& comparison = compiled_.comparisons[index];
     const Interval measured = numbers_[comparison.measured];
     const Interval bound = numbers_[comparison.bound];
-    Finding result{compare(comparison.op, measured, bound), index, std::nullopt, now_};
+    Evaluation result{compare(comparison.op, measured, bound), index, std::nullopt, now_};
     if (result.truth != Truth::kUnknown) {
       result.measure = measure(comparison.op, result.truth, measured, bound);
     }
@@ -277,41 +289,42 @@ class Sweep {
   }
 
   // `x == 1` holds by nothing, and `x != 1` fails by nothing: what else takes part says more.
-  [[nodiscard]] bool is_mute(const Finding& finding) const {
-    const CompareOp op = compiled_.comparisons[finding.comparison].op;
-    return (op == CompareOp::kEqual && finding.truth == Truth::kTrue) ||
-           (op == CompareOp::kNotEqual && finding.truth == Truth::kFalse);
+  [[nodiscard]] bool is_mute(const Evaluation& evaluation) const {
+    const CompareOp op = compiled_.comparisons[evaluation.comparison].op;
+    return (op == CompareOp::kEqual && evaluation.truth == Truth::kTrue) ||
+           (op == CompareOp::kNotEqual && evaluation.truth == Truth::kFalse);
   }
 
-  [[nodiscard]] Finding join(const CompiledJoint& joint) const {
+  [[nodiscard]] Evaluation join(const CompiledJoint& joint) const {
     Truth truth = joint.all ? Truth::kTrue : Truth::kFalse;
     for (const std::size_t operand : joint.operands) {
       truth = joint.all ? std::min(truth, conditions_[operand].truth)
                         : std::max(truth, conditions_[operand].truth);
     }
-    const Finding* decides = nullptr;
+    const Evaluation* decides = nullptr;
     for (const std::size_t operand : joint.operands) {
-      const Finding& finding = conditions_[operand];
-      if (finding.truth != truth) continue;
-      if (decides != nullptr && is_mute(finding) != is_mute(*decides)) {
-        if (is_mute(*decides)) decides = &finding;
+      const Evaluation& evaluation = conditions_[operand];
+      if (evaluation.truth != truth) continue;
+      if (decides != nullptr && is_mute(evaluation) != is_mute(*decides)) {
+        if (is_mute(*decides)) decides = &evaluation;
         continue;
       }
-      const bool better = decides == nullptr || (joint.all ? less_margin(finding, *decides)
-                                                           : greater_margin(finding, *decides));
-      if (better) decides = &finding;
+      const bool better = decides == nullptr || (joint.all ? less_margin(evaluation, *decides)
+                                                           : greater_margin(evaluation, *decides));
+      if (better) decides = &evaluation;
     }
     return *decides;
   }
 
   const CompiledExpression& compiled_;
+  MonoTime queried_since_;
   MonoTime now_;
   std::vector<Cursor> cursors_;
   // When which cursor changes next; the earliest first.
   std::vector<std::pair<MonoTime, std::size_t>> heap_;
   std::vector<AggregateTree> trees_;
   std::vector<Interval> numbers_;
-  std::vector<Finding> conditions_;
+  std::vector<Evaluation> conditions_;
   std::vector<Interval> operands_;
 };
 
@@ -326,29 +339,24 @@ Interval number_at(const CompiledExpression& compiled, std::span<const Series> s
   return Sweep(compiled, series, at).number();
 }
 
-void for_each_span(const CompiledExpression& compiled, std::span<const Series> series,
-                   MonoTime from, MonoTime until,
-                   const std::function<bool(const TruthSpan&)>& visit) {
-  if (from >= until) return;
-  Sweep sweep(compiled, series, from);
-  std::optional<TruthSpan> run;
-  for (MonoTime now = from;;) {
-    const Finding finding = sweep.evaluate();
-    const MonoTime next = std::min(sweep.next_change(), until);
-    if (run && run->first.truth != finding.truth) {
-      run->until = now;
-      if (!visit(*run)) return;
-      run.reset();
+std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled,
+                                   std::span<const Series> series, MonoTime from, MonoTime until,
+                                   MonoTime queried_since) {
+  std::vector<TruthSpan> spans;
+  Sweep sweep(compiled, series, from, queried_since);
+  for (MonoTime now = from; now < until; now = spans.back().until) {
+    if (now > from) sweep.advance();
+    const Evaluation evaluation = sweep.evaluate();
+    if (spans.empty() || spans.back().first.truth != evaluation.truth ||
+        spans.back().first.waiting != evaluation.waiting) {
+      spans.push_back({now, now, evaluation, evaluation, evaluation});
     }
-    if (!run) run = TruthSpan{now, now, finding, finding, finding};
-    if (less_margin(finding, run->worst)) run->worst = finding;
-    if (greater_margin(finding, run->best)) run->best = finding;
-    if (next >= until) break;
-    sweep.advance();
-    now = next;
+    TruthSpan& span = spans.back();
+    span.until = std::min(sweep.next_change(), until);
+    if (less_margin(evaluation, span.worst)) span.worst = evaluation;
+    if (greater_margin(evaluation, span.best)) span.best = evaluation;
   }
-  run->until = until;
-  visit(*run);
+  return spans;
 }
 
 MonoTime segment_end(const Series& series, std::size_t segment) {

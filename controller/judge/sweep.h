@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "agent/base/time.h"
 #include "controller/judge/compiled_expression.h"
@@ -23,11 +23,13 @@ struct Measure {
   bool exact = true;
 };
 
-struct Finding {
+struct Evaluation {
   Truth truth = Truth::kUnknown;
   std::size_t comparison = 0;      // the one that decides
   std::optional<Measure> measure;  // none where nothing can be said
   MonoTime at{};
+  // It is unknown while a series waits for its first answer to a query of this phase.
+  bool waiting = false;
 };
 
 // At one instant, of an expression with conditions and of one without.
@@ -40,15 +42,19 @@ struct Finding {
 struct TruthSpan {
   MonoTime from;
   MonoTime until;
-  Finding first;  // at `from`
-  Finding worst;  // with the smallest margin in the stretch
-  Finding best;
+  Evaluation first;  // at `from`
+  Evaluation worst;  // with the smallest margin in the stretch
+  Evaluation best;
+
+  [[nodiscard]] Nanos length() const { return until - from; }
 };
 
-// Calls `visit` for the runs in [from, until), in order, until it returns false.
-void for_each_span(const CompiledExpression& compiled, std::span<const Series> series,
-                   MonoTime from, MonoTime until,
-                   const std::function<bool(const TruthSpan&)>& visit);
+// Returns the spans that make up [from, until), in order. Answers to queries that began before
+// `queried_since` do not count: their series is unknown meanwhile, and the spans are `waiting`.
+[[nodiscard]] std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled,
+                                                 std::span<const Series> series, MonoTime from,
+                                                 MonoTime until,
+                                                 MonoTime queried_since = MonoTime::min());
 
 // The first instant at which the segment's value no longer counts: its successor's begin, or one
 // nanosecond after it became stale.

@@ -1,6 +1,8 @@
 #include "controller/plan/refutable.h"
 
 #include <algorithm>
+#include <string>
+#include <vector>
 
 #include "agent/base/list.h"
 #include "experiments/format/expression/signal.h"
@@ -8,70 +10,71 @@
 namespace zq {
 namespace {
 
-// A violation that `for` forgives even when it lasts for the whole phase refutes nothing.
-Status check_forgiveness(const Experiment& experiment, std::span<const PlannedPhase> phases) {
-  for (const Expectation& expectation : experiment.expectations) {
-    if (expectation.temporal == Temporal::kEventually || expectation.hold <= Nanos{}) continue;
-    for (const PlannedPhase& phase : phases) {
-      const Nanos lasts = phase.until - phase.from;
-      const bool asked =
-          phase.name == expectation.during || contains(expectation.among, phase.name);
-      if (!asked || expectation.hold < lasts) continue;
-      return fail(ErrorCode::kInput,
-                  "{}: '{}' could never be refuted: `for` forgives violations shorter than {}, and "
-                  "phase '{}' lasts {}",
-                  expectation.position.to_string(), expectation.id,
-                  format_duration(expectation.hold), phase.name, format_duration(lasts));
-    }
+// The phases that an expectation is judged over, as one.
+struct ExpectedWindow {
+  std::string name;
+  Nanos lasts{};
+};
+
+std::vector<ExpectedWindow> windows_of(const Expectation& expectation,
+                                       std::span<const PlannedPhase> phases) {
+  std::vector<ExpectedWindow> windows;
+  const auto last = std::ranges::find(phases, expectation.through, &PlannedPhase::name);
+  for (const PlannedPhase& phase : phases) {
+    if (phase.name != expectation.during && !contains(expectation.among, phase.name)) continue;
+    windows.push_back({phase.name, (last == phases.end() ? phase : *last).until - phase.from});
   }
-  return {};
+  return windows;
 }
 
-bool asks_for(const Expectation& expectation, const SignalSpec& signal) {
-  return !expectation.condition.empty() &&
-         std::ranges::any_of(expectation.condition.signals(), [&](const std::string& name) {
-           return own_signal(name) == signal.name;
-         });
+// Returns for how long a condition can be violated without a refutation.
+Nanos excused_in(const Expectation& expectation, Nanos lasts) {
+  return expectation.tolerate.of(lasts) + (expectation.has_bound() ? Nanos{} : expectation.hold);
 }
 
-// An answer counts until the next one comes, so that one from before a short phase would confirm what is said of it.
-Status check_pace(const Experiment& experiment, std::span<const PlannedPhase> phases,
-                  std::span<const SignalSpec> signals) {
-  for (const Expectation& expectation : experiment.expectations) {
-    const bool eventually = expectation.temporal == Temporal::kEventually;
-    const auto is_asked = [&](std::size_t i) {
-      return i < phases.size() &&
-             (phases[i].name == expectation.during || contains(expectation.among, phases[i].name));
-    };
-    for (std::size_t i = 0; i < phases.size(); ++i) {
-      // `eventually` begins with the last answer of the phase before.
-      if (!is_asked(i) && !(eventually && i > 0 && is_asked(i + 1))) continue;
-      const Nanos lasts = phases[i].until - phases[i].from;
-      const Nanos forgiven = eventually ? Nanos{} : expectation.hold;
-      for (const SignalSpec& signal : signals) {
-        const Nanos late = signal.every + signal.timeout;
-        if (late + forgiven <= lasts || !asks_for(expectation, signal)) continue;
-        return fail(
-            ErrorCode::kInput,
-            "{}: '{}' could be confirmed by an answer from before phase '{}', which lasts {}: "
-            "signal '{}' ({}) may take {} to show a failure (every {} + timeout {}){}; make the "
-            "phase longer, or the signal's `every` and `timeout` shorter",
-            expectation.position.to_string(), expectation.id, phases[i].name,
-            format_duration(lasts), signal.name, signal.position.to_string(), format_duration(late),
-            format_duration(signal.every), format_duration(signal.timeout),
-            forgiven > Nanos{} ? ", and `for` forgives " + format_duration(forgiven) : "");
-      }
-    }
-  }
-  return {};
+Status check_excuses(const Expectation& expectation, const ExpectedWindow& window) {
+  const Nanos excused = excused_in(expectation, window.lasts);
+  if (excused <= Nanos{} || excused < window.lasts) return {};
+  const bool tolerates = expectation.tolerate.of(window.lasts) > Nanos{};
+  return fail(
+      ErrorCode::kInput, "{}: '{}' could never be refuted: {} {}, and phase '{}' lasts {}",
+      expectation.position.to_string(), expectation.id,
+      tolerates ? "`tolerate` allows violations of" : "`for` forgives violations shorter than",
+      format_duration(excused), window.name, format_duration(window.lasts));
+}
+
+// A check that is slower than the phase cannot show a failure in it.
+Status check_pace(const Expectation& expectation, const ExpectedWindow& window,
+                  const SignalSpec& signal) {
+  const bool is_used = !expectation.condition.empty() &&
+                       std::ranges::any_of(expectation.condition.signals(), [&](const auto& name) {
+                         return own_signal(name) == signal.name;
+                       });
+  const Nanos late = signal.every + signal.timeout;
+  const Nanos excused = excused_in(expectation, window.lasts);
+  if (!is_used || late + excused <= window.lasts) return {};
+  return fail(
+      ErrorCode::kInput,
+      "{}: '{}' could never be refuted in phase '{}', which lasts {}: signal '{}' ({}) may "
+      "take {} to show a failure (every {} + timeout {}){}; make the phase longer, or the "
+      "signal's `every` and `timeout` shorter",
+      expectation.position.to_string(), expectation.id, window.name, format_duration(window.lasts),
+      signal.name, signal.position.to_string(), format_duration(late),
+      format_duration(signal.every), format_duration(signal.timeout),
+      excused > Nanos{} ? ", and violations of " + format_duration(excused) + " are excused" : "");
 }
 
 }  // namespace
 
 Status check_refutable(const Experiment& experiment, std::span<const PlannedPhase> phases,
                        std::span<const SignalSpec> signals) {
-  ZQ_CHECK(check_forgiveness(experiment, phases));
-  return check_pace(experiment, phases, signals);
+  for (const Expectation& expectation : experiment.expectations) {
+    for (const ExpectedWindow& window : windows_of(expectation, phases)) {
+      ZQ_CHECK(check_excuses(expectation, window));
+      for (const SignalSpec& signal : signals) ZQ_CHECK(check_pace(expectation, window, signal));
+    }
+  }
+  return {};
 }
 
 }  // namespace zq

@@ -7,7 +7,7 @@
 
 namespace zq {
 
-// kInput, with the place of the first such prediction: its `for` forgives a whole phase, or one of the user's own
+// kInput, with the place of the first such prediction: its `for` or `tolerate` excuses a whole phase, or one of the user's own
 // `signals` is too slow to show a failure within it. Of the phases only names and times are read.
 Status check_refutable(const Experiment& experiment, std::span<const PlannedPhase> phases,
                        std::span<const SignalSpec> signals);

@@ -126,6 +126,17 @@ Status wait_for_steady_state(RunContext& run, Watch& watch, const Plan& plan) {
   return wait_until_well(run, watch, plan, conditions, steady.hold_for, steady.timeout);
 }
 
+Status require_healthy_checks(RunContext& run, MonoTime since) {
+  const std::vector<std::string> names =
+      checks_never_healthy(run.experiment, run.hub.recent_series(), since);
+  if (names.empty()) return {};
+  return run.end_with(
+      {FindingCode::kCheckNeverHealthy,
+       fmt::format("the health check '{}' was healthy on no node during the baseline; no fault was "
+                   "injected",
+                   fmt::join(names, "', '"))});
+}
+
 Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& preparation) {
   const PlannedPhase& phase = preparation.plan.phases.front();
   const Nanos length = phase.until - phase.from;
@@ -152,6 +163,7 @@ Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& prepa
     return tl::unexpected(
         std::move(whole).error().with_context("the paths are not whole before the fault"));
   }
+  ZQ_CHECK(require_healthy_checks(run, baseline.from));
   return baseline;
 }
 

@@ -59,16 +59,11 @@ std::string predicted(const Expectation& expectation) {
     return fmt::format("the first of {} without: {}", fmt::join(expectation.among, ", "),
                        predicted(statement));
   }
-  switch (expectation.temporal) {
-    case Temporal::kAlways:
-      return "always " + expectation.condition.text();
-    case Temporal::kNever:
-      return "never " + expectation.condition.text();
-    case Temporal::kEventually:
-      break;
-  }
-  return fmt::format("{} within {}", expectation.condition.text(),
-                     expectation.within ? expectation.within->text() : "the phase");
+  const std::string& condition = expectation.condition.text();
+  const std::string_view key = kTemporalKeys[static_cast<std::size_t>(expectation.temporal)];
+  if (!expectation.within) return fmt::format("{} {}", key, condition);
+  return fmt::format("{}{} within {}", expectation.temporal == Temporal::kOnce ? "once " : "",
+                     condition, expectation.within->text());
 }
 
 bool is_about_writes(const Expectation& expectation) {
@@ -86,8 +81,18 @@ bool counts_work(const Expectation& expectation) {
   });
 }
 
+// Returns whether the phase is the last that the expectation is about, or one that it searches.
 bool is_about(const Expectation& expectation, const std::string& phase) {
-  return expectation.during == phase || contains(expectation.among, phase);
+  return expectation.last_phase() == phase || contains(expectation.among, phase);
+}
+
+// Returns whether an expectation with a bound is confirmed, with a hold that is long enough to end `phase` early.
+bool has_settled(Expectation expectation, const std::string& phase, const JudgeContext& context,
+                 std::span<const Series> series) {
+  const bool holds_on =
+      expectation.temporal == Temporal::kEventually && is_about(expectation, phase);
+  if (holds_on) expectation.hold = std::max(expectation.hold, kEarlyEndHold);
+  return judge_expectation(expectation, context, series).kind == VerdictKind::kConfirmed;
 }
 
 // What the run's signals are judged in.
@@ -105,10 +110,11 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record,
 Standing standing_of(const Expectation& expectation, const Verdict& verdict, bool phase_is_over) {
   switch (verdict.kind) {
     case VerdictKind::kConfirmed:
-      return expectation.temporal == Temporal::kEventually || phase_is_over ? Standing::kCameTrue
-                                                                            : Standing::kHolds;
+      return expectation.temporal == Temporal::kOnce || phase_is_over ? Standing::kCameTrue
+                                                                      : Standing::kHolds;
     case VerdictKind::kRefuted:
-      return Standing::kFailed;
+      // A tolerated share grows with the phase.
+      return expectation.tolerate.share > 0 && !phase_is_over ? Standing::kOpen : Standing::kFailed;
     case VerdictKind::kKnownDeviation:
       return Standing::kKnownToFail;
     case VerdictKind::kInconclusive:
@@ -187,6 +193,7 @@ Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& e
   for (Verdict& verdict : verdicts) {
     if (unproven.empty() || verdict.kind != VerdictKind::kRefuted) continue;
     verdict.kind = VerdictKind::kInconclusive;
+    verdict.code = VerdictCode::kFaultUnproven;
     verdict.evidence += "; but the fault is not proven";
   }
   Judged judged = summarise(std::move(verdicts));
@@ -243,10 +250,10 @@ Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run,
         expectation.among.empty() ? expectation.during : expectation.among.front();
     const bool begun =
         std::ranges::find(context.phases, phase, &PhaseWindow::name) != context.phases.end();
-    standings.push_back(begun ? standing_of(expectation,
-                                            judge_expectation(expectation, context, series),
-                                            over.contains(phase))
-                              : Standing::kLater);
+    const bool is_over = over.contains(expectation.through.empty() ? phase : expectation.through);
+    standings.push_back(
+        begun ? standing_of(expectation, judge_expectation(expectation, context, series), is_over)
+              : Standing::kLater);
   }
   return standings;
 }
@@ -256,11 +263,18 @@ bool all_is_decided(const Experiment& experiment, const JudgeContext& context,
   const std::string& recovery = context.phases.back().name;
   return writes_are_read_back &&
          std::ranges::all_of(experiment.expectations, [&](const Expectation& expectation) {
-           if (expectation.temporal == Temporal::kEventually) {
-             return judge_expectation(expectation, context, series).kind == VerdictKind::kConfirmed;
-           }
-           return !is_about(expectation, recovery) || is_about_writes(expectation);
+           if (!is_about(expectation, recovery)) return true;
+           return expectation.has_bound() ? has_settled(expectation, recovery, context, series)
+                                          : is_about_writes(expectation);
          });
+}
+
+bool needs_longer_recovery(const Experiment& experiment, const JudgeContext& context,
+                           std::span<const Series> series) {
+  return std::ranges::any_of(experiment.expectations, [&](const Expectation& one) {
+    return one.has_bound() && one.last_phase() == context.phases.back().name &&
+           judge_expectation(one, context, series).code == VerdictCode::kPhaseTooShort;
+  });
 }
 
 bool rest_is_decided(const Experiment& experiment, const JudgeContext& context,
@@ -271,10 +285,8 @@ bool rest_is_decided(const Experiment& experiment, const JudgeContext& context,
   return std::ranges::any_of(experiment.expectations, concerned) &&
          std::ranges::all_of(experiment.expectations, [&](const Expectation& one) {
            if (one.during == recovery) return !counts_work(one);
-           if (one.temporal != Temporal::kEventually) {
-             return !concerned(one) && !is_about(one, recovery);
-           }
-           return judge_expectation(one, context, series).kind == VerdictKind::kConfirmed;
+           if (is_about(one, recovery)) return false;
+           return !concerned(one) || (one.has_bound() && has_settled(one, phase, context, series));
          });
 }
 

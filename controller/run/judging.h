@@ -57,16 +57,23 @@ Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record,
 // well.
 [[nodiscard]] Judged summarise(std::vector<Verdict> verdicts);
 
-// Whether anything that is still to come could change the verdict of a run that is in its recovery. An `eventually` is decided once it has held for as long
-// as it must, which nothing later takes back; a statement about the whole recovery is not, unless
-// it is about nothing but writes (write.*), which do not change any more when all are read back.
-// `context` has the recovery up to now as its last phase.
+// A phase ends early only when each of its `eventually` conditions has held for this long, or for its `for`.
+inline constexpr Nanos kEarlyEndHold = std::chrono::seconds(10);
+
+// Returns whether a recovery may end now: each `once` of it is confirmed, each `eventually` has held for
+// kEarlyEndHold, and nothing has to hold throughout it, except for conditions about writes (write.*), which do not
+// change once all are read back. `context` has the recovery up to now as its last phase.
 [[nodiscard]] bool all_is_decided(const Experiment& experiment, const JudgeContext& context,
                                   std::span<const Series> series, bool writes_are_read_back);
 
+// Returns whether an expectation of the recovery is inconclusive only because that phase has not lasted long enough.
+// `context` is as for all_is_decided().
+[[nodiscard]] bool needs_longer_recovery(const Experiment& experiment, const JudgeContext& context,
+                                         std::span<const Series> series);
+
 // Whether the rest of the last phase with faults, which `context` has up to now as its last one, could change no
 // verdict. So it is when something was predicted of the phase (else its length is what is tried), and
-// - every `eventually` of it and of those before is confirmed. What failed goes on: how late it comes is measured;
+// - each `once` of it is confirmed, and each `eventually` has held for kEarlyEndHold. What failed goes on: how late it comes is measured;
 // - nothing has to hold throughout it. That is decided at its end only, and when it is violated, how badly is seen then;
 // - nothing is predicted of the recovery that counts what workloads do in the phase, like writes that are lost.
 // All else that is predicted of the recovery is judged from the heal on, whenever that is.

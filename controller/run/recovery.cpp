@@ -72,7 +72,12 @@ Status watch_phase(RunContext& run, Watch& watch, const Preparation& preparation
   }
   ZQ_CHECK(watch.wait(until, duties));
   const MonoTime deadline = mono_now() + kReadBackTimeout;
-  while (!has_all(run) && mono_now() < deadline) {
+  const auto is_too_short = [&] {
+    return needs_longer_recovery(run.experiment,
+                                 run.judge_context_so_far(preparation.plan, phase.name),
+                                 run.hub.recent_series());
+  };
+  while ((!has_all(run) || is_too_short()) && mono_now() < deadline) {
     ZQ_CHECK(watch.wait(mono_now() + kSettle, duties));
   }
   return {};

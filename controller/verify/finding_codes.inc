@@ -90,6 +90,9 @@ ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
 ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
   "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
   "Repair the cluster, or correct the condition that the message names.")
+ZQ_FINDING(kCheckNeverHealthy, "check-never-healthy", kInvalid, kRun,
+  "An expectation uses a health check that was healthy on no node during the baseline, so no fault was injected.",
+  "Repair the service or correct the [[signal]]. If 0 is a normal result of it, give it kind = \"measurement\" and use NAME.value.")
 
 // Agents and clocks.
 ZQ_FINDING(kAgentLost, "agent-lost", kInvalid, kFaults,

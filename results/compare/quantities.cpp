@@ -110,10 +110,6 @@ double round_to_clock(double seconds) {
   return std::round(seconds * kTicksPerSecond) / kTicksPerSecond;
 }
 
-Expression condition_of(const Recipe& recipe) {
-  return Expression::parse_condition(recipe.condition, {}).value_or(Expression());
-}
-
 bool has_condition(const Recipe& recipe) { return *recipe.condition != '\0'; }
 
 Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeContext& context,
@@ -122,13 +118,15 @@ Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeC
       std::chrono::floor<std::chrono::milliseconds>(context.phases.back().until - phase.from);
   Expectation expectation;
   expectation.during = phase.name;
-  expectation.temporal = Temporal::kEventually;
-  expectation.condition = condition_of(recipe);
+  expectation.through = context.phases.back().name;
+  expectation.temporal = Temporal::kOnce;
+  expectation.condition = Expression::parse_condition(recipe.condition, {}).value_or(Expression());
   expectation.within =
       Expression::parse_number(fmt::format("{}ms", length.count()), {}).value_or(Expression());
   expectation.hold = kSettled;
   const Verdict verdict = judge_expectation(expectation, context, series);
   if (verdict.measured) return {.value = round_to_clock(*verdict.measured)};
+  if (verdict.code == VerdictCode::kAlreadyTrue) return {.value = 0};
   if (verdict.kind != VerdictKind::kRefuted) return {};
   return {.not_within = to_seconds(length)};
 }

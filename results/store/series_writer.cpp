@@ -31,14 +31,16 @@ SeriesWriter::SeriesWriter(SQLite::Database& database)
                    "SELECT id, stale_after_ns FROM series WHERE run = ? AND signal = ? "
                    "AND labels = ?"),
       newest_segment_(database,
-                      "SELECT from_ns, last_ns, value FROM segments WHERE series = ? "
+                      "SELECT from_ns, last_ns, value, took_ns FROM segments WHERE series = ? "
                       "ORDER BY from_ns DESC LIMIT 1"),
       insert_series_(database,
                      "INSERT INTO series (run, signal, labels, stale_after_ns) "
                      "VALUES (?, ?, ?, ?)"),
       upsert_segment_(database,
-                      "INSERT INTO segments (series, from_ns, last_ns, value) VALUES (?, ?, ?, ?) "
-                      "ON CONFLICT (series, from_ns) DO UPDATE SET last_ns = excluded.last_ns"),
+                      "INSERT INTO segments (series, from_ns, last_ns, value, took_ns) "
+                      "VALUES (?, ?, ?, ?, ?) "
+                      "ON CONFLICT (series, from_ns) DO UPDATE "
+                      "SET last_ns = excluded.last_ns, took_ns = excluded.took_ns"),
       written_(std::chrono::steady_clock::now()) {}
 
 Status SeriesWriter::add(RunId run, std::span<const Store::SeriesSample> samples) {
@@ -53,7 +55,8 @@ Status SeriesWriter::add(RunId run, std::span<const Store::SeriesSample> samples
     // SQLite has no NaN: what is no number is unknown.
     std::optional<double> value = sample.sample->value;
     if (value && std::isnan(*value)) value.reset();
-    append(*series, to_ns(sample.sample->at), value);
+    const std::int64_t at = to_ns(sample.sample->at);
+    append(*series, {at, at, value, sample.sample->took.count()});
   }
   return changed_ ? write(false) : flush_if_due();
 }
@@ -83,6 +86,7 @@ void SeriesWriter::load(Open& series) {
       newest.read(segment.from);
       newest.read(segment.last);
       newest.read(segment.value);
+      newest.read(segment.took);
       series.newest = segment;
     }
     newest_segment_.reset();
@@ -90,23 +94,24 @@ void SeriesWriter::load(Open& series) {
   find_series_.reset();
 }
 
-void SeriesWriter::append(Open& series, std::int64_t at, std::optional<double> value) {
+void SeriesWriter::append(Open& series, Segment seen) {
   if (series.newest) {
     Segment& newest = *series.newest;
     // After a silence longer than stale_after the value was unknown: extending the segment would
     // claim that it was seen all the time.
-    if (value == newest.value && at - newest.last <= series.stale_after) {
-      if (at <= newest.last) return;
-      newest.last = at;
+    if (seen.value == newest.value && seen.last - newest.last <= series.stale_after) {
+      if (seen.last <= newest.last) return;
+      newest.last = seen.last;
+      newest.took = seen.took;
       if (series.saved == Saved::kYes) touch(series, Saved::kStale);
       return;
     }
     // Answers of two observers may come out of order, and estimates of clocks move: time never runs
     // backwards in a series.
-    at = std::max(at, newest.last + 1);
+    seen.from = seen.last = std::max(seen.last, newest.last + 1);
     if (series.saved != Saved::kYes) closed_.push_back({&series, newest});
   }
-  series.newest = Segment{at, at, value};
+  series.newest = seen;
   touch(series, Saved::kNo);
   changed_ = true;
 }
@@ -172,7 +177,7 @@ Status SeriesWriter::write(bool confirmations) {
 }
 
 void SeriesWriter::save(const Open& series, const Segment& segment) {
-  execute(upsert_segment_, series.id, segment.from, segment.last, segment.value);
+  execute(upsert_segment_, series.id, segment.from, segment.last, segment.value, segment.took);
 }
 
 void SeriesWriter::forget(RunId run) {
@@ -189,7 +194,8 @@ std::vector<Series> read_series(SQLite::Database& database, RunId run,
       "SELECT id, signal, labels, stale_after_ns FROM series WHERE run = ?1 AND (?2 = '[]' OR signal "
       "IN (SELECT value FROM json_each(?2))) ORDER BY id");
   SQLite::Statement segments(
-      database, "SELECT from_ns, last_ns, value FROM segments WHERE series = ? ORDER BY from_ns");
+      database,
+      "SELECT from_ns, last_ns, value, took_ns FROM segments WHERE series = ? ORDER BY from_ns");
   bind_all(headers, run, nlohmann::json(signals).dump());
   std::vector<Series> result;
   while (headers.executeStep()) {
@@ -204,7 +210,8 @@ std::vector<Series> read_series(SQLite::Database& database, RunId run,
       Row segment(segments);
       const MonoTime from = mono_from_ns(segment.get<std::int64_t>());
       const MonoTime last = mono_from_ns(segment.get<std::int64_t>());
-      series.segments.push_back({from, last, segment.get<std::optional<double>>()});
+      const auto value = segment.get<std::optional<double>>();
+      series.segments.push_back({from, last, value, Nanos{segment.get<std::int64_t>()}});
     }
   }
   return result;

@@ -34,6 +34,7 @@ class SeriesWriter {
     std::int64_t from = 0;
     std::int64_t last = 0;
     std::optional<double> value;
+    std::int64_t took = 0;
   };
   enum class Saved { kNo, kStale, kYes };  // kStale: `last` has moved since
   struct Open {
@@ -52,7 +53,7 @@ class SeriesWriter {
 
   Result<Open*> find(RunId run, const Store::SeriesSample& sample);
   void load(Open& series);
-  void append(Open& series, std::int64_t at, std::optional<double> value);
+  void append(Open& series, Segment seen);
   void touch(Open& series, Saved saved);
   Status write(bool confirmations);
   void save(const Open& series, const Segment& segment);

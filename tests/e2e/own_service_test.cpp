@@ -57,11 +57,11 @@ class OwnService : public ::testing::Test {
 TEST_F(OwnService, IsSeenFromBothSidesOfTheCut) {
   const auto done = run(partition_experiment("8s", "abort_if = \"max(shop.ok) < 1\"\n") + R"(
 [[expect]]
-id     = "inside"
-title  = "the shop's own zone had it all the time"
-during = "partition"
-always = "min(shop.ok{zone=cut}) == 1"
-for    = "3s"
+id       = "inside"
+title    = "the shop's own zone had it all the time"
+during   = "partition"
+always   = "min(shop.ok{zone=cut}) == 1"
+tolerate = "3s"
 
 [[expect]]
 id         = "timed"
@@ -89,6 +89,42 @@ holds = ["min(shop.ok) == 1"]
   EXPECT_THAT(done.out, HasSubstr("the shop's own zone had it all the time"));
   const std::vector<Series> series = value_of(work_.store().series(1));
   EXPECT_EQ(std::ranges::count(series, "shop.ok", &Series::signal), 6) << "by every node";
+}
+
+// The shop runs in the isolated zone alone. Answers from before the partition must not say that it is back.
+TEST_F(OwnService, IsNotBackByAnAnswerFromBeforeTheFault) {
+  const auto done = run(partition_experiment("8s") + R"(
+[[expect]]
+id         = "shop-is-back"
+during     = "partition"
+eventually = "min(shop.ok{zone!=cut}) == 1"
+within     = "5s"
+
+[[expect]]
+id     = "healthy-from-the-heal-on"
+during = "recovery"
+always = "min(shop.ok) == 1"
+)");
+  EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
+  for (const VerdictRecord& verdict : value_of(work_.store().verdicts(1))) {
+    EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? "refuted" : "confirmed")
+        << verdict.evidence;
+  }
+}
+
+TEST_F(OwnService, ThatWasNeverHealthyEndsTheRunBeforeAnyFault) {
+  server_.reset();
+  const auto done = run(partition_experiment("8s") + R"(
+[[expect]]
+id     = "others-lose-the-shop"
+during = "partition"
+always = "max(shop.ok{zone!=cut}) == 0"
+)");
+  EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
+  const RunRecord record = value_of(work_.store().run(1));
+  EXPECT_EQ(record.verdict, RunVerdict::kInvalid);
+  EXPECT_FALSE(record.fault_mono_ns);
+  EXPECT_THAT(record.reason, HasSubstr("'shop' was healthy on no node"));
 }
 
 TEST_F(OwnService, EndsTheCutThatItSuffersFrom) {

@@ -107,7 +107,7 @@ Result<PlannedGameDay> plan_game_day(const std::string& file) {
     if (!path) {
       return tl::unexpected(std::move(path).error().with_context(one.position.to_string()));
     }
-    ZQ_TRY(Experiment experiment, load_experiment(*path));
+    ZQ_TRY(Experiment experiment, load_with_warnings(*path));
     auto entry = plan_entry(std::move(experiment), planned.cluster);
     if (!entry) {
       return tl::unexpected(std::move(entry).error().with_context(one.position.to_string()));

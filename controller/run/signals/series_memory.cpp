@@ -16,17 +16,18 @@ std::size_t begun_by(const std::vector<Segment>& segments, MonoTime instant) {
 
 }  // namespace
 
-void append_sample(Series& series, MonoTime at, std::optional<double> value) {
+void append_sample(Series& series, MonoTime at, std::optional<double> value, Nanos took) {
   if (!series.segments.empty()) {
     Segment& newest = series.segments.back();
     // Answers of different probes may arrive a little out of order; time never runs backwards here.
     if (at < newest.last) at = newest.last;
     if (newest.value == value && at - newest.last <= series.stale_after) {
       newest.last = at;
+      newest.took = took;
       return;
     }
   }
-  series.segments.push_back({.from = at, .last = at, .value = value});
+  series.segments.push_back({.from = at, .last = at, .value = value, .took = took});
 }
 
 void SeriesMemory::add(const Sample& sample, Nanos stale_after) {
@@ -39,7 +40,7 @@ void SeriesMemory::add(const Sample& sample, Nanos stale_after) {
                     .segments = {}};
     entry.trim_at = whole_.contains(sample.signal) ? 2 * kMostSegments : kFewest;
   }
-  append_sample(entry.series, sample.at, sample.value);
+  append_sample(entry.series, sample.at, sample.value, sample.took);
   if (entry.series.segments.size() >= entry.trim_at) trim(entry);
 }
 

@@ -17,7 +17,7 @@
 namespace zq {
 
 // A series that grows by samples; equal values extend the newest segment unless it had gone stale.
-void append_sample(Series& series, MonoTime at, std::optional<double> value);
+void append_sample(Series& series, MonoTime at, std::optional<double> value, Nanos took = {});
 
 class SeriesMemory {
  public:

@@ -26,14 +26,15 @@ namespace {
 
 constexpr std::size_t kTroublesShown = 3;
 
-// Whether these have come true is asked before the run ends.
+// Returns the signals whose history the run needs: to end a phase early, and to find health checks that were
+// never healthy.
 std::set<std::string> signals_to_await(const Experiment& experiment) {
   std::set<std::string> signals;
   for (const Expectation& expectation : experiment.expectations) {
-    if (expectation.temporal != Temporal::kEventually) continue;
-    for (std::string& signal : expectation.condition.signals()) signals.insert(std::move(signal));
-    if (!expectation.within) continue;
-    for (std::string& signal : expectation.within->signals()) signals.insert(std::move(signal));
+    for (const std::string& signal : expectation.condition.signals()) {
+      if (expectation.has_bound()) signals.insert(signal);
+      if (const auto own = own_signal(signal)) signals.insert(fmt::format("{}.ok", *own));
+    }
   }
   return signals;
 }
@@ -125,7 +126,8 @@ void SignalHub::add_source(std::shared_ptr<Asker> asker, const Access& access,
         .interpret = [asker](const Answer& answer) { return asker->interpret(answer); },
         .stale_after = probe.stale_after(),
         .newest = {},
-        .user = user};
+        .user = user,
+        .is_stream = probe.probe.has_stream()};
   }
 }
 
@@ -214,7 +216,10 @@ void SignalHub::confirm_locked(ProbeState& state, const zonequake::Confirmation&
   const bool is_span = confirmation.since_mono_ns() != 0;
   MonoTime at = is_span ? mono_from_ns(confirmation.since_mono_ns()) - offset : last;
   while (true) {
-    for (Sample& sample : state.newest) sample.at = at;
+    for (Sample& sample : state.newest) {
+      sample.at = at;
+      sample.took = Nanos{confirmation.took_ns()};
+    }
     add_locked(state.newest, state.stale_after);
     if (at >= last) return;
     at = std::min(last, at + state.stale_after);  // so that the series is never silent in between
@@ -229,6 +234,8 @@ std::optional<SignalHub::KeptPaths> SignalHub::take_kept_paths(const std::set<No
 
 void SignalHub::answer_locked(ProbeState& state, const Answer& answer) {
   state.newest = state.interpret(answer);
+  const MonoTime began = answer.at - Nanos{state.is_stream ? 0 : answer.observation.took_ns()};
+  for (Sample& sample : state.newest) sample.took = std::max(sample.at - began, Nanos{});
   state.trouble = trouble_in(answer.observation);
   add_locked(state.newest, state.stale_after);
 }
@@ -417,6 +424,11 @@ std::vector<Series> SignalHub::series_at(MonoTime now) const {
 void SignalHub::keep(MonoTime instant) {
   const std::lock_guard lock(mutex_);
   series_.keep(instant);
+}
+
+std::vector<Series> SignalHub::recent_series() const {
+  const std::lock_guard lock(mutex_);
+  return series_.all();
 }
 
 std::optional<std::vector<Series>> SignalHub::history() const {

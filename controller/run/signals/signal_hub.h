@@ -102,6 +102,8 @@ class SignalHub {
   [[nodiscard]] std::vector<Series> series_at(MonoTime now) const;
   void keep(MonoTime instant);
   [[nodiscard]] std::optional<std::vector<Series>> history() const;
+  // Returns SeriesMemory::all(), also when the oldest changes have been discarded.
+  [[nodiscard]] std::vector<Series> recent_series() const;
 
  private:
   SignalHub(const Cluster& cluster, const Experiment& experiment);
@@ -119,6 +121,7 @@ class SignalHub {
     std::vector<Sample> newest;  // confirmed by a Confirmation
     std::string user = {};       // Source::user
     std::string trouble = {};    // why the last answer said nothing
+    bool is_stream = false;      // its events count by their own time
   };
   struct System {
     std::string name;

@@ -98,7 +98,12 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
     const Node& node = cluster_.nodes[answer.node];
     labels = {{"node", node.name}, {"zone", node.zone}};
   }
-  std::vector<Sample> samples{{spec_.name + ".ok", labels, answer.at, reading.ok}};
+  std::vector<Sample> samples;
+  if (!spec_.is_measurement) {
+    samples.push_back({spec_.name + ".ok", labels, answer.at, reading.ok});
+  } else if (!spec_.has_value()) {
+    samples.push_back({spec_.name + ".value", labels, answer.at, reading.ok});
+  }
   if (spec_.has_value()) {
     samples.push_back({spec_.name + ".value", labels, answer.at, reading.value});
   } else {
@@ -141,7 +146,8 @@ std::map<NodeId, std::string> OwnSignal::silent() const {
 std::map<NodeId, std::string> OwnSignal::bad() const {
   std::map<NodeId, std::string> bad;
   for (const auto& [node, reading] : newest_) {
-    if (reading.ok == 0) bad[node] = fmt::format("{}: {}", spec_.name, reading.trouble);
+    if (reading.ok != 0 || spec_.is_measurement) continue;
+    bad[node] = fmt::format("{}: {}", spec_.name, reading.trouble);
   }
   return bad;
 }

@@ -122,6 +122,9 @@ struct SignalSpec {
   AccessSpec access;
   Position position;
 
+  // A measurement has NAME.value in place of NAME.ok: no result of it is healthy or unhealthy.
+  bool is_measurement = false;
+
   // Whether it gives a number, and not only how long an answer took.
   [[nodiscard]] bool has_value() const { return !prometheus.empty() || !command.empty(); }
 };

@@ -8,6 +8,7 @@
 #include "agent/os/names.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "experiments/format/expression/signal.h"
+#include "experiments/format/expression/toml_language.h"
 #include "experiments/format/toml/hint.h"
 #include "experiments/format/toml/names.h"
 #include "experiments/format/toml/value_reader.h"
@@ -40,6 +41,7 @@ class SignalReader {
                    spec_.name);
     }
     read_asked();
+    read_kind();
     read_from();
     read_time("every", kShortestPause, spec_.every);
     read_time("timeout", kShortestTimeout, spec_.timeout);
@@ -72,6 +74,17 @@ class SignalReader {
       for (const char* const key : {"credentials", "auth", "ca", "tls_verify"}) refuse(key, only);
     } else {
       read_access(table_, spec_.access);
+    }
+  }
+
+  void read_kind() {
+    const auto kind = table_.string("kind");
+    if (!kind || !check_choice(*kind, {"health", "measurement"}, "kind of signal", report()))
+      return;
+    spec_.is_measurement = kind->value == "measurement";
+    if (spec_.is_measurement && (spec_.at_least || spec_.at_most)) {
+      report().add(kind->position,
+                   "a measurement is never unhealthy; remove 'at_least' and 'at_most', or 'kind'");
     }
   }
 

@@ -3,9 +3,11 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "agent/base/error.h"
@@ -63,7 +65,21 @@ struct Phase {
   Position position;
 };
 
-enum class Temporal { kAlways, kNever, kEventually };
+enum class Temporal { kAlways, kNever, kEventually, kOnce };
+// The key of each Temporal in an [[expect]], in the order of the enumeration.
+inline constexpr std::array<std::string_view, 4> kTemporalKeys{"always", "never", "eventually",
+                                                               "once"};
+
+// The key `tolerate`: for how long a condition may be violated in total. At most one member is set.
+struct ViolationBudget {
+  Nanos time{};
+  double share = 0;  // 0 to 1, of the time for which the condition has to hold
+
+  // Returns the violation that is tolerated where the condition has to hold for `length`.
+  [[nodiscard]] Nanos of(Nanos length) const {
+    return time + std::chrono::duration_cast<Nanos>(share * length);
+  }
+};
 
 struct Expectation {
   std::string id;
@@ -73,12 +89,20 @@ struct Expectation {
   std::vector<std::string> among;  // phases to search instead; then it is found out, not judged
   Temporal temporal = Temporal::kAlways;
   Expression condition;
-  // kEventually: measured from the start of `during`. Required there, not allowed elsewhere.
+  // Required for kEventually and kOnce, not allowed elsewhere. It counts from the start of `during`.
   std::optional<Expression> within;
-  // kEventually: the condition must then hold this long without a break. kAlways / kNever: only a
-  // violation that lasts at least this long counts. Default zero.
-  Nanos hold{};  // key `for`
+  // The key `for`. kEventually and kOnce: the condition must be observed to hold for at least this
+  // long. kAlways and kNever: each violation that is shorter is ignored.
+  Nanos hold{};
   Position position;
+  ViolationBudget tolerate = {};  // not for kOnce
+  std::string through = {};       // the last phase that it covers; empty: `during` alone
+
+  // Returns whether the verdict compares a time with the bound `within`.
+  [[nodiscard]] bool has_bound() const {
+    return temporal == Temporal::kEventually || temporal == Temporal::kOnce;
+  }
+  [[nodiscard]] const std::string& last_phase() const { return through.empty() ? during : through; }
 };
 
 struct Limits {

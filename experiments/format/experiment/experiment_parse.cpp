@@ -16,6 +16,7 @@
 #include "experiments/format/toml/names.h"
 #include "experiments/format/toml/toml_document.h"
 #include "experiments/format/toml/toml_reader.h"
+#include "experiments/format/toml/value_reader.h"
 
 namespace zq {
 namespace {
@@ -34,6 +35,29 @@ bool is_reserved(std::string_view name) {
 std::string in_words(std::string name) {
   std::ranges::replace(name, '-', ' ');
   return name;
+}
+
+void read_tolerate(TomlTable& table, Expectation& expectation) {
+  if (expectation.temporal == Temporal::kOnce) {
+    table.refuse("tolerate", "'once' has nothing to tolerate: its condition may end at any time");
+    return;
+  }
+  if (!expectation.has_bound() && table.has("for")) {
+    table.refuse("tolerate", "'for' and 'tolerate' both excuse violations; keep only 'tolerate'");
+    return;
+  }
+  const auto text = table.string("tolerate");
+  if (!text) return;
+  if (const auto time = parse_duration(text->value); time && *time >= Nanos{}) {
+    expectation.tolerate.time = *time;
+  } else if (const auto share = parse_probability(text->value); share && *share < 1) {
+    expectation.tolerate.share = *share;
+  } else {
+    table.report().add(text->position,
+                       "cannot tolerate '{}'; expected a time like \"3s\", or a share below 100% "
+                       "like \"1%\"",
+                       text->value);
+  }
 }
 
 class ExperimentReader {
@@ -287,8 +311,16 @@ class ExperimentReader {
       if (!during) return;
       expectation.during = during->value;
       if (!phases.empty()) check_choice(*during, phases, "phase", report_);
+      const auto through = table.string("through");
+      if (!through) return;
+      expectation.through = through->value;
+      const auto first = std::ranges::find(phases, during->value);
+      if (first != phases.end()) {
+        check_choice(*through, {std::next(first), phases.end()}, "later phase", report_);
+      }
       return;
     }
+    table.refuse("through", "'through' belongs to 'during'; 'among' judges each phase by itself");
     table.refuse("during", "'during' and 'among' in one [[expect]]; 'among' names the phases");
     for (const TomlString& phase : table.strings("among")) {
       expectation.among.push_back(phase.value);
@@ -310,39 +342,49 @@ class ExperimentReader {
 }  // namespace
 
 void read_statement(TomlTable& table, Expectation& expectation) {
-  static constexpr std::array kForms{std::pair("always", Temporal::kAlways),
-                                     std::pair("never", Temporal::kNever),
-                                     std::pair("eventually", Temporal::kEventually)};
+  static constexpr std::string_view kOneOf = "exactly one of always, never, eventually and once";
   TomlReport& report = table.report();
   std::string_view chosen;
-  for (const auto& [key, temporal] : kForms) {
+  for (std::size_t i = 0; i < kTemporalKeys.size(); ++i) {
+    const std::string_view key = kTemporalKeys[i];
     const auto text = table.string(key);
     if (!table.has(key)) continue;
     if (!chosen.empty()) {
-      report.add(table.key_position(key),
-                 "'{}' and '{}' in one {}; expected exactly one of always, never and eventually",
-                 chosen, key, table.title());
+      report.add(table.key_position(key), "'{}' and '{}' in one {}; expected {}", chosen, key,
+                 table.title(), kOneOf);
       continue;
     }
     chosen = key;
-    expectation.temporal = temporal;
+    expectation.temporal = static_cast<Temporal>(i);
     if (!text) continue;
-    expectation.condition = read_condition(*text, report).value_or(Expression{});
+    expectation.condition = read_phase_condition(*text, report).value_or(Expression{});
   }
   if (chosen.empty()) {
-    report.add(table.position(),
-               "expectation '{}' states nothing; expected exactly one of always, never and "
-               "eventually",
-               expectation.id);
+    report.add(table.position(), "expectation '{}' states nothing; expected {}", expectation.id,
+               kOneOf);
   }
-  if (chosen == "eventually") {
+  if (expectation.has_bound()) {
     const auto text = table.required_string("within", "a bound, like \"unreachable_max + 10s\"");
     if (text) expectation.within = read_seconds(*text, "within", report);
   } else {
     table.refuse("within",
-                 "'within' belongs to 'eventually'; 'always' and 'never' hold for the whole phase");
+                 "'within' belongs to 'eventually' and 'once'; 'always' and 'never' hold for the "
+                 "whole phase");
   }
   if (const auto hold = table.duration("for")) expectation.hold = *hold;
+  read_tolerate(table, expectation);
+}
+
+std::vector<std::string> warnings_about(const Experiment& experiment) {
+  std::vector<std::string> warnings;
+  for (const Expectation& expectation : experiment.expectations) {
+    if (expectation.has_bound() || expectation.hold <= Nanos{}) continue;
+    warnings.push_back(fmt::format(
+        "{0}: 'for' lets '{1}' ignore any number of violations shorter than {2}; write tolerate = "
+        "\"{2}\" to limit their total",
+        expectation.position.to_string(), expectation.id, format_duration(expectation.hold)));
+  }
+  return warnings;
 }
 
 Result<Experiment> parse_experiment(std::string text, const std::string& path,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "agent/base/error.h"
 #include "experiments/format/experiment/experiment.h"
@@ -16,7 +17,10 @@ Result<Experiment> load_experiment(const std::string& path, const KnownKinds& ki
 Result<Experiment> parse_experiment(std::string text, const std::string& path,
                                     const KnownKinds& kinds);
 
-// What an expectation states: `always`, `never` or `eventually`, with `within` and `for`.
+// Returns what the file may say but probably does not mean, one line each: "FILE:LINE:COLUMN: ...".
+[[nodiscard]] std::vector<std::string> warnings_about(const Experiment& experiment);
+
+// Reads what an expectation states: its operator and condition, with `within`, `for` and `tolerate`.
 void read_statement(TomlTable& table, Expectation& expectation);
 
 }  // namespace zq

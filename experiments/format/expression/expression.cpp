@@ -304,7 +304,14 @@ Result<ExprPtr> Parser::aggregate(AggregateOp op, std::size_t start) {
 Result<ExprPtr> Parser::function(std::string_view name, std::size_t start) {
   ZQ_CHECK(scan_.expect("(", "here"));
   const std::string_view inside = scan_.peek_word();
-  const bool signal = inside.find('.') != std::string_view::npos || inside == "known";
+  const bool signal = inside.find('.') != std::string_view::npos || inside == "known" ||
+                      find_series_function(inside);
+  if (find_series_function(name)) {
+    return scan_.fail_at(start,
+                         "{0}() has a value for each series; combine them, as in sum({0}(...)) or "
+                         "max({0}(...))",
+                         name);
+  }
   if (name == "sum") return aggregate(AggregateOp::kSum, start);
   if (name == "count") return aggregate(AggregateOp::kCount, start);
   if (name == "min" && signal) return aggregate(AggregateOp::kMin, start);
@@ -338,6 +345,16 @@ std::vector<std::string> unique_names(const ExprNode& root, Field Node::*field) 
 }
 
 }  // namespace
+
+std::string_view to_string(SeriesFunction function) {
+  static constexpr std::string_view kNames[] = {"", "changes", "increase"};
+  return kNames[static_cast<std::size_t>(function)];
+}
+
+std::string AggregateExpr::series_name() const {
+  if (function == SeriesFunction::kValue) return signal;
+  return fmt::format("{}({})", to_string(function), signal);
+}
 
 void for_each_node(const ExprNode& node, const std::function<void(const ExprNode&)>& visit) {
   visit(node);

@@ -30,6 +30,9 @@ struct LabelMatcher {
 enum class CompareOp { kLess, kLessEqual, kEqual, kNotEqual, kGreaterEqual, kGreater };
 enum class ArithmeticOp { kAdd, kSubtract, kMultiply, kDivide, kMin, kMax };
 enum class AggregateOp { kSum, kMin, kMax, kCount };
+// What an aggregate takes of each series: its value, or PromQL's changes() or increase() over the time
+// from the start of the expectation's phase to the instant of the evaluation.
+enum class SeriesFunction { kValue, kChanges, kIncrease };
 
 struct ExprNode;
 using ExprPtr = std::shared_ptr<const ExprNode>;
@@ -56,6 +59,10 @@ struct AggregateExpr {
   // whose value is not zero.
   std::optional<std::pair<CompareOp, double>> filter;
   bool known = false;  // unknown series are left out
+  SeriesFunction function = SeriesFunction::kValue;
+
+  // Returns the signal inside its function, if it has one: "changes(coordinator.term)".
+  [[nodiscard]] std::string series_name() const;
 };
 struct CompareExpr {
   CompareOp op{};
@@ -77,6 +84,9 @@ struct ExprNode {
       value;
   std::uint32_t column = 0;  // 1-based offset inside the expression's text
 };
+
+// Returns "changes" or "increase"; the name of kValue is empty.
+[[nodiscard]] std::string_view to_string(SeriesFunction function);
 
 // Visits the node, and then everything below it.
 void for_each_node(const ExprNode& node, const std::function<void(const ExprNode&)>& visit);

@@ -96,11 +96,24 @@ std::optional<CompareOp> accept_comparator(ExpressionScanner& scan) {
   return std::nullopt;
 }
 
+std::optional<SeriesFunction> find_series_function(std::string_view name) {
+  for (const SeriesFunction function : {SeriesFunction::kChanges, SeriesFunction::kIncrease}) {
+    if (name == to_string(function)) return function;
+  }
+  return std::nullopt;
+}
+
 Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
   std::size_t at = scan.mark();
   std::string_view name = scan.take_word();
   const bool known_only = name == "known";
   if (known_only) {
+    at = scan.mark();
+    name = scan.take_word();
+  }
+  const auto function = find_series_function(name);
+  if (function) {
+    ZQ_CHECK(scan.expect("(", fmt::format("after '{}'", name)));
     at = scan.mark();
     name = scan.take_word();
   }
@@ -118,6 +131,14 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
   AggregateExpr node{op, std::string(name), {}, std::nullopt, known_only};
   if (scan.accept("{")) {
     ZQ_TRY(node.matchers, read_matchers(scan, signal));
+  }
+  if (function) {
+    node.function = *function;
+    if (scan.looks_at("[")) {
+      return scan.fail_at(scan.mark(), "{}() counts from the start of the phase; remove the range",
+                          to_string(*function));
+    }
+    ZQ_CHECK(scan.expect(")", fmt::format("to close '{}('", to_string(*function))));
   }
   if (const auto comparator = accept_comparator(scan)) {
     const std::size_t number = scan.mark();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "agent/base/error.h"
 #include "experiments/format/expression/expression.h"
@@ -15,5 +16,8 @@ std::optional<CompareOp> accept_comparator(ExpressionScanner& scan);
 
 // What follows "sum(", "min(", "max(" or "count(", with the closing parenthesis.
 Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op);
+
+// Returns the function of a series that has this name, if there is one.
+[[nodiscard]] std::optional<SeriesFunction> find_series_function(std::string_view name);
 
 }  // namespace zq

@@ -96,10 +96,12 @@ class LabelChecker {
           nearest_hint(name, names_of(cluster_.signals), "there are"));
       return nullptr;
     }
-    const std::string_view other = found->has_value() ? ".latency_ms" : ".value";
-    if (end != other) return &*found;
-    add(at, "the [[signal]] '{0}' of cluster '{1}' has no {0}{2}; it has {0}.ok and {0}{3}", name,
-        cluster_.name, other, found->has_value() ? ".value" : ".latency_ms");
+    std::vector<std::string> offered{
+        fmt::format("{}.{}", name, found->is_measurement ? "value" : "ok")};
+    add_once(offered, fmt::format("{}.{}", name, found->has_value() ? "value" : "latency_ms"));
+    if (contains(offered, fmt::format("{}{}", name, end))) return &*found;
+    add(at, "the [[signal]] '{0}' of cluster '{1}' has no {0}{2}; it has {3}", name, cluster_.name,
+        end, fmt::join(offered, " and "));
     return nullptr;
   }
 

@@ -17,7 +17,7 @@ constexpr std::array<std::string_view, 2> kAskedLabels{"node", "zone"};
 constexpr std::array<std::string_view, 4> kPathLabels{"from", "to", "from_zone", "to_zone"};
 
 // Values are never negative: the judge reasons with that where a series is unknown.
-constexpr std::array<SignalInfo, 31> kSignals{{
+constexpr auto kSignals = std::to_array<SignalInfo>({
     {"master.up", kNodeLabels, "1 while the node's master process answers, else 0", 1},
     {"master.leads", kNodeLabels, "1 while the node's master says that it leads, else 0", 1},
     {"master.serves", kNodeLabels, "1 while the node's master serves requests, else 0", 1},
@@ -43,6 +43,12 @@ constexpr std::array<SignalInfo, 31> kSignals{{
      "1 while the node's scheduler accepts changes (an active no-op update succeeds), else 0", 1},
     {"coordinator.serves", kNodeLabels, "1 while the node's coordinator serves clients, else 0", 1},
     {"coordinator.leads", kNodeLabels, "1 while the node's coordinator leads, else 0", 1},
+    {"coordinator.term", kNodeLabels,
+     "the newest term or epoch that the node's coordinator knows; it grows with each election"},
+    {"process.up", kNodeLabels,
+     "1 while the system's server on the node answers, 0 while nothing listens at its endpoint", 1},
+    {"process.restarts", kNodeLabels,
+     "number of restarts of the system's server on the node that the run has seen so far"},
     {"component.serves", kComponentLabels,
      "1 while that component of the platform (component = dns, router, health) gives a good answer "
      "on the node, else 0",
@@ -74,8 +80,9 @@ constexpr std::array<SignalInfo, 31> kSignals{{
      "0: min(shop.ok) == 1",
      1},
     {"SIGNAL.latency_ms", kAskedLabels, "milliseconds until its HTTP or TCP server answered"},
-    {"SIGNAL.value", kAskedLabels, "the number that its query or command gives"},
-}};
+    {"SIGNAL.value", kAskedLabels,
+     "the number that its query or command gives; of another measurement, 1 while it succeeds, else 0"},
+});
 
 }  // namespace
 

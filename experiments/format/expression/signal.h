@@ -23,6 +23,8 @@ struct Sample {
   Labels labels;
   MonoTime at;  // controller time
   std::optional<double> value;
+  // The time from the start of the query to `at`. It is zero for an event, which has its own time.
+  Nanos took{};
 
   bool operator==(const Sample&) const = default;
 };
@@ -32,6 +34,10 @@ struct Segment {
   MonoTime from;
   MonoTime last;
   std::optional<double> value;
+  Nanos took{};  // Sample::took of the observation at `last`
+
+  // Returns whether any of its observations answers a query that began at the instant or later.
+  [[nodiscard]] bool queried_since(MonoTime instant) const { return last - took >= instant; }
 
   bool operator==(const Segment&) const = default;
 };

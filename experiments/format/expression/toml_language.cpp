@@ -34,6 +34,19 @@ Selector read_selector(TomlTable& table, std::string_view key,
 }
 
 std::optional<Expression> read_condition(const TomlString& text, TomlReport& report) {
+  auto expression = read_phase_condition(text, report);
+  if (!expression) return std::nullopt;
+  for_each_node(expression->root(), [&](const ExprNode& node) {
+    const auto* aggregate = std::get_if<AggregateExpr>(&node.value);
+    if (aggregate == nullptr || aggregate->function == SeriesFunction::kValue) return;
+    report.add_in(text, node.column - 1,
+                  "{}() counts from the start of a phase, so only an [[expect]] can use it",
+                  to_string(aggregate->function));
+  });
+  return expression;
+}
+
+std::optional<Expression> read_phase_condition(const TomlString& text, TomlReport& report) {
   auto expression = Expression::parse_condition(text.value, text.position);
   if (!expression) {
     report.add_inside(text, expression.error());

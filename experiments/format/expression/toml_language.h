@@ -26,7 +26,11 @@ std::optional<Selector> read_selector(const TomlString& text,
 Selector read_selector(TomlTable& table, std::string_view key,
                        const std::set<std::string>& selections);
 
+// Reads a condition about one instant, as the steady state, limits and guards have them.
 std::optional<Expression> read_condition(const TomlString& text, TomlReport& report);
+
+// Reads the condition of an expectation, which may also use changes() and increase().
+std::optional<Expression> read_phase_condition(const TomlString& text, TomlReport& report);
 
 // The value of `key`: a number that is known before the phase begins, without signals.
 std::optional<Expression> read_seconds(const TomlString& text, std::string_view key,

@@ -94,7 +94,8 @@ Measured measure(const ExprPtr& node, Unit baseline) {
     return {node, contains(kCounts, variable->name) ? Unit::kNone : Unit::kSeconds};
   }
   if (const auto* aggregate = std::get_if<AggregateExpr>(&node->value)) {
-    const bool counts = aggregate->op == AggregateOp::kCount;
+    const bool counts =
+        aggregate->op == AggregateOp::kCount || aggregate->function == SeriesFunction::kChanges;
     return {node, counts ? Unit::kNone : unit_of_signal(aggregate->signal)};
   }
   if (const auto* earlier = std::get_if<BaselineExpr>(&node->value)) {
@@ -186,7 +187,7 @@ CompareOp seen_from_the_right(CompareOp op) {
 
 std::string why_empty(const AggregateExpr& aggregate, CompareOp op, double number) {
   const SignalInfo* const signal = find_signal(aggregate.signal);
-  if (signal == nullptr) return {};
+  if (signal == nullptr || aggregate.function != SeriesFunction::kValue) return {};
   const auto same = always_compares(signal->most, op, number);
   if (!same) return {};
   return fmt::format("{} is never more than {}, so that this is {} true", aggregate.signal,

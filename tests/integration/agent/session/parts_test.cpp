@@ -110,6 +110,22 @@ TEST(Observer, SendsWhatChangedAndConfirmsTheRest) {
   EXPECT_EQ(observer.take(stop.get_token()).ByteSizeLong(), 0U);
 }
 
+TEST(Observer, ConfirmsWithTheDurationOfTheQuery) {
+  for (const bool disconnected : {false, true}) {
+    Observer observer;
+    const std::stop_source stop;
+    observer.add(seen("a", 0));
+    (void)observer.take(stop.get_token());
+    if (disconnected) observer.keep_all();
+    for (const int at : {1000, 2000}) {
+      zonequake::Observation again = seen("a", at);
+      again.set_took_ns(at);
+      observer.add(again);
+    }
+    EXPECT_EQ(observer.take(stop.get_token()).confirmations(0).took_ns(), 2000);
+  }
+}
+
 TEST(Observer, TellsEachAnswerWhoseTimeMatters) {
   Observer observer(1000);
   const std::stop_source stop;

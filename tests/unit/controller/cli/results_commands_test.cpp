@@ -116,7 +116,7 @@ TEST_F(ResultsCommands, JudgeRefusesPredictionsThatTheRunCouldNotRefute) {
   };
   for (const auto& [statement, why] :
        {std::pair{"always = \"sum(app.answers) >= 1\"\nfor = \"5s\"", "could never be refuted"},
-        {"always = \"min(shop.ok) == 1\"", "could be confirmed by an answer from before"}}) {
+        {"always = \"min(shop.ok) == 1\"", "to show a failure"}}) {
     const Called refused = judge(statement);
     EXPECT_EQ(refused.exit_code, kExitBadInput) << refused.out;
     EXPECT_THAT(refused.err, HasSubstr(why));

@@ -18,9 +18,8 @@ TEST(CpuWait, ExcusesWhatForDoesNotForgive) {
   };
   const Verdict starved = judged(0.8, 8);
   EXPECT_EQ(starved.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(starved.evidence,
-              AllOf(HasSubstr("from +10s to +18.7s (8.7s), and `for` forgives 8s"),
-                    HasSubstr("were short of CPU for 800ms of that time")));
+  EXPECT_THAT(starved.evidence, AllOf(HasSubstr("from +10s to +18.7s (8.7s)"),
+                                      HasSubstr("were short of CPU for 800ms of that time")));
   EXPECT_EQ(judged(0.6, 8).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judged(9, 0).kind, VerdictKind::kRefuted) << "nothing is forgiven";
 }
@@ -30,7 +29,7 @@ TEST(CpuWait, ExcusesWhatCameNoMoreThanThatLate) {
   const auto judged = [](const Points& waited) {
     std::vector<Series> all = holds_from(60);
     all.push_back(series(std::string(kCpuWait), {}, waited));
-    return judge(eventually("sum(app.answers) >= 1", "40s"), all);
+    return judge(through_recovery(eventually("sum(app.answers) >= 1", "40s")), all);
   };
   const Verdict starved = judged({{0, 5}, {9, 7}, {30, 12}, {60.5, 17}});
   EXPECT_EQ(starved.kind, VerdictKind::kInconclusive);
@@ -44,11 +43,11 @@ TEST(CpuWait, ExcusesWhatNeverCameFromHalfOfTheTimeOn) {
   const auto judged = [](double waited) {
     std::vector<Series> all = holds_from(60);
     all.push_back(series(std::string(kCpuWait), {}, {{0, 5}, {10, 7}, {99, 7 + waited}}));
-    return judge(eventually("sum(app.answers) >= 2", "10s"), all);
+    return judge(through_recovery(eventually("sum(app.answers) >= 2", "10s")), all);
   };
   const Verdict starved = judged(45);
   EXPECT_EQ(starved.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(starved.evidence, AllOf(HasSubstr("it never held up to the end of the record"),
+  EXPECT_THAT(starved.evidence, AllOf(HasSubstr("it did not hold at the end"),
                                       HasSubstr("were short of CPU for 45s of that time")));
   EXPECT_EQ(judged(44.9).kind, VerdictKind::kRefuted);
 }
@@ -62,6 +61,20 @@ TEST(CpuWait, ExcusesALongViolationFromHalfOfTheTimeOn) {
   EXPECT_EQ(judged(7.5, 2).kind, VerdictKind::kInconclusive);
   EXPECT_EQ(judged(7.4, 2).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judged(15, 0).kind, VerdictKind::kRefuted) << "nothing is forgiven";
+}
+
+// 6 s in two violations, of which 5 are tolerated.
+TEST(CpuWait, ExcusesATotalThatIsOverItsLimitByNoMore) {
+  const auto code = [](const Expectation& expectation, double waited) {
+    return judge(tolerating(5, expectation),
+                 {instance("1", "a1", {{0, 1}, {20, 0}, {23, 1}, {30, 0}, {33, 1}}),
+                  series(std::string(kCpuWait), {}, {{0, 0}, {25, 0}, {34, waited}})})
+        .code;
+  };
+  EXPECT_EQ(code(always("sum(app.answers) == 1"), 1), VerdictCode::kShortOfCpu);
+  EXPECT_EQ(code(always("sum(app.answers) == 1"), 0.9), VerdictCode::kOverTolerance);
+  EXPECT_EQ(code(eventually("sum(app.answers) == 1", "5s"), 1), VerdictCode::kShortOfCpu);
+  EXPECT_EQ(code(eventually("sum(app.answers) == 1", "5s"), 0.9), VerdictCode::kRelapsed);
 }
 
 TEST(CpuWait, HidesNoKnownDeviation) {

@@ -72,6 +72,22 @@ inline Expectation eventually(std::string_view text, std::string_view within, do
   return result;
 }
 
+inline Expectation once(std::string_view text, std::string_view within, double hold = 0) {
+  Expectation result = eventually(text, within, hold);
+  result.temporal = Temporal::kOnce;
+  return result;
+}
+
+inline Expectation tolerating(double seconds, Expectation expectation) {
+  expectation.tolerate.time = from_seconds(seconds);
+  return expectation;
+}
+
+inline Expectation through_recovery(Expectation expectation) {
+  expectation.through = "recovery";
+  return expectation;
+}
+
 // baseline [0, 10), partition [10, 50), recovery [50, 100); zones a, b, c; "cut" is zone b.
 inline JudgeContext context() {
   JudgeContext result;

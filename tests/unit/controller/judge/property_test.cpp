@@ -30,8 +30,8 @@ class Random {
 };
 
 // Changes fall on whole milliseconds and staleness on half ones (and a nanosecond), so that the
-// cells below are constant.
-std::vector<Series> random_history(Random& random) {
+// cells below are constant. Without `silences`, a series that is unknown says so.
+std::vector<Series> random_history(Random& random, bool silences = false) {
   std::vector<Series> all;
   const int unknown_percent = random.chance(50) ? 0 : 15;
   for (int i = random.below(6); i-- > 0;) {
@@ -40,12 +40,12 @@ std::vector<Series> random_history(Random& random) {
     const std::string zone = random.one_of({"a", "b", "c"});
     const std::string number = std::to_string(random.below(2) + 1);
     one.labels = {{"zone", zone}, {"node", zone + number}, {"from", zone + number}};
-    one.stale_after =
-        unknown_percent == 0 ? milliseconds(1000) : milliseconds(random.below(8)) + Nanos{500'000};
+    one.stale_after = milliseconds(random.below(8)) + Nanos{500'000};
     int from = random.chance(70) ? 0 : random.below(30);
     while (from < kLength) {
       const int next = from + 1 + random.below(12);
-      const int last = random.chance(unknown_percent) ? from + random.below(next - from) : next;
+      const bool falls_silent = silences && random.chance(unknown_percent);
+      const int last = falls_silent ? from + random.below(next - from) : next;
       std::optional<double> value = random.below(4);
       if (random.chance(unknown_percent)) value.reset();
       one.segments.push_back({ms(from), ms(last), value});
@@ -251,7 +251,7 @@ TEST(Property, WhatIsCertainIsSoInEveryWorld) {
   int exact = 0;
   for (unsigned round = 0; round < 3000; ++round) {
     Random random(round);
-    const std::vector<Series> all = random_history(random);
+    const std::vector<Series> all = random_history(random, true);
     const Expression statement = condition(random_condition(random, 2));
     for (int probe = 0; probe < 6; ++probe) {
       const MonoTime time = ms(random.below(kLength)) + Nanos{random.below(2) * 750'000};
@@ -344,21 +344,19 @@ TEST(Property, EventuallyAgreesWithTheGrid) {
   for (unsigned round = 0; round < 2500; ++round) {
     Random random(round + 200000);
     const std::vector<Series> all = random_history(random);
-    const int within = random.below(60);
+    const int within = random.below(35);
     Expectation expectation = eventually(random_condition(random, 1), fmt::format("{}ms", within));
-    expectation.hold = random.chance(40) ? Nanos{} : milliseconds(1 + random.below(8));
-    const auto cells = cells_of(expectation.condition, around, all, 10, kLength);
-    // Does it hold (or can it) from the start of a cell for as long as it must?
+    expectation.hold = milliseconds(6 + random.below(4));  // more than two probe periods
+    const auto cells = cells_of(expectation.condition, around, all, 10, 40);
+    // Does it hold (or can it) from the start of a cell to the end of the phase?
     const auto from_cell = [&](std::size_t start, bool surely) {
-      for (std::size_t i = start;; ++i) {
-        if (i == cells.size()) return !surely;  // the record ends here, so that it may go on
-        if (cells[i].truth == false || (surely && cells[i].truth != true)) return false;
-        if (cells[i].until - cells[start].from >= expectation.hold) return true;
-      }
+      if (surely && ms(40) - cells[start].from < expectation.hold) return false;
+      return std::all_of(cells.begin() + static_cast<std::ptrdiff_t>(start), cells.end(),
+                         [&](const Cell& cell) { return cell.truth.value_or(!surely); });
     };
     const MonoTime deadline = ms(10 + within);
     std::optional<MonoTime> success;
-    bool possible = ms(kLength) < deadline;
+    bool possible = ms(40) < deadline;
     for (std::size_t i = 0; i < cells.size(); ++i) {
       if (!success && from_cell(i, true)) success = cells[i].from;
       possible = possible || (cells[i].from <= deadline && from_cell(i, false));

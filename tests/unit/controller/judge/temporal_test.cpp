@@ -1,4 +1,4 @@
-// Verdicts of always, never and eventually on small histories.
+// Verdicts of always and never on small histories.
 #include <gmock/gmock.h>
 
 #include "tests/unit/controller/judge/history.h"
@@ -56,7 +56,8 @@ TEST(Always, ForgivesWhatIsShorterThanFor) {
   const Verdict forgiven = judge(always("sum(app.answers) == 1", 5), all);
   EXPECT_EQ(forgiven.kind, VerdictKind::kConfirmed);
   EXPECT_EQ(forgiven.margin, 0);
-  EXPECT_THAT(forgiven.evidence, HasSubstr("but for 2 violations shorter than 5s, the longest 4s"));
+  EXPECT_THAT(forgiven.evidence,
+              HasSubstr("except for 2 violations shorter than 5s each, 6s in total"));
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 4), all).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 3), all).at, at(20));
 }
@@ -99,18 +100,8 @@ TEST(Never, OverlapThatTwoClocksToldIsNoneWithinTheirUncertainty) {
   EXPECT_EQ(judged(0.2, 29.7).kind, VerdictKind::kRefuted);
   const Verdict open = judged(0.5, 29.7);
   EXPECT_EQ(open.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(open.evidence, HasSubstr("one clock told of its begin, another of its end"));
+  EXPECT_THAT(open.evidence, HasSubstr("one clock dated its start, another its end"));
   EXPECT_EQ(judged(0.5, 30.2).kind, VerdictKind::kConfirmed);
-}
-
-TEST(Eventually, IsNotConfirmedByAMomentThatOnlyTwoClocksMake) {
-  JudgeContext around = context();
-  around.uncertainty = from_seconds(0.5);
-  const std::vector<Series> all{series("master.leads", {{"node", "a1"}}, {{0, 1}, {20, 0}}),
-                                series("master.leads", {{"node", "b1"}}, {{0, 0}, {20.3, 1}})};
-  EXPECT_EQ(judge(eventually("sum(master.leads) == 0", "20s"), all).kind, VerdictKind::kConfirmed);
-  EXPECT_EQ(judge(eventually("sum(master.leads) == 0", "20s"), all, around).kind,
-            VerdictKind::kInconclusive);
 }
 
 TEST(Always, IsInconclusiveForAViolationAtTheEdgeWithinUncertainty) {
@@ -128,12 +119,13 @@ TEST(Always, IsInconclusiveForAViolationAtTheEdgeWithinUncertainty) {
 TEST(Always, IsInconclusiveWhereItIsBlind) {
   const Verdict stale = judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}}, 20)});
   EXPECT_EQ(stale.kind, VerdictKind::kInconclusive);
-  EXPECT_EQ(stale.at, at(21) + Nanos{1});
+  EXPECT_EQ(stale.at, at(20) + from_seconds(1) / 3);
   EXPECT_EQ(stale.measured, 1);
-  EXPECT_THAT(stale.evidence,
-              AllOf(HasSubstr("is unknown from +11s to the end of 'partition' (29s)"),
-                    HasSubstr("app.answers{app=web,instance=1,node=a1,zone=a} was 1 until +11s and "
-                              "is unknown since")));
+  EXPECT_THAT(
+      stale.evidence,
+      AllOf(HasSubstr("is unknown from +10.333s to the end of 'partition' (29.667s)"),
+            HasSubstr("app.answers{app=web,instance=1,node=a1,zone=a} was 1 until +10.333s and "
+                      "is unknown since")));
 
   const Verdict told =
       judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, std::nullopt}, {20, 1}})});
@@ -219,6 +211,46 @@ TEST(Always, NamesAnUnknownVariable) {
                                           "number 'replica'; did you mean 'replicas'?"));
 }
 
+TEST(Tolerate, BoundsTheTotalOfViolations) {
+  const std::vector<Series> all{
+      instance("1", "a1", {{0, 1}, {20, 0}, {22, 1}, {25, 0}, {27, 1}, {30, 0}, {32, 1}})};
+  Expectation expectation = always("sum(app.answers) == 1");
+  const Verdict over = judge(tolerating(5, expectation), all);
+  EXPECT_EQ(over.kind, VerdictKind::kRefuted);
+  EXPECT_EQ(over.code, VerdictCode::kOverTolerance);
+  EXPECT_EQ(over.violations, 3);
+  EXPECT_EQ(over.violated_seconds, 6);
+  EXPECT_THAT(over.evidence, HasSubstr("3 violations lasted 6s in total, and 5s is tolerated"));
+  const Verdict within = judge(tolerating(6, expectation), all);
+  EXPECT_EQ(within.kind, VerdictKind::kConfirmed);
+  EXPECT_EQ(within.violated_seconds, 6);
+  expectation.tolerate.share = 0.14;  // of 40 s
+  EXPECT_EQ(judge(expectation, all).kind, VerdictKind::kRefuted);
+  expectation.tolerate.share = 0.16;
+  EXPECT_EQ(judge(expectation, all).kind, VerdictKind::kConfirmed);
+}
+
+TEST(Tolerate, CountsTimeWithoutDataAgainstAConfirmationOnly) {
+  const std::vector<Series> all{
+      instance("1", "a1", {{0, 1}, {20, 0}, {22, 1}, {30, std::nullopt}, {33, 1}})};
+  const Expectation expectation = always("sum(app.answers) == 1");
+  EXPECT_EQ(judge(tolerating(5, expectation), all).kind, VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(tolerating(4, expectation), all).code, VerdictCode::kNoData);
+  EXPECT_EQ(judge(tolerating(1, expectation), all).kind, VerdictKind::kRefuted);
+  EXPECT_EQ(judge(tolerating(99, expectation), {instance("1", "a1", {{0, std::nullopt}})}).code,
+            VerdictCode::kNoData);
+}
+
+TEST(Through, ExtendsAnExpectationOverLaterPhases) {
+  const std::vector<Series> all{instance("1", "a1", {{0, 1}, {70, 0}})};
+  Expectation expectation = through_recovery(always("sum(app.answers) == 1"));
+  EXPECT_EQ(judge(expectation, all).at, at(70));
+  EXPECT_EQ(judge(expectation, all).kind, VerdictKind::kRefuted);
+  JudgeContext around = context();
+  around.phases.pop_back();
+  EXPECT_EQ(judge(expectation, all, around).code, VerdictCode::kNotEvaluated);
+}
+
 // ---- never
 
 TEST(Never, IsTheDualOfAlways) {
@@ -264,6 +296,8 @@ TEST(Among, FindsTheFirstPhaseInWhichItDidNotHoldAndNeverFails) {
   const Verdict found = judge(expectation, leads({{0, 1}, {20, 0}, {60, 1}}));
   EXPECT_EQ(found.kind, VerdictKind::kFound);
   EXPECT_EQ(found.at, at(20));
+  EXPECT_THAT(found.held_in, testing::ElementsAre("baseline"));
+  EXPECT_EQ(found.failed_in, "partition");
   EXPECT_THAT(found.evidence, AllOf(HasSubstr("held in baseline; did not hold in partition: "),
                                     HasSubstr("= 0, not == 1 from +10s")));
   EXPECT_EQ(judge(expectation, leads({{0, 1}})).evidence, "held in baseline, partition, recovery");
@@ -271,132 +305,6 @@ TEST(Among, FindsTheFirstPhaseInWhichItDidNotHoldAndNeverFails) {
   EXPECT_EQ(blind.kind, VerdictKind::kFound);
   EXPECT_THAT(blind.evidence,
               AllOf(HasSubstr("unknown in partition: "), HasSubstr("did not hold in recovery: ")));
-}
-
-// ---- eventually
-
-TEST(Eventually, MeasuresTheTimeUntilItHeld) {
-  const Verdict verdict =
-      judge(eventually("sum(app.answers) >= 1", "reschedule_max + 5s"), holds_from(22.5));
-  EXPECT_EQ(verdict.kind, VerdictKind::kConfirmed);
-  EXPECT_EQ(verdict.measured, 12.5);
-  EXPECT_EQ(verdict.bound, 25);
-  EXPECT_EQ(verdict.margin, 12.5);
-  EXPECT_EQ(verdict.unit, "s");
-  EXPECT_EQ(verdict.at, at(22.5));
-  EXPECT_EQ(verdict.evidence,
-            "sum(app.answers) = 1 >= 1 from +12.5s of 'partition' on, 12.5s inside the bound of "
-            "25s: app.answers{app=web,instance=1,node=a1,zone=a} went from 0 to 1 at +12.5s");
-}
-
-TEST(Eventually, MeetsItsBoundExactly) {
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "12.5s"), holds_from(22.5)).kind,
-            VerdictKind::kConfirmed);
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "0s"), holds_from(10)).kind,
-            VerdictKind::kConfirmed);
-}
-
-TEST(Eventually, IsRefutedWhenItCameTooLate) {
-  const Verdict verdict = judge(eventually("sum(app.answers) >= 1", "20s"), holds_from(60));
-  EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
-  EXPECT_EQ(verdict.measured, 50);
-  EXPECT_EQ(verdict.margin, -30);
-  EXPECT_THAT(verdict.evidence, HasSubstr("30s after the bound of 20s"));
-}
-
-TEST(Eventually, IsRefutedWhenItNeverCame) {
-  const Verdict verdict = judge(eventually("sum(app.answers) >= 2", "20s"), holds_from(60));
-  EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
-  EXPECT_EQ(verdict.measured, std::nullopt);
-  EXPECT_EQ(verdict.margin, std::nullopt);
-  EXPECT_EQ(verdict.bound, 20);
-  EXPECT_THAT(verdict.evidence,
-              AllOf(HasSubstr("it never held up to the end of the record at +1m30s"),
-                    HasSubstr("the nearest was sum(app.answers) = 1, not >= 2 at +50s")));
-}
-
-TEST(Eventually, LooksPastThePhaseButNotPastTheRecord) {
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "60s"), holds_from(60)).kind,
-            VerdictKind::kConfirmed);
-  const Verdict cut_short = judge(eventually("sum(app.answers) >= 2", "2m"), holds_from(60));
-  EXPECT_EQ(cut_short.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(cut_short.evidence,
-              HasSubstr("the record ends at +1m30s, before the bound of 2m00s"));
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 2", "90s"), holds_from(60)).kind,
-            VerdictKind::kRefuted);
-}
-
-TEST(Eventually, MustHoldForItsFor) {
-  const std::vector<Series> flicker{instance("1", "a1", {{0, 0}, {12, 1}, {14, 0}, {20, 1}})};
-  const Verdict verdict = judge(eventually("sum(app.answers) >= 1", "15s", 5), flicker);
-  EXPECT_EQ(verdict.kind, VerdictKind::kConfirmed);
-  EXPECT_EQ(verdict.measured, 10);
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "15s", 2), flicker).measured, 2);
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "9s", 5), flicker).kind,
-            VerdictKind::kRefuted);
-  // The record ends before it could have lasted.
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "90s", 5), holds_from(97)).kind,
-            VerdictKind::kInconclusive);
-}
-
-TEST(Eventually, IsInconclusiveWithinUncertainty) {
-  JudgeContext around = context();
-  around.uncertainty = from_seconds(0.1);
-  const auto kind = [&](double seconds) {
-    return judge(eventually("sum(app.answers) >= 1", "20s"), holds_from(seconds), around).kind;
-  };
-  EXPECT_EQ(kind(29.9), VerdictKind::kConfirmed);
-  EXPECT_EQ(kind(29.95), VerdictKind::kInconclusive);
-  EXPECT_EQ(kind(30), VerdictKind::kInconclusive);
-  EXPECT_EQ(kind(30.05), VerdictKind::kInconclusive);
-  EXPECT_EQ(kind(30.1), VerdictKind::kRefuted);
-}
-
-TEST(Eventually, BlindnessMattersOnlyIfItCouldHideSuccess) {
-  const auto verdict = [](const Points& points) {
-    return judge(eventually("sum(app.answers) >= 1", "20s"), {instance("1", "a1", points)});
-  };
-  EXPECT_EQ(verdict({{0, 0}, {12, std::nullopt}, {15, 1}}).kind, VerdictKind::kConfirmed);
-  EXPECT_EQ(verdict({{0, 0}, {12, std::nullopt}, {15, 1}}).measured, 5);
-  const Verdict hidden = verdict({{0, 0}, {29, std::nullopt}, {35, 1}});
-  EXPECT_EQ(hidden.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(hidden.evidence,
-              AllOf(HasSubstr("from +25s of 'partition' on, after the bound of 20s"),
-                    HasSubstr("is unknown from +19s to +25s")));
-  EXPECT_EQ(verdict({{0, 0}, {15, std::nullopt}, {16, 0}}).kind, VerdictKind::kInconclusive);
-  EXPECT_EQ(verdict({{0, 0}, {31, std::nullopt}, {32, 0}}).kind, VerdictKind::kRefuted);
-  EXPECT_EQ(verdict({{0, 0}, {31, std::nullopt}, {35, 1}}).kind, VerdictKind::kRefuted);
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "20s"), {}).kind, VerdictKind::kInconclusive);
-}
-
-TEST(Eventually, ShortBlindnessCannotHideALongFor) {
-  const std::vector<Series> all{instance(
-      "1", "a1", {{0, 0}, {15, std::nullopt}, {16, 0}, {20, 1}, {23, std::nullopt}, {24, 0}})};
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "20s", 5), all).kind, VerdictKind::kRefuted);
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "20s", 4), all).kind,
-            VerdictKind::kInconclusive);
-}
-
-TEST(Eventually, NeedsABoundThatIsKnown) {
-  const auto evidence = [](std::string_view within) {
-    const Verdict verdict = judge(eventually("sum(app.answers) >= 1", within), holds_from(20));
-    EXPECT_EQ(verdict.kind, VerdictKind::kInconclusive);
-    return verdict.evidence;
-  };
-  EXPECT_THAT(evidence("reschedule_mx"), HasSubstr("did you mean 'reschedule_max'?"));
-  EXPECT_THAT(evidence("1 / zero"), HasSubstr("the bound '1 / zero' is unknown"));
-  EXPECT_THAT(evidence("5s - 10s"), HasSubstr("is negative"));
-  EXPECT_THAT(evidence("max(net.rtt_ms)"), HasSubstr("is unknown"));
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "100 * 365 * 24h"), holds_from(20)).kind,
-            VerdictKind::kConfirmed);
-}
-
-TEST(Eventually, BoundsMayBeObserved) {
-  std::vector<Series> all = holds_from(20);
-  all.push_back(series("net.rtt_ms", {{"from", "a1"}, {"to", "b1"}}, {{0, 2}, {9, 9}, {11, 100}}));
-  EXPECT_EQ(
-      judge(eventually("sum(app.answers) >= 1", "baseline(max(net.rtt_ms)) + 2ms"), all).bound,
-      0.011);
 }
 
 // ---- known deviations
@@ -412,6 +320,7 @@ TEST(KnownDeviation, IsWhatFailsExactlyAsRecorded) {
       judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}, {30, 0}})}, around);
   EXPECT_EQ(known.kind, VerdictKind::kKnownDeviation);
   EXPECT_EQ(known.margin, -1);
+  EXPECT_EQ(known.deviation, "BUG-9");
   EXPECT_THAT(known.evidence, AllOf(HasSubstr("went from 1 to 0 at +20s"),
                                     HasSubstr("this is the known deviation BUG-9: ")));
   EXPECT_EQ(

@@ -205,8 +205,13 @@ TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
   const auto said = [&] { return message_of(plan_of(cluster, cut)); };
   EXPECT_EQ(said(), "planned");
   good.hold = 7_sec;
-  EXPECT_THAT(said(), HasSubstr("`for` forgives 7s"));
+  EXPECT_THAT(said(), HasSubstr("violations of 7s are excused"));
   good.hold = {};
+  good.tolerate.share = 0.9;
+  EXPECT_THAT(said(), HasSubstr("violations of 7.2s are excused"));
+  good.tolerate = {.time = 8_sec};
+  EXPECT_THAT(said(), HasSubstr("`tolerate` allows violations of 8s"));
+  good.tolerate = {};
   shop.timeout = 10_sec;
   EXPECT_THAT(said(),
               testing::AllOf(HasSubstr("experiment.toml:30:1"), HasSubstr("cluster.toml:15:1"),
@@ -216,8 +221,10 @@ TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
   EXPECT_THAT(said(), HasSubstr("every 10s"));
   good.during = "recovery";
   EXPECT_EQ(said(), "planned");
-  good.temporal = Temporal::kEventually;
-  EXPECT_THAT(said(), HasSubstr("from before phase 'cut'"));
+  good.during = "cut";
+  good.through = "recovery";
+  EXPECT_EQ(said(), "planned");
+  good.through = "";
   shop.name = "another";
   EXPECT_EQ(said(), "planned");
 }

@@ -26,13 +26,32 @@ TEST_F(Decided, OnceWhatMustHappenHasLasted) {
   expect(always("max(master.leads) == 0"), "partition");
   expect(eventually("max(master.leads) == 1", "30", 5), "recovery");
   EXPECT_FALSE(at_second(54));
-  EXPECT_FALSE(at_second(59));
-  EXPECT_TRUE(at_second(60.1));
+  EXPECT_FALSE(at_second(64));
+  EXPECT_TRUE(at_second(65.1));
+  experiment_.expectations.back().hold = from_seconds(20);
+  EXPECT_FALSE(at_second(74));
+  EXPECT_TRUE(at_second(75.1));
 }
 
-TEST_F(Decided, NotBeforeAnEarlierPhasesBoundIsMet) {
+TEST_F(Decided, NotBeforeABoundThatExtendsIntoTheRecoveryIsMet) {
   expect(eventually("max(master.leads) == 2", "80"), "partition");
-  EXPECT_FALSE(at_second(90));
+  EXPECT_TRUE(at_second(80));
+  experiment_.expectations.back().through = "recovery";
+  EXPECT_FALSE(at_second(80));
+}
+
+TEST_F(Decided, ARecoveryGoesOnUntilAHoldIsLongEnoughOrABoundHasPassed) {
+  const auto goes_on = [&](double now) {
+    JudgeContext around = context();
+    around.phases.back().until = at(now);
+    return needs_longer_recovery(experiment_, around, series_);
+  };
+  expect(eventually("max(master.leads) == 1", "6", 3), "recovery");
+  EXPECT_TRUE(goes_on(57));
+  EXPECT_FALSE(goes_on(58));
+  expect(eventually("max(master.leads) == 2", "20"), "recovery");
+  EXPECT_TRUE(goes_on(69));
+  EXPECT_FALSE(goes_on(70));
 }
 
 TEST_F(Decided, WhatMustHoldThroughoutTakesTheWholeRecovery) {
@@ -67,8 +86,8 @@ TEST_F(RestDecided, OnceWhatMustHappenHasLasted) {
   expect(eventually("max(master.leads) == 1", "30", 5), "partition");
   expect(always("max(master.leads) == 0"), "baseline");
   expect(always("max(master.leads) <= 1"), "recovery");
-  EXPECT_FALSE(at_second(24));
-  EXPECT_TRUE(at_second(26));
+  EXPECT_FALSE(at_second(29));
+  EXPECT_TRUE(at_second(31));
 }
 
 TEST_F(RestDecided, NeverWhileSomethingHasToHold) {

@@ -36,6 +36,18 @@ class SeriesTest : public ResultsTest {
 };
 class TimedSeries : public SeriesTest {};
 
+TEST_F(SeriesTest, ASegmentKeepsTheDurationOfItsLastQuery) {
+  const RunId run = begin();
+  for (const int second : {1, 2}) {
+    const Sample sample{
+        "shop.ok", {}, mono_from_ns(0) + std::chrono::seconds(second), 1, Nanos{second}};
+    const Store::SeriesSample one{&sample, std::chrono::seconds(5)};
+    ASSERT_TRUE(store().add_samples(run, {&one, 1}));
+    ASSERT_TRUE(store().flush());
+  }
+  EXPECT_EQ(store().series(run)->at(0).segments.at(0).took, Nanos{2});
+}
+
 TEST_F(SeriesTest, EqualValuesExtendAndOthersBegin) {
   const RunId run = begin();
   for (const auto& [at, value] :

@@ -103,7 +103,7 @@ lasts = "10s"
 [[expect]]
 id = "it-went"
 during = "cut"
-eventually = "sum(app.answers) == 0"
+once = "sum(app.answers) == 0"
 within = "10s"
 [[expect]]
 id = "it-stays"

@@ -148,5 +148,43 @@ TEST_F(OwnSignals, ThatAnAgentKeptCountForTheWholeTime) {
   EXPECT_THAT(kept->at(0), SizeIs(1));
 }
 
+TEST_F(OwnSignals, EachValueKnowsWhenItsQueryBegan) {
+  const auto took = [&] {
+    for (const Series& one : hub_->recent_series()) {
+      if (one.signal == "shop.ok") return one.segments.back().took;
+    }
+    return Nanos{-1};
+  };
+  zonequake::ObservationBatch batch;
+  zonequake::Observation& answer = *batch.add_observations();
+  answer.set_probe("[[signal]]/shop");
+  answer.set_status(200);
+  answer.set_at_mono_ns(5'000'000'000);
+  answer.set_took_ns(700);
+  hub_->on_batch(0, batch, Nanos{});
+  EXPECT_EQ(took(), Nanos{700});
+  batch.Clear();
+  zonequake::Confirmation& again = *batch.add_confirmations();
+  again.set_probe("[[signal]]/shop");
+  again.set_at_mono_ns(6'000'000'000);
+  again.set_took_ns(900);
+  hub_->on_batch(0, batch, Nanos{});
+  EXPECT_EQ(took(), Nanos{900});
+}
+
+TEST_F(OwnSignals, AMeasurementHasAValueAndIsNeverUnhealthy) {
+  SignalSpec spec = cluster_.signals.front();
+  spec.is_measurement = true;
+  OwnSignal signal(cluster_, spec);
+  Answer answer;
+  answer.observation.set_status(503);
+  const std::vector<Sample> samples = signal.interpret(answer);
+  ASSERT_THAT(samples, SizeIs(2));
+  EXPECT_EQ(samples[0].signal, "shop.value");
+  EXPECT_EQ(samples[0].value, 0);
+  EXPECT_EQ(samples[1].signal, "shop.latency_ms");
+  EXPECT_THAT(signal.bad(), IsEmpty());
+}
+
 }  // namespace
 }  // namespace zq
