@@ -61,6 +61,23 @@ std::vector<Sample> SystemAdapter::tell(
   return book_.settle(answer, others, unnamed);
 }
 
+SeriesValues SystemAdapter::process_series(const SystemNode& place, std::optional<double> up) {
+  ServerProcess& process = processes_[place.id];
+  if (up == 1 && process.is_down) ++process.restarts;
+  if (up == 0) process.identity.clear();  // the next life is counted when it listens
+  if (up) process.is_down = *up == 0;
+  return {{node_series("process.up", place, system_), up},
+          {node_series("process.restarts", place, system_),
+           up ? std::optional(process.restarts) : std::nullopt}};
+}
+
+void SystemAdapter::identify_process(const SystemNode& place, const std::string& identity) {
+  if (identity.empty()) return;
+  ServerProcess& process = processes_[place.id];
+  if (!process.identity.empty() && process.identity != identity) ++process.restarts;
+  process.identity = identity;
+}
+
 SeriesId SystemAdapter::member_series(const std::string& signal, const SystemNode& member,
                                       const SystemNode& seen_by) const {
   SeriesId id = node_series(signal, member, system_);
@@ -122,6 +139,10 @@ std::optional<double> answers(const zonequake::Observation& seen) {
     default:
       return std::nullopt;
   }
+}
+
+std::optional<double> listens(const zonequake::Observation& seen) {
+  return seen.outcome() == Outcome::TIMED_OUT ? std::nullopt : answers(seen);
 }
 
 std::optional<double> succeeds(const zonequake::Observation& seen) {

@@ -61,6 +61,13 @@ class SystemAdapter : public Adapter {
       std::initializer_list<std::pair<const char*, std::optional<double>>> signals,
       SeriesValues others = {}, Unnamed unnamed = Unnamed::kUnknown);
 
+  // Returns process.up and process.restarts of the place, for one probe of it to report. `up` is as listens() has it.
+  // A restart is a server that listens again, or one with another identity.
+  [[nodiscard]] SeriesValues process_series(const SystemNode& place, std::optional<double> up);
+  // Notes what differs between two lives of the place's server, like its start time, so that a restart between two
+  // probes is counted too. An empty identity is ignored.
+  void identify_process(const SystemNode& place, const std::string& identity);
+
   // What `seen_by` says of a member, of an app's instances in a zone ("" = it cannot say which),
   // and of those that wait for a place. `source` is "scheduler", "master" or "node".
   [[nodiscard]] SeriesId member_series(const std::string& signal, const SystemNode& member,
@@ -79,6 +86,13 @@ class SystemAdapter : public Adapter {
  private:
   std::vector<Sample> tcp(const Answer& answer, const SystemNode& place);
 
+  struct ServerProcess {
+    std::string identity;
+    bool is_down = false;
+    double restarts = 0;
+  };
+
+  std::map<NodeId, ServerProcess> processes_;
   std::vector<NodeProbe> probes_;
   std::map<std::pair<NodeId, std::string>, Taker> takers_;
 };
@@ -106,6 +120,8 @@ template <class Parse>
 }
 // 1: it answered, whatever it said. 0: refused, or silent for the time-out. Nothing: cannot tell.
 [[nodiscard]] std::optional<double> answers(const zonequake::Observation& seen);
+// 1: it answered, whatever it said. 0: refused. Nothing otherwise: a server that hangs has not exited.
+[[nodiscard]] std::optional<double> listens(const zonequake::Observation& seen);
 // Outcome of a command: 1 = it succeeded, 0 = it failed or took too long, nothing = cannot tell.
 [[nodiscard]] std::optional<double> succeeds(const zonequake::Observation& seen);
 

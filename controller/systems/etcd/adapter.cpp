@@ -72,6 +72,7 @@ class EtcdAdapter final : public SystemAdapter {
       post("status", "/v3/maintenance/status", kStateInterval, &EtcdAdapter::status);
       get("health", "/health", kStateInterval, &EtcdAdapter::health);
       post("members", "/v3/cluster/member/list", kConfigInterval, &EtcdAdapter::member_list);
+      get("metrics", "/metrics", kConfigInterval, &EtcdAdapter::metrics);
       get("flags", "/debug/vars", kFlagsInterval, &EtcdAdapter::flags);
     }
   }
@@ -134,7 +135,7 @@ class EtcdAdapter final : public SystemAdapter {
 
  private:
   std::vector<Sample> status(const Answer& answer, const SystemNode& place) {
-    std::optional<double> leads;
+    std::optional<double> leads, term;
     if (answer.observation.outcome() == Outcome::REFUSED) leads = 0;
     believed_leader_.erase(place.id);
     if (is_ok(answer.observation)) {
@@ -144,6 +145,7 @@ class EtcdAdapter final : public SystemAdapter {
       const std::string leader = json_string(root, {"leader"}).value_or("0");
       if (own) {
         leads = leader == *own ? 1 : 0;
+        term = parse_decimal(json_string(root, {"raftTerm"}).value_or(""));
         const auto [known, is_new] = member_ids_.emplace(*own, place.id);
         if (is_new || std::exchange(known->second, place.id) != place.id) settle_members();
         if (leader != "0") believed_leader_[place.id] = leader;
@@ -153,7 +155,8 @@ class EtcdAdapter final : public SystemAdapter {
       if (const auto bytes = parse_decimal(size)) database_bytes_ = bytes;
       if (own && version) versions_.insert(*version);
     }
-    return tell(answer, place, {{"coordinator.leads", leads}});
+    return tell(answer, place, {{"coordinator.leads", leads}, {"coordinator.term", term}},
+                process_series(place, listens(answer.observation)));
   }
 
   std::vector<Sample> health(const Answer& answer, const SystemNode& place) {
@@ -169,6 +172,14 @@ class EtcdAdapter final : public SystemAdapter {
       }
     }
     return tell(answer, place, {{"coordinator.serves", serves}});
+  }
+
+  std::vector<Sample> metrics(const Answer& answer, const SystemNode& place) {
+    for (const std::string_view line : split(answer.observation.body(), '\n')) {
+      if (line.starts_with("process_start_time_seconds "))
+        identify_process(place, std::string(line));
+    }
+    return {};
   }
 
   // Learners do not vote.

@@ -221,7 +221,8 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> health(const Answer& answer, const SystemNode& place) {
-    return tell(answer, place, {{"master.up", answers(answer.observation)}});
+    return tell(answer, place, {{"master.up", answers(answer.observation)}},
+                process_series(place, listens(answer.observation)));
   }
 
   std::vector<Sample> leadership(const Answer& answer, const SystemNode& place) {

@@ -82,22 +82,26 @@ class PatroniAdapter final : public SystemAdapter {
 
   std::vector<Sample> server(const Answer& answer, const SystemNode& place) {
     server_is_gone_[place.id] = answer.observation.outcome() == Outcome::REFUSED;
-    return {};
+    return tell(answer, place, {}, process_series(place, listens(answer.observation)));
   }
 
   std::vector<Sample> status(const Answer& answer, const SystemNode& place) {
-    std::optional<double> serves, leads;
+    std::optional<double> serves, leads, term;
     said_.erase(place.id);
     if (const auto said = read_answer(answer, parse_patroni_status)) {
       if (!said->version.empty()) versions_ = {said->version};
       said_[place.id] = *said;
       leads = said->primary ? 1 : 0;
+      term = said->timeline;
+      identify_process(place, said->started);
       serves = said->primary || (said->runs && follows(place)) ? 1 : 0;
     } else if (answer.observation.outcome() == Outcome::REFUSED && server_is_gone_[place.id]) {
       // PostgreSQL goes on when only its Patroni is gone.
       serves = leads = 0;
     }
-    return tell(answer, place, {{"coordinator.serves", serves}, {"coordinator.leads", leads}});
+    return tell(
+        answer, place,
+        {{"coordinator.serves", serves}, {"coordinator.leads", leads}, {"coordinator.term", term}});
   }
 
   // A standby does not tell whether anything reaches it; who takes writes tells to whom they go.

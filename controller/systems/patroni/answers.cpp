@@ -21,6 +21,8 @@ std::optional<PatroniStatus> parse_patroni_status(const std::string& body) {
   status.runs = *state == "running";
   status.primary = status.runs && is_primary(*role);
   status.version = json_string(root, {"patroni", "version"}).value_or("");
+  status.timeline = json_number(root, {"timeline"});
+  status.started = json_string(root, {"postmaster_start_time"}).value_or("");
   const json* const standbys = json_at(root, {"replication"});
   if (standbys == nullptr || !standbys->is_array()) return status;
   for (const json& standby : *standbys) {

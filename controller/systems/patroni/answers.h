@@ -13,6 +13,8 @@ struct PatroniStatus {
   bool primary = false;               // and is not in recovery: it takes writes
   std::vector<std::string> standbys;  // addresses of those that stream from it
   std::string version;                // Patroni's own; empty when it does not tell
+  std::optional<double> timeline{};   // PostgreSQL's, which each promotion increments
+  std::string started{};              // when PostgreSQL did
 };
 // Reads the answer to GET /patroni. Nothing while PostgreSQL does not answer its Patroni.
 std::optional<PatroniStatus> parse_patroni_status(const std::string& body);

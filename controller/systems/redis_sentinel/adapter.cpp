@@ -86,7 +86,12 @@ class RedisSentinelAdapter final : public SystemAdapter {
   }
 
  private:
-  std::vector<Sample> info(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> info(const Answer& answer, const SystemNode& place) {
+    const std::string& body = answer.observation.body();
+    constexpr std::string_view kRunId = "run_id:";  // 40 random digits, new at each start
+    if (const auto at = body.find(kRunId); at != std::string::npos) {
+      identify_process(place, body.substr(at + kRunId.size(), 40));
+    }
     if (auto version = parse_redis_version(answer.observation.body())) versions_ = {*version};
     return {};
   }
@@ -102,7 +107,9 @@ class RedisSentinelAdapter final : public SystemAdapter {
       serves = role->master || role->linked ? 1 : 0;
       is_master_[place.id] = role->master;
     }
-    return tell(answer, place, {{"coordinator.serves", serves}, {"coordinator.leads", leads}});
+    const auto up = leads ? std::optional(redis_refused(seen) ? 0.0 : 1.0) : std::nullopt;
+    return tell(answer, place, {{"coordinator.serves", serves}, {"coordinator.leads", leads}},
+                process_series(place, up));
   }
 
   // Each server is in one of two lists, and changes lists at a failover; one probe feeds a series,
@@ -110,12 +117,13 @@ class RedisSentinelAdapter final : public SystemAdapter {
   std::vector<Sample> master(const Answer& answer, const SystemNode& place) {
     const auto& list = opinions_[place.id].master = read_answer(answer, parse_sentinel_servers, 0);
     believed_master_.erase(place.id);
-    if (!list || list->size() != 1) return {};
+    if (!list || list->size() != 1)
+      return tell(answer, place, {{"coordinator.term", std::nullopt}});
     if (const SystemNode* const master = members_.find(list->front().host)) {
       believed_master_[place.id] = master->id;
     }
     if (list->front().terms) terms_ = list->front().terms;
-    return {};
+    return tell(answer, place, {{"coordinator.term", list->front().epoch}});
   }
 
   std::vector<Sample> replicas(const Answer& answer, const SystemNode& place) {

@@ -26,6 +26,7 @@ std::optional<SentinelServer> parse_server(const json& server) {
   const auto down_after = milliseconds(server, "down-after-milliseconds");
   const auto failover_timeout = milliseconds(server, "failover-timeout");
   if (down_after && failover_timeout) result.terms = SentinelTerms{*down_after, *failover_timeout};
+  result.epoch = parse_decimal(json_string(server, {"config-epoch"}).value_or(""));
   return result;
 }
 

@@ -29,6 +29,7 @@ struct SentinelServer {
   std::string host;
   bool healthy = false;                // not down, not disconnected, in the sentinel's eyes
   std::optional<SentinelTerms> terms;  // with masters only
+  std::optional<double> epoch = {};    // of the last failover; with masters only
 };
 // Reads the answer to SENTINEL MASTER (one server) or SENTINEL REPLICAS (any number).
 std::optional<std::vector<SentinelServer>> parse_sentinel_servers(const std::string& body);

@@ -171,27 +171,33 @@ class ZooKeeperAdapter final : public SystemAdapter {
     const bool answers = outcome == Outcome::ANSWER;
     return take_state(answer, place,
                       answers ? parse_zookeeper_srvr(answer.observation.body()) : std::nullopt,
-                      serves, leads);
+                      serves, leads, listens(answer.observation));
   }
 
   // Its silence says nothing of the server.
   std::vector<Sample> exhibitor(const Answer& answer, const SystemNode& place) {
-    return take_state(answer, place, read_answer(answer, parse_exhibitor_srvr), {}, {});
+    return take_state(answer, place, read_answer(answer, parse_exhibitor_srvr), {}, {}, {});
   }
 
-  // `serves` and `leads` are told where there is no state.
+  // `serves`, `leads` and `up` are reported where there is no state.
   std::vector<Sample> take_state(const Answer& answer, const SystemNode& place,
                                  const std::optional<ZooKeeperState>& state,
-                                 std::optional<double> serves, std::optional<double> leads) {
+                                 std::optional<double> serves, std::optional<double> leads,
+                                 std::optional<double> up) {
     // An observer stays one while it is not heard, or voters() would change with every fault.
     if (modes_[place.id] != ZooKeeperMode::kObserver) modes_[place.id] = std::nullopt;
     if (state) {
       serves = state->mode ? 1 : 0;
       leads = state->mode == ZooKeeperMode::kLeader ? 1 : 0;
+      if (state->mode) up = 1;
       if (state->mode) modes_[place.id] = state->mode;
       if (!state->version.empty()) versions_.insert(state->version);
     }
-    return tell(answer, place, {{"coordinator.serves", serves}, {"coordinator.leads", leads}});
+    return tell(answer, place,
+                {{"coordinator.serves", serves},
+                 {"coordinator.leads", leads},
+                 {"coordinator.term", state ? state->epoch : std::nullopt}},
+                process_series(place, up));
   }
 
   const double max_notification_;

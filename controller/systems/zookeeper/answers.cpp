@@ -1,5 +1,8 @@
 #include "controller/systems/zookeeper/answers.h"
 
+#include <charconv>
+#include <cstdint>
+
 #include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/text.h"
@@ -54,6 +57,12 @@ std::optional<ZooKeeperState> parse_zookeeper_srvr(const std::string& body) {
   if (!state.mode) return std::nullopt;
   if (const auto version = line_value(body, "Zookeeper version: ")) {
     state.version = version->substr(0, version->find_first_of("-, "));
+  }
+  if (const auto hex = line_value(body, "Zxid: 0x")) {
+    std::uint64_t zxid = 0;
+    if (std::from_chars(hex->data(), hex->data() + hex->size(), zxid, 16).ec == std::errc()) {
+      state.epoch = static_cast<double>(zxid >> 32U);
+    }
   }
   return state;
 }

@@ -13,6 +13,7 @@ enum class ZooKeeperMode { kLeader, kFollower, kObserver, kStandalone };
 struct ZooKeeperState {
   std::optional<ZooKeeperMode> mode;  // nothing: it says that it serves nobody
   std::string version;                // "3.8.0"; empty: not told
+  std::optional<double> epoch = {};   // the upper 32 bits of its newest transaction id
 };
 // Reads the answer to `srvr`. Nothing when it is neither a state nor a refusal to serve (an empty
 // answer, a word that is not on the whitelist).

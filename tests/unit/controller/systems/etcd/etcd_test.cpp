@@ -8,7 +8,7 @@ class EtcdTest : public ::testing::Test {
   std::optional<double> leads(const Answer& seen) {
     const auto samples = adapter_->interpret(seen);
     expect_known_names(samples);
-    EXPECT_EQ(samples.size(), 1U);
+    EXPECT_EQ(samples.size(), 4U);
     return value_of(samples, "coordinator.leads", {});
   }
   std::optional<double> serves(const Answer& seen) {
@@ -33,7 +33,7 @@ TEST_F(EtcdTest, AsksEveryMemberAtItsOwnAddress) {
       EXPECT_EQ(probe.probe.http().body(), "{}");
     }
   }
-  EXPECT_EQ(adapter_->probes().size(), 12U);
+  EXPECT_EQ(adapter_->probes().size(), 15U);
 }
 
 TEST_F(EtcdTest, LeadsWhoNamesItself) {
@@ -44,6 +44,35 @@ TEST_F(EtcdTest, LeadsWhoNamesItself) {
   EXPECT_EQ(leads(silence(0, "etcd/status", kTimedOut)), std::nullopt);
   EXPECT_EQ(leads(silence(0, "etcd/status", kFailed)), std::nullopt);
   EXPECT_EQ(adapter_->version(), "3.4.23");
+}
+
+TEST_F(EtcdTest, ReportsTheTerm) {
+  const auto term = [&](const Answer& seen) {
+    return value_of(adapter_->interpret(seen), "coordinator.term", {});
+  };
+  EXPECT_EQ(term(answer(0, "etcd/status", R"({"header":{"member_id":"1"},"raftTerm":"19"})")), 19);
+  EXPECT_EQ(term(silence(0, "etcd/status", kRefused)), std::nullopt);
+}
+
+TEST_F(EtcdTest, CountsEachRestartOnceAlsoIfNoProbeWasRefused) {
+  const auto started = [&](const std::string& when) {
+    adapter_->interpret(
+        answer(0, "etcd/metrics", "up 1\nprocess_start_time_seconds " + when + "\n"));
+  };
+  const auto process = [&](const Answer& seen) {
+    const auto samples = adapter_->interpret(seen);
+    return std::pair(value_of(samples, "process.up", {}),
+                     value_of(samples, "process.restarts", {}));
+  };
+  using State = std::pair<std::optional<double>, std::optional<double>>;
+  started("100");
+  EXPECT_EQ(process(status(0, "leader")), State(1, 0));
+  EXPECT_EQ(process(silence(0, "etcd/status", kTimedOut)), State()) << "it may only hang";
+  EXPECT_EQ(process(silence(0, "etcd/status", kRefused)), State(0, 0));
+  started("200");
+  EXPECT_EQ(process(status(0, "leader")), State(1, 1));
+  started("300");
+  EXPECT_EQ(process(status(0, "leader")), State(1, 2));
 }
 
 TEST_F(EtcdTest, ServesWhileItsQuorumAnswers) {

@@ -25,6 +25,11 @@ class PatroniTest : public ::testing::Test {
   std::unique_ptr<Adapter> adapter_;
 };
 
+TEST_F(PatroniTest, TheTimelineIsTheTerm) {
+  EXPECT_EQ(value_of(ask(1, "patroni", fixture("patroni-primary.json")), "coordinator.term", {}),
+            2);
+}
+
 TEST_F(PatroniTest, APrimaryLeadsUntilItsServerStops) {
   const auto primary = ask(1, "patroni", fixture("patroni-primary.json"));
   EXPECT_EQ(value_of(primary, "coordinator.leads", {{"node", "n2"}}), 1);

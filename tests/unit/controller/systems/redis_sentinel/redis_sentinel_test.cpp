@@ -25,6 +25,13 @@ class RedisSentinelTest : public ::testing::Test {
   std::unique_ptr<Adapter> adapter_ = adapter_of(cluster_);
 };
 
+TEST_F(RedisSentinelTest, ReportsTheEpochAndRestarts) {
+  EXPECT_EQ(
+      value_of(ask(0, "master", fixture("redis-sentinel-master.json")), "coordinator.term", {}), 0);
+  for (const char digit : {'a', 'a', 'b'}) ask(0, "info", "run_id:" + std::string(40, digit));
+  EXPECT_EQ(value_of(ask(0, "role", fixture("redis-role-master.json")), "process.restarts", {}), 1);
+}
+
 TEST_F(RedisSentinelTest, AMasterLeadsWhateverItsPeersThink) {
   const auto master = ask(0, "role", fixture("redis-role-master.json"));
   EXPECT_EQ(value_of(master, "coordinator.leads", {}), 1);

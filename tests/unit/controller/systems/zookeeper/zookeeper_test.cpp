@@ -11,7 +11,7 @@ class ZooKeeperTest : public ::testing::Test {
   void expect_state(const std::vector<Sample>& samples, std::optional<double> serves,
                     std::optional<double> leads) {
     expect_known_names(samples);
-    EXPECT_EQ(samples.size(), 2U);
+    EXPECT_EQ(samples.size(), 5U);
     EXPECT_EQ(value_of(samples, "coordinator.serves", {}), serves);
     EXPECT_EQ(value_of(samples, "coordinator.leads", {}), leads);
   }
@@ -19,6 +19,17 @@ class ZooKeeperTest : public ::testing::Test {
   Cluster cluster_ = coordinator_cluster("zookeeper", "{ip}:2181");
   std::unique_ptr<Adapter> adapter_ = adapter_of(cluster_);
 };
+
+TEST_F(ZooKeeperTest, ReportsTheEpochAndItsProcess) {
+  const auto leader = srvr(0, fixture("zookeeper-srvr-leader.txt"));
+  EXPECT_EQ(value_of(leader, "coordinator.term", {}), 1);
+  const auto minority = srvr(0, fixture("zookeeper-minority.txt"));
+  EXPECT_EQ(value_of(minority, "coordinator.term", {}), std::nullopt);
+  EXPECT_EQ(value_of(minority, "process.up", {}), 1);
+  const auto gone = adapter_->interpret(silence(0, "zookeeper/srvr", kRefused));
+  EXPECT_EQ(value_of(gone, "process.up", {}), 0);
+  EXPECT_EQ(value_of(srvr(0, "Zxid: 0x1b00000007\nMode: follower\n"), "coordinator.term", {}), 27);
+}
 
 TEST_F(ZooKeeperTest, AsksEveryServerAtItsOwnAddress) {
   std::map<NodeId, std::string> hosts;
