@@ -110,7 +110,9 @@ double round_to_clock(double seconds) {
   return std::round(seconds * kTicksPerSecond) / kTicksPerSecond;
 }
 
-bool has_condition(const Recipe& recipe) { return *recipe.condition != '\0'; }
+Expression condition_of(const Recipe& recipe) {
+  return Expression::parse_condition(recipe.condition, {}).value_or(Expression());
+}
 
 Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeContext& context,
                     std::span<const Series> series) {
@@ -120,7 +122,7 @@ Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeC
   expectation.during = phase.name;
   expectation.through = context.phases.back().name;
   expectation.temporal = Temporal::kOnce;
-  expectation.condition = Expression::parse_condition(recipe.condition, {}).value_or(Expression());
+  expectation.condition = condition_of(recipe);
   expectation.within =
       Expression::parse_number(fmt::format("{}ms", length.count()), {}).value_or(Expression());
   expectation.hold = kSettled;
@@ -363,7 +365,6 @@ Value seconds_in_which(std::string_view condition, const JudgeContext& context,
 std::vector<std::string> general_signals() {
   std::vector<std::string> signals{std::string(kCpuWait), "write.lost", "write.read_back"};
   for (const Recipe& recipe : kRecipes) {
-    if (!has_condition(recipe)) continue;
     for (const std::string& signal : condition_of(recipe).signals()) add_once(signals, signal);
   }
   return signals;

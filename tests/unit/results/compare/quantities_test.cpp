@@ -18,7 +18,8 @@ struct Change {
 Series signal(const std::string& name, Labels labels, const std::vector<Change>& changes) {
   Series series{name, std::move(labels), std::chrono::hours(1), {}};
   for (const auto& [from, value] : changes) {
-    series.segments.push_back({.from = second(from), .last = second(from), .value = value});
+    if (!series.segments.empty()) series.segments.back().last = second(from) - Nanos{1};
+    series.segments.push_back({.from = second(from), .last = second(100), .value = value});
   }
   return series;
 }
