@@ -16,7 +16,7 @@ target_compile_options(zq_api PRIVATE -w)
 
 add_subdirectory(dataplane)
 
-zq_library(zq_probe DIRS probe LINK zq_base zq_api nlohmann_json::nlohmann_json PkgConfig::CURL)
+zq_library(zq_probe DIRS probe LINK zq_base zq_codec nlohmann_json::nlohmann_json PkgConfig::CURL)
 zq_library(zq_codec DIRS api LINK zq_base zq_api)
 zq_library(zq_agent DIRS paths processes session LINK zq_base zq_codec zq_dataplane zq_probe zq_toml
            nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::SYSTEMD)

@@ -1,12 +1,23 @@
 #include "agent/api/probe_times.h"
 
+#include <algorithm>
+
 namespace zq {
+namespace {
+
+Nanos probe_time(std::uint32_t milliseconds) {
+  return std::chrono::milliseconds(milliseconds == 0 ? 1000U : milliseconds);
+}
+
+}  // namespace
 
 Nanos stale_after(const zonequake::Probe& probe) {
-  const auto or_default = [](std::uint32_t milliseconds) {
-    return std::chrono::milliseconds(milliseconds == 0 ? 1000U : milliseconds);
-  };
-  return 3 * or_default(probe.interval_ms()) + or_default(probe.timeout_ms());
+  return 3 * probe_time(probe.interval_ms()) + probe_time(probe.timeout_ms());
+}
+
+Nanos back_off(const zonequake::Probe& probe, Nanos took) {
+  if (!probe.backs_off() || took < kSlowProbe) return Nanos{0};
+  return std::min(took, 2 * probe_time(probe.interval_ms()));
 }
 
 }  // namespace zq

@@ -109,7 +109,7 @@ class EtcdTarget : public WriteTarget {
     return call(what, body, mono_now() + options_.timeout);
   }
   Result<json> call(const char* what, const json& body, MonoTime deadline) try {
-    zonequake::HttpProbe request;
+    zonequake::HttpProbe request = options_.access;
     request.set_url(fmt::format("{}/v3/{}", options_.endpoint, what));
     request.set_method("POST");
     request.set_body(body.dump());
@@ -143,8 +143,9 @@ class EtcdTarget : public WriteTarget {
 
 Result<std::unique_ptr<WriteTarget>> open_etcd(WriteTargetOptions options) {
   while (options.endpoint.ends_with('/')) options.endpoint.pop_back();
-  if (!options.endpoint.starts_with("http://"))
-    return fail(ErrorCode::kInput, "the endpoint of etcd must begin with http://, not '{}'",
+  if (!options.endpoint.starts_with("http://") && !options.endpoint.starts_with("https://"))
+    return fail(ErrorCode::kInput,
+                "the endpoint of etcd must begin with http:// or https://, not '{}'",
                 options.endpoint);
   return std::make_unique<EtcdTarget>(std::move(options));
 }

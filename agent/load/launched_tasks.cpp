@@ -49,13 +49,10 @@ void LaunchedTasks::take_status(const json& status, MonoTime now) {
 
 void LaunchedTasks::take_state(std::size_t agent, const std::string& body, MonoTime now) {
   const json state = parse_json(body);
-  if (!state.is_object() || !state.contains("frameworks")) return;
+  if (!state.is_object() || !state.contains("get_tasks")) return;
   std::set<std::string> running;
-  for (const json& framework : list_of(state, "frameworks")) {
-    for (const json& executor : list_of(framework, "executors")) {
-      for (const json& task : list_of(executor, "tasks")) running.insert(task.value("id", ""));
-    }
-  }
+  for (const json& task : list_of(state.at("get_tasks"), "launched_tasks"))
+    running.insert(task.at("task_id").value("value", ""));
   told_[agent] = now;
   for (auto& [id, task] : tasks_) {
     if (task.agent != agent) continue;

@@ -21,7 +21,7 @@ class LaunchedTasks {
   void add(const std::string& id, std::size_t agent, const std::string& agent_id, MonoTime now);
   // A TaskStatus of the v1 API, from whichever master.
   void take_status(const nlohmann::json& status, MonoTime now);
-  // An agent's answer to GET /state. Anything else says nothing: tasks outlive their agent.
+  // An agent's answer to GET_TASKS. Anything else says nothing: tasks outlive their agent.
   void take_state(std::size_t agent, const std::string& body, MonoTime now);
 
   // {"task_id", "agent_id"} of each task that runs and that the master has not spoken of lately.

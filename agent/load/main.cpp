@@ -37,11 +37,35 @@ struct Pace {
   [[nodiscard]] Nanos interval() const { return std::chrono::milliseconds(interval_ms); }
 };
 
+// Reads the line that the agent writes for WorkloadProbe.requests.
+Result<zonequake::WorkloadProbe> read_requests(std::size_t at_least, const char* which) {
+  std::string line;
+  std::getline(std::cin, line);
+  zonequake::WorkloadProbe given;
+  if (google::protobuf::util::JsonStringToMessage(line, &given).ok() &&
+      static_cast<std::size_t>(given.requests_size()) >= at_least) {
+    return given;
+  }
+  return fail(
+      ErrorCode::kInput,
+      "expected a line of JSON on standard input: {{\"requests\":[{{\"url\":...}}, ...]}}, {}",
+      which);
+}
+
+Status run_writes(WriteOptions options, bool reads_access) {
+  if (reads_access) {
+    ZQ_TRY(const auto given, read_requests(1, "with one request"));
+    options.access = given.requests(0);
+  }
+  return run_workload([&] { return start_write(options); });
+}
+
 void add_write(CLI::App& app, const PinnedNames& names, int& exit_code) {
   struct Arguments {
     WriteOptions options;
     Pace pace;
     unsigned timeout_ms = 1000;
+    bool reads_access = false;
   };
   auto arguments = std::make_shared<Arguments>();
   CLI::App* command = app.add_subcommand(
@@ -56,11 +80,13 @@ void add_write(CLI::App& app, const PinnedNames& names, int& exit_code) {
   command->add_option("--timeout-ms", arguments->timeout_ms, "How long a write may take")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
+  command->add_flag("--read-access", arguments->reads_access,
+                    "First read the headers and certificates for HTTPS from standard input");
   command->callback([arguments, &names, &exit_code] {
     arguments->options.names = names;
     arguments->options.interval = arguments->pace.interval();
     arguments->options.timeout = std::chrono::milliseconds(arguments->timeout_ms);
-    exit_code = finish(run_workload([&] { return start_write(arguments->options); }));
+    exit_code = finish(run_writes(arguments->options, arguments->reads_access));
   });
 }
 
@@ -114,16 +140,8 @@ void add_bulk(CLI::App& app, int& exit_code) {
 // The agents' states in the order of `agents`, then the masters.
 Status run_launches(LaunchOptions options, const std::vector<std::string>& agents,
                     const std::vector<std::string>& masters) {
-  std::string line;
-  std::getline(std::cin, line);
-  zonequake::WorkloadProbe given;
-  if (!google::protobuf::util::JsonStringToMessage(line, &given).ok() ||
-      static_cast<std::size_t>(given.requests_size()) < agents.size()) {
-    return fail(
-        ErrorCode::kInput,
-        "expected a line of JSON on standard input: {{\"requests\":[{{\"url\":...}}, ...]}}, "
-        "one for each --agent and for each master");
-  }
+  ZQ_TRY(const auto given,
+         read_requests(agents.size(), "one for each --agent and for each master"));
   auto request = given.requests().begin();
   for (const std::string& hosts : agents)
     options.agents.push_back({CLI::detail::split(hosts, ','), *request++});

@@ -23,7 +23,7 @@ namespace zq {
 struct LaunchOptions {
   struct Agent {
     std::vector<std::string> hosts;  // names and addresses: an offer is by the agent if it has one
-    zonequake::HttpProbe state;      // GET /state
+    zonequake::HttpProbe state;      // POST /api/v1 GET_TASKS
   };
   struct Master {
     // Names and addresses by which others tell of it. Where they tell of one that has none, its own words

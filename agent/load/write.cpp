@@ -55,7 +55,8 @@ Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options,
                       .names = options.names,
                       .prefix = prefix,
                       .timeout = options.timeout,
-                      .stop = stop});
+                      .stop = stop,
+                      .access = options.access});
 }
 
 // Removes all prefixes below `root` but those that `keep` holds.

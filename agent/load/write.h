@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "agent.pb.h"
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "agent/load/workload.h"
@@ -49,6 +50,7 @@ struct WriteTargetOptions {
   std::string prefix;
   Nanos timeout;  // of one operation
   std::stop_token stop;
+  zonequake::HttpProbe access = {};  // as in WriteOptions
 };
 
 // Values that nobody has removed within this time go by themselves, where a store can do that. Longer than any run
@@ -79,6 +81,8 @@ struct WriteOptions {
   std::string prefix;      // "/zonequake/RUN/NODE/", of nobody else
   Nanos interval = std::chrono::seconds(1);
   Nanos timeout = std::chrono::seconds(1);  // of one write
+  // For stores that speak HTTP: the headers and certificates of every request.
+  zonequake::HttpProbe access = {};
 };
 
 // Removes everything that workloads have written below `prefix` ("/zonequake/"), whoever they were. Returns the

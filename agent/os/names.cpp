@@ -29,7 +29,32 @@ std::string lower_case(std::string_view text) {
   return lower;
 }
 
-FoundName look_up(const std::string& name) {
+// Shared with the threads that look up, which nobody can stop: those that are late end by themselves.
+struct NameSearch {
+  std::mutex mutex;
+  std::condition_variable changed;
+  std::vector<FoundName> names;
+  std::size_t next = 0;
+  std::size_t found = 0;
+};
+
+void search(const std::shared_ptr<NameSearch>& shared) {
+  std::unique_lock lock(shared->mutex);
+  while (shared->next < shared->names.size()) {
+    const std::size_t index = shared->next++;
+    const std::string name = shared->names[index].name;
+    lock.unlock();
+    FoundName found = look_up_name(name);
+    lock.lock();
+    shared->names[index] = std::move(found);
+    ++shared->found;
+    shared->changed.notify_all();
+  }
+}
+
+}  // namespace
+
+FoundName look_up_name(const std::string& name) {
   FoundName found{.name = name};
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;  // each address once
@@ -54,31 +79,6 @@ FoundName look_up(const std::string& name) {
   if (found.addresses.empty() && found.error.empty()) found.error = "the name has no address";
   return found;
 }
-
-// Shared with the threads that look up, which nobody can stop: those that are late end by themselves.
-struct NameSearch {
-  std::mutex mutex;
-  std::condition_variable changed;
-  std::vector<FoundName> names;
-  std::size_t next = 0;
-  std::size_t found = 0;
-};
-
-void search(const std::shared_ptr<NameSearch>& shared) {
-  std::unique_lock lock(shared->mutex);
-  while (shared->next < shared->names.size()) {
-    const std::size_t index = shared->next++;
-    const std::string name = shared->names[index].name;
-    lock.unlock();
-    FoundName found = look_up(name);
-    lock.lock();
-    shared->names[index] = std::move(found);
-    ++shared->found;
-    shared->changed.notify_all();
-  }
-}
-
-}  // namespace
 
 bool is_host_name(std::string_view text) {
   if (text.ends_with('.')) text.remove_suffix(1);

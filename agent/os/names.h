@@ -1,5 +1,5 @@
-// Host names. A name server may be on the other side of a cut, so names are looked up once, before a
-// run, and what they stood for then is pinned for the run's length.
+// Host names. A name server may be on the other side of a cut, so the names of systems are looked up
+// once, before a run, and what they stood for then is pinned for the run's length.
 #pragma once
 
 #include <map>
@@ -20,6 +20,8 @@ struct FoundName {
   std::vector<IpAddress> addresses = {};  // in the order in which they are to be tried
   std::string error = {};                 // why there are none
 };
+// Resolves one name. Blocks for as long as the machine's resolver takes, which can be a minute.
+[[nodiscard]] FoundName look_up_name(const std::string& name);
 // Asks the machine's resolver (its hosts file, name servers, whatever it is set up for) for all names
 // at the same time, each once. What has no answer by `timeout` has an error: libc itself waits for a
 // minute. In the order of `names`.

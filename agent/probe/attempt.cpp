@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "agent/probe/client_attempt.h"
 #include "agent/probe/http.h"
 
 namespace zq {
@@ -44,8 +45,12 @@ Observation::Outcome outcome_of_errno(int error_number) {
 }  // namespace
 
 ProbeResult result_of_errno(int error_number) {
-  return {.outcome = outcome_of_errno(error_number),
-          .error = std::generic_category().message(error_number)};
+  const Observation::Outcome outcome = outcome_of_errno(error_number);
+  const bool is_shortage = error_number == EMFILE || error_number == ENFILE ||
+                           error_number == ENOMEM || error_number == ENOBUFS;
+  return {.outcome = outcome,
+          .error = std::generic_category().message(error_number),
+          .clients_fail_too = outcome == Observation::FAILED && !is_shortage};
 }
 
 ProbeResult failed_result(std::string why) {
@@ -57,6 +62,8 @@ std::unique_ptr<Attempt> start_known(ProbeResult result) {
 }
 
 std::unique_ptr<Attempt> start_attempt(const zonequake::Probe& probe, HttpClient& http) {
+  if (probe.as_client() && (probe.has_http() || probe.has_tcp()))
+    return start_as_client(probe, http);
   switch (probe.what_case()) {
     case zonequake::Probe::kHttp:
       return http.start(probe.http(), std::chrono::milliseconds(probe.timeout_ms()));

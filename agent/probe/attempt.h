@@ -21,6 +21,9 @@ struct ProbeResult {
   std::string body{};   // the answer, whole
   std::string error{};  // why there is no answer; the same words for the same cause
   std::map<std::string, std::string> headers{};  // of the answer, those that were wanted
+  std::string redirect{};  // the absolute URL that an HTTP answer redirects to
+  bool clients_fail_too =
+      false;  // with FAILED: the cause is the server or the network, not the probe
 };
 
 // A descriptor that an attempt waits for.

@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "agent/api/probe_times.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/probe/attempt.h"
@@ -61,8 +62,7 @@ class ProbeEngine::Impl {
   Impl(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_workloads)
       : sink_(std::move(sink)),
         load_program_(std::move(load_program)),
-        rule_(std::move(rule)),
-        http_(rule_),
+        http_(std::move(rule)),
         no_workloads_(std::move(no_workloads)),
         end_of_workloads_(no_workloads_, [this] { http_.wake(); }),
         thread_([this] { run(); }) {}
@@ -230,12 +230,11 @@ class ProbeEngine::Impl {
 
   // The client asks the rule itself about HTTP, whose names it may have to look up. Other probes take pinned ones only.
   [[nodiscard]] std::string forbidden(const zonequake::Probe& probe) const {
-    if (!rule_) return {};
+    if (probe.as_client() && probe.has_tcp()) return {};  // checked once its name is resolved
     for (const std::string& host : {probe.tcp().host(), probe.four_letter().host(),
                                     probe.exec().host(), probe.canary().host()}) {
-      for (const IpAddress& address : http_.names().addresses_of(host)) {
-        if (std::string why = rule_(address); !why.empty()) return why;
-      }
+      if (std::string why = http_.forbids(http_.names().addresses_of(host)); !why.empty())
+        return why;
     }
     return {};
   }
@@ -265,6 +264,8 @@ class ProbeEngine::Impl {
       result = slot.attempt->time_out();
     if (!result) return;
     slot.attempt.reset();
+    if (const Nanos pause = back_off(slot.probe, now - slot.started); pause > Nanos{0})
+      slot.next = std::max(slot.next, now + pause);
     tell(slot, slot.probe.timed() ? ProbeNews::kTimed : ProbeNews::kResult, slot.started,
          mono_now(), std::move(*result));
   }
@@ -327,7 +328,6 @@ class ProbeEngine::Impl {
 
   const Sink sink_;
   const std::string load_program_;
-  const ConnectRule rule_;
   HttpClient http_;
 
   const std::stop_token no_workloads_;

@@ -41,7 +41,8 @@ class ProbeEngine {
 
   // Makes `set.probes()` what runs, by id: unchanged probes go on undisturbed, changed ones
   // restart, missing ones stop (what is under way is dropped without a result). A probe runs at
-  // once and then every interval_ms, measured start to start, never overlapping itself; a result
+  // once and then every interval_ms, measured start to start, never overlapping itself, and later after a
+  // slow attempt if it `backs_off`; a result
   // always comes within timeout_ms and a small slack. 0 stands for the defaults: interval 1000,
   // timeout 1000. A probe that cannot be made (bad URL, unknown kind, path too long) yields FAILED
   // at its interval. A workload reports once a second by itself; a change of its read_back from

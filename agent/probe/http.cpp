@@ -192,12 +192,15 @@ Status HttpTransfer::set_options(bool with_body) {
   set(CURLOPT_WRITEDATA, static_cast<void*>(this));
   set(CURLOPT_PRIVATE, static_cast<void*>(this));
   set(CURLOPT_ERRORBUFFER, words_.data());
-  if (!request_.ca_pem().empty()) {
-    std::string copy = request_.ca_pem();
-    curl_blob pem{.data = copy.data(), .len = copy.size(), .flags = CURL_BLOB_COPY};
-    set(CURLOPT_CAINFO_BLOB, &pem);
-    set(CURLOPT_CAPATH, nullptr);
-  }
+  const auto set_pem = [&](CURLoption option, std::string text) {
+    curl_blob pem{.data = text.data(), .len = text.size(), .flags = CURL_BLOB_COPY};
+    if (!text.empty()) set(option, &pem);
+  };
+  set_pem(CURLOPT_CAINFO_BLOB, request_.ca_pem());
+  if (!request_.ca_pem().empty()) set(CURLOPT_CAPATH, nullptr);
+  set_pem(CURLOPT_SSLCERT_BLOB, request_.cert_pem());
+  set_pem(CURLOPT_SSLKEY_BLOB, request_.key_pem());
+  set(CURLOPT_KEYPASSWD, "");  // or OpenSSL prompts for the passphrase of an encrypted key
   if (request_.insecure()) {
     set(CURLOPT_SSL_VERIFYPEER, 0L);
     set(CURLOPT_SSL_VERIFYHOST, 0L);
@@ -252,10 +255,13 @@ void HttpTransfer::finish(CURLcode code) {
   }
   if (request_.has_look_for() && body_ != request_.look_for())
     body_ = body_.find(request_.look_for()) == std::string::npos ? "" : request_.look_for();
+  const char* redirect = nullptr;
+  curl_easy_getinfo(easy_.get(), CURLINFO_REDIRECT_URL, &redirect);
   result_ = {.outcome = Observation::ANSWER,
              .status = status(),
              .body = std::move(body_),
-             .headers = headers()};
+             .headers = headers(),
+             .redirect = redirect == nullptr ? "" : redirect};
 }
 
 ProbeResult HttpTransfer::broken(CURLcode code) {
@@ -272,6 +278,9 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
     return {.outcome = Observation::TIMED_OUT,
             .error = "the socket's queue is full: its owner does not accept connections"};
   }
+  ProbeResult failed = failed_result(curl_easy_strerror(code));
+  failed.clients_fail_too = code != CURLE_OUT_OF_MEMORY && code != CURLE_COULDNT_CONNECT &&
+                            code != CURLE_SSL_CACERT_BADFILE && code != CURLE_SSL_CERTPROBLEM;
   switch (code) {
     case CURLE_GOT_NOTHING:
       return closed_result("the connection was closed without an answer");
@@ -285,19 +294,24 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
     case CURLE_RECV_ERROR:
     case CURLE_SEND_ERROR:
       if (error_number != 0) return result_of_errno(error_number);
-      return closed_result("the connection broke");
+      // With TLS 1.3 a server rejects the client's certificate only after the handshake.
+      return closed_result(std::strstr(words_.data(), " alert ") != nullptr
+                               ? "the server ended TLS; does it need a client certificate ('cert' "
+                                 "and 'key'), or another one?"
+                               : "the connection broke");
     case CURLE_SSL_CONNECT_ERROR:
       if (error_number != 0) return result_of_errno(error_number);
       [[fallthrough]];
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
+    case CURLE_SSL_CERTPROBLEM:
       // libcurl's words about other failures hold times, which are never the same.
-      if (words_[0] != '\0') return failed_result(words_.data());
+      if (words_[0] != '\0') failed.error = words_.data();
       break;
     default:
       break;
   }
-  return failed_result(curl_easy_strerror(code));
+  return failed;
 }
 
 ProbeResult HttpTransfer::time_out() {
@@ -317,10 +331,11 @@ HttpClient::HttpClient(ConnectRule rule) : rule_(std::move(rule)) {
 
 HttpClient::~HttpClient() { curl_multi_cleanup(multi_); }
 
-std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpProbe& request, Nanos patience,
+std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpProbe& request,
+                                                const PinnedNames& pinned, Nanos patience,
                                                 BodySink on_body) {
   std::unique_ptr<HttpTransfer> transfer(new HttpTransfer(request, std::move(on_body), rule_));
-  if (const Status prepared = transfer->prepare(names_, patience); !prepared) {
+  if (const Status prepared = transfer->prepare(pinned, patience); !prepared) {
     transfer->result_ = failed_result(prepared.error().message);
     return transfer;
   }
@@ -330,6 +345,13 @@ std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpProbe& requ
   else
     transfer->result_ = failed_result(curl_multi_strerror(code));
   return transfer;
+}
+
+std::string HttpClient::forbids(const std::vector<IpAddress>& addresses) const {
+  for (const IpAddress& address : addresses) {
+    if (std::string why = rule_ ? rule_(address) : ""; !why.empty()) return why;
+  }
+  return {};
 }
 
 void HttpClient::perform() {

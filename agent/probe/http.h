@@ -101,7 +101,15 @@ class HttpClient {
   // made has a FAILED result at once. `patience`: how long the caller is going to wait. Of a host's
   // addresses each gets half of what is left of it, the last all; 0 = one second.
   std::unique_ptr<HttpTransfer> start(const zonequake::HttpProbe& request, Nanos patience,
+                                      BodySink on_body = {}) {
+    return start(request, names_, patience, std::move(on_body));
+  }
+  // The same with `pinned` in place of names().
+  std::unique_ptr<HttpTransfer> start(const zonequake::HttpProbe& request,
+                                      const PinnedNames& pinned, Nanos patience,
                                       BodySink on_body = {});
+  // Returns why the connect rule forbids one of the addresses; empty if it allows all.
+  [[nodiscard]] std::string forbids(const std::vector<IpAddress>& addresses) const;
   // Moves all transfers on and sets the results of those that ended.
   void perform();
   // Waits until a transfer or one of `others` may go on, wake() is called, or the time has come.

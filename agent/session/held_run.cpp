@@ -124,8 +124,9 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
   ZQ_TRY(run->throughput, Throughput::start(armed.run, armed.own, armed.probe_port));
   // Processes are held by the same lease as packets.
   ZQ_TRY(run->keeper,
-         LeaseKeeper::start(run->gate, armed.lease, armed.orphan,
-                            [held = run->processes](MonoTime until) { held->hold_until(until); }));
+         LeaseKeeper::start(
+             run->gate, armed.lease, armed.orphan,
+             [held = run->processes](MonoTime until) { held->hold_until(until); }, /*idle=*/true));
   run->reply.set_book_hash(hash_book(armed.book));
   for (const auto& uplink : uplinks) *run->reply.add_uplinks() = to_wire(uplink);
   run->reply.set_dump(dump);
@@ -153,11 +154,16 @@ bool HeldRun::loses_power(const Programme& programme,
   });
 }
 
-Status HeldRun::check_gate(const Programme& programme) {
-  if (!gate_check_ || programme.entries.empty()) return {};
-  ZQ_CHECK(gate_check_->result());
-  gate_check_.reset();
-  return {};
+Status HeldRun::begin_load(const Programme& programme, MonoTime deadline) {
+  const bool has_deadline = deadline != MonoTime{};
+  if (has_deadline && mono_now() >= deadline)
+    return fail(ErrorCode::kTimeout, "run {}: the controller gave up on this request", name());
+  postpones_ = has_deadline && programme_.start != MonoTime{} && programme_.start < programme.start;
+  if (gate_check_ && !programme.entries.empty()) {
+    ZQ_CHECK(gate_check_->result());
+    gate_check_.reset();
+  }
+  return keeper->tighten();
 }
 
 PowerLoss HeldRun::power_loss(const Programme& programme,
@@ -177,7 +183,8 @@ Status HeldRun::load(Programme programme) {
     return loaded;
   }
   prober->set_programme(programme);
-  programme_ = std::move(programme);
+  const MonoTime earlier = std::exchange(programme_, std::move(programme)).start;
+  if (postpones_ && mono_now() >= earlier) heal_for({"the fault began before it was postponed"});
   return {};
 }
 

@@ -57,8 +57,9 @@ class HeldRun {
   // runs dies, as of a loss of power.
   [[nodiscard]] bool loses_power(const Programme& programme,
                                  const std::vector<ProcessAction>& actions) const;
-  // Whether packets meet the gate once, as it has to be known before the first fault.
-  Status check_gate(const Programme& programme);
+  // Comes before each load(). Fails if packets do not meet the gate exactly once, or if the
+  // controller's `deadline` (the epoch = none) has passed.
+  Status begin_load(const Programme& programme, MonoTime deadline);
   // For ProcessControl::schedule() of these actions, which can wait for a disk: so it needs nothing of this object.
   [[nodiscard]] PowerLoss power_loss(const Programme& programme,
                                      const std::vector<ProcessAction>& actions) const;
@@ -129,6 +130,7 @@ class HeldRun {
   std::optional<GateCheck> gate_check_;      // until the first fault
   std::optional<SeenGuests> seen_guests_;
   Programme programme_;
+  bool postpones_ = false;         // the programme that is being loaded starts later than that one
   std::vector<BookAddress> book_;  // the gate's
   std::vector<std::string> violations_;
   std::string processes_left_;  // why some processes could not be put back

@@ -24,8 +24,9 @@ MonoTime LeaseTerms::processes_until(MonoTime held_until) const {
 }
 
 Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease, Nanos orphan,
-                                                        Renewed renewed) {
+                                                        Renewed renewed, bool idle) {
   std::unique_ptr<LeaseKeeper> keeper(new LeaseKeeper(gate, lease, orphan, std::move(renewed)));
+  if (idle) keeper->idle_until_ = MonoTime::max();
   ZQ_CHECK(keeper->renew(lease));
   keeper->thread_ =
       std::jthread([self = keeper.get()](const std::stop_token& stop) { self->run(stop); });
@@ -40,6 +41,11 @@ LeaseKeeper::LeaseKeeper(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed)
       last_beat_(mono_now()) {}
 
 LeaseKeeper::~LeaseKeeper() { stop(); }
+
+Status LeaseKeeper::tighten() {
+  MonoTime idle = MonoTime::max();
+  return idle_until_.compare_exchange_strong(idle, mono_now()) ? renew(lease_) : Status{};
+}
 
 void LeaseKeeper::beat(MonoTime at) {
   MonoTime known = last_beat_;
@@ -66,9 +72,11 @@ LeaseTerms LeaseKeeper::terms() const {
 }
 
 Status LeaseKeeper::renew(Nanos length) {
+  const std::lock_guard one_at_a_time(renewing_);
   const MonoTime before = mono_now();
   const MonoTime held_until = held_until_;
-  ZQ_TRY(const bool renewed, gate_.renew_lease(length));
+  const bool is_idle = idle_until_.load() == MonoTime::max();
+  ZQ_TRY(const bool renewed, gate_.renew_lease(is_idle ? length + orphan_ : length));
   if (!renewed) {
     const Nanos late = before - held_until;
     return fail(ErrorCode::kRefused,
@@ -92,7 +100,7 @@ void LeaseKeeper::run(const std::stop_token& stop) {
       wake_.wait_for(lock, stop, period, [] { return false; });
     }
     if (stop.stop_requested()) return;
-    const Nanos late = mono_now() - due;
+    const Nanos late = mono_now() - std::max(due, idle_until_.load());
     const LeaseTerms terms = this->terms();
     const auto length = terms.renewal(mono_now(), last_beat_, held_until_);
     if (!length) {

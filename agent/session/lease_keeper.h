@@ -40,9 +40,10 @@ class LeaseKeeper {
   // Is called with LeaseTerms::processes_until() at each renewal. Must not wait.
   using Renewed = std::function<void(MonoTime until)>;
   // Makes the first renewal before it returns. Starting counts as a beat. `gate` outlives the
-  // keeper.
+  // keeper. `idle`: there is no fault yet, so until tighten() the gate's lease is longer by the
+  // orphan time, and stalls do not count.
   static Result<std::unique_ptr<LeaseKeeper>> start(Gate& gate, Nanos lease, Nanos orphan,
-                                                    Renewed renewed = {});
+                                                    Renewed renewed = {}, bool idle = false);
   ~LeaseKeeper();
   LeaseKeeper(const LeaseKeeper&) = delete;
   LeaseKeeper& operator=(const LeaseKeeper&) = delete;
@@ -50,6 +51,8 @@ class LeaseKeeper {
   // The longest time for which faults go on without news of the controller: the last renewal is at
   // the end of the orphan time.
   [[nodiscard]] Nanos longest_unheard() const { return orphan_ + lease_; }
+  // Ends the idle time: when it returns, the gate's lease has its normal length. Idempotent.
+  Status tighten();
   // The controller was heard of at that time.
   void beat(MonoTime at);
   [[nodiscard]] Nanos silence(MonoTime now) const { return terms().silence(now, last_beat_); }
@@ -80,6 +83,8 @@ class LeaseKeeper {
   std::atomic<MonoTime> alone_until_{};  // the epoch = it is not alone
   std::atomic<MonoTime> held_until_{};   // the epoch = not held
   std::atomic<Nanos> longest_standstill_{};
+  std::atomic<MonoTime> idle_until_{};  // max() while it is idle
+  std::mutex renewing_;
   mutable std::mutex mutex_;
   std::condition_variable_any wake_;
   std::optional<std::string> failure_;

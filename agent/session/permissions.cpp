@@ -117,6 +117,7 @@ std::string_view deed_of_operators(const zonequake::Probe& probe) {
   if (is_reading(request)) return "";
   if (!request.unix_socket().empty()) return "ask a socket for more than the cluster's state";
   if (has_misleading_header(request)) return "set a request's length or method by a header";
+  if (request.follow_redirects()) return "follow redirects with more than GET and HEAD";
   // The caller says what a name stands for.
   return IpAddress::parse(target_of(request).host)
              ? ""
@@ -171,7 +172,8 @@ std::vector<std::string> deeds_of(const zonequake::ProbeSet& probes) {
       add_once(deeds, fmt::format("workload {}", fmt::join(words, " ")));
     }
     const zonequake::HttpProbe& request = request_of(probe);
-    if (!is_reading(request)) add_once(deeds, deed_of(request, names));
+    if (!is_reading(request))
+      add_once(deeds, deed_of(request, probe.as_client() ? PinnedNames() : names));
     if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
     for (const std::string& command : commands_of(probe, Role::kOperator)) add_once(deeds, command);
   }

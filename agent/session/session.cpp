@@ -213,7 +213,7 @@ Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request
   ZQ_TRY(auto alone, Alone::read(request.severance(), node_, programme.start));
   if (alone) ZQ_CHECK(permissions_->check_alone(programme, alone->until()));
   ZQ_CHECK(permissions_->check(programme, actions, run->loses_power(programme, actions)));
-  ZQ_CHECK(run->check_gate(programme));
+  ZQ_CHECK(run->begin_load(programme, mono_from_ns(request.deadline_mono_ns())));
   const auto processes = run->processes;
   const PowerLoss power_loss = run->power_loss(programme, actions);
   lock.unlock();

@@ -16,6 +16,10 @@ namespace {
 constexpr double kLoss = 0.001;  // the recommendation's "highly available" in numbers
 // Probes between two agents' countings: not lost.
 constexpr double kSlackProbes = 2;
+// A link that is exactly at a limit measures slightly worse: the hosts add to the RTT, and headers
+// take their share of the bandwidth.
+constexpr double kMeasuringShare = 0.1;
+constexpr double kMeasuringMs = 0.5;
 constexpr std::uint64_t kFewProbes = 50;
 
 const char* link_between(const Node& a, const Node& b) {
@@ -59,7 +63,7 @@ void judge_path(const CheckInput& input, CheckResult& result, const PathFacts& p
     }
     return;
   }
-  if (*path.rtt_p99_ms > limit) {
+  if (*path.rtt_p99_ms > limit * (1 + kMeasuringShare) + kMeasuringMs) {
     blame(result, fmt::format("{}: round trip p50 {:.2f} ms, p99 {:.2f} ms, more than the {:g} ms "
                               "of {}",
                               name, path.rtt_p50_ms.value_or(*path.rtt_p99_ms), *path.rtt_p99_ms,
@@ -216,7 +220,7 @@ void measured_bandwidth(const CheckInput& input, CheckResult& result) {
     const std::string line = fmt::format(
         "{} ({} -> {}): {:.0f} Mbit/s, the page expects at least {:.0f} of {} links",
         ends(input, path.from, path.to), from.zone, to.zone, *path.throughput_mbps, least, link);
-    expect(result, *path.throughput_mbps >= least, line);
+    expect(result, *path.throughput_mbps >= least * (1 - kMeasuringShare), line);
     double& known = best[{from.zone, to.zone}];
     known = std::max(known, *path.throughput_mbps);
   }
@@ -303,6 +307,8 @@ void dedicated_links(const CheckInput& input, CheckResult& result) {
     if (kinds == std::set<std::string>{"dedicated"}) {
       result.seen.push_back(fmt::format("region {}: links declared as dedicated", region));
     } else if (kinds == std::set<std::string>{""}) {
+      // The DC/OS guide requires dedicated links only where masters span regions.
+      if (input.topology != Topology::kT4) continue;
       result.unknown.push_back(fmt::format(
           "region {}: its nodes do not declare the kind of their links (label link)", region));
     } else {

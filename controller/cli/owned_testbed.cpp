@@ -29,9 +29,8 @@ void TestbedArguments::add_options(CLI::App& command) {
                    "Make the cluster on this machine first, and remove it afterwards; takes root");
   command.add_flag("--keep", keep, "With --testbed: leave the cluster up afterwards");
   command.add_option("--agent", agent, "With --testbed: the agent's binary")->capture_default_str();
-  command.add_option(
-      "--bin-dir", bin_dir,
-      "With --testbed: where programs that its recipe names are looked for before PATH");
+  command.add_option("--bin-dir", bin_dir,
+                     "With --testbed: a folder with another version of the recipe's programs");
 }
 
 std::function<void(const std::string&)> printing_to(std::FILE* out) {
@@ -57,6 +56,14 @@ Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster,
     ZQ_TRY(std::unique_ptr<Testbed> running,
            running_testbed(cluster, "add --testbed to have it made for this run, or "));
     if (running) ZQ_CHECK(running->check_environment(cluster));
+    std::error_code missing;
+    if (!arguments.bin_dir.empty() &&
+        !(running && std::filesystem::equivalent(arguments.bin_dir, running->bin_dir(), missing))) {
+      return fail(ErrorCode::kInput,
+                  "cannot use --bin-dir {}: the cluster runs already with other programs; give the "
+                  "option to `zonequake testbed up`, or add --testbed",
+                  arguments.bin_dir);
+    }
     testbed.hold(std::move(running), false);
     return {};
   }

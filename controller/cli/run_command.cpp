@@ -252,6 +252,7 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
       // A cluster that cannot be prepared is not steady either, which the run says of itself.
       const Status prepared =
           testbed->prepare_run(part.cluster, testbed_options(arguments_.testbed, printing_to(out)));
+      if (!prepared && prepared.error().code == ErrorCode::kInput) return prepared;
       if (!prepared) fmt::print(out, "  {}\n", prepared.error().message);
     }
     ZQ_CHECK(run_one(*experiment, part, store, out));

@@ -154,9 +154,8 @@ void add_testbed_command(CLI::App& app, int& exit_code) {
       "Exit code: 0 up, 2 a process does not get ready, 3 stopped, 64 bad input, 70 internal error.");
   up->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
   up->add_option("--agent", arguments->agent, "The agent's binary")->capture_default_str();
-  up->add_option(
-      "--bin-dir", arguments->bin_dir,
-      "Where programs that the recipe names (a daemon of your own) are looked for before PATH");
+  up->add_option("--bin-dir", arguments->bin_dir,
+                 "A folder with another version of the recipe's programs; later runs use it too");
   on_call(up, arguments, exit_code, bring_up);
 
   CLI::App* down = testbed->add_subcommand("down", "Remove a testbed and all that belongs to it");

@@ -23,10 +23,9 @@ namespace {
 constexpr Nanos kBeatInterval = std::chrono::milliseconds(250);
 // The kernel checks the gate's programs before it takes them: 0.1 s, many times that where a
 // machine is emulated or busy.
-constexpr Nanos kArmTimeout = std::chrono::seconds(30);
+constexpr Nanos kArmTimeout = std::chrono::seconds(60);
 constexpr Nanos kAnswerTime = std::chrono::seconds(3);
 constexpr Nanos kHealTimeout = std::chrono::seconds(3);
-constexpr Nanos kDisarmTimeout = std::chrono::seconds(10);
 // Time beside the measurement itself, for connecting and for what is still queued.
 constexpr Nanos kThroughputAnswer = std::chrono::seconds(20);
 
@@ -364,7 +363,7 @@ PerAgent<zonequake::ResumeReply> FleetSession::resume(const std::string& why) {
                                                  to_all(std::move(request)), kHealTimeout));
 }
 
-PerAgent<zonequake::DisarmReply> FleetSession::disarm() {
+PerAgent<zonequake::DisarmReply> FleetSession::disarm(Nanos timeout) {
   const auto request = request_of<zonequake::DisarmRequest>(run_);
   std::vector<bool> in_turn(connections_.size());
   const auto feels_it = [](const Connection& agent) {
@@ -379,10 +378,10 @@ PerAgent<zonequake::DisarmReply> FleetSession::disarm() {
   }
   auto replies = Connection::ask(
       connections_, &Stub::Disarm,
-      [&](std::size_t node) { return in_turn[node] ? nullptr : &request; }, kDisarmTimeout);
+      [&](std::size_t node) { return in_turn[node] ? nullptr : &request; }, timeout);
   for (std::size_t i = 0; i < connections_.size(); ++i) {
     if (in_turn[i]) {
-      replies[i] = connections_[i].ask_alone(&Stub::Disarm, request, kDisarmTimeout);
+      replies[i] = connections_[i].ask_alone(&Stub::Disarm, request, timeout);
     }
     connections_[i].may_be_armed = false;
   }

@@ -130,7 +130,8 @@ class FleetSession {
   PerAgent<zonequake::HealReply> heal();
   // Nothing is armed afterwards: an agent that cannot be reached disarms itself. Faults end on all nodes at once;
   // where what is left loses packets as it goes, it goes from one node after the other.
-  PerAgent<zonequake::DisarmReply> disarm();
+  PerAgent<zonequake::DisarmReply> disarm(Nanos timeout = kDisarmTimeout);
+  static constexpr Nanos kDisarmTimeout = std::chrono::seconds(10);
   // Some node may have a fault in force, now or later.
   [[nodiscard]] bool may_be_faulty() const { return decider_.are_needed(); }
   // arm() was called and disarm() was not: even a node that did not answer may be armed.

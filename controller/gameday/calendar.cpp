@@ -1,6 +1,7 @@
 #include "controller/gameday/calendar.h"
 
 #include <libical/ical.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <map>
@@ -17,10 +18,33 @@ namespace {
 using std::chrono::sys_seconds;
 
 constexpr std::size_t kMostRepetitions = 200'000;  // of all events of a file together
-constexpr const char* kTimes[] = {"DTSTART", "DTEND",  "DURATION",     "RRULE",
-                                  "RDATE",   "EXDATE", "RECURRENCE-ID"};
+// libical drops a property that it cannot parse. That is harmless for those that only describe.
+constexpr const char* kDescriptive[] = {
+    "SUMMARY",   "DESCRIPTION", "LOCATION", "COMMENT",   "CATEGORIES", "URL",           "ATTACH",
+    "ORGANIZER", "ATTENDEE",    "CONTACT",  "GEO",       "PRIORITY",   "CLASS",         "CREATED",
+    "DTSTAMP",   "SEQUENCE",    "TZNAME",   "RESOURCES", "PRODID",     "LAST-MODIFIED", "X"};
 
 std::string text_or_empty(const char* text) { return text == nullptr ? "" : text; }
+
+// Returns copies of the lists: libical has one iterator per component, which its own functions move.
+std::vector<icalproperty*> properties_of(icalcomponent* component, icalproperty_kind kind) {
+  std::vector<icalproperty*> all;
+  for (icalproperty* one = icalcomponent_get_first_property(component, kind); one != nullptr;
+       one = icalcomponent_get_next_property(component, kind)) {
+    all.push_back(one);
+  }
+  return all;
+}
+
+std::vector<icalcomponent*> parts_of(icalcomponent* component,
+                                     icalcomponent_kind kind = ICAL_ANY_COMPONENT) {
+  std::vector<icalcomponent*> all;
+  for (icalcomponent* one = icalcomponent_get_first_component(component, kind); one != nullptr;
+       one = icalcomponent_get_next_component(component, kind)) {
+    all.push_back(one);
+  }
+  return all;
+}
 
 // What an event is found by in its file.
 std::string name_of_event(icalcomponent* event) {
@@ -33,14 +57,12 @@ std::string name_of_event(icalcomponent* event) {
 class CalendarReader {
  public:
   CalendarReader(const LocalClock& clock, sys_seconds from, sys_seconds to)
-      : clock_(clock), from_(from), to_(to) {}
+      : default_clock_(clock), from_(from), to_(to) {}
 
   Status read(icalcomponent* calendar) {
+    ZQ_CHECK(read_frame(calendar));
     const auto each_event = [&](const auto& work) -> Status {
-      for (icalcomponent* event =
-               icalcomponent_get_first_component(calendar, ICAL_VEVENT_COMPONENT);
-           event != nullptr;
-           event = icalcomponent_get_next_component(calendar, ICAL_VEVENT_COMPONENT)) {
+      for (icalcomponent* const event : parts_of(calendar, ICAL_VEVENT_COMPONENT)) {
         if (Status done = work(event); !done) {
           return tl::unexpected(std::move(done).error().with_context(name_of_event(event)));
         }
@@ -65,6 +87,34 @@ class CalendarReader {
   }
 
  private:
+  // Reads the calendar's own properties, and refuses components that are not events or time zones.
+  Status read_frame(icalcomponent* calendar) {
+    ZQ_CHECK(check(calendar));
+    clock_ = default_clock_;
+    for (icalproperty* const property : properties_of(calendar, ICAL_ANY_PROPERTY)) {
+      const std::string name = text_or_empty(icalproperty_get_property_name(property));
+      const std::string value = text_or_empty(icalproperty_get_value_as_string(property));
+      if (::strcasecmp(name.c_str(), "X-WR-TIMEZONE") == 0 || name == "TZID") {
+        ZQ_TRY(clock_, LocalClock::find(value));
+      } else if (name == "CALSCALE" && ::strcasecmp(value.c_str(), "GREGORIAN") != 0) {
+        return fail(ErrorCode::kInput, "CALSCALE {} is not supported; use GREGORIAN", value);
+      }
+    }
+    for (icalcomponent* const part : parts_of(calendar)) {
+      const icalcomponent_kind kind = icalcomponent_isa(part);
+      if (kind == ICAL_VEVENT_COMPONENT) continue;
+      if (kind != ICAL_VTIMEZONE_COMPONENT) {
+        return fail(ErrorCode::kInput, "it has a {}, which is not supported; export events only",
+                    text_or_empty(icalcomponent_kind_to_string(kind)));
+      }
+      for (icalcomponent* const period : parts_of(part)) {
+        if (Status known = check(period); !known)
+          return tl::unexpected(std::move(known).error().with_context("a VTIMEZONE"));
+      }
+    }
+    return {};
+  }
+
   // Repetitions that have an event of their own: it says when they take place instead.
   Status note_moved(icalcomponent* event) {
     icalproperty* const replaced =
@@ -109,6 +159,9 @@ class CalendarReader {
       if (!replaces && moved.contains(begin)) continue;
       const sys_seconds over =
           time.is_date != 0 ? clock_.when(shown(time) + days).front() : begin + length;
+      // It may stand for the start of a release, which may still be going on.
+      if (over == begin && begin > from_ - std::chrono::days(1) && begin < to_)
+        return fail(ErrorCode::kInput, "it takes no time; give it a later DTEND, or a DURATION");
       if (over > begin && over > from_ && begin < to_) events_.push_back({begin, over, title});
     }
     return {};
@@ -127,28 +180,32 @@ class CalendarReader {
   }
 
   // libical leaves out what it does not understand, and says so in the event.
-  static Status check(icalcomponent* event) {
-    for (icalproperty* wrong = icalcomponent_get_first_property(event, ICAL_XLICERROR_PROPERTY);
-         wrong != nullptr;
-         wrong = icalcomponent_get_next_property(event, ICAL_XLICERROR_PROPERTY)) {
+  static Status check(icalcomponent* component) {
+    for (icalproperty* const wrong : properties_of(component, ICAL_XLICERROR_PROPERTY)) {
       const std::string what = text_or_empty(icalproperty_get_xlicerror(wrong));
-      for (const char* const name : kTimes) {
-        if (what.find(fmt::format(" {} property", name)) != std::string::npos)
-          return fail(ErrorCode::kInput, "its {} cannot be understood", name);
-      }
+      const auto is_about = [&](const char* name) {
+        return what.find(fmt::format(" {} property", name)) != std::string::npos;
+      };
+      if (std::ranges::none_of(kDescriptive, is_about))
+        return fail(ErrorCode::kInput, "a property cannot be understood: {}", what);
+    }
+    for (const icalproperty_kind kind : {ICAL_DTSTART_PROPERTY, ICAL_DTEND_PROPERTY,
+                                         ICAL_DURATION_PROPERTY, ICAL_STATUS_PROPERTY}) {
+      if (icalcomponent_count_properties(component, kind) > 1)
+        return fail(ErrorCode::kInput, "it has more than one {}",
+                    icalproperty_kind_to_string(kind));
     }
     return {};
   }
 
+  // Returns the start and all its repetitions; some may be there twice.
   Result<std::vector<icaltimetype>> repetitions_of(icalcomponent* event, icaltimetype start) {
     std::vector<icaltimetype> times;
     const auto add_unless_excluded = [&](icaltimetype time) {
       if (icalproperty_recurrence_is_excluded(event, &start, &time) == 0) times.push_back(time);
     };
-    icalproperty* const rule = icalcomponent_get_first_property(event, ICAL_RRULE_PROPERTY);
-    if (rule == nullptr) {
-      add_unless_excluded(start);
-    } else {
+    add_unless_excluded(start);
+    for (icalproperty* const rule : properties_of(event, ICAL_RRULE_PROPERTY)) {
       const std::unique_ptr<icalrecur_iterator, FreedBy<icalrecur_iterator_free>> next(
           icalrecur_iterator_new(icalproperty_get_rrule(rule), start));
       if (!next) return fail(ErrorCode::kInput, "its RRULE cannot be understood");
@@ -162,11 +219,12 @@ class CalendarReader {
         add_unless_excluded(time);
       }
     }
-    for (icalproperty* more = icalcomponent_get_first_property(event, ICAL_RDATE_PROPERTY);
-         more != nullptr; more = icalcomponent_get_next_property(event, ICAL_RDATE_PROPERTY)) {
+    for (icalproperty* const more : properties_of(event, ICAL_RDATE_PROPERTY)) {
       ZQ_TRY(const icaltimetype time, time_of(more, event));
       if (icaltime_is_null_time(time) != 0)
         return fail(ErrorCode::kInput, "its RDATE is a period, which is not supported");
+      if (time.is_date != 0 && start.is_date == 0)
+        return fail(ErrorCode::kInput, "its RDATE has no time of day, but its DTSTART has");
       add_unless_excluded(time);
     }
     return times;
@@ -220,7 +278,8 @@ class CalendarReader {
     return offset_at(first) == before || offset_at(second) != after ? first : second;
   }
 
-  const LocalClock& clock_;
+  const LocalClock& default_clock_;
+  LocalClock clock_;  // of the calendar that is being read
   const sys_seconds from_, to_;
   std::size_t repetitions_ = 0;
   std::map<std::string, std::set<sys_seconds>> moved_;  // by the series' UID
@@ -238,12 +297,11 @@ Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const 
   if (!root) return fail(ErrorCode::kInput, "{} is no iCalendar file, or not a whole one", path);
   CalendarReader reader(clock, from, to);
   // A file with several calendars has them below a root of libical's own.
-  std::vector<icalcomponent*> calendars;
-  if (icalcomponent_isa(root.get()) == ICAL_VCALENDAR_COMPONENT) calendars.push_back(root.get());
-  for (icalcomponent* one = icalcomponent_get_first_component(root.get(), ICAL_VCALENDAR_COMPONENT);
-       one != nullptr;
-       one = icalcomponent_get_next_component(root.get(), ICAL_VCALENDAR_COMPONENT)) {
-    calendars.push_back(one);
+  std::vector<icalcomponent*> calendars = parts_of(root.get(), ICAL_VCALENDAR_COMPONENT);
+  if (icalcomponent_isa(root.get()) == ICAL_VCALENDAR_COMPONENT) {
+    calendars.push_back(root.get());
+  } else if (!calendars.empty() && calendars.size() < parts_of(root.get()).size()) {
+    return fail(ErrorCode::kInput, "{} has components outside of its VCALENDAR", path);
   }
   if (calendars.empty()) return fail(ErrorCode::kInput, "{} holds no calendar", path);
   for (icalcomponent* const calendar : calendars) {

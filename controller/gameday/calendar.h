@@ -16,8 +16,9 @@ struct CalendarEvent {
 };
 
 // What takes place between two instants, repetitions included: by its begin, and nothing at the same time, since of
-// events that overlap the first lasts until the end of all. Days and times without a zone are on `clock`. Cancelled
-// events, and those that take no time, are none. kInput: not such a file, or an event whose times cannot be understood.
+// events that overlap the first lasts until the end of all. Days and times without a zone are in the calendar's
+// X-WR-TIMEZONE, or else on `clock`. Cancelled events are left out. kInput: not such a file, a property or component
+// that is not understood and may concern times, or an event that takes no time and is not long past.
 Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const LocalClock& clock,
                                                  std::chrono::sys_seconds from,
                                                  std::chrono::sys_seconds to);

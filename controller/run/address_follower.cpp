@@ -9,6 +9,7 @@ namespace {
 constexpr Nanos kTellTimeout = std::chrono::seconds(1);
 // An agent that is silent for so long is lost, which the run notices by itself.
 constexpr Nanos kTellPatience = std::chrono::seconds(5);
+constexpr Nanos kTellPatienceWithoutFault = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -67,7 +68,8 @@ Status AddressFollower::tell() {
     const Error& error = replies[i].error();
     const bool may_come =
         error.code == ErrorCode::kTimeout || error.code == ErrorCode::kUnavailable;
-    if (may_come && now - *telling_since_ < kTellPatience) continue;
+    const Nanos limit = run_.fleet.may_be_faulty() ? kTellPatience : kTellPatienceWithoutFault;
+    if (may_come && now - *telling_since_ < limit) continue;
     return fail(ErrorCode::kUnavailable, "{}: its gate cannot follow addresses that moved: {}",
                 run_.cluster.nodes[i].name, error.message);
   }

@@ -13,19 +13,18 @@
 namespace zq {
 namespace {
 
-constexpr Nanos kCountTimeout = std::chrono::seconds(10);
+constexpr Nanos kCountTimeout = std::chrono::seconds(30);
 constexpr Nanos kFirstProbes = std::chrono::seconds(1);     // broken paths are not waited for
 constexpr Nanos kMeasuredBefore = std::chrono::seconds(2);  // at least, however short the phase is
 constexpr Nanos kFirstProbesEach = std::chrono::milliseconds(50);
 constexpr Nanos kSteadyEach = std::chrono::milliseconds(100);
 // What would end the faults may be so for a moment as the baseline ends.
 constexpr Nanos kLastChance = std::chrono::seconds(5);
-// Loading the gate may keep an agent from answering heartbeats.
-constexpr Nanos kBusyArming = std::chrono::seconds(2);
-constexpr Nanos kResultsPatience = std::chrono::seconds(5);
+constexpr Nanos kResultsPatience = std::chrono::seconds(30);
+constexpr Nanos kLongestFirstLead = std::chrono::seconds(6);
 constexpr const char* kPredicted = "predicted_waiting";
 
-Status arm(RunContext& run, Watch& watch, const Plan& plan) {
+Status arm(RunContext& run, const Plan& plan) {
   run.listener.step(
       fmt::format("arming {} nodes in {} groups", run.cluster.nodes.size(), plan.groups.size()));
   const auto requests = arm_requests(run.cluster, plan, run.fleet.run(), run.options.arm);
@@ -48,7 +47,6 @@ Status arm(RunContext& run, Watch& watch, const Plan& plan) {
     }
     book_hash = replies[i]->book_hash();
   }
-  watch.excuse_silence(kBusyArming);
   run.recorder.put_nodes(run.nodes);
   if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
   if (!problems.empty()) {
@@ -137,12 +135,13 @@ Status require_healthy_checks(RunContext& run, MonoTime since) {
                    fmt::join(names, "', '"))});
 }
 
-Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& preparation) {
+Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& preparation,
+                         Nanos lead) {
   const PlannedPhase& phase = preparation.plan.phases.front();
   const Nanos length = phase.until - phase.from;
   run.listener.phase(phase.name, length);
   run.event("phase", phase.name);
-  Baseline baseline{.from = mono_now(), .reference = {}};
+  Baseline baseline{.from = mono_now(), .reference = {}, .lead = lead};
   const Watch::Duties duties{.phase = phase.name, .from = baseline.from, .planned = length};
   const std::vector<PlannedPath> paths = planned_paths(run.cluster, preparation.plan);
   while (!all_flow(paths, watch.poll_paths()) && mono_now() < baseline.from + kFirstProbes) {
@@ -150,7 +149,7 @@ Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& prepa
     ZQ_CHECK(watch.wait(mono_now() + kFirstProbesEach, duties));
   }
   const PathSnapshot before = watch.begin_stage(baseline.from + kCountTimeout);
-  const MonoTime until = baseline.from + std::max(length - run.options.lead, kMeasuredBefore);
+  const MonoTime until = baseline.from + std::max(length - lead, kMeasuredBefore);
   ZQ_CHECK(watch.wait(until, duties));
   const PathSnapshot after = watch.poll_paths(mono_now() + kCountTimeout);
   baseline.reference = after.since(before);
@@ -243,10 +242,14 @@ Result<Baseline> measure_baseline(RunContext& run, Watch& watch, Preparation& pr
     return allowed;
   };
   ZQ_CHECK(check_time(-preparation.plan.phases.front().from));
-  ZQ_CHECK(arm(run, watch, preparation.plan));
+  const MonoTime arming = mono_now();
+  ZQ_CHECK(arm(run, preparation.plan));
+  // Machines that are slow to arm are slow to load the faults, too.
+  const Nanos lead =
+      std::max(run.options.lead, std::min((mono_now() - arming) / 2, kLongestFirstLead));
   watch.follow_addresses(preparation.plan, preparation.inventories);
   ZQ_CHECK(wait_for_steady_state(run, watch, preparation.plan));
-  ZQ_TRY(Baseline baseline, measure(run, watch, preparation));
+  ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   // Again: now those have told as well who had not when the systems' timers were known.
   ZQ_CHECK(check_whereabouts(run.cluster, run.hub.whereabouts()));
   tell_unlisted(run, preparation.inventories);
@@ -258,7 +261,7 @@ Result<Baseline> measure_baseline(RunContext& run, Watch& watch, Preparation& pr
     return run.end_with(
         {FindingCode::kStoreFailed, "the results cannot be written; nothing was impaired"});
   }
-  ZQ_CHECK(check_time(run.options.lead));
+  ZQ_CHECK(check_time(lead));
   return baseline;
 }
 

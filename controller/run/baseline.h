@@ -9,6 +9,7 @@ namespace zq {
 struct Baseline {
   MonoTime from;
   PathSnapshot reference;  // what the paths do without a fault
+  Nanos lead = {};  // from loading the faults to T: RunOptions::lead, or more for slow agents
 };
 
 // Arms the nodes, measures the paths, and looks up once more who leads. An error says what is not as it must be; nothing was

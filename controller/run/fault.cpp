@@ -15,7 +15,10 @@
 namespace zq {
 namespace {
 
-constexpr Nanos kLoadTimeout = std::chrono::seconds(1);
+constexpr Nanos kLoadTimeout = std::chrono::seconds(1);  // at least
+// When an agent does not load its faults in time, T is set anew with this many times the lead.
+constexpr int kLeadFactor = 4;
+constexpr int kMostPostponements = 2;
 // Above this round trip, TCP is still in slow start when the throughput measurement ends.
 constexpr Nanos kLongRoundTrip = std::chrono::milliseconds(50);
 constexpr Nanos kWatchEach = std::chrono::milliseconds(50);
@@ -44,13 +47,13 @@ class Sustained {
         preparation_(preparation),
         plan_(preparation.plan),
         fault_(fault),
-        first_stage_(watch.stages() + 1),
-        next_counters_(fault.at + kFirstCounters) {
+        first_stage_(watch.stages() + 1) {
     if (run.experiment.limits.abort_if) limits_.emplace_back(run.experiment.limits);
     for (const GameDayGuard& guard : run.options.guards) limits_.emplace_back(guard);
   }
 
   // `needed`: the instant at which a fault begins that the nodes do not have yet, for what is said.
+  // kTimeout: some agent was too slow, and no other error occurred.
   Status load(MonoTime needed, const std::string& instant) {
     const bool impairs = std::ranges::any_of(
         plan_.programmes, [](const auto& programme) { return !programme.entries.empty(); });
@@ -58,15 +61,24 @@ class Sustained {
     has_loaded_ = true;
     run_.listener.step(fmt::format("loading the programmes; {} is in {}", instant,
                                    format_duration(needed - mono_now())));
-    const auto replies = run_.fleet.load(
+    // The last third is left for postponing T on the nodes that have loaded it.
+    const Nanos timeout = std::max<Nanos>(
+        kLoadTimeout, std::chrono::round<std::chrono::milliseconds>((needed - mono_now()) * 2 / 3));
+    auto requests =
         load_requests(plan_, run_.fleet.run(), fault_.at, fault_.clocks, preparation_.steps.agents,
-                      severance_of(run_.cluster, plan_, first_stage_)),
-        kLoadTimeout);
+                      severance_of(run_.cluster, plan_, first_stage_));
+    for (std::size_t i = 0; i < requests.size(); ++i)
+      requests[i].set_deadline_mono_ns(to_ns(mono_now() + timeout + fault_.clocks[i].offset));
+    const auto replies = run_.fleet.load(requests, timeout);
+    Status slow;
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (!run_.fleet.has_agent(i)) continue;
       if (!replies[i]) {
-        return fail(ErrorCode::kUnavailable, "loading the programme failed: {}",
-                    replies[i].error().message);
+        const bool is_slow = replies[i].error().code == ErrorCode::kTimeout;
+        slow = fail(is_slow ? ErrorCode::kTimeout : ErrorCode::kUnavailable,
+                    "loading the programme failed: {}", replies[i].error().message);
+        if (is_slow) continue;
+        return slow;
       }
       const ClockEstimate& clock = fault_.clocks[i];
       const MonoTime loaded = mono_from_ns(replies[i]->loaded_mono_ns()) - clock.offset;
@@ -76,6 +88,7 @@ class Sustained {
                     run_.cluster.nodes[i].name, format_duration(loaded - needed), instant);
       }
     }
+    ZQ_CHECK(std::move(slow));
     run_.event("fault", fmt::format("programmes loaded on all nodes {} before {}",
                                     format_duration(needed - mono_now()), instant));
     return {};
@@ -83,6 +96,7 @@ class Sustained {
 
   Status wait_for_start() {
     const PlannedPhase baseline = plan_.phases.front();
+    next_counters_ = fault_.at + kFirstCounters;
     ZQ_CHECK(watch_.wait(fault_.at, duties(baseline, fault_.before.from)));
     run_.put_phase(baseline, fault_.before.from, fault_.at);
     return {};
@@ -235,7 +249,9 @@ class Sustained {
       return std::nullopt;
     }
     Nanos latest{};
-    for (const Series& series : *history) latest = std::max(latest, series.stale_after);
+    for (const Series& series : *history) {
+      if (series.signal != kProbeLatency) latest = std::max(latest, series.stale_after);
+    }
     return latest;
   }
 
@@ -368,10 +384,9 @@ class Sustained {
 }  // namespace
 
 FaultInForce set_fault(RunContext& run, const Preparation& preparation, Baseline before) {
-  FaultInForce fault{.before = std::move(before),
-                     .at = mono_now() + run.options.lead,
-                     .clocks = run.fleet.clocks(),
-                     .steps = nullptr};
+  const MonoTime at = mono_now() + before.lead;
+  FaultInForce fault{
+      .before = std::move(before), .at = at, .clocks = run.fleet.clocks(), .steps = nullptr};
   run.record.fault_mono_ns = to_ns(fault.at);
   run.record.uncertainty_ns = 0;
   for (std::size_t i = 0; i < run.nodes.size(); ++i) {
@@ -398,10 +413,21 @@ FaultInForce set_fault(RunContext& run, const Preparation& preparation, Baseline
   return fault;
 }
 
-Status sustain_fault(RunContext& run, Watch& watch, Preparation& preparation,
-                     const FaultInForce& fault) {
+Status sustain_fault(RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault) {
   Sustained sustained(run, watch, preparation, fault);
-  ZQ_CHECK(sustained.load(fault.at, "T"));
+  for (int postponed = 0;; ++postponed) {
+    const Status loaded = sustained.load(fault.at, "T");
+    if (loaded) break;
+    if (loaded.error().code != ErrorCode::kTimeout || postponed == kMostPostponements)
+      return loaded;
+    if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+    fault.before.lead *= kLeadFactor;
+    if (const auto& allows = run.options.may_impair)
+      ZQ_CHECK(allows(fault.before.lead + preparation.plan.fault_end()));
+    run.event("note", "the fault is postponed: " + loaded.error().message);
+    fault = set_fault(run, preparation, std::move(fault.before));
+  }
+  watch.excuse_silence();
   ZQ_CHECK(sustained.wait_for_start());
   for (std::size_t i = 1; i + 1 < preparation.plan.phases.size(); ++i) {
     ZQ_CHECK(

@@ -20,8 +20,8 @@ struct FaultInForce {
 FaultInForce set_fault(RunContext& run, const Preparation& preparation, Baseline before);
 
 // Loads the programmes and returns when the last phase with faults is over, or with why it ended
-// before. The plan changes when a phase is about the leader of a system and another leads by then.
-Status sustain_fault(RunContext& run, Watch& watch, Preparation& preparation,
-                     const FaultInForce& fault);
+// before. Sets T anew, later, if an agent is too slow to load its programme in time.
+// The plan changes when a phase is about the leader of a system and another leads by then.
+Status sustain_fault(RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault);
 
 }  // namespace zq

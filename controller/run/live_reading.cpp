@@ -15,6 +15,7 @@ namespace zq {
 namespace {
 
 constexpr Nanos kAgentsTimeout = std::chrono::seconds(10);
+constexpr int kDescribeAttempts = 3;  // an agent that timed out goes on examining its kernel
 constexpr Nanos kTimersTimeout = std::chrono::seconds(60);
 constexpr Nanos kTimersEach = std::chrono::milliseconds(100);
 
@@ -49,7 +50,12 @@ NodeRecord record_of(const Node& node) {
 // The capabilities of each node.
 Result<std::vector<std::set<std::string>>> describe_nodes(RunContext& run) {
   run.listener.step(fmt::format("asking {} agents what they are", run.cluster.nodes.size()));
-  const std::vector<NodeDiagnosis> described = run.fleet.describe(kAgentsTimeout);
+  std::vector<NodeDiagnosis> described;
+  for (int attempt = 0; attempt < kDescribeAttempts; ++attempt) {
+    described = run.fleet.describe(kAgentsTimeout);
+    if (run.stop.stop_requested() || std::ranges::none_of(described, &NodeDiagnosis::timed_out))
+      break;
+  }
   std::vector<std::set<std::string>> capabilities(described.size());
   std::vector<std::string> problems;
   std::set<std::string> agent_versions;

@@ -1,6 +1,7 @@
 #include "controller/run/recovery.h"
 
 #include <algorithm>
+#include <map>
 #include <thread>
 
 #include "controller/run/judging.h"
@@ -12,8 +13,12 @@ constexpr int kHealAttempts = 3;
 constexpr Nanos kLastCountTimeout = std::chrono::seconds(3);
 constexpr Nanos kSettle = std::chrono::milliseconds(500);
 constexpr Nanos kPause = std::chrono::milliseconds(50);
-// After the heal systems find each other again before the workloads ask for what they wrote.
+// Writers go on for at least this long after the heal.
 constexpr Nanos kReadBackAfter = std::chrono::seconds(2);
+// Writers stop when the cluster has been steady for this long.
+constexpr Nanos kSteadyAgain = std::chrono::seconds(2);
+// If it is not, they stop when this much of the recovery is left, or a quarter of it.
+constexpr Nanos kTimeToReadBack = std::chrono::seconds(5);
 constexpr Nanos kReadBackTimeout = std::chrono::seconds(30);
 // The paths are measured for so long after the heal, however soon everything is decided.
 constexpr Nanos kMeasuredAfter = std::chrono::seconds(5);
@@ -41,27 +46,70 @@ void read_back(RunContext& run) {
   run.fleet.update_probes(run.hub.probe_sets(run.fleet.run(), true));
 }
 
+// Returns whether [steady] holds, and each store has exactly one leader: a deposed one may still
+// acknowledge writes that it is going to discard.
+bool is_steady(const RunContext& run, const Plan& plan) {
+  const MonoTime now = mono_now();
+  const std::vector<Series> series = run.hub.series_at(now);
+  std::map<std::string, double> leaders;
+  for (const Series& one : series) {
+    // A node that does not answer may lead as well.
+    if (one.signal == "coordinator.leads")
+      leaders[one.labels.at("system")] += one.at(now).value_or(2);
+  }
+  const JudgeContext context = run.judge_context(plan);
+  return std::ranges::all_of(leaders, [](const auto& entry) { return entry.second == 1; }) &&
+         std::ranges::all_of(run.experiment.steady.holds, [&](const Expression& holds) {
+           return evaluate_condition(holds, context, series, now).value_or(std::nullopt) == true;
+         });
+}
+
+// Returns the duty that lets the writers go on until the cluster is steady again, or until `latest`.
+std::function<Status()> stopping_writers(RunContext& run, const Plan& plan, MonoTime drained,
+                                         MonoTime latest) {
+  return [&run, &plan, drained, latest, unsteady_at = drained,
+          stopped = run.hub.workloads_complete()]() mutable -> Status {
+    const MonoTime now = mono_now();
+    if (stopped) return {};
+    const bool steady = is_steady(run, plan);
+    if (!steady) unsteady_at = now;
+    if (now - unsteady_at < kSteadyAgain && now < latest) return {};
+    stopped = true;
+    read_back(run);
+    const std::string text =
+        fmt::format("the writers stopped {} after the heal, {} the cluster was steady again",
+                    format_duration(std::chrono::round<std::chrono::seconds>(now - drained)),
+                    steady ? "when" : "before");
+    run.event("note", text);
+    if (!steady) run.findings.add({FindingCode::kWritersStoppedEarly, text});
+    return {};
+  };
+}
+
 // Returns when all is decided or the phase is over.
 Status watch_phase(RunContext& run, Watch& watch, const Preparation& preparation,
                    const FaultInForce& fault, const Healed& healed) {
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
   const MonoTime until = fault.at + phase.until;
-  const Watch::Duties duties{.phase = phase.name,
-                             .from = from,
-                             .planned = phase.until - phase.from,
-                             .steps = fault.steps.get()};
+  const MonoTime last_write = std::max(healed.drained + kReadBackAfter,
+                                       until - std::max(kTimeToReadBack, (until - from) / 4));
+  const Watch::Duties duties{
+      .phase = phase.name,
+      .from = from,
+      .planned = phase.until - phase.from,
+      .steps = fault.steps.get(),
+      .limit = stopping_writers(run, preparation.plan, healed.drained, last_write)};
   // Packets that were held when the faults ended are on their way until then.
   ZQ_CHECK(watch.wait(healed.drained + kSettle, duties));
   const PathSnapshot before = watch.begin_stage(healed.drained + kReadBackAfter);
   ZQ_CHECK(watch.wait(healed.drained + kReadBackAfter, duties));
-  read_back(run);
   ZQ_CHECK(watch.wait(std::min(until - kSettle, mono_now() + kMeasuredAfter), duties));
   while (mono_now() < until - kSettle && !is_decided(run, preparation.plan)) {
     ZQ_CHECK(watch.wait(std::min(until - kSettle, mono_now() + kLookAgain), duties));
   }
   const bool early = mono_now() < until - kSettle;
-  const PathSnapshot after = watch.poll_paths(mono_now() + kLastCountTimeout);
+  const PathSnapshot after = watch.poll_paths(mono_now() + watch.allow(kLastCountTimeout));
   run.take_stage(preparation, fault.before.reference, run.path_stage("after"), before, after);
   run.findings.merge(leaks(run.cluster, after));
   if (early) {

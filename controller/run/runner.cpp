@@ -92,6 +92,7 @@ Conducted conduct(RunContext& run) {
     run.record.fault_mono_ns.reset();
     run.recorder.update_run(run.record);
   }
+  if (set != nullptr) run.findings.merge(run.hub.slow_probes(preparation->plan, set->at));
   settle(run, watch, *preparation, set, !early);
   return {.has_signals = fault.has_value(), .early = std::move(early)};
 }

@@ -51,7 +51,7 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
                    bool completed) {
   ExemptedTraffic exempted;
   UnattributedTraffic unattributed;
-  const auto replies = run.fleet.read_evidence(kEvidenceTimeout);
+  const auto replies = run.fleet.read_evidence(watch.allow(kEvidenceTimeout));
   for (std::size_t i = 0; i < replies.size(); ++i) {
     const std::string& name = run.cluster.nodes[i].name;
     if (replies[i]) {
@@ -94,7 +94,7 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
 
 void take_process_steps(RunContext& run, const Watch& watch, const std::vector<AgentStep>& steps,
                         MonoTime fault_at, bool completed) {
-  const auto replies = run.fleet.read_process_results(kEvidenceTimeout);
+  const auto replies = run.fleet.read_process_results(watch.allow(kEvidenceTimeout));
   const auto health = run.fleet.health();
   for (std::size_t i = 0; i < replies.size(); ++i) {
     const std::string& name = run.cluster.nodes[i].name;
@@ -144,9 +144,9 @@ void find_dead_processes(RunContext& run) {
   }
 }
 
-void disarm(RunContext& run) {
+void disarm(RunContext& run, const Watch& watch) {
   run.listener.step("disarming");
-  const auto disarmed = run.fleet.disarm();
+  const auto disarmed = run.fleet.disarm(watch.allow(FleetSession::kDisarmTimeout));
   for (std::size_t i = 0; i < disarmed.size(); ++i) {
     NodeRecord& node = run.nodes[i];
     if (node.agentless()) continue;
@@ -213,7 +213,7 @@ void settle(RunContext& run, const Watch& watch, const Preparation& preparation,
     take_process_steps(run, watch, preparation.steps.agents, fault->at, completed);
   }
   find_dead_processes(run);
-  disarm(run);
+  disarm(run, watch);
 }
 
 }  // namespace zq

@@ -13,6 +13,9 @@ constexpr Nanos kRecordInterval = std::chrono::milliseconds(250);
 // An agent that has not answered a heartbeat for this long is treated as lost. Shorter than the
 // lease, so that the others heal before its own gate does.
 constexpr Nanos kSilence = std::chrono::seconds(2);
+// Without a fault only the agent's own orphan time limits how slow it may be.
+constexpr Nanos kSilenceWithoutFault = std::chrono::seconds(30);
+constexpr int kSlowFactor = 5;
 constexpr Nanos kStall = std::chrono::milliseconds(1500);
 
 }  // namespace
@@ -47,6 +50,13 @@ Status Watch::wait(MonoTime until, const Duties& duties) {
   }
 }
 
+void Watch::excuse_silence() { patient_until_ = mono_now() + kSilence; }
+
+Nanos Watch::allow(Nanos timeout) const {
+  const bool is_urgent = run_.fleet.may_be_faulty() || !lost_.empty() || run_.stop.stop_requested();
+  return is_urgent ? timeout : kSlowFactor * timeout;
+}
+
 Status Watch::check_findings() {
   return run_.fleet.may_be_faulty() ? run_.end_if_invalid() : Status();
 }
@@ -58,6 +68,7 @@ Status Watch::check_agents() {
   const auto& arm = run_.options.arm;
   const std::string lapses = fmt::format("{}, or {} if it still runs", format_duration(arm.lease),
                                          format_duration(arm.lease + arm.orphan));
+  const Nanos silence = run_.fleet.may_be_faulty() ? kSilence : kSilenceWithoutFault;
   const Status clocks = check_clocks(health);  // an agent's own words come before ours
   for (std::size_t i = 0; i < health.size(); ++i) {
     const std::string& node = run_.cluster.nodes[i].name;
@@ -81,13 +92,13 @@ Status Watch::check_agents() {
                             fmt::format("{} can no longer be watched: {}", node, health[i].blind),
                             node});
     }
-    if (health[i].last_reply && now - *health[i].last_reply > kSilence && now > patient_until_) {
+    if (health[i].last_reply && now - *health[i].last_reply > silence && now > patient_until_) {
       lost_.insert(node);
       return run_.end_with(
           {FindingCode::kAgentLost,
            fmt::format(
                "the agent of {} has not answered for {}; its gate passes everything within {}",
-               node, format_duration(kSilence), lapses),
+               node, format_duration(silence), lapses),
            node});
     }
   }
@@ -139,7 +150,7 @@ PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
   }
   PathSnapshot snapshot;
   do {
-    snapshot = run_.fleet.measure_paths(kPollTimeout, begins_stage);
+    snapshot = run_.fleet.measure_paths(allow(kPollTimeout), begins_stage);
     if (!complete_until || snapshot.answers() >= agents || run_.stop.stop_requested()) break;
     // A fault must not last until an agent answers that is gone.
     if (const Status status = check_agents(); !status) found_in_poll_ = status.error();

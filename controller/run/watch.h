@@ -53,8 +53,12 @@ class Watch {
   // None before that.
   [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }
 
-  // Agents that we keep busy may be silent for so long.
-  void excuse_silence(Nanos length) { patient_until_ = mono_now() + length; }
+  // Measures the agents' silence from now on: until here they were allowed to be slow.
+  void excuse_silence();
+  // Returns how long to wait for an answer that normally takes less than `timeout`. It is longer
+  // while waiting harms nothing: no fault can be in force, no agent is lost and the user has not
+  // stopped the run.
+  [[nodiscard]] Nanos allow(Nanos timeout) const;
   [[nodiscard]] bool has_lost(const std::string& node) const { return lost_.contains(node); }
   void give_up(const std::string& node) { lost_.insert(node); }
 

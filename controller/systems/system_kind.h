@@ -54,7 +54,7 @@ struct SecretFile {
 
 struct SystemKind {
   std::string_view name;      // `kind` in cluster files
-  std::string_view software;  // "Docker Swarm"
+  std::string_view software;  // with the versions that were really run: "etcd 3.4"
   // `writes`, `launches` and `endpoint` are left out here: they follow from write_servers, make_launches and endpoint.
   SystemTraits traits;
 

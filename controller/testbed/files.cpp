@@ -85,17 +85,21 @@ Status remove_tree(const std::string& path) {
 
 void remove_if_empty(const std::string& path) { ::rmdir(path.c_str()); }
 
-std::string tail_of(const std::string& path) {
-  constexpr std::size_t kLines = 4;
+std::string excerpt_of(const std::string& path) {
+  constexpr std::size_t kFirst = 3, kLast = 4;
   constexpr std::size_t kLongest = 300;
   std::ifstream in(path);
   std::vector<std::string> lines;
+  bool has_gap = false;
   for (std::string line; std::getline(in, line);) {
     if (line.empty()) continue;
     if (line.size() > kLongest) line = line.substr(0, kLongest) + "...";
     lines.push_back(std::move(line));
-    if (lines.size() > kLines) lines.erase(lines.begin());
+    if (lines.size() <= kFirst + kLast) continue;
+    lines.erase(lines.begin() + kFirst);
+    has_gap = true;
   }
+  if (has_gap) lines.insert(lines.begin() + kFirst, "...");
   return fmt::format("{}", fmt::join(lines, " | "));
 }
 

@@ -20,8 +20,8 @@ std::vector<std::string> list_directory(const std::string& path);
 Status remove_tree(const std::string& path);
 // Removes the directory if it is there and empty.
 void remove_if_empty(const std::string& path);
-// The last lines of a log, for messages: "line | line | line". Empty if there is none.
-std::string tail_of(const std::string& path);
+// The first and the last lines of a log, for messages: "line | ... | line". Empty if there is none.
+std::string excerpt_of(const std::string& path);
 
 // Mount points at or below the path in the calling thread's mount namespace, the deepest first.
 std::vector<std::string> mounts_below(const std::string& path);

@@ -22,6 +22,7 @@ std::string at(const Position& position) {
 
 std::string Layout::run_dir() const { return std::string(kRunRoot) + "/" + cluster; }
 std::string Layout::state_file() const { return run_dir() + "/state.json"; }
+std::string Layout::hosts_file() const { return run_dir() + "/.hosts"; }
 std::string Layout::data_dir() const { return std::string(kDataRoot) + "/" + cluster; }
 std::string Layout::node_dir(const std::string& node) const { return run_dir() + "/" + node; }
 std::string Layout::node_data_dir(const std::string& node) const { return data_dir() + "/" + node; }

@@ -22,6 +22,8 @@ struct Layout {
 
   [[nodiscard]] std::string run_dir() const;
   [[nodiscard]] std::string state_file() const;
+  // What processes on the nodes see as /etc/hosts.
+  [[nodiscard]] std::string hosts_file() const;
   [[nodiscard]] std::string data_dir() const;
   [[nodiscard]] std::string node_dir(const std::string& node) const;
   [[nodiscard]] std::string node_data_dir(const std::string& node) const;

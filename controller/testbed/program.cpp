@@ -4,6 +4,11 @@
 
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
+
+#include "agent/os/file.h"
+#include "controller/testbed/files.h"
+#include "experiments/format/toml/hint.h"
 
 namespace zq::testbed {
 namespace {
@@ -108,6 +113,7 @@ Launch begin_launch(const Layout& layout, const std::string& node, const std::st
   launch.node = node;
   launch.name = name;
   launch.request.cgroup = cgroup;
+  launch.request.hosts = layout.hosts_file();
   launch.request.directory = layout.node_dir(node);
   launch.request.env = usual_environment(launch.request.directory);
   launch.request.output = launch.request.errors =
@@ -173,6 +179,7 @@ Result<SpawnRequest> plan_step(const StepRecipe& step, const StepTarget& target,
   ZQ_TRY(request.env, environment(step.env, layout.steps_dir(), context));
   request.netns = layout.node_netns(target.node->name);
   request.cgroup = layout.steps_cgroup();
+  request.hosts = layout.hosts_file();
   request.directory = layout.steps_dir();
   return request;
 }
@@ -203,15 +210,49 @@ Status check_families(const Recipe& recipe, const Cluster& cluster) {
   return {};
 }
 
+Status check_bin_dir(const Recipe& recipe, TemplateContext context) {
+  if (context.bin_dir.empty()) return {};
+  std::set<std::string> programs;
+  context.programs = &programs;
+  ZQ_CHECK(plan_launches(recipe, context));
+  std::vector<std::string> names;
+  for (const std::string& program : programs) {
+    if (find_in_bin_dir(program, context.bin_dir)) return {};
+    names.push_back(program.substr(program.find_last_of("/|") + 1));
+  }
+  if (names.empty()) {
+    return fail(ErrorCode::kInput,
+                "cannot use --bin-dir {}: no process of the recipe has a {{bin:NAME}}; leave the "
+                "option out",
+                context.bin_dir);
+  }
+  return fail(
+      ErrorCode::kInput, "cannot use --bin-dir {}: {}; give the folder that contains {}",
+      context.bin_dir,
+      path_exists(context.bin_dir) ? "it has none of the recipe's programs" : "it does not exist",
+      join_or(names));
+}
+
+std::string hosts_text(const Cluster& cluster) {
+  std::string text;
+  for (const Node& node : cluster.nodes) {
+    for (const IpPrefix& address : node.addresses) {
+      if (address.is_host())
+        text += fmt::format("{} {}\n", address.address().to_string(), node.name);
+    }
+  }
+  return text + read_file("/etc/hosts").value_or("");
+}
+
 Status check_needs(const Recipe& recipe, const std::string& bin_dir) {
   std::string missing;
   std::string packages;
   for (const auto& [file, package] : recipe.needs) {
-    if (file.starts_with('/')) {
-      if (::access(file.c_str(), R_OK) == 0) continue;
-      missing += (missing.empty() ? "" : ", ") + file;
+    if (const auto path = find_program(file, bin_dir)) {
+      if (::access(path->c_str(), R_OK) == 0) continue;
+      missing += (missing.empty() ? "" : ", ") + *path;
       packages += " " + package;
-    } else if (!find_program(file, bin_dir)) {
+    } else {
       return fail(ErrorCode::kInput, "the testbed's recipe needs {} ({}), which is {}", file,
                   package, where_it_is_not(bin_dir));
     }
@@ -227,7 +268,8 @@ void to_json(nlohmann::json& json, const Launch& launch) {
           {"system", launch.system},  {"argv", request.argv},
           {"env", request.env},       {"netns", request.netns},
           {"cgroup", request.cgroup}, {"directory", request.directory},
-          {"output", request.output}, {"files", launch.files}};
+          {"output", request.output}, {"files", launch.files},
+          {"hosts", request.hosts}};
 }
 
 void from_json(const nlohmann::json& json, Launch& launch) {
@@ -241,6 +283,7 @@ void from_json(const nlohmann::json& json, Launch& launch) {
   json.at("directory").get_to(launch.request.directory);
   json.at("output").get_to(launch.request.output);
   launch.request.errors = launch.request.output;
+  launch.request.hosts = json.value("hosts", "");
   json.at("files").get_to(launch.files);
 }
 

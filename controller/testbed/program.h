@@ -60,6 +60,10 @@ Result<SpawnRequest> plan_step(const StepRecipe& step, const StepTarget& target,
 Status check_steps(const Recipe& recipe, const TemplateContext& context);
 // The recipe's [needs]; kInput with the package to install.
 Status check_needs(const Recipe& recipe, const std::string& bin_dir = {});
+// kInput if the context has a bin_dir from which no process of the recipe would take its program.
+Status check_bin_dir(const Recipe& recipe, TemplateContext context);
+// Returns a hosts file with the nodes' addresses, followed by this machine's own entries.
+[[nodiscard]] std::string hosts_text(const Cluster& cluster);
 // kInput where the recipe needs IPv4 and a node has no such address.
 Status check_families(const Recipe& recipe, const Cluster& cluster);
 

@@ -103,7 +103,8 @@ Result<std::string> run_command(const ReadyCheck& check, const Layout& layout) {
                                       layout.steps_cgroup(),
                                       layout.steps_dir(),
                                       output,
-                                      output},
+                                      output,
+                                      layout.hosts_file()},
                                      kAttempt));
   if (code != 0) return not_ready(fmt::format("the command's exit code is {}", code));
   return read_file(output);
@@ -161,13 +162,13 @@ Status wait_ready(const std::vector<Started>& started, const Layout& layout,
                                                             launch.name, launch.node)));
       }
       if (!is_alive((*it)->identity)) {
-        return fail(ErrorCode::kUnavailable, "{} on {} has ended; {} says: {}", launch.name,
-                    launch.node, log, tail_of(log));
+        return fail(ErrorCode::kUnavailable, "{} on {} has ended; its output: {}", launch.name,
+                    launch.node, excerpt_of(log));
       }
       if (mono_now() - begin > launch.ready->timeout) {
-        return fail(ErrorCode::kTimeout, "{} on {} is not ready after {}: {}; {} says: {}",
+        return fail(ErrorCode::kTimeout, "{} on {} is not ready after {}: {}; its output: {}",
                     launch.name, launch.node, format_duration(launch.ready->timeout),
-                    status.error().message, log, tail_of(log));
+                    status.error().message, excerpt_of(log));
       }
       ++it;
     }

@@ -20,7 +20,8 @@ class Reader {
     if (const auto why = root.string("needs_ipv4")) recipe.needs_ipv4 = why->value;
     recipe.needs = pairs(root, "needs", "");
     for (const auto& [file, package] : recipe.needs) {
-      if (file.starts_with('/') || file.find('/') == std::string::npos) continue;
+      const std::string usual = file.substr(file.rfind('|') + 1);
+      if (usual.starts_with('/') || usual.find('/') == std::string::npos) continue;
       report_.add(root.value_position("needs"),
                   "[needs]: '{}' must start with '/', or be a program's name", file);
     }

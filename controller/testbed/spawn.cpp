@@ -4,6 +4,7 @@
 #include <linux/close_range.h>
 #include <sched.h>
 #include <signal.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -69,6 +70,7 @@ struct ChildSetup {
   int cgroup = -1;
   int netns = -1;
   const char* directory = nullptr;
+  const char* hosts = nullptr;
   std::array<int, 3> stdio{-1, -1, -1};
   char* const* env = nullptr;
 
@@ -90,6 +92,13 @@ struct ChildSetup {
     if (cgroup >= 0 && ::write(cgroup, "0", 1) != 1) return false;
     if (::prctl(PR_SET_PDEATHSIG, 0) != 0) return false;
     if (netns >= 0 && ::setns(netns, CLONE_NEWNET) != 0) return false;
+    // As a slave, the new mount namespace still sees later mounts, and adds none to the machine.
+    if (hosts != nullptr &&
+        (::unshare(CLONE_NEWNS) != 0 ||
+         ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0 ||
+         (::mount(hosts, "/etc/hosts", nullptr, MS_BIND, nullptr) != 0 && errno != ENOENT))) {
+      return false;
+    }
     if (stdio[0] >= 0 && ::setsid() < 0) return false;
     if (directory != nullptr && ::chdir(directory) != 0) return false;
     for (int target = 0; target < 3; ++target) {
@@ -184,6 +193,7 @@ Result<Child> spawn(const SpawnRequest& request) {
                    .cgroup = cgroup_fd.get(),
                    .netns = netns_fd.get(),
                    .directory = request.directory.empty() ? nullptr : request.directory.c_str(),
+                   .hosts = request.hosts.empty() ? nullptr : request.hosts.c_str(),
                    .stdio = {input.get(), output.get(), errors.get()},
                    .env = env.data()};
 
@@ -214,21 +224,28 @@ Result<int> run_program(const SpawnRequest& request, Nanos timeout, const std::s
   return fail(ErrorCode::kUnavailable, "it does not end within {}", format_duration(timeout));
 }
 
-std::optional<std::string> find_program(const std::string& name, const std::string& bin_dir) {
-  if (name.empty() || name.find('/') != std::string::npos) return std::nullopt;
-  std::vector<std::string> directories{bin_dir};
+std::optional<std::string> find_in_bin_dir(const std::string& names, const std::string& bin_dir) {
+  std::istringstream each(bin_dir.empty() ? "" : names);
+  for (std::string name; std::getline(each, name, '|');) {
+    std::error_code error;
+    const fs::path program = fs::absolute(bin_dir / fs::path(name).filename(), error);
+    if (!error && fs::is_regular_file(program, error) &&
+        (name.starts_with('/') || ::access(program.c_str(), X_OK) == 0)) {
+      return program.lexically_normal().string();
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> find_program(const std::string& names, const std::string& bin_dir) {
+  const std::string name = names.substr(names.rfind('|') + 1);
+  if (!name.starts_with('/') && name.find('/') != std::string::npos) return std::nullopt;
+  if (auto given = find_in_bin_dir(names, bin_dir)) return given;
+  if (name.starts_with('/')) return name;
   const char* const path = std::getenv("PATH");
   std::istringstream on_path(path == nullptr ? kUsualPath : path);
   for (std::string directory; std::getline(on_path, directory, ':');) {
-    directories.push_back(directory);
-  }
-  for (const std::string& directory : directories) {
-    if (directory.empty()) continue;
-    std::error_code error;
-    const fs::path program = fs::absolute(fs::path(directory) / name, error);
-    if (!error && fs::is_regular_file(program, error) && ::access(program.c_str(), X_OK) == 0) {
-      return program.lexically_normal().string();
-    }
+    if (auto found = find_in_bin_dir(name, directory)) return found;
   }
   return std::nullopt;
 }

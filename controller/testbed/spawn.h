@@ -36,6 +36,7 @@ struct SpawnRequest {
   // the caller's session, for commands that a user runs by hand.
   std::string output;
   std::string errors;
+  std::string hosts = {};  // a file that it sees as /etc/hosts; empty: the machine's own
 };
 
 // A started process. It lives on when this object goes.
@@ -60,10 +61,14 @@ class Child {
   std::optional<int> exit_code_;  // once it has been reaped
 };
 
-// The absolute path of an executable file of that name in `bin_dir` (empty: none), or else in the
-// directories of this process' PATH.
-[[nodiscard]] std::optional<std::string> find_program(const std::string& name,
+// Returns the absolute path of a program. `names` is "NAME", "/USUAL/PATH/NAME", or several of these
+// with '|' between them. A file of any of these names in `bin_dir` (empty: none) comes first; then the
+// last one's usual path, which need not exist, or else the directories of this process' PATH.
+[[nodiscard]] std::optional<std::string> find_program(const std::string& names,
                                                       const std::string& bin_dir);
+// The same, but only in `bin_dir`. A file with a usual path need not be executable: it may be a jar.
+[[nodiscard]] std::optional<std::string> find_in_bin_dir(const std::string& names,
+                                                         const std::string& bin_dir);
 // "neither in /opt/mesos/bin nor on PATH", for people.
 [[nodiscard]] std::string where_it_is_not(const std::string& bin_dir);
 

@@ -73,7 +73,8 @@ std::vector<std::string> strangers_that_stay(const std::vector<std::string>& net
 Status save_state(const State& state) {
   nlohmann::json json{{"version", kVersion},        {"cluster", state.cluster},
                       {"complete", state.complete}, {"netns", state.netns},
-                      {"agents", state.agents},     {"launches", state.launches}};
+                      {"agents", state.agents},     {"launches", state.launches},
+                      {"bin_dir", state.bin_dir}};
   if (state.environment) json["environment"] = *state.environment;
   return write_file(Layout{state.cluster}.state_file(), json.dump(1) + "\n");
 }
@@ -101,6 +102,7 @@ Result<State> load_state(const std::string& cluster) {
     if (const auto environment = json.find("environment"); environment != json.end()) {
       state.environment = environment->get<Launch>();
     }
+    state.bin_dir = json.value("bin_dir", "");
     json.at("agents").get_to(state.agents);
     json.at("launches").get_to(state.launches);
   } catch (const nlohmann::json::exception& error) {

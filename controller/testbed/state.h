@@ -20,6 +20,7 @@ struct State {
   std::optional<Launch> environment;  // when there are links
   std::vector<Launch> agents;
   std::vector<Launch> launches;
+  std::string bin_dir = {};  // as given to up(), absolute; may be empty
 };
 
 Status save_state(const State& state);

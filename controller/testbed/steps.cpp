@@ -31,8 +31,8 @@ Result<std::string> attempt_step(const RunningStep& step, const StepTarget& targ
   ZQ_CHECK(write_file(request.errors, ""));
   ZQ_TRY(const int code, run_program(request, step.recipe.timeout, step.stop));
   if (code == 0) return read_file(request.output);
-  std::string said = tail_of(request.errors);
-  if (said.empty()) said = tail_of(request.output);
+  std::string said = excerpt_of(request.errors);
+  if (said.empty()) said = excerpt_of(request.output);
   if (said.empty()) said = "(no output)";
   return fail(ErrorCode::kUnavailable, "exit code {}: {}", code, said);
 }

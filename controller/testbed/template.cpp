@@ -159,6 +159,7 @@ class Expander {
   }
 
   Result<std::string> program(const std::string& name) const {
+    if (context_.programs != nullptr) context_.programs->insert(name);
     if (auto found = find_program(name, context_.bin_dir)) return std::move(*found);
     return error("the program '{}' is {}", name, where_it_is_not(context_.bin_dir));
   }

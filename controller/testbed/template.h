@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,7 @@ struct TemplateContext {
   const Node* node = nullptr;                                // none: node variables are errors
   const AppSpec* app = nullptr;                              // likewise
   const std::map<std::string, std::string>* vars = nullptr;  // likewise
+  std::set<std::string>* programs = nullptr;  // if set, collects the NAME of each {bin:NAME}
 
   [[nodiscard]] TemplateContext for_node(const Node& other) const {
     TemplateContext copy = *this;

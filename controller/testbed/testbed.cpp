@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 
 #include "controller/testbed/address_plan.h"
@@ -38,7 +39,7 @@ testbed::TemplateContext context_of(const Cluster& cluster, const TestbedOptions
   testbed::TemplateContext context;
   context.cluster = &cluster;
   context.agent_binary = options.agent_binary;
-  context.bin_dir = options.bin_dir;
+  if (!options.bin_dir.empty()) context.bin_dir = std::filesystem::absolute(options.bin_dir);
   return context;
 }
 
@@ -75,9 +76,11 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
   ZQ_TRY(startup.recipe, testbed::load_recipe(cluster.testbed->recipe));
   ZQ_CHECK(testbed::check_families(startup.recipe, *context.cluster));
   ZQ_CHECK(testbed::check_needs(startup.recipe, context.bin_dir));
+  ZQ_CHECK(testbed::check_bin_dir(startup.recipe, context));
   ZQ_CHECK(testbed::check_steps(startup.recipe, context));
   const Layout layout{cluster.testbed_name()};
   startup.state.cluster = layout.cluster;
+  startup.state.bin_dir = context.bin_dir;
   startup.state.netns = testbed::netns_names(layout, startup.addresses);
   ZQ_TRY(const auto environment, testbed::plan_environment(cluster, startup.addresses));
   if (environment) {
@@ -136,6 +139,7 @@ Status build(Startup& startup, const testbed::TemplateContext& context,
     directories.push_back(layout.node_data_dir(node.name));
   }
   for (const std::string& path : directories) ZQ_CHECK(testbed::make_directories(path));
+  ZQ_CHECK(testbed::write_file(layout.hosts_file(), testbed::hosts_text(cluster)));
   ZQ_CHECK(
       testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));
   tell(options, fmt::format("network: {} nodes in {} zones", cluster.nodes.size(),
@@ -265,8 +269,9 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
     ZQ_CHECK(restart({launch.node}));
   }
   ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe));
-  return testbed::run_steps(recipe.before_run, context_of(cluster, options), options.stop,
-                            options.progress);
+  testbed::TemplateContext context = context_of(cluster, options);
+  context.bin_dir = bin_dir();
+  return testbed::run_steps(recipe.before_run, context, options.stop, options.progress);
 }
 
 Result<std::vector<std::string>> Testbed::names() {
@@ -278,6 +283,7 @@ Result<std::vector<std::string>> Testbed::names() {
   return std::vector<std::string>(names.begin(), names.end());
 }
 
+const std::string& Testbed::bin_dir() const { return impl_->state.bin_dir; }
 std::string Testbed::agent_endpoint(const std::string& node) const {
   return "unix:" + node_dir(node) + "/agent.sock";
 }
@@ -360,7 +366,7 @@ Status Testbed::environment_alive() const {
               "the environment of the testbed {0} has ended, so that nothing is between its zones "
               "any more; {1} says: {2}; take the testbed down and up again: zonequake testbed "
               "down --name {0}",
-              impl_->layout.cluster, log, testbed::tail_of(log));
+              impl_->layout.cluster, log, testbed::excerpt_of(log));
 }
 
 Result<int> Testbed::exec(const std::string& node, const std::vector<std::string>& argv) const {
@@ -372,6 +378,7 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
   request.argv.insert(request.argv.end(), argv.begin(), argv.end());
   for (char** entry = environ; *entry != nullptr; ++entry) request.env.emplace_back(*entry);
   request.netns = netns(node);
+  request.hosts = impl_->layout.hosts_file();
   request.cgroup = impl_->layout.exec_cgroup();
   // The terminal sends its signals to both; they are for the command.
   struct sigaction ignore {};

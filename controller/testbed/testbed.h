@@ -17,7 +17,7 @@ namespace zq {
 
 struct TestbedOptions {
   std::string agent_binary;  // absolute path of zonequake-agent
-  std::string bin_dir;       // where recipes' programs are looked for before PATH; may be empty
+  std::string bin_dir;       // where {bin:NAME} of the recipe looks first; may be empty
   std::function<void(const std::string&)> progress;  // one line per step; may be empty
   std::stop_token stop;                              // asked to stop: up() tears down, kCancelled
 };
@@ -41,6 +41,8 @@ class Testbed {
   Testbed& operator=(Testbed&&) noexcept;
   ~Testbed();  // leaves the testbed up
 
+  // TestbedOptions::bin_dir as it was given to up(). prepare_run() uses this one.
+  [[nodiscard]] const std::string& bin_dir() const;
   // Address of the node's agent: "unix:/run/zonequake/testbed/NAME/NODE/agent.sock".
   [[nodiscard]] std::string agent_endpoint(const std::string& node) const;
   // The node's directory, "{dir}" of recipes and endpoints. Of "{name}": a pattern for all nodes.

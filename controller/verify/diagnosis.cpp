@@ -131,6 +131,7 @@ std::vector<NodeDiagnosis> diagnose(const Cluster& cluster,
     if (node.address.empty()) continue;
     if (!replies[i]) {
       node.error = replies[i].error().message;
+      node.timed_out = replies[i].error().code == ErrorCode::kTimeout;
       continue;
     }
     node.reply = std::move(*replies[i]);

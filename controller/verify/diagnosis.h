@@ -16,6 +16,7 @@ struct NodeDiagnosis {
   std::string address;  // of its agent; empty = it has none
   std::string error;    // why it is of no use: silent, of another version, or another node's
   zonequake::DescribeReply reply;
+  bool timed_out = false;  // its agent may be merely slow
 
   // Reasons why no run can start, a sentence each.
   [[nodiscard]] std::vector<std::string> obstacles() const;

@@ -87,6 +87,12 @@ ZQ_FINDING(kStepsNotReported, "steps-not-reported", kInvalid, kProcesses,
 ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
   "Observations were dropped from a full buffer, or a disconnected agent did not deliver all of its own.",
   "Poll less often, and check the load on the controller and the nodes.")
+ZQ_FINDING(kSlowProbes, "slow-probes", kUnproven, kRun,
+  "A system marked a node unreachable that no fault affected, while zonequake's own queries of that node were slow. The queries may have overloaded it, so the run does not blame the cluster.",
+  "Read that node's log, and look at the signal probe.latency_ms. Check whether the queried endpoint waits for a name server or a disk.")
+ZQ_FINDING(kWritersStoppedEarly, "writers-stopped-early", kNote, kRun,
+  "The cluster was not steady again when the writers had to stop and read back, so later writes might have been lost too.",
+  "Make the last phase longer, or find out why the cluster did not recover.")
 ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
   "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
   "Repair the cluster, or correct the condition that the message names.")

@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "tests/support/zonequake.h"
@@ -74,6 +76,15 @@ TEST(UnsoundSystems, RedisSentinelLosesAcknowledgedWrites) {
   EXPECT_EQ(verdicts["old-leader-gives-up"], "refuted") << done.out;
   EXPECT_EQ(verdicts["nothing-acknowledged-is-lost"], "refuted") << done.out;
   EXPECT_EQ(verdicts["new-leader-elsewhere"], "confirmed") << done.out;
+  // The old master loses writes until it steps down, long after the heal.
+  MonoTime stepped_down{}, last_write{};
+  for (const Series& series : value_of(store.series(1))) {
+    if (series.signal == "write.attempted")
+      last_write = std::max(last_write, series.segments.back().from);
+    if (series.signal == "coordinator.leads")
+      stepped_down = std::max(stepped_down, series.segments.back().from);
+  }
+  EXPECT_GT(last_write, stepped_down);
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }
 

@@ -56,6 +56,20 @@ std::string Certificate::pem() const {
   return {text, static_cast<std::size_t>(size)};
 }
 
+std::string Certificate::key_pem() const {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> memory(BIO_new(BIO_s_mem()), &BIO_free);
+  PEM_write_bio_PrivateKey(memory.get(), key_.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  char* text = nullptr;
+  const long size = BIO_get_mem_data(memory.get(), &text);
+  return {text, static_cast<std::size_t>(size)};
+}
+
+void Certificate::require_client(const Certificate& client) const {
+  X509_STORE_add_cert(SSL_CTX_get_cert_store(server()), client.certificate_.get());
+  SSL_CTX_set_mode(server(), SSL_MODE_NO_AUTO_CHAIN);  // both have the same subject
+  SSL_CTX_set_verify(server(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+}
+
 Server::Handler over_tls(const Certificate& certificate, std::function<void(SSL*)> talk) {
   return [&certificate, talk = std::move(talk)](int connection) {
     const std::unique_ptr<SSL, decltype(&SSL_free)> ssl(SSL_new(certificate.server()), &SSL_free);

@@ -16,6 +16,9 @@ class Certificate {
  public:
   Certificate();
   [[nodiscard]] std::string pem() const;
+  [[nodiscard]] std::string key_pem() const;
+  // From now on server() accepts only clients that show this certificate.
+  void require_client(const Certificate& client) const;
   [[nodiscard]] SSL_CTX* server() const { return server_.get(); }
 
  private:

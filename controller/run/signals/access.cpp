@@ -36,11 +36,13 @@ class AccessReader {
                const Login& login)
       : spec_(spec), position_(position), whose_(std::move(whose)), login_(login) {}
 
-  // `command`: whose words may refer to secrets.
-  Result<Access> read(const std::vector<std::string>& command = {}) {
+  // `words`: those of `key`, which may refer to secrets.
+  Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
     const AccessSpec& spec = spec_;
-    if (Status read = access_.secrets_.read(command); !read)
-      return wrong("command", std::move(read).error());
+    if (Status read = access_.secrets_.read(words); !read)
+      return wrong(key, std::move(read).error());
+    ZQ_TRY(access_.cert_pem_, read_pem("cert", spec.cert, "-----BEGIN CERTIFICATE-----"));
+    ZQ_TRY(access_.key_pem_, read_pem("key", spec.key, "PRIVATE KEY-----"));
     access_.insecure_ = !spec.tls_verify;
     if (!spec.ca.empty()) {
       auto pem = read_small_file(spec.ca);
@@ -62,6 +64,19 @@ class AccessReader {
     if (error.code != ErrorCode::kUnavailable) error.code = ErrorCode::kInput;
     return tl::unexpected<Error>(std::move(error).with_context(
         fmt::format("{}: {} of {}", position_.to_string(), what, whose_)));
+  }
+
+  // Returns the text that `reference` refers to, which must contain `mark`; empty without a reference.
+  Result<std::string> read_pem(const char* key, const std::string& reference,
+                               std::string_view mark) const {
+    if (reference.empty()) return "";
+    auto pem = read_secret(reference);
+    if (!pem) return wrong(key, std::move(pem).error());
+    if (pem->find(mark) == std::string::npos || pem->find("ENCRYPTED") != std::string::npos) {
+      return wrong(key, {ErrorCode::kInput,
+                         fmt::format("{} is not an unencrypted {} in PEM format", reference, key)});
+    }
+    return *pem + "\n";
   }
 
   // Messages say where the secret is, never what is there.
@@ -134,13 +149,15 @@ void Access::attach(zonequake::Probe& probe) const {
 }
 
 void Access::attach(zonequake::HttpProbe& request) const {
-  const auto& headers = request.headers();
+  auto& headers = *request.mutable_headers();
+  for (auto& [name, value] : headers) value = secrets_.put_into(value);
   const bool has_one = std::any_of(headers.begin(), headers.end(), [](const auto& header) {
     return strcasecmp(header.first.c_str(), "authorization") == 0;
   });
-  if (!authorization_.empty() && !has_one)
-    (*request.mutable_headers())["Authorization"] = authorization_;
+  if (!authorization_.empty() && !has_one) headers["Authorization"] = authorization_;
   if (!ca_pem_.empty()) request.set_ca_pem(ca_pem_);
+  if (!cert_pem_.empty()) request.set_cert_pem(cert_pem_);
+  if (!key_pem_.empty()) request.set_key_pem(key_pem_);
   if (insecure_) request.set_insecure(true);
 }
 
@@ -158,7 +175,10 @@ Result<Access> resolve_access(const SignalSpec& signal) {
   const Login login = call_http;
   AccessReader reader(signal.access, signal.position, fmt::format("signal '{}'", signal.name),
                       login);
-  return reader.read(signal.command);
+  if (!signal.command.empty()) return reader.read("command", signal.command);
+  std::vector<std::string> words;
+  for (const auto& [name, value] : signal.headers) words.insert(words.end(), {name + ":", value});
+  return reader.read("headers", words);
 }
 
 }  // namespace zq

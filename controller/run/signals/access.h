@@ -18,9 +18,9 @@ class Access {
   // Nothing: requests stay as they are.
   Access() = default;
 
-  // Adds the header Authorization, the trusted certificates and the laxness to an HTTP probe, the
-  // request of a stream or those of launches, and to a command the secrets that its words refer to; other
-  // probes stay as they are. A header of the probe's own stays.
+  // Adds the header Authorization, the certificates and the laxness to an HTTP probe, the
+  // request of a stream or those of launches, and to commands and headers the secrets that they refer
+  // to; other probes stay as they are. A header of the probe's own stays.
   void attach(zonequake::Probe& probe) const;
   void attach(zonequake::HttpProbe& request) const;
 
@@ -32,15 +32,15 @@ class Access {
  private:
   friend class AccessReader;
   std::string authorization_;  // the header's value
-  std::string ca_pem_;
+  std::string ca_pem_, cert_pem_, key_pem_;
   bool insecure_ = false;
-  Secrets secrets_;  // of a command
+  Secrets secrets_;  // of a command or of headers
 };
 
 // Answers a login request: by HTTP, except in tests.
 using Login = std::function<Result<ProbeResult>(const zonequake::HttpProbe&)>;
 
-// Reads the files and variables that `access`, or a signal's command, refers to, and logs in at DC/OS where
+// Reads the files and variables that `access`, or a signal's command or headers, refers to, and logs in at DC/OS where
 // they hold a login. The forms, unless `auth` says which:
 //   user:password                        -> Basic (RFC 7617)
 //   {"uid", "password", "login_url"}     -> POST login_url {"uid","password"}; the token of the

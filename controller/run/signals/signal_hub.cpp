@@ -91,19 +91,18 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
     if (workload.kind == WorkloadKind::kBulk) continue;
     ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, workload.system));
     const SystemSpec system = with_dir(*spec, testbed);
+    const Access& access = std::ranges::find(hub->systems_, spec->name, &System::name)->access;
     if (workload.kind == WorkloadKind::kLaunches) {
       ZQ_TRY(const NodeSet from, workload_nodes(cluster, experiment, workload.from, "from"));
       ZQ_TRY(const SystemKind* kind, require_kind(system.kind));
       ZQ_TRY(std::shared_ptr<LaunchWorkload> launches,
              kind->make_launches(cluster, system, from, workload.every));
-      hub->add_source(std::move(launches),
-                      std::ranges::find(hub->systems_, spec->name, &System::name)->access,
-                      user_of(*spec));
+      hub->add_source(std::move(launches), access, user_of(*spec));
       continue;
     }
     ZQ_TRY(std::shared_ptr<WriteWorkload> writer,
            make_write_workload(cluster, system, run, workload.every));
-    hub->add_source(writer, {}, user_of(*spec));
+    hub->add_source(writer, access, user_of(*spec));
     hub->workloads_.push_back(std::move(writer));
   }
   return hub;
@@ -126,6 +125,7 @@ void SignalHub::add_source(std::shared_ptr<Asker> asker, const Access& access,
         .interpret = [asker](const Answer& answer) { return asker->interpret(answer); },
         .stale_after = probe.stale_after(),
         .newest = {},
+        .latency = latency_labels(cluster_, probe),
         .user = user,
         .is_stream = probe.probe.has_stream()};
   }
@@ -213,6 +213,9 @@ void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, 
 void SignalHub::confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation,
                                Nanos offset) {
   const MonoTime last = mono_from_ns(confirmation.at_mono_ns()) - offset;
+  for (Sample& sample : state.newest) {
+    if (sample.signal == kProbeLatency) sample.value = latency_ms(Nanos{confirmation.took_ns()});
+  }
   const bool is_span = confirmation.since_mono_ns() != 0;
   MonoTime at = is_span ? mono_from_ns(confirmation.since_mono_ns()) - offset : last;
   while (true) {
@@ -237,6 +240,9 @@ void SignalHub::answer_locked(ProbeState& state, const Answer& answer) {
   const MonoTime began = answer.at - Nanos{state.is_stream ? 0 : answer.observation.took_ns()};
   for (Sample& sample : state.newest) sample.took = std::max(sample.at - began, Nanos{});
   state.trouble = trouble_in(answer.observation);
+  if (const Nanos took{answer.observation.took_ns()}; state.latency && took > Nanos{0})
+    state.newest.push_back(
+        {std::string(kProbeLatency), *state.latency, answer.at, latency_ms(took)});
   add_locked(state.newest, state.stale_after);
 }
 
@@ -248,6 +254,7 @@ void SignalHub::add(const std::vector<Sample>& samples, Nanos stale_after) {
 void SignalHub::add_locked(const std::vector<Sample>& samples, Nanos stale_after) {
   for (const Sample& sample : samples) {
     series_.add(sample, stale_after);
+    slow_.add(sample);
     pending_.push_back({.sample = sample, .stale_after = stale_after});
   }
 }

@@ -20,6 +20,7 @@
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/recorder.h"
 #include "controller/run/signals/series_memory.h"
+#include "controller/run/signals/slow_probes.h"
 #include "controller/systems/adapter.h"
 #include "controller/systems/common/own_signal.h"
 #include "controller/systems/common/write_workload.h"
@@ -96,6 +97,11 @@ class SignalHub {
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> silent_signals() const;
   // The same of those that find the service bad.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> bad_signals() const;
+  // See SlowProbes::findings().
+  [[nodiscard]] Findings slow_probes(const Plan& plan, MonoTime since) const {
+    const std::lock_guard lock(mutex_);
+    return slow_.findings(cluster_, plan, since);
+  }
   [[nodiscard]] bool workloads_complete() const;
   [[nodiscard]] std::uint64_t dropped_observations() const;
   // See SeriesMemory::at(), keep() and all(); the last gives nothing when it lacks something.
@@ -118,10 +124,11 @@ class SignalHub {
   struct ProbeState {
     Interpreter interpret;
     Nanos stale_after{};
-    std::vector<Sample> newest;  // confirmed by a Confirmation
-    std::string user = {};       // Source::user
-    std::string trouble = {};    // why the last answer said nothing
-    bool is_stream = false;      // its events count by their own time
+    std::vector<Sample> newest;          // confirmed by a Confirmation
+    std::optional<Labels> latency = {};  // of its series kProbeLatency, if it has one
+    std::string user = {};               // Source::user
+    std::string trouble = {};            // why the last answer said nothing
+    bool is_stream = false;              // its events count by their own time
   };
   struct System {
     std::string name;
@@ -150,6 +157,7 @@ class SignalHub {
   mutable std::mutex mutex_;
   std::map<std::pair<NodeId, std::string>, ProbeState> probes_;
   SeriesMemory series_;
+  SlowProbes slow_;
   std::vector<TimedSample> pending_;
   std::uint64_t dropped_ = 0;
   KeptPaths kept_paths_;

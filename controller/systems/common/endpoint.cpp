@@ -13,20 +13,20 @@ std::string where(const SystemSpec& system) {
 
 }  // namespace
 
+std::string fill_in_node(std::string text, const Node& node) {
+  replace_all(text, "{name}", node.name);
+  if (const auto v4 = node.host(true)) replace_all(text, "{ip}", v4->to_string());
+  if (const auto v6 = node.host(false)) replace_all(text, "{ip}", "[" + v6->to_string() + "]");
+  return text;
+}
+
 Result<std::string> expand_endpoint(const SystemSpec& system, const Node& node) {
-  std::string endpoint = system.endpoint;
-  replace_all(endpoint, "{name}", node.name);
+  std::string endpoint = fill_in_node(system.endpoint, node);
   if (endpoint.find("{ip}") != std::string::npos) {
-    auto address = node.host(true);
-    if (!address) address = node.host(false);
-    if (!address) {
-      return fail(ErrorCode::kInput,
-                  "{}: the endpoint '{}' needs an address, but node '{}' has prefixes only; give "
-                  "the node a host address",
-                  where(system), system.endpoint, node.name);
-    }
-    const std::string text = address->to_string();
-    replace_all(endpoint, "{ip}", address->is_v4() ? text : fmt::format("[{}]", text));
+    return fail(ErrorCode::kInput,
+                "{}: the endpoint '{}' needs an address, but node '{}' has prefixes only; give "
+                "the node a host address",
+                where(system), system.endpoint, node.name);
   }
   if (const auto open = endpoint.find('{'); open != std::string::npos) {
     const auto close = endpoint.find('}', open);

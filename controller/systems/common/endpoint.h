@@ -9,6 +9,10 @@
 
 namespace zq {
 
+// Replaces "{name}" by the node's name and "{ip}" by its host address, if it has one. An IPv6 address
+// is put in brackets.
+[[nodiscard]] std::string fill_in_node(std::string text, const Node& node);
+
 // "{name}" and "{ip}" (IPv6 in brackets) replaced; kInput at the system's position when something
 // in braces is left or the node has no host address.
 Result<std::string> expand_endpoint(const SystemSpec& system, const Node& node);

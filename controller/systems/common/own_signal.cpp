@@ -8,6 +8,7 @@
 
 #include "agent/base/text.h"
 #include "agent/os/names.h"
+#include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/text.h"
 
@@ -18,6 +19,8 @@ using nlohmann::json;
 using zonequake::Observation;
 
 constexpr std::size_t kMostWords = 200;  // of what others say
+constexpr const char* kTargetsProbe =
+    "/targets?";  // ends the id of that probe, and no signal's name
 // A request that comes to nothing counts as failed this long after it was sent, whatever its timeout is. Not at once:
 // one that a fault meets on its way was sent while all was well.
 constexpr Nanos kOverdue = std::chrono::seconds(1);
@@ -64,35 +67,67 @@ OwnSignal::OwnSignal(const Cluster& cluster, SignalSpec spec)
     : cluster_(cluster), spec_(std::move(spec)) {}
 
 std::vector<NodeProbe> OwnSignal::probes() const {
+  std::vector<NodeProbe> probes;
+  for (const NodeId node : askers()) {
+    probes.push_back({.node = node, .probe = probe_of(node, spec_.query)});
+    if (spec_.targets.empty()) continue;
+    probes.push_back({.node = node, .probe = probe_of(node, ScrapeTargets::query(spec_.targets))});
+    probes.back().probe.mutable_id()->append(kTargetsProbe);
+  }
+  return probes;
+}
+
+NodeSet OwnSignal::askers() const { return spec_.from.empty() ? NodeSet{kController} : spec_.from; }
+
+zonequake::Probe OwnSignal::probe_of(NodeId node, const std::string& query) const {
+  const auto filled = [&](const std::string& text) {
+    return node == kController ? text : fill_in_node(text, cluster_.nodes[node]);
+  };
   zonequake::Probe probe;
   probe.set_id("[[signal]]/" + spec_.name);  // the name of no system
   probe.set_interval_ms(milliseconds(spec_.every));
   probe.set_timeout_ms(milliseconds(spec_.timeout));
-  if (!spec_.http.empty()) {
-    probe.set_timed(true);
-    probe.mutable_http()->set_url(spec_.http);
-    probe.mutable_http()->set_look_for(spec_.contains);
-  } else if (!spec_.tcp.empty()) {
-    const UrlHost place = host_of_url("http://" + spec_.tcp);
-    probe.set_timed(true);
+  probe.set_timed(!spec_.has_value());
+  probe.set_as_client(spec_.command.empty());
+  if (!spec_.command.empty()) {
+    for (const std::string& word : spec_.command) probe.mutable_exec()->add_argv(word);
+    return probe;
+  }
+  if (!spec_.tcp.empty()) {
+    const UrlHost place = host_of_url("http://" + filled(spec_.tcp));
     probe.mutable_tcp()->set_host(place.host);
     probe.mutable_tcp()->set_port(static_cast<std::uint32_t>(std::stoul(place.port)));
-  } else if (!spec_.prometheus.empty()) {
-    std::string url = spec_.prometheus;
-    while (url.ends_with('/')) url.pop_back();
-    probe.mutable_http()->set_url(url + "/api/v1/query?query=" + percent_encoded(spec_.query));
-  } else {
-    for (const std::string& word : spec_.command) probe.mutable_exec()->add_argv(word);
+    return probe;
   }
-  std::vector<NodeProbe> probes;
-  for (const NodeId node : spec_.from) probes.push_back({.node = node, .probe = probe});
-  if (probes.empty()) probes.push_back({.node = kController, .probe = std::move(probe)});
-  return probes;
+  zonequake::HttpProbe& request = *probe.mutable_http();
+  request.mutable_headers()->insert(spec_.headers.begin(), spec_.headers.end());
+  request.set_follow_redirects(spec_.status / 100 != 3);
+  if (spec_.prometheus.empty()) {
+    request.set_url(filled(spec_.http));
+    request.set_method(spec_.method);
+    request.set_body(spec_.body);
+    request.set_look_for(spec_.contains);
+    return probe;
+  }
+  std::string url = filled(spec_.prometheus);
+  while (url.ends_with('/')) url.pop_back();
+  request.set_url(url + "/api/v1/query?query=" + percent_encoded(query));
+  return probe;
 }
 
 std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
   const Observation& seen = answer.observation;
-  const Reading& reading = newest_[answer.node] = read(seen);
+  if (answer.probe.ends_with(kTargetsProbe)) {
+    const auto series = read_query_data(seen);
+    ScrapeTargets& targets = targets_[answer.node];
+    series ? targets.take(*series, spec_.targets) : targets.lose(series.error().message);
+    return {};
+  }
+  Reading& reading = newest_[answer.node] = read(seen);
+  if (reading.ok && !spec_.targets.empty()) {
+    const std::string& gap = targets_[answer.node].gap();
+    if (!gap.empty()) reading = {.trouble = few_words(gap)};
+  }
   Labels labels;
   if (answer.node != kController) {
     const Node& node = cluster_.nodes[answer.node];
@@ -134,11 +169,11 @@ std::map<NodeId, std::string> OwnSignal::troubles() const {
 
 std::map<NodeId, std::string> OwnSignal::silent() const {
   std::map<NodeId, std::string> silent;
-  for (const NodeProbe& probe : probes()) {
-    const auto newest = newest_.find(probe.node);
+  for (const NodeId node : askers()) {
+    const auto newest = newest_.find(node);
     if (newest != newest_.end() && newest->second.ok) continue;
-    silent[probe.node] = fmt::format(
-        "{}: {}", spec_.name, newest == newest_.end() ? "no answer" : newest->second.trouble);
+    silent[node] = fmt::format("{}: {}", spec_.name,
+                               newest == newest_.end() ? "no answer" : newest->second.trouble);
   }
   return silent;
 }
@@ -164,7 +199,7 @@ OwnSignal::Reading OwnSignal::read(const Observation& seen) const {
 OwnSignal::Reading OwnSignal::read_http(const Observation& seen) const {
   const int status = seen.status();
   const bool is_wanted =
-      spec_.status == 0 ? status >= 200 && status < 400 : status == static_cast<int>(spec_.status);
+      spec_.status == 0 ? status >= 200 && status < 300 : status == static_cast<int>(spec_.status);
   if (!is_wanted) return {.ok = 0, .trouble = fmt::format("status {}", status)};
   if (seen.body() != spec_.contains) {
     return {.ok = 0, .trouble = fmt::format("the answer does not contain '{}'", spec_.contains)};
@@ -184,18 +219,12 @@ OwnSignal::Reading OwnSignal::read_command(const Observation& seen) const {
   return judge_value(first_line(seen.body()));
 }
 
-// What Prometheus' HTTP API says at /api/v1/query. A server that does not answer says nothing of the service.
 OwnSignal::Reading OwnSignal::read_query(const Observation& seen) const {
   const auto unknown = [](std::string why) { return Reading{.trouble = std::move(why)}; };
-  if (seen.outcome() != Observation::ANSWER) return unknown(few_words(seen.error()));
-  const json root = parse_json(seen.body());
-  if (json_string(root, {"status"}) != "success") {
-    const auto error = json_string(root, {"error"});
-    return unknown(error ? few_words(*error)
-                         : fmt::format("status {}; is this Prometheus?", seen.status()));
-  }
-  const std::string type = json_string(root, {"data", "resultType"}).value_or("");
-  const json* pair = json_array(root, {"data", "result"});
+  const Result<json> data = read_query_data(seen);
+  if (!data) return unknown(few_words(data.error().message));
+  const std::string type = json_string(*data, {"resultType"}).value_or("");
+  const json* pair = json_array(*data, {"result"});
   if (type == "vector" && pair != nullptr) {
     if (pair->size() != 1) {
       return unknown(

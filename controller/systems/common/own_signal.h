@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "controller/systems/adapter.h"
+#include "controller/systems/common/prometheus.h"
 
 namespace zq {
 
@@ -32,6 +33,9 @@ class OwnSignal {
     std::optional<double> ok{}, value{};
     std::string trouble{};  // empty: it is good
   };
+  [[nodiscard]] NodeSet askers() const;
+  // `query` is used if the signal queries Prometheus.
+  [[nodiscard]] zonequake::Probe probe_of(NodeId node, const std::string& query) const;
   [[nodiscard]] Reading read(const zonequake::Observation& seen) const;
   [[nodiscard]] Reading read_http(const zonequake::Observation& seen) const;
   [[nodiscard]] Reading read_command(const zonequake::Observation& seen) const;
@@ -41,6 +45,7 @@ class OwnSignal {
   const Cluster& cluster_;
   const SignalSpec spec_;
   std::map<NodeId, Reading> newest_;
+  std::map<NodeId, ScrapeTargets> targets_;
 };
 
 }  // namespace zq

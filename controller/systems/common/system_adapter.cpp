@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agent/base/list.h"
 #include "controller/systems/common/bounds.h"
 #include "controller/systems/common/text.h"
 
@@ -19,8 +20,20 @@ std::vector<Sample> SystemAdapter::interpret(const Answer& answer) {
 
 std::string SystemAdapter::version() const { return fmt::format("{}", fmt::join(versions_, ", ")); }
 
+void SystemAdapter::add_facts(Facts& facts) const {
+  for (const auto& [name, timer] : timers()) facts.timers[{system_, name}] = timer.seconds;
+  for (const Member& member : members()) {
+    const bool votes = contains(member.roles, "master") || contains(member.roles, "coordinator");
+    if (!member.node || !votes) continue;
+    VoterFacts& voter = facts.voters.emplace_back();
+    voter.system = system_;
+    voter.node = *member.node;
+  }
+}
+
 zonequake::Probe& SystemAdapter::add(NodeProbe probe, Taker take) {
   takers_[{probe.node, probe.probe.id()}] = std::move(take);
+  probe.probe.set_backs_off(true);
   return probes_.emplace_back(std::move(probe)).probe;
 }
 

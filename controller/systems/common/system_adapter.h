@@ -26,6 +26,8 @@ class SystemAdapter : public Adapter {
   std::vector<Sample> interpret(const Answer& answer) override;
   // All that nodes have told, as they may differ.
   std::string version() const override;
+  // Adds the timers, and as voters the members that are masters or coordinators.
+  void add_facts(Facts& facts) const override;
 
  protected:
   using Taker = std::function<std::vector<Sample>(const Answer&)>;

@@ -46,6 +46,10 @@ class SystemWorkload final : public WriteWorkload {
       if (const SecretFile& secret = kind_.write_secret; !secret.path.empty()) {
         (*write.mutable_secret_files())[std::string(secret.variable)] = secret.path;
       }
+      if (server.endpoint.starts_with("https://")) {
+        write.add_arguments("--read-access");
+        write.add_requests()->set_url(server.endpoint);
+      }
       write.set_read_back(read_back);
       probe.hosts = server.hosts;
       if (probe.hosts.empty()) probe.hosts = {host_of_address(server.endpoint)};

@@ -164,7 +164,7 @@ constexpr std::array kOptions{
 
 extern const SystemKind kKind{
     .name = "dcos",
-    .software = "DC/OS 1.10 to 2.2",
+    .software = "DC/OS (no version tried)",
     .traits = {},
     .endpoint = "Admin Router, \"https://{ip}\", on every node that runs one (role master)",
     .notes =

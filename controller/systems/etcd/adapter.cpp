@@ -282,9 +282,10 @@ constexpr std::array<std::string_view, 2> kMemberProbes{"members", "status"};
 
 extern const SystemKind kKind{
     .name = "etcd",
-    .software = "etcd 3.3 to 3.6",
+    .software = "etcd 3.4",
     .traits = {.coordinator = true, .voters = Voters::kAll},
     .endpoint = "the client URL of each member, \"http://{ip}:2379\"",
+    .notes = "etcd 3.3 and older do not work: they lack the HTTP API under /v3",
     .options = kTimerOptions,
     .ports = kPorts,
     .member_probes = kMemberProbes,

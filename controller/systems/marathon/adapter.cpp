@@ -410,7 +410,7 @@ constexpr std::array<std::string_view, 2> kMemberProbes{"leader", "apps"};
 
 extern const SystemKind kKind{
     .name = "marathon",
-    .software = "Marathon 1.4 to 1.11",
+    .software = "Marathon (no version tried)",
     .traits = {.scheduler = true},
     .endpoint =
         "its URL, \"http://{ip}:8080\" or with a path, \"https://{ip}/service/marathon\", "

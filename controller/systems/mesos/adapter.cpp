@@ -8,7 +8,10 @@
 // - Unreachable agents vanish from /slaves; only the registry names them, for weeks. The event
 //   stream tells neither of them nor of inactive ones, so that members are polled and the stream
 //   feeds tasks only.
-// - Task states that a master tells are beliefs: an agent's own /state is the truth.
+// - Task states that a master tells are beliefs: an agent's own GET_TASKS is the truth. Its /state
+//   is never polled: for each request the agent looks up its master's name, and meanwhile answers
+//   no ping and starts no task (Http::state in src/slave/http.cpp).
+// - A starting master answers 404 until it has installed its routes.
 #include "controller/systems/mesos/adapter.h"
 
 #include <algorithm>
@@ -111,50 +114,7 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   void add_facts(Facts& facts) const override {
-    for (const MesosAgent& agent : known_agents_) {
-      MemberFacts member;
-      member.system = system_;
-      member.id = agent.id;
-      if (const SystemNode* const place = members_.of(agent.id)) member.node = place->id;
-      member.hostname = agent.hostname;
-      member.attributes = agent.attributes;
-      member.zone = agent.domain.zone;
-      member.region = agent.domain.region;
-      member.active = agent.active;
-      member.total = agent.total;
-      member.unused = agent.unused;
-      facts.members.push_back(std::move(member));
-    }
-    if (known_agents_.empty()) {
-      facts.missing.push_back(fmt::format("{}: no leader told of its agents", system_));
-    }
-    for (const auto& [node, flags] : terms_.masters) {
-      VoterFacts voter;
-      voter.system = system_;
-      voter.node = node;
-      const MesosDomain domain = flags.domain();
-      voter.zone = domain.zone;
-      voter.region = domain.region;
-      if (const auto quorum = flags.read({"quorum"}, parse_decimal)) {
-        voter.quorum = static_cast<unsigned>(*quorum);
-      }
-      facts.voters.push_back(std::move(voter));
-    }
-    for (const MesosFramework& framework : frameworks_) {
-      SchedulerFacts scheduler;
-      scheduler.system = system_;
-      scheduler.name = framework.name;
-      scheduler.where = framework.hostname.empty() ? framework.host : framework.hostname;
-      const SystemNode* place = members_.find(framework.hostname);
-      if (place == nullptr) place = members_.find(framework.host);
-      if (place != nullptr) scheduler.node = place->id;
-      scheduler.leads = framework.active;
-      scheduler.checkpoint = framework.checkpoint;
-      scheduler.partition_aware = framework.capabilities.contains("PARTITION_AWARE");
-      scheduler.region_aware = framework.capabilities.contains("REGION_AWARE");
-      scheduler.failover_timeout_s = framework.failover_timeout;
-      facts.schedulers.push_back(std::move(scheduler));
-    }
+    add_member_facts(system_, known_agents_, terms_, frameworks_, members_, facts);
     for (const auto& [name, timer] : timers()) facts.timers[{system_, name}] = timer.seconds;
   }
 
@@ -196,8 +156,11 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   void ask_agent(const SystemNode& place, const HttpEndpoint& endpoint) {
-    ask_http(ask(place, "state", kStateInterval, kTimeout, &MesosAdapter::state), endpoint,
-             "/state");
+    const auto post = [&](const char* name, std::string_view body, Nanos interval, auto take) {
+      post_json(ask_http(ask(place, name, interval, kTimeout, take), endpoint, "/api/v1"), body);
+    };
+    post("state", kGetTasks, kStateInterval, &MesosAdapter::state);
+    post("agent-id", kGetAgent, kFactsInterval, &MesosAdapter::agent_id);
     ask_http(
         ask(place, "agent-flags", kAgentFlagsInterval, kFlagsTimeout, &MesosAdapter::agent_flags),
         endpoint, "/flags");
@@ -220,6 +183,17 @@ class MesosAdapter final : public SystemAdapter {
     return {};
   }
 
+  std::vector<Sample> agent_id(const Answer& answer, const SystemNode& place) {
+    if (const auto id = read_answer(answer, parse_mesos_agent_id)) members_.learn(*id, place);
+    return {};
+  }
+
+  // A 404 from a master whose API has never answered may as well mean a wrong endpoint.
+  bool is_down(const Answer& answer) const {
+    return answer.observation.outcome() == Outcome::REFUSED ||
+           (answer.observation.status() == 404 && has_api_.contains(answer.node));
+  }
+
   std::vector<Sample> health(const Answer& answer, const SystemNode& place) {
     return tell(answer, place, {{"master.up", answers(answer.observation)}},
                 process_series(place, listens(answer.observation)));
@@ -229,7 +203,7 @@ class MesosAdapter final : public SystemAdapter {
     std::optional<double> serves, leads;
     const zonequake::Observation& seen = answer.observation;
     beliefs_.erase(place.id);
-    if (seen.outcome() == Outcome::REFUSED) serves = leads = 0;
+    if (is_down(answer)) serves = leads = 0;
     if (seen.outcome() == Outcome::TIMED_OUT) serves = 0;
     if (is_ok(seen)) {
       if (const auto master = parse_mesos_master(seen.body())) {
@@ -255,6 +229,7 @@ class MesosAdapter final : public SystemAdapter {
         leads = seen.body().find("not finished recovery") == std::string::npos ? 0 : 1;
       }
     }
+    if (leads && seen.outcome() == Outcome::ANSWER) has_api_.insert(place.id);
     return tell(answer, place, {{"master.serves", serves}, {"master.leads", leads}});
   }
 
@@ -364,7 +339,7 @@ class MesosAdapter final : public SystemAdapter {
   std::vector<Sample> accepts(const Answer& answer, const SystemNode& place) {
     std::optional<double> accepts;
     const zonequake::Observation& seen = answer.observation;
-    if (seen.outcome() == Outcome::TIMED_OUT || seen.outcome() == Outcome::REFUSED) accepts = 0;
+    if (seen.outcome() == Outcome::TIMED_OUT || is_down(answer)) accepts = 0;
     if (seen.outcome() == Outcome::ANSWER) {
       if (seen.status() == 200 || seen.status() == 202) accepts = 1;
       // Not the leader, or one that cannot write. Refusals of the request itself say nothing.
@@ -374,7 +349,7 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> state(const Answer& answer, const SystemNode& place) {
-    const auto state = read_answer(answer, parse_mesos_agent_state);
+    const auto state = read_answer(answer, parse_mesos_agent_tasks);
     SeriesValues values;
     for (const std::string& app : apps_.apps()) {
       values[instance_series(app, place.zone, "running", "node", place)] =
@@ -382,8 +357,7 @@ class MesosAdapter final : public SystemAdapter {
     }
     // An agent that is gone or hangs says nothing about its tasks: they can outlive it.
     if (!state) return book_.settle(answer, values);
-    if (!state->id.empty()) members_.learn(state->id, place);
-    for (const MesosTask& task : state->tasks) {
+    for (const MesosTask& task : *state) {
       const auto app = apps_.app_of_task(task.id, task.name);
       if (!app) continue;
       add_one(values, instance_series(*app, place.zone, task.state, "node", place));
@@ -419,6 +393,7 @@ class MesosAdapter final : public SystemAdapter {
   MesosTerms terms_;
   std::map<std::string, unsigned> agents_in_;  // by zone: how many
   std::map<NodeId, Belief> beliefs_;           // of masters that know of a leader
+  std::set<NodeId> has_api_;                   // masters whose /api/v1 has answered
   std::map<NodeId, MesosTasks> tasks_;
   std::map<NodeId, bool> log_recovered_;
   // Agents as the newest leader that answered told them, for facts.

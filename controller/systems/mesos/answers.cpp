@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 
 #include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/json.h"
@@ -81,7 +80,7 @@ bool has_ended(const MesosTask& task) {
 }
 
 std::optional<MesosTask> read_task(const json& task) {
-  const auto id = json_string(task, {"id"});
+  const auto id = json_string(task, {"task_id", "value"});
   const auto state = json_string(task, {"state"});
   if (!id || !state) return std::nullopt;
   return MesosTask{*id, json_string(task, {"name"}).value_or(""), task_state_name(*state)};
@@ -225,22 +224,19 @@ std::optional<MesosRegistry> parse_mesos_registry(const std::string& body) {
   return registry;
 }
 
-std::optional<MesosAgentState> parse_mesos_agent_state(const std::string& body) {
+std::optional<std::vector<MesosTask>> parse_mesos_agent_tasks(const std::string& body) {
   const json root = parse_json(body);
-  const auto id = json_string(root, {"id"});
-  const json* const frameworks = json_array(root, {"frameworks"});
-  if (!id || frameworks == nullptr) return std::nullopt;
-  MesosAgentState state{*id, {}};
-  for (const json& framework : *frameworks) {
-    const json* const executors = json_array(framework, {"executors"});
-    if (executors == nullptr) return std::nullopt;
-    for (const json& executor : *executors) {
-      const auto tasks = read_all(executor, {"tasks"}, read_task);
-      if (!tasks) return std::nullopt;
-      std::ranges::remove_copy_if(*tasks, std::back_inserter(state.tasks), has_ended);
-    }
-  }
-  return state;
+  const json* const lists = json_at(root, {"get_tasks"});
+  if (lists == nullptr || !lists->is_object()) return std::nullopt;
+  // Protobuf's JSON may leave an empty list out.
+  if (!lists->contains("launched_tasks")) return std::vector<MesosTask>();
+  auto tasks = read_all(*lists, {"launched_tasks"}, read_task);
+  if (tasks) std::erase_if(*tasks, has_ended);
+  return tasks;
+}
+
+std::optional<std::string> parse_mesos_agent_id(const std::string& body) {
+  return json_string(parse_json(body), {"get_agent", "agent_info", "id", "value"});
 }
 
 std::optional<std::vector<MesosFramework>> parse_mesos_frameworks(const std::string& body) {

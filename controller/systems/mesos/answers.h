@@ -72,12 +72,13 @@ struct MesosTask {
   std::string state;  // "running", "unreachable", ...: as task_state_name() makes it
 };
 
-// GET /state of an agent: what really runs there.
-struct MesosAgentState {
-  std::string id;
-  std::vector<MesosTask> tasks;  // of executors that live, those that have ended left out
-};
-std::optional<MesosAgentState> parse_mesos_agent_state(const std::string& body);
+// POST /api/v1 of an agent with this body: the tasks that really run there, without those that have ended.
+inline constexpr std::string_view kGetTasks = R"({"type":"GET_TASKS"})";
+std::optional<std::vector<MesosTask>> parse_mesos_agent_tasks(const std::string& body);
+
+// Likewise: the agent's id, once it has registered.
+inline constexpr std::string_view kGetAgent = R"({"type":"GET_AGENT"})";
+std::optional<std::string> parse_mesos_agent_id(const std::string& body);
 
 // POST /api/v1 GET_FRAMEWORKS: those that are not completed.
 struct MesosFramework {

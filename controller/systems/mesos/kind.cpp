@@ -33,7 +33,7 @@ constexpr std::array<std::string_view, 3> kMemberProbes{"agents", "master-flags"
 
 extern const SystemKind kKind{
     .name = "mesos",
-    .software = "Apache Mesos 1.0 to 1.12",
+    .software = "Apache Mesos 1.12",
     .traits = {.masters = true, .voters = Voters::kMasters},
     .endpoint =
         "the masters' URL, \"http://{ip}:5050\"; a path may follow (\"https://{ip}/mesos\", "

@@ -5,6 +5,7 @@
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/options.h"
 #include "controller/systems/common/system_adapter.h"
+#include "controller/systems/mesos/answers.h"
 
 namespace zq::mesos {
 namespace {
@@ -62,7 +63,7 @@ std::vector<NodeProbe> MesosLaunches::probes() const {
       if (!node.has_role("agent") || node.zone != place.zone || agents == kMostAgents) continue;
       ++agents;
       launch.add_arguments("--agent=" + hosts_of(node));
-      address_to(*launch.add_requests(), agents_[i], "/state");
+      post_json(address_to(*launch.add_requests(), agents_[i], "/api/v1"), kGetTasks);
     }
     // The nearest master first: across a cut nobody else can be asked.
     const auto distance = [&](const SystemNode& node) {

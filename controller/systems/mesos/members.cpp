@@ -72,4 +72,53 @@ std::vector<Member> members_of(const std::vector<MesosAgent>& agents, const Meso
   return members;
 }
 
+void add_member_facts(const std::string& system, const std::vector<MesosAgent>& agents,
+                      const MesosTerms& terms, const std::vector<MesosFramework>& frameworks,
+                      const MemberNodes& nodes, Facts& facts) {
+  for (const MesosAgent& agent : agents) {
+    MemberFacts member;
+    member.system = system;
+    member.id = agent.id;
+    if (const SystemNode* const place = nodes.of(agent.id)) member.node = place->id;
+    member.hostname = agent.hostname;
+    member.attributes = agent.attributes;
+    member.zone = agent.domain.zone;
+    member.region = agent.domain.region;
+    member.active = agent.active;
+    member.total = agent.total;
+    member.unused = agent.unused;
+    facts.members.push_back(std::move(member));
+  }
+  if (agents.empty()) {
+    facts.missing.push_back(fmt::format("{}: no leader told of its agents", system));
+  }
+  for (const auto& [node, flags] : terms.masters) {
+    VoterFacts voter;
+    voter.system = system;
+    voter.node = node;
+    const MesosDomain domain = flags.domain();
+    voter.zone = domain.zone;
+    voter.region = domain.region;
+    if (const auto quorum = flags.read({"quorum"}, parse_decimal)) {
+      voter.quorum = static_cast<unsigned>(*quorum);
+    }
+    facts.voters.push_back(std::move(voter));
+  }
+  for (const MesosFramework& framework : frameworks) {
+    SchedulerFacts scheduler;
+    scheduler.system = system;
+    scheduler.name = framework.name;
+    scheduler.where = framework.hostname.empty() ? framework.host : framework.hostname;
+    const SystemNode* place = nodes.find(framework.hostname);
+    if (place == nullptr) place = nodes.find(framework.host);
+    if (place != nullptr) scheduler.node = place->id;
+    scheduler.leads = framework.active;
+    scheduler.checkpoint = framework.checkpoint;
+    scheduler.partition_aware = framework.capabilities.contains("PARTITION_AWARE");
+    scheduler.region_aware = framework.capabilities.contains("REGION_AWARE");
+    scheduler.failover_timeout_s = framework.failover_timeout;
+    facts.schedulers.push_back(std::move(scheduler));
+  }
+}
+
 }  // namespace zq::mesos

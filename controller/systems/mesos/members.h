@@ -17,4 +17,9 @@ namespace zq::mesos {
                                              const std::vector<SystemNode>& places,
                                              const MemberNodes& nodes, const ZoneLabels& labels);
 
+// Adds the agents, masters and frameworks of the system to the facts that `zonequake check` judges.
+void add_member_facts(const std::string& system, const std::vector<MesosAgent>& agents,
+                      const MesosTerms& terms, const std::vector<MesosFramework>& frameworks,
+                      const MemberNodes& nodes, Facts& facts);
+
 }  // namespace zq::mesos

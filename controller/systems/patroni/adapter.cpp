@@ -219,7 +219,7 @@ constexpr std::array<std::string_view, 1> kMemberProbes{"cluster"};
 
 extern const SystemKind kKind{
     .name = "patroni",
-    .software = "PostgreSQL under Patroni 2 to 4",
+    .software = "PostgreSQL 15 under Patroni 3.0",
     .traits = {.coordinator = true, .voters = Voters::kAll},
     .endpoint = "the REST interface of the Patroni on each node, \"http://{ip}:8008\"",
     .notes =

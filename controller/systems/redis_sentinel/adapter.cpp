@@ -214,7 +214,7 @@ constexpr std::array<std::string_view, 2> kMemberProbes{"master", "replicas"};
 
 extern const SystemKind kKind{
     .name = "redis-sentinel",
-    .software = "Redis 7 under Sentinel",
+    .software = "Redis 7.0 and 8.8, Valkey 9.1, under Sentinel",
     .traits = {.coordinator = true, .voters = Voters::kAll},
     .endpoint = "the sentinel on each node, \"{ip}:26379\"",
     .notes =

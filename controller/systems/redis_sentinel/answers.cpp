@@ -50,11 +50,15 @@ std::optional<RedisRole> parse_redis_role(const std::string& body) {
 
 std::optional<std::string> parse_redis_version(const std::string& body) {
   // redis-cli prints it as a JSON string or as it is, depending on its version.
-  const std::string key = "redis_version:";
-  const auto at = body.find(key);
-  if (at == std::string::npos) return std::nullopt;
-  const auto end = body.find_first_not_of("0123456789.", at + key.size());
-  std::string version = body.substr(at + key.size(), end - at - key.size());
+  const auto number_after = [&body](const std::string& key) {
+    const auto at = body.find(key);
+    if (at == std::string::npos) return std::string();
+    const auto end = body.find_first_not_of("0123456789.", at + key.size());
+    return body.substr(at + key.size(), end - at - key.size());
+  };
+  // Valkey also reports the version of Redis that it is compatible with.
+  if (const std::string own = number_after("valkey_version:"); !own.empty()) return "Valkey " + own;
+  std::string version = number_after("redis_version:");
   return version.empty() ? std::nullopt : std::optional(std::move(version));
 }
 

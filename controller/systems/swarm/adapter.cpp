@@ -357,7 +357,7 @@ constexpr std::array kPorts{PeerPort{"master", 2377}, PeerPort{"", 7946}};
 
 extern const SystemKind kKind{
     .name = "swarm",
-    .software = "Docker Swarm, of Docker 17.06 to 28",
+    .software = "Docker Swarm, of Docker 20.10",
     .traits = {.scheduler = true, .masters = true, .voters = Voters::kMasters},
     .endpoint = "the Engine API, \"unix:{dir}/docker.sock\" or \"http://{ip}:2375\"",
     .notes = "Nodes with the role master are managers, those with the role agent run apps",

@@ -268,7 +268,7 @@ constexpr std::array<std::string_view, 1> kMemberProbes{"conf"};
 
 extern const SystemKind kKind{
     .name = "zookeeper",
-    .software = "Apache ZooKeeper 3.5 to 3.9",
+    .software = "Apache ZooKeeper 3.8",
     .traits = {.coordinator = true, .voters = Voters::kAll},
     .endpoint = "the client port, \"{ip}:2181\"; srvr and conf must be on 4lw.commands.whitelist",
     .options = kOptions,

@@ -58,6 +58,8 @@ struct AccessSpec {
   std::string auth;         // basic, dcos, bearer; empty = by the form of what is there
   std::string ca;           // path of a PEM file; empty = what the node trusts
   bool tls_verify = true;
+  // The client certificate and its private key, as PEM: both references like `credentials`, or both empty.
+  std::string cert = {}, key = {};
 };
 
 // Software under test; an adapter in controller/systems understands `kind`.
@@ -104,6 +106,7 @@ struct AppSpec {
 };
 
 // A check of the user's own service: one of `http`, `tcp`, `prometheus` and `command` says what is asked.
+// "{ip}" and "{name}" in the first three stand for the node that asks.
 struct SignalSpec {
   std::string name;
   std::string http;        // URL
@@ -111,12 +114,17 @@ struct SignalSpec {
   std::string prometheus;  // URL of the server, and
   std::string query;       // in its language
   std::vector<std::string> command;
+  // Of an HTTP request. A header's value may be a reference to a secret, see secret_reference.h.
+  std::string method = {}, body = {};
+  std::map<std::string, std::string> headers = {};
+  // Selects the `up` series of the scrape targets that `query` depends on; empty = none are checked.
+  std::string targets = {};
   // The nodes that ask. Empty: the controller's own machine does.
   NodeSet from;
   Nanos every = std::chrono::milliseconds(500);
   Nanos timeout = std::chrono::seconds(1);  // what takes longer is not good
   // What else is: of HTTP, and of what gives a number.
-  unsigned status = 0;   // 0 = 200 to 399
+  unsigned status = 0;   // 0 = 200 to 299
   std::string contains;  // in the body
   std::optional<double> at_least, at_most;
   AccessSpec access;
@@ -124,6 +132,8 @@ struct SignalSpec {
 
   // A measurement has NAME.value in place of NAME.ok: no result of it is healthy or unhealthy.
   bool is_measurement = false;
+
+  static constexpr const char* kAllTargets = "up";  // `targets` unless the file has that key
 
   // Whether it gives a number, and not only how long an answer took.
   [[nodiscard]] bool has_value() const { return !prometheus.empty() || !command.empty(); }

@@ -264,6 +264,22 @@ void read_access(TomlTable& table, AccessSpec& access) {
                  ca->value);
     }
   }
+  const auto read_pem = [&](std::string_view name, std::string_view partner) -> std::string {
+    const auto where = table.string(name);
+    if (!where) return "";
+    if (!is_secret_reference(where->value)) {
+      report.add(where->position,
+                 "'{0}' says where the PEM text is, like \"file:/etc/zonequake/client.{0}\"; it is "
+                 "never written here",
+                 name);
+    } else if (!table.has(partner)) {
+      report.add(where->position, "'{}' without '{}'; a client certificate needs both", name,
+                 partner);
+    }
+    return where->value;
+  };
+  access.cert = read_pem("cert", "key");
+  access.key = read_pem("key", "cert");
   if (const auto verify = table.boolean("tls_verify")) access.tls_verify = *verify;
   if (!access.tls_verify && table.has("ca")) {
     report.add(table.key_position("tls_verify"),

@@ -32,7 +32,7 @@ std::vector<HookSpec> read_hooks(TomlTable& root, const std::filesystem::path& f
 // `unit` and `cgroup` of a [[system]].
 void read_process_names(TomlTable& table, const Cluster& cluster, SystemSpec& system);
 
-// `credentials`, `auth`, `ca` and `tls_verify` of a [[system]]. Messages never repeat what stands
+// `credentials`, `auth`, `ca`, `tls_verify`, `cert` and `key` of a [[system]]. Messages never repeat what stands
 // where a reference to credentials should.
 void read_access(TomlTable& table, AccessSpec& access);
 

@@ -1,10 +1,12 @@
 #include "experiments/format/cluster/signal_parse.h"
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "agent/base/text.h"
 #include "agent/os/names.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "experiments/format/expression/signal.h"
@@ -24,6 +26,13 @@ const std::array<std::string, 4> kAsked{"http", "tcp", "prometheus", "command"};
 
 bool is_place(const UrlHost& place) {
   return (IpAddress::parse(place.host) || is_host_name(place.host)) && parse_port(place.port);
+}
+
+bool is_http_word(std::string_view text) {
+  return !text.empty() && std::ranges::all_of(text, [](char letter) {
+    return (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') ||
+           (letter >= '0' && letter <= '9') || letter == '-' || letter == '_' || letter == '.';
+  });
 }
 
 class SignalReader {
@@ -71,8 +80,11 @@ class SignalReader {
     read_http_keys(only);
     read_number_keys(only);
     if (only == "tcp" || only == "command") {
-      for (const char* const key : {"credentials", "auth", "ca", "tls_verify"}) refuse(key, only);
+      for (const char* const key : {"credentials", "auth", "ca", "tls_verify", "cert", "key"})
+        refuse(key, only);
+      refuse("headers", only);
     } else {
+      read_headers();
       read_access(table_, spec_.access);
     }
   }
@@ -94,21 +106,49 @@ class SignalReader {
 
   void read_http_keys(const std::string& asked) {
     if (!asked.empty() && asked != "http") {
-      refuse("status", asked);
-      refuse("contains", asked);
+      for (const char* const key : {"status", "contains", "method", "body"}) refuse(key, asked);
       return;
     }
     spec_.status = table_.integer("status", {100, 599}).value_or(0);
     spec_.contains = table_.optional_text("contains", "a text that a good answer has");
+    spec_.body = table_.optional_text("body", "the request's body");
+    spec_.method = table_.optional_text("method", "a method like \"POST\"");
+    const auto is_capital = [](char letter) { return letter >= 'A' && letter <= 'Z'; };
+    if (!std::ranges::all_of(spec_.method, is_capital)) {
+      report().add(table_.value_position("method"),
+                   "'{}' is not an HTTP method; expected one like \"POST\"", spec_.method);
+    }
+    if (spec_.method.empty() && !spec_.body.empty()) spec_.method = "POST";
+  }
+
+  // Messages never quote a value, which may be a secret.
+  void read_headers() {
+    auto headers = table_.table("headers");
+    if (!headers) return;
+    for (const auto& [name, value] : headers->named_strings()) {
+      if (!is_http_word(name.value)) {
+        report().add(name.position, "'{}' is not a header name; expected one like Content-Type",
+                     name.value);
+      } else if (value.value.find_first_of("\r\n") != std::string::npos) {
+        report().add(value.position, "the header '{}' contains a line break", name.value);
+      }
+      spec_.headers[name.value] = value.value;
+    }
   }
 
   void read_number_keys(const std::string& asked) {
     if (asked == "prometheus") {
       spec_.query = table_.required_text("query", "what to ask it, like \"sum(up)\"");
+      spec_.targets =
+          table_.optional_text("targets", "a selector like up{job='shop'}, or \"none\"");
+      if (spec_.targets.empty()) spec_.targets = SignalSpec::kAllTargets;
+      if (spec_.targets == "none") spec_.targets.clear();
     } else if (!asked.empty()) {
       refuse("query", asked);
+      refuse("targets", asked);
     } else {
       table_.ignore("query");
+      table_.ignore("targets");
     }
     if (asked == "http" || asked == "tcp") {
       refuse("at_least", asked);
@@ -123,12 +163,24 @@ class SignalReader {
     }
   }
 
+  // Returns the text as some node would have it, or nothing if a placeholder is wrong.
+  std::optional<std::string> example_of(const TomlString& text, std::string_view key) {
+    // Without `from` the controller queries Prometheus, and it is not a node.
+    const bool has_node = key != "prometheus" || table_.has("from");
+    std::string example = text.value;
+    if (has_node) replace_all(example, "{ip}", "10.0.0.1");
+    if (has_node) replace_all(example, "{name}", "node");
+    if (example.find('{') == std::string::npos) return example;
+    check_placeholders(
+        text, key, has_node ? std::vector<std::string>{"ip", "name"} : std::vector<std::string>{},
+        report());
+    return std::nullopt;
+  }
+
   std::string read_url(std::string_view key) {
     const auto url = table_.string(key);
     if (!url) return "";
-    if (url->value.find('{') != std::string::npos) {
-      check_placeholders(*url, key, {}, report());
-    } else if (!is_place(host_of_url(url->value))) {
+    if (const auto example = example_of(*url, key); example && !is_place(host_of_url(*example))) {
       report().add(url->position, "'{}' is no URL; expected one like http://10.1.0.11:8080/health",
                    url->value);
     }
@@ -139,7 +191,9 @@ class SignalReader {
     const auto place = table_.string("tcp");
     if (!place) return;
     spec_.tcp = place->value;
-    const UrlHost read = host_of_url("http://" + place->value);
+    const auto example = example_of(*place, "tcp");
+    if (!example) return;
+    const UrlHost read = host_of_url("http://" + *example);
     if (!is_place(read) || !place->value.ends_with(":" + read.port) ||
         place->value.find_first_of("/?#@") != std::string::npos) {
       report().add(place->position, "'{}' is not HOST:PORT, like 10.1.0.12:5432", place->value);

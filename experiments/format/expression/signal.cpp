@@ -15,6 +15,7 @@ constexpr std::array<std::string_view, 3> kAppWaitingLabels{"app", "system", "se
 constexpr std::array<std::string_view, 4> kAnswerLabels{"app", "instance", "node", "zone"};
 constexpr std::array<std::string_view, 2> kAskedLabels{"node", "zone"};
 constexpr std::array<std::string_view, 4> kPathLabels{"from", "to", "from_zone", "to_zone"};
+constexpr std::array<std::string_view, 4> kProbeLabels{"node", "zone", "system", "probe"};
 
 // Values are never negative: the judge reasons with that where a series is unknown.
 constexpr auto kSignals = std::to_array<SignalInfo>({
@@ -71,6 +72,9 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {"net.rtt_ms", kPathLabels, "round-trip time in milliseconds"},
     {"net.loss", kPathLabels, "share of what `from` sends that does not arrive at `to`, 0 to 1", 1},
     {"net.throughput_mbps", kPathLabels, "measured throughput in Mbit/s"},
+    {kProbeLatency, kProbeLabels,
+     "milliseconds that zonequake's own query of a system took, rounded up to 25, 100, 250, 500, "
+     "999 or a multiple of 500"},
     {kCpuWait,
      {},
      "seconds so far in which processes of the testbed's nodes were ready to run and none had a "

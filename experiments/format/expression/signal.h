@@ -62,6 +62,8 @@ struct SignalInfo {
 };
 // The judge reads it by itself: a testbed's processes share one machine.
 inline constexpr std::string_view kCpuWait = "testbed.cpu_wait";
+// How long a system's probe took; see controller/run/signals/slow_probes.h.
+inline constexpr std::string_view kProbeLatency = "probe.latency_ms";
 // Stands in the list for the names of the cluster file's [[signal]]s.
 inline constexpr std::string_view kOwnSignal = "SIGNAL";
 [[nodiscard]] std::span<const SignalInfo> known_signals();

@@ -68,6 +68,7 @@ class Agent {
   Reply handle(const scheduler::HttpRequest& request);
   Reply command(const std::string& path, const Json& message);
   [[nodiscard]] Json state_view() const;
+  [[nodiscard]] scheduler::HttpReply operator_call(const std::string& type) const;
 
   const AgentOptions options_;
   std::unique_ptr<scheduler::HttpServer> server_;

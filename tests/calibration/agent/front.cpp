@@ -39,6 +39,7 @@ scheduler::HttpReply Agent::handle(const scheduler::HttpRequest& request) {
 
 scheduler::HttpReply Agent::command(const std::string& path, const json& message) {
   const std::lock_guard lock(mutex_);
+  if (path == "/api/v1") return operator_call(json_string(message, {"type"}).value_or(""));
   const auto from = json_string(message, {"master"});
   const bool from_leader = from && from == json_string(leader_, {"id"});
   if (path == "/ping") {
@@ -69,6 +70,25 @@ scheduler::HttpReply Agent::command(const std::string& path, const json& message
     return reply(404, "");
   }
   return reply(json::object());
+}
+
+scheduler::HttpReply Agent::operator_call(const std::string& type) const {
+  if (type == "GET_AGENT") {
+    json info{{"hostname", options_.hostname}};
+    if (!id_.empty()) info["id"] = {{"value", id_}};
+    return reply(json{{"type", type}, {"get_agent", {{"agent_info", info}}}});
+  }
+  if (type != "GET_TASKS") return reply(400, "Failed to validate agent::Call");
+  json launched = json::array();
+  for (const auto& [key, task] : tasks_) {
+    if (task.over) continue;
+    launched.push_back({{"name", task.info.value("name", "")},
+                        {"task_id", {{"value", key.second}}},
+                        {"framework_id", {{"value", key.first}}},
+                        {"agent_id", {{"value", id_}}},
+                        {"state", task.state()}});
+  }
+  return reply(json{{"type", type}, {"get_tasks", {{"launched_tasks", launched}}}});
 }
 
 json Agent::state_view() const {

@@ -176,5 +176,12 @@ TEST(Check, RefusesWhatItCannotDo) {
   EXPECT_NE(down.text.find("is not up"), std::string::npos) << down.text;
 }
 
+TEST(Check, PassesTheLinksOfAShippedCluster) {
+  const Workspace work("zookeeper-3-regions.toml");
+  const Up up(work);
+  const Checked all = check(work, {"--only", "P-12"});
+  EXPECT_EQ(all.exit_code, 0) << all.text;
+}
+
 }  // namespace
 }  // namespace zq::e2e

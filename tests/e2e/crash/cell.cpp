@@ -35,6 +35,8 @@ Verdicts after_agent(const Cell& cell) {
   const bool is_held = cell.step >= Step::kBaseline && cell.step <= Step::kRecovery;
   switch (cell.blow) {
     case Blow::kStop:  // a command waits for its answer, heartbeats do not
+      // Without a fault the controller waits, and the agent may hear it before it lets the run go.
+      if (cell.step == Step::kRecovery) return {"passed", "inconclusive", "invalid"};
       return is_held ? Verdicts{"invalid"} : Verdicts{"passed", "invalid"};
     case Blow::kFullDisk:
       return cell.step == Step::kArming ? Verdicts{"invalid"} : Verdicts{"passed", "invalid"};

@@ -12,9 +12,9 @@ const MonoTime kStart = mono_from_ns(1'000'000'000'000);
 
 std::string state_with(const std::vector<std::string>& ids) {
   json tasks = json::array();
-  for (const auto& id : ids) tasks.push_back({{"id", id}, {"state", "TASK_RUNNING"}});
-  return json{{"frameworks", json::array({{{"executors", json::array({{{"tasks", tasks}}})}}})}}
-      .dump();
+  for (const auto& id : ids)
+    tasks.push_back({{"task_id", {{"value", id}}}, {"state", "TASK_RUNNING"}});
+  return json{{"get_tasks", {{"launched_tasks", tasks}}}}.dump();
 }
 
 json status(const std::string& id, const std::string& state) {

@@ -248,5 +248,31 @@ TEST(Survival, OurGateRemovedEndsTheFault) {
   EXPECT_EQ(disarmed.reply.dump(), fleet.dump_before(0));
 }
 
+// The controller has set another start since, which such a request must not replace.
+TEST(Postponement, ALoadThatIsReadAfterItsDeadlineIsRefused) {
+  Fleet fleet(2);
+  fleet.arm({.lease = 10s, .orphan = 30s});
+  const Flow flow(fleet[0], fleet[1]);
+  zonequake::LoadRequest late = fleet.cut_request({1}, mono_now(), mono_now() + 60s);
+  late.set_deadline_mono_ns(to_ns(mono_now()));
+  EXPECT_NE(fleet[0].load(late).code(), kOk);
+  EXPECT_TRUE(flow.to_b(5s));
+}
+
+TEST(Postponement, IsAViolationOnceTheFaultHasBegun) {
+  Fleet fleet(2);
+  fleet.arm({.lease = 10s, .orphan = 30s});
+  for (const std::uint32_t node : {0U, 1U}) {
+    for (const Nanos lead : {node == 0 ? Nanos{0} : Nanos{1h}, Nanos{2h}}) {
+      auto request = fleet.cut_request({1 - node}, mono_now() + lead, mono_now() + lead + 60s);
+      request.set_deadline_mono_ns(to_ns(mono_now() + 1h));
+      ASSERT_EQ(fleet[node].load(request).code(), kOk);
+    }
+  }
+  ASSERT_TRUE(wait_until([&] { return fleet.heart(0).newest().violations_size() > 0; }));
+  EXPECT_EQ(fleet.heart(0).violations(), "the fault began before it was postponed");
+  EXPECT_EQ(fleet[1].load(fleet.cut_request({0}, mono_now() + 3h, mono_now() + 4h)).code(), kOk);
+}
+
 }  // namespace
 }  // namespace zq::test

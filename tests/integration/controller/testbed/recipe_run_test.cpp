@@ -244,11 +244,41 @@ TEST_F(RecipeRun, SaysWhatAProcessThatEndedSaid) {
 [[process]]
 name = "weak"
 on = "zone:b"
-command = ["/bin/sh", "-c", "echo no disk left; exit 1"]
+command = ["/bin/sh", "-c", "echo no disk left; seq 50; exit 1"]
 ready = { file = "{dir}/never" }
 )");
   EXPECT_THAT(message, HasSubstr("weak on b1 has ended"));
-  EXPECT_THAT(message, HasSubstr("no disk left"));
+  EXPECT_THAT(message, HasSubstr("no disk left | 1 | 2 | ... | 47 | 48 | 49 | 50"));
+}
+
+TEST_F(RecipeRun, LetsNodesResolveEachOthersNames) {
+  auto testbed = up(R"(
+[[process]]
+name = "resolver"
+on = "zone:b"
+isolate = ["mount"]
+command = ["/bin/sh", "-c", "getent hosts {first zone:a; {ip}} | grep -w a1 > {dir}/found && exec sleep 1000"]
+ready = { command = ["/bin/sh", "-c", "getent hosts c1 && test -s {dir}/found"] }
+)");
+  ASSERT_TRUE(testbed) << testbed.error().message;
+  EXPECT_THAT(output(*testbed, "a1", "getent hosts b1"), HasSubstr("b1"));
+  EXPECT_TRUE(testbed->down());
+}
+
+TEST_F(RecipeRun, RemembersItsBinDirForLaterRuns) {
+  const std::string tool = folder_.write("zq-tool", "#!/bin/sh\nexec sleep \"$1\"\n");
+  std::filesystem::permissions(tool, std::filesystem::perms::owner_all);
+  const Cluster cluster = three_zones(name_, folder_.write("recipe.toml", R"(
+process = [{ name = "tool", on = "zone:b", command = ["{bin:zq-tool}", "1000"] }]
+before_run = [{ name = "use it", on = "zone:b", command = ["{bin:zq-tool}", "0"] }]
+)"));
+  TestbedOptions options = quiet_options();
+  options.bin_dir = folder_.path();
+  ASSERT_TRUE(Testbed::up(cluster, options));
+  Testbed testbed = Testbed::open(cluster).value();
+  const Status prepared = testbed.prepare_run(cluster, quiet_options());
+  EXPECT_TRUE(prepared) << prepared.error().message;
+  EXPECT_TRUE(testbed.down());
 }
 
 TEST_F(RecipeRun, GivesUpOnAProcessThatIsNeverReady) {

@@ -181,6 +181,13 @@ TEST(Permissions, LetObserversWriteToListedAddressesAndToNoName) {
     return used(Role::kObserver, post, {url});
   };
   EXPECT_EQ(post_to_listed("http://10.0.0.1:2379/v3/maintenance/status"), "");
+  const auto redirected_post = [](zonequake::Probe& probe) {
+    probe.mutable_http()->set_method("POST");
+    probe.mutable_http()->set_url("http://10.0.0.1/status");
+    probe.mutable_http()->set_follow_redirects(true);
+  };
+  EXPECT_THAT(used(Role::kObserver, redirected_post, {"http://10.0.0.1/status"}),
+              HasSubstr("follow redirects"));
   EXPECT_THAT(post_to_listed("http://10.0.0.1/status", "Content-Length"), HasSubstr("by a header"))
       << "the body would be a request of its own";
   EXPECT_THAT(post_to_listed("http://etcd.example:2379/v3/maintenance/status"),

@@ -188,6 +188,18 @@ TEST(Checks, WhatNobodyToldCannotBeTold) {
   }
 }
 
+// The shipped clusters have such links: hosts add a little to the RTT, and headers to the data.
+TEST(Checks, ALinkExactlyAtTheLimitsPasses) {
+  const Cluster cluster = across_zones();
+  Facts facts = sound_facts(cluster);
+  for (PathFacts& path : facts.paths) {
+    path.rtt_p99_ms = 10.6;
+    path.throughput_mbps = 950;
+  }
+  EXPECT_EQ(run_one(cluster, facts, "P-08").status, CheckStatus::kPassed);
+  EXPECT_EQ(run_one(cluster, facts, "P-10").status, CheckStatus::kPassed);
+}
+
 TEST(Checks, WhatIsNotThereDoesNotPass) {
   const Cluster cluster =
       make_cluster({{"m1", "a", "r1", {"master"}}, {"b1", "b", "r1", {"agent"}}});

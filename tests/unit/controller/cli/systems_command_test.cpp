@@ -43,7 +43,7 @@ TEST(SystemsCommand, TellsAllThatAClusterFileNeeds) {
 
 TEST(SystemsCommand, SaysWhatASystemCanDo) {
   EXPECT_EQ(system_page(*find_kind("zookeeper"), kColumns),
-            R"(zookeeper: Apache ZooKeeper 3.5 to 3.9
+            R"(zookeeper: Apache ZooKeeper 3.8
 
 endpoint   the client port, "{ip}:2181"; srvr and conf must be on
            4lw.commands.whitelist

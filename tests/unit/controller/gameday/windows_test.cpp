@@ -347,5 +347,41 @@ TEST_F(CalendarWindows, RefuseWhatTheyDoNotUnderstand) {
   EXPECT_FALSE(may_run(day, utc(2027y / 1 / 5)));
 }
 
+TEST_F(CalendarWindows, ReadTimesWithoutAZoneInTheCalendarsOwn) {
+  const std::string event =
+      "BEGIN:VEVENT\nUID:1\nDTSTART:20270309T100000\nDURATION:PT1H\nEND:VEVENT\n";
+  EXPECT_THAT(
+      changes(blocked_by("X-WR-TIMEZONE:Asia/Tokyo\n" + event), utc(2027y / 3 / 1),
+              utc(2028y / 1 / 1)),
+      testing::ElementsAre("closes 9 March 2027, 01:00 UTC", "opens 9 March 2027, 02:00 UTC"));
+  EXPECT_THAT(mistake_in("X-WR-TIMEZONE:Atlantis\n" + event), HasSubstr("Atlantis"));
+}
+
+TEST_F(CalendarWindows, FollowEveryRule) {
+  const GameDay day = blocked_by(
+      "BEGIN:VEVENT\nUID:1\nDTSTART:20270309T100000Z\nDURATION:PT1H\nRRULE:FREQ=WEEKLY;COUNT=2\n"
+      "RRULE:FREQ=DAILY;INTERVAL=3;COUNT=2\nEND:VEVENT\n");
+  EXPECT_THAT(
+      changes(day, utc(2027y / 3 / 10), utc(2028y / 1 / 1)),
+      testing::ElementsAre("closes 12 March 2027, 10:00 UTC", "opens 12 March 2027, 11:00 UTC",
+                           "closes 16 March 2027, 10:00 UTC", "opens 16 March 2027, 11:00 UTC"));
+}
+
+TEST_F(CalendarWindows, PassOverNothingThatMayBeARelease) {
+  const std::string start = "BEGIN:VEVENT\nUID:1\nDTSTART:20270309T100000Z\n";
+  const std::pair<std::string, const char*> refused[] = {
+      {start + "END:VEVENT\n", "takes no time"},
+      {start + "DURATION:PT1H\nRRULLE:FREQ=DAILY\nEND:VEVENT\n", "cannot be understood"},
+      {start + "DURATION:PT1H\nDURATION:P1D\nEND:VEVENT\n", "more than one DURATION"},
+      {start + "DURATION:PT1H\nRDATE;VALUE=DATE:20270401\nEND:VEVENT\n", "no time of day"},
+      {"BEGIN:VTODO\nUID:1\nDUE:20270309T100000Z\nEND:VTODO\n", "VTODO"},
+      {"CALSCALE:JULIAN\n", "JULIAN"},
+  };
+  for (const auto& [lines, mistake] : refused) {
+    EXPECT_THAT(mistake_in(lines), HasSubstr(mistake)) << lines;
+  }
+  EXPECT_EQ(mistake_in("BEGIN:VEVENT\nUID:1\nDTSTART:20200309T100000Z\nEND:VEVENT\n"), "none");
+}
+
 }  // namespace
 }  // namespace zq

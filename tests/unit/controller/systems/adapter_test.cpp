@@ -90,7 +90,7 @@ std::vector<Case> recorded_answers() {
            {kM1, "tasks", "master-state-unreachable"},
            {kM1, "frameworks", "master-get-frameworks"},
            {kM1, "master-flags", "master-flags"},
-           {kA1, "state", "agent-state"}}) {
+           {kA1, "state", "agent-get-tasks"}}) {
     cases.push_back({mesos, node, std::string("mesos/") + probe,
                      fixture(std::string("mesos/") + file + ".json")});
   }

@@ -167,5 +167,30 @@ TEST_F(MesosPrograms, AreLookedForInTheDirectoryGivenAndOnPath) {
   EXPECT_THAT(missing.error().message, HasSubstr(bin_));
 }
 
+TEST_F(MesosPrograms, AndThoseOfEveryOtherRecipeComeFromTheBinDir) {
+  const std::pair<const char*, const char*> programs[] = {{"etcd-3", "etcd"},
+                                                          {"etcd-3-no-prevote", "etcd"},
+                                                          {"patroni-3", "patroni"},
+                                                          {"patroni-3", "postgres"},
+                                                          {"pacemaker-3", "corosync"},
+                                                          {"redis-sentinel-3", "redis-server"},
+                                                          {"slurm-one-zone", "slurmd"},
+                                                          {"redis-sentinel-3", "valkey-server"},
+                                                          {"swarm-one-zone", "dockerd"},
+                                                          {"zookeeper-3", "zookeeper.jar"}};
+  for (const auto& [name, program] : programs) {
+    const Cluster shipped = cluster(name);
+    const Recipe its = load_recipe(shipped.testbed->recipe).value();
+    const Status refused = check_bin_dir(its, context(shipped));
+    ASSERT_FALSE(refused) << name;
+    EXPECT_THAT(refused.error().message, HasSubstr("has none of the recipe's programs"));
+    stand_in(program);
+    EXPECT_TRUE(check_bin_dir(its, context(shipped))) << name;
+    EXPECT_THAT(plan_launches(its, context(shipped)).value().back().request.argv,
+                Contains(HasSubstr(bin_ + "/" + program)));
+    fs::remove(bin_ + "/" + program);
+  }
+}
+
 }  // namespace
 }  // namespace zq::testbed

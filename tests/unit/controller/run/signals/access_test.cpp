@@ -206,5 +206,28 @@ endpoint = "http://{ip}:2379"
     EXPECT_FALSE(probe.http().headers().contains("Authorization"));
 }
 
+TEST_F(AccessTest, AClientCertificateIsReadAndAWrongKeyIsNotQuoted) {
+  const std::string both = "-----BEGIN CERTIFICATE-----\nA\n-----BEGIN EC PRIVATE KEY-----\nB\n";
+  system_.access.cert = system_.access.key = file(both);
+  zonequake::HttpProbe request;
+  resolve_access(system_).value().attach(request);
+  EXPECT_EQ(request.cert_pem(), both);
+  EXPECT_EQ(request.key_pem(), both);
+  (void)file(std::string("-----BEGIN CERTIFICATE-----\n") + kSecret);
+  EXPECT_THAT(authorization(), AllOf(HasSubstr("key of system 'mesos'"), Not(HasSubstr(kSecret))));
+}
+
+TEST_F(AccessTest, HeadersGetTheirSecretsAndMessagesDoNot) {
+  SignalSpec signal;
+  signal.headers = {{"X-Key", file(kSecret)}, {"Host", "shop.example"}};
+  const Access access = resolve_access(signal).value();
+  zonequake::HttpProbe request;
+  request.mutable_headers()->insert(signal.headers.begin(), signal.headers.end());
+  access.attach(request);
+  EXPECT_EQ(request.headers().at("X-Key"), kSecret);
+  EXPECT_EQ(request.headers().at("Host"), "shop.example");
+  EXPECT_EQ(access.take_secrets_out_of(std::string("bad key ") + kSecret), "bad key [redacted]");
+}
+
 }  // namespace
 }  // namespace zq

@@ -1,6 +1,7 @@
 // Values of users' own signals, from the answers to their probes.
 #include "controller/systems/common/own_signal.h"
 
+#include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
 #include "tests/unit/controller/systems/support.h"
@@ -74,7 +75,7 @@ TEST_F(OwnSignalTest, IsAskedFromBothSidesAndEachAnswerIsTimed) {
 
 TEST_F(OwnSignalTest, HttpIsGoodByItsStatus) {
   OwnSignal signal(cluster_, http_signal());
-  Answer good = answer(kAsksInB, "", "", 302);
+  Answer good = answer(kAsksInB, "", "", 204);
   good.observation.set_took_ns(12'346'000);
   const auto samples = signal.interpret(good);
   EXPECT_EQ(value_of(samples, "shop.ok", {{"node", "b1"}, {"zone", "b"}}), 1);
@@ -82,6 +83,8 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsStatus) {
   EXPECT_THAT(signal.troubles(), IsEmpty());
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "", 503)).first, 0);
   EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "shop from b1: status 503")));
+  EXPECT_EQ(values(signal, answer(kAsksInB, "", "", 302)).first, 0) << "it led nowhere";
+  EXPECT_EQ(values(signal, silence(kAsksInB, "", zonequake::Observation::CLIENT_ERROR)).first, 0);
   SignalSpec one = http_signal();
   one.status = 404;
   OwnSignal strict(cluster_, one);
@@ -221,6 +224,65 @@ TEST_F(OwnSignalTest, ACommandIsGoodByItsExitCodeAndItsNumber) {
   EXPECT_EQ(values(bounded, answer(kController, "", "42", 0)), (Values{1, 42}));
   EXPECT_EQ(values(bounded, answer(kController, "", "39", 0)), (Values{0, 39}));
   EXPECT_EQ(values(bounded, answer(kController, "", "all well", 0)), (Values{kNone, kNone}));
+}
+
+TEST_F(OwnSignalTest, SendsItsRequestAsAClientOnEachNode) {
+  SignalSpec spec = http_signal();
+  spec.http = "http://{ip}:8080/{name}";
+  spec.method = "PUT";
+  spec.body = "{name}";
+  spec.headers = {{"Host", "shop.example"}};
+  const zonequake::Probe probe = OwnSignal(cluster_, spec).probes().at(1).probe;
+  EXPECT_TRUE(probe.as_client() && probe.http().follow_redirects());
+  EXPECT_EQ(probe.http().url(),
+            "http://" + cluster_.nodes[kAsksInB].host(true)->to_string() + ":8080/b1");
+  EXPECT_EQ(probe.http().method(), "PUT");
+  EXPECT_EQ(probe.http().body(), "{name}");
+  EXPECT_EQ(probe.http().headers().at("Host"), "shop.example");
+  spec.status = 302;
+  EXPECT_FALSE(OwnSignal(cluster_, spec).probes().at(0).probe.http().follow_redirects());
+}
+
+TEST_F(OwnSignalTest, AnAnswerWithWarningsIsUnknown) {
+  OwnSignal signal(cluster_, query_signal());
+  const std::string data = R"({"resultType":"scalar","result":[1,"0"]})";
+  EXPECT_EQ(value_of_query(signal, data + R"(,"warnings":[])"), (Values{1, 0}));
+  EXPECT_EQ(value_of_query(signal, data + R"(,"warnings":["remote_read: timeout"])"),
+            (Values{kNone, kNone}));
+  EXPECT_THAT(signal.troubles(),
+              ElementsAre(Pair(_, "errors: the answer is partial: remote_read: timeout")));
+}
+
+TEST_F(OwnSignalTest, AnAnswerIsUnknownWhileAScrapeTargetIsMissing) {
+  SignalSpec spec = query_signal();
+  spec.targets = "up{job='shop'}";
+  OwnSignal signal(cluster_, spec);
+  const std::string id = signal.probes().at(1).probe.id();
+  const auto ok = [&] {
+    return value_of_query(signal, R"({"resultType":"scalar","result":[1,"0"]})").first;
+  };
+  const auto ok_with = [&](std::optional<int> up, const std::vector<std::string>& down) {
+    std::vector<std::string> series;
+    if (up) series.push_back(fmt::format(R"({{"metric":{{"job":"shop"}},"value":[1,"{}"]}})", *up));
+    for (const std::string& one : down) {
+      series.push_back(
+          fmt::format(R"({{"metric":{{"job":"shop","instance":"{}"}},"value":[1,"0"]}})", one));
+    }
+    signal.interpret(answer(
+        kController, id,
+        fmt::format(R"({{"status":"success","data":{{"resultType":"vector","result":[{}]}}}})",
+                    fmt::join(series, ","))));
+    return ok();
+  };
+  EXPECT_EQ(ok(), kNone) << "the targets are not known yet";
+  EXPECT_EQ(ok_with(kNone, {}), kNone) << "the selector may be mistyped";
+  EXPECT_EQ(ok_with(2, {"retired"}), 1) << "it was down from the start";
+  EXPECT_EQ(ok_with(2, {"retired", "a1"}), kNone) << "although another has replaced it";
+  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, testing::HasSubstr("target a1 is down"))));
+  EXPECT_EQ(ok_with(1, {"retired"}), kNone) << "service discovery has dropped it";
+  EXPECT_EQ(ok_with(2, {"retired"}), 1);
+  signal.interpret(silence(kController, id, kTimedOut));
+  EXPECT_EQ(ok(), kNone);
 }
 
 }  // namespace

@@ -34,7 +34,8 @@ TEST_F(LaunchWorkloadTest, StaysInTheNodesZoneAndAsksTheNearestMasterFirst) {
                            "--interval-ms=1000", "--agent=a2,10.77.0.32", "--master=m2,10.77.0.22",
                            "--master=m1,10.77.0.21", HasSubstr("--master=m3,")));
   ASSERT_EQ(launch.requests_size(), 4) << "the agent's state, and three masters";
-  EXPECT_EQ(launch.requests(0).url(), "http://10.77.0.32:5051/state");
+  EXPECT_EQ(launch.requests(0).url(), "http://10.77.0.32:5051/api/v1");
+  EXPECT_EQ(launch.requests(0).body(), R"({"type":"GET_TASKS"})");
   EXPECT_EQ(launch.requests(1).url(), "http://10.77.0.22:5050");
   EXPECT_EQ(launch.requests(2).url(), "http://10.77.0.21:5050");
 

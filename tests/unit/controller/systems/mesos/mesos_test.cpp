@@ -46,7 +46,10 @@ TEST_F(MesosTest, AsksMastersAndAgentsAtTheirOwnEndpoints) {
   EXPECT_EQ(events->probe.stream().framing(), zonequake::StreamProbe::RECORD_IO);
   const NodeProbe* const state = find_probe(probes, kA3, "mesos/state");
   ASSERT_NE(state, nullptr);
-  EXPECT_EQ(state->probe.http().url(), "http://10.77.0.33:5051/state");
+  EXPECT_EQ(state->probe.http().url(), "http://10.77.0.33:5051/api/v1");
+  for (const NodeProbe& probe : probes) {
+    EXPECT_FALSE(probe.probe.http().url().ends_with("/state")) << "it blocks an agent";
+  }
   EXPECT_EQ(find_probe(probes, kA3, "mesos/leader"), nullptr);
   EXPECT_EQ(find_probe(probes, kM1, "mesos/state"), nullptr);
   const NodeProbe* const accepts = find_probe(probes, kM1, "mesos/accepts");
@@ -71,7 +74,7 @@ TEST_F(MesosTest, OptionsChangeWhatIsAsked) {
   ASSERT_NE(tasks, nullptr);
   EXPECT_EQ(tasks->probe.http().url(), "https://10.77.0.21/mesos/state");
   EXPECT_EQ(find_probe(probes, kA1, "mesos/state")->probe.http().url(),
-            "https://10.77.0.31:5051/state");
+            "https://10.77.0.31:5051/api/v1");
 }
 
 TEST_F(MesosTest, BadOptionsAreNamed) {
@@ -216,11 +219,28 @@ TEST_F(MesosTest, UnreachableTasksAreCountedWhateverTheirFramework) {
 }
 
 TEST_F(MesosTest, AgentsTellWhatReallyRuns) {
-  auto samples = ask(kA1, "state", fixture("mesos/agent-state.json"));
+  auto samples = ask(kA1, "state", fixture("mesos/agent-get-tasks.json"));
   EXPECT_EQ(value_of(samples, "app.instances", {{"app", "pa-31"}, {"source", "node"}}), 1);
   EXPECT_EQ(value_of(samples, "app.instances", {{"app", "pa-32"}, {"source", "node"}}), 0);
   samples = adapter_->interpret(silence(kA1, "mesos/state", kRefused));
   EXPECT_TRUE(all_unknown(samples)) << "tasks outlive their agent";
+}
+
+TEST_F(MesosTest, AStartingMasterNeitherLeadsNorServes) {
+  EXPECT_TRUE(all_unknown(ask(kM1, "leader", "", 404))) << "the endpoint may be wrong";
+  ask(kM1, "leader", master_at("10.77.0.21", 1));
+  const auto samples = ask(kM1, "leader", "", 404);
+  EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 0);
+  EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
+  EXPECT_EQ(value_of(ask(kM1, "accepts", "", 404), "master.accepts", {{"node", "m1"}}), 0);
+}
+
+TEST_F(MesosTest, AnAgentIsKnownByTheIdThatItReports) {
+  const std::string list = R"({"slaves":[{"id":"8c072a58-d167-4e91-9d6a-26b47af3da9f-S1",
+      "hostname":"unlisted.example","active":true}]})";
+  EXPECT_EQ(value_of(ask(kM1, "agents", list), "member.state", {{"node", "a1"}}), 0);
+  ask(kA1, "agent-id", fixture("mesos/agent-get-agent.json"));
+  EXPECT_EQ(value_of(ask(kM1, "agents", list), "member.state", {{"node", "a1"}}), 1);
 }
 
 TEST_F(MesosTest, AcceptsOnlyWhatWasCommitted) {

@@ -70,12 +70,11 @@ std::string state_body(const json& line, const std::map<std::string, std::string
       .dump();
 }
 
-std::string agent_body(const json& line, const std::map<std::string, std::string>& ids) {
-  return json{
-      {"id", line.at("id")},
-      {"frameworks",
-       {{{"id", "recorded"}, {"executors", {{{"tasks", tasks_of(line.at("tasks"), ids)}}}}}}}}
-      .dump();
+std::string agent_body(const json& line) {
+  json tasks = json::array();
+  for (const auto& [name, state] : line.at("tasks").items())
+    tasks.push_back({{"task_id", {{"value", name}}}, {"name", name}, {"state", state}});
+  return json{{"get_tasks", {{"launched_tasks", tasks}}}}.dump();
 }
 
 std::string master_body(const json& line) {
@@ -151,7 +150,9 @@ void Playback::play(const PolledLine& polled) {
   };
   if (node >= kA1) {
     ASSERT_EQ(line.at("code"), 200);
-    answered("state", agent_body(line, agent_ids_));
+    answered("state", agent_body(line));
+    answered("agent-id",
+             json{{"get_agent", {{"agent_info", {{"id", {{"value", line.at("id")}}}}}}}}.dump());
     return;
   }
   if (!line.contains("state_code")) {  // nobody listened, or the connection broke

@@ -89,6 +89,8 @@ TEST_F(RedisSentinelTest, BoundsAreMadeOfTheSentinelsTimers) {
   ask(0, "tcp", "1000\n");
   EXPECT_TRUE(adapter_->ready());
   EXPECT_EQ(adapter_->version(), "7.0.15");
+  ask(0, "info", "redis_version:7.2.4\r\nserver_name:valkey\r\nvalkey_version:9.1.0\r\n");
+  EXPECT_EQ(adapter_->version(), "Valkey 9.1.0");
   const auto timers = adapter_->timers();
   EXPECT_EQ(timers.at("down_after").seconds, 1);
   EXPECT_EQ(timers.at("failover_timeout").seconds, 3);

@@ -1,0 +1,170 @@
+#include "agent/probe/client_attempt.h"
+
+#include <fmt/format.h>
+#include <strings.h>
+#include <sys/eventfd.h>
+
+#include <atomic>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include "agent/os/names.h"
+#include "agent/os/unique_fd.h"
+
+namespace zq {
+namespace {
+
+using zonequake::Observation;
+
+constexpr int kMostRedirects = 10;
+// A look-up cannot be cancelled, so their threads pile up while the name servers are unreachable.
+constexpr int kMostLookUps = 512;
+std::atomic<int> running_look_ups{0};
+
+// Shared with the thread that resolves the name, which may outlive the attempt.
+struct PendingName {
+  UniqueFd wake{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  FoundName found = {};  // valid once `done` is set
+  std::atomic<bool> done{false};
+
+  PendingName() { ++running_look_ups; }
+  ~PendingName() { --running_look_ups; }
+  PendingName(const PendingName&) = delete;
+  PendingName& operator=(const PendingName&) = delete;
+};
+
+ProbeResult client_error(std::string why) {
+  return {.outcome = Observation::CLIENT_ERROR, .error = std::move(why)};
+}
+
+bool is_same_origin(const zonequake::HttpProbe& a, const zonequake::HttpProbe& b) {
+  const auto origin = [](const zonequake::HttpProbe& request) {
+    const RequestTarget target = target_of(request);
+    return fmt::format("{} {} {}", target.server.substr(0, target.server.find(':')), target.host,
+                       host_of_url(target.server).port);
+  };
+  return ::strcasecmp(origin(a).c_str(), origin(b).c_str()) == 0;
+}
+
+// Returns the request that follows a redirect (RFC 9110, section 15.4).
+zonequake::HttpProbe redirected(const zonequake::HttpProbe& request, const ProbeResult& answer) {
+  zonequake::HttpProbe next = request;
+  next.set_url(answer.redirect);
+  const bool becomes_get = answer.status == 303 ? request.method() != "HEAD"
+                                                : answer.status < 303 && request.method() == "POST";
+  if (becomes_get) {
+    next.clear_method();
+    next.clear_body();
+  }
+  if (is_same_origin(request, next)) return next;
+  // Any header may hold a credential.
+  next.clear_headers();
+  for (const auto& [name, value] : request.headers()) {
+    if (::strcasecmp(name.c_str(), "content-type") == 0) (*next.mutable_headers())[name] = value;
+  }
+  next.clear_cert_pem();
+  next.clear_key_pem();
+  return next;
+}
+
+class ClientAttempt : public Attempt {
+ public:
+  ClientAttempt(zonequake::Probe probe, HttpClient& http, Nanos timeout)
+      : probe_(std::move(probe)), http_(http), deadline_(mono_now() + timeout) {
+    resolve();
+  }
+
+  void collect(std::vector<DescriptorWait>& waits) const override {
+    if (pending_) return waits.push_back({.fd = pending_->wake.get()});
+    request_->collect(waits);
+  }
+  [[nodiscard]] MonoTime wake_at() const override {
+    return pending_ ? MonoTime::max() : request_->wake_at();
+  }
+
+  std::optional<ProbeResult> advance() override {
+    while (true) {
+      if (pending_) {
+        if (!pending_->done) return std::nullopt;
+        const FoundName found = std::exchange(pending_, nullptr)->found;
+        if (found.addresses.empty())
+          return client_error(fmt::format("cannot resolve {}: {}", found.name, found.error));
+        send(found.addresses);
+      }
+      std::optional<ProbeResult> result = request_->advance();
+      if (!result) return std::nullopt;
+      if (result->clients_fail_too) return client_error(std::move(result->error));
+      if (!follows(*result)) return result;
+      if (++redirects_ > kMostRedirects)
+        return client_error(fmt::format("more than {} redirects", kMostRedirects));
+      *probe_.mutable_http() = redirected(probe_.http(), *result);
+      resolve();
+    }
+  }
+
+  ProbeResult time_out() override {
+    if (!pending_) return request_->time_out();
+    return {.outcome = Observation::TIMED_OUT,
+            .error = fmt::format("cannot resolve {}: no answer in time", host())};
+  }
+
+ private:
+  [[nodiscard]] std::string host() const {
+    return probe_.has_tcp() ? probe_.tcp().host() : target_of(probe_.http()).host;
+  }
+
+  // The node allows only some paths of a unix socket, which a redirect would get around.
+  [[nodiscard]] bool follows(const ProbeResult& result) const {
+    return !result.redirect.empty() && probe_.http().follow_redirects() &&
+           probe_.http().unix_socket().empty();
+  }
+
+  void resolve() {
+    const std::string name = host();
+    if (const auto known = PinnedNames().addresses_of(name); !known.empty()) return send(known);
+    auto pending = std::make_shared<PendingName>();
+    if (!pending->wake || running_look_ups > kMostLookUps) {
+      request_ = start_known(failed_result("cannot start a name look-up: too many are under way"));
+      return;
+    }
+    try {
+      std::thread([pending, name] {
+        pending->found = look_up_name(name);
+        pending->done = true;
+        (void)::eventfd_write(pending->wake.get(), 1);
+      }).detach();
+      pending_ = std::move(pending);
+    } catch (const std::system_error& error) {
+      request_ = start_known(failed_result(error.what()));
+    }
+  }
+
+  void send(const std::vector<IpAddress>& addresses) {
+    PinnedNames names;
+    names.pin(host(), addresses);
+    if (probe_.has_http()) {
+      request_ = http_.start(probe_.http(), names, deadline_ - mono_now());
+    } else if (std::string why = http_.forbids(addresses); !why.empty()) {
+      request_ = start_known(failed_result(std::move(why)));
+    } else {
+      request_ = start_tcp(probe_.tcp(), names);
+    }
+  }
+
+  zonequake::Probe probe_;  // changes with each redirect
+  HttpClient& http_;
+  const MonoTime deadline_;
+  int redirects_ = 0;
+  std::shared_ptr<PendingName> pending_;  // while it is set, `request_` is over or not begun
+  std::unique_ptr<Attempt> request_;
+};
+
+}  // namespace
+
+std::unique_ptr<Attempt> start_as_client(const zonequake::Probe& probe, HttpClient& http) {
+  return std::make_unique<ClientAttempt>(probe, http,
+                                         std::chrono::milliseconds(probe.timeout_ms()));
+}
+
+}  // namespace zq

@@ -1,0 +1,16 @@
+// HTTP and TCP probes that see what a client on the node sees; see Probe.as_client in agent.proto.
+#pragma once
+
+#include <memory>
+
+#include "agent.pb.h"
+#include "agent/probe/attempt.h"
+#include "agent/probe/http.h"
+
+namespace zq {
+
+// Starts one attempt of an HTTP or TCP probe. The connect rule of `http`, which must outlive the
+// attempt, applies to every address that a name or a redirect leads to.
+std::unique_ptr<Attempt> start_as_client(const zonequake::Probe& probe, HttpClient& http);
+
+}  // namespace zq

@@ -1,0 +1,96 @@
+#include "controller/run/signals/slow_probes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <set>
+
+#include "agent/api/probe_times.h"
+#include "agent/base/list.h"
+
+namespace zq {
+namespace {
+
+// A probe that stays slow reports again within this time, and the system's own view within seconds.
+constexpr Nanos kSlowCountsFor = std::chrono::seconds(10);
+
+// Returns the names of the nodes that lose nothing but contact with the zones that are cut off.
+std::set<std::string> spared_nodes(const Cluster& cluster, const Plan& plan) {
+  const auto is_cut = [&](NodeId node) {
+    return contains(plan.blast.zones_cut, cluster.nodes[node].zone);
+  };
+  std::vector<bool> is_all_cut;
+  for (const auto& group : plan.groups) is_all_cut.push_back(std::ranges::all_of(group, is_cut));
+  std::set<GroupId> impaired;
+  for (const NodeProgramme& programme : plan.programmes) {
+    for (const ProgrammeEntry& entry : programme.entries) {
+      if (is_cut(programme.node) || (entry.peer < is_all_cut.size() && is_all_cut[entry.peer]))
+        continue;
+      impaired.insert({programme.group, entry.peer});
+    }
+  }
+  std::set<std::string> spared;
+  for (const NodeProgramme& programme : plan.programmes) {
+    if (!is_cut(programme.node) && !impaired.contains(programme.group))
+      spared.insert(cluster.nodes[programme.node].name);
+  }
+  return spared;
+}
+
+}  // namespace
+
+std::optional<Labels> latency_labels(const Cluster& cluster, const NodeProbe& probe) {
+  if (!probe.probe.backs_off() || probe.probe.has_stream()) return std::nullopt;
+  const Node& node = cluster.nodes[probe.node];
+  const std::string& id = probe.probe.id();
+  const std::size_t slash = id.find('/');
+  return Labels{{"node", node.name},
+                {"zone", node.zone},
+                {"system", id.substr(0, slash)},
+                {"probe", id.substr(slash + 1)}};
+}
+
+double latency_ms(Nanos took) {
+  const double exact = to_seconds(took) * 1000;
+  for (const double step : {25.0, 100.0, 250.0, 500.0}) {
+    if (exact <= step) return step;
+  }
+  return took < kSlowProbe ? 999 : std::ceil(exact / 500) * 500;
+}
+
+void SlowProbes::add(const Sample& sample) {
+  const bool is_slow =
+      sample.signal == kProbeLatency && sample.value >= to_seconds(kSlowProbe) * 1000;
+  if (!is_slow && (sample.signal != "member.unreachable" || !sample.value)) return;
+  const Member member{sample.labels.at("system"), sample.labels.at("node")};
+  if (is_slow) {
+    last_slow_[member] = sample;
+    return;
+  }
+  const bool marked = sample.value == 1;
+  const bool was_marked = std::exchange(is_marked_[sample.labels], marked);
+  const auto slow = last_slow_.find(member);
+  if (!marked || was_marked || slow == last_slow_.end()) return;
+  if (sample.at - slow->second.at <= kSlowCountsFor) failures_.push_back({slow->second, sample});
+}
+
+Findings SlowProbes::findings(const Cluster& cluster, const Plan& plan, MonoTime since) const {
+  Findings found;
+  std::set<std::string> spared = spared_nodes(cluster, plan), reported;
+  for (const auto& [slow, marked] : failures_) {
+    const std::string& node = marked.labels.at("node");
+    if (marked.at < since || !spared.contains(node) ||
+        !spared.contains(marked.labels.at("seen_by")) || !reported.insert(node).second) {
+      continue;
+    }
+    found.add({FindingCode::kSlowProbes,
+               fmt::format("{} marked {} unreachable, which no fault affected, while zonequake's "
+                           "probe '{}' took up to {:g} ms there; the probes may be the cause",
+                           marked.labels.at("system"), node, slow.labels.at("probe"), *slow.value),
+               node});
+  }
+  return found;
+}
+
+}  // namespace zq

@@ -1,0 +1,42 @@
+// Records how long the systems' probes take, and finds nodes that failed while they were slow.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "controller/plan/plan.h"
+#include "controller/systems/adapter.h"
+#include "controller/verify/findings.h"
+
+namespace zq {
+
+// Returns the labels of the probe's series kProbeLatency. Only probes that poll a system have one.
+[[nodiscard]] std::optional<Labels> latency_labels(const Cluster& cluster, const NodeProbe& probe);
+// Rounds up to a few steps, so that a series, which is stored as changes, stays small. Only a slow
+// attempt (kSlowProbe) is rounded to 1000 or more.
+[[nodiscard]] double latency_ms(Nanos took);
+
+class SlowProbes {
+ public:
+  // Takes every sample of the run, in the order of arrival.
+  void add(const Sample& sample);
+
+  // Returns a finding for each node that the plan's faults spare, and that a spared node marked
+  // unreachable after `since`, within seconds of a slow probe of the same system there.
+  [[nodiscard]] Findings findings(const Cluster& cluster, const Plan& plan, MonoTime since) const;
+
+ private:
+  using Member = std::pair<std::string, std::string>;  // system, node
+  struct Failure {
+    Sample slow, marked;
+  };
+
+  std::map<Member, Sample> last_slow_;
+  std::map<Labels, bool> is_marked_;  // the last known value of each series member.unreachable
+  std::vector<Failure> failures_;
+};
+
+}  // namespace zq

@@ -1,0 +1,39 @@
+// Reads answers of Prometheus' /api/v1/query, and detects those that may lack what a fault hid.
+#pragma once
+
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "agent.pb.h"
+#include "agent/base/error.h"
+
+namespace zq {
+
+// Returns the member "data" of a complete, successful answer. kUnavailable otherwise, also for an
+// answer with warnings; the message may hold any bytes that the server sent.
+Result<nlohmann::json> read_query_data(const zonequake::Observation& seen);
+
+// Tracks whether one Prometheus server still scrapes the targets that it scraped when the run began.
+class ScrapeTargets {
+ public:
+  // Returns the query whose answers take() needs: the targets that are down, and how many are up in
+  // each job. `selector` selects `up` series.
+  [[nodiscard]] static std::string query(const std::string& selector);
+
+  // Takes what read_query_data() returned for query(selector).
+  void take(const nlohmann::json& data, const std::string& selector);
+  // Notes that query() failed.
+  void lose(const std::string& why) { gap_ = "cannot query the scrape targets: " + why; }
+  // Returns why the server may lack data at the moment; empty if it has all.
+  [[nodiscard]] const std::string& gap() const { return gap_; }
+
+ private:
+  std::string gap_ = "the scrape targets are not known yet";
+  std::optional<std::set<std::string>> always_down_;  // label sets; nothing before the first answer
+  std::map<std::string, double> up_at_first_;         // by job
+};
+
+}  // namespace zq
