@@ -195,12 +195,6 @@ class Bounded {
              search_.success == nullptr ? possible->evidence
                                         : fmt::format("{}, after the bound of {}; but {}",
                                                       success_text(), bound_, possible->evidence));
-    } else if (is_once_ && timeline_.truth_before() == Truth::kTrue &&
-               first_violation(window_.from, deadline_) == nullptr) {
-      decide(
-          verdict_, VerdictCode::kAlreadyTrue,
-          fmt::format("'{}' was already true before '{}', and never false within the bound of {}",
-                      expectation_.condition.text(), window_.name, bound_));
     } else if (window_.until < deadline_) {
       decide(verdict_, VerdictCode::kPhaseTooShort,
              fmt::format("'{}' ended at {}, before the bound of {}", window_.name,
@@ -212,6 +206,13 @@ class Bounded {
   }
 
   void refute() {
+    if (is_once_ && timeline_.truth_before() == Truth::kTrue &&
+        first_violation(window_.from, deadline_) == nullptr) {
+      return decide(
+          verdict_, VerdictCode::kAlreadyTrue,
+          fmt::format("'{}' was already true before '{}', and never false within the bound of {}",
+                      expectation_.condition.text(), window_.name, bound_));
+    }
     const TruthSpan* const success = search_.success;
     const TruthSpan* const held = is_once_ ? nullptr : last_hold_within_bound();
     if (held != nullptr) return refute_relapse(*held);

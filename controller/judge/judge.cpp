@@ -47,7 +47,7 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
      "The phase ended before the bound, or before the condition was observed for long enough.",
      "Make the phase longer than `within` plus `for` and some probe periods, or extend the "
      "expectation to a later phase with `through`."},
-    {"already-true", VerdictKind::kInconclusive,
+    {"already-true", VerdictKind::kRefuted,
      "The condition of a `once` was true before its phase, so the fault cannot have caused it.",
      "Check the condition and its selectors. Use `always` or `eventually` for a state that lasts."},
     {"clock-uncertainty", VerdictKind::kInconclusive,

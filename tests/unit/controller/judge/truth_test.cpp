@@ -166,15 +166,13 @@ class Oracle {
   [[nodiscard]] bool holds(int t) const { return holds_[static_cast<std::size_t>(t)]; }
 
   [[nodiscard]] VerdictKind once_verdict(int deadline, int hold) const {
-    bool was_false = false;
     for (int t = kPhaseStart; t <= deadline; ++t) {
-      was_false = was_false || !holds(t - 1) || !holds(t);
       if (holds(t - 1) || !holds(t)) continue;
       int until = t;
       while (until < c_.end && holds(until)) ++until;
       if (until - t >= hold) return VerdictKind::kConfirmed;
     }
-    return was_false ? VerdictKind::kRefuted : VerdictKind::kInconclusive;  // true all along
+    return VerdictKind::kRefuted;
   }
 
   const Case& c_;
