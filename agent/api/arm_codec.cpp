@@ -111,6 +111,9 @@ zonequake::ArmRequest to_wire(const ArmOrder& order) {
     request.mutable_run()->set_epoch(order.epoch);
   }
   request.set_groups(order.groups);
+  request.set_first_external_group(order.external.first);
+  request.set_outside_group(order.external.outside);
+  request.set_forwarded_group(order.external.forwarded);
   for (const BookAddress& entry : order.book) *request.add_book() = to_wire(entry);
   if (!order.book.empty()) request.set_book_hash(hash_book(order.book));
   for (const GateExemption& exemption : order.exempt) {
@@ -156,6 +159,15 @@ Result<ArmOrder> read_arm(const zonequake::ArmRequest& request) {
   }
   order.groups = request.groups();
   order.group = request.group();
+  order.external = {.first = request.first_external_group(),
+                    .outside = request.outside_group(),
+                    .forwarded = request.forwarded_group()};
+  for (const std::uint32_t group :
+       {order.external.first, order.external.outside, order.external.forwarded}) {
+    if (group == 0 || (group < order.groups && order.external.contains(group))) continue;
+    return fail(ErrorCode::kInput, "external group {} is outside {}..{}", group,
+                order.external.first, order.groups - 1);
+  }
   order.flow_seed = request.flow_seed();
   ZQ_TRY(order.book, read_book(request.book(), request.groups()));
   ZQ_TRY(order.exempt, read_exemptions(request));

@@ -17,6 +17,7 @@ struct ArmOrder {
   std::uint64_t epoch = 0;
   // The same on every node.
   std::uint32_t groups = 0;
+  ExternalGroups external = {};
   std::vector<BookAddress> book;
   std::vector<GateExemption> exempt;
   double probe_rate = 0;         // path probes per second and target

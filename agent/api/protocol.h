@@ -9,7 +9,7 @@
 namespace zq {
 
 // The version that both sides must speak.
-inline constexpr std::uint32_t kProtocol = 7;
+inline constexpr std::uint32_t kProtocol = 8;
 
 // Bounds of how long a lease lasts, and of how long a node waits for a silent controller. A shorter one would
 // end faults whenever a machine is busy.

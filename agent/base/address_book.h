@@ -20,6 +20,19 @@ struct BookAddress {
   bool operator==(const BookAddress&) const = default;
 };
 
+// Groups that have no nodes. Their numbers follow those of the nodes' groups, so that 0 can mean "none".
+struct ExternalGroups {
+  std::uint32_t first = 0;
+  // All unicast addresses that the address map lacks.
+  std::uint32_t outside = 0;
+  // Packets that a node forwards between other nodes, and its multicast and broadcast packets. A gate only drops
+  // these, as for a node without power.
+  std::uint32_t forwarded = 0;
+
+  [[nodiscard]] bool contains(std::uint32_t group) const { return first != 0 && group >= first; }
+  bool operator==(const ExternalGroups&) const = default;
+};
+
 // Matches when all of it does. The address may be that of either end, but the port is that of the end
 // which serves: requests to it and answers from it. A client whose own port is the same by chance is
 // not meant. ICMPv6 neighbour discovery is exempt always. Fragments of a datagram are exempt as the first

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <mutex>
 
+#include "agent/api/address_codec.h"
 #include "agent/api/book_codec.h"
 #include "agent/base/capability.h"
 #include "agent/base/time.h"
@@ -19,6 +20,7 @@
 #include "agent/probe/workload.h"
 #include "agent/processes/units.h"
 #include "agent/session/inventory.h"
+#include "agent/session/neighbours.h"
 #include "agent/session/replies.h"
 
 namespace zq {
@@ -91,7 +93,7 @@ Status add_virtual_machines(const std::vector<Uplink>& uplinks, const std::vecto
 }  // namespace
 
 Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& peers,
-                                               const std::string& load_program) {
+                                               const std::string& load_program, Nanos listen) {
   zonequake::DescribeReply reply;
   utsname name{};
   if (::uname(&name) != 0) return fail_errno(errno, "uname");
@@ -122,6 +124,10 @@ Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& pee
   ZQ_CHECK(add_virtual_machines(uplinks, peers, inventory));
   *reply.mutable_inventory() = to_wire(inventory);
   reply.mutable_inventory()->clear_revision();
+  if (listen > Nanos{0}) {
+    ZQ_TRY(const auto far_ends, listen_for_far_ends(uplinks, listen));
+    for (const IpAddress& address : far_ends) reply.add_talks_to(to_wire(address));
+  }
   reply.set_mono_ns(to_ns(mono_now()));
   return reply;
 }

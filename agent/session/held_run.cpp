@@ -9,6 +9,7 @@
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/netlink/routes.h"
 #include "agent/os/clocks.h"
+#include "agent/session/neighbours.h"
 #include "agent/session/replies.h"
 
 namespace zq {
@@ -44,6 +45,7 @@ Result<std::vector<IpAddress>> list_peers(const ArmOrder& order, const Inventory
   for (const BookAddress& entry : order.book) {
     const IpAddress& address = entry.prefix.address();
     if (!entry.prefix.is_host() || address.is_link_local()) continue;
+    if (order.external.contains(entry.group)) continue;
     // A guest in another group is a node itself.
     if (entry.group != order.group || !guests.contains(address)) peers.insert(address);
   }
@@ -56,9 +58,11 @@ Result<std::vector<IpAddress>> list_peers(const ArmOrder& order, const Inventory
 }
 
 std::shared_ptr<const NodeAddresses> addresses_of(const std::vector<BookAddress>& book,
-                                                  std::uint32_t own_group) {
+                                                  const ArmOrder& order) {
   auto addresses = std::make_shared<NodeAddresses>();
-  for (const BookAddress& entry : book) addresses->set(entry.prefix, entry.group != own_group);
+  for (const auto& [prefix, group, network] : book) {
+    addresses->set(prefix, group != order.group && !order.external.contains(group));
+  }
   return addresses;
 }
 
@@ -103,6 +107,7 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
   const GateConfig config{.transit = {},
                           .own_group = order.group,
                           .groups = order.groups,
+                          .external = order.external,
                           .flow_seed = order.flow_seed,
                           .book = order.book,
                           .exempt = order.exempt,
@@ -118,6 +123,7 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
   for (const PathTarget& target : armed.targets) probed.insert(target.address);
   ZQ_TRY(const auto backstops, resolve_backstops(uplinks, peers, probed));
   ZQ_CHECK(run->add_backstops(backstops));
+  ZQ_TRY(run->routed_groups, find_routed_groups(armed));
   ZQ_TRY(run->prober, PathProber::start(armed, node));
   run->seen_guests_.emplace(uplinks, inventory.doors(), armed.group);
   run->gate_check_.emplace(run->gate, *run->prober, armed, uplinks);
@@ -169,7 +175,7 @@ Status HeldRun::begin_load(const Programme& programme, MonoTime deadline) {
 PowerLoss HeldRun::power_loss(const Programme& programme,
                               const std::vector<ProcessAction>& actions) const {
   if (!loses_power(programme, actions)) return {};
-  return [programme, targets = order.targets, addresses = addresses_of(book_, order.group)](
+  return [programme, targets = order.targets, addresses = addresses_of(book_, order)](
              MonoTime at) -> std::shared_ptr<const NodeAddresses> {
     return is_cut_off(programme, targets, at) ? addresses : nullptr;
   };

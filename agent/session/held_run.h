@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -102,6 +103,7 @@ class HeldRun {
   ArmOrder order;
   zonequake::ArmReply reply;
   std::vector<Uplink> uplinks;
+  std::set<std::uint32_t> routed_groups;  // see find_routed_groups()
   Gate gate;
   std::unique_ptr<PathProber> prober;      // none once the run is being let go
   std::unique_ptr<LeaseKeeper> keeper;     // uses the gate

@@ -269,7 +269,7 @@ Status Permissions::check(const ArmOrder& order) const {
     if (is_exempt(spared, order.exempt)) continue;
     const auto meant = std::ranges::find_if(
         order.book, [&](const BookAddress& entry) { return entry.prefix.overlaps(spared); });
-    if (meant == order.book.end()) continue;
+    if (meant == order.book.end() && order.external.outside == 0) continue;
     return fail(
         ErrorCode::kRefused,
         "this node spares {}, which the run could cut: add [[exempt]] with prefix = \"{}\" to the cluster "

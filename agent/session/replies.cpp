@@ -69,14 +69,17 @@ zonequake::Unattributed to_wire(const UnattributedPackets& traffic) {
   message.set_unreadable_packets(traffic.unreadable_packets);
   message.set_unreadable_protocol(static_cast<std::uint32_t>(traffic.unreadable_protocol));
   message.set_group_packets(traffic.group_packets);
+  message.set_routable_group_packets(traffic.routable_group_packets);
   message.set_hidden_packets(traffic.hidden_packets);
   message.set_hidden_protocol(static_cast<std::uint32_t>(traffic.hidden_protocol));
   message.set_tunnelled_packets(traffic.tunnelled_packets);
   message.set_stranger_packets(traffic.stranger_packets);
-  for (const auto& [address, packets] : traffic.strangers) {
+  for (const auto& [address, packets, sent, received] : traffic.strangers) {
     zonequake::Unattributed::Stranger& stranger = *message.add_strangers();
     stranger.set_address(to_wire(address));
     stranger.set_packets(packets);
+    stranger.mutable_sent()->Add(sent.begin(), sent.end());
+    stranger.mutable_received()->Add(received.begin(), received.end());
   }
   return message;
 }
@@ -99,6 +102,7 @@ Result<zonequake::EvidenceReply> tell_evidence(HeldRun& run) {
   for (const auto& queue : queues) *reply.add_queues() = to_wire(queue);
   ZQ_TRY(const auto unattributed, run.gate.unattributed());
   for (const auto& traffic : unattributed) *reply.add_unattributed() = to_wire(traffic);
+  reply.mutable_routed_groups()->Add(run.routed_groups.begin(), run.routed_groups.end());
   ZQ_TRY(const auto exempted, run.gate.exempted());
   for (std::uint32_t i = 0; i < exempted.size(); ++i) {
     if (exempted[i].packets > 0) *reply.add_exemptions() = to_wire(exempted[i], i);

@@ -122,7 +122,8 @@ class AgentService final : public zonequake::Agent::Service {
       if (!peer) return to_status(peer.error());
       peers.push_back(*peer);
     }
-    const auto describe = [&] { return describe_node(peers, settings_.load_program); };
+    const std::chrono::milliseconds listen(request->listen_ms());
+    const auto describe = [&] { return describe_node(peers, settings_.load_program, listen); };
     if (auto status = look(*context, describe, reply); !status.ok()) return status;
     if (const Status here = session_.network().check(); !here) {
       reply->add_missing(here.error().message);

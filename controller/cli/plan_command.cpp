@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <set>
 
+#include "agent/base/json.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/offline_plan.h"
@@ -15,6 +17,7 @@
 #include "controller/plan/targets.h"
 #include "controller/run/limit_guard.h"
 #include "controller/run/live_reading.h"
+#include "controller/run/undeclared.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/program.h"
 #include "controller/testbed/recipe.h"
@@ -72,6 +75,27 @@ std::string describe_doubts(const OfflinePlan& offline, const Experiment& experi
   return text;
 }
 
+std::string describe_undeclared(const Findings& findings) {
+  std::string text;
+  for (const RunFinding& finding : findings.all()) {
+    const bool is_note = finding.effect() == FindingEffect::kNote;
+    text += fmt::format("\n{}{}\n", is_note ? "" : "the run cannot pass: ", finding.text);
+  }
+  return text;
+}
+
+nlohmann::json undeclared_json(const Cluster& cluster, const std::vector<UndeclaredAddress>& found,
+                               const ProbeTargets& targets) {
+  auto list = nlohmann::json::array();
+  for (const UndeclaredAddress& one : found) {
+    list.push_back({{"address", one.address.to_string()},
+                    {"nodes", nlohmann::json::array(
+                                  {cluster.nodes[one.one].name, cluster.nodes[one.other].name})},
+                    {"prevents_pass", targets.contains(one.address)}});
+  }
+  return list;
+}
+
 // Nodes by the names of the systems that they lead.
 Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::string>& arguments,
                                                          const Cluster& cluster) {
@@ -120,11 +144,11 @@ Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_TRY(given.leaders, parse_leaders(arguments.leaders, cluster));
   std::map<std::string, std::string> derivations;
   std::set<std::string> overridden;
+  LiveReading reading;
   if (arguments.live) {
     ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
     TerminalListener listener(stderr, "");  // the plan is what was asked for, on stdout
-    ZQ_TRY(const LiveReading reading,
-           read_live(experiment, cluster, testbed.get(), listener, interrupt_token()));
+    ZQ_TRY(reading, read_live(experiment, cluster, testbed.get(), listener, interrupt_token()));
     for (const auto& [name, seconds] : reading.variables) {
       if (name == "replicas") continue;  // counted from the cluster file, as without --live
       if (!given.timers.emplace(name, seconds).second) overridden.insert(name);
@@ -137,13 +161,20 @@ Result<int> print_plan(const PlanArguments& arguments) {
     for (const std::string& name : overridden) derivations[name] = "--timer";
   }
   ZQ_TRY(const OfflinePlan offline, plan_offline(experiment, cluster, given));
+  const auto undeclared =
+      find_undeclared(cluster, offline.plan, reading.inventories, reading.far_ends);
   if (arguments.json) {
-    fmt::print("{}\n", plan_to_json(offline.plan, cluster));
+    auto document = parse_json(plan_to_json(offline.plan, cluster));
+    if (arguments.live)
+      document["undeclared"] = undeclared_json(cluster, undeclared, reading.targets);
+    fmt::print("{}\n", document.dump(2));
     return 0;
   }
-  const std::string text = describe_plan(offline.plan, cluster, experiment) +
-                           describe_timers(experiment, given.timers, derivations) +
-                           describe_doubts(offline, experiment, cluster, given);
+  const std::string text =
+      describe_plan(offline.plan, cluster, experiment) +
+      describe_timers(experiment, given.timers, derivations) +
+      describe_doubts(offline, experiment, cluster, given) +
+      describe_undeclared(assess_undeclared(cluster, undeclared, reading.targets));
   fmt::print("{}", fold(text, terminal_width()));
   return 0;
 }
@@ -172,7 +203,7 @@ void add_plan_command(CLI::App& app, int& exit_code) {
   plan->add_flag(
       "--live", arguments->live,
       "Ask the cluster's agents, as a run does before it plans, for the systems' timers and "
-      "leaders; --timer and --leader override what they say");
+      "leaders, and list undeclared addresses that talk to both sides of a fault; --timer and --leader override what they say");
   plan->add_flag("--json", arguments->json, "The plan as JSON on stdout");
   on_call(plan, arguments, exit_code, print_plan);
 }

@@ -96,8 +96,9 @@ FleetSession::~FleetSession() {
 
 bool FleetSession::has_agent(std::size_t node) const { return connections_[node].stub != nullptr; }
 
-std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout) {
+std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::milliseconds listen) {
   zonequake::DescribeRequest request;
+  request.set_listen_ms(static_cast<std::uint32_t>(listen.count()));
   request.set_protocol(kProtocol);
   for (const Node& node : cluster_.nodes) {
     for (const bool v4 : {true, false}) {

@@ -74,8 +74,9 @@ class FleetSession {
   // Nodes without an agent are asked nothing; their health and clock stay empty.
   [[nodiscard]] bool has_agent(std::size_t node) const;
 
-  // Asks every agent what it is.
-  std::vector<NodeDiagnosis> describe(Nanos timeout);
+  // Asks every agent what it is. For `listen`, which is part of `timeout`, each notes the addresses that its
+  // node talks to.
+  std::vector<NodeDiagnosis> describe(Nanos timeout, std::chrono::milliseconds listen = {});
 
   // What names stand for on the nodes that use them, by node. Within `timeout`, and a moment for the
   // answers.

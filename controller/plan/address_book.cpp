@@ -212,7 +212,8 @@ std::vector<std::string> describe_differences(const Cluster& cluster, const Attr
 
 Result<std::vector<BookAddress>> make_address_book(const Cluster& cluster,
                                                    const std::vector<std::uint32_t>& group_of,
-                                                   const Attribution& told) {
+                                                   const Attribution& told,
+                                                   const std::vector<BookAddress>& external) {
   const std::vector<Owned> claims = list_claims(cluster);
   const std::vector<Owned> held = list_held(cluster, told);
   // In this order a prefix comes after all that contain it, which are then on the stack.
@@ -247,6 +248,13 @@ Result<std::vector<BookAddress>> make_address_book(const Cluster& cluster,
     book.push_back({network.prefix, group_of[network.node], 0});
   }
   std::ranges::sort(book, {}, &BookAddress::prefix);
+  const auto of_nodes = std::ssize(book);
+  for (const BookAddress& entry : external) {
+    const bool is_taken = std::ranges::binary_search(book.begin(), book.begin() + of_nodes,
+                                                     entry.prefix, {}, &BookAddress::prefix);
+    if (!is_taken) book.push_back(entry);
+  }
+  if (!external.empty()) std::ranges::sort(book, {}, &BookAddress::prefix);
   return book;
 }
 

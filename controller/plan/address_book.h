@@ -28,9 +28,11 @@ Status check_claims(const Cluster& cluster, const Attribution& told);
                                                             const Attribution& told);
 
 // Ordered, without duplicates; `group_of` by NodeId. Follows the agents where the file says
-// something else. kInput: addresses of two nodes overlap in the file.
+// something else. `external` has the entries of external groups; a node's entry for the same prefix replaces one.
+// kInput: addresses of two nodes overlap in the file.
 Result<std::vector<BookAddress>> make_address_book(const Cluster& cluster,
                                                    const std::vector<std::uint32_t>& group_of,
-                                                   const Attribution& told);
+                                                   const Attribution& told,
+                                                   const std::vector<BookAddress>& external = {});
 
 }  // namespace zq

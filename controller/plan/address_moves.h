@@ -19,6 +19,11 @@ class AddressMoves {
   // (zone b)". Nothing about link-local addresses, which come and go with every device.
   std::vector<std::string> update(const Attribution& told);
 
+  // Whether a node has had the address at any time since construction.
+  [[nodiscard]] bool was_on_node(const IpAddress& address) const {
+    return holders_.contains(address);
+  }
+
  private:
   struct Holders {
     std::vector<NodeId> now;     // ordered

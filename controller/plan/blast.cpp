@@ -33,8 +33,11 @@ std::vector<std::string> zones_cut(const Cluster& cluster,
     // All sides but the largest; of equal ones the last.
     std::size_t largest = fault.fault->of_processes() ? fault.sides.size() : 0;
     std::vector<std::pair<std::size_t, std::size_t>> sizes;
-    for (const NodeSet& side : fault.sides) {
-      sizes.emplace_back(zones_of(cluster, side).size(), side.size());
+    for (std::size_t i = 0; i < fault.sides.size(); ++i) {
+      // The outside is larger than any set of nodes.
+      const std::size_t zones = fault.places[i].outside ? cluster.zones.size() + 1
+                                                        : zones_of(cluster, fault.sides[i]).size();
+      sizes.emplace_back(zones, fault.sides[i].size());
     }
     for (std::size_t i = 0; i < sizes.size() && largest < sizes.size(); ++i) {
       if (sizes[i] >= sizes[largest]) largest = i;
@@ -125,9 +128,10 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan,
   BlastRadius blast;
   blast.zones_cut = zones_cut(input.cluster, faults);
 
-  std::vector<bool> impaired(plan.groups.size(), false);
+  std::vector<bool> impaired(plan.group_count(), false);
   for (const auto& [pair, list] : demands) {
     impaired[pair.first] = impaired[pair.second] = true;
+    if (plan.is_external(std::max(pair.first, pair.second))) continue;
     const std::size_t receivers = plan.groups[pair.second].size();
     blast.pairs_impaired +=
         plan.groups[pair.first].size() * (pair.first == pair.second ? receivers - 1 : receivers);

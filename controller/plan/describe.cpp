@@ -36,14 +36,11 @@ using Segments = std::vector<FaultSegment>;
 // at the receiver where the sender has no agent. Programmes are the same for all nodes of a group.
 std::map<std::pair<GroupId, GroupId>, Segments> borders_of(const Plan& plan) {
   std::map<std::pair<GroupId, GroupId>, Segments> borders;
-  const auto has_agent = [&](GroupId group) {
-    return plan.programmes[plan.groups[group].front()].has_agent;
-  };
   for (GroupId group = 0; group < plan.groups.size(); ++group) {
     for (const ProgrammeEntry& entry : plan.programmes[plan.groups[group].front()].entries) {
       if (entry.direction == Direction::kEgress) {
         borders[{group, entry.peer}] = entry.segments;
-      } else if (!has_agent(entry.peer)) {
+      } else if (!plan.has_agent(entry.peer)) {
         borders[{entry.peer, group}] = entry.segments;
       }
     }
@@ -130,14 +127,14 @@ std::string describe_borders(const Plan& plan) {
   std::string text;
   for (auto& [pair, segments] : borders) {
     const auto [from, to] = pair;
-    const bool from_agent = plan.programmes[plan.groups[from].front()].has_agent;
+    const bool from_agent = plan.has_agent(from);
     const auto back = borders.find({to, from});
     const bool both = from != to && back != borders.end() && alike(segments, back->second);
     if (both && to < from) continue;  // said with the other direction
     text += from == to ? fmt::format("  within group {}", from)
                        : fmt::format("  group {} {} group {}", from, both ? "<->" : "-->", to);
     if (!from_agent) text += received(from);
-    const bool to_agent = plan.programmes[plan.groups[to].front()].has_agent;
+    const bool to_agent = plan.has_agent(to);
     if (both && !to_agent) text += received(to);
     text += "\n";
     // People read segments in order of time, not of precedence.
@@ -285,6 +282,15 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
     text += fmt::format("  group {}: {} of {}: {}{}\n", group, count_of(nodes.size(), "node"),
                         zones_of_group(cluster, nodes), list_nodes(cluster, nodes, kNodesShown),
                         cluster.nodes[nodes.front()].has_agent() ? "" : " (without an agent)");
+  }
+  if (!plan.externals.empty()) {
+    text +=
+        "\nAddresses that no node has; faults treat only their packets to and from nodes with an agent\n";
+  }
+  for (std::size_t i = 0; i < plan.externals.size(); ++i) {
+    text += fmt::format("  group {}: {}", plan.groups.size() + i, plan.externals[i].name);
+    for (const IpPrefix& prefix : plan.externals[i].prefixes) text += ", " + prefix.to_string();
+    text += '\n';
   }
   if (!plan.selections.empty()) {
     text += "\nSelections\n";

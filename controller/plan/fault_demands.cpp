@@ -4,6 +4,7 @@
 #include <cmath>
 #include <set>
 
+#include "controller/plan/externals.h"
 #include "controller/plan/scopes.h"
 
 namespace zq {
@@ -12,38 +13,72 @@ namespace {
 
 class Collector {
  public:
-  Collector(const Cluster& cluster, const std::vector<std::vector<NodeId>>& groups,
-            const std::vector<GroupId>& group_of)
-      : cluster_(cluster), groups_(groups), group_of_(group_of) {}
+  Collector(const Cluster& cluster, Plan& plan, const std::vector<GroupId>& group_of)
+      : cluster_(cluster), plan_(plan), group_of_(group_of) {}
 
   Status add(const ResolvedFault& fault) {
     if (fault.fault->kind == FaultKind::kZoneDown) return add_zone_down(fault);
+    if (fault.fault->of_processes()) return {};
+    ZQ_TRY(const ExternalSides externals, place_externals(cluster_, plan_, fault));
     Status status;
-    for_each_direction(fault, [&](const NodeSet& from, const NodeSet& to, bool back) {
-      if (status) status = add_direction(fault, from, to, back);
+    is_enforced_ = false;
+    for_each_direction(fault, [&](std::size_t from, std::size_t to) {
+      const Side senders = side_of(fault.sides[from], externals.of_side[from]);
+      const Side receivers = side_of(fault.sides[to], externals.of_side[to]);
+      if (status) status = add_direction(fault, senders, receivers, from > to);
+      if (!externals.treats_outside && from != to) note_bypassable(senders, receivers);
     });
-    return status;
+    const Side lost = side_of({}, externals.unreachable);
+    for (const NodeSet& nodes : fault.sides) {
+      if (status) status = add_direction(fault, side_of(nodes, {}), lost, false);
+      if (status) status = add_direction(fault, lost, side_of(nodes, {}), true);
+    }
+    if (!status || is_enforced_) return status;
+    return fail(
+        ErrorCode::kInput,
+        "{}: cannot inject the fault: no packet of it passes a node with an agent; select more nodes, or install an agent",
+        fault.fault->position.to_string());
   }
 
   FaultDemands take() { return std::move(demands_); }
 
  private:
-  [[nodiscard]] std::set<GroupId> groups_in(const NodeSet& nodes) const {
+  struct Side {
     std::set<GroupId> groups;
-    for (const NodeId node : nodes) groups.insert(group_of_[node]);
-    return groups;
+    std::size_t members = 0;  // its nodes and external groups
+  };
+
+  [[nodiscard]] Side side_of(const NodeSet& nodes, const std::set<GroupId>& externals) const {
+    Side side{.groups = externals, .members = nodes.size() + externals.size()};
+    for (const NodeId node : nodes) side.groups.insert(group_of_[node]);
+    return side;
   }
   [[nodiscard]] bool has_agent(GroupId group) const {
-    return cluster_.nodes[groups_[group].front()].has_agent();
+    return !plan_.is_external(group) && cluster_.nodes[plan_.groups[group].front()].has_agent();
+  }
+  // No gate sees the packets between an external group and another group without an agent, or those of a node to
+  // itself.
+  [[nodiscard]] bool is_out_of_reach(GroupId from, GroupId to) const {
+    if (plan_.is_external(std::max(from, to))) return !has_agent(from) && !has_agent(to);
+    return from == to && plan_.groups[from].size() == 1;
   }
 
-  // Everything from and to the nodes, among themselves too. (What other machines, which are in no
-  // group, send to them passes: the address book does not know it.)
+  void note_bypassable(const Side& senders, const Side& receivers) {
+    for (const GroupId from : senders.groups) {
+      for (const GroupId to : receivers.groups) {
+        if (!plan_.is_external(std::max(from, to))) plan_.bypassable.emplace(from, to);
+      }
+    }
+  }
+
+  // Drops everything from and to the nodes, also among themselves. The subnets and externals of their zones are
+  // down with them.
   Status add_zone_down(const ResolvedFault& fault) {
-    const std::set<GroupId> down = groups_in(fault.sides[0]);
+    const std::set<GroupId> down =
+        side_of(fault.sides[0], externals_in(plan_, fault.places[0].zones)).groups;
     for (const GroupId group : down) {
-      for (GroupId other = 0; other < groups_.size(); ++other) {
-        if (group == other && groups_[group].size() == 1) continue;
+      for (GroupId other = 0; other < plan_.group_count(); ++other) {
+        if (is_out_of_reach(group, other)) continue;
         ZQ_CHECK(add_drop(fault, group, other));
         if (!down.contains(other)) ZQ_CHECK(add_drop(fault, other, group));
       }
@@ -58,13 +93,15 @@ class Collector {
     return {};
   }
 
-  Status add_direction(const ResolvedFault& resolved, const NodeSet& from_nodes,
-                       const NodeSet& to_nodes, bool back) {
+  // `back`: the scope's source ports are those of the receivers.
+  Status add_direction(const ResolvedFault& resolved, const Side& senders, const Side& receivers,
+                       bool back) {
     const Fault& fault = *resolved.fault;
-    const std::set<GroupId> receivers = groups_in(to_nodes);
-    for (const GroupId from : groups_in(from_nodes)) {
-      for (const GroupId to : receivers) {
+    for (const GroupId from : senders.groups) {
+      for (const GroupId to : receivers.groups) {
+        if (is_out_of_reach(from, to)) continue;
         ZQ_CHECK(check_agents(fault, from, to));
+        is_enforced_ = true;
         FaultDemand demand{.fault = &fault,
                            .window = resolved.window,
                            .begin = resolved.window.from,
@@ -77,7 +114,7 @@ class Collector {
         demand.treatment = Treatment::kImpair;
         std::uint64_t share = 0;
         if (fault.cross_section_bps > 0) {
-          ZQ_TRY(share, share_of(fault, from, to, from_nodes.size() * to_nodes.size()));
+          ZQ_TRY(share, share_of(fault, from, to, senders.members * receivers.members));
         }
         add_steps(demand, fault.impairments, share, demands_[{from, to}]);
       }
@@ -107,7 +144,8 @@ class Collector {
   // have no agent): in proportion to the nodes, so that all shares together are the total.
   [[nodiscard]] Result<std::uint64_t> share_of(const Fault& fault, GroupId from, GroupId to,
                                                std::size_t pairs) const {
-    const auto nodes = groups_[has_agent(from) ? to : from].size();
+    const GroupId peer = has_agent(from) ? to : from;
+    const std::size_t nodes = plan_.is_external(peer) ? 1 : plan_.groups[peer].size();
     const double share = static_cast<double>(fault.cross_section_bps) * static_cast<double>(nodes) /
                          static_cast<double>(pairs);
     if (share >= static_cast<double>(kMinRateBps)) {
@@ -127,23 +165,23 @@ class Collector {
         ErrorCode::kInput,
         "{}: neither {} nor {} has an agent, so that nobody could treat the packets between "
         "them; install one on either side, or leave them out of the fault",
-        fault.position.to_string(), list_nodes(cluster_, groups_[from], 3),
-        list_nodes(cluster_, groups_[to], 3));
+        fault.position.to_string(), name_group(cluster_, plan_, from, 3),
+        name_group(cluster_, plan_, to, 3));
   }
 
   const Cluster& cluster_;
-  const std::vector<std::vector<NodeId>>& groups_;
+  Plan& plan_;
   const std::vector<GroupId>& group_of_;
   FaultDemands demands_;
+  bool is_enforced_ = false;  // a gate treats some packets of the fault that is being added
 };
 
 }  // namespace
 
 Result<FaultDemands> collect_demands(const Cluster& cluster,
-                                     const std::vector<ResolvedFault>& faults,
-                                     const std::vector<std::vector<NodeId>>& groups,
+                                     const std::vector<ResolvedFault>& faults, Plan& plan,
                                      const std::vector<GroupId>& group_of) {
-  Collector collector(cluster, groups, group_of);
+  Collector collector(cluster, plan, group_of);
   for (const ResolvedFault& fault : faults) ZQ_CHECK(collector.add(fault));
   return collector.take();
 }

@@ -23,11 +23,11 @@ struct FaultDemand {
 // squared, whatever the number of nodes.
 using FaultDemands = std::map<std::pair<GroupId, GroupId>, std::vector<FaultDemand>>;
 
-// kInput: no agent on either side of a border could do it, or a share of a cross section is below
+// Needs the plan's groups and externals, and fills in Plan::bypassable. The errors are those of place_externals(),
+// and kInput: no agent on either side of a border could do it, or a share of a cross section is below
 // what a kernel can do.
 Result<FaultDemands> collect_demands(const Cluster& cluster,
-                                     const std::vector<ResolvedFault>& faults,
-                                     const std::vector<std::vector<NodeId>>& groups,
+                                     const std::vector<ResolvedFault>& faults, Plan& plan,
                                      const std::vector<GroupId>& group_of);
 
 // Whether systems can lose their connections over the border: something drops, rejects or loses all

@@ -14,23 +14,32 @@ namespace {
 
 constexpr std::size_t kMaxChoices = 10'000;  // of leaders, where several systems have one
 
-Result<NodeSet> resolve_side(const PlanInput& input, std::size_t phase, const Selector& selector,
-                             PhaseTargets& targets, const Position& fault) {
+Result<ResolvedSelector> resolve_side(const PlanInput& input, std::size_t phase,
+                                      const Selector& selector, PhaseTargets& targets,
+                                      const Fault& fault) {
   if (selector.empty()) {
     return fail(ErrorCode::kInput, "{}: the fault names no nodes on one of its sides",
-                fault.to_string());
+                fault.position.to_string());
   }
-  ZQ_TRY(NodeSet nodes, resolve_in_phase(input, phase, selector, targets));
-  if (nodes.empty()) {
+  ZQ_TRY(ResolvedSelector side, resolve_in_phase(input, phase, selector, targets));
+  const NodeSet& nodes = side.nodes;
+  if (side.places.outside && fault.of_processes()) {
+    return fail(
+        ErrorCode::kInput,
+        "{}: cannot act on the processes of 'outside': it has no nodes; use it as a side of "
+        "a partition instead",
+        selector.position().to_string());
+  }
+  if (nodes.empty() && !side.places.outside) {
     return fail(ErrorCode::kInput, "{}: '{}' selects no node of cluster {}; a fault needs some",
                 selector.position().to_string(), selector.text(), input.cluster.name);
   }
-  if (*nodes.rbegin() >= input.cluster.nodes.size()) {
+  if (!nodes.empty() && *nodes.rbegin() >= input.cluster.nodes.size()) {
     return fail(ErrorCode::kInternal, "{}: '{}' selects node {} of {}",
                 selector.position().to_string(), selector.text(), *nodes.rbegin(),
                 input.cluster.nodes.size());
   }
-  return nodes;
+  return side;
 }
 
 Status check_apart(const PlanInput& input, const Fault& fault, const Selector& one,
@@ -58,24 +67,27 @@ Status check_network(const Cluster& cluster, const Fault& fault, const NodeSet& 
   return {};
 }
 
-Result<std::vector<NodeSet>> resolve_sides(const PlanInput& input, std::size_t phase,
-                                           const Fault& fault, PhaseTargets& targets) {
+// Fills in `sides` and `places`.
+Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFault& resolved) {
+  const Fault& fault = *resolved.fault;
   const std::vector<const Selector*> selectors = selectors_of(fault);
-  std::vector<NodeSet> sides;
+  std::vector<NodeSet>& sides = resolved.sides;
   for (const Selector* selector : selectors) {
-    ZQ_TRY(NodeSet nodes, resolve_side(input, phase, *selector, targets, fault.position));
+    ZQ_TRY(auto side, resolve_side(input, resolved.phase, *selector, targets, fault));
     for (std::size_t i = 0; i < sides.size(); ++i) {
-      ZQ_CHECK(check_apart(input, fault, *selectors[i], sides[i], *selector, nodes));
+      ZQ_CHECK(check_apart(input, fault, *selectors[i], sides[i], *selector, side.nodes));
     }
-    ZQ_CHECK(check_network(input.cluster, fault, nodes));
-    sides.push_back(std::move(nodes));
+    ZQ_CHECK(check_network(input.cluster, fault, side.nodes));
+    sides.push_back(std::move(side.nodes));
+    resolved.places.push_back(std::move(side.places));
   }
-  if (!fault.of_processes()) return sides;
+  if (!fault.of_processes()) return {};
   auto chosen = process_nodes(input.cluster, fault, sides[0]);
   if (!chosen) {
     return tl::unexpected(std::move(chosen).error().with_context(fault.position.to_string()));
   }
-  return std::vector<NodeSet>{*std::move(chosen)};
+  sides[0] = *std::move(chosen);
+  return {};
 }
 
 Result<Window> window_of(const Fault& fault, std::size_t index,
@@ -123,7 +135,7 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
   for (std::size_t phase = 0; phase < phases.size(); ++phase) {
     for (const Fault& fault : input.experiment.phases[phase].faults) {
       ResolvedFault resolved{.phase = phase, .fault = &fault, .sides = {}, .window = {}};
-      ZQ_TRY(resolved.sides, resolve_sides(input, phase, fault, targets[phase]));
+      ZQ_CHECK(resolve_sides(input, targets[phase], resolved));
       ZQ_TRY(resolved.window, window_of(fault, phase, phases));
       faults.push_back(std::move(resolved));
     }
@@ -166,18 +178,23 @@ std::vector<ResolvedFault> with_any_leader(const PlanInput& input,
   return faults;
 }
 
-void for_each_direction(
-    const ResolvedFault& fault,
-    const std::function<void(const NodeSet& from, const NodeSet& to, bool reversed)>& visit) {
+void for_each_direction(const ResolvedFault& fault,
+                        const std::function<void(std::size_t from, std::size_t to)>& visit) {
   if (fault.fault->of_processes()) return;
+  if (fault.fault->inside) return visit(0, 0);
   if (fault.fault->kind == FaultKind::kOneWay || fault.fault->one_way) {
-    return visit(fault.sides[0], fault.sides[1], false);
+    return visit(0, 1);
   }
   for (std::size_t from = 0; from < fault.sides.size(); ++from) {
     for (std::size_t to = 0; to < fault.sides.size(); ++to) {
-      if (from != to) visit(fault.sides[from], fault.sides[to], from > to);
+      if (from != to) visit(from, to);
     }
   }
+}
+
+std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group, std::size_t limit) {
+  return plan.is_external(group) ? plan.externals[group - plan.groups.size()].name
+                                 : list_nodes(cluster, plan.groups[group], limit);
 }
 
 std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes,

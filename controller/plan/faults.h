@@ -14,8 +14,9 @@ namespace zq {
 struct ResolvedFault {
   std::size_t phase = 0;  // index into Experiment::phases, in which it begins
   const Fault* fault = nullptr;
-  std::vector<NodeSet> sides;  // of faults of processes one, those that they act on
-  Window window;               // empty for kRestart
+  std::vector<NodeSet> sides;       // of faults of processes one, those that they act on
+  Window window;                    // empty for kRestart
+  std::vector<Places> places = {};  // what each of `sides` has besides nodes
 };
 
 // All faults in order of phase; `targets` are those of the phases, and learn of the leaders that the
@@ -31,13 +32,15 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
                                                          const std::vector<PhaseTargets>& targets,
                                                          std::vector<ResolvedFault> faults);
 
-// Calls `visit` for every ordered pair of sides between which the fault treats packets; `reversed`
-// when the scope's source ports are those of `to`. Not for faults of processes.
-void for_each_direction(
-    const ResolvedFault& fault,
-    const std::function<void(const NodeSet& from, const NodeSet& to, bool reversed)>& visit);
+// Calls `visit` for every ordered pair of sides between which the fault treats packets. The sides are indexes into
+// ResolvedFault::sides. Not for faults of processes.
+void for_each_direction(const ResolvedFault& fault,
+                        const std::function<void(std::size_t from, std::size_t to)>& visit);
 
 inline constexpr std::size_t kNodesShown = 8;
+// Lists the group's nodes like list_nodes(), or names the external group.
+[[nodiscard]] std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group,
+                                     std::size_t limit);
 // "m1, m2, m3 and 4 more": at most `limit` names.
 [[nodiscard]] std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes,
                                      std::size_t limit);

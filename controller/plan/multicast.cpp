@@ -106,7 +106,7 @@ void settle_multicast(const PlanInput& input, Plan& plan) {
     Receivers(input, plan, group).settle();
     for (const ProgrammeEntry& entry : plan.programmes[plan.groups[group].front()].entries) {
       if (entry.direction == Direction::kIngress) continue;
-      if (plan.programmes[plan.groups[entry.peer].front()].has_agent) continue;
+      if (plan.is_external(entry.peer) || plan.has_agent(entry.peer)) continue;
       const bool open = std::ranges::any_of(entry.segments, [](const FaultSegment& segment) {
         return may_be_to_many(segment.scope);
       });

@@ -11,6 +11,7 @@
 #include "controller/plan/blast.h"
 #include "controller/plan/capabilities.h"
 #include "controller/plan/evaluate.h"
+#include "controller/plan/externals.h"
 #include "controller/plan/fault_demands.h"
 #include "controller/plan/faults.h"
 #include "controller/plan/flatten.h"
@@ -84,8 +85,8 @@ class ProgrammeMaker {
                   "{}: packets from {} to {} would be treated in {} different stretches, but a "
                   "node's kernel holds {} for each group of peers; use fewer phases or steps, or "
                   "split the experiment",
-                  path_, list_nodes(cluster_, plan_.groups[from], 3),
-                  list_nodes(cluster_, plan_.groups[to], 3), all.size(), kMaxSegments);
+                  path_, name_group(cluster_, plan_, from, 3), name_group(cluster_, plan_, to, 3),
+                  all.size(), kMaxSegments);
     }
     const bool at_sender = has_agent(from);
     if (at_sender) add_entry(from, {Direction::kEgress, to, all});
@@ -117,7 +118,7 @@ class ProgrammeMaker {
 
  private:
   [[nodiscard]] bool has_agent(GroupId group) const {
-    return cluster_.nodes[plan_.groups[group].front()].has_agent();
+    return !plan_.is_external(group) && cluster_.nodes[plan_.groups[group].front()].has_agent();
   }
 
   void add_entry(GroupId group, ProgrammeEntry entry) {
@@ -185,9 +186,11 @@ Result<Plan> make_plan(const PlanInput& input) {
   }
   const Attribution told = attribute_guests(input.cluster, input.inventories);
   ZQ_CHECK(check_claims(input.cluster, told));
-  ZQ_TRY(plan.address_book, make_address_book(input.cluster, group_of, told));
+  add_external_groups(input.cluster, faults, plan);
+  ZQ_TRY(plan.address_book,
+         make_address_book(input.cluster, group_of, told, external_addresses(plan)));
 
-  ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan.groups, group_of));
+  ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan, group_of));
   ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands, group_of));
   ZQ_CHECK(check_limits(input, plan.blast));
   ZQ_CHECK(plan_severance(input, demands, group_of, plan));

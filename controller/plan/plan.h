@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "agent/base/error.h"
@@ -83,6 +84,13 @@ struct UntreatedMulticast {
   std::string why;  // "no agent"
 };
 
+// A group of addresses that belong to no node. Like nodes without an agent, it relies on the gates of its peers.
+struct ExternalGroup {
+  std::string name;  // "external lb", "the subnets of zone a", "outside"
+  std::vector<IpPrefix> prefixes = {};
+  std::string zone = {};  // empty: it is in no zone
+};
+
 struct Plan {
   std::vector<std::vector<NodeId>> groups;    // GroupId -> nodes; every node is in exactly one
   std::vector<BookAddress> address_book;      // the same on every node, ordered
@@ -100,7 +108,20 @@ struct Plan {
   bool cuts_control = false;
   std::vector<NodeId>
       felt;  // nodes that lose packets by being armed (no capability::kTcx), as far as told
+  // These groups follow `groups` in the numbering, so that ProgrammeEntry::peer may name one of them.
+  std::vector<ExternalGroup> externals = {};
+  ExternalGroups external_ids = {};
+  // Pairs of node groups, sender first, whose fault does not treat `outside`: an undeclared address can carry their
+  // traffic around it.
+  std::set<std::pair<GroupId, GroupId>> bypassable = {};
 
+  [[nodiscard]] GroupId group_count() const {
+    return static_cast<GroupId>(groups.size() + externals.size());
+  }
+  [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }
+  [[nodiscard]] bool has_agent(GroupId group) const {
+    return !is_external(group) && programmes[groups[group].front()].has_agent;
+  }
   [[nodiscard]] std::vector<const FaultSegment*> segments() const;  // of all programmes
   [[nodiscard]] Nanos fault_end() const;  // end of the last window or kill; T itself when none
 };

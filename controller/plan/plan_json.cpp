@@ -49,9 +49,11 @@ json segment_json(const FaultSegment& segment) {
   return object;
 }
 
-json entries_json(const std::vector<ProgrammeEntry>& entries) {
+// Returns the entries whose peers are external groups, or those whose peers are nodes.
+json entries_json(const Plan& plan, const NodeProgramme& programme, bool external) {
   json list = json::array();
-  for (const ProgrammeEntry& entry : entries) {
+  for (const ProgrammeEntry& entry : programme.entries) {
+    if (plan.is_external(entry.peer) != external) continue;
     json segments = json::array();
     for (const FaultSegment& segment : entry.segments) segments.push_back(segment_json(segment));
     json windows = json::array();
@@ -129,7 +131,13 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
     groups.push_back({{"group", group},
                       {"nodes", names(cluster, plan.groups[group])},
                       {"has_agent", programme.has_agent},
-                      {"programme", entries_json(programme.entries)}});
+                      {"programme", entries_json(plan, programme, false)},
+                      {"external_programme", entries_json(plan, programme, true)}});
+  }
+  json externals = json::array();
+  for (const ExternalGroup& external : plan.externals) {
+    externals.push_back(
+        {{"group", plan.groups.size() + externals.size()}, {"name", external.name}});
   }
   json book = json::array();
   for (const BookAddress& entry : plan.address_book) {
@@ -159,6 +167,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
   const BlastRadius& blast = plan.blast;
   const json document = {{"cluster", cluster.name},
                          {"groups", std::move(groups)},
+                         {"external_groups", std::move(externals)},
                          {"address_book", std::move(book)},
                          {"path_targets", std::move(targets)},
                          {"impairments", impairments_json(plan.impairments)},

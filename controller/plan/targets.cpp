@@ -50,10 +50,14 @@ class SelectionResolver {
     // The baseline has no faults: there the names mean whom they will mean in the phase after it.
     const std::size_t first = std::min<std::size_t>(1, targets.size() - 1);
     for (std::size_t phase = first; phase < targets.size(); ++phase) {
-      if (phase > first) targets[phase].selections = targets[phase - 1].selections;
+      if (phase > first) {
+        targets[phase].selections = targets[phase - 1].selections;
+        targets[phase].places = targets[phase - 1].places;
+      }
       ZQ_CHECK(look_up(phase, phase == first, targets[phase]));
     }
     targets.front().selections = targets[first].selections;
+    targets.front().places = targets[first].places;
     return targets;
   }
 
@@ -67,15 +71,16 @@ class SelectionResolver {
       const bool dynamic = entry.selector.is_dynamic() &&
                            (all || begins(entry.name, phase) || (asks && is_idle(entry.name)));
       if (!all && !made_anew && !dynamic) continue;
-      ZQ_TRY(NodeSet nodes, resolve_in_phase(input_, phase, entry.selector, targets));
-      if (nodes.empty()) {
+      ZQ_TRY(auto found, resolve_in_phase(input_, phase, entry.selector, targets));
+      if (found.nodes.empty() && !found.places.outside) {
         return fail(ErrorCode::kInput,
                     "{}: the selection '{}' = '{}' is empty in cluster {}; choose one that holds a "
                     "node, or remove it",
                     entry.selector.position().to_string(), entry.name, entry.selector.text(),
                     input_.cluster.name);
       }
-      targets.selections.insert_or_assign(entry.name, std::move(nodes));
+      targets.selections.insert_or_assign(entry.name, std::move(found.nodes));
+      targets.places.insert_or_assign(entry.name, std::move(found.places));
       if (dynamic || made_anew) targets.looked_up.insert(entry.name);
     }
     return {};
@@ -118,7 +123,7 @@ Result<NodeSet> possible_leaders(const Cluster& cluster, const SystemSpec& syste
 
 std::vector<const Selector*> selectors_of(const Fault& fault) {
   std::vector<const Selector*> selectors{&fault.a};
-  if (!fault.of_processes()) selectors.push_back(&fault.b);
+  if (!fault.of_processes() && !fault.inside) selectors.push_back(&fault.b);
   for (const Selector& more : fault.more) selectors.push_back(&more);
   return selectors;
 }
@@ -127,8 +132,8 @@ Result<std::vector<PhaseTargets>> resolve_selections(const PlanInput& input) {
   return SelectionResolver(input).run();
 }
 
-Result<NodeSet> resolve_in_phase(const PlanInput& input, std::size_t phase,
-                                 const Selector& selector, PhaseTargets& targets) {
+Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase,
+                                          const Selector& selector, PhaseTargets& targets) {
   // All faults of a phase mean the same leader.
   const LiveCluster live{.leader = [&](const std::string& system) -> Result<NodeId> {
     if (const auto known = targets.leaders.find(system); known != targets.leaders.end()) {
@@ -140,8 +145,12 @@ Result<NodeSet> resolve_in_phase(const PlanInput& input, std::size_t phase,
     targets.leaders.emplace(system, leader);
     return leader;
   }};
-  return selector.resolve(input.cluster, targets.selections,
-                          input.live == nullptr ? nullptr : &live);
+  const LiveCluster* const leaders = input.live == nullptr ? nullptr : &live;
+  ResolvedSelector found;
+  ZQ_TRY(found.nodes, selector.resolve(input.cluster, targets.selections, leaders));
+  ZQ_TRY(found.places,
+         selector.resolve_places(input.cluster, targets.selections, targets.places, leaders));
+  return found;
 }
 
 Nanos first_use(const Phase& phase, const PlannedPhase& planned, const PhaseTargets& targets) {
@@ -178,10 +187,10 @@ Result<std::string> find_moved_target(const PlanInput& input, std::size_t phase)
   for (const Fault& fault : input.experiment.phases[phase].faults) {
     for (const Selector* selector : selectors_of(fault)) {
       if (!selector->is_dynamic()) continue;
-      ZQ_TRY(const NodeSet before, resolve_in_phase(input, phase, *selector, planned[phase]));
-      ZQ_TRY(const NodeSet after, resolve_in_phase(now, phase, *selector, found[phase]));
-      if (before != after) {
-        return describe(fmt::format("\"{}\"", selector->text()), before, after);
+      ZQ_TRY(const auto before, resolve_in_phase(input, phase, *selector, planned[phase]));
+      ZQ_TRY(const auto after, resolve_in_phase(now, phase, *selector, found[phase]));
+      if (before.nodes != after.nodes) {
+        return describe(fmt::format("\"{}\"", selector->text()), before.nodes, after.nodes);
       }
     }
   }

@@ -16,6 +16,7 @@ struct PhaseTargets {
   std::map<std::string, NodeSet> selections;  // [select], as it holds in the phase
   std::set<std::string> looked_up;            // those of them that were looked up for it
   std::map<std::string, NodeId> leaders;      // whom that asked for, by system
+  std::map<std::string, Places> places = {};  // what `selections` name besides nodes
 };
 
 // The nodes that can lead the system.
@@ -30,9 +31,13 @@ Result<NodeSet> possible_leaders(const Cluster& cluster, const SystemSpec& syste
 // is empty or cannot be resolved.
 Result<std::vector<PhaseTargets>> resolve_selections(const PlanInput& input);
 
+struct ResolvedSelector {
+  NodeSet nodes;
+  Places places;
+};
 // A selector of a fault that begins in the phase; `targets` are the phase's.
-Result<NodeSet> resolve_in_phase(const PlanInput& input, std::size_t phase,
-                                 const Selector& selector, PhaseTargets& targets);
+Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase,
+                                          const Selector& selector, PhaseTargets& targets);
 
 // When the first fault of the phase begins that depends on what was looked up for it.
 [[nodiscard]] Nanos first_use(const Phase& phase, const PlannedPhase& planned,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "controller/plan/externals.h"
+
 namespace zq {
 namespace {
 
@@ -16,6 +18,7 @@ constexpr Nanos kTellPatienceWithoutFault = std::chrono::seconds(30);
 AddressFollower::AddressFollower(RunContext& run, const Plan& plan, const Inventories& inventories)
     : run_(run),
       armed_(plan.address_book),
+      external_(external_addresses(plan)),
       known_(inventories),
       moves_(run.cluster, attribute_guests(run.cluster, inventories)) {
   for (const NodeProgramme& programme : plan.programmes) group_of_.push_back(programme.group);
@@ -50,7 +53,7 @@ Status AddressFollower::take(const std::vector<AgentHealth>& health) {
   left_out_.insert(held.left_out.begin(), held.left_out.end());
   ungated_.insert(held.ungated.begin(), held.ungated.end());
   std::ranges::move(moves_.update(held), std::back_inserter(news_));
-  ZQ_TRY(const auto book, make_address_book(run_.cluster, group_of_, held));
+  ZQ_TRY(const auto book, make_address_book(run_.cluster, group_of_, held, external_));
   wanted_ = change_between(armed_, book);
   wanted_hash_ = hash_book(book);
   return {};

@@ -23,6 +23,7 @@ class AddressFollower {
 
   // All that Attribution::left_out has named since.
   [[nodiscard]] const std::set<IpPrefix>& left_out() const { return left_out_; }
+  [[nodiscard]] const AddressMoves& moves() const { return moves_; }
   // All that Attribution::ungated has.
   [[nodiscard]] const std::set<std::pair<NodeId, std::string>>& ungated() const { return ungated_; }
 
@@ -32,6 +33,7 @@ class AddressFollower {
 
   RunContext& run_;
   const std::vector<BookAddress> armed_;
+  const std::vector<BookAddress> external_;
   std::vector<GroupId> group_of_;
   Inventories known_;
   AddressMoves moves_;

@@ -41,7 +41,8 @@ std::vector<zonequake::ArmRequest> arm_requests(const Cluster& cluster, const Pl
   ArmOrder common;
   common.run = run.run();
   common.epoch = run.epoch();
-  common.groups = static_cast<std::uint32_t>(plan.groups.size());
+  common.groups = plan.group_count();
+  common.external = plan.external_ids;
   common.probe_rate = settings.probe_rate;
   common.probe_port = settings.probe_port;
   common.flow_seed = choose_flow_seed(cluster, plan, run.run(), settings.probe_port);

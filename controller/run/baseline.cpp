@@ -209,18 +209,17 @@ Status predict_waiting(RunContext& run, const Plan& plan) {
   return {};
 }
 
-// No fault concerns them, unless an agent has the address, or the file gives it to a node.
-void tell_unlisted(RunContext& run, const Inventories& inventories) {
-  const Attribution told = attribute_guests(run.cluster, inventories);
+// No fault concerns them, unless an agent has the address, or the file declares it.
+void tell_unlisted(RunContext& run, const Preparation& preparation) {
+  const Attribution told = attribute_guests(run.cluster, preparation.inventories);
   for (const auto& [address, text] : run.hub.unlisted()) {
     const bool is_told = std::ranges::any_of(told.nodes, [&](const auto& node) {
       return node && std::ranges::find(node->addresses, address, &LocalAddress::address) !=
                          node->addresses.end();
     });
-    const bool is_listed = std::ranges::any_of(run.cluster.nodes, [&](const Node& node) {
-      return std::ranges::any_of(node.addresses,
-                                 [&](const IpPrefix& prefix) { return prefix.contains(address); });
-    });
+    const bool is_listed =
+        std::ranges::any_of(preparation.plan.address_book,
+                            [&](const auto& entry) { return entry.prefix.contains(address); });
     if (is_told || is_listed) continue;
     const std::string line = fmt::format("{} at {}, which {} does not have: no fault concerns it",
                                          text, address.to_string(), run.cluster.path);
@@ -252,7 +251,7 @@ Result<Baseline> measure_baseline(RunContext& run, Watch& watch, Preparation& pr
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   // Again: now those have told as well who had not when the systems' timers were known.
   ZQ_CHECK(check_whereabouts(run.cluster, run.hub.whereabouts()));
-  tell_unlisted(run, preparation.inventories);
+  tell_unlisted(run, preparation);
   ZQ_CHECK(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0}, kLastChance));
   ZQ_CHECK(look_up_leaders(run, preparation, 1));
   ZQ_CHECK(predict_waiting(run, preparation.plan));

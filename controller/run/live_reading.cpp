@@ -8,6 +8,7 @@
 #include "controller/plan/targets.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/signals/names.h"
+#include "controller/run/undeclared.h"
 #include "controller/run/watch.h"
 #include "controller/systems/whereabouts.h"
 
@@ -192,7 +193,11 @@ Result<LiveReading> read_live(const Experiment& experiment, const Cluster& clust
                  .fleet = fleet,
                  .record = {}};
   Watch watch(run);
-  return read_live(run, watch);
+  ZQ_TRY(LiveReading reading, read_live(run, watch));
+  // The checks run meanwhile, so that their traffic is seen too.
+  ZQ_TRY(reading.far_ends, listen_to_nodes(run));
+  reading.targets = find_probe_targets(run);
+  return reading;
 }
 
 }  // namespace zq

@@ -26,6 +26,9 @@ struct LiveReading {
   std::map<std::string, NodeId> leaders;            // of those that have one
   std::vector<std::set<std::string>> capabilities;  // by node, as PlanInput wants them
   Inventories inventories;
+  // Only without a run: the addresses that each node talks to, and those that probes connect to.
+  std::vector<std::vector<IpAddress>> far_ends = {};
+  std::map<IpAddress, std::string> targets = {};
 };
 
 // Asks the agents what they are and begins to observe through them, until every system has told its

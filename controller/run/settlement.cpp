@@ -6,8 +6,10 @@
 #include "agent/base/list.h"
 #include "agent/base/network_changes.h"
 #include "controller/run/agent_messages.h"
+#include "controller/run/undeclared.h"
 #include "controller/verify/evidence.h"
 #include "controller/verify/exempted.h"
+#include "controller/verify/fresh_contact.h"
 #include "controller/verify/unattributed.h"
 #include "results/store/strangers.h"
 
@@ -85,10 +87,15 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
     run.findings.merge(
         unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.unlisted()));
     run.findings.merge(assess_ungated(plan, addresses->ungated()));
+    run.findings.merge(find_undeclared(run, plan, *addresses));
   }
   run.findings.merge(assess_queues(counted.queues));
   if (fault != nullptr && completed) {
     run.findings.merge(assess_gates(plan, run.cluster, fault->at, counted.evidence, run.paths));
+    for (const auto& [system, contacts] : run.hub.contacts()) {
+      run.findings.merge(
+          assess_contacts(plan, run.cluster, fault->at, system, contacts, run.evidence));
+    }
   }
 }
 

@@ -13,6 +13,7 @@
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "controller/systems/facts.h"
+#include "controller/verify/contact.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/expression/signal.h"
 #include "experiments/format/expression/timer.h"
@@ -83,6 +84,10 @@ class Adapter {
   // The system's nodes, as the newest answers tell; each once. Empty: nobody has told yet, or this
   // kind of system cannot. SystemKind::member_probes names the probes that it takes.
   [[nodiscard]] virtual std::vector<Member> members() const { return {}; }
+
+  // The fresh contacts between nodes that answers have shown so far, in order of time for each pair. They can disprove
+  // a partition. Empty if this kind of system does not report when it last heard from a member.
+  [[nodiscard]] virtual std::vector<Contact> contacts() const { return {}; }
 
   // What the system says about itself as the checks of the page's recommendations need it
   // (controller/systems/facts.h), but for its members' whereabouts. Adds to what others have said.

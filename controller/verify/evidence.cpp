@@ -5,6 +5,7 @@
 #include <map>
 #include <tuple>
 
+#include "controller/plan/faults.h"
 #include "controller/plan/scopes.h"
 #include "controller/verify/path_matrix.h"
 #include "controller/verify/records.h"
@@ -94,6 +95,7 @@ std::vector<std::string> nodes_without_evidence(const Plan& plan, const Cluster&
 }
 
 std::string group_name(const Plan& plan, const Cluster& cluster, GroupId group) {
+  if (plan.is_external(group)) return name_group(cluster, plan, group, 1);
   const auto& nodes = plan.groups[group];
   std::string name = "{";
   for (std::size_t i = 0; i < std::min<std::size_t>(nodes.size(), 4); ++i) {
@@ -226,11 +228,13 @@ ProbedBorders probed_borders(const Plan& plan, const NodeIndex& nodes,
   return probed;
 }
 
-// Whether the border's other direction has the same cut of some ports, and packets met it there: what is
-// never asked is never answered.
-bool lacks_questions(const Borders& borders, const BorderSegment& border, const Seen& seen) {
+// Whether the packets of this direction may all be responses, and the same fault dropped the requests. That applies
+// to some ports, and to a node without an agent, which sends no path probes.
+bool lacks_questions(const Plan& plan, const Borders& borders, const BorderSegment& border,
+                     const Seen& seen) {
   const Scope& scope = seen.segment->scope;
-  if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty()) {
+  if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty() &&
+      plan.has_agent(border.from)) {
     return false;
   }
   return std::ranges::any_of(borders, [&](const auto& other) {
@@ -238,6 +242,17 @@ bool lacks_questions(const Borders& borders, const BorderSegment& border, const 
     return back.from == border.to && back.to == border.from && back.window == border.window &&
            met.segment->treatment == seen.segment->treatment &&
            met.segment->scope == reversed(scope) && met.dropped > 0;
+  });
+}
+
+// External addresses send no path probes and may be idle. A fault that also separates nodes is proven there, and any
+// other by one packet in any direction.
+bool is_proven_elsewhere(const Plan& plan, const Borders& borders, const BorderSegment& border,
+                         const Seen& seen) {
+  return std::ranges::any_of(borders, [&](const auto& other) {
+    const auto& [there, met] = other;
+    return there.window == border.window && met.segment->treatment == seen.segment->treatment &&
+           (!plan.is_external(std::max(there.from, there.to)) || met.dropped + met.impaired > 0);
   });
 }
 
@@ -326,7 +341,11 @@ Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_a
   }
   ProbedBorders probed = probed_borders(plan, nodes, paths);
   for (const auto& [border, seen] : borders) {
-    if (seen.dropped == 0 && lacks_questions(borders, border, seen)) continue;
+    if (seen.dropped == 0 && lacks_questions(plan, borders, border, seen)) continue;
+    if (plan.is_external(std::max(border.from, border.to)) &&
+        is_proven_elsewhere(plan, borders, border, seen)) {
+      continue;
+    }
     Findings found;
     assess_border(border, seen, probed[{border.from, border.to}],
                   group_name(plan, cluster, border.from), group_name(plan, cluster, border.to),

@@ -50,7 +50,8 @@ struct FaultStart {
 // - drops and rejects of everything: at least one (unproven where no probe of `paths` was sent
 //   into a window either), and where they flap, something passed as well;
 // - drops and rejects of a part: at least one, else unproven, as nothing matched; of ports that are
-//   cut both ways, one in either direction is enough, as what is not asked is not answered;
+//   cut both ways, one in either direction is enough, as what is not asked is not answered; the same
+//   holds for what a node without an agent sends;
 // - impairments: at least one packet, else unproven; of a gray failure, over all its borders, at
 //   least one connection that it took.
 [[nodiscard]] Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_at,

@@ -53,6 +53,21 @@ ZQ_FINDING(kQueueOverflow, "queue-overflow", kInvalid, kPackets,
 ZQ_FINDING(kUnlistedMember, "unlisted-member", kUnproven, kPackets,
   "A system has a member that the cluster file does not list, and its traffic passed during the fault.",
   "Add the member to the cluster file, or exempt its address.")
+ZQ_FINDING(kUndeclaredAddress, "undeclared-address", kNote, kRun,
+  "An address that belongs to no node, zone or external talked to both sides of a fault, and the fault did not treat its packets.",
+  "Nothing is needed for DNS, NTP and monitoring servers. Declare a load balancer, gateway or proxy as [[external]].")
+ZQ_FINDING(kUndeclaredTarget, "undeclared-target", kInconclusive, kPackets,
+  "A check or a system's endpoint uses an undeclared address that talks to both sides of a fault, so its answers may have bypassed the fault.",
+  "Declare the address as [[external]], or add its subnet to a zone. If both sides really keep it, say externals = \"reachable\" in the fault.")
+ZQ_FINDING(kUndeclaredRelay, "undeclared-relay", kUnproven, kPackets,
+  "A payload that one side of a fault sent to an undeclared address reached the other side from that address.",
+  "Declare the address as [[external]], or add its subnet to a zone. If both sides really keep it, say externals = \"reachable\" in the fault.")
+ZQ_FINDING(kFreshContact, "fresh-contact", kInvalid, kPackets,
+  "A system kept receiving new messages across a complete partition, so some path bypasses the gates.",
+  "Look for a proxy, gateway or tunnel among the undeclared addresses of the run, and declare it as [[external]].")
+ZQ_FINDING(kExemptContact, "exempt-contact", kNote, kRun,
+  "A system kept receiving new messages across a partition, and an exemption of the cluster file can explain that.",
+  "Narrow the exemption if the partition should separate that system too.")
 ZQ_FINDING(kUnreadablePackets, "unreadable-packets", kUnproven, kPackets,
   "Packets passed during the fault whose addresses or ports the gates cannot read.",
   "Find the sender of the protocol that the message names. If only ports are hidden, apply the fault to all ports.")

@@ -43,6 +43,7 @@ void UnattributedTraffic::Counted::add(const std::string& place, std::uint64_t m
 
 void UnattributedTraffic::add(const std::string& node, const zonequake::EvidenceReply& told) {
   for (const zonequake::Unattributed& of_uplink : told.unattributed()) add_uplink(node, of_uplink);
+  to_many_[node].routed_groups.insert(told.routed_groups().begin(), told.routed_groups().end());
 }
 
 void UnattributedTraffic::add_uplink(const std::string& node, const zonequake::Unattributed& told) {
@@ -54,7 +55,8 @@ void UnattributedTraffic::add_uplink(const std::string& node, const zonequake::U
     hidden_[told.hidden_protocol()].add(place, told.hidden_packets());
   }
   tunnelled_.add(place, told.tunnelled_packets());
-  if (told.group_packets() > 0) to_many_[node] += told.group_packets();
+  to_many_[node].packets += told.group_packets();
+  to_many_[node].routable += told.routable_group_packets();
   of_strangers_ += told.stranger_packets();
   for (const zonequake::Unattributed::Stranger& stranger : told.strangers()) {
     if (const auto address = read_address(stranger.address(), "stranger")) {
@@ -104,11 +106,15 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
              tunnelled_.packets, some_places(tunnelled_.places))});
   }
   const NodeIndex nodes(cluster);
-  for (const auto& [name, packets] : to_many_) {
+  for (const auto& [name, sent] : to_many_) {
     const auto sender = nodes.find(name);
     std::vector<std::string> receivers;
+    std::uint64_t packets = 0;
     for (const UntreatedMulticast& border : plan.untreated) {
       if (!sender || plan.programmes[*sender].group != border.from) continue;
+      const auto arriving = sent.routed_groups.contains(border.to) ? sent.routable : sent.packets;
+      if (arriving == 0) continue;
+      packets = std::max(packets, arriving);
       receivers.push_back(fmt::format(
           "{} ({})", list_nodes(cluster, plan.groups[border.to], kPlacesShown), border.why));
     }

@@ -36,9 +36,13 @@ class UnattributedTraffic {
   };
   void add_uplink(const std::string& node, const zonequake::Unattributed& told);
 
-  std::map<std::uint32_t, Counted> unreadable_;   // by EtherType
-  std::map<std::uint32_t, Counted> hidden_;       // by IP protocol
-  std::map<std::string, std::uint64_t> to_many_;  // by the node that sent them
+  std::map<std::uint32_t, Counted> unreadable_;  // by EtherType
+  std::map<std::uint32_t, Counted> hidden_;      // by IP protocol
+  struct SentToMany {
+    std::uint64_t packets = 0, routable = 0;
+    std::set<GroupId> routed_groups;  // only the routable packets can reach these
+  };
+  std::map<std::string, SentToMany> to_many_;  // by the node that sent them
   Counted tunnelled_;
   std::map<IpAddress, Counted> strangers_;
   std::uint64_t of_strangers_ = 0;

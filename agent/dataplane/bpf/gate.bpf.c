@@ -220,15 +220,37 @@ static __always_inline bool take_sender(struct packet* packet,
   return false;
 }
 
-// Whether a cut hides from the node that somebody on its other side has an address.
-static __always_inline bool hides_claim(struct __sk_buff* skb, struct packet* packet) {
-  const __u32 group = find_claimant(skb, ref_of(packet));
-  const struct zq_programme_entry* entry = group == NO_GROUP ? NULL : find_entry(group, ZQ_INGRESS);
+// Whether a fault now drops or rejects all packets of the group in that direction.
+__attribute__((noinline)) int drops_all(__u32 group, __u32 direction) {
+  const struct zq_programme_entry* entry = find_entry(group, direction);
   if (!entry) return false;
   const __u64 now = bpf_ktime_get_ns();
   const __u32 found = find_segment(entry, 0, now, true);
   return found != NO_SEGMENT && segment_at(entry, found)->treatment != ZQ_IMPAIR &&
          read_lease(now) == LEASE_HELD;
+}
+
+// Whether a cut hides from the node that somebody on its other side has an address.
+static __always_inline bool hides_claim(struct __sk_buff* skb, struct packet* packet) {
+  const __u32 group = find_claimant(skb, ref_of(packet));
+  return group != NO_GROUP && drops_all(group, ZQ_INGRESS);
+}
+
+// Returns the place by which faults treat a packet whose far end is no node, or NO_GROUP if none does. `place` is
+// what the address map has for the far end. Counts what passes to and from undeclared addresses.
+static __always_inline __u32 place_external(struct __sk_buff* skb, struct packet* packet,
+                                            __u32 place, const bool first_pass,
+                                            const __u32 direction) {
+  if (first_external_group != 0) {
+    const int audience = find_audience(skb, ref_of(packet), direction);
+    if (audience == FOR_THE_LINK) return NO_GROUP;
+    if (audience == FOR_ONE && place != NO_GROUP) return place;
+    const __u32 group = audience == FOR_MANY ? forwarded_group : outside_group;
+    if (group != 0 && drops_all(group, direction)) return group;
+    place = audience == FOR_ONE && group != 0 ? group : NO_GROUP;
+  }
+  if (first_pass) count_stranger(skb, ref_of(packet), direction);
+  return place;
 }
 
 // `held`: FIRST_PASS, or the class of the queue that the packet comes from, 0 when not known. `envelope`: of a packet
@@ -241,7 +263,7 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   const bool first_pass = held == FIRST_PASS;
   const bool egress = direction == ZQ_EGRESS;
   const bool parsed = parse(skb, packet);
-  if (!parsed && first_pass) count_unreadable(skb);
+  if (!parsed && first_pass) count_unreadable(skb, direction);
   const bool finds_neighbours = parsed ? !packet->v4 && packet->protocol == IPPROTO_ICMPV6
                                        : (__u16)skb->protocol == bpf_htons(ETH_P_ARP);
   if (finds_neighbours && !egress && !transit_zones && !has_doors && hides_claim(skb, packet)) {
@@ -250,21 +272,22 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   if (!parsed) return TC_ACT_UNSPEC;
   const bool peer_v4 = envelope ? take_sender(packet, envelope) : packet->v4;
   __u32 peer_place = find_place(egress ? &packet->destination : &packet->source, peer_v4);
-  if (peer_place == NO_GROUP && !transit_zones && packet->protocol != IPPROTO_TCP) {
-    peer_place = find_relayed(skb, ref_of(packet), direction);
+  if (is_external(peer_place) && !transit_zones && packet->protocol != IPPROTO_TCP) {
+    const __u32 relayed = find_relayed(skb, ref_of(packet), direction);
+    if (relayed != NO_GROUP) peer_place = relayed;
+  }
+  if (is_external(peer_place) && !transit_zones) {
+    peer_place = place_external(skb, packet, peer_place, first_pass, direction);
   }
   if (peer_place == NO_GROUP) {
-    if (first_pass && !transit_zones) {
-      count_stranger(skb, ref_of(packet), direction);
-      // What the node sends itself to strangers pays for no look-up.
-      if (egress && skb->ingress_ifindex != 0 &&
-          group_at(find_place(&packet->source, packet->v4)) != own_group) {
-        note_sighting(skb, ref_of(packet));
-      }
+    // What the node sends itself to strangers pays for no look-up.
+    if (first_pass && !transit_zones && egress && skb->ingress_ifindex != 0 &&
+        group_at(find_place(&packet->source, packet->v4)) != own_group) {
+      note_sighting(skb, ref_of(packet));
     }
     return TC_ACT_UNSPEC;
   }
-  const __u32 local_place = find_place(egress ? &packet->source : &packet->destination, packet->v4);
+  const __u32 local_place = find_near_place(packet, egress);
   __u32 group = group_at(peer_place);
   const __u32 local = group_at(local_place);
   if (transit_zones) {
@@ -278,11 +301,14 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   if (!counter) return TC_ACT_UNSPEC;
   if (!transit_zones && local != NO_GROUP && local != own_group) {
     if (first_pass) counter->transit_packets += 1;
-    // A neighbour sends by this node, and has impaired the packet already.
-    if (!egress && group == own_group && role_of_device(skb) == ZQ_FROM_OUTSIDE) {
-      skb->tc_index = routed_here();
+    if (forwarded_group == 0 || !drops_all(forwarded_group, direction)) {
+      // A neighbour sends by this node, and has impaired the packet already.
+      if (!egress && group == own_group && role_of_device(skb) == ZQ_FROM_OUTSIDE) {
+        skb->tc_index = routed_here();
+      }
+      return TC_ACT_UNSPEC;
     }
-    return TC_ACT_UNSPEC;
+    group = forwarded_group;
   }
   if (probe_port != 0) count_probe(skb, ref_of(packet), direction);
   packet->to_many = !egress && local == NO_GROUP && is_sent_to_many(skb, packet, direction);

@@ -36,6 +36,18 @@ static __always_inline __u32 group_at(__u32 place) {
   return place == NO_GROUP ? NO_GROUP : place & ZQ_GROUP_MASK;
 }
 
+// Whether the place is that of an address that no node has.
+static __always_inline bool is_external(__u32 place) {
+  return place == NO_GROUP ||
+         (first_external_group != 0 && (place & ZQ_GROUP_MASK) >= first_external_group);
+}
+
+// Returns the place of a packet's near end. A node treats what it forwards for an external address as its own.
+static __always_inline __u32 find_near_place(const struct packet* packet, bool egress) {
+  const __u32 place = find_place(egress ? &packet->source : &packet->destination, packet->v4);
+  return is_external(place) ? NO_GROUP : place;
+}
+
 static __always_inline __u32 network_bit(__u32 place) {
   return place == NO_GROUP ? 0 : (1U << (place >> ZQ_NETWORK_SHIFT)) >> 1;
 }

@@ -6,6 +6,10 @@
 
 // Set before loading; the verifier then sees constants and drops what is switched off.
 const volatile __u32 own_group = 0;
+// See ExternalGroups in agent/base/address_book.h; 0 = there is no such group.
+const volatile __u32 first_external_group = 0;
+const volatile __u32 outside_group = 0;
+const volatile __u32 forwarded_group = 0;
 const volatile __u32 flow_seed = 0;
 const volatile __u32 transit_zones = 0;
 const volatile __u8 has_prefixes6 = 0;
@@ -178,8 +182,9 @@ struct {
   __uint(type, BPF_MAP_TYPE_LRU_HASH);
   __uint(max_entries, 4096);
   __type(key, struct zq_stranger);
-  __type(value, __u64);
+  __type(value, struct zq_talk);
 } zq_strangers SEC(".maps");
+struct zq_talk no_talk = {};  // a new entry, for which the stack has no room
 
 // Sources of packets that left the node and are not of its group.
 struct {

@@ -258,6 +258,7 @@ struct zq_unattributed {
   __u64 unreadable_packets;
   __u64 unreadable_protocol; /* EtherType of one of them, as the host has it */
   __u64 group_packets;
+  __u64 routable_group_packets;
   __u64 stranger_packets;
   __u64 hidden_packets;
   __u64 hidden_protocol; /* IPPROTO_* of one of them */
@@ -275,6 +276,15 @@ enum zq_role {
 struct zq_stranger {
   struct zq_address address;
   __u32 ifindex;
+};
+
+/* The traffic of one uplink with one undeclared address. Of the fingerprints that fall into a slot the largest is
+ * kept, so that two nodes that see the same payloads keep the same sample of them. */
+#define ZQ_FINGERPRINTS 16
+#define ZQ_OF_RESPONSE 1ULL /* set in the fingerprint of a payload that a server sent */
+struct zq_talk {
+  __u64 packets;
+  __u64 fingerprints[ZQ_DIRECTIONS][ZQ_FINGERPRINTS]; /* 0 = none */
 };
 
 /* The newest packet that left the node with a source which is not of its group, first passes alone. */

@@ -4,14 +4,19 @@
 #pragma once
 
 #include "bpf/gate_book.h"
+#include "bpf/gate_claim.h"
 #include "bpf/gate_many.h"
 #include "bpf/gate_maps.h"
 #include "bpf/gate_packet.h"
 
-// To name strangers costs more than to count them: of each CPU the first are all named, then one of so many
-// stands for all.
-#define STRANGERS_NAMED 4096
+// CPUs contend for the counter of an address. Each counts its first packets exactly, and then one in so many.
+#define STRANGERS_COUNTED 4096
 #define STRANGERS_SAMPLED 64
+
+// A fingerprint covers the length of a payload and its first pieces. Shorter payloads are equal by chance.
+#define PIECE_BYTES 16
+#define FEWEST_PIECES 2
+#define MOST_PIECES 8
 
 // Each device has counters of its own. NULL while no fault is in force.
 static __always_inline struct zq_unattributed* find_unattributed(const struct __sk_buff* skb) {
@@ -39,13 +44,26 @@ static __always_inline bool is_of_the_link(__u16 protocol) {
   }
 }
 
-static __always_inline void count_unreadable(const struct __sk_buff* skb) {
+// Whether routers use the protocol to carry the IP packets of others.
+static __always_inline bool may_carry_ip(__u16 protocol) {
+  return protocol == ETH_P_MPLS_UC || protocol == ETH_P_MPLS_MC || protocol == ETH_P_PPP_SES ||
+         protocol == ETH_P_8021Q || protocol == ETH_P_8021AD || protocol == ETH_P_IP ||
+         protocol == ETH_P_IPV6;
+}
+
+// Counts a frame that the gate cannot parse, if a node may have sent it. Switches send frames of their own types.
+__attribute__((noinline)) int count_unreadable(struct __sk_buff* skb, __u32 direction) {
   const __u16 protocol = bpf_ntohs((__u16)skb->protocol);
-  if (is_of_the_link(protocol)) return;
+  if (is_of_the_link(protocol)) return 0;
   struct zq_unattributed* counts = find_unattributed(skb);
-  if (!counts) return;
+  if (!counts) return 0;
+  const __u32 came_by = skb->ingress_ifindex;
+  const bool starts_here =
+      direction == ZQ_EGRESS && bpf_map_lookup_elem(&zq_unattributed, &came_by) == NULL;
+  if (!starts_here && !may_carry_ip(protocol) && find_frame_sender(skb) == NO_GROUP) return 0;
   counts->unreadable_packets += 1;
   counts->unreadable_protocol = protocol;
+  return 0;
 }
 
 // A fault is about some ports, and nobody can say whether the packet has them.
@@ -59,48 +77,113 @@ __attribute__((noinline)) int count_hidden(struct __sk_buff* skb, packet_ref len
   return 0;
 }
 
-// A peer that is exempt by its address, like the controller, is no stranger.
-static __always_inline bool is_exempt_address(const struct zq_address* address, bool v4) {
+// A host that an exemption names, like the controller, is not undeclared, whichever port it uses.
+static __always_inline bool is_exempt_host(const struct zq_address* address, bool v4) {
   for (__u32 i = 0; i < ZQ_MAX_EXEMPTIONS; ++i) {
     if (i >= exemptions) break;
     const volatile struct zq_exemption* rule = &exemption[i];
-    if (!rule->any_address && rule->v4 == v4 && in_prefix(address, rule)) return true;
+    if (rule->any_address || rule->mask.word[3] != 0xffffffffU) continue;
+    if (rule->v4 == v4 && in_prefix(address, rule)) return true;
   }
   return false;
 }
 
-// The packet's far end is in no group.
+enum audience { FOR_ONE, FOR_MANY, FOR_THE_LINK };
+
+// Returns the audience of a packet whose far end is no node. FOR_MANY is multicast and broadcast at egress.
+// FOR_THE_LINK is the discovery of neighbours and multicast groups, which no fault touches.
+__attribute__((noinline)) int find_audience(struct __sk_buff* skb, packet_ref lent,
+                                            __u32 direction) {
+  struct packet* packet = packet_at(lent);
+  if (!packet) return FOR_ONE;
+  const bool to_many = is_sent_to_many(skb, packet, direction);
+  read_transport(skb, ref_of(packet));
+  if (packet->neighbour_discovery || packet->protocol == IPPROTO_IGMP ||
+      (to_many && packet->protocol == IPPROTO_ICMPV6)) {
+    return FOR_THE_LINK;
+  }
+  return to_many && direction == ZQ_EGRESS ? FOR_MANY : FOR_ONE;
+}
+
+// Whether a router may pass the multicast or broadcast packet on to another link.
+static __always_inline bool may_leave_link(struct __sk_buff* skb, const struct packet* packet) {
+  const __u32 first = bpf_ntohl(packet->destination.word[packet->v4 ? 3 : 0]);
+  // 224.0.0.0/24 and the limited broadcast address; the IPv6 scopes up to link-local.
+  if (packet->v4 ? first >> 8 == 0xe00000 || first == 0xffffffffU : (first >> 16 & 0xf) <= 2) {
+    return false;
+  }
+  // The broadcast address of a subnet is in a frame for many only on that subnet's own link.
+  if (!is_of_many(&packet->destination, packet->v4)) return false;
+  const __u32 at = packet->v4 ? offsetof(struct iphdr, ttl) : offsetof(struct ipv6hdr, hop_limit);
+  __u8 hops = 0;
+  return !read_bytes(skb, packet->start, packet->header + at, &hops, sizeof hops) || hops > 1;
+}
+
+// Returns a hash of the TCP or UDP payload, or 0 if there is none that identifies a message. A relay or a NAT
+// gateway changes addresses and ports, and leaves the payload as it is. The transport header has been read.
+__attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_ref lent) {
+  const struct packet* packet = packet_at(lent);
+  if (!packet || !packet->has_ports || packet->later_fragment) return 0;
+  __u8 words = 2 << 4;  // of the transport header, as TCP stores the number
+  if (packet->protocol == IPPROTO_TCP) {
+    if (!read_bytes(skb, packet->start, packet->payload + 12, &words, sizeof words)) return 0;
+  } else if (packet->protocol != IPPROTO_UDP) {
+    return 0;
+  }
+  __u16 told = 0;
+  if (!read_bytes(skb, packet->start, packet->header + (packet->v4 ? 2 : 4), &told, sizeof told))
+    return 0;
+  const __u32 end = packet->header + bpf_ntohs(told) + (packet->v4 ? 0 : sizeof(struct ipv6hdr));
+  const __u32 length = end - packet->payload - (words >> 4) * 4U;
+  if (length < FEWEST_PIECES * PIECE_BYTES || length > skb->len) return 0;
+  const __u32 from = skb->len - length;
+  __u64 hash = length;
+  for (__u32 i = 0; i < MOST_PIECES; ++i) {
+    __u64 piece[2];
+    if (bpf_skb_load_bytes(skb, from + i * PIECE_BYTES, piece, sizeof piece) != 0) break;
+    // Unrelated programs send the same "HTTP/1.1 200", HTTP/2 preface "PRI " and "SSH-" banner.
+    const __u32 word = (__u32)(bpf_be64_to_cpu(piece[0]) >> 32);
+    if (i == 0 && (word == 0x48545450 || word == 0x50524920 || word == 0x5353482d)) return 0;
+    for (int half = 0; half < 2; ++half) {
+      hash = (hash ^ bpf_be64_to_cpu(piece[half])) * 0x9e3779b97f4a7c15ULL;
+      hash ^= hash >> 32;
+    }
+  }
+  const bool is_response = bpf_ntohs(packet->port[0]) < bpf_ntohs(packet->port[1]);
+  return (hash & ~ZQ_OF_RESPONSE) | (is_response ? ZQ_OF_RESPONSE : 0);
+}
+
+// The packet's far end is an undeclared address, or it is sent to many.
 __attribute__((noinline)) int count_stranger(struct __sk_buff* skb, packet_ref lent,
                                              __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   struct zq_unattributed* counts = find_unattributed(skb);
   if (!counts) return 0;
-  const bool to_many = is_sent_to_many(skb, packet, direction);
-  if (!packet->v4) read_transport(skb, ref_of(packet));
-  // Neighbours and groups are found by these.
-  if (packet->neighbour_discovery || packet->protocol == IPPROTO_IGMP ||
-      (to_many && packet->protocol == IPPROTO_ICMPV6)) {
-    return 0;
-  }
-  if (to_many && direction == ZQ_EGRESS) {
-    if (!find_exemption(skb, ref_of(packet), direction)) counts->group_packets += 1;
+  const int audience = find_audience(skb, ref_of(packet), direction);
+  if (audience == FOR_THE_LINK || find_exemption(skb, ref_of(packet), direction)) return 0;
+  if (audience == FOR_MANY) {
+    counts->group_packets += 1;
+    if (may_leave_link(skb, packet)) counts->routable_group_packets += 1;
     return 0;
   }
   struct zq_stranger stranger = {.ifindex = skb->ifindex};
   stranger.address = direction == ZQ_EGRESS ? packet->destination : packet->source;
-  if (is_exempt_address(&stranger.address, packet->v4)) return 0;
+  if (is_exempt_host(&stranger.address, packet->v4)) return 0;
   const __u64 before = counts->stranger_packets++;
   __u64 weight = 1;
-  if (before >= STRANGERS_NAMED) {
-    if (before % STRANGERS_SAMPLED != 0) return 0;
-    weight = STRANGERS_SAMPLED;
+  if (before >= STRANGERS_COUNTED) weight = before % STRANGERS_SAMPLED == 0 ? STRANGERS_SAMPLED : 0;
+  struct zq_talk* talk = bpf_map_lookup_elem(&zq_strangers, &stranger);
+  if (!talk) {
+    // Every address is named, however little it talks: it may be the target of a check.
+    bpf_map_update_elem(&zq_strangers, &stranger, &no_talk, BPF_NOEXIST);
+    talk = bpf_map_lookup_elem(&zq_strangers, &stranger);
+    if (!talk) return 0;
+    if (weight == 0) weight = 1;
   }
-  __u64* known = bpf_map_lookup_elem(&zq_strangers, &stranger);
-  if (known) {
-    __sync_fetch_and_add(known, weight);
-  } else {
-    bpf_map_update_elem(&zq_strangers, &stranger, &weight, BPF_ANY);
-  }
+  if (weight != 0) __sync_fetch_and_add(&talk->packets, weight);
+  const __u64 fingerprint = take_fingerprint(skb, ref_of(packet));
+  __u64* kept = &talk->fingerprints[direction & 1][(fingerprint >> 1) % ZQ_FINGERPRINTS];
+  if (fingerprint > *kept) *kept = fingerprint;
   return 0;
 }

@@ -39,6 +39,7 @@ struct GateConfig {
   GateTransit transit;
   std::uint32_t own_group = 0;  // without meaning on a router
   std::uint32_t groups = 0;
+  ExternalGroups external = {};
   std::uint32_t flow_seed = 0;  // by which gray failures choose connections
   std::vector<BookAddress> book;
   std::vector<GateExemption> exempt;
@@ -64,10 +65,11 @@ struct WindowEvidence : zq_evidence {
 
 // What passed an uplink while faults were in force, and could be about none of them. Its fields: agent.proto.
 struct UnattributedPackets : zq_unattributed {
-  static constexpr std::size_t kStrangersNamed = 10;
+  static constexpr std::size_t kStrangersNamed = 512;
   struct Stranger {
     IpAddress address;
     std::uint64_t packets = 0;
+    std::vector<std::uint64_t> sent = {}, received = {};  // fingerprints of payloads
   };
   std::string device;
   std::vector<Stranger> strangers;  // those of the most packets first

@@ -120,12 +120,20 @@ UnattributedPackets sum_up(const std::vector<zq_unattributed>& values) {
     sum.unreadable_packets += value.unreadable_packets;
     sum.unreadable_protocol = std::max(sum.unreadable_protocol, value.unreadable_protocol);
     sum.group_packets += value.group_packets;
+    sum.routable_group_packets += value.routable_group_packets;
     sum.stranger_packets += value.stranger_packets;
     sum.tunnelled_packets += value.tunnelled_packets;
     sum.hidden_packets += value.hidden_packets;
     sum.hidden_protocol = std::max(sum.hidden_protocol, value.hidden_protocol);
   }
   return sum;
+}
+
+std::vector<std::uint64_t> fingerprints_of(const zq_talk& talk, std::size_t direction) {
+  const auto& slots = talk.fingerprints[direction];
+  std::vector<std::uint64_t> fingerprints(std::begin(slots), std::end(slots));
+  std::erase(fingerprints, std::uint64_t{0});
+  return fingerprints;
 }
 
 // The uplinks whose packets have no link header.
@@ -168,6 +176,9 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   ZQ_TRY(::gate* const skeleton, open_skeleton());
   GateObject object(skeleton);
   skeleton->rodata->own_group = config.own_group;
+  skeleton->rodata->first_external_group = config.external.first;
+  skeleton->rodata->outside_group = config.external.outside;
+  skeleton->rodata->forwarded_group = config.external.forwarded;
   skeleton->rodata->flow_seed = config.flow_seed;
   skeleton->rodata->transit_zones = config.transit.zones;
   skeleton->rodata->has_prefixes6 = book.prefixes6.keys.empty() ? 0 : 1;
@@ -337,9 +348,9 @@ Result<std::vector<UnattributedPackets>> GateObject::unattributed(
     const std::vector<Uplink>& uplinks) const {
   const bpf_map* const map = skeleton_->maps.zq_strangers;
   std::vector<zq_stranger> strangers(bpf_map__max_entries(map));
-  std::vector<std::uint64_t> packets(strangers.size());
+  std::vector<zq_talk> talks(strangers.size());
   ZQ_TRY(const std::size_t count, read_map(bpf_map__fd(map), "zq_strangers", strangers.data(),
-                                           packets.data(), strangers.size()));
+                                           talks.data(), strangers.size()));
   std::vector<UnattributedPackets> of_uplinks;
   for (const Uplink& uplink : uplinks) {
     ZQ_TRY(const auto values, read_per_cpu<zq_unattributed>(
@@ -348,7 +359,10 @@ Result<std::vector<UnattributedPackets>> GateObject::unattributed(
     traffic.device = uplink.device;
     for (std::size_t i = 0; i < count; ++i) {
       if (strangers[i].ifindex != uplink.index) continue;
-      traffic.strangers.push_back({from_kernel(strangers[i].address), packets[i]});
+      traffic.strangers.push_back({.address = from_kernel(strangers[i].address),
+                                   .packets = talks[i].packets,
+                                   .sent = fingerprints_of(talks[i], ZQ_EGRESS),
+                                   .received = fingerprints_of(talks[i], ZQ_INGRESS)});
     }
     const auto shown = std::min(traffic.strangers.size(), UnattributedPackets::kStrangersNamed);
     std::ranges::partial_sort(traffic.strangers,

@@ -144,6 +144,14 @@ Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& add
   return devices;
 }
 
+Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address) {
+  std::set<bool> hops;
+  ZQ_CHECK(look_up(socket, address, {}, [&](const RouteAttributes& route) {
+    for_each_hop(route, [&](unsigned /*device*/, bool gateway) { hops.insert(gateway); });
+  }));
+  return hops == std::set<bool>{true};
+}
+
 Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links,
                                  const IpAddress& address) {
   std::string text = "none";

@@ -37,6 +37,9 @@ struct WaySearch {
 Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address,
                                      const WaySearch& search = {});
 
+// Whether there is a route to the address, and each of its paths leads through a gateway.
+Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address);
+
 // The route that any program's packets to the address take: "eth0 via 10.0.0.1", "eth0+eth1" of a
 // multipath route, "none".
 Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links,

@@ -40,6 +40,33 @@ std::vector<std::string> hosts_of(const NodeProbe& one) {
 
 }  // namespace
 
+std::string user_of(const SystemSpec& system) {
+  return fmt::format("{}: system '{}' with endpoint '{}'", system.endpoint_position.to_string(),
+                     system.name, system.endpoint);
+}
+std::string user_of(const SignalSpec& signal) {
+  return fmt::format("{}: signal '{}'", signal.position.to_string(), signal.name);
+}
+
+void add_targets(const std::vector<NodeProbe>& probes,
+                 const std::vector<std::vector<zonequake::HostName>>& pinned,
+                 const std::string& use, std::vector<SignalHub::Target>& targets) {
+  for (const NodeProbe& probe : probes) {
+    std::vector<std::string> hosts = hosts_of(probe);
+    for (const std::string& argument : probe.probe.exec().argv()) {
+      hosts.push_back(IpAddress::parse(argument) ? argument : host_of_url(argument).host);
+    }
+    std::erase(hosts, std::string());
+    for (const std::string& host : hosts) targets.push_back({probe.node, host, use});
+    if (probe.node >= pinned.size()) continue;
+    for (const zonequake::HostName& name : pinned[probe.node]) {
+      if (!contains(hosts, name.name())) continue;
+      for (const std::string& address : name.addresses())
+        targets.push_back({probe.node, address, use});
+    }
+  }
+}
+
 std::vector<std::string> names_asked(const NodeProbe& probe) {
   std::vector<std::string> names;
   for (const std::string& host : hosts_of(probe)) {

@@ -11,6 +11,16 @@
 
 namespace zq {
 
+// Describes the system or signal that uses an endpoint's names, for messages.
+[[nodiscard]] std::string user_of(const SystemSpec& system);
+[[nodiscard]] std::string user_of(const SignalSpec& signal);
+
+// Adds the hosts that the probes connect to, the addresses in `pinned` (by node) of those that are names, and the
+// addresses and URLs among the arguments of commands.
+void add_targets(const std::vector<NodeProbe>& probes,
+                 const std::vector<std::vector<zonequake::HostName>>& pinned,
+                 const std::string& use, std::vector<SignalHub::Target>& targets);
+
 // Names that the probe cannot be made without, each once.
 [[nodiscard]] std::vector<std::string> names_asked(const NodeProbe& probe);
 

@@ -1,5 +1,7 @@
 #include "controller/run/signals/series_memory.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace zq {
@@ -28,6 +30,17 @@ void append_sample(Series& series, MonoTime at, std::optional<double> value, Nan
     }
   }
   series.segments.push_back({.from = at, .last = at, .value = value, .took = took});
+}
+
+std::set<std::string> signals_to_await(const Experiment& experiment) {
+  std::set<std::string> signals;
+  for (const Expectation& expectation : experiment.expectations) {
+    for (const std::string& signal : expectation.condition.signals()) {
+      if (expectation.has_bound()) signals.insert(signal);
+      if (const auto own = own_signal(signal)) signals.insert(fmt::format("{}.ok", *own));
+    }
+  }
+  return signals;
 }
 
 void SeriesMemory::add(const Sample& sample, Nanos stale_after) {

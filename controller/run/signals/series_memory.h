@@ -12,12 +12,17 @@
 #include <vector>
 
 #include "agent/base/time.h"
+#include "experiments/format/experiment/experiment.h"
 #include "experiments/format/expression/signal.h"
 
 namespace zq {
 
 // A series that grows by samples; equal values extend the newest segment unless it had gone stale.
 void append_sample(Series& series, MonoTime at, std::optional<double> value, Nanos took = {});
+
+// Returns the signals whose history the run needs: to end a phase early, and to find health checks that were
+// never healthy.
+[[nodiscard]] std::set<std::string> signals_to_await(const Experiment& experiment);
 
 class SeriesMemory {
  public:

@@ -26,28 +26,6 @@ namespace {
 
 constexpr std::size_t kTroublesShown = 3;
 
-// Returns the signals whose history the run needs: to end a phase early, and to find health checks that were
-// never healthy.
-std::set<std::string> signals_to_await(const Experiment& experiment) {
-  std::set<std::string> signals;
-  for (const Expectation& expectation : experiment.expectations) {
-    for (const std::string& signal : expectation.condition.signals()) {
-      if (expectation.has_bound()) signals.insert(signal);
-      if (const auto own = own_signal(signal)) signals.insert(fmt::format("{}.ok", *own));
-    }
-  }
-  return signals;
-}
-
-// Describes the system that uses an endpoint's names, for messages.
-std::string user_of(const SystemSpec& system) {
-  return fmt::format("{}: system '{}' with endpoint '{}'", system.endpoint_position.to_string(),
-                     system.name, system.endpoint);
-}
-std::string user_of(const SignalSpec& signal) {
-  return fmt::format("{}: signal '{}'", signal.position.to_string(), signal.name);
-}
-
 // Why the answer says nothing, in a line; empty if it does.
 std::string trouble_in(const zonequake::Observation& observation) {
   constexpr int kFirstError = 400;
@@ -362,6 +340,28 @@ std::map<IpAddress, std::string> SignalHub::unlisted() const {
       }
     }
   }
+  return all;
+}
+
+std::vector<SignalHub::Target> SignalHub::targets() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<Target> all;
+  for (const System& system : systems_) {
+    add_targets(system.adapter->probes(), pinned_, "the endpoint of system '" + system.name + "'",
+                all);
+  }
+  for (std::size_t i = 0; i < own_.size(); ++i) {
+    const SignalSpec& spec = cluster_.signals[i];
+    if (!spec.prometheus.empty()) continue;
+    add_targets(own_[i].first->probes(), pinned_, "the target of check '" + spec.name + "'", all);
+  }
+  return all;
+}
+
+std::map<std::string, std::vector<Contact>> SignalHub::contacts() const {
+  const std::lock_guard lock(mutex_);
+  std::map<std::string, std::vector<Contact>> all;
+  for (const System& system : systems_) all[system.name] = system.adapter->contacts();
   return all;
 }
 

@@ -87,6 +87,15 @@ class SignalHub {
   // Members of systems that the cluster file does not have, as "swarm lists b3", by the addresses at which the systems reach
   // them. Nodes of the file that a system knows by other addresses are among them.
   [[nodiscard]] std::map<IpAddress, std::string> unlisted() const;
+  // A host name or address that a system's probe or a check on `node` connects to.
+  struct Target {
+    NodeId node = 0;
+    std::string host;
+    std::string use;  // "the endpoint of system 'etcd'"
+  };
+  [[nodiscard]] std::vector<Target> targets() const;
+  // Returns Adapter::contacts() by the system's name.
+  [[nodiscard]] std::map<std::string, std::vector<Contact>> contacts() const;
   [[nodiscard]] Result<NodeId> leader(const std::string& system) const;
   // Why the user's own signals that the condition asks for are not good at the moment, in parentheses and behind a
   // blank: " (shop from b1: status 503)". Empty if all are.

@@ -37,6 +37,15 @@ zonequake::Probe& SystemAdapter::add(NodeProbe probe, Taker take) {
   return probes_.emplace_back(std::move(probe)).probe;
 }
 
+void SystemAdapter::note_contact(const Contact& contact) {
+  if (contact.from == contact.to) return;
+  const auto [last, is_first] =
+      last_contact_.try_emplace({contact.from, contact.to}, contact.after);
+  if (!is_first && contact.after < last->second + std::chrono::seconds(1)) return;
+  last->second = contact.after;
+  contacts_.push_back(contact);
+}
+
 void SystemAdapter::leave_out(std::string_view name) {
   const std::string id = fmt::format("{}/{}", system_, name);
   std::erase_if(probes_, [&](const NodeProbe& probe) { return probe.probe.id() == id; });

@@ -28,6 +28,7 @@ class SystemAdapter : public Adapter {
   std::string version() const override;
   // Adds the timers, and as voters the members that are masters or coordinators.
   void add_facts(Facts& facts) const override;
+  std::vector<Contact> contacts() const override { return contacts_; }
 
  protected:
   using Taker = std::function<std::vector<Sample>(const Answer&)>;
@@ -79,6 +80,9 @@ class SystemAdapter : public Adapter {
                                          const SystemNode& seen_by) const;
   [[nodiscard]] SeriesId waiting_series(const std::string& app, const SystemNode& seen_by) const;
 
+  // Keeps the contact, unless the pair has had one within the second before it.
+  void note_contact(const Contact& contact);
+
   const std::string system_;
   const std::vector<SystemNode> places_;
   SeriesTracker book_;
@@ -97,6 +101,8 @@ class SystemAdapter : public Adapter {
   std::map<NodeId, ServerProcess> processes_;
   std::vector<NodeProbe> probes_;
   std::map<std::pair<NodeId, std::string>, Taker> takers_;
+  std::vector<Contact> contacts_;
+  std::map<std::pair<NodeId, NodeId>, MonoTime> last_contact_;
 };
 
 // Where the request goes.

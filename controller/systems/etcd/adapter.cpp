@@ -149,6 +149,7 @@ class EtcdAdapter final : public SystemAdapter {
         const auto [known, is_new] = member_ids_.emplace(*own, place.id);
         if (is_new || std::exchange(known->second, place.id) != place.id) settle_members();
         if (leader != "0") believed_leader_[place.id] = leader;
+        note_progress(answer, root, *own, leader);
       }
       const auto version = json_string(root, {"version"});
       const std::string size = json_string(root, {"dbSize"}).value_or("");
@@ -157,6 +158,19 @@ class EtcdAdapter final : public SystemAdapter {
     }
     return tell(answer, place, {{"coordinator.leads", leads}, {"coordinator.term", term}},
                 process_series(place, listens(answer.observation)));
+  }
+
+  // A follower's commit index rises only with messages from its leader.
+  void note_progress(const Answer& answer, const json& root, const std::string& own,
+                     const std::string& leader) {
+    const auto index = parse_decimal(json_string(root, {"raftIndex"}).value_or(""));
+    if (!index) return;
+    const Progress now{leader, *index, answer.at - Nanos{answer.observation.took_ns()}};
+    const Progress before = std::exchange(progress_[own], now);
+    const auto node = member_ids_.find(leader);
+    if (node == member_ids_.end() || before.leader != leader || now.index <= before.index) return;
+    note_contact(
+        {.from = node->second, .to = answer.node, .after = before.asked, .before = answer.at});
   }
 
   std::vector<Sample> health(const Answer& answer, const SystemNode& place) {
@@ -243,8 +257,15 @@ class EtcdAdapter final : public SystemAdapter {
     return addresses;
   }
 
+  struct Progress {
+    std::string leader;
+    double index = 0;
+    MonoTime asked{};
+  };
+
   const MemberNodes nodes_;
-  json listed_ = json::array();  // as the newest list has them
+  std::map<std::string, Progress> progress_;  // by member id
+  json listed_ = json::array();               // as the newest list has them
   std::vector<Member> members_;
   FlagTimer election_, heartbeat_;
   bool asked_for_flags_ = false;  // and some member answered, whatever it said

@@ -119,6 +119,7 @@ class RedisSentinelAdapter final : public SystemAdapter {
     believed_master_.erase(place.id);
     if (!list || list->size() != 1)
       return tell(answer, place, {{"coordinator.term", std::nullopt}});
+    note_pongs(answer, *list);
     if (const SystemNode* const master = members_.find(list->front().host)) {
       believed_master_[place.id] = master->id;
     }
@@ -129,6 +130,7 @@ class RedisSentinelAdapter final : public SystemAdapter {
   std::vector<Sample> replicas(const Answer& answer, const SystemNode& place) {
     Opinion& known = opinions_[place.id];
     known.replicas = read_answer(answer, parse_sentinel_servers, 0);
+    if (known.replicas) note_pongs(answer, *known.replicas);
     SeriesValues values;
     for (const SystemNode& member : places_) {
       std::optional<double> healthy = zero_if(known.master && known.replicas);
@@ -141,6 +143,18 @@ class RedisSentinelAdapter final : public SystemAdapter {
       values[member_series("member.state", member, place)] = healthy;
     }
     return book_.settle(answer, values);
+  }
+
+  void note_pongs(const Answer& answer, const std::vector<SentinelServer>& servers) {
+    for (const SentinelServer& server : servers) {
+      const SystemNode* const sender = members_.find(server.host);
+      if (sender == nullptr || !server.pong_age) continue;
+      const MonoTime latest = answer.at - from_seconds(*server.pong_age);
+      note_contact({.from = sender->id,
+                    .to = answer.node,
+                    .after = latest - Nanos{answer.observation.took_ns()},
+                    .before = latest});
+    }
   }
 
   struct Opinion {

@@ -27,6 +27,10 @@ std::optional<SentinelServer> parse_server(const json& server) {
   const auto failover_timeout = milliseconds(server, "failover-timeout");
   if (down_after && failover_timeout) result.terms = SentinelTerms{*down_after, *failover_timeout};
   result.epoch = parse_decimal(json_string(server, {"config-epoch"}).value_or(""));
+  // A new entry starts with the age of a reply that never came, but also with an unanswered PING.
+  if (milliseconds(server, "last-ping-sent") == 0.0) {
+    result.pong_age = milliseconds(server, "last-ok-ping-reply");
+  }
   return result;
 }
 

@@ -30,6 +30,8 @@ struct SentinelServer {
   bool healthy = false;                // not down, not disconnected, in the sentinel's eyes
   std::optional<SentinelTerms> terms;  // with masters only
   std::optional<double> epoch = {};    // of the last failover; with masters only
+  // Seconds since the server answered the sentinel's PING; nothing while one is unanswered.
+  std::optional<double> pong_age = {};
 };
 // Reads the answer to SENTINEL MASTER (one server) or SENTINEL REPLICAS (any number).
 std::optional<std::vector<SentinelServer>> parse_sentinel_servers(const std::string& body);

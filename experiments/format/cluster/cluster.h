@@ -49,6 +49,15 @@ struct Zone {
   std::string name;
   std::string region;
   Position position;
+  // Addresses in these prefixes are in the zone, unless a node, an external or a longer prefix claims them.
+  std::vector<IpPrefix> subnets = {};
+};
+
+// A load balancer, gateway or managed service: it has addresses, but is no node and runs no agent.
+struct External {
+  std::string name;
+  std::vector<IpPrefix> addresses = {};
+  std::string zone = {};  // empty: it is in no single zone
 };
 
 // How a system lets requests in: references only, the secrets themselves are read at the start of a
@@ -172,6 +181,7 @@ struct Cluster {
   std::vector<std::string> regions;
   std::vector<Zone> zones;
   std::vector<Node> nodes;
+  std::vector<External> externals = {};
   std::vector<SystemSpec> systems;
   std::vector<AppSpec> apps;
   std::vector<Exemption> exempt;

@@ -11,6 +11,7 @@
 #include "experiments/format/cluster/address_check.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/cluster/cluster_parts.h"
+#include "experiments/format/cluster/external_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
 #include "experiments/format/expression/toml_language.h"
 #include "experiments/format/toml/hint.h"
@@ -55,6 +56,7 @@ class ClusterReader {
     has_testbed_ = root.has("testbed");
     if (testbed) read_testbed(*testbed);
     read_regions(root);
+    cluster_.externals = externals_.read_externals(root, cluster_);
     if (testbed) {
       auto links = read_links(*testbed, cluster_);
       if (cluster_.testbed) cluster_.testbed->links = std::move(links);
@@ -109,6 +111,7 @@ class ClusterReader {
     zone.position = table.position();
     zone.region = region;
     zone.name = read_name(table, "name", NameRule::kPlain, "zone", zone_names_);
+    zone.subnets = externals_.read_prefixes(table, "subnets");
     auto nodes = table.tables("node");
     if (table.lacks("node")) {
       report_.add(table.position(), "zone '{}' has no [[region.zone.node]]", zone.name);
@@ -409,6 +412,7 @@ class ClusterReader {
   bool has_testbed_ = false;
   std::vector<PlacedAddress> addresses_;
   std::vector<ListedName> names_;
+  ExternalReader externals_;
   std::map<std::uint16_t, std::size_t> apps_by_last_port_;
   UniqueNames region_names_{"region"};
   UniqueNames zone_names_{"zone"};

@@ -34,6 +34,14 @@ enum class FaultKind {
 // An impairment that changes in equal steps over the fault's time; a single one does not change.
 using Ramp = std::vector<Impairment>;
 
+// Says which sides of a fault still reach an [[external]] without a zone.
+struct ExternalChoice {
+  std::string name;                 // of the external; empty = all that no other choice names
+  std::optional<std::size_t> side;  // the only side that reaches it, counted from `a`
+  bool reachable = false;           // without `side`: all sides reach it, or none
+  Position position;
+};
+
 struct Fault {
   FaultKind kind = FaultKind::kPartition;
   ProcessVerb verb = ProcessVerb::kKill;  // kProcesses; kZoneDown kills
@@ -54,6 +62,8 @@ struct Fault {
   std::string system;          // processes of this system only; empty = all of the node's
   std::string hook;            // kHook
   Position position;
+  std::vector<ExternalChoice> externals = {};
+  bool inside = false;  // kImpair: between any two members of `a`; `b` is empty
 
   [[nodiscard]] bool of_processes() const { return kind >= FaultKind::kProcesses; }
 };

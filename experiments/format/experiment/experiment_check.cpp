@@ -160,6 +160,15 @@ class Checker {
                         [&](const std::string& name) { return unsettled_.contains(name); });
   }
 
+  // The plan decides whether such a selector may be without nodes.
+  bool may_be_outside(const Selector& selector) const {
+    const auto names = selector.referenced_names();
+    return selector.mentions_outside() ||
+           std::ranges::any_of(experiment_.select, [&](const NamedSelector& entry) {
+             return std::ranges::count(names, entry.name) > 0 && may_be_outside(entry.selector);
+           });
+  }
+
   // The nodes, or nothing when something was reported.
   std::optional<NodeSet> check_selector(const Selector& selector) {
     const TomlString text{selector.text(), selector.position()};
@@ -168,7 +177,7 @@ class Checker {
       report_.add_inside(text, nodes.error());
       return std::nullopt;
     }
-    if (nodes->empty() && is_settled(selector)) {
+    if (nodes->empty() && is_settled(selector) && !may_be_outside(selector)) {
       report_.add(selector.position(), "'{}' selects no node of cluster '{}'", selector.text(),
                   cluster_.name);
       return std::nullopt;
@@ -210,7 +219,7 @@ class Checker {
 
   void check_fault(const Fault& fault) {
     std::vector<const Selector*> sides{&fault.a};
-    if (!fault.of_processes()) sides.push_back(&fault.b);
+    if (!fault.of_processes() && !fault.inside) sides.push_back(&fault.b);
     for (const Selector& side : fault.more) sides.push_back(&side);
     std::vector<std::pair<const Selector*, NodeSet>> known;
     for (const Selector* side : sides) {

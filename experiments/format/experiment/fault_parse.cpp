@@ -31,13 +31,14 @@ Keys join(std::initializer_list<Keys> lists) {
 }
 
 const std::vector<FaultForm>& fault_forms() {
-  static const Keys kPackets = join({scope_keys(), {"flap", "after", "lasts", "through"}});
+  static const Keys kPackets =
+      join({scope_keys(), {"flap", "after", "lasts", "through", "externals"}});
   static const std::vector<FaultForm> kForms = [] {
     std::vector<FaultForm> forms{
         {"partition", FaultKind::kPartition, join({{"between", "reject"}, kPackets})},
         {"one-way", FaultKind::kOneWay, join({{"from", "to", "reject"}, kPackets})},
         {"impair", FaultKind::kImpair,
-         join({{"between", "from", "to"}, impairment_keys(), kPackets})}};
+         join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})}};
     for (const ProcessVerbFacts& verb : kProcessVerbs) {
       if (verb.as_fault.empty()) continue;
       forms.push_back({std::string(verb.name), FaultKind::kProcesses,
@@ -73,6 +74,7 @@ class FaultReader {
     if (contains(form->keys, "ports")) {
       fault_.scope = read_scope(table_, 2 + fault_.more.size());
       read_flap();
+      read_externals();
     }
     if (contains(form->keys, "system")) {
       fault_.system = table_.optional_text(
@@ -126,6 +128,15 @@ class FaultReader {
       fault_.a = read_selector(table_, "nodes", selections_);
       return;
     }
+    if (contains(form.keys, "inside") && table_.has("inside")) {
+      fault_.inside = true;
+      fault_.a = read_selector(table_, "inside", selections_);
+      for (const char* key : {"between", "from", "to", "side_ports", "externals"}) {
+        table_.refuse(key, "'{}' needs two sides, but 'inside' names one; remove one of the keys",
+                      key);
+      }
+      return;
+    }
     const bool may_between = contains(form.keys, "between");
     const bool may_from = contains(form.keys, "from");
     const bool has_from = table_.has("from") || table_.has("to");
@@ -169,6 +180,35 @@ class FaultReader {
                   "has {}",
                   form.kind, list->size());
     }
+  }
+
+  // One choice for all externals, or a table of choices by name.
+  void read_externals() {
+    const TomlValue* value = table_.raw("externals");
+    if (value == nullptr || !std::holds_alternative<TomlEntries>(value->data)) {
+      if (const auto all = table_.string("externals")) add_choice("", *all);
+      return;
+    }
+    for (const auto& [name, choice] : table_.table("externals")->named_strings()) {
+      add_choice(name.value, choice);
+    }
+  }
+
+  void add_choice(const std::string& name, const TomlString& text) {
+    Keys choices{"reachable", "unreachable", fault_.a.text(), fault_.b.text()};
+    for (const Selector& side : fault_.more) choices.push_back(side.text());
+    const auto index =
+        static_cast<std::size_t>(std::ranges::find(choices, text.value) - choices.begin());
+    if (index == choices.size()) {
+      return report_.add(text.position,
+                         "'{}' is no side of this fault; expected the side that still reaches the "
+                         "external, or all or none: \"{}\"",
+                         text.value, fmt::format("{}", fmt::join(choices, "\", \"")));
+    }
+    fault_.externals.push_back({.name = name,
+                                .side = index < 2 ? std::nullopt : std::optional(index - 2),
+                                .reachable = index == 0,
+                                .position = text.position});
   }
 
   void read_impairments() {

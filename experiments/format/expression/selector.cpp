@@ -39,6 +39,8 @@ class Resolver {
     switch (term.kind) {
       case Kind::kAll:
         return nodes_where([](const Node&) { return true; });
+      case Kind::kOutside:
+        return NodeSet{};
       case Kind::kZone:
         return known(term, "zone", names_of(cluster_.zones),
                      [&](const Node& node) { return node.zone == term.name; });
@@ -72,7 +74,56 @@ class Resolver {
     return fail(ErrorCode::kInternal, "a selector term of unknown kind");
   }
 
+  Result<Places> places(const Term& term, const std::map<std::string, Places>& named) const {
+    switch (term.kind) {
+      case Kind::kOutside:
+        return Places{.outside = true};
+      case Kind::kSelection:
+        return named.contains(term.name) ? named.at(term.name) : Places{};
+      case Kind::kNot:
+      case Kind::kAnd:
+      case Kind::kOr:
+        return combine_places(term, named);
+      case Kind::kAll:
+      case Kind::kZone:
+      case Kind::kRegion:
+      case Kind::kZoneOf:
+      case Kind::kRegionOf:
+      case Kind::kZoneOfLeader: {
+        ZQ_TRY(const NodeSet nodes, resolve(term));
+        Places whole;
+        for (const NodeId id : nodes) whole.zones.insert(cluster_.nodes[id].zone);
+        return whole;
+      }
+      default:
+        return Places{};
+    }
+  }
+
  private:
+  Result<Places> combine_places(const Term& term,
+                                const std::map<std::string, Places>& named) const {
+    ZQ_TRY(Places result, places(*term.operands.front(), named));
+    if (term.kind == Kind::kNot) {
+      Places rest;
+      for (const Zone& zone : cluster_.zones) {
+        if (!result.zones.contains(zone.name)) rest.zones.insert(zone.name);
+      }
+      return rest;
+    }
+    for (std::size_t i = 1; i < term.operands.size(); ++i) {
+      ZQ_TRY(const Places other, places(*term.operands[i], named));
+      if (term.kind == Kind::kOr) {
+        result.zones.insert(other.zones.begin(), other.zones.end());
+        result.outside = result.outside || other.outside;
+      } else {
+        std::erase_if(result.zones, [&](const auto& zone) { return !other.zones.contains(zone); });
+        result.outside = result.outside && other.outside;
+      }
+    }
+    return result;
+  }
+
   template <class... Args>
   [[nodiscard]] tl::unexpected<Error> problem(const Term& term, fmt::format_string<Args...> format,
                                               Args&&... args) const {
@@ -232,6 +283,20 @@ Result<NodeSet> Selector::resolve(const Cluster& cluster,
                                   const LiveCluster* live) const {
   if (!root_) return NodeSet{};
   return Resolver(position_, cluster, named, live).resolve(*root_);
+}
+
+Result<Places> Selector::resolve_places(const Cluster& cluster,
+                                        const std::map<std::string, NodeSet>& named,
+                                        const std::map<std::string, Places>& named_places,
+                                        const LiveCluster* live) const {
+  if (!root_) return Places{};
+  return Resolver(position_, cluster, named, live).places(*root_, named_places);
+}
+
+bool Selector::mentions_outside() const {
+  bool found = false;
+  if (root_) visit_terms(*root_, [&](const Term& term) { found |= term.kind == Kind::kOutside; });
+  return found;
 }
 
 }  // namespace zq

@@ -25,6 +25,14 @@ struct LiveCluster {
   std::function<Result<std::uint32_t>(const std::string& system)> leader;
 };
 
+// What a selector names besides nodes.
+struct Places {
+  // The subnets and externals of these zones. They count like a node of the zone that has no role and no name.
+  std::set<std::string> zones = {};
+  // All addresses that belong to no node and no zone. Only the selector `outside` adds them.
+  bool outside = false;
+};
+
 class Selector {
  public:
   struct Term;  // the parsed form, private to selector.cpp
@@ -51,6 +59,14 @@ class Selector {
   [[nodiscard]] Result<NodeSet> resolve(const Cluster& cluster,
                                         const std::map<std::string, NodeSet>& named,
                                         const LiveCluster* live) const;
+  // Returns the places that the selector names. `named_places` are those of the [select] entries; the other
+  // arguments and the errors are those of resolve().
+  [[nodiscard]] Result<Places> resolve_places(const Cluster& cluster,
+                                              const std::map<std::string, NodeSet>& named,
+                                              const std::map<std::string, Places>& named_places,
+                                              const LiveCluster* live) const;
+  // Whether the word `outside` is in the selector itself.
+  [[nodiscard]] bool mentions_outside() const;
 
  private:
   std::string text_;

@@ -157,6 +157,7 @@ class SelectorParser {
     if (token_.is(":")) return by_kind(name);
     if (token_.is("(")) return call(name);
     if (name.text == "all") return TermPtr(make_term(Term::Kind::kAll, "", name.offset));
+    if (name.text == "outside") return TermPtr(make_term(Term::Kind::kOutside, "", name.offset));
     if (contains(functions(), name.text)) {
       return problem(token_.offset, "'{}' takes an argument in parentheses", name.text);
     }

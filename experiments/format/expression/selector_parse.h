@@ -16,6 +16,7 @@ namespace zq {
 struct Selector::Term {
   enum class Kind {
     kAll,
+    kOutside,
     kZone,
     kRegion,
     kRole,

@@ -100,7 +100,7 @@ TEST(Placement, ZoneDownCutsTheZoneFromAllAndFromItself) {
   ASSERT_TRUE(plan) << plan.error().message;
   EXPECT_EQ(plan->groups.size(), 2U);
   const NodeProgramme& b = plan->programmes[2];
-  ASSERT_EQ(b.entries.size(), 4U);
+  ASSERT_EQ(b.entries.size(), 8U) << "both groups, the outside and forwarded packets, both ways";
   for (const ProgrammeEntry& entry : b.entries) {
     EXPECT_THAT(cut_windows(entry.segments), ElementsAre(Window{2s, 10s}));
   }

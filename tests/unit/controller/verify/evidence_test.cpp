@@ -340,5 +340,32 @@ TEST(Paths, ProbesSentInsideTheWindowThatArriveAreALeak) {
   EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0], HasSubstr("1 of 100 probes"));
 }
 
+TEST(Gates, ANodeWithoutAnAgentThatGetsNoRequestsNeedNotAnswer) {
+  Fixture fixture;
+  fixture.plan.programmes[1] = {
+      .node = 1, .group = 1, .entries = {}, .path_targets = {}, .has_agent = false};
+  fixture.evidence.resize(2);
+  fixture.paths.resize(1);
+  EXPECT_THAT(fixture.assess().codes(), IsEmpty());
+  fixture.plan.programmes[0].entries.erase(fixture.plan.programmes[0].entries.begin());
+  EXPECT_THAT(fixture.assess().codes(), ElementsAre(FindingCode::kFaultNotHit)) << "one way only";
+}
+
+TEST(Gates, AnIdleExternalLeavesOpenOnlyAFaultThatIsAboutNothingElse) {
+  Fixture fixture;
+  fixture.plan.externals.push_back({"outside"});
+  std::vector<ProgrammeEntry>& entries = fixture.plan.programmes[0].entries;
+  entries.push_back({Direction::kIngress, 2, entries[0].segments});
+  fixture.evidence.push_back(fixture.evidence[1]);
+  fixture.evidence.back().told.set_group(2);
+  EXPECT_THAT(fixture.assess().codes(), IsEmpty());
+  entries.erase(entries.begin(), entries.end() - 1);
+  fixture.plan.programmes[1].entries.clear();
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven),
+              ElementsAre(HasSubstr("from outside to {a1}")));
+  fixture.evidence.back().told.set_dropped_packets(1);
+  EXPECT_THAT(fixture.assess().codes(), IsEmpty());
+}
+
 }  // namespace
 }  // namespace zq

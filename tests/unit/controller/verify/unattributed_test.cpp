@@ -106,6 +106,26 @@ TEST(UnattributedTraffic, PacketsToManyLeaveTheFaultOpenWhereSomebodyCannotTreat
                                 HasSubstr("at b1 (no agent), c1 (no netem)"))));
 }
 
+TEST(UnattributedTraffic, OnlyRoutableMulticastCanReachANodeBehindARouter) {
+  Cluster cluster;
+  for (const char* name : {"a1", "db"}) cluster.nodes.emplace_back().name = name;
+  Plan plan;
+  plan.groups = {{0}, {1}};
+  plan.programmes.resize(2);
+  plan.untreated = {{0, 1, "no agent"}};
+  UnattributedTraffic traffic;
+  zonequake::EvidenceReply told;
+  told.add_routed_groups(1);
+  zonequake::Unattributed& by_eth0 = by_device(told, "eth0");
+  by_eth0.set_group_packets(5);
+  traffic.add("a1", told);
+  EXPECT_THAT(traffic.findings(plan, cluster, {}).codes(), IsEmpty());
+  by_eth0.set_routable_group_packets(2);
+  traffic.add("a1", told);
+  EXPECT_THAT(traffic.findings(plan, cluster, {}).texts(FindingEffect::kUnproven),
+              ElementsAre(HasSubstr("2 packets went from a1")));
+}
+
 TEST(UnattributedTraffic, ATunnelThatNobodyProbedLeavesAnImpairmentOpen) {
   UnattributedTraffic traffic;
   zonequake::EvidenceReply told;

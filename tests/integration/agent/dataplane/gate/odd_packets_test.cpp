@@ -67,8 +67,15 @@ class OddPackets : public testing::Test {
             counted.passed_packets};
   }
 
+  // The frames come from b's hardware address, which the address map has as a link-local address.
+  [[nodiscard]] GateConfig config() const {
+    GateConfig with_hardware = nodes_.config();
+    with_hardware.book.push_back({prefix("fe80::ff:fe00:2"), 1});
+    return with_hardware;
+  }
+
   TwoNodes nodes_;
-  Gate gate_ = nodes_.attach();
+  Gate gate_ = nodes_.attach(config());
 };
 
 TEST_F(OddPackets, NothingCrossesACutUncounted) {

@@ -1,3 +1,4 @@
+#include "agent/base/text.h"
 #include "tests/unit/controller/systems/support.h"
 
 namespace zq::test {
@@ -73,6 +74,26 @@ TEST_F(EtcdTest, CountsEachRestartOnceAlsoIfNoProbeWasRefused) {
   EXPECT_EQ(process(status(0, "leader")), State(1, 1));
   started("300");
   EXPECT_EQ(process(status(0, "leader")), State(1, 2));
+}
+
+TEST_F(EtcdTest, ARisingCommitIndexIsContactWithTheLeaderAndAStaleViewIsNone) {
+  const auto follow = [&](int second, const std::string& index) {
+    std::string body = fixture("etcd-status-follower.json");
+    replace_all(body, R"("raftIndex":"7")", R"("raftIndex":")" + index + "\"");
+    Answer seen = answer(1, "etcd/status", body);
+    seen.at += std::chrono::seconds(second);
+    adapter_->interpret(seen);
+    return seen.at;
+  };
+  adapter_->interpret(status(0, "leader"));
+  follow(0, "7");
+  const MonoTime after = follow(60, "7");
+  EXPECT_TRUE(adapter_->contacts().empty());
+  const MonoTime before = follow(61, "8");
+  ASSERT_EQ(adapter_->contacts().size(), 1U);
+  const Contact contact = adapter_->contacts().front();
+  EXPECT_EQ(std::tuple(contact.from, contact.to, contact.after, contact.before),
+            std::tuple(0U, 1U, after, before));
 }
 
 TEST_F(EtcdTest, ServesWhileItsQuorumAnswers) {

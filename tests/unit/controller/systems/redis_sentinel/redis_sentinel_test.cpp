@@ -1,3 +1,4 @@
+#include "agent/base/text.h"
 #include "controller/systems/common/write_workload.h"
 #include "controller/systems/redis_sentinel/answers.h"
 #include "tests/unit/controller/systems/support.h"
@@ -55,6 +56,18 @@ TEST_F(RedisSentinelTest, SilenceAndRubbishAreNotZero) {
   for (const char* body : {"", "[]", "{}", "[5]", R"(["slave"])", R"(["sentinel",[]])", "\xff"}) {
     EXPECT_TRUE(all_unknown(ask(0, "role", body))) << body;
   }
+}
+
+TEST_F(RedisSentinelTest, OnlyAnAnsweredPingIsContact) {
+  std::string unanswered = fixture("redis-sentinel-master.json");
+  replace_all(unanswered, R"("last-ping-sent":"0")", R"("last-ping-sent":"558")");
+  ask(1, "master", unanswered);
+  EXPECT_TRUE(adapter_->contacts().empty());
+  ask(1, "master", fixture("redis-sentinel-master.json"));
+  ASSERT_EQ(adapter_->contacts().size(), 1U);
+  const Contact contact = adapter_->contacts().front();
+  EXPECT_EQ(std::pair(contact.from, contact.to), std::pair(0U, 1U));
+  EXPECT_EQ(contact.before, answer(1, "", "").at - std::chrono::milliseconds(558));
 }
 
 TEST_F(RedisSentinelTest, MembersAreAsEachSentinelSeesThem) {

@@ -1,0 +1,83 @@
+#include "agent/session/neighbours.h"
+
+#include <arpa/inet.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <optional>
+
+#include "agent/dataplane/netlink/routes.h"
+#include "agent/os/unique_fd.h"
+
+namespace zq {
+namespace {
+
+constexpr Nanos kLongestListening = std::chrono::seconds(10);
+constexpr std::size_t kMostFarEnds = 4096;
+
+using IpHeader = std::array<std::uint8_t, 40>;
+
+// Returns the far end of a unicast IP packet.
+std::optional<IpAddress> far_end_of(const IpHeader& header, const sockaddr_ll& link) {
+  if (link.sll_pkttype == PACKET_BROADCAST || link.sll_pkttype == PACKET_MULTICAST) return {};
+  const bool sent = link.sll_pkttype == PACKET_OUTGOING;
+  if (link.sll_protocol == htons(ETH_P_IP) && header[16] < 224) {
+    std::uint32_t address = 0;
+    std::memcpy(&address, &header[sent ? 16 : 12], sizeof address);
+    return IpAddress::from_v4(ntohl(address));
+  }
+  if (link.sll_protocol == htons(ETH_P_IPV6) && header[24] != 0xff) {
+    std::array<std::uint8_t, 16> address{};
+    std::memcpy(address.data(), &header[sent ? 24 : 8], address.size());
+    return IpAddress::from_bytes(address);
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::set<std::uint32_t>> find_routed_groups(const ArmOrder& order) {
+  std::set<std::uint32_t> groups;
+  for (const PathTarget& target : order.targets) {
+    if (target.agentless) groups.insert(target.group);
+  }
+  if (groups.empty()) return groups;
+  ZQ_TRY(auto socket, NetlinkSocket::open());
+  for (const BookAddress& entry : order.book) {
+    if (!groups.contains(entry.group)) continue;
+    ZQ_TRY(const bool routed, is_behind_gateway(socket, entry.prefix.address()));
+    if (!routed) groups.erase(entry.group);
+  }
+  return groups;
+}
+
+Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks,
+                                                Nanos duration) {
+  const UniqueFd fd(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, htons(ETH_P_ALL)));
+  if (!fd) return fail_errno(errno, "cannot watch the node's interfaces");
+  std::set<IpAddress> far_ends;
+  const MonoTime until = mono_now() + std::min(duration, kLongestListening);
+  for (MonoTime now = mono_now(); now < until && far_ends.size() < kMostFarEnds; now = mono_now()) {
+    pollfd readable{.fd = fd.get(), .events = POLLIN, .revents = 0};
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - now);
+    if (::poll(&readable, 1, static_cast<int>(left.count())) <= 0) continue;
+    IpHeader header{};
+    sockaddr_ll link{};
+    socklen_t size = sizeof link;
+    if (::recvfrom(fd.get(), header.data(), header.size(), MSG_DONTWAIT,
+                   reinterpret_cast<sockaddr*>(&link), &size) < 0 ||
+        std::ranges::count(uplinks, static_cast<unsigned>(link.sll_ifindex), &Uplink::index) == 0) {
+      continue;
+    }
+    if (const auto address = far_end_of(header, link)) far_ends.insert(*address);
+  }
+  return far_ends;
+}
+
+}  // namespace zq

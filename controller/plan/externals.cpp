@@ -1,0 +1,137 @@
+#include "controller/plan/externals.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "agent/base/list.h"
+#include "experiments/format/toml/hint.h"
+
+namespace zq {
+namespace {
+
+// Returns the side opposite the isolated one. One side is clearly isolated if two sides hold all nodes, and it spans
+// fewer zones than the other, or has fewer nodes in the same zones.
+std::optional<std::size_t> find_remaining_side(const Cluster& cluster,
+                                               const std::vector<NodeSet>& sides) {
+  if (sides.size() != 2 || sides[0].size() + sides[1].size() != cluster.nodes.size()) return {};
+  std::set<std::string> zones[2];
+  for (std::size_t i = 0; i < 2; ++i) {
+    for (const NodeId node : sides[i]) zones[i].insert(cluster.nodes[node].zone);
+  }
+  const auto size = [&](std::size_t i) {
+    return zones[0] == zones[1] ? sides[i].size() : zones[i].size();
+  };
+  if (size(0) == size(1)) return {};
+  return size(0) > size(1) ? 0U : 1U;
+}
+
+Status check_choices(const Cluster& cluster, const Fault& fault) {
+  std::vector<std::string> known;
+  for (const External& external : cluster.externals) {
+    if (external.zone.empty()) known.push_back(external.name);
+  }
+  for (const ExternalChoice& choice : fault.externals) {
+    if (choice.name.empty() || contains(known, choice.name)) continue;
+    return fail(ErrorCode::kInput, "{}: cluster '{}' has no [[external]] '{}' without a zone{}",
+                choice.position.to_string(), cluster.name, choice.name,
+                nearest_hint(choice.name, known, "it has"));
+  }
+  return {};
+}
+
+const ExternalChoice* find_choice(const Fault& fault, const std::string& external) {
+  const auto found = std::ranges::find_if(fault.externals, [&](const ExternalChoice& choice) {
+    return choice.name.empty() || choice.name == external;
+  });
+  return found == fault.externals.end() ? nullptr : &*found;
+}
+
+}  // namespace
+
+void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
+                         Plan& plan) {
+  for (const External& external : cluster.externals) {
+    plan.externals.push_back({"external " + external.name, external.addresses, external.zone});
+  }
+  for (const Zone& zone : cluster.zones) {
+    if (zone.subnets.empty()) continue;
+    plan.externals.push_back({"the subnets of zone " + zone.name, zone.subnets, zone.name});
+  }
+  bool outside = false, zone_down = false;
+  for (const ResolvedFault& fault : faults) {
+    outside = outside || std::ranges::any_of(fault.places, &Places::outside);
+    zone_down = zone_down || fault.fault->kind == FaultKind::kZoneDown;
+  }
+  if (outside || zone_down) {
+    plan.external_ids.outside = plan.group_count();
+    plan.externals.push_back({"outside"});
+  }
+  if (zone_down) {
+    plan.external_ids.forwarded = plan.group_count();
+    plan.externals.push_back({"forwarded and multicast packets"});
+  }
+  if (!plan.externals.empty()) plan.external_ids.first = static_cast<GroupId>(plan.groups.size());
+}
+
+std::vector<BookAddress> external_addresses(const Plan& plan) {
+  std::vector<BookAddress> entries;
+  for (GroupId i = 0; i < plan.externals.size(); ++i) {
+    for (const IpPrefix& prefix : plan.externals[i].prefixes) {
+      entries.push_back({prefix, plan.external_ids.first + i});
+    }
+  }
+  return entries;
+}
+
+std::set<GroupId> externals_in(const Plan& plan, const std::set<std::string>& zones) {
+  std::set<GroupId> groups;
+  for (GroupId i = 0; i < plan.externals.size(); ++i) {
+    if (zones.contains(plan.externals[i].zone)) groups.insert(plan.external_ids.first + i);
+  }
+  return groups;
+}
+
+Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan,
+                                      const ResolvedFault& fault) {
+  const Fault& spec = *fault.fault;
+  ZQ_CHECK(check_choices(cluster, spec));
+  ExternalSides placed;
+  std::optional<std::size_t> usual = find_remaining_side(cluster, fault.sides);
+  std::set<GroupId> taken;
+  for (const Places& places : fault.places) {
+    std::set<GroupId> groups = externals_in(plan, places.zones);
+    if (places.outside) {
+      groups.insert(plan.external_ids.outside);
+      placed.treats_outside = true;
+      usual = placed.of_side.size();
+    }
+    for (const GroupId group : groups) {
+      if (taken.insert(group).second) continue;
+      return fail(ErrorCode::kInput,
+                  "{}: two sides of the fault contain {}; narrow one of their selectors",
+                  spec.position.to_string(), name_group(cluster, plan, group, 1));
+    }
+    placed.of_side.push_back(std::move(groups));
+  }
+  for (GroupId i = 0; i < cluster.externals.size(); ++i) {
+    const External& external = cluster.externals[i];
+    if (!external.zone.empty()) continue;
+    const ExternalChoice* const choice = find_choice(spec, external.name);
+    if (spec.inside && !usual) continue;
+    if (choice == nullptr && !usual) {
+      return fail(ErrorCode::kInput,
+                  "{}: cannot tell which side loses external '{}': it has no zone, and no side of "
+                  "the fault is clearly the isolated one; add externals = \"reachable\", "
+                  "\"unreachable\", or the side that still reaches it, like externals = \"{}\"",
+                  spec.position.to_string(), external.name, spec.b.text());
+    }
+    if (const auto side = choice == nullptr ? usual : choice->side) {
+      placed.of_side[*side].insert(plan.external_ids.first + i);
+    } else if (!choice->reachable) {
+      placed.unreachable.insert(plan.external_ids.first + i);
+    }
+  }
+  return placed;
+}
+
+}  // namespace zq

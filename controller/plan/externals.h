@@ -1,0 +1,36 @@
+// Makes groups of the addresses that belong to no node, and puts them on the sides of a fault.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "controller/plan/faults.h"
+#include "controller/plan/plan.h"
+
+namespace zq {
+
+// Fills in Plan::externals and Plan::external_ids; the plan has its groups of nodes. The order is: each [[external]],
+// the subnets of each zone, and then `outside` and forwarded packets if a fault treats them.
+void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
+                         Plan& plan);
+
+// Returns the entries of the external groups for the address map.
+[[nodiscard]] std::vector<BookAddress> external_addresses(const Plan& plan);
+
+// Returns the external groups that are in one of the zones.
+[[nodiscard]] std::set<GroupId> externals_in(const Plan& plan, const std::set<std::string>& zones);
+
+struct ExternalSides {
+  std::vector<std::set<GroupId>> of_side = {};  // by the index in ResolvedFault::sides
+  std::set<GroupId> unreachable = {};           // the fault is between these and every side
+  bool treats_outside = false;
+};
+
+// Places the external groups for a fault of packets. An [[external]] without a zone goes where Fault::externals puts
+// it, or else to the side that has `outside`, or else to the side opposite the isolated one.
+// kInput: two sides share a group, Fault::externals names an unknown external, or no rule places one.
+Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan,
+                                      const ResolvedFault& fault);
+
+}  // namespace zq

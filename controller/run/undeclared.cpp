@@ -1,0 +1,92 @@
+#include "controller/run/undeclared.h"
+
+#include <algorithm>
+
+#include "agent/api/address_codec.h"
+#include "agent/base/list.h"
+#include "agent/base/prefix_map.h"
+#include "agent/os/names.h"
+#include "controller/plan/address_moves.h"
+
+namespace zq {
+namespace {
+
+constexpr Nanos kTargetsTimeout = std::chrono::seconds(2);
+constexpr std::chrono::milliseconds kListenFor = std::chrono::seconds(3);
+constexpr Nanos kListenTimeout = kListenFor + std::chrono::seconds(10);
+
+}  // namespace
+
+ProbeTargets find_probe_targets(RunContext& run) {
+  ProbeTargets targets;
+  std::map<std::string, std::string> uses;  // by host name
+  std::vector<std::vector<std::string>> names(run.cluster.nodes.size());
+  std::vector<std::string> own_names;
+  for (const auto& [node, host, use] : run.hub.targets()) {
+    if (const auto address = IpAddress::parse(host)) {
+      targets.emplace(*address, use);
+    } else if (is_host_name(host)) {
+      uses.emplace(host, use);
+      add_once(node == kController ? own_names : names[node], host);
+    }
+  }
+  for (const FoundName& found : look_up_names(own_names, kTargetsTimeout)) {
+    for (const IpAddress& address : found.addresses) targets.emplace(address, uses[found.name]);
+  }
+  for (const auto& reply : run.fleet.look_up(names, kTargetsTimeout)) {
+    if (!reply) continue;
+    for (const zonequake::HostName& found : reply->names()) {
+      for (const std::string& text : found.addresses()) {
+        if (const auto address = IpAddress::parse(text))
+          targets.emplace(*address, uses[found.name()]);
+      }
+    }
+  }
+  return targets;
+}
+
+Findings find_undeclared(RunContext& run, const Plan& plan, const AddressFollower& addresses) {
+  UndeclaredTraffic traffic;
+  for (const auto& [node, reply] : run.evidence) traffic.add(node, reply);
+  std::vector<UndeclaredAddress> found = traffic.on_both_sides(plan);
+  // Gates do not know a virtual address while it moves, or while several groups share it.
+  std::erase_if(found, [&](const auto& one) { return addresses.moves().was_on_node(one.address); });
+  if (found.empty()) return {};
+  return assess_undeclared(run.cluster, found, find_probe_targets(run));
+}
+
+Result<std::vector<std::vector<IpAddress>>> listen_to_nodes(RunContext& run) {
+  run.listener.step(fmt::format("watching the nodes' traffic for {}", format_duration(kListenFor)));
+  const std::vector<NodeDiagnosis> nodes = run.fleet.describe(kListenTimeout, kListenFor);
+  if (const auto problems = common_obstacles(nodes); !problems.empty()) {
+    return fail(ErrorCode::kUnavailable, "cannot watch the nodes' traffic: {}", problems.front());
+  }
+  std::vector<std::vector<IpAddress>> far_ends(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    for (const std::string& bytes : nodes[i].reply.talks_to()) {
+      ZQ_TRY(const IpAddress address, read_address(bytes, "talks_to"));
+      far_ends[i].push_back(address);
+    }
+  }
+  return far_ends;
+}
+
+std::vector<UndeclaredAddress> find_undeclared(
+    const Cluster& cluster, const Plan& plan, const Inventories& inventories,
+    const std::vector<std::vector<IpAddress>>& far_ends) {
+  PrefixMap<bool> known;
+  for (const BookAddress& entry : plan.address_book) known.set(entry.prefix, true);
+  for (const Exemption& exemption : cluster.exempt) {
+    if (exemption.prefix && exemption.port == 0) known.set(*exemption.prefix, true);
+  }
+  const AddressMoves held(cluster, attribute_guests(cluster, inventories));
+  UndeclaredTraffic traffic;
+  for (NodeId node = 0; node < far_ends.size(); ++node) {
+    for (const IpAddress& address : far_ends[node]) {
+      if (known.find(address) == nullptr && !held.was_on_node(address)) traffic.add(node, address);
+    }
+  }
+  return traffic.on_both_sides(plan);
+}
+
+}  // namespace zq

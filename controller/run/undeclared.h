@@ -1,0 +1,27 @@
+// Gathers what is needed to judge undeclared addresses, after a run and for `plan --live`.
+#pragma once
+
+#include "controller/run/address_follower.h"
+#include "controller/run/context.h"
+#include "controller/verify/undeclared.h"
+
+namespace zq {
+
+// Returns the addresses that checks and systems' probes connect to. Host names are resolved now, where the probe
+// runs, which takes up to a few seconds. Prometheus servers are left out: they only monitor.
+[[nodiscard]] ProbeTargets find_probe_targets(RunContext& run);
+
+// Judges the undeclared addresses in RunContext::evidence.
+[[nodiscard]] Findings find_undeclared(RunContext& run, const Plan& plan,
+                                       const AddressFollower& addresses);
+
+// Returns, for `plan --live`, the addresses that the nodes talk to within the next seconds, by node.
+// kUnavailable: an agent did not answer.
+Result<std::vector<std::vector<IpAddress>>> listen_to_nodes(RunContext& run);
+
+// Judges what listen_to_nodes() returned, without the addresses that are declared, exempt or on a node.
+[[nodiscard]] std::vector<UndeclaredAddress> find_undeclared(
+    const Cluster& cluster, const Plan& plan, const Inventories& inventories,
+    const std::vector<std::vector<IpAddress>>& far_ends);
+
+}  // namespace zq

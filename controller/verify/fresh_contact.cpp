@@ -1,0 +1,122 @@
+#include "controller/verify/fresh_contact.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "controller/plan/flatten.h"
+#include "controller/verify/evidence.h"
+
+namespace zq {
+namespace {
+
+// A busy process may read messages this long after they arrived.
+constexpr Nanos kBacklog = std::chrono::seconds(2);
+// A process that was paused reads its whole backlog at once. Two contacts this far apart are not from a backlog.
+constexpr Nanos kContactsApart = std::chrono::seconds(2);
+
+// The paths between groups that no complete partition closes.
+class OpenPaths {
+ public:
+  explicit OpenPaths(const Plan& plan) : plan_(plan) {
+    for (GroupId group = 0; group < plan.groups.size(); ++group) {
+      for (const ProgrammeEntry& entry : plan.programmes[plan.groups[group].front()].entries) {
+        const bool egress = entry.direction == Direction::kEgress;
+        closed_[{egress ? group : entry.peer, egress ? entry.peer : group}] =
+            cut_windows(entry.segments);
+      }
+    }
+  }
+
+  // Whether a message may have travelled from one group to the other at some time in `during`.
+  [[nodiscard]] bool connect(GroupId from, GroupId to, const Window& during) const {
+    // Undeclared addresses explain nothing: they are what this check looks for.
+    const GroupId declared =
+        plan_.external_ids.outside != 0 ? plan_.external_ids.outside : plan_.group_count();
+    std::set<GroupId> reached{from};
+    for (std::vector<GroupId> next{from}; !next.empty();) {
+      const GroupId sender = next.back();
+      next.pop_back();
+      for (GroupId receiver = 0; receiver < declared; ++receiver) {
+        if (is_open(sender, receiver, during) && reached.insert(receiver).second) {
+          next.push_back(receiver);
+        }
+      }
+    }
+    return reached.contains(to);
+  }
+
+ private:
+  [[nodiscard]] bool is_open(GroupId from, GroupId to, const Window& during) const {
+    // No gate can close such a path, and the experiment has not asked to keep it open.
+    if (!plan_.has_agent(from) && !plan_.has_agent(to)) return false;
+    const auto windows = closed_.find({from, to});
+    return windows == closed_.end() ||
+           std::ranges::none_of(windows->second, [&](const Window& cut) {
+             return cut.from <= during.from && during.until <= cut.until;
+           });
+  }
+
+  const Plan& plan_;
+  std::map<std::pair<GroupId, GroupId>, std::vector<Window>> closed_;
+};
+
+// Returns an exemption that passed packets on both nodes, or one that covers all ports of an address, which may be
+// that of a relay. Returns nullptr if there is none.
+const Exemption* find_explanation(const Cluster& cluster, const Contact& contact,
+                                  const std::map<NodeId, zonequake::EvidenceReply>& evidence) {
+  for (std::uint32_t i = 0; i < cluster.exempt.size(); ++i) {
+    const auto passed_on = [&](NodeId node) {
+      const auto reply = evidence.find(node);
+      return reply == evidence.end() ||
+             std::ranges::any_of(reply->second.exemptions(),
+                                 [&](const auto& passed) { return passed.exemption() == i; });
+    };
+    const Exemption& exemption = cluster.exempt[i];
+    const bool may_be_relay = exemption.prefix && exemption.port == 0;
+    if (may_be_relay || (passed_on(contact.from) && passed_on(contact.to))) return &exemption;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+Findings assess_contacts(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
+                         const std::string& system, const std::vector<Contact>& contacts,
+                         const std::map<NodeId, zonequake::EvidenceReply>& evidence) {
+  const OpenPaths paths(plan);
+  std::map<std::pair<NodeId, NodeId>, MonoTime> first_across;
+  Findings findings;
+  for (const Contact& contact : contacts) {
+    const Window during{contact.after - fault_at - kBacklog, contact.before - fault_at};
+    const GroupId from = plan.programmes[contact.from].group;
+    if (paths.connect(from, plan.programmes[contact.to].group, during)) continue;
+    const MonoTime first =
+        first_across.try_emplace({contact.from, contact.to}, contact.after).first->second;
+    if (contact.after - first < kContactsApart) continue;
+    const std::string text = fmt::format(
+        "{} on {} still received messages from {} at T+{}, across the partition", system,
+        cluster.nodes[contact.to].name, cluster.nodes[contact.from].name,
+        format_duration(std::chrono::floor<std::chrono::seconds>(contact.after - fault_at)));
+    const std::string phase = phase_at(plan, contact.after - fault_at);
+    const Exemption* const exemption = find_explanation(cluster, contact, evidence);
+    if (exemption == nullptr) {
+      findings.add({FindingCode::kFreshContact,
+                    text + "; declare the address that relays them as [[external]]",
+                    {},
+                    phase});
+      break;
+    }
+    if (!findings.all().empty()) continue;
+    findings.add(
+        {FindingCode::kExemptContact,
+         fmt::format("{}; the exemption of {} can explain that", text, exemption->to_string()),
+         {},
+         phase});
+  }
+  return findings;
+}
+
+}  // namespace zq

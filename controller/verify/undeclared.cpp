@@ -1,0 +1,108 @@
+#include "controller/verify/undeclared.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "agent/api/address_codec.h"
+#include "experiments/format/toml/hint.h"
+
+namespace zq {
+namespace {
+
+constexpr std::size_t kUndeclaredShown = 8;
+
+// Maps the fingerprint of a payload to the nodes that saw it, one of each group.
+using PayloadNodes = std::map<std::uint64_t, std::map<GroupId, NodeId>>;
+
+// Returns a node of `from` and one of `to` whose groups have a fault between them.
+std::optional<std::pair<NodeId, NodeId>> find_separated(const Plan& plan,
+                                                        const std::map<GroupId, NodeId>& from,
+                                                        const std::map<GroupId, NodeId>& to) {
+  for (const auto& [sender_group, sender] : from) {
+    for (const auto& [receiver_group, receiver] : to) {
+      if (plan.bypassable.contains({sender_group, receiver_group})) return {{sender, receiver}};
+    }
+  }
+  return {};
+}
+
+std::optional<std::pair<NodeId, NodeId>> find_relayed(const Plan& plan, const PayloadNodes& sent,
+                                                      const PayloadNodes& received) {
+  for (const auto& [fingerprint, senders] : sent) {
+    const auto arrived = received.find(fingerprint);
+    if (arrived == received.end()) continue;
+    // Servers that run the same program give the same response. A monitoring server then gets it from every side.
+    auto receivers = arrived->second;
+    if ((fingerprint & 1U) != 0) {
+      std::erase_if(receivers,
+                    [&own = senders](const auto& one) { return own.contains(one.first); });
+    }
+    if (const auto pair = find_separated(plan, senders, receivers)) return pair;
+  }
+  return {};
+}
+
+}  // namespace
+
+void UndeclaredTraffic::add(NodeId node, const zonequake::EvidenceReply& reply) {
+  for (const zonequake::Unattributed& uplink : reply.unattributed()) {
+    for (const zonequake::Unattributed::Stranger& stranger : uplink.strangers()) {
+      const auto address = read_address(stranger.address(), "stranger");
+      if (!address) continue;
+      Talk& talk = talks_[*address][node];
+      talk.sent.insert(stranger.sent().begin(), stranger.sent().end());
+      talk.received.insert(stranger.received().begin(), stranger.received().end());
+    }
+  }
+}
+
+std::vector<UndeclaredAddress> UndeclaredTraffic::on_both_sides(const Plan& plan) const {
+  std::vector<UndeclaredAddress> found;
+  for (const auto& [address, talks] : talks_) {
+    std::map<GroupId, NodeId> nodes;
+    PayloadNodes sent, received;
+    for (const auto& [node, talk] : talks) {
+      const GroupId group = plan.programmes[node].group;
+      nodes.emplace(group, node);
+      for (const std::uint64_t payload : talk.sent) sent[payload].emplace(group, node);
+      for (const std::uint64_t payload : talk.received) received[payload].emplace(group, node);
+    }
+    const auto relayed = find_relayed(plan, sent, received);
+    if (const auto pair = relayed ? relayed : find_separated(plan, nodes, nodes)) {
+      found.push_back({address, pair->first, pair->second, relayed.has_value()});
+    }
+  }
+  return found;
+}
+
+Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredAddress>& addresses,
+                           const ProbeTargets& targets) {
+  Findings findings;
+  std::vector<std::string> others;
+  for (const UndeclaredAddress& found : addresses) {
+    const std::string address = found.address.to_string();
+    const std::string& one = cluster.nodes[found.one].name;
+    const std::string& other = cluster.nodes[found.other].name;
+    const auto target = targets.find(found.address);
+    const char* const remedy = "declare it as [[external]] in the cluster file";
+    if (found.relays) {
+      findings.add({FindingCode::kUndeclaredRelay,
+                    fmt::format("{} relayed traffic from {} to {} around the fault; {}", address,
+                                one, other, remedy)});
+    } else if (target != targets.end()) {
+      findings.add({FindingCode::kUndeclaredTarget,
+                    fmt::format("{} is {} and talks to both sides of the fault ({} and {}); {}",
+                                address, target->second, one, other, remedy)});
+    } else {
+      others.push_back(fmt::format("{} ({} and {})", address, one, other));
+    }
+  }
+  if (others.empty()) return findings;
+  findings.add(
+      {FindingCode::kUndeclaredAddress, "undeclared addresses talk to both sides of the fault: " +
+                                            join_first(std::move(others), kUndeclaredShown)});
+  return findings;
+}
+
+}  // namespace zq

@@ -1,0 +1,51 @@
+// Finds the undeclared addresses that talk to both sides of a fault. Such an address belongs to no node, zone or
+// external, so the fault does not treat its packets, and it can carry traffic around the fault. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "agent.pb.h"
+#include "agent/base/ip.h"
+#include "controller/plan/plan.h"
+#include "controller/verify/findings.h"
+
+namespace zq {
+
+// Maps the addresses that checks and systems' probes connect to onto their use: "the target of check 'shop'".
+using ProbeTargets = std::map<IpAddress, std::string>;
+
+struct UndeclaredAddress {
+  IpAddress address;
+  NodeId one = 0, other = 0;  // two nodes that it talks to, with a fault between them
+  bool relays = false;        // a payload that `one` sent to it reached `other` from it
+};
+
+class UndeclaredTraffic {
+ public:
+  // Adds what the node's gate counted while faults were in force.
+  void add(NodeId node, const zonequake::EvidenceReply& reply);
+  // Notes that the node talks to the address.
+  void add(NodeId node, const IpAddress& address) { talks_[address][node]; }
+
+  // Returns the addresses that talk to both ends of a pair in Plan::bypassable, in order.
+  [[nodiscard]] std::vector<UndeclaredAddress> on_both_sides(const Plan& plan) const;
+
+ private:
+  struct Talk {
+    std::set<std::uint64_t> sent, received;  // fingerprints of payloads
+  };
+  std::map<IpAddress, std::map<NodeId, Talk>> talks_;
+};
+
+// Returns a finding that prevents a pass for each address that relays or is a target, and one note that lists the
+// others.
+[[nodiscard]] Findings assess_undeclared(const Cluster& cluster,
+                                         const std::vector<UndeclaredAddress>& addresses,
+                                         const ProbeTargets& targets);
+
+}  // namespace zq

@@ -1,0 +1,160 @@
+// The gate and the addresses that no node has: subnets, `outside`, and what a node forwards.
+#include <gmock/gmock.h>
+
+#include "tests/support/frames.h"
+#include "tests/support/two_nodes.h"
+
+namespace zq::test {
+namespace {
+
+// Namespace b also plays a host in a declared subnet and a customer.
+class ExternalGate : public ::testing::Test {
+ protected:
+  static constexpr std::uint32_t kSubnet = 2, kOutside = 3, kForwarded = 4;
+  static constexpr const char* kInSubnet = "10.66.0.130";
+  static constexpr const char* kCustomer = "10.66.0.9";
+  static constexpr const char* kCustomer6 = "fd66::9";
+
+  ExternalGate() {
+    for (const char* address : {"10.66.0.130/24", "10.66.0.9/24", "fd66::9/64"}) {
+      add_address(nodes_.b, "up0", address);
+    }
+    config_.groups = 5;
+    config_.external = {.first = kSubnet, .outside = kOutside, .forwarded = kForwarded};
+    config_.book.push_back({prefix("10.66.0.128/25"), kSubnet});
+  }
+  void drop(std::initializer_list<std::uint32_t> groups) {
+    if (!gate_) gate_.emplace(nodes_.attach(config_));
+    ASSERT_TRUE(value_of(gate_->renew_lease(60s)));
+    Programme programme;
+    for (const std::uint32_t group : groups) {
+      for (const ProgrammeEntry& entry : cut(group).entries) programme.entries.push_back(entry);
+    }
+    check(gate_->load(programme));
+  }
+  [[nodiscard]] std::uint64_t dropped() const {
+    std::uint64_t packets = 0;
+    for (const auto& window : value_of(gate_->evidence())) packets += window.dropped_packets;
+    return packets;
+  }
+  // Sends a datagram, and waits until it has arrived or the gate has dropped it.
+  [[nodiscard]] bool arrives(const TestNetns& from, const char* source, const TestNetns& to,
+                             const char* destination, const std::string& payload = "x") const {
+    const UdpSocket sender(from, source, 7000), receiver(to, destination, 7001);
+    const std::uint64_t before = dropped();
+    EXPECT_EQ(sender.send(destination, 7001, payload), 0);
+    std::size_t arrived = 0;
+    EXPECT_TRUE(
+        wait_until([&] { return (arrived += receiver.drain()) > 0 || dropped() > before; }));
+    return arrived > 0;
+  }
+  // Returns in how many of the two directions node a and the address reach each other.
+  [[nodiscard]] int directions(const char* address, const char* own = TwoNodes::kA4) const {
+    return (arrives(nodes_.a, own, nodes_.b, address) ? 1 : 0) +
+           (arrives(nodes_.b, address, nodes_.a, own) ? 1 : 0);
+  }
+  [[nodiscard]] UnattributedPackets counted() const {
+    return value_of(gate_->unattributed()).front();
+  }
+
+  TwoNodes nodes_;
+  GateConfig config_ = nodes_.config();
+  std::optional<Gate> gate_;
+};
+
+TEST_F(ExternalGate, ASubnetAndTheOutsideAreSeparateGroups) {
+  drop({kOutside});
+  EXPECT_EQ(directions(kCustomer), 0);
+  EXPECT_EQ(directions(kCustomer6, TwoNodes::kA6), 0);
+  EXPECT_EQ(directions(kInSubnet), 2);
+  EXPECT_EQ(directions(TwoNodes::kB4), 2);
+  EXPECT_EQ(directions(TwoNodes::kB6, TwoNodes::kA6), 2);
+  EXPECT_EQ(counted().stranger_packets, 0U) << "none passed";
+  drop({kSubnet});
+  EXPECT_EQ(directions(kInSubnet), 0);
+  EXPECT_EQ(directions(kCustomer), 2);
+  EXPECT_EQ(counted().stranger_packets, 2U);
+}
+
+TEST_F(ExternalGate, ExemptionsHoldForTheOutside) {
+  config_.exempt.emplace_back().port = 7001;
+  drop({kOutside});
+  EXPECT_EQ(directions(kCustomer), 2);
+}
+
+TEST_F(ExternalGate, OnlyANodeWithoutPowerLosesItsMulticast) {
+  nodes_.a.ip("route add 224.0.0.0/4 dev up0");
+  const UdpSocket sender(nodes_.a, TwoNodes::kA4, 7000);
+  drop({kSubnet, kOutside});
+  ASSERT_EQ(sender.send("239.1.1.1", 5405), 0);
+  EXPECT_EQ(dropped(), 0U);
+  drop({kForwarded});
+  ASSERT_EQ(sender.send("239.1.1.1", 5405), 0);
+  EXPECT_EQ(dropped(), 1U);
+}
+
+TEST_F(ExternalGate, OnlyANodeWithoutPowerStopsForwardingBetweenOtherNodes) {
+  const TestNetns behind;
+  connect_veth(nodes_.a, "up1", behind, "up0");
+  add_address(nodes_.a, "up1", "10.67.0.1/24");
+  add_address(behind, "up0", "10.67.0.2/24");
+  behind.ip("route add default via 10.67.0.1");
+  nodes_.b.ip("route add 10.67.0.0/24 via 10.66.0.1");
+  shell("ip netns exec " + nodes_.a.name() + " sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'");
+  config_.book.push_back({prefix("10.67.0.2"), 1});
+  drop({1, kSubnet, kOutside});
+  EXPECT_TRUE(arrives(nodes_.b, TwoNodes::kB4, behind, "10.67.0.2"));
+  EXPECT_TRUE(arrives(behind, "10.67.0.2", nodes_.b, kCustomer));
+  drop({kForwarded});
+  EXPECT_FALSE(arrives(nodes_.b, TwoNodes::kB4, behind, "10.67.0.2"));
+  EXPECT_FALSE(arrives(behind, "10.67.0.2", nodes_.b, kCustomer));
+}
+
+TEST_F(ExternalGate, ARelayedPayloadKeepsItsFingerprint) {
+  drop({1});
+  const std::string payload(40, 'p');
+  const auto talk_of = [&](const char* address) {
+    for (const auto& stranger : counted().strangers) {
+      if (stranger.address.to_string() == address) return stranger;
+    }
+    throw std::runtime_error(address);
+  };
+  ASSERT_TRUE(arrives(nodes_.a, TwoNodes::kA4, nodes_.b, kCustomer, payload));
+  ASSERT_TRUE(arrives(nodes_.b, kCustomer6, nodes_.a, TwoNodes::kA6, payload));
+  ASSERT_EQ(talk_of(kCustomer).sent.size(), 1U);
+  EXPECT_EQ(talk_of(kCustomer6).received, talk_of(kCustomer).sent);
+  ASSERT_TRUE(arrives(nodes_.b, kCustomer, nodes_.a, TwoNodes::kA4, "short"));
+  ASSERT_TRUE(arrives(nodes_.b, kCustomer, nodes_.a, TwoNodes::kA4, "HTTP/1.1 200 " + payload));
+  EXPECT_THAT(talk_of(kCustomer).received, testing::IsEmpty());
+  ASSERT_TRUE(arrives(nodes_.b, kCustomer, nodes_.a, TwoNodes::kA4, std::string(40, 'q')));
+  ASSERT_EQ(talk_of(kCustomer).received.size(), 1U);
+  EXPECT_NE(talk_of(kCustomer).received, talk_of(kCustomer).sent);
+}
+
+TEST_F(ExternalGate, OnlyRoutableMulticastCanLeaveTheLink) {
+  nodes_.a.ip("route add 224.0.0.0/4 dev up0");
+  drop({1});
+  const UdpSocket sender(nodes_.a, TwoNodes::kA4, 7000);
+  ASSERT_EQ(sender.send("239.1.1.1", 5405), 0);  // with the default TTL of 1
+  const int ttl = 255;
+  ASSERT_EQ(::setsockopt(sender.fd(), IPPROTO_IP, IP_MULTICAST_TTL, &ttl, sizeof ttl), 0);
+  ASSERT_EQ(sender.send("224.0.0.251", 5353), 0);
+  EXPECT_EQ(counted().routable_group_packets, 0U);
+  ASSERT_EQ(sender.send("239.1.1.1", 5405), 0);
+  EXPECT_EQ(counted().routable_group_packets, 1U);
+  EXPECT_EQ(counted().group_packets, 3U);
+}
+
+TEST_F(ExternalGate, AFrameOfAnUnknownTypeCountsOnlyIfANodeSentIt) {
+  drop({1});
+  send_frame(nodes_.b, frame(0x8899, ""));
+  send_frame(nodes_.b, frame(ETH_P_MPLS_UC, ""));
+  ASSERT_TRUE(wait_until([&] { return counted().unreadable_packets > 0; }));
+  EXPECT_EQ(counted().unreadable_packets, 1U);
+  EXPECT_EQ(counted().unreadable_protocol, std::uint64_t{ETH_P_MPLS_UC});
+  send_frame(nodes_.a, frame(0x8899, ""));
+  EXPECT_EQ(counted().unreadable_packets, 2U);
+}
+
+}  // namespace
+}  // namespace zq::test

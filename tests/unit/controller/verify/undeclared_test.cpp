@@ -1,0 +1,79 @@
+#include "controller/verify/undeclared.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "agent/api/address_codec.h"
+
+namespace zq {
+namespace {
+
+// Nodes a1 and a2 are partitioned from b1.
+class UndeclaredTrafficTest : public ::testing::Test {
+ protected:
+  using Fingerprints = std::vector<std::uint64_t>;
+  static constexpr std::uint64_t kRequest = 100, kOtherRequest = 102, kResponse = 201;
+
+  UndeclaredTrafficTest() {
+    for (const char* name : {"a1", "a2", "b1"}) cluster_.nodes.emplace_back().name = name;
+    for (const GroupId group : {0U, 0U, 1U}) plan_.programmes.emplace_back().group = group;
+    plan_.bypassable = {{0, 1}, {1, 0}};
+  }
+  void talk(NodeId node, const Fingerprints& sent = {}, const Fingerprints& received = {}) {
+    zonequake::EvidenceReply reply;
+    auto& stranger = *reply.add_unattributed()->add_strangers();
+    stranger.set_address(to_wire(address_));
+    stranger.mutable_sent()->Add(sent.begin(), sent.end());
+    stranger.mutable_received()->Add(received.begin(), received.end());
+    traffic_.add(node, reply);
+  }
+  [[nodiscard]] Findings assess(bool is_target = false) const {
+    ProbeTargets targets;
+    if (is_target) targets[address_] = "the target of check 'shop'";
+    return assess_undeclared(cluster_, traffic_.on_both_sides(plan_), targets);
+  }
+
+  const IpAddress address_ = *IpAddress::parse("10.66.0.99");
+  Cluster cluster_;
+  Plan plan_;
+  UndeclaredTraffic traffic_;
+};
+
+TEST_F(UndeclaredTrafficTest, ATargetPreventsAPassOnlyIfItTalksToBothSides) {
+  talk(0, {kRequest});
+  talk(1, {}, {kRequest});
+  EXPECT_THAT(assess(true).codes(), testing::IsEmpty());
+  talk(2);
+  EXPECT_THAT(assess(true).texts(FindingEffect::kInconclusive),
+              testing::ElementsAre(testing::HasSubstr("10.66.0.99 is the target of check 'shop'")));
+  plan_.bypassable.clear();
+  EXPECT_THAT(assess(true).codes(), testing::IsEmpty()) << "the fault treats the outside";
+}
+
+TEST_F(UndeclaredTrafficTest, AMonitoringServerIsOnlyListed) {
+  // It sends both sides the same request and gets the same response, which it also gives itself.
+  talk(0, {kResponse, kOtherRequest}, {kRequest, kResponse});
+  talk(2, {kResponse, kOtherRequest}, {kRequest, kResponse});
+  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress));
+  EXPECT_THAT(assess().texts(FindingEffect::kNote),
+              testing::ElementsAre(testing::HasSubstr("10.66.0.99 (a1 and b1)")));
+}
+
+TEST_F(UndeclaredTrafficTest, ARequestThatCrossesShowsARelay) {
+  talk(0, {kRequest}, {kRequest});
+  talk(2, {kRequest});
+  EXPECT_THAT(assess().texts(FindingEffect::kUnproven),
+              testing::ElementsAre(testing::HasSubstr("relayed traffic from b1 to a1")));
+  plan_.bypassable = {{0, 1}};
+  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress))
+      << "that direction has no fault";
+}
+
+TEST_F(UndeclaredTrafficTest, AStreamOfResponsesThatCrossesShowsARelay) {
+  talk(0, {kResponse});
+  talk(2, {}, {kResponse});
+  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredRelay));
+}
+
+}  // namespace
+}  // namespace zq
