@@ -41,6 +41,7 @@ void write_scope(const Scope& scope, zonequake::Scope& message) {
   write_ports(scope.source_ports, *message.mutable_source_ports());
   write_ports(scope.destination_ports, *message.mutable_destination_ports());
   message.set_network(scope.network);
+  message.set_larger_than(scope.larger_than);
 }
 
 Result<Scope> read_scope(const zonequake::Scope& message, const std::string& where) {
@@ -57,6 +58,11 @@ Result<Scope> read_scope(const zonequake::Scope& message, const std::string& whe
                 kMaxNetworks);
   }
   scope.network = static_cast<std::uint8_t>(message.network());
+  if (message.larger_than() > kGreatestSizeLimit) {
+    return fail(ErrorCode::kInput, "{}: packet size {} is above {}", where, message.larger_than(),
+                kGreatestSizeLimit);
+  }
+  scope.larger_than = static_cast<std::uint16_t>(message.larger_than());
   return scope;
 }
 

@@ -48,6 +48,9 @@ std::string to_string(const Scope& scope) {
   if (!scope.ports.empty()) words.push_back("ports " + port_list(scope.ports));
   if (!scope.source_ports.empty()) words.push_back("from " + port_list(scope.source_ports));
   if (!scope.destination_ports.empty()) words.push_back("to " + port_list(scope.destination_ports));
+  if (scope.larger_than != 0) {
+    words.push_back(fmt::format("packets over {} bytes", scope.larger_than));
+  }
   if (scope.network != 0) words.push_back(fmt::format("in network {}", scope.network));
   return fmt::format("{}", fmt::join(words, " "));
 }

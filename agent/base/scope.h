@@ -20,6 +20,11 @@ inline constexpr std::size_t kMaxPortRanges = 8;  // of a scope, all three lists
 // prefixes, are in none.
 inline constexpr std::uint8_t kMaxNetworks = 8;
 
+// The bounds of Scope::larger_than in bytes. Ordinary path probes are smaller than the least, also
+// inside tunnels.
+inline constexpr std::uint16_t kLeastSizeLimit = 500;
+inline constexpr std::uint16_t kGreatestSizeLimit = 16'000;
+
 // Whether packets of the protocol carry ports where TCP's do: TCP, UDP, SCTP, UDP-Lite, DCCP.
 [[nodiscard]] bool has_ports(std::uint8_t protocol);
 
@@ -33,15 +38,20 @@ struct Scope {
   std::vector<PortRange> source_ports;
   std::vector<PortRange> destination_ports;
   std::uint8_t network = 0;  // 1..kMaxNetworks: either end's address is in that one; 0 = any
+  // Matches IP packets that have more bytes than this on the wire, IP header included; 0 = any.
+  std::uint16_t larger_than = 0;
 
-  [[nodiscard]] bool everything() const {
+  // Whether it matches all packets, of any size or of the sizes that `larger_than` selects.
+  [[nodiscard]] bool all_flows() const {
     return protocol == 0 && network == 0 && ports.empty() && source_ports.empty() &&
            destination_ports.empty();
   }
+  [[nodiscard]] bool everything() const { return all_flows() && larger_than == 0; }
   auto operator<=>(const Scope&) const = default;
 };
 
-// "all", "tcp ports 2181,2888-3888", "udp from 5000 to 53", "tcp in network 2".
+// "all", "tcp ports 2181,2888-3888", "udp from 5000 to 53", "tcp in network 2",
+// "packets over 1400 bytes".
 [[nodiscard]] std::string to_string(const Scope& scope);
 
 }  // namespace zq

@@ -12,6 +12,7 @@ constexpr std::size_t kCheckAt = 60;
 constexpr std::uint8_t kEcho = 1;
 constexpr std::uint8_t kWantEcho = 2;
 constexpr std::uint8_t kInWindow = 4;
+constexpr std::uint8_t kPadded = 8;
 
 void put(std::uint8_t* at, std::uint64_t value, unsigned bytes) {
   for (unsigned i = 0; i < bytes; ++i) {
@@ -43,7 +44,7 @@ std::size_t encode_path_packet(const PathPacket& packet, std::span<std::uint8_t>
   put(out, kMagic, 4);
   out[4] =
       static_cast<std::uint8_t>((packet.echo ? kEcho : 0) | (packet.want_echo ? kWantEcho : 0) |
-                                (packet.in_window ? kInWindow : 0));
+                                (packet.in_window ? kInWindow : 0) | (packet.padded ? kPadded : 0));
   out[5] = static_cast<std::uint8_t>(node.size());
   put(out + 6, packet.target, 2);
   put(out + 8, packet.run, 8);
@@ -62,6 +63,8 @@ std::optional<DecodedPathPacket> decode_path_packet(std::span<const std::uint8_t
   if (bytes.size() < kPathHeaderSize) return std::nullopt;
   const std::uint8_t* const in = bytes.data();
   DecodedPathPacket decoded;
+  decoded.packet.padded = (in[4] & kPadded) != 0;
+  if (decoded.packet.padded) bytes = bytes.first(std::min(bytes.size(), kPathHeaderSize + in[5]));
   const std::size_t name = bytes.size() - kPathHeaderSize;
   // Damage is a bit or two.
   if (std::popcount(get(in, 4) ^ kMagic) > 2) return std::nullopt;

@@ -19,6 +19,7 @@ struct PathPacket {
   bool echo = false;
   bool want_echo = false;
   bool in_window = false;
+  bool padded = false;       // filler follows the name, for faults that select packets by size
   std::uint16_t target = 0;  // the sender's index of the target
   std::uint64_t run = 0;     // short_hash() of the run's id
   std::uint64_t sequence = 0;

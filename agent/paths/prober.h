@@ -9,6 +9,9 @@
 // A probe carries the flag `in window` while the sender's own programme says that the path is cut;
 // one that arrives all the same is a leak. The flag ends kWindowMargin before a window does, so
 // that a probe that is delayed on its way never looks like one.
+//
+// While a fault selects packets by size alone, agents also get probes that are just large enough
+// for it. These count only as sent and received in a window, and in no other figure.
 #pragma once
 
 #include <cstdint>

@@ -215,6 +215,10 @@ void PathReceiver::count(Senders& senders, const PathPacket& packet, const IpAdd
   }
   Sender& sender = *entry->second;
   zonequake::PathReceived& counts = sender.counts;
+  if (packet.padded) {
+    if (packet.in_window) counts.set_received_in_window(counts.received_in_window() + 1);
+    return;
+  }
   switch (sender.arrived.take(packet.sequence)) {
     case SequenceWindow::Arrival::kAgain:
       counts.set_duplicates(counts.duplicates() + 1);

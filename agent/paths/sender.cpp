@@ -29,6 +29,15 @@ constexpr double kBacklogSeconds = 0.1;
 // How often a node tries to reach a target: somebody's database must not take it for an attack.
 constexpr Nanos kAttemptEach = std::chrono::milliseconds(100);
 constexpr std::size_t kAttemptsKept = 256;  // whoever answers later is not believed
+// A fault that selects packets by size gets a large probe after every so many ordinary ones.
+constexpr std::uint64_t kLargeProbeEach = 10;
+
+// Whether the segment is in force now, and still is for a probe that is late by the margin.
+bool stays_in_force(const FaultSegment& segment, Nanos now) {
+  if (!segment.in_force(now) || now >= segment.window.until - kWindowMargin) return false;
+  return segment.period == Nanos{0} ||
+         (now - segment.window.from) % segment.period < segment.on - kWindowMargin;
+}
 
 // Whether the gate drops every probe that is sent now, and those that are late by the margin too.
 // What only some packets meet is left out: whether a probe is among them is the gate's to say.
@@ -40,10 +49,7 @@ bool in_window(const std::vector<FaultSegment>& segments, Nanos now) {
       if (starts_in_time) return false;  // comes first, and may let the probe through
       continue;
     }
-    if (!segment.scope.everything() || !segment.in_force(now)) continue;
-    if (now >= segment.window.until - kWindowMargin) continue;
-    if (segment.period == Nanos{0}) return true;
-    if ((now - segment.window.from) % segment.period < segment.on - kWindowMargin) return true;
+    if (segment.scope.everything() && stays_in_force(segment, now)) return true;
   }
   return false;
 }
@@ -241,19 +247,43 @@ void PathSender::send_next() {
   packet.stage = stage_;
   packet.address = target.where.address;
   packet.node = node_;
-  const std::span<const std::uint8_t> bytes = encode(target, packet);
+  if (!send(target, packet, encode(target, packet))) return;
+  target.counts.set_sent(target.counts.sent() + 1);
+  if (socket.kind == PathSocket::Kind::kAgents && target.counts.sent() % kLargeProbeEach == 0) {
+    send_large(target, packet, now - programme_start_);
+  }
+}
+
+void PathSender::send_large(Target& target, PathPacket packet, Nanos now) {
+  for (const FaultSegment& segment : target.segments) {
+    const Scope& scope = segment.scope;
+    if (scope.larger_than == 0 || !scope.all_flows() || !stays_in_force(segment, now)) continue;
+    packet.padded = true;
+    packet.want_echo = false;
+    packet.in_window = segment.treatment != Treatment::kImpair;
+    // The smallest packet that the fault selects is the likeliest to fit the interface's MTU.
+    const std::size_t headers = target.where.address.is_v4() ? 20 + 8 : 40 + 8;
+    std::vector<std::uint8_t> bytes(
+        std::max(kPathPacketMax + headers, scope.larger_than + std::size_t{1}) - headers);
+    encode_path_packet(packet, bytes);
+    send(target, packet, bytes);
+  }
+}
+
+bool PathSender::send(Target& target, const PathPacket& packet,
+                      std::span<const std::uint8_t> bytes) {
   ssize_t sent = 0;
   do {
     sent =
-        ::sendto(socket.fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT,
+        ::sendto(sockets_[target.socket].fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT,
                  reinterpret_cast<const sockaddr*>(&target.address.storage), target.address.length);
   } while (sent < 0 && errno == EINTR);
   if (sent < 0) {
     target.counts.set_send_errors(target.counts.send_errors() + 1);
-    return;
+  } else if (packet.in_window) {
+    target.counts.set_sent_in_window(target.counts.sent_in_window() + 1);
   }
-  target.counts.set_sent(target.counts.sent() + 1);
-  if (packet.in_window) target.counts.set_sent_in_window(target.counts.sent_in_window() + 1);
+  return sent >= 0;
 }
 
 std::span<const std::uint8_t> PathSender::encode(Target& target, const PathPacket& packet) {

@@ -60,6 +60,10 @@ class PathSender {
   [[nodiscard]] std::unique_lock<std::mutex> enter();
   // These with mutex_ held.
   void send_next();
+  // Sends a padded copy for each fault that selects packets by size alone. `now` counts from T.
+  void send_large(Target& target, PathPacket packet, Nanos now);
+  // Returns whether the kernel took the packet.
+  bool send(Target& target, const PathPacket& packet, std::span<const std::uint8_t> bytes);
   void count_echo(Target& target, const PathPacket& echo, std::int64_t at_ns);
   [[nodiscard]] std::span<const std::uint8_t> encode(Target& target, const PathPacket& packet);
 

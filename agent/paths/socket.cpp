@@ -97,6 +97,12 @@ Result<PathSocket> open_path_socket(const IpAddress& own, std::uint16_t port) {
   if (own.is_v4() && ::setsockopt(fd.get(), SOL_SOCKET, SO_NO_CHECK, &on, sizeof on) != 0) {
     return fail_errno(errno, name);
   }
+  // Fragments of a large probe would be small enough to pass the fault that it is meant for.
+  const int whole = IP_PMTUDISC_PROBE;
+  if (own.is_v4() ? ::setsockopt(fd.get(), SOL_IP, IP_MTU_DISCOVER, &whole, sizeof whole) != 0
+                  : ::setsockopt(fd.get(), SOL_IPV6, IPV6_DONTFRAG, &on, sizeof on) != 0) {
+    return fail_errno(errno, name);
+  }
   return PathSocket{std::move(fd), own, PathSocket::Kind::kAgents};
 }
 

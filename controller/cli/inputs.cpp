@@ -17,6 +17,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_parse.h"
+#include "experiments/format/experiment/seed.h"
 #include "experiments/format/toml/hint.h"
 #include "results/compare/selection.h"
 #include "results/server/server.h"
@@ -66,6 +67,13 @@ Result<std::string> find_experiment(const std::string& name) {
                                               : "; `zonequake catalogue` lists those";
   return fail(ErrorCode::kInput, "'{}' is neither a file nor an experiment of the catalogue{}",
               name, hint);
+}
+
+Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed) {
+  ZQ_TRY(const std::string path, find_experiment(name));
+  ZQ_TRY(Experiment experiment, load_with_warnings(path));
+  if (seed) set_seed(experiment, *seed);
+  return experiment;
 }
 
 Result<Cluster> find_cluster(const std::string& name, HostNames names) {

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,6 +26,10 @@ namespace zq {
 Result<std::string> find_experiment(const std::string& name);
 // Loads an experiment file, and prints the warnings about it to standard error.
 Result<Experiment> load_with_warnings(const std::string& path);
+// Finds and reads an experiment. `seed`, the value of --seed, replaces the experiment's own.
+Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed);
+inline constexpr const char* kSeedHelp =
+    "Seed of random() in selectors, to select the same nodes again";
 inline constexpr const char* kClusterHelp =
     "Cluster file, or the name of one that comes with zonequake (bare-3-zones)";
 // Whether names among the nodes' addresses are looked up. What needs the agents only leaves them open: a fault may have

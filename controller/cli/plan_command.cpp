@@ -31,6 +31,7 @@ namespace {
 struct PlanArguments {
   std::string experiment, cluster;
   std::vector<std::string> timers, leaders;
+  std::optional<std::uint32_t> seed;
   bool json = false, live = false;
 };
 
@@ -131,8 +132,7 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 }
 
 Result<int> print_plan(const PlanArguments& arguments) {
-  ZQ_TRY(const std::string path, find_experiment(arguments.experiment));
-  ZQ_TRY(const Experiment experiment, load_with_warnings(path));
+  ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_CHECK(check_against(experiment, cluster));
   ZQ_CHECK(check_systems(cluster));
@@ -200,6 +200,7 @@ void add_plan_command(CLI::App& app, int& exit_code) {
   plan->add_option("--leader", arguments->leaders,
                    "SYSTEM=NODE: who leads, for selections by leader")
       ->allow_extra_args(false);
+  plan->add_option("--seed", arguments->seed, kSeedHelp);
   plan->add_flag(
       "--live", arguments->live,
       "Ask the cluster's agents, as a run does before it plans, for the systems' timers and "

@@ -47,6 +47,7 @@ struct RunArguments {
   std::string listen;  // as add_flag() has it: empty, "true", or the place
   std::string lease = "3s", orphan = "10s";
   std::optional<double> probe_rate;
+  std::optional<std::uint32_t> seed;
   unsigned repeat = 1, at_once = 1;
   bool json = false, resume = false;
   bool all = false, until_decided = false;
@@ -90,8 +91,7 @@ Status divide_runs(const RunArguments& arguments, const Store& store, const RunO
 Result<std::vector<Experiment>> load_named(const RunArguments& arguments, const Cluster& cluster) {
   std::vector<Experiment> experiments;
   for (const std::string& name : arguments.experiments) {
-    ZQ_TRY(const std::string path, find_experiment(name));
-    ZQ_TRY(Experiment experiment, load_with_warnings(path));
+    ZQ_TRY(Experiment experiment, read_experiment(name, arguments.seed));
     if (!is_selected(experiment, arguments.select)) continue;
     ZQ_CHECK(check_against(experiment, cluster));
     ZQ_CHECK(check_plannable(experiment, cluster));
@@ -424,6 +424,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
       "something must hold throughout lasts as planned, and so does one with losses, delays or limits, "
       "that severs nodes from zonequake, or whose writes are counted later. What is predicted of the "
       "recovery is then about a shorter fault, and `compare` leaves out what depends on how long it was");
+  run->add_option("--seed", arguments->seed, kSeedHelp);
   run->add_option("--probe-rate", arguments->probe_rate,
                   fmt::format("Path probes per second from each node to each of its targets "
                               "[{0}; for N testbeds at once, which share this machine, {0}/N]",

@@ -172,6 +172,17 @@ Status check_claims(const Cluster& cluster, const Attribution& told) {
       join_first(std::move(wrong), kDifferencesShown));
 }
 
+SharedAddresses find_shared_addresses(const Cluster& cluster, const Attribution& told) {
+  const std::vector<Owned> held = list_held(cluster, told);
+  SharedAddresses shared;
+  for (const std::span<const Owned> part : by_address(held)) {
+    const IpAddress& address = part.front().prefix.address();
+    if (part.size() == 1 || address.is_link_local()) continue;
+    for (const Owned& holder : part) shared[address].insert(holder.node);
+  }
+  return shared;
+}
+
 std::vector<std::string> describe_differences(const Cluster& cluster, const Attribution& told) {
   const std::vector<Owned> held = list_held(cluster, told);
   std::vector<std::string> nowhere, shared;
@@ -182,11 +193,9 @@ std::vector<std::string> describe_differences(const Cluster& cluster, const Attr
     nowhere.push_back(
         fmt::format("{} of {}", claim.prefix.to_string(), place_of(cluster, claim.node)));
   }
-  for (const std::span<const Owned> part : by_address(held)) {
-    const IpAddress& address = part.front().prefix.address();
-    if (part.size() == 1 || address.is_link_local()) continue;
+  for (const auto& [address, holders] : find_shared_addresses(cluster, told)) {
     std::vector<std::string> names;
-    for (const Owned& holder : part) names.push_back(cluster.nodes[holder.node].name);
+    for (const NodeId holder : holders) names.push_back(cluster.nodes[holder].name);
     shared.push_back(fmt::format("{} on {}", address.to_string(), fmt::join(names, ", ")));
   }
   std::vector<std::string> sentences;

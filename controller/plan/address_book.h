@@ -6,6 +6,7 @@
 // because others cannot tell which one a packet means. Their own gates go by the packet's other end.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,11 @@ namespace zq {
 // kRefused, with the places of both nodes in the file: an address that the file gives to one node is
 // on another.
 Status check_claims(const Cluster& cluster, const Attribution& told);
+
+// The addresses that several nodes have at once, with these nodes. Link-local ones are left out.
+using SharedAddresses = std::map<IpAddress, NodeSet>;
+[[nodiscard]] SharedAddresses find_shared_addresses(const Cluster& cluster,
+                                                    const Attribution& told);
 
 // What else the file and the agents say differently, a sentence each: addresses of the file that are
 // on no node, and those that are on several.

@@ -42,6 +42,9 @@ std::vector<std::string> zones_cut(const Cluster& cluster,
     for (std::size_t i = 0; i < sizes.size() && largest < sizes.size(); ++i) {
       if (sizes[i] >= sizes[largest]) largest = i;
     }
+    // Of three or more sides, only one with more zones than each other is what remains.
+    const auto is_as_wide = [&](const auto& size) { return size.first == sizes[largest].first; };
+    if (sizes.size() > 2 && std::ranges::count_if(sizes, is_as_wide) > 1) largest = sizes.size();
     for (std::size_t i = 0; i < fault.sides.size(); ++i) {
       if (i != largest) cut.merge(zones_of(cluster, fault.sides[i]));
     }
@@ -144,12 +147,22 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan,
   }
   if (!group_of.empty()) blast.pairs_total = group_of.size() * (group_of.size() - 1);
 
+  NodeSet known_voters;
   for (const SystemSpec& system : input.cluster.systems) {
     ZQ_TRY(const NodeSet voters, voters_of(input.cluster, system));
-    if (!voters.empty() &&
-        loses_quorum(system, {voters.begin(), voters.end()}, plan, demands, group_of)) {
+    known_voters.insert(voters.begin(), voters.end());
+    if (loses_quorum(system, {voters.begin(), voters.end()}, plan, demands, group_of)) {
       blast.quorum_at_risk.push_back(system.name);
     }
+  }
+  // A master that votes in no listed system runs software without an adapter.
+  std::vector<NodeId> masters;
+  for (NodeId node = 0; node < input.cluster.nodes.size(); ++node) {
+    if (input.cluster.nodes[node].has_role("master")) masters.push_back(node);
+  }
+  if (!std::ranges::includes(known_voters, masters) &&
+      loses_quorum(SystemSpec{}, masters, plan, demands, group_of)) {
+    blast.quorum_at_risk.emplace_back("role:master");
   }
   return blast;
 }

@@ -260,6 +260,10 @@ std::string join_or_none(const std::vector<std::string>& names) {
 
 }  // namespace
 
+std::string describe_seed(std::uint32_t seed) {
+  return fmt::format("random() used seed {0}; --seed {0} selects the same nodes", seed);
+}
+
 std::string describe_radius(const BlastRadius& blast, const Cluster& cluster) {
   std::string text = fmt::format("  zones cut: {}\n", join_or_none(blast.zones_cut));
   text += fmt::format("  nodes impaired: {} of {}\n", blast.nodes_impaired.size(),
@@ -299,6 +303,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
                           list_nodes(cluster, {nodes.begin(), nodes.end()}, kNodesShown));
     }
   }
+  if (plan.seed) text += fmt::format("\n{}\n", describe_seed(*plan.seed));
   if (cluster.testbed && !cluster.testbed->links.empty()) {
     text += "\nBetween the zones of the testbed all the time, faults or not\n";
     for (const TestbedLink& link : cluster.testbed->links) {

@@ -20,4 +20,7 @@ namespace zq {
 [[nodiscard]] std::vector<std::string> find_late_bounds(
     const Plan& plan, const Experiment& experiment, const std::map<std::string, double>& timers);
 
+// Says in one line which seed random() used, and how to use it again.
+[[nodiscard]] std::string describe_seed(std::uint32_t seed);
+
 }  // namespace zq

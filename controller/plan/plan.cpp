@@ -56,6 +56,7 @@ Result<std::vector<PlannedPhase>> schedule(const PlanInput& input) {
 void note_targets(const Experiment& experiment, const std::vector<PhaseTargets>& targets,
                   Plan& plan) {
   plan.selections = targets.front().selections;
+  plan.seed = experiment.seed;
   for (std::size_t i = 0; i < targets.size(); ++i) {
     PlannedPhase& phase = plan.phases[i];
     phase.leaders = targets[i].leaders;

@@ -63,7 +63,7 @@ struct PlannedPhase {
 struct BlastRadius {
   // Zones that are cut off or whose processes are acted on, in the cluster's order. A fault that
   // drops or rejects counts the zones of all its sides but the largest (the most zones, then the
-  // most nodes, then the side named last).
+  // most nodes, then the side named last). Of three or more sides it counts all, unless one has the most zones.
   std::vector<std::string> zones_cut;
   std::vector<NodeId> nodes_impaired;  // nodes with at least one entry, or acted upon
   std::size_t pairs_impaired = 0;      // ordered node pairs with a segment
@@ -72,7 +72,8 @@ struct BlastRadius {
   // See voters_of() in experiments/format/cluster/cluster.h. What was dead still counts as dead to the end of the
   // phase in which it is started. A paused node is dead, and so is one that a hook was run for; a
   // border is cut where any of TCP's or UDP's ports is, any of several networks, or any share of
-  // connections, and all the time where it flaps.
+  // connections, and all the time where it flaps. "role:master" stands for the nodes with that role,
+  // which count as one quorum unless all of them are voters of systems.
   std::vector<std::string> quorum_at_risk;
 };
 
@@ -100,6 +101,7 @@ struct Plan {
   std::vector<PlannedPhase> phases;           // in order; contiguous
   std::vector<ProcessStep> processes;         // by `at`
   std::map<std::string, NodeSet> selections;  // [select], as it is when the faults begin
+  std::optional<std::uint32_t> seed = {};     // as Experiment::seed
   BlastRadius blast;
   // Nodes that the faults cut off from the controller, as the experiment asks for: from when on, relative to T. Up to
   // the recovery their agents are alone.

@@ -32,6 +32,7 @@ json scope_json(const Scope& scope) {
     object["destination_ports"] = ports_json(scope.destination_ports);
   }
   if (scope.network != 0) object["network"] = scope.network;
+  if (scope.larger_than != 0) object["larger_than"] = scope.larger_than;
   return object;
 }
 
@@ -165,26 +166,27 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
   json severed = json::object();
   for (const auto& [node, from] : plan.severed) severed[cluster.nodes[node].name] = from.count();
   const BlastRadius& blast = plan.blast;
-  const json document = {{"cluster", cluster.name},
-                         {"groups", std::move(groups)},
-                         {"external_groups", std::move(externals)},
-                         {"address_book", std::move(book)},
-                         {"path_targets", std::move(targets)},
-                         {"impairments", impairments_json(plan.impairments)},
-                         {"untreated_multicast", std::move(untreated)},
-                         {"exempt", std::move(exempt)},
-                         {"phases", phases_json(plan, cluster)},
-                         {"processes", processes_json(plan, cluster)},
-                         {"selections", selections_json(plan.selections, cluster)},
-                         {"environment", std::move(environment)},
-                         {"severed_from_ns", std::move(severed)},
-                         {"fault_end_ns", plan.fault_end().count()},
-                         {"blast",
-                          {{"zones_cut", blast.zones_cut},
-                           {"nodes_impaired", names(cluster, blast.nodes_impaired)},
-                           {"pairs_impaired", blast.pairs_impaired},
-                           {"pairs_total", blast.pairs_total},
-                           {"quorum_at_risk", blast.quorum_at_risk}}}};
+  json document = {{"cluster", cluster.name},
+                   {"groups", std::move(groups)},
+                   {"external_groups", std::move(externals)},
+                   {"address_book", std::move(book)},
+                   {"path_targets", std::move(targets)},
+                   {"impairments", impairments_json(plan.impairments)},
+                   {"untreated_multicast", std::move(untreated)},
+                   {"exempt", std::move(exempt)},
+                   {"phases", phases_json(plan, cluster)},
+                   {"processes", processes_json(plan, cluster)},
+                   {"selections", selections_json(plan.selections, cluster)},
+                   {"environment", std::move(environment)},
+                   {"severed_from_ns", std::move(severed)},
+                   {"fault_end_ns", plan.fault_end().count()},
+                   {"blast",
+                    {{"zones_cut", blast.zones_cut},
+                     {"nodes_impaired", names(cluster, blast.nodes_impaired)},
+                     {"pairs_impaired", blast.pairs_impaired},
+                     {"pairs_total", blast.pairs_total},
+                     {"quorum_at_risk", blast.quorum_at_risk}}}};
+  if (plan.seed) document["seed"] = *plan.seed;
   return document.dump(2, ' ', false, json::error_handler_t::replace);
 }
 

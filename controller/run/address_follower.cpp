@@ -52,6 +52,9 @@ Status AddressFollower::take(const std::vector<AgentHealth>& health) {
   const Attribution held = attribute_guests(run_.cluster, known_);
   left_out_.insert(held.left_out.begin(), held.left_out.end());
   ungated_.insert(held.ungated.begin(), held.ungated.end());
+  for (auto& [address, holders] : find_shared_addresses(run_.cluster, held)) {
+    shared_[address].merge(holders);
+  }
   std::ranges::move(moves_.update(held), std::back_inserter(news_));
   ZQ_TRY(const auto book, make_address_book(run_.cluster, group_of_, held, external_));
   wanted_ = change_between(armed_, book);

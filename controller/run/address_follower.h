@@ -26,6 +26,8 @@ class AddressFollower {
   [[nodiscard]] const AddressMoves& moves() const { return moves_; }
   // All that Attribution::ungated has.
   [[nodiscard]] const std::set<std::pair<NodeId, std::string>>& ungated() const { return ungated_; }
+  // The addresses that several nodes have had at once since, with all of these nodes.
+  [[nodiscard]] const SharedAddresses& shared() const { return shared_; }
 
  private:
   Status take(const std::vector<AgentHealth>& health);
@@ -39,6 +41,7 @@ class AddressFollower {
   AddressMoves moves_;
   std::set<IpPrefix> left_out_;
   std::set<std::pair<NodeId, std::string>> ungated_;
+  SharedAddresses shared_;
   BookChange told_, wanted_;  // of the armed book
   std::string wanted_hash_;
   std::vector<std::string> news_;  // not recorded yet

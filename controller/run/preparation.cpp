@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "controller/plan/describe.h"
 #include "controller/plan/plan_json.h"
 #include "controller/plan/shortening.h"
 #include "controller/plan/targets.h"
@@ -142,6 +143,10 @@ Result<Preparation> prepare(RunContext& run, LiveReading live) {
   const Attribution told = attribute_guests(run.cluster, result.inventories);
   for (const std::string& text : describe_differences(run.cluster, told)) {
     run.event("address", text);
+  }
+  if (result.plan.seed) {
+    run.event("fault", describe_seed(*result.plan.seed));
+    run.listener.step(describe_seed(*result.plan.seed));
   }
   ZQ_TRY(result.steps, schedule_steps(run, result, result.plan));
   run.record.plan_json = plan_to_json(result.plan, run.cluster);

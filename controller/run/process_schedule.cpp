@@ -65,22 +65,22 @@ class ProcessScheduler {
     }
     const Node& where = cluster_.nodes[node];
     const std::size_t number = schedule_.controller.size();
-    schedule_.controller.push_back({.node = node,
-                                    .name = "hook " + hook->name,
-                                    .argv = hook_command(hook->run, cluster_, where),
-                                    .env = hook_environment(*hook, where),
-                                    .timeout = hook->timeout,
-                                    .at = step.at});
-    if (hook->undo.empty()) return {};
-    schedule_.controller.push_back(
-        {.node = node,
-         .name = fmt::format("hook {}{}", hook->name, ProcessRecord::kHookUndo),
-         .argv = hook_command(hook->undo, cluster_, where),
-         .env = hook_environment(*hook, where),
-         .timeout = hook->timeout,
-         .at = step.undo_at,
-         .undo = true,
-         .undoes = number});
+    const auto add_command = [&](const std::vector<std::string>& command, std::string_view suffix,
+                                 bool undo) {
+      if (command.empty()) return;
+      schedule_.controller.push_back(
+          {.node = node,
+           .name = fmt::format("hook {}{}", hook->name, suffix),
+           .argv = hook_command(command, cluster_, where),
+           .env = hook_environment(*hook, where),
+           .timeout = hook->timeout,
+           .at = undo ? step.undo_at : step.at,
+           .undo = undo,
+           .undoes = suffix.empty() ? std::nullopt : std::optional(number)});
+    };
+    add_command(hook->run, "", false);
+    add_command(hook->witness, ProcessRecord::kHookWitness, false);
+    add_command(hook->undo, ProcessRecord::kHookUndo, true);
     return {};
   }
 

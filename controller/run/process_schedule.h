@@ -51,6 +51,7 @@ struct ControllerStep {
   Nanos timeout{};  // of a hook
   Nanos at{};       // relative to T
   // This one undoes what another one did: the one of that number, or else the agents at `since`.
+  // A hook's witness undoes nothing, but has the number of the step that it waits for.
   bool undo = false;
   std::optional<std::size_t> undoes = {};
   Nanos since{};  // relative to T

@@ -63,7 +63,8 @@ void ProcessSteps::add(std::vector<ControllerStep> steps) {
     state.step = std::move(step);
   }
   for (const State& state : states_) {
-    if (state.step.undoes) states_[*state.step.undoes].record.undo = state.record.target;
+    if (!state.step.undo || !state.step.undoes) continue;
+    states_[*state.step.undoes].record.undo = state.record.target;
   }
 }
 
@@ -161,6 +162,12 @@ void ProcessSteps::undo_all() {
     });
     if (goes_on()) std::this_thread::sleep_for(kPoll);
   }
+}
+
+std::vector<ProcessRecord> ProcessSteps::records() const {
+  std::vector<ProcessRecord> all;
+  for (const State& state : states_) all.push_back(state.record);
+  return all;
 }
 
 std::vector<std::string> ProcessSteps::take_problems() { return std::exchange(problems_, {}); }

@@ -43,6 +43,8 @@ class ProcessSteps {
   // Undoes everything that was begun, or that agents may have begun, each thing as soon as it has been done, and waits
   // for all of it.
   void undo_all();
+  // Returns the records of all steps, including those that have not begun.
+  [[nodiscard]] std::vector<ProcessRecord> records() const;
   // Undoing that failed and is left to be done by hand, a sentence each.
   [[nodiscard]] std::vector<std::string> take_problems();
 

@@ -1,6 +1,7 @@
 #include "controller/run/settlement.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 
 #include "agent/base/list.h"
@@ -10,6 +11,8 @@
 #include "controller/verify/evidence.h"
 #include "controller/verify/exempted.h"
 #include "controller/verify/fresh_contact.h"
+#include "controller/verify/impairment_witness.h"
+#include "controller/verify/process_witness.h"
 #include "controller/verify/unattributed.h"
 #include "results/store/strangers.h"
 
@@ -88,6 +91,8 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
         unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.unlisted()));
     run.findings.merge(assess_ungated(plan, addresses->ungated()));
     run.findings.merge(find_undeclared(run, plan, *addresses));
+    run.findings.merge(
+        assess_shared_addresses(plan, run.cluster, addresses->shared(), run.evidence));
   }
   run.findings.merge(assess_queues(counted.queues));
   if (fault != nullptr && completed) {
@@ -96,11 +101,17 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
       run.findings.merge(
           assess_contacts(plan, run.cluster, fault->at, system, contacts, run.evidence));
     }
+    run.findings.merge(assess_offload(plan, counted.evidence));
+    run.findings.merge(assess_shaping(counted.evidence, counted.queues));
   }
 }
 
-void take_process_steps(RunContext& run, const Watch& watch, const std::vector<AgentStep>& steps,
-                        MonoTime fault_at, bool completed) {
+// Returns the records of the agents that reported.
+std::vector<ProcessRecord> take_process_steps(RunContext& run, const Watch& watch,
+                                              const std::vector<AgentStep>& steps,
+                                              MonoTime fault_at, bool completed) {
+  std::vector<ProcessRecord> all;
+  if (steps.empty()) return all;
   const auto replies = run.fleet.read_process_results(watch.allow(kEvidenceTimeout));
   const auto health = run.fleet.health();
   for (std::size_t i = 0; i < replies.size(); ++i) {
@@ -127,7 +138,21 @@ void take_process_steps(RunContext& run, const Watch& watch, const std::vector<A
     for (const ProcessRecord& record : records) run.recorder.put_process(record);
     if (completed) run.findings.merge(assess_steps(records));
     tell_of_stopped(not_back_yet(records));
+    all.insert(all.end(), records.begin(), records.end());
   }
+  return all;
+}
+
+void take_witnesses(RunContext& run, const Plan& plan, const FaultInForce& fault,
+                    std::vector<ProcessRecord> steps) {
+  std::ranges::move(fault.steps->records(), std::back_inserter(steps));
+  ProcessEvidence evidence{.fault_at = fault.at,
+                           .clock_uncertainty = Nanos{run.record.uncertainty_ns},
+                           .steps = std::move(steps)};
+  run.hub.liveness().add_to(evidence);
+  ProcessWitnesses found = find_process_witnesses(plan, run.cluster, evidence);
+  for (const auto& [node, text] : found.witnesses) run.event("process", text, node);
+  run.findings.merge(std::move(found.findings));
 }
 
 // What agents that were alone have told of the paths, with what the others had.
@@ -216,8 +241,9 @@ void settle(RunContext& run, const Watch& watch, const Preparation& preparation,
             const FaultInForce* fault, bool completed) {
   if (fault != nullptr) take_severed(run, preparation, *fault);
   take_evidence(run, watch, preparation.plan, fault, completed);
-  if (fault != nullptr && !preparation.steps.agents.empty()) {
-    take_process_steps(run, watch, preparation.steps.agents, fault->at, completed);
+  if (fault != nullptr) {
+    auto steps = take_process_steps(run, watch, preparation.steps.agents, fault->at, completed);
+    if (completed) take_witnesses(run, preparation.plan, *fault, std::move(steps));
   }
   find_dead_processes(run);
   disarm(run, watch);

@@ -73,6 +73,9 @@ struct SystemKind {
   // The adapter's probes, without the system's name, whose answers Adapter::members() needs. They
   // only read. Empty: it cannot tell who belongs to it.
   std::span<const std::string_view> member_probes{};
+  // The adapter's probes, without the system's name, that a process on the probing node answers
+  // itself, also during a partition. A kill, stop or pause must silence one of them on that node.
+  std::span<const std::string_view> liveness_probes{};
 
   MakeAdapter* make_adapter;
   MakeScheduler* make_scheduler = nullptr;    // null: it cannot be given canaries to run

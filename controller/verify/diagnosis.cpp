@@ -18,8 +18,8 @@ namespace {
 constexpr std::string_view kRoot = "ffff:ffff";  // TC_H_ROOT as dumps write it
 constexpr const char* kOffloadNote =
     "loss, duplicates, reordering and corruption act on packets as the kernel carries them, which "
-    "with segmentation offload are units of up to 64 KiB; each run shows how many wire packets "
-    "they were";
+    "with segmentation offload are units of up to 64 KiB; a run whose loss this distorts is "
+    "inconclusive";
 
 std::vector<std::string> texts(const google::protobuf::RepeatedPtrField<std::string>& list) {
   return {list.begin(), list.end()};

@@ -80,6 +80,15 @@ ZQ_FINDING(kMulticastNotFiltered, "multicast-not-filtered", kUnproven, kPackets,
 ZQ_FINDING(kAmbiguousAddress, "ambiguous-address", kUnproven, kPackets,
   "Traffic of a network that exists on several nodes passed during the fault and cannot be assigned to a node.",
   "List each node's part of that network in the cluster file.")
+ZQ_FINDING(kSharedAddressNotImpaired, "shared-address-not-impaired", kUnproven, kPackets,
+  "Packets went to an address that nodes on different sides share. The sender cannot tell who receives them, and did not impair them.",
+  "Put the nodes that share the address on the same side of every fault, or exempt the address.")
+ZQ_FINDING(kLossUnderOffload, "loss-under-offload", kUnproven, kPackets,
+  "With segmentation offload the kernel carries many packets as one unit. Loss dropped whole units, which harms TCP much less than the same loss of single packets.",
+  "Turn the offload off for the run: `ip link set DEVICE gso_max_segs 1` on senders, and `ethtool -K DEVICE gro off lro off` on receivers whose peers have no agent.")
+ZQ_FINDING(kQueueNotInForce, "queue-not-in-force", kUnproven, kPackets,
+  "The kernel's counters do not show the delay or rate: a queue sent none of its packets, or more than its rate allows.",
+  "Check whether other software changes the node's qdiscs, and make the phase longer than the delay.")
 ZQ_FINDING(kInterfaceWithoutGate, "interface-without-gate", kUnproven, kPackets,
   "A container has its own network interface, on which there is no gate.",
   "Make the container a node with an agent, or exempt its addresses if no system needs them.")
@@ -94,6 +103,15 @@ ZQ_FINDING(kStepLate, "step-late", kInvalid, kProcesses,
 ZQ_FINDING(kSlowStop, "slow-stop", kUnproven, kProcesses,
   "Stopping a service took more than half of the fault's duration, and it may have served requests meanwhile.",
   "Make the fault longer, or use kill.")
+ZQ_FINDING(kTargetStillAnswers, "target-still-answers", kInvalid, kProcesses,
+  "A system answered its probes on a node while it should have been killed, stopped or paused there. The unit may be only a client, as with `ExecStart=docker run`.",
+  "Name the unit or cgroup that holds the server's processes, or use a hook. Let the system's endpoint name the node itself.")
+ZQ_FINDING(kNoProcessWitness, "no-process-witness", kUnproven, kProcesses,
+  "A system's probes did not show whether it stopped answering during a kill, stop or pause.",
+  "Make the fault longer, and let the system's endpoint reach the server without a proxy.")
+ZQ_FINDING(kNoHookWitness, "no-hook-witness", kUnproven, kProcesses,
+  "A hook's command succeeded, but no system on the node stopped answering and no path of the node went silent.",
+  "Add a `witness` command to the [[hook]] that exits with 0 once the hook has had its effect.")
 ZQ_FINDING(kStepsNotReported, "steps-not-reported", kInvalid, kProcesses,
   "An agent did not report the results of its process steps.",
   "Read that agent's log, and check that the node's services run.")

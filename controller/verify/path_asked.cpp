@@ -156,6 +156,8 @@ bool scope_holds_probe(const Scope& scope, const ProbeFlow& flow) {
       !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
   // Probes go between the nodes' first addresses.
   if (scope.network > 1) return false;
+  // The probes that are measured are small. Large ones only show leaks: see PathProber.
+  if (scope.larger_than != 0) return false;
   const std::uint8_t protocol = flow.icmp ? IPPROTO_ICMP : flow.tcp ? IPPROTO_TCP : IPPROTO_UDP;
   if (scope.protocol != 0 && scope.protocol != protocol) return false;
   if (flow.icmp) return !has_ports;

@@ -60,7 +60,8 @@ struct ProcessRecord {
   std::string error = {}, output = {};
   std::string undo = {};  // a command line that has to follow
 
-  static constexpr std::string_view kHookUndo = " undo";  // ends a hook's second step
+  static constexpr std::string_view kHookUndo = " undo";        // ends a hook's last step
+  static constexpr std::string_view kHookWitness = " witness";  // ends the step that checks a hook
   // It ends a fault.
   [[nodiscard]] bool undoes() const {
     const auto verb = find_process_verb(step);

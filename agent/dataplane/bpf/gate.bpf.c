@@ -30,6 +30,7 @@
 #include "bpf/gate_server.h"
 #include "bpf/gate_shared.h"
 #include "bpf/gate_sighting.h"
+#include "bpf/gate_size.h"
 #include "bpf/gate_tunnel.h"
 #include "bpf/gate_unattributed.h"
 
@@ -91,7 +92,7 @@ static __always_inline int impair(struct __sk_buff* skb, const struct packet* pa
   const __u32 wire_packets = skb->gso_segs;
   evidence->impaired_packets += 1;
   evidence->impaired_bytes += skb->len;
-  evidence->impaired_segments += wire_packets ? wire_packets : 1;
+  evidence->impaired_segments += count_wire_packets(skb);
   if (evidence->first_impaired_mono_ns == 0) evidence->first_impaired_mono_ns = now;
   evidence->last_impaired_mono_ns = now;
 
@@ -326,6 +327,9 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
     read_transport(skb, ref_of(packet));
     transport = transport_word(packet, networks);
     inside = read_inside(skb, ref_of(packet), networks, direction);
+    const __u32 size = entry->sized ? find_wire_size(skb, ref_of(packet)) : 0;
+    transport = with_size(transport, size);
+    inside = with_size(inside, size);
   }
   __u32 found = find_segment(entry, transport, now, packet->to_many);
   if (inside != 0) {

@@ -6,6 +6,7 @@
 #include "bpf/gate_many.h"
 #include "bpf/gate_programme.h"
 #include "bpf/gate_segment.h"
+#include "bpf/gate_size.h"
 #include "bpf/gate_unattributed.h"
 
 static __always_inline bool is_backstop(const struct __sk_buff* skb) {
@@ -25,7 +26,9 @@ __attribute__((noinline)) int stop_in_tunnel(struct __sk_buff* skb, __u32 direct
   if (!entry) return TC_ACT_UNSPEC;
   const __u64 now = bpf_ktime_get_ns();
   read_transport(skb, ref_of(packet));
-  const __u64 transport = transport_word(packet, network_bit(peer) | network_bit(local));
+  const __u32 size = entry->sized ? find_wire_size(skb, ref_of(packet)) : 0;
+  const __u64 transport =
+      with_size(transport_word(packet, network_bit(peer) | network_bit(local)), size);
   const bool to_many = !egress && local == NO_GROUP && is_sent_to_many(skb, packet, direction);
   const __u32 found = find_segment(entry, transport, now, to_many);
   if (found == NO_SEGMENT || read_lease(now) != LEASE_HELD ||

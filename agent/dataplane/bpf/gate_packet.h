@@ -38,11 +38,12 @@ struct packet {
   bool neighbour_discovery;
   bool has_ports;
   // These describe what is inside a tunnel, see gate_tunnel.h:
-  __u8 inside;    // enum inside
-  bool sealed;    // what is in it cannot be read
-  __u8 exempt;    // what is in it is exempt: as find_exemption()
-  __u8 role;      // enum packet_role
-  __u16 port[2];  // source, destination; as the wire has them
+  __u8 inside;     // enum inside
+  bool sealed;     // what is in it cannot be read
+  __u8 exempt;     // what is in it is exempt: as find_exemption()
+  __u8 role;       // enum packet_role
+  __u8 outermost;  // offset of the first IP header, whichever packet inside this has become
+  __u16 port[2];   // source, destination; as the wire has them
 };
 
 // A CPU reads one packet of each role at a time. The only one that comes between is a duplicate: nothing of its
@@ -160,6 +161,7 @@ static __always_inline bool parse(struct __sk_buff* skb, struct packet* packet) 
       offset += 4;
     }
   }
+  packet->outermost = (__u8)offset;
   if (protocol == bpf_htons(ETH_P_IP)) return parse_v4(skb, packet, offset);
   if (protocol == bpf_htons(ETH_P_IPV6)) return parse_v6(skb, packet, offset);
   return false;

@@ -7,6 +7,9 @@
 #include "bpf/gate_packet.h"
 
 #define NO_SEGMENT 0xffffffffU
+// Places in the word that transport_word() makes.
+#define NETWORKS_SHIFT 41
+#define SIZE_SHIFT 49
 
 // In assembler, so that the compiler cannot test one copy of the index and use another.
 static __always_inline const struct zq_segment* segment_at(const struct zq_programme_entry* entry,
@@ -19,16 +22,25 @@ static __always_inline const struct zq_segment* segment_at(const struct zq_progr
 
 // What scopes look at, in one word: source port, destination port, protocol, whether there are
 // ports, the networks of both ends (a bit for each). 0 = nothing that a scope could match. Ports
-// are as the host has them.
+// are as the host has them. with_size() adds the packet's size.
 static __always_inline __u64 transport_word(const struct packet* packet, __u64 networks) {
   if (packet->neighbour_discovery) return 0;
   __u64 protocol = packet->truncated ? IPPROTO_RAW : packet->protocol;
   if (!packet->v4 && protocol == IPPROTO_ICMPV6) protocol = IPPROTO_ICMP;
-  __u64 word = 1ULL << 63 | (networks & 0xff) << 48 | protocol << 32;
+  __u64 word = 1ULL << 63 | (networks & 0xff) << NETWORKS_SHIFT | protocol << 32;
   if (packet->has_ports) {
     word |= 1ULL << 40 | (__u64)bpf_ntohs(packet->port[0]) << 16 | bpf_ntohs(packet->port[1]);
   }
   return word;
+}
+
+static __always_inline __u64 with_size(__u64 transport, __u64 size) {
+  return transport == 0 ? 0 : transport | (size & ZQ_MAX_SIZE) << SIZE_SHIFT;
+}
+
+static __always_inline bool is_too_small(const struct zq_segment* segment, __u64 transport) {
+  return segment->larger_than != 0 &&
+         (transport >> SIZE_SHIFT & ZQ_MAX_SIZE) <= segment->larger_than;
 }
 
 ZQ_LENDABLE(zq_segment)
@@ -39,7 +51,8 @@ __attribute__((noinline)) int zq_matches(zq_segment_ref lent, __u64 transport) {
   const __u32 protocol = (__u32)(transport >> 32) & 0xff;
   const __u32 source = (__u32)(transport >> 16) & 0xffff;
   const __u32 destination = (__u32)transport & 0xffff;
-  const __u32 networks = (__u32)(transport >> 48) & 0xff;
+  const __u32 networks = (__u32)(transport >> NETWORKS_SHIFT) & 0xff;
+  if (is_too_small(segment, transport)) return 0;
   if (segment->protocol != 0 && segment->protocol != protocol) return 0;
   if (segment->networks != 0 && (segment->networks & networks) == 0) return 0;
   if (segment->sides == 0) return 1;
@@ -131,7 +144,8 @@ static long look_for_ports(__u32 index, struct search* search) {
   if (segment->protocol == 0 && segment->sides == 0) return 0;
   if (!in_force(segment, search->now) || (segment->to_many && !search->to_many)) return 0;
   const __u64 transport = search->transport;
-  if (segment->networks != 0 && (segment->networks & (transport >> 48)) == 0) return 0;
+  if (segment->networks != 0 && (segment->networks & (transport >> NETWORKS_SHIFT)) == 0) return 0;
+  if (is_too_small(segment, transport)) return 0;
   if (!search->encrypted && segment->protocol != 0 &&
       segment->protocol != ((transport >> 32) & 0xff))
     return 0;

@@ -6,6 +6,7 @@
 
 #define ZQ_MAX_SEGMENTS 64
 #define ZQ_MAX_RANGES 8
+#define ZQ_MAX_SIZE 0x3fffU /* larger packets count as this size */
 #define ZQ_MAX_EXEMPTIONS 32
 #define ZQ_MAX_CHANCES 1000
 #define ZQ_MAX_UPLINKS 16
@@ -120,6 +121,7 @@ struct zq_segment {
   __u8 networks; /* a bit for each, the first lowest; 0 = any */
   __u8 reserved;
   struct zq_ports port[ZQ_MAX_RANGES];
+  __u16 larger_than; /* bytes of an IP packet on the wire; 0 = any size */
 };
 
 /* The first segment that is in force and matches decides. Evidence is in the evidence map of
@@ -129,7 +131,8 @@ struct zq_programme_entry {
   __u32 evidence_slot;
   __u8 scoped; /* any of the segments */
   __u8 noted;  /* any of the segments has a note_from or note_until */
-  __u16 reserved;
+  __u8 sized;  /* any of the segments has a larger_than */
+  __u8 reserved;
   __u32 load; /* a number of its own for each programme */
   struct zq_segment segment[ZQ_MAX_SEGMENTS];
 };

@@ -18,6 +18,7 @@ namespace zq {
 namespace {
 
 static_assert(kMaxSegments == ZQ_MAX_SEGMENTS && kMaxPortRanges == ZQ_MAX_RANGES);
+static_assert(kGreatestSizeLimit < ZQ_MAX_SIZE);
 static_assert(static_cast<int>(Treatment::kDrop) == ZQ_DROP &&
               static_cast<int>(Treatment::kReject) == ZQ_REJECT &&
               static_cast<int>(Treatment::kImpair) == ZQ_IMPAIR);
@@ -49,6 +50,7 @@ void put_scope(zq_segment& segment, const Scope& scope) {
   segment.protocol = scope.protocol;
   if (segment.protocol == IPPROTO_ICMPV6) segment.protocol = IPPROTO_ICMP;
   if (scope.network != 0) segment.networks = static_cast<std::uint8_t>(1U << (scope.network - 1U));
+  segment.larger_than = scope.larger_than;
   put_ports(segment, scope.ports, ZQ_EITHER);
   put_ports(segment, scope.source_ports, ZQ_SOURCE);
   put_ports(segment, scope.destination_ports, ZQ_DESTINATION);
@@ -99,6 +101,7 @@ zq_programme_entry kernel_entry(const ProgrammeEntry& entry, const std::vector<S
     put_scope(in_kernel, segment.scope);
     put_notes(in_kernel, segment, entry, span);
     if (in_kernel.scoped != 0) result.scoped = 1;
+    if (in_kernel.larger_than != 0) result.sized = 1;
     if (segment.treatment != Treatment::kImpair) result.noted = 1;
   }
   return result;

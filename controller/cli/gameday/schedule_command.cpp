@@ -69,6 +69,7 @@ std::map<std::string, std::string> secret_variables(const GameDay& day, const Cl
   for (const HookSpec& hook : cluster.hooks) {
     for (const std::string& word : hook.run) add(word, hook.position.to_string());
     for (const std::string& word : hook.undo) add(word, hook.position.to_string());
+    for (const std::string& word : hook.witness) add(word, hook.position.to_string());
     for (const auto& [name, value] : hook.env) add(value, hook.position.to_string());
   }
   return needed;

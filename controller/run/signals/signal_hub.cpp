@@ -38,7 +38,7 @@ std::string trouble_in(const zonequake::Observation& observation) {
 }  // namespace
 
 SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
-    : cluster_(cluster), series_(signals_to_await(experiment)) {}
+    : cluster_(cluster), liveness_(experiment), series_(signals_to_await(experiment)) {}
 
 Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
                                                    const Experiment& experiment,
@@ -49,6 +49,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
     ZQ_TRY(std::shared_ptr<Adapter> adapter, make_adapter(cluster, with_dir(spec, testbed)));
     ZQ_TRY(const Access access, resolve_access(spec));
     hub->add_source(adapter, access, user_of(spec));
+    hub->liveness_.follow(spec, adapter->probes());
     hub->systems_.push_back({spec.name, user_of(spec), std::move(adapter), access});
   }
   for (const AppSpec& app : cluster.apps) {
@@ -166,6 +167,7 @@ void SignalHub::seed(MonoTime now) {
 }
 
 void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset) {
+  liveness_.take_batch(node, batch, offset);
   const std::lock_guard lock(mutex_);
   dropped_ += batch.dropped();
   for (const zonequake::Observation& observation : batch.observations()) {
@@ -225,6 +227,7 @@ void SignalHub::answer_locked(ProbeState& state, const Answer& answer) {
 }
 
 void SignalHub::add(const std::vector<Sample>& samples, Nanos stale_after) {
+  liveness_.take_paths(samples);
   const std::lock_guard lock(mutex_);
   add_locked(samples, stale_after);
 }

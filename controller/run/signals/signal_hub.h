@@ -18,6 +18,7 @@
 #include "agent/base/time.h"
 #include "controller/judge/judge.h"
 #include "controller/run/signals/access.h"
+#include "controller/run/signals/liveness_log.h"
 #include "controller/run/signals/recorder.h"
 #include "controller/run/signals/series_memory.h"
 #include "controller/run/signals/slow_probes.h"
@@ -119,6 +120,7 @@ class SignalHub {
   [[nodiscard]] std::optional<std::vector<Series>> history() const;
   // Returns SeriesMemory::all(), also when the oldest changes have been discarded.
   [[nodiscard]] std::vector<Series> recent_series() const;
+  [[nodiscard]] const LivenessLog& liveness() const { return liveness_; }
 
  private:
   SignalHub(const Cluster& cluster, const Experiment& experiment);
@@ -157,6 +159,7 @@ class SignalHub {
   void answer_locked(ProbeState& state, const Answer& answer);
 
   const Cluster& cluster_;
+  LivenessLog liveness_;
   std::vector<System> systems_;
   std::vector<std::shared_ptr<WriteWorkload>> workloads_;
   std::vector<std::pair<std::shared_ptr<OwnSignal>, Access>> own_;

@@ -159,6 +159,7 @@ constexpr std::array kOptions{
     Option{"start_ms", Option::Type::kMilliseconds, "30000",
            "how long killed components may take to start"},
 };
+constexpr std::array<std::string_view, 2> kLivenessProbes{"dns", "health"};
 
 }  // namespace
 
@@ -171,6 +172,7 @@ extern const SystemKind kKind{
         "What DC/OS adds to Mesos on its master nodes. Its bound router_follows_max: from a "
         "new leader that serves to requests that Admin Router passes to it",
     .options = kOptions,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
 };
 

@@ -298,6 +298,7 @@ Result<std::vector<SystemNode>> write_servers(const Cluster& cluster, const Syst
 
 constexpr std::array kPorts{PeerPort{"", 2380}};
 constexpr std::array<std::string_view, 2> kMemberProbes{"members", "status"};
+constexpr std::array<std::string_view, 1> kLivenessProbes{"status"};
 
 }  // namespace
 
@@ -310,6 +311,7 @@ extern const SystemKind kKind{
     .options = kTimerOptions,
     .ports = kPorts,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
     .write_servers = write_servers,
 };

@@ -405,6 +405,7 @@ constexpr std::array kOptions = join(
     kZooKeeperOptions);
 
 constexpr std::array<std::string_view, 2> kMemberProbes{"leader", "apps"};
+constexpr std::array<std::string_view, 1> kLivenessProbes{"leader"};
 
 }  // namespace
 
@@ -419,6 +420,7 @@ extern const SystemKind kKind{
     .servers_know_each_other = false,
     .apps_run_on = "mesos",
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
     .make_scheduler = make_scheduler,
     .canaries =

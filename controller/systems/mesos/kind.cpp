@@ -28,6 +28,7 @@ constexpr std::array kOptions = join(
 
 constexpr std::array kPorts{PeerPort{"master", 5050}, PeerPort{"agent", 5051}};
 constexpr std::array<std::string_view, 3> kMemberProbes{"agents", "master-flags", "agent-flags"};
+constexpr std::array<std::string_view, 2> kLivenessProbes{"health", "state"};
 
 }  // namespace
 
@@ -50,6 +51,7 @@ extern const SystemKind kKind{
     .all_answer_endpoint = false,
     .servers_know_each_other = false,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
     .make_launches = make_launches,
 };

@@ -201,6 +201,7 @@ constexpr std::array kOptions{
 };
 
 constexpr std::array<std::string_view, 1> kMemberProbes{"state"};
+constexpr std::array<std::string_view, 1> kLivenessProbes{"state"};
 
 }  // namespace
 
@@ -217,6 +218,7 @@ extern const SystemKind kKind{
         "name, \"NAME-1\", \"NAME-2\" ..., or a clone's \"NAME:0\" ...",
     .options = kOptions,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
 };
 

@@ -214,6 +214,7 @@ constexpr std::array kOptions =
          etcd::kTimerOptions);
 
 constexpr std::array<std::string_view, 1> kMemberProbes{"cluster"};
+constexpr std::array<std::string_view, 1> kLivenessProbes{"patroni"};
 
 }  // namespace
 
@@ -229,6 +230,7 @@ extern const SystemKind kKind{
         "Its password is looked for where libpq looks: in ~/.pgpass of the agents' user",
     .options = kOptions,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
     .write_servers = write_servers,
     .write_secret = {.variable = "PGPASSFILE", .path = "~/.pgpass"},  // of libpq

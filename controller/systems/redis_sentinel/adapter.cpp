@@ -223,6 +223,7 @@ constexpr std::array kOptions{
 };
 
 constexpr std::array<std::string_view, 2> kMemberProbes{"master", "replicas"};
+constexpr std::array<std::string_view, 2> kLivenessProbes{"role", "master"};
 
 }  // namespace
 
@@ -236,6 +237,7 @@ extern const SystemKind kKind{
         "through the node's /usr/bin/redis-cli",
     .options = kOptions,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
     .write_servers = write_servers,
 };

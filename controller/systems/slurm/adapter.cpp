@@ -308,6 +308,7 @@ constexpr std::array kOptions{
 };
 
 constexpr std::array<std::string_view, 2> kMemberProbes{"view", "config"};
+constexpr std::array<std::string_view, 1> kLivenessProbes{"view"};
 
 }  // namespace
 
@@ -324,6 +325,7 @@ extern const SystemKind kKind{
         "worker are read from its processes' environment, which takes root",
     .options = kOptions,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
 };
 

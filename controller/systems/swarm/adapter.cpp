@@ -352,6 +352,7 @@ constexpr std::array kOptions = join(
 constexpr std::array<std::string_view, 1> kMemberProbes{"nodes"};
 
 constexpr std::array kPorts{PeerPort{"master", 2377}, PeerPort{"", 7946}};
+constexpr std::array<std::string_view, 2> kLivenessProbes{"ping", "containers"};
 
 }  // namespace
 
@@ -364,6 +365,7 @@ extern const SystemKind kKind{
     .options = kOptions,
     .ports = kPorts,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
     .make_scheduler = make_scheduler,
     .canaries =

@@ -263,6 +263,7 @@ constexpr std::array kOptions{
 
 constexpr std::array kPorts{PeerPort{"", 2888}, PeerPort{"", 3888}};
 constexpr std::array<std::string_view, 1> kMemberProbes{"conf"};
+constexpr std::array<std::string_view, 2> kLivenessProbes{"srvr", "conf"};
 
 }  // namespace
 
@@ -274,6 +275,7 @@ extern const SystemKind kKind{
     .options = kOptions,
     .ports = kPorts,
     .member_probes = kMemberProbes,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
     .write_servers = write_servers,
 };

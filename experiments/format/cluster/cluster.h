@@ -96,7 +96,9 @@ struct HookSpec {
   std::string name;
   std::vector<std::string> run;
   std::vector<std::string> undo;  // may be empty
-  // Variables for both. Words and values may refer to secrets, see secret_reference.h.
+  // Runs after `run`, and exits with 0 if that has had its effect. May be empty.
+  std::vector<std::string> witness = {};
+  // Variables for all three. Words and values may refer to secrets, see secret_reference.h.
   std::map<std::string, std::string> env;
   Nanos timeout = std::chrono::seconds(30);
   Position position;

@@ -152,6 +152,7 @@ std::vector<HookSpec> read_hooks(TomlTable& root, const std::filesystem::path& f
     hook.run = read_command(table, "run", folder, placeholders);
     if (!table.has("run")) table.add_missing("run", "a program with its arguments");
     hook.undo = read_command(table, "undo", folder, placeholders);
+    hook.witness = read_command(table, "witness", folder, placeholders);
     hook.env = read_environment(table, placeholders);
     if (const auto timeout = table.duration("timeout")) {
       hook.timeout = *timeout;

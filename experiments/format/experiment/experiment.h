@@ -178,6 +178,9 @@ struct Experiment {
   std::string text;
   Needs needs;
   std::vector<NamedSelector> select;  // in file order; later ones may use earlier ones
+  // The seed of random() in selectors: the file's, or a new one each time that it is read. There is
+  // none if no selector uses random(). Change it with set_seed().
+  std::optional<std::uint32_t> seed = {};
   Limits limits;
   SteadyState steady;
   Verification verify;

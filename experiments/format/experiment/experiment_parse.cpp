@@ -3,12 +3,15 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
+#include <random>
 #include <set>
 #include <utility>
 
 #include "agent/base/list.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/experiment/fault_parse.h"
+#include "experiments/format/experiment/seed.h"
 #include "experiments/format/experiment/workload_nodes.h"
 #include "experiments/format/experiment/workload_parse.h"
 #include "experiments/format/expression/toml_language.h"
@@ -26,8 +29,9 @@ constexpr std::string_view kRecovery = "recovery";
 
 // Selectors give these a meaning of their own.
 bool is_reserved(std::string_view name) {
-  static constexpr std::array<std::string_view, 9> kNames{
-      "all", "outside", "one", "leader", "majority", "minority", "zone_of", "node_of", "region_of"};
+  static constexpr std::array<std::string_view, 10> kNames{
+      "all",      "outside", "one",     "leader",    "majority",
+      "minority", "zone_of", "node_of", "region_of", "random"};
   return contains(kNames, name);
 }
 
@@ -80,6 +84,8 @@ class ExperimentReader {
     check_throughput(root);
     read_phases(root);
     read_expectations(root);
+    const auto seed = root.integer("seed", {0, std::numeric_limits<std::uint32_t>::max()});
+    set_seed(experiment_, seed ? *seed : std::random_device()());
     root.finish();
   }
 

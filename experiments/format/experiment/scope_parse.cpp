@@ -25,6 +25,9 @@ class ScopeReader {
     if (const auto network = table_.integer("network", {1, kMaxNetworks})) {
       scope_.network = static_cast<std::uint8_t>(*network);
     }
+    if (const auto size = table_.integer("larger_than", {kLeastSizeLimit, kGreatestSizeLimit})) {
+      scope_.larger_than = static_cast<std::uint16_t>(*size);
+    }
     const std::size_t ranges =
         scope_.ports.size() + scope_.source_ports.size() + scope_.destination_ports.size();
     if (ranges > kMaxPortRanges) {
@@ -134,7 +137,8 @@ class ScopeReader {
 }  // namespace
 
 const std::vector<std::string>& scope_keys() {
-  static const std::vector<std::string> kKeys{"protocol", "ports", "side_ports", "network"};
+  static const std::vector<std::string> kKeys{"protocol", "ports", "side_ports", "network",
+                                              "larger_than"};
   return kKeys;
 }
 

@@ -1,8 +1,11 @@
 #include "experiments/format/expression/selector.h"
 
+#include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/expression/selector_parse.h"
 #include "experiments/format/toml/hint.h"
@@ -32,8 +35,9 @@ tl::unexpected<Error> unknown_selection(const Position& position, const std::str
 class Resolver {
  public:
   Resolver(const Position& position, const Cluster& cluster,
-           const std::map<std::string, NodeSet>& named, const LiveCluster* live)
-      : position_(position), cluster_(cluster), named_(named), live_(live) {}
+           const std::map<std::string, NodeSet>& named, const LiveCluster* live,
+           std::optional<std::uint32_t> seed)
+      : position_(position), cluster_(cluster), named_(named), live_(live), seed_(seed) {}
 
   Result<NodeSet> resolve(const Term& term) const {
     switch (term.kind) {
@@ -60,6 +64,8 @@ class Resolver {
       case Kind::kOr:
       case Kind::kOne:
         return combine(term);
+      case Kind::kRandom:
+        return draw(term);
       case Kind::kZoneOf:
         return around(term, &Node::zone);
       case Kind::kRegionOf:
@@ -186,6 +192,30 @@ class Resolver {
     return result;
   }
 
+  // Ranks the nodes by a hash of seed and name, so that a seed selects the same nodes on every
+  // machine and in any order of the cluster file.
+  Result<NodeSet> draw(const Term& term) const {
+    if (!seed_) return problem(term, "random() is allowed only in experiments; name the nodes");
+    ZQ_TRY(const NodeSet candidates, resolve(*term.operands.front()));
+    const auto size = static_cast<double>(candidates.size());
+    const double count = term.is_percent
+                             ? std::min(size, std::max(1.0, std::floor(term.amount * size / 100)))
+                             : term.amount;
+    if (count > size) {
+      return problem(term, "cannot select {} of {} in cluster '{}'; select fewer", count,
+                     plural(candidates.size(), "node"), cluster_.name);
+    }
+    std::vector<std::pair<std::uint64_t, NodeId>> ranked;
+    for (const NodeId id : candidates) {
+      ranked.emplace_back(short_hash(fmt::format("{} {}", *seed_, cluster_.nodes[id].name)), id);
+    }
+    std::ranges::sort(ranked);
+    ranked.resize(static_cast<std::size_t>(count));
+    NodeSet drawn;
+    for (const auto& [rank, id] : ranked) drawn.insert(id);
+    return drawn;
+  }
+
   // All nodes that are where one of the operand's is.
   Result<NodeSet> around(const Term& term, std::string Node::*place) const {
     ZQ_TRY(const NodeSet inner, resolve(*term.operands.front()));
@@ -228,6 +258,7 @@ class Resolver {
   const Cluster& cluster_;
   const std::map<std::string, NodeSet>& named_;
   const LiveCluster* live_;
+  std::optional<std::uint32_t> seed_;
 };
 
 }  // namespace
@@ -244,6 +275,12 @@ bool Selector::is_dynamic() const {
   bool dynamic = false;
   if (root_) visit_terms(*root_, [&](const Term& term) { dynamic |= term.needs_leader(); });
   return dynamic;
+}
+
+bool Selector::is_random() const {
+  bool found = false;
+  if (root_) visit_terms(*root_, [&](const Term& term) { found |= term.kind == Kind::kRandom; });
+  return found;
 }
 
 std::vector<std::string> Selector::referenced_names() const {
@@ -282,7 +319,7 @@ Result<NodeSet> Selector::resolve(const Cluster& cluster,
                                   const std::map<std::string, NodeSet>& named,
                                   const LiveCluster* live) const {
   if (!root_) return NodeSet{};
-  return Resolver(position_, cluster, named, live).resolve(*root_);
+  return Resolver(position_, cluster, named, live, seed_).resolve(*root_);
 }
 
 Result<Places> Selector::resolve_places(const Cluster& cluster,
@@ -290,7 +327,7 @@ Result<Places> Selector::resolve_places(const Cluster& cluster,
                                         const std::map<std::string, Places>& named_places,
                                         const LiveCluster* live) const {
   if (!root_) return Places{};
-  return Resolver(position_, cluster, named, live).places(*root_, named_places);
+  return Resolver(position_, cluster, named, live, seed_).places(*root_, named_places);
 }
 
 bool Selector::mentions_outside() const {

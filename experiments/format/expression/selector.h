@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -46,6 +47,9 @@ class Selector {
   [[nodiscard]] bool empty() const { return root_ == nullptr; }
   // Holds leader(): needs LiveCluster. (The names that it refers to may be dynamic nevertheless.)
   [[nodiscard]] bool is_dynamic() const;
+  // Whether it holds random(), which resolves only after set_seed().
+  [[nodiscard]] bool is_random() const;
+  void set_seed(std::uint32_t seed) { seed_ = seed; }
   // Names of [select] entries that it refers to, and systems inside dynamic functions.
   [[nodiscard]] std::vector<std::string> referenced_names() const;
   [[nodiscard]] std::vector<std::string> referenced_systems() const;
@@ -72,6 +76,7 @@ class Selector {
   std::string text_;
   Position position_;
   std::shared_ptr<const Term> root_;
+  std::optional<std::uint32_t> seed_;
 };
 
 }  // namespace zq

@@ -2,6 +2,8 @@
 #include "experiments/format/expression/selector_parse.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cmath>
 #include <utility>
 
 #include "agent/base/list.h"
@@ -38,8 +40,8 @@ const std::vector<std::string>& kinds() {
   return kKinds;
 }
 const std::vector<std::string>& functions() {
-  static const std::vector<std::string> kNames{"one",     "majority",  "minority",
-                                               "zone_of", "region_of", "node_of"};
+  static const std::vector<std::string> kNames{"one",       "majority", "minority", "zone_of",
+                                               "region_of", "node_of",  "random"};
   return kNames;
 }
 
@@ -196,7 +198,8 @@ class SelectorParser {
     if (++depth_ > kDeepestSelector) return too_deep();
     advance();
     auto result = make_term(Term::Kind::kOne, "", function.offset);
-    if (function.text == "one") {
+    if (function.text == "one" || function.text == "random") {
+      if (function.text == "random") ZQ_CHECK(read_amount(*result));
       ZQ_TRY(TermPtr operand, either());
       result->operands.push_back(std::move(operand));
     } else if (function.text == "majority" || function.text == "minority") {
@@ -235,6 +238,26 @@ class SelectorParser {
     if (function.text != "region_of") return leads;
     result->operands.push_back(std::move(leads));
     return result;
+  }
+
+  // Reads the "2," or "30%," with which the arguments of random() begin.
+  Status read_amount(Term& term) {
+    const Token number = token_;
+    const char* const end = number.text.data() + number.text.size();
+    const auto read =
+        std::from_chars(number.text.data(), end, term.amount, std::chars_format::fixed);
+    advance();
+    term.kind = Term::Kind::kRandom;
+    term.is_percent = token_.is("%");
+    if (term.is_percent) advance();
+    const bool fits = term.is_percent ? term.amount <= 100 : std::fmod(term.amount, 1) == 0;
+    if (read.ptr != end || !(term.amount > 0) || !fits) {
+      return problem(number.offset,
+                     "expected a number of nodes or a share of up to 100%, like random(2, all) or "
+                     "random(30%, all), but found {}",
+                     number.describe());
+    }
+    return expect(",");
   }
 
   Status read_system(Term& term) {

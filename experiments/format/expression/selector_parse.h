@@ -26,6 +26,7 @@ struct Selector::Term {
     kAnd,
     kOr,
     kOne,
+    kRandom,
     kZoneOf,  // all nodes of the zones, or regions, of the operand
     kRegionOf,
     kMajority,
@@ -37,6 +38,8 @@ struct Selector::Term {
   std::string name;                                   // of the zone, role, selection, system ...
   std::uint32_t offset = 0;                           // of the name, or of the term, in the text
   std::vector<std::shared_ptr<const Term>> operands;  // of not, and, or, one, ..._of
+  double amount = 0;                                  // kRandom: a number of nodes, or
+  bool is_percent = false;                            // a percentage of the operand
 
   [[nodiscard]] bool names_system() const {
     return kind == Kind::kMajority || kind == Kind::kMinority || needs_leader();

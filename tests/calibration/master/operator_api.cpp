@@ -1,4 +1,8 @@
 // POST /api/v1 at the leader.
+#include <fmt/format.h>
+
+#include <cstdio>
+
 #include "controller/systems/common/json.h"
 #include "tests/calibration/master/master.h"
 
@@ -15,7 +19,10 @@ scheduler::HttpReply Master::operator_call(const Request& request) {
     return json_reply({{"type", *type}, {key, std::move(value)}});
   };
   if (*type == "SUBSCRIBE") return operator_stream();
-  if (*type == "MARK_AGENT_GONE") return mark_gone(call);
+  if (*type == "MARK_AGENT_GONE") {
+    fmt::print(stderr, "Processing call MARK_AGENT_GONE\n");  // the hook's witness looks for it
+    return mark_gone(call);
+  }
   // The request names no weights: nothing changes, but the registry is written all the same.
   if (*type == "UPDATE_WEIGHTS") {
     registrar_->apply([](Registry&) {});

@@ -64,6 +64,7 @@ TEST_F(Secrets, OfAClusterFileAreInNothingThatARunLeaves) {
   const std::string experiment = work.file("e.toml", R"(title = "Secrets"
 caveat = "T1-C1"
 [limits]
+quorum_loss = true
 abort_if = "max(orders.ok) == 0 for 3s"
 [[phase]]
 name = "baseline"

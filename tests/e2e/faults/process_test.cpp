@@ -53,11 +53,12 @@ command = ["/bin/sleep", "1000"]
   [[nodiscard]] std::string mark() const { return (folder_ / "mark").string(); }
   [[nodiscard]] std::string hook(const std::string& run) const {
     return "\n[[hook]]\nname = \"power\"\nrun = [\"/bin/sh\", \"-c\", \"" + run +
-           "\"]\nundo = [\"/bin/sh\", \"-c\", \"rm " + mark() + "\"]\ntimeout = \"5s\"\n";
+           "\"]\nundo = [\"/bin/sh\", \"-c\", \"rm " + mark() + "\"]\ntimeout = \"5s\"\n" +
+           "witness = [\"/usr/bin/test\", \"-e\", \"" + mark() + "\"]\n";
   }
 
   static std::string experiment(const std::string& phases) {
-    return "title = \"Processes\"\ncaveat = \"T1-C1\"\n[[phase]]\nname = \"baseline\"\nlasts = "
+    return "title = \"Processes\"\ncaveat = \"T1-C1\"\n[limits]\nquorum_loss = true\n[[phase]]\nname = \"baseline\"\nlasts = "
            "\"3s\"\n" +
            phases +
            "[[phase]]\nname = \"recovery\"\nlasts = \"4s\"\n[[expect]]\nid = \"healed\"\nduring = "
@@ -157,8 +158,31 @@ within = "10s"
                                                        {"kill", 2},
                                                        {"start", 2},
                                                        {"hook power", 1},
+                                                       {"hook power witness", 1},
                                                        {"hook power undo", 1}}));
   EXPECT_FALSE(std::filesystem::exists(mark()));
+}
+
+TEST_F(Processes, AHookWithoutAnEffectDoesNotPass) {
+  const std::string phases = R"([[phase]]
+name = "off"
+lasts = "3s"
+[[phase.fault]]
+kind = "hook"
+hook = "power"
+nodes = "node:a1"
+)";
+  for (const auto& [witness, reason] :
+       {std::pair("", "hook power ran for a1, but nothing showed an effect"),
+        std::pair("witness = [\"/bin/false\"]\n", "hook power witness on a1 failed")}) {
+    Workspace work(
+        "bare-3x2.toml",
+        edit(std::string("\n[[hook]]\nname = \"power\"\nrun = [\"/bin/true\"]\n") + witness));
+    const auto done =
+        run_to_end(work.run_command(work.file("e.toml", experiment(phases))), seconds(90));
+    EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
+    EXPECT_THAT(value_of(work.store().run(1)).reason, HasSubstr(reason));
+  }
 }
 
 // The agent's guardian restores the processes, which the controller cannot know.

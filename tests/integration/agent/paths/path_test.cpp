@@ -162,6 +162,30 @@ TEST(TimedPathProber, SeesALeak) {
   }));
 }
 
+// No gate drops them here, so each is a leak.
+TEST(PathProber, LargeProbesShowALeakOfAFaultBySizeAndAreNeverFragmented) {
+  const Probers nodes;
+  const auto a = Probers::start(nodes.a, Probers::config("a", "10.66.0.1", "10.66.0.2", 1000));
+  const auto b = Probers::start(nodes.b, Probers::config("b", "10.66.0.2", "10.66.0.1", 0));
+  const auto drop_over = [&](std::uint16_t size) {
+    FaultSegment segment{.window = {Nanos{0}, 60s}};
+    segment.scope.larger_than = size;
+    a->set_programme(
+        {.entries = {{Direction::kEgress, 1, {segment}}}, .impairments = {}, .start = mono_now()});
+  };
+  drop_over(1500);  // the interface's MTU
+  ASSERT_TRUE(wait_until([&] { return a->measure().sent(0).send_errors() > 0; }));
+  EXPECT_EQ(a->measure().sent(0).sent_in_window(), 0U);
+  drop_over(1499);
+  ASSERT_TRUE(wait_until([&] {
+    const auto received = b->measure().received();
+    return received.size() == 1 && received[0].received_in_window() >= 5;
+  }));
+  const auto received = b->measure().received(0);
+  EXPECT_EQ(received.duplicates() + received.corrupted(), 0U);
+  EXPECT_LE(received.received(), a->measure().sent(0).sent());
+}
+
 TEST(PathProber, IgnoresOtherRunsAndCountsSendErrors) {
   const Probers nodes;
   auto stale = Probers::config("a", "10.66.0.1", "10.66.0.2", 1000);

@@ -47,6 +47,34 @@ TEST(Blast, ZonesCutAreThoseOfTheSmallerSide) {
   EXPECT_THAT(zones_cut({lossy}), ElementsAre("a")) << "nothing arrives";
 }
 
+TEST(Blast, OfThreeEqualSidesAllAreCut) {
+  Fault apart = fault(FaultKind::kPartition, "zone:a", "zone:b");
+  apart.more = {selector("zone:c")};
+  EXPECT_THAT(zones_cut({apart}), ElementsAre("a", "b", "c"));
+  apart = fault(FaultKind::kPartition, "node:a1", "node:a2");
+  apart.more = {selector("!zone:a")};
+  EXPECT_THAT(zones_cut({apart}), ElementsAre("a"));
+}
+
+TEST(Blast, MastersWithoutAnAdapterAreAQuorum) {
+  Cluster cluster = three_zones();
+  Experiment two_die = cut_once({fault(ProcessVerb::kKill, "node:a1 | node:b1")});
+  Fault apart = fault(FaultKind::kPartition, "zone:a", "zone:b");
+  apart.more = {selector("zone:c")};
+  EXPECT_THAT(at_risk(cluster, two_die), ElementsAre("role:master"));
+  EXPECT_THAT(at_risk(cluster, cut_once({apart})), ElementsAre("role:master"));
+  EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")})),
+              IsEmpty());
+  add_system(cluster, "store", "role:agent");
+  EXPECT_THAT(at_risk(cluster, two_die), ElementsAre("role:master")) << "others vote in it";
+  two_die.limits.quorum_loss = false;
+  const auto refused = plan_of(cluster, two_die);
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, HasSubstr("no majority of role:master"));
+  add_system(cluster, "zk", "role:master");
+  EXPECT_THAT(at_risk(cluster, cut_once({apart})), ElementsAre("store", "zk"));
+}
+
 TEST(Blast, TooManyZonesAreRefusedWithTheWayOut) {
   const Cluster cluster = three_zones();
   Experiment wide = cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a"),

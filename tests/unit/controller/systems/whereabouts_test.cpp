@@ -294,7 +294,7 @@ TEST(Members, OfClusterManagersAreKnownByName) {
 // The probes that are named for it exist, and read only.
 TEST(Members, AreToldByProbesThatExist) {
   for (const SystemKind* const kind : system_kinds()) {
-    if (kind->member_probes.empty()) continue;
+    EXPECT_FALSE(kind->liveness_probes.empty()) << kind->name;
     Cluster cluster = swarm_cluster();
     for (Node& node : cluster.nodes) node.roles = {"master", "scheduler", "coordinator", "agent"};
     SystemSpec& system = cluster.systems[0];
@@ -304,9 +304,11 @@ TEST(Members, AreToldByProbesThatExist) {
     system.endpoint = by_command ? "exec:" : by_port ? "{ip}:1" : "http://{ip}:1";
     std::set<std::string> ids;
     for (const NodeProbe& probe : adapter_of(cluster)->probes()) ids.insert(probe.probe.id());
-    for (const std::string_view name : kind->member_probes) {
-      EXPECT_TRUE(ids.contains(fmt::format("{}/{}", kind->name, name)))
-          << kind->name << " " << name;
+    for (const auto names : {kind->member_probes, kind->liveness_probes}) {
+      for (const std::string_view name : names) {
+        EXPECT_TRUE(ids.contains(fmt::format("{}/{}", kind->name, name)))
+            << kind->name << " " << name;
+      }
     }
   }
 }

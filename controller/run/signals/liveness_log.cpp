@@ -1,0 +1,87 @@
+#include "controller/run/signals/liveness_log.h"
+
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+
+#include "agent/base/list.h"
+#include "controller/systems/registry.h"
+
+namespace zq {
+namespace {
+
+// Returns whether the system's process answered, or nothing if the observation does not say.
+std::optional<bool> process_answered(const zonequake::Observation& seen, bool is_command) {
+  using Observation = zonequake::Observation;
+  if (seen.outcome() == Observation::REFUSED || seen.outcome() == Observation::TIMED_OUT) {
+    return false;
+  }
+  if (seen.outcome() != Observation::ANSWER) return std::nullopt;
+  if (is_command) return seen.status() == 0;
+  // Only a proxy says 502 and 504. A 503 may be the proxy's or the server's own.
+  if (seen.status() == 503) return std::nullopt;
+  return seen.status() != 502 && seen.status() != 504;
+}
+
+}  // namespace
+
+LivenessLog::LivenessLog(const Experiment& experiment) {
+  for (const Phase& phase : experiment.phases) {
+    for (const Fault& fault : phase.faults) {
+      has_process_faults_ = has_process_faults_ || fault.of_processes();
+      has_hooks_ = has_hooks_ || fault.kind == FaultKind::kHook;
+    }
+  }
+}
+
+void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>& probes) {
+  const auto kind = require_kind(system.kind);
+  if (!has_process_faults_ || !kind) return;
+  const std::lock_guard lock(mutex_);
+  for (const NodeProbe& one : probes) {
+    const std::string_view id = one.probe.id();
+    if (!contains((*kind)->liveness_probes, id.substr(id.find('/') + 1))) continue;
+    followed_[{one.node, one.probe.id()}] = {
+        .log = {.node = one.node,
+                .system = system.name,
+                .period = std::chrono::milliseconds(one.probe.interval_ms()),
+                .timeout = std::chrono::milliseconds(one.probe.timeout_ms())},
+        .is_command = one.probe.has_exec()};
+  }
+}
+
+void LivenessLog::take_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset) {
+  const std::lock_guard lock(mutex_);
+  const auto add_query = [&](Followed& probe, std::int64_t at_ns, std::int64_t took_ns) {
+    const MonoTime ended = mono_from_ns(at_ns) - offset;
+    if (!probe.answered) return;
+    probe.log.queries.push_back({ended - Nanos{took_ns}, ended, *probe.answered});
+  };
+  for (const zonequake::Observation& seen : batch.observations()) {
+    const auto found = followed_.find({node, seen.probe()});
+    if (found == followed_.end()) continue;
+    found->second.answered = process_answered(seen, found->second.is_command);
+    add_query(found->second, seen.at_mono_ns(), seen.took_ns());
+  }
+  for (const zonequake::Confirmation& again : batch.confirmations()) {
+    const auto found = followed_.find({node, again.probe()});
+    if (found != followed_.end()) add_query(found->second, again.at_mono_ns(), again.took_ns());
+  }
+}
+
+void LivenessLog::take_paths(const std::vector<Sample>& samples) {
+  if (!has_hooks_) return;
+  const std::lock_guard lock(mutex_);
+  for (const Sample& sample : samples) {
+    if (sample.signal != "net.reachable" || sample.value != 0.0) continue;
+    silent_paths_.push_back({sample.labels.at("from"), sample.labels.at("to"), sample.at});
+  }
+}
+
+void LivenessLog::add_to(ProcessEvidence& evidence) const {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [key, probe] : followed_) evidence.probes.push_back(probe.log);
+  evidence.silent_paths = silent_paths_;
+}
+
+}  // namespace zq

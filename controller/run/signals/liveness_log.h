@@ -1,0 +1,45 @@
+// Keeps the observations that witness process faults and hooks: see find_process_witnesses().
+// It keeps nothing for an experiment without such faults. Any thread may call it.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "agent.pb.h"
+#include "controller/systems/adapter.h"
+#include "controller/verify/process_witness.h"
+
+namespace zq {
+
+class LivenessLog {
+ public:
+  explicit LivenessLog(const Experiment& experiment);
+
+  // Follows those of the system's probes that its kind names as liveness probes.
+  void follow(const SystemSpec& system, const std::vector<NodeProbe>& probes);
+  // `offset` is the agent's clock minus the controller's.
+  void take_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset);
+  // Keeps the samples of net.reachable that are 0.
+  void take_paths(const std::vector<Sample>& samples);
+
+  // Adds the probes and the silent paths.
+  void add_to(ProcessEvidence& evidence) const;
+
+ private:
+  struct Followed {
+    LivenessProbe log;
+    bool is_command = false;
+    std::optional<bool> answered = {};  // the newest result, which confirmations repeat
+  };
+
+  bool has_process_faults_ = false, has_hooks_ = false;
+  mutable std::mutex mutex_;
+  std::map<std::pair<NodeId, std::string>, Followed> followed_;  // by the probe's id
+  std::vector<SilentPath> silent_paths_;
+};
+
+}  // namespace zq

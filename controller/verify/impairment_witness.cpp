@@ -1,0 +1,153 @@
+#include "controller/verify/impairment_witness.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <set>
+#include <string>
+#include <tuple>
+
+#include "agent/api/address_codec.h"
+#include "agent/base/prefix_map.h"
+#include "controller/plan/faults.h"
+
+namespace zq {
+namespace {
+
+constexpr double kOffloadTolerance = 0.1;
+// Beside its burst, a queue sends one whole offload unit before it waits.
+constexpr double kLargestUnitBytes = 512 << 10;
+constexpr double kRateTolerance = 0.1;
+
+std::vector<FaultSegment> sent_segments(const Plan& plan, NodeId sender, GroupId peer) {
+  for (const ProgrammeEntry& entry : plan.programmes[sender].entries) {
+    if (entry.direction == Direction::kEgress && entry.peer == peer) return entry.segments;
+  }
+  return {};
+}
+
+// Whether the sender should impair packets to one of the holders otherwise than by `applied`.
+bool misses_impairment(const Plan& plan, NodeId sender, const NodeSet& holders,
+                       const std::vector<FaultSegment>& applied) {
+  return !holders.contains(sender) && std::ranges::any_of(holders, [&](NodeId holder) {
+    const auto requested = sent_segments(plan, sender, plan.programmes[holder].group);
+    return requested != applied &&
+           std::ranges::count(requested, Treatment::kImpair, &FaultSegment::treatment) > 0;
+  });
+}
+
+bool has_sent_to(const zonequake::EvidenceReply& reply, GroupId peer) {
+  return std::ranges::any_of(reply.counters(), [&](const zonequake::GateCounter& counter) {
+    return counter.direction() == zonequake::EGRESS && counter.group() == peer &&
+           counter.passed_packets() > 0;
+  });
+}
+
+}  // namespace
+
+Findings assess_offload(const Plan& plan, const std::vector<FaultEvidenceRecord>& evidence) {
+  Findings findings;
+  std::set<std::string> reported;
+  for (const FaultEvidenceRecord& record : evidence) {
+    const zonequake::WindowEvidence& told = record.told;
+    if (!record.impairs() || told.impairment() >= plan.impairments.size()) continue;
+    const double loss = plan.impairments[told.impairment()].loss.expected();
+    const auto draws = static_cast<double>(told.impaired_packets());
+    const double missed = static_cast<double>(told.impaired_segments()) - draws;
+    if (loss >= 1 || missed * loss < 1 || missed < kOffloadTolerance * draws) continue;
+    if (!reported.insert(record.node).second) continue;
+    findings.add(
+        {FindingCode::kLossUnderOffload,
+         fmt::format("segmentation offload on {} joined {} packets into {} units, and '{}' "
+                     "dropped whole units; {} there",
+                     record.node, told.impaired_segments(), told.impaired_packets(), record.asked,
+                     record.egress() ? "run `ip link set DEVICE gso_max_segs 1`"
+                                     : "run `ethtool -K DEVICE gro off lro off`"),
+         record.node});
+  }
+  return findings;
+}
+
+Findings assess_shaping(const std::vector<FaultEvidenceRecord>& evidence,
+                        const std::vector<QueueRecord>& queues) {
+  struct Input {
+    std::uint64_t packets = 0;
+    std::int64_t first_ns = std::numeric_limits<std::int64_t>::max(), last_ns = 0;
+  };
+  std::map<std::tuple<std::string, bool, std::uint32_t, std::uint32_t>, Input> inputs;
+  for (const FaultEvidenceRecord& record : evidence) {
+    const zonequake::WindowEvidence& told = record.told;
+    if (told.queued_segments() == 0) continue;
+    Input& input = inputs[{record.node, record.egress(), told.group(), told.impairment()}];
+    input.packets += told.queued_segments();
+    input.first_ns = std::min(input.first_ns, told.first_impaired_mono_ns());
+    input.last_ns = std::max(input.last_ns, told.last_impaired_mono_ns());
+  }
+  Findings findings;
+  for (const QueueRecord& queue : queues) {
+    const zonequake::QueueEvidence& told = queue.told;
+    const auto found = inputs.find({queue.node, queue.egress(), told.group(), told.impairment()});
+    if (found == inputs.end()) continue;
+    const Input& input = found->second;
+    const double seconds = to_seconds(Nanos{input.last_ns - input.first_ns + told.drain_ns()});
+    const double allowed =
+        (1 + kRateTolerance) * static_cast<double>(queue.rate_bps) / 8 * seconds +
+        static_cast<double>(told.burst_bytes()) + kLargestUnitBytes;
+    const bool too_fast = queue.rate_bps > 0 && static_cast<double>(told.sent_bytes()) > allowed;
+    if (told.sent_packets() > 0 && !too_fast) continue;
+    findings.add({FindingCode::kQueueNotInForce,
+                  fmt::format("the queue for '{}' on {} was given {} packets and sent {} bytes in "
+                              "{:.1f} s",
+                              queue.asked, queue.node, input.packets, told.sent_bytes(), seconds),
+                  queue.node});
+  }
+  return findings;
+}
+
+Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster,
+                                 const SharedAddresses& shared,
+                                 const std::map<NodeId, zonequake::EvidenceReply>& evidence) {
+  std::map<IpAddress, NodeSet> senders;
+  for (const auto& [node, reply] : evidence) {
+    for (const zonequake::Unattributed& uplink : reply.unattributed()) {
+      for (const auto& peer : uplink.strangers()) {
+        const auto address = read_address(peer.address(), "external address");
+        const auto holders = address ? shared.find(*address) : shared.end();
+        if (holders == shared.end() || !misses_impairment(plan, node, holders->second, {}))
+          continue;
+        senders[*address].insert(node);
+      }
+    }
+  }
+  // A gate counts an address in a declared subnet only together with that subnet's group.
+  PrefixMap<GroupId> subnets;
+  for (const BookAddress& entry : plan.address_book) {
+    if (plan.is_external(entry.group) || shared.contains(entry.prefix.address())) {
+      subnets.set(entry.prefix, entry.group);
+    }
+  }
+  for (const auto& [address, holders] : shared) {
+    const GroupId* const group = subnets.find(address);
+    if (group == nullptr || !plan.is_external(*group)) continue;
+    for (const auto& [node, reply] : evidence) {
+      if (has_sent_to(reply, *group) &&
+          misses_impairment(plan, node, holders, sent_segments(plan, node, *group))) {
+        senders[address].insert(node);
+      }
+    }
+  }
+  const auto names = [&](const NodeSet& nodes) {
+    return list_nodes(cluster, {nodes.begin(), nodes.end()}, kNodesShown);
+  };
+  Findings findings;
+  for (const auto& [address, nodes] : senders) {
+    findings.add({FindingCode::kSharedAddressNotImpaired,
+                  fmt::format("packets from {} to {} were not impaired, because {} share that "
+                              "address; put them on one side of every fault, or exempt the address",
+                              names(nodes), address.to_string(), names(shared.at(address)))});
+  }
+  return findings;
+}
+
+}  // namespace zq

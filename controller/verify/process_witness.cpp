@@ -1,0 +1,230 @@
+#include "controller/verify/process_witness.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "controller/verify/evidence.h"
+#include "controller/verify/path_matrix.h"
+
+namespace zq {
+namespace {
+
+// Instants of one node are converted with clock offsets that were estimated at different times.
+constexpr Nanos kOffsetDrift = std::chrono::milliseconds(50);
+
+// What a probe saw between the completion of a step and the beginning of its undo.
+struct ProbeView {
+  bool answered_before = false;  // at any time before the step
+  bool answered_last = false;    // its last query before the step
+  std::optional<MonoTime> first_silence, last_answer;
+};
+
+class WitnessSearch {
+ public:
+  WitnessSearch(const Plan& plan, const Cluster& cluster, const ProcessEvidence& evidence)
+      : plan_(plan), cluster_(cluster), evidence_(evidence), names_(cluster) {
+    for (const ProcessRecord& record : evidence.steps) records_[record.node].push_back(&record);
+    for (const LivenessProbe& probe : evidence.probes) {
+      probes_[probe.node][probe.system].push_back(&probe);
+    }
+  }
+
+  ProcessWitnesses run() {
+    for (const ProcessStep& step : plan_.processes) {
+      for (const NodeId node : step.nodes) {
+        if (step.hook.empty()) {
+          check_processes(step, node);
+        } else {
+          check_hook(step, node);
+        }
+      }
+    }
+    return std::move(found_);
+  }
+
+ private:
+  void check_processes(const ProcessStep& step, NodeId node) {
+    std::optional<MonoTime> done;
+    for (const ProcessRecord* record : records_of(step, node)) {
+      if (!find_process_verb(record->step)) continue;
+      // assess_steps() reports the steps that failed.
+      if (!record->done_mono_ns || !record->error.empty()) return;
+      done = std::max(done.value_or(MonoTime{}), mono_from_ns(*record->done_mono_ns));
+    }
+    if (!done) return;  // a node of a testbed that runs nothing
+    bool probed = false;
+    for (const auto& [system, probes] : probes_[node]) {
+      if (!step.system.empty() && step.system != system) continue;
+      probed = check_system(step, node, *done, probes) || probed;
+    }
+    if (probed) return;
+    add_witness(step, node,
+                fmt::format("the processes {} after {}",
+                            step.verb == ProcessVerb::kPause ? "were frozen" : "had exited",
+                            since_start(step, *done)));
+  }
+
+  // Returns false if the probes could not have shown the fault.
+  bool check_system(const ProcessStep& step, NodeId node, MonoTime done,
+                    const std::vector<const LivenessProbe*>& probes) {
+    const std::string& system = probes.front()->system;
+    const std::string& name = cluster_.nodes[node].name;
+    std::size_t usable = 0, answering = 0;
+    MonoTime last_answer{};
+    bool long_enough = false;
+    for (const LivenessProbe* probe : probes) {
+      const ProbeView view = view_of(*probe, step, done);
+      if (!view.answered_before) continue;
+      if (view.first_silence && !view.last_answer) {
+        add_witness(step, node, stopped_answering(step, system, *view.first_silence));
+        return true;
+      }
+      ++usable;
+      if (view.last_answer) ++answering;
+      last_answer = std::max(last_answer, view.last_answer.value_or(MonoTime{}));
+      // A probe may skip a turn, and a frozen process shows only at the timeout.
+      long_enough = long_enough ||
+                    evidence_.fault_at + step.undo_at - done > 2 * probe->period + probe->timeout;
+    }
+    if (answering == 0 && !long_enough) return false;
+    if (answering == usable) {
+      add_finding(FindingCode::kTargetStillAnswers, step, node,
+                  fmt::format("{} on {} still answered {} after the {}; check that its 'unit' or "
+                              "'cgroup' holds the server itself, and that its endpoint is local",
+                              system, name, since_start(step, last_answer), step.name()));
+    } else {
+      add_finding(FindingCode::kNoProcessWitness, step, node,
+                  fmt::format("no probe showed that {} on {} stopped answering after the {}; make "
+                              "the fault longer, or query the server without a proxy",
+                              system, name, step.name()));
+    }
+    return true;
+  }
+
+  void check_hook(const ProcessStep& step, NodeId node) {
+    const std::string command = fmt::format("hook {}{}", step.hook, ProcessRecord::kHookWitness);
+    for (const ProcessRecord* record : records_of(step, node)) {
+      if (record->step != command || !record->done_mono_ns || !record->error.empty()) continue;
+      return add_witness(step, node, "its witness command succeeded");
+    }
+    for (const auto& [system, probes] : probes_[node]) {
+      for (const LivenessProbe* probe : probes) {
+        const ProbeView view = view_of(*probe, step, evidence_.fault_at + step.at);
+        if (!view.answered_last || !view.first_silence || has_other_step(step, node)) continue;
+        return add_witness(step, node, stopped_answering(step, system, *view.first_silence));
+      }
+    }
+    for (const SilentPath& path : evidence_.silent_paths) {
+      if (!is_silenced_by(step, node, path)) continue;
+      return add_witness(step, node,
+                         fmt::format("probes from {} stopped reaching {} after {}", path.from,
+                                     path.to, since_start(step, path.at)));
+    }
+    add_finding(FindingCode::kNoHookWitness, step, node,
+                fmt::format("hook {} ran for {}, but nothing showed an effect; add a 'witness' "
+                            "command to the [[hook]]",
+                            step.hook, cluster_.nodes[node].name));
+  }
+
+  [[nodiscard]] bool is_silenced_by(const ProcessStep& step, NodeId node,
+                                    const SilentPath& path) const {
+    const Nanos at = path.at - evidence_.fault_at;
+    const auto from = names_.find(path.from), to = names_.find(path.to);
+    if (at < step.at || at > step.undo_at || !from || !to) return false;
+    if (*from != node && *to != node) return false;
+    const NodeId peer = *from == node ? *to : *from;
+    if (std::ranges::binary_search(step.nodes, peer) || has_other_step(step, peer) ||
+        has_other_step(step, node)) {
+      return false;
+    }
+    const auto is_in_force = [&](const FaultSegment& segment) {
+      return segment.window.from <= at && at < segment.window.until + kPathsStale;
+    };
+    const auto has_packet_fault = [&](NodeId here, NodeId there) {
+      return std::ranges::any_of(plan_.programmes[here].entries, [&](const ProgrammeEntry& entry) {
+        return entry.peer == plan_.programmes[there].group &&
+               std::ranges::any_of(entry.segments, is_in_force);
+      });
+    };
+    return !has_packet_fault(node, peer) && !has_packet_fault(peer, node);
+  }
+
+  // Whether another step acts on the node at some time during this one.
+  [[nodiscard]] bool has_other_step(const ProcessStep& step, NodeId node) const {
+    return std::ranges::any_of(plan_.processes, [&](const ProcessStep& other) {
+      return &other != &step && other.at < step.undo_at && step.at <= other.undo_at &&
+             std::ranges::binary_search(other.nodes, node);
+    });
+  }
+
+  [[nodiscard]] ProbeView view_of(const LivenessProbe& probe, const ProcessStep& step,
+                                  MonoTime done) const {
+    const Nanos margin = kOffsetDrift + evidence_.clock_uncertainty;
+    const MonoTime start = evidence_.fault_at + step.at, end = evidence_.fault_at + step.undo_at;
+    ProbeView view;
+    for (const LivenessProbe::Query& query : probe.queries) {
+      if (query.ended < start) {
+        view.answered_before = view.answered_before || query.answered;
+        view.answered_last = query.answered;
+      } else if (!query.answered) {
+        if (!view.first_silence && query.began < end) view.first_silence = query.ended;
+      } else if (query.began > done + margin && query.ended < end - margin) {
+        view.last_answer = query.ended;
+      }
+    }
+    return view;
+  }
+
+  // Returns the records of what was done on the node at the step's beginning.
+  std::vector<const ProcessRecord*> records_of(const ProcessStep& step, NodeId node) {
+    std::vector<const ProcessRecord*> records = records_[cluster_.nodes[node].name];
+    std::erase_if(records, [&](const ProcessRecord* record) {
+      const Nanos off = mono_from_ns(record->planned_mono_ns) - (evidence_.fault_at + step.at);
+      return record->undoes() || std::chrono::abs(off) > kOffsetDrift;
+    });
+    return records;
+  }
+
+  [[nodiscard]] std::string since_start(const ProcessStep& step, MonoTime at) const {
+    const Nanos passed = std::max(Nanos{0}, at - (evidence_.fault_at + step.at));
+    return format_duration(std::chrono::round<std::chrono::milliseconds>(passed));
+  }
+
+  [[nodiscard]] std::string stopped_answering(const ProcessStep& step, const std::string& system,
+                                              MonoTime at) const {
+    return fmt::format("{} stopped answering after {}", system, since_start(step, at));
+  }
+
+  void add_witness(const ProcessStep& step, NodeId node, const std::string& text) {
+    const std::string what = step.hook.empty() ? std::string(step.name()) : "hook " + step.hook;
+    found_.witnesses.push_back(
+        {cluster_.nodes[node].name, fmt::format("witness of {}: {}", what, text)});
+  }
+
+  void add_finding(FindingCode code, const ProcessStep& step, NodeId node, std::string text) {
+    found_.findings.add(
+        {code, std::move(text), cluster_.nodes[node].name, phase_at(plan_, step.at)});
+  }
+
+  const Plan& plan_;
+  const Cluster& cluster_;
+  const ProcessEvidence& evidence_;
+  const NodeIndex names_;
+  std::map<std::string, std::vector<const ProcessRecord*>> records_;                   // by node
+  std::map<NodeId, std::map<std::string, std::vector<const LivenessProbe*>>> probes_;  // by system
+  ProcessWitnesses found_;
+};
+
+}  // namespace
+
+ProcessWitnesses find_process_witnesses(const Plan& plan, const Cluster& cluster,
+                                        const ProcessEvidence& evidence) {
+  return WitnessSearch(plan, cluster, evidence).run();
+}
+
+}  // namespace zq

@@ -1,0 +1,62 @@
+// Checks that each process fault and each hook had its effect, by evidence other than the success of
+// the action: a unit may be only a client of a server that runs elsewhere. Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "agent/base/time.h"
+#include "controller/plan/plan.h"
+#include "controller/verify/findings.h"
+#include "controller/verify/records.h"
+
+namespace zq {
+
+// The results of one of a system's SystemKind::liveness_probes on one node.
+struct LivenessProbe {
+  // Queries that say nothing about the process, like those that could not be made, are left out.
+  struct Query {
+    MonoTime began, ended;
+    bool answered = false;
+  };
+  NodeId node = 0;
+  std::string system;
+  Nanos period{}, timeout{};
+  std::vector<Query> queries = {};  // in the order of time
+};
+
+// No path probe from one node reached another in the second before `at`.
+struct SilentPath {
+  std::string from, to;
+  MonoTime at;
+};
+
+// All instants are on the controller's clock.
+struct ProcessEvidence {
+  MonoTime fault_at;
+  Nanos clock_uncertainty{};
+  std::vector<ProcessRecord> steps = {};  // of the agents and of the controller
+  std::vector<LivenessProbe> probes = {};
+  std::vector<SilentPath> silent_paths = {};
+};
+
+struct ProcessWitnesses {
+  struct Witness {
+    std::string node, text;
+  };
+  std::vector<Witness> witnesses;
+  Findings findings;  // about the faults that have none
+};
+
+// Looks for a witness of every step of the plan on each of its nodes, in a run that went as planned.
+//
+// After a kill, stop or pause, each affected system must stop answering one of its probes on the
+// node; one that goes on answering makes the run invalid. The exit or freeze of the processes is the
+// witness only where no probe has ever answered, or where the fault is too short for the probes.
+//
+// A hook's witness is its `witness` command, a system on the node that stops answering, or a path
+// of the node that goes silent, unless another fault explains these.
+[[nodiscard]] ProcessWitnesses find_process_witnesses(const Plan& plan, const Cluster& cluster,
+                                                      const ProcessEvidence& evidence);
+
+}  // namespace zq
