@@ -106,6 +106,7 @@ zq_test(run_test DIRS unit/controller/run unit/controller/verify LINK zq_run LAB
 zq_test(discover_test DIRS unit/controller/discover LINK zq_discover LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_gameday LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli LINK zq_cli LABELS unit)
+add_dependencies(cli_test zonequake)
 zq_test(testbed_unit_test DIRS unit/controller/testbed LINK zq_testbed zq_systems LABELS unit)
 foreach(script ctest_twice house_rules)
   add_test(NAME scripts.${script} COMMAND unit/scripts/${script}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

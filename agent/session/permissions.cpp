@@ -184,8 +184,6 @@ std::string Caller::to_string() const {
   return is_local ? identity.name : fmt::format("{} at {}", identity.name, address);
 }
 
-std::string Caller::name_in(const std::string& text) { return text.substr(0, text.find(" at ")); }
-
 void Permissions::replace(NodeLimits limits) {
   const std::lock_guard lock(mutex_);
   limits_ = std::make_shared<const NodeLimits>(std::move(limits));
@@ -229,9 +227,8 @@ Result<Caller> Permissions::admit(const grpc::ServerContextBase& context, Role l
               zq::to_string(caller.identity.role));
 }
 
-bool Permissions::lets_hold(const std::string& by) const {
-  return by.empty() ||
-         role_of({Role::kOperator, Caller::name_in(by)}, *limits()) == Role::kOperator;
+bool Permissions::lets_hold(const std::string& name) const {
+  return name.empty() || role_of({Role::kOperator, name}, *limits()) == Role::kOperator;
 }
 
 Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probes) const {

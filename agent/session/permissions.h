@@ -29,7 +29,6 @@ struct Caller {
   static Result<Caller> of(const grpc::ServerContextBase& context);
   [[nodiscard]] bool is_operator() const { return identity.role >= Role::kOperator; }
   [[nodiscard]] std::string to_string() const;  // "alice at ipv4:10.0.0.9:4711"
-  [[nodiscard]] static std::string name_in(const std::string& text);  // "alice", in that
 };
 
 // What the probes do beyond reading from the network, for the audit log: "redis-cli", "POST http://10.0.0.1/". No
@@ -46,8 +45,8 @@ class Permissions {
   // The caller, if its role is at least this one.
   Result<Caller> admit(const grpc::ServerContextBase& context, Role least) const;
 
-  // Whether who has armed a run still is an operator. `by`: as Caller::to_string() has it; empty = root of the node.
-  [[nodiscard]] bool lets_hold(const std::string& by) const;
+  // Returns whether the user who armed a run still is an operator. An empty name is the node's root.
+  [[nodiscard]] bool lets_hold(const std::string& name) const;
 
   Status check(const Caller& caller, const zonequake::ProbeSet& probes) const;
   // For the connections of that caller's probes. Link-local addresses tell the secrets of the machine (its cloud's

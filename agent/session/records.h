@@ -21,6 +21,9 @@ struct LastRun {
   std::string ended;  // why the node let the run go; empty = it holds it, or the agent died then
   std::string by;     // who armed it
   std::vector<std::string> earlier;  // runs that held the node before, the newest last
+  std::string operator_name =
+      {};                 // The name in the certificate of `by`; empty for the node's root.
+  bool disarmed = false;  // Its controller ended it, and may therefore arm it again.
 
   [[nodiscard]] std::string to_string() const;  // "RUN of alice"
   // The next, which remembers this one and those before it.

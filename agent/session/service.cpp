@@ -130,7 +130,7 @@ class AgentService final : public zonequake::Agent::Service {
     }
     reply->set_protocol(kProtocol);
     reply->set_node(settings_.node);
-    reply->set_holder(session_.holder());
+    session_.name_holder(*reply);
     if (const auto halt = session_.last_halt()) {
       if (!halt->is_lifted) reply->set_halted(halt->to_string());
       reply->mutable_last_halt()->set_why(halt->why);
@@ -167,11 +167,11 @@ class AgentService final : public zonequake::Agent::Service {
   grpc::Status Arm(grpc::ServerContext* context, const zonequake::ArmRequest* request,
                    zonequake::ArmReply* reply) override {
     const auto arm = [&](const Caller& caller) {
-      return session_.arm(*request,
-                          request->control_is_cut()
-                              ? std::nullopt
-                              : control_exemption(context->peer(), *settings_.control_port),
-                          caller.is_local ? "" : caller.to_string());
+      return session_.arm(
+          *request,
+          request->control_is_cut() ? std::nullopt
+                                    : control_exemption(context->peer(), *settings_.control_port),
+          caller.is_local ? "" : caller.to_string(), caller.is_local ? "" : caller.identity.name);
     };
     return command(*context, "arm", request->run().run(), arm, reply);
   }
@@ -364,7 +364,7 @@ class AgentService final : public zonequake::Agent::Service {
   // Whoever else changed a run's faults would do so behind the back of its verdict. Root of the node could anyway.
   Status check_owner(const Caller& caller, const std::string& run) {
     const auto by = session_.armed_by(run);
-    if (!by || caller.is_local || Caller::name_in(*by) == caller.identity.name) return {};
+    if (!by || caller.is_local || *by == caller.identity.name) return {};
     return fail(ErrorCode::kRefused, "run {} is not one of {}; 'zonequake halt' ends it", run,
                 caller.identity.name);
   }

@@ -17,7 +17,6 @@
 namespace zq {
 namespace {
 
-constexpr std::string_view kDisarmed = "disarmed";
 // What takes longer, like a unit that does not want to stop, is asked for again.
 constexpr Nanos kProcessPatience = std::chrono::seconds(8);
 constexpr Nanos kTick = std::chrono::milliseconds(100);
@@ -90,8 +89,8 @@ Status Session::check_fence(const zonequake::RunRef& ref) {
 void Session::take_over(const zonequake::RunRef& ref) {
   if (ref.epoch() <= run_->order.epoch) return;
   spdlog::info("run {}: epoch {} takes over from {}", ref.run(), ref.epoch(), run_->order.epoch);
-  run_->order.epoch = ref.epoch();
-  remember({run_->order.run, run_->order.epoch, run_->uplinks, "", last_->by, {}});
+  last_->epoch = run_->order.epoch = ref.epoch();
+  remember(*last_);
 }
 
 Result<HeldRun*> Session::held_by(const zonequake::RunRef& ref) {
@@ -119,9 +118,10 @@ Result<std::shared_ptr<Lookout>> Session::end_solitude(const zonequake::RunRef& 
   return fail(ErrorCode::kRefused, "run {}: node {} was not left alone", run.run(), node_);
 }
 
-std::string Session::holder() {
+void Session::name_holder(zonequake::DescribeReply& reply) {
   const std::lock_guard lock(mutex_);
-  return run_ ? last_->to_string() : "";
+  reply.set_holder(run_ ? last_->to_string() : "");
+  reply.set_holder_run(run_ ? last_->run : "");
 }
 
 void Session::remember(LastRun run) {
@@ -137,7 +137,7 @@ void Session::remember(LastRun run) {
 
 Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
                                          const std::optional<GateExemption>& control,
-                                         const std::string& by) {
+                                         const std::string& by, const std::string& operator_name) {
   ZQ_TRY(auto order, read_arm(request));
   ZQ_CHECK(permissions_->check(order));
   if (control) order.exempt.push_back(*control);
@@ -160,8 +160,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
           "first",
           order.run, node_);
     }
-    if (last_ && last_->run == order.run && last_->epoch == order.epoch &&
-        last_->ended != kDisarmed) {
+    if (last_ && last_->run == order.run && last_->epoch == order.epoch && !last_->disarmed) {
       return fail(ErrorCode::kRefused, "run {} has already ended on node {}: {}; start a new run",
                   order.run, node_, last_->ended);
     }
@@ -175,7 +174,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   ZQ_TRY(auto run,
          HeldRun::begin(std::move(order), request, node_, network_, *inventory_, state_dir_));
   // The record is on disk before any fault begins. Only the thread whose turn it is changes last_.
-  LastRun held{run->order.run, run->order.epoch, run->uplinks, "", by, {}};
+  LastRun held{run->order.run, run->order.epoch, run->uplinks, "", by, {}, operator_name};
   if (last_) held = last_->followed_by(std::move(held));
   ZQ_CHECK(write_last_run(state_dir_, held, Durable::kYes));
   const std::lock_guard lock(mutex_);
@@ -339,7 +338,7 @@ Result<zonequake::DisarmReply> Session::disarm(const zonequake::DisarmRequest& r
   const std::lock_guard turn(turn_);
   const std::lock_guard lock(mutex_);
   ZQ_CHECK(check_fence(request.run()));
-  if (run_) ZQ_CHECK(let_go(std::string(kDisarmed)));
+  if (run_) ZQ_CHECK(let_go(std::nullopt));
   zonequake::DisarmReply reply;
   const bool known = is_over(request.run());
   ZQ_TRY(*reply.mutable_dump(), dump_network(known ? last_->uplinks : std::vector<Uplink>{}));
@@ -388,12 +387,14 @@ Result<zonequake::ResumeReply> Session::resume() {
 
 // ---- the end of a run
 
-Status Session::let_go(const std::string& why) {
-  if (why != kDisarmed) lookouts_.end_workloads(run_->name());
+Status Session::let_go(const std::optional<std::string>& why) {
+  if (why) lookouts_.end_workloads(run_->name());
   ZQ_TRY(last_remains_, run_->let_go());
-  spdlog::info("run {}: let go: {}", run_->name(), why);
-  if (why != kDisarmed) audit_.add({"the agent", "heal and let go: " + why, run_->name()});
-  remember({run_->name(), run_->order.epoch, run_->uplinks, why, last_->by, {}});
+  last_->ended = why.value_or("disarmed");
+  last_->disarmed = !why;
+  spdlog::info("run {}: let go: {}", run_->name(), last_->ended);
+  if (why) audit_.add({"the agent", "heal and let go: " + *why, run_->name()});
+  remember(*last_);
   run_.reset();
   return {};
 }
@@ -437,7 +438,7 @@ void Session::look_for_controller(Nanos stalled) {
   if (stalled > orphan / 2) {
     release_at_ = now + std::min<Nanos>(orphan / 2, std::chrono::seconds(1));
   }
-  const bool is_obeyed = permissions_->lets_hold(last_->by);
+  const bool is_obeyed = permissions_->lets_hold(last_->operator_name);
   if ((is_obeyed && run_->keeper->silence(now) <= orphan) || now < release_at_) return;
   release_at_ = now + kReleaseRetry;
   const std::string why =

@@ -41,7 +41,8 @@ class Session {
   // `control`: an exemption for the control connection, where it uses the network. `by`: who wants it.
   Result<zonequake::ArmReply> arm(const zonequake::ArmRequest& request,
                                   const std::optional<GateExemption>& control,
-                                  const std::string& by = "");
+                                  const std::string& by = "",
+                                  const std::string& operator_name = "");
   Result<zonequake::BookReply> change_book(const zonequake::BookRequest& request);
   Result<zonequake::LoadReply> load(const zonequake::LoadRequest& request);
   // `may_hold`: whether the caller may keep a run alive, or only compare clocks.
@@ -82,11 +83,12 @@ class Session {
   Status leave_alone(const zonequake::RunRef& run, std::shared_ptr<Lookout> lookout);
   // It calls again, and goes on with what it has left. kRefused when there is nothing.
   Result<std::shared_ptr<Lookout>> end_solitude(const zonequake::RunRef& run);
-  [[nodiscard]] std::string holder();  // the run, and who armed it; empty = nobody
-  // As arm() was told it; nothing unless this run holds the node.
+  // Sets the fields of the reply that name the run that holds the node, if there is one.
+  void name_holder(zonequake::DescribeReply& reply);
+  // Returns the operator's name that arm() was given; nothing unless this run holds the node.
   [[nodiscard]] std::optional<std::string> armed_by(const std::string& run) {
     const std::lock_guard lock(mutex_);
-    return run_ && last_->run == run ? std::optional(last_->by) : std::nullopt;
+    return run_ && last_->run == run ? std::optional(last_->operator_name) : std::nullopt;
   }
   // The session itself adds the end of each run that nobody has disarmed.
   [[nodiscard]] const AuditLog& audit() const { return audit_; }
@@ -110,7 +112,8 @@ class Session {
   // Makes the run's newest epoch the one to obey.
   void take_over(const zonequake::RunRef& ref);
   Status check_epoch(const zonequake::RunRef& ref, std::uint64_t newest) const;
-  Status let_go(const std::string& why);
+  // There is no `why` if its controller disarms it.
+  Status let_go(const std::optional<std::string>& why);
   void remember(LastRun run);
   // Lets the run go once its controller has been silent for the orphan time, or is struck off. `stalled`: how late
   // this process looks.

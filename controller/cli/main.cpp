@@ -10,6 +10,7 @@
 #include "controller/cli/check_command.h"
 #include "controller/cli/compare_command.h"
 #include "controller/cli/exit_code.h"
+#include "controller/cli/explain_command.h"
 #include "controller/cli/gameday/gameday_command.h"
 #include "controller/cli/help_format.h"
 #include "controller/cli/nodes/discover_command.h"
@@ -41,6 +42,7 @@ int main(int argc, char** argv) try {
   zq::add_gameday_command(app, exit_code);
   zq::add_results_commands(app, exit_code);
   zq::add_report_command(app, exit_code);
+  zq::add_explain_command(app, exit_code);
   zq::add_compare_command(app, exit_code);
   zq::add_store_commands(app, exit_code);
   zq::add_halt_commands(app, exit_code);

@@ -177,7 +177,7 @@ Status ResultFiles::check() const {
 Status ResultFiles::add(const Store& store, RunId run) {
   if (junit_.empty() && markdown_.empty()) return {};
   ZQ_TRY(const RunReport report, RunReport::load(store, run));
-  suites_.push_back(junit_suite(report));
+  suites_.push_back(junit_suite(report, &junit_classes_));
   sections_.push_back(render_markdown(report));
   return {};
 }
@@ -185,7 +185,7 @@ Status ResultFiles::add(const Store& store, RunId run) {
 void ResultFiles::add(const Error& error) {
   // Pipelines publish these files.
   const Error published{error.code, redact_line(error.message)};
-  suites_.push_back(junit_suite(published));
+  suites_.push_back(junit_suite(published, &junit_classes_));
   sections_.push_back(render_markdown(published));
 }
 

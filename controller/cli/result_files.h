@@ -2,6 +2,7 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,7 @@ class ResultFiles {
  private:
   std::string junit_, markdown_;  // paths
   std::vector<std::string> suites_, sections_;
+  std::set<std::string> junit_classes_;
   std::string so_far_;  // what write_so_far() has appended to the Markdown
 };
 

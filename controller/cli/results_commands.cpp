@@ -112,9 +112,10 @@ EventRecord judged_event(const RunRecord& before, const Experiment& experiment, 
   event.at_mono_ns = self && self->boot_id == before.boot_id
                          ? to_ns(mono_now())
                          : before.started_mono_ns + (wall_now_ns() - before.started_wall_ns);
-  event.kind = kJudgedEvent;
-  event.text = fmt::format("judged again under {} (sha256 {}): {} -> {}", experiment.path,
-                           sha256(experiment.text), to_string(before.verdict), to_string(verdict));
+  event.kind = EventKind::kJudged;
+  event.text = fmt::format("judged again under {}: {} -> {}", experiment.path,
+                           to_string(before.verdict), to_string(verdict));
+  event.detail = "sha256 " + sha256(experiment.text);
   if (verdict != judged.verdict) {
     event.text += fmt::format(" (its expectations alone: {})", to_string(judged.verdict));
   }

@@ -412,12 +412,11 @@ void add_run_command(CLI::App& app, int& exit_code) {
   run->add_option("--repeat", arguments->repeat, "Run the whole list this many times")
       ->check(CLI::Range(1U, 10000U))
       ->capture_default_str();
-  run->add_flag(
-      "--resume", arguments->resume,
-      "Count what the store has: of each experiment only as many runs are made as are "
-      "missing to --repeat. A run counts if it has the same experiment and cluster text "
-      "and all labels given here, and says something (passed, failed, inconclusive). The exit code, "
-      "the table and the files are about all of them");
+  run->add_flag("--resume", arguments->resume,
+                "Count what the store has: of each experiment only as many runs are made as are "
+                "missing to --repeat. A run counts if it has the same experiment and cluster text "
+                "and all labels given here, and `compare` would count it. The exit code, "
+                "the table and the files are about all of them");
   run->add_flag(
       "--until-decided", arguments->until_decided,
       "End the last phase with faults once all that is predicted of it has come true. One that "

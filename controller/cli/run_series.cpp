@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "agent/base/list.h"
+#include "results/compare/compared_runs.h"
 #include "results/report/report.h"
 #include "results/report/table.h"
 
@@ -27,14 +28,13 @@ Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& e
   std::vector<RunRecord> done;
   for (const RunRecord& listed : runs) {
     if (done.size() == most) break;
-    if (!says_something(listed.verdict) || listed.title != experiment.title ||
-        listed.cluster_name != cluster.name) {
+    if (listed.title != experiment.title || listed.cluster_name != cluster.name) {
       continue;
     }
     ZQ_TRY(RunRecord run, store.run(listed.id));
-    if (run.experiment_text == experiment.text && run.cluster_text == cluster.text) {
-      done.push_back(std::move(run));
-    }
+    if (run.experiment_text != experiment.text || run.cluster_text != cluster.text) continue;
+    ZQ_TRY(const std::string left_out, comparison::why_left_out(store, run));
+    if (left_out.empty()) done.push_back(std::move(run));
   }
   std::ranges::reverse(done);
   return done;

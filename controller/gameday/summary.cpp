@@ -13,6 +13,7 @@
 #include "agent/base/time.h"
 #include "controller/gameday/windows.h"
 #include "results/report/report.h"
+#include "results/report/report_model.h"
 #include "results/report/run_report.h"
 #include "results/report/verdict_words.h"
 
@@ -92,11 +93,10 @@ std::string counted(const GameDayRecord& day) {
 }
 
 // The run's predictions with that verdict: "a new leader was elected elsewhere: after 52 s, at most 45 s".
-std::vector<std::string> predictions_with(const RunReport& report, std::string_view wanted) {
+std::vector<std::string> predictions_with(const ReportModel& model, std::string_view wanted) {
   std::vector<std::string> found;
-  for (const VerdictRecord& verdict : verdicts_that_count(report)) {
+  for (const auto& [verdict, words] : model.expectations) {
     if (verdict.verdict != wanted) continue;
-    const VerdictWords words = in_words(report, verdict);
     std::vector<std::string> numbers;
     for (const std::string& one : {words.measured, words.bound}) {
       if (!one.empty()) numbers.push_back(one);
@@ -117,7 +117,8 @@ Refuted refuted_in(const Store& store, std::optional<RunId> run) {
   if (!run) return {};
   const auto report = RunReport::load(store, *run);
   if (!report) return {};
-  return {predictions_with(*report, "refuted"), predictions_with(*report, "known-deviation")};
+  const ReportModel model = make_report_model(*report);
+  return {predictions_with(model, "refuted"), predictions_with(model, "known-deviation")};
 }
 
 Happening happening_of(const Store& store, const GameDayRecord& day,

@@ -17,6 +17,7 @@
 #include "controller/plan/flatten.h"
 #include "controller/plan/groups.h"
 #include "controller/plan/multicast.h"
+#include "controller/plan/planned_faults.h"
 #include "controller/plan/processes.h"
 #include "controller/plan/refutable.h"
 #include "controller/plan/severance.h"
@@ -177,6 +178,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   ZQ_CHECK(check_refutable(input.experiment, plan.phases, input.cluster.signals));
   ZQ_TRY(const std::vector<ResolvedFault> faults, resolve_faults(input, plan.phases, targets));
   note_targets(input.experiment, targets, plan);
+  plan.faults = describe_faults(input, faults);
   ZQ_CHECK(plan_processes(input, faults, plan));
 
   const std::vector<GroupId> group_of = partition_nodes(

@@ -60,6 +60,17 @@ struct PlannedPhase {
   std::map<std::string, NodeSet> selections = {};
 };
 
+// One [[phase.fault]] as it was resolved. Reports prove each of them.
+struct PlannedFault {
+  std::string kind, phase;                  // "partition", and the phase in which it begins
+  std::size_t index = 0;                    // into Phase::faults
+  bool packets = false, processes = false;  // What it acts on.
+  // All nodes that it names, and those that it may harm: all but the larger side of a partition.
+  NodeSet nodes = {}, hit = {};
+  std::vector<std::string> requests = {};  // The keys of its impairment: "delay", "loss".
+  Window window = {};
+};
+
 struct BlastRadius {
   // Zones that are cut off or whose processes are acted on, in the cluster's order. A fault that
   // drops or rejects counts the zones of all its sides but the largest (the most zones, then the
@@ -103,6 +114,7 @@ struct Plan {
   std::map<std::string, NodeSet> selections;  // [select], as it is when the faults begin
   std::optional<std::uint32_t> seed = {};     // as Experiment::seed
   BlastRadius blast;
+  std::vector<PlannedFault> faults = {};  // in the experiment's order
   // Nodes that the faults cut off from the controller, as the experiment asks for: from when on, relative to T. Up to
   // the recovery their agents are alone.
   std::map<NodeId, Nanos> severed;

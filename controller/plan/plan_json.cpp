@@ -98,6 +98,23 @@ json processes_json(const Plan& plan, const Cluster& cluster) {
   return list;
 }
 
+json faults_json(const Plan& plan, const Cluster& cluster) {
+  json list = json::array();
+  for (const PlannedFault& fault : plan.faults) {
+    list.push_back({{"kind", fault.kind},
+                    {"phase", fault.phase},
+                    {"index", fault.index},
+                    {"packets", fault.packets},
+                    {"processes", fault.processes},
+                    {"nodes", names(cluster, fault.nodes)},
+                    {"hit", names(cluster, fault.hit)},
+                    {"requests", fault.requests},
+                    {"from_ns", fault.window.from.count()},
+                    {"until_ns", fault.window.until.count()}});
+  }
+  return list;
+}
+
 json selections_json(const std::map<std::string, NodeSet>& selections, const Cluster& cluster) {
   json object = json::object();
   for (const auto& [name, nodes] : selections) object[name] = names(cluster, nodes);
@@ -175,6 +192,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
                    {"untreated_multicast", std::move(untreated)},
                    {"exempt", std::move(exempt)},
                    {"phases", phases_json(plan, cluster)},
+                   {"faults", faults_json(plan, cluster)},
                    {"processes", processes_json(plan, cluster)},
                    {"selections", selections_json(plan.selections, cluster)},
                    {"environment", std::move(environment)},

@@ -23,15 +23,6 @@ bool is_abandoned(const RunRecord& run) {
          life_of({run.controller_pid, run.controller_start_ticks, run.boot_id}) == Life::kGone;
 }
 
-// Whether the run has recorded that it armed the nodes by this name. Pids and times alone could be those of a controller
-// in another container, whose run lives.
-bool is_session_of(const Store& store, const RunRecord& run, const std::string& session) {
-  const auto events = store.events(run.id);
-  return events && std::ranges::any_of(*events, [&](const EventRecord& event) {
-           return event.text.find(" " + session + ";") != std::string::npos;
-         });
-}
-
 }  // namespace
 
 bool end_abandoned(const Store& store, const Cluster& cluster, const Testbed* testbed,
@@ -43,13 +34,13 @@ bool end_abandoned(const Store& store, const Cluster& cluster, const Testbed* te
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), "heal-" + cluster.name);
   std::map<std::string, std::size_t> nodes;  // that a session holds
   for (const NodeDiagnosis& node : fleet.describe(kAskAgents)) {
-    const std::string& holder = node.reply.holder();  // "SESSION of root"
-    if (!holder.empty()) ++nodes[holder.substr(0, holder.find(' '))];
+    const std::string& holder = node.reply.holder_run();
+    if (!holder.empty()) ++nodes[holder];
   }
   bool ended = false;
   for (const auto& [session, count] : nodes) {
-    const auto run = std::ranges::find_if(
-        *runs, [&](const RunRecord& one) { return is_session_of(store, one, session); });
+    // Pids and times alone could be those of a controller in another container, whose run lives.
+    const auto run = std::ranges::find(*runs, session, &RunRecord::session);
     if (run == runs->end()) continue;
     fleet.speak_for(session);
     const auto replies = fleet.disarm();

@@ -31,8 +31,8 @@ Status AddressFollower::follow(const std::vector<AgentHealth>& health) {
   if (wanted_ != told_) return {};  // asked again next time
   for (const std::string& text : std::exchange(news_, {})) {
     const Nanos late = std::chrono::ceil<std::chrono::milliseconds>(mono_now() - as_before_);
-    run_.event("address", fmt::format("{}; all gates know, at most {} after it happened", text,
-                                      format_duration(late)));
+    run_.event(EventKind::kAddress, fmt::format("{}; all gates know, at most {} after it happened",
+                                                text, format_duration(late)));
   }
   as_before_ = MonoTime::max();
   return {};

@@ -8,7 +8,6 @@
 #include "controller/plan/attribution.h"
 #include "controller/run/agent_messages.h"
 #include "controller/systems/whereabouts.h"
-#include "results/store/silence.h"
 
 namespace zq {
 namespace {
@@ -52,9 +51,8 @@ Status arm(RunContext& run, const Plan& plan) {
   if (!problems.empty()) {
     return fail(ErrorCode::kUnavailable, "{}", fmt::join(problems, "; "));
   }
-  // end_abandoned() finds the run by this name.
-  run.event("fault", fmt::format("all nodes armed by {}; address book {}", run.fleet.run().run(),
-                                 book_hash.value_or("empty")));
+  run.event(EventKind::kFault, fmt::format("all nodes armed by {}; address book {}",
+                                           run.fleet.run().run(), book_hash.value_or("empty")));
   return {};
 }
 
@@ -140,7 +138,7 @@ Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& prepa
   const PlannedPhase& phase = preparation.plan.phases.front();
   const Nanos length = phase.until - phase.from;
   run.listener.phase(phase.name, length);
-  run.event("phase", phase.name);
+  run.event(EventKind::kPhase, phase.name);
   Baseline baseline{.from = mono_now(), .reference = {}, .lead = lead};
   const Watch::Duties duties{.phase = phase.name, .from = baseline.from, .planned = length};
   const std::vector<PlannedPath> paths = planned_paths(run.cluster, preparation.plan);
@@ -156,7 +154,7 @@ Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& prepa
   run.take_stage(preparation, baseline.reference, run.path_stage("before"), before, after);
   run.put_phase(phase, baseline.from, mono_now());
   for (const auto& [node, why] : run.hub.bad_signals()) {
-    run.event(std::string(kBadBeforeEvent), why, node);
+    run.event(EventKind::kUnhealthyBefore, why, node);
   }
   if (Status whole = run.end_if_invalid(); !whole) {
     return tl::unexpected(
@@ -201,7 +199,7 @@ Status predict_waiting(RunContext& run, const Plan& plan) {
     }
   }
   run.record.variables[kPredicted] = waiting;
-  run.event("timer",
+  run.event(EventKind::kTimer,
             fmt::format("{} = {}: of the instances in {}, by first-fit-decreasing into what is "
                         "unused elsewhere",
                         kPredicted, waiting, fmt::join(zones, ", ")));
@@ -223,7 +221,7 @@ void tell_unlisted(RunContext& run, const Preparation& preparation) {
     if (is_told || is_listed) continue;
     const std::string line = fmt::format("{} at {}, which {} does not have: no fault concerns it",
                                          text, address.to_string(), run.cluster.path);
-    run.event("note", line);
+    run.event(EventKind::kNote, line);
     run.listener.step(line);
   }
 }

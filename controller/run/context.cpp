@@ -9,12 +9,12 @@
 
 namespace zq {
 
-void RunContext::event(const std::string& kind, const std::string& text, const std::string& node) {
+void RunContext::event(EventKind kind, const std::string& text, const std::string& node) {
   recorder.add_event({.at_mono_ns = to_ns(mono_now()), .kind = kind, .node = node, .text = text});
 }
 
 void RunContext::invalidate(RunFinding finding) {
-  event("violation", finding.text);
+  event(EventKind::kViolation, finding.text);
   listener.trouble(finding.text);
   findings.add(std::move(finding));
 }

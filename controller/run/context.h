@@ -54,7 +54,7 @@ struct RunContext {
   Nanos not_allowed{};            // as there
 
   // `node`: that it is about; empty = none.
-  void event(const std::string& kind, const std::string& text, const std::string& node = {});
+  void event(EventKind kind, const std::string& text, const std::string& node = {});
   // The run says nothing about the cluster: a finding, an event, and told to the listener.
   void invalidate(RunFinding finding);
   // Makes the finding the run's end cause, and returns the error that the current phase has to return.

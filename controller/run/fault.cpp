@@ -10,7 +10,6 @@
 #include "controller/run/settlement.h"
 #include "controller/verify/path_measure.h"
 #include "controller/verify/throughput.h"
-#include "results/store/early_end.h"
 
 namespace zq {
 namespace {
@@ -89,8 +88,8 @@ class Sustained {
       }
     }
     ZQ_CHECK(std::move(slow));
-    run_.event("fault", fmt::format("programmes loaded on all nodes {} before {}",
-                                    format_duration(needed - mono_now()), instant));
+    run_.event(EventKind::kFault, fmt::format("programmes loaded on all nodes {} before {}",
+                                              format_duration(needed - mono_now()), instant));
     return {};
   }
 
@@ -104,7 +103,7 @@ class Sustained {
 
   Status phase(PlannedPhase phase) {
     run_.listener.phase(phase.name, phase.until - phase.from);
-    run_.event("phase", phase.name);
+    run_.event(EventKind::kPhase, phase.name);
     // A run that ends inside this phase has been in it up to that moment; heal() corrects the end.
     run_.put_phase(phase, fault_.at + phase.from, fault_.at + phase.until);
     for (MeasureWindow window : measure_windows(plan_, phase)) {
@@ -144,7 +143,7 @@ class Sustained {
   Status leave_severed() {
     ZQ_TRY(const std::vector<std::string> left, run_.severed.leave_due(plan_, fault_.at));
     if (left.empty()) return {};
-    run_.event("fault",
+    run_.event(EventKind::kFault,
                fmt::format("out of reach from now on, as planned: {}; their agents are alone",
                            fmt::join(left, ", ")));
     return {};
@@ -268,7 +267,7 @@ class Sustained {
     const std::string text =
         fmt::format("phase '{}' lasted {} less than planned: nothing there could change a verdict",
                     phase.name, format_duration(spared));
-    run_.event(std::string(kEarlyEndEvent), text);
+    run_.event(EventKind::kEarlyEnd, text);
     run_.listener.step(text);
     return {};
   }
@@ -404,7 +403,7 @@ FaultInForce set_fault(RunContext& run, const Preparation& preparation, Baseline
     const std::string end = record.error.empty() ? "done" : record.error;
     // No agent hears of these steps, so that no other audit log has them.
     run.fleet.note(record.step + " on " + record.node, record.done_mono_ns ? end : "due");
-    if (record.done_mono_ns) run.event("process", record.step + ": " + end, record.node);
+    if (record.done_mono_ns) run.event(EventKind::kProcess, record.step + ": " + end, record.node);
   };
   const auto is_written = [&run] { return run.recorder.wait_written(kRecordWait); };
   fault.steps = std::make_unique<ProcessSteps>(
@@ -424,7 +423,7 @@ Status sustain_fault(RunContext& run, Watch& watch, Preparation& preparation, Fa
     fault.before.lead *= kLeadFactor;
     if (const auto& allows = run.options.may_impair)
       ZQ_CHECK(allows(fault.before.lead + preparation.plan.fault_end()));
-    run.event("note", "the fault is postponed: " + loaded.error().message);
+    run.event(EventKind::kNote, "the fault is postponed: " + loaded.error().message);
     fault = set_fault(run, preparation, std::move(fault.before));
   }
   watch.excuse_silence();

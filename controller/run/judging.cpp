@@ -136,10 +136,10 @@ Judged summarise(std::vector<Verdict> verdicts) {
   judged.verdicts = std::move(verdicts);
   if (!refuted.empty()) {
     judged.verdict = RunVerdict::kFailed;
-    judged.reason = fmt::format("{}{}", RunRecord::kRefuted, fmt::join(refuted, ", "));
+    judged.reason = fmt::format("refuted: {}", fmt::join(refuted, ", "));
   } else if (!open.empty()) {
     judged.verdict = RunVerdict::kInconclusive;
-    judged.reason = fmt::format("{}{}", RunRecord::kOpen, fmt::join(open, ", "));
+    judged.reason = fmt::format("inconclusive: {}", fmt::join(open, ", "));
   } else {
     judged.verdict = RunVerdict::kPassed;
   }
@@ -184,17 +184,26 @@ Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& e
   ZQ_TRY(const JudgeContext context, context_of(store, record, experiment, deviations));
   ZQ_TRY(const std::vector<Series> series, store.series(run));
   ZQ_TRY(const std::vector<EventRecord> events, store.events(run));
-  const auto reason_of = [&](std::string_view kind) {
-    const auto event = std::ranges::find(events, kind, &EventRecord::kind);
-    return event == events.end() ? "" : event->text;
+  const Findings findings = findings_in(events);
+  const auto reason_of = [&](FindingEffect effect) {
+    // The first finding of each code, so that no cause hides behind the repeats of another.
+    std::vector<FindingCode> codes;
+    std::vector<std::string> texts;
+    for (const RunFinding& finding : findings.all()) {
+      if (finding.effect() != effect || contains(codes, finding.code)) continue;
+      codes.push_back(finding.code);
+      texts.push_back(finding.text);
+    }
+    return fmt::format("{}", fmt::join(texts, "; "));
   };
-  const std::string unproven = reason_of(kUnprovenEvent), open = reason_of(kInconclusiveEvent);
+  const std::string unproven = reason_of(FindingEffect::kUnproven);
+  const std::string open = reason_of(FindingEffect::kInconclusive);
   std::vector<Verdict> verdicts = judge_all(experiment, context, series);
   for (Verdict& verdict : verdicts) {
     if (unproven.empty() || verdict.kind != VerdictKind::kRefuted) continue;
     verdict.kind = VerdictKind::kInconclusive;
     verdict.code = VerdictCode::kFaultUnproven;
-    verdict.evidence += "; but the fault is not proven";
+    verdict.evidence += "; but the run cannot attribute that to the fault";
   }
   Judged judged = summarise(std::move(verdicts));
   if (!unproven.empty()) {
@@ -221,7 +230,19 @@ Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& e
          .bound = verdict.bound,
          .margin = verdict.margin,
          .watched = verdict.watched,
-         .at_mono_ns = verdict.at ? std::optional(to_ns(*verdict.at)) : std::nullopt});
+         .at_mono_ns = verdict.at ? std::optional(to_ns(*verdict.at)) : std::nullopt,
+         .rules = kJudgeRules,
+         .temporal = std::string(kTemporalKeys[static_cast<std::size_t>(expectation.temporal)]),
+         .condition = expectation.condition.text(),
+         .through = expectation.through,
+         .among = expectation.among,
+         .code = std::string(to_string(verdict.code)),
+         .violations = verdict.violations,
+         .violated_seconds = verdict.violated_seconds,
+         .held_in = verdict.held_in,
+         .failed_in = verdict.failed_in,
+         .deviation = verdict.deviation,
+         .deciding_series = verdict.deciding_series});
   }
   return judged;
 }

@@ -14,10 +14,6 @@
 
 namespace zq {
 
-// Kind of the events that keep a run from passing, whatever its signals say: directions in which nothing was
-// attempted, lost observations.
-inline constexpr std::string_view kInconclusiveEvent = "inconclusive";
-
 struct Judged {
   std::vector<Verdict> verdicts;
   RunVerdict verdict = RunVerdict::kInconclusive;

@@ -89,7 +89,7 @@ Result<std::vector<std::set<std::string>>> describe_nodes(RunContext& run) {
 
 Status look_up_names(RunContext& run) {
   const NameFindings names = pin_names(run.cluster, run.fleet, run.hub);
-  for (const std::string& pinned : names.pinned) run.event("name", pinned);
+  for (const std::string& pinned : names.pinned) run.event(EventKind::kName, pinned);
   if (names.problems.empty()) return {};
   return fail(ErrorCode::kUnavailable, "{}; nothing was impaired", fmt::join(names.problems, "; "));
 }
@@ -165,8 +165,9 @@ Result<LiveReading> read_live(RunContext& run, Watch& watch) {
   run.record.variables = reading.variables;
   for (const auto& [name, timer] : run.hub.timers()) {
     reading.derivations[name] = timer.derivation;
-    run.event("timer", fmt::format("{} = {}: {}", name,
-                                   format_duration(from_seconds(timer.seconds)), timer.derivation));
+    run.event(EventKind::kTimer,
+              fmt::format("{} = {}: {}", name, format_duration(from_seconds(timer.seconds)),
+                          timer.derivation));
   }
   ZQ_CHECK(check_times(run.experiment, reading.variables));
   return reading;

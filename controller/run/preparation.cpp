@@ -119,8 +119,8 @@ Status confirm_leaders(RunContext& run, const Preparation& preparation, std::siz
          find_moved_target(plan_input(run, preparation, live, phase + 1), phase));
   if (!moved.empty()) return fail(ErrorCode::kUnavailable, "{}", moved);
   for (const auto& [system, leader] : planned.leaders) {
-    run.event("fault", fmt::format("{} leads {} as the faults of phase '{}' begin",
-                                   run.cluster.nodes[leader].name, system, planned.name));
+    run.event(EventKind::kFault, fmt::format("{} leads {} as the faults of phase '{}' begin",
+                                             run.cluster.nodes[leader].name, system, planned.name));
   }
   return {};
 }
@@ -142,10 +142,10 @@ Result<Preparation> prepare(RunContext& run, LiveReading live) {
   ZQ_CHECK(check_lengths(run.experiment, result.plan));
   const Attribution told = attribute_guests(run.cluster, result.inventories);
   for (const std::string& text : describe_differences(run.cluster, told)) {
-    run.event("address", text);
+    run.event(EventKind::kAddress, text);
   }
   if (result.plan.seed) {
-    run.event("fault", describe_seed(*result.plan.seed));
+    run.event(EventKind::kFault, describe_seed(*result.plan.seed));
     run.listener.step(describe_seed(*result.plan.seed));
   }
   ZQ_TRY(result.steps, schedule_steps(run, result, result.plan));

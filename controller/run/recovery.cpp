@@ -80,7 +80,7 @@ std::function<Status()> stopping_writers(RunContext& run, const Plan& plan, Mono
         fmt::format("the writers stopped {} after the heal, {} the cluster was steady again",
                     format_duration(std::chrono::round<std::chrono::seconds>(now - drained)),
                     steady ? "when" : "before");
-    run.event("note", text);
+    run.event(EventKind::kNote, text);
     if (!steady) run.findings.add({FindingCode::kWritersStoppedEarly, text});
     return {};
   };
@@ -114,8 +114,8 @@ Status watch_phase(RunContext& run, Watch& watch, const Preparation& preparation
   run.findings.merge(leaks(run.cluster, after));
   if (early) {
     ZQ_CHECK(watch.wait(mono_now(), duties));  // tells what the last count has found
-    run.event("note", fmt::format("all is decided {} before the planned end",
-                                  format_duration(until - mono_now())));
+    run.event(EventKind::kNote, fmt::format("all is decided {} before the planned end",
+                                            format_duration(until - mono_now())));
     return {};
   }
   ZQ_CHECK(watch.wait(until, duties));
@@ -161,7 +161,7 @@ void call_severed(RunContext& run, Watch& watch, MonoTime end, bool completed, H
       const std::string text = fmt::format(
           "severed, and cannot be told to heal: {}; their faults end by themselves at {}",
           fmt::join(alone, ", "), in_words(end));
-      run.event("fault", text);
+      run.event(EventKind::kFault, text);
       run.listener.step(text);
     }
     run.record_samples();
@@ -232,7 +232,7 @@ Healed heal(RunContext& run, Watch& watch, const Plan& plan, const FaultInForce*
                      format_duration(run.options.arm.lease + run.options.arm.orphan)),
          node});
   }
-  run.event("fault", "healed");
+  run.event(EventKind::kFault, "healed");
   if (fault != nullptr) {
     fault->steps->undo_all();
     for (const std::string& problem : fault->steps->take_problems())
@@ -252,7 +252,7 @@ Status watch_recovery(RunContext& run, Watch& watch, const Preparation& preparat
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
   run.listener.phase(phase.name, phase.until - phase.from);
-  run.event("phase", phase.name);
+  run.event(EventKind::kPhase, phase.name);
   run.put_phase(phase, from, fault.at + phase.until);
   Status status = watch_phase(run, watch, preparation, fault, healed);
   run.put_phase(phase, from, mono_now());
@@ -262,7 +262,7 @@ Status watch_recovery(RunContext& run, Watch& watch, const Preparation& preparat
 void prove_healed(RunContext& run, Watch& watch, const Plan& plan, const Healed& healed) {
   const PlannedPhase& phase = plan.phases.back();
   run.listener.phase(phase.name, run.options.arm.lease + kReadBackAfter);
-  run.event("phase", phase.name);
+  run.event(EventKind::kPhase, phase.name);
   // Watch::wait() would end at once, for the reason that ended the run early.
   read_back(run);
   std::this_thread::sleep_until(healed.drained + kSettle);
@@ -271,7 +271,7 @@ void prove_healed(RunContext& run, Watch& watch, const Plan& plan, const Healed&
   PathMeasurement measurement =
       measure_paths(run.path_stage("after"), run.cluster, plan, before, watch.poll_paths());
   if (!assess_paths(measurement.records).has(FindingEffect::kInvalid)) {
-    run.event("fault",
+    run.event(EventKind::kFault,
               fmt::format("traffic flows again on all paths between agents that answer, seen {} "
                           "after the heal",
                           format_duration(mono_now() - healed.at)));

@@ -10,7 +10,6 @@
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
 #include "results/store/identity.h"
-#include "results/store/silence.h"
 
 namespace zq {
 namespace {
@@ -41,7 +40,8 @@ EarlyEnd end_early(RunContext& run, const Error& error, bool is_planned, bool fa
   }
   // Healing may find more, which must not replace the cause.
   EarlyEnd early{.causes = std::exchange(run.ended_by, {}), .reason = error.message};
-  run.event(early.verdict() == RunVerdict::kAborted ? "abort" : "violation", error.message);
+  run.event(early.verdict() == RunVerdict::kAborted ? EventKind::kAbort : EventKind::kViolation,
+            error.message);
   run.listener.trouble(error.message);
   return early;
 }
@@ -107,25 +107,36 @@ RunOutcome conclude(RunContext& run, const Conducted& conducted, Recorder& recor
          fmt::format("{} observations were lost in full buffers", run.hub.dropped_observations())});
   }
   // Stored as events, so that judging the run again finds them.
-  for (const RunFinding& finding : findings.all()) {
-    run.event(std::string(to_string(finding.effect())), finding.text);
+  const auto record = [&](const Findings& some) {
+    for (const RunFinding& one : some.all())
+      recorder.add_event(finding_event(to_ns(mono_now()), one));
+  };
+  if (conducted.early) {
+    run.record.end_cause = conducted.early->cause();
+    record(conducted.early->causes);
   }
+  record(findings);
   if (conducted.has_signals) {
     for (const auto& [node, why] : run.hub.silent_signals()) {
-      run.event(std::string(kSilentEvent), why, node);
+      run.event(EventKind::kSilent, why, node);
     }
     // What ends a run early leaves the service no time to recover.
     if (!conducted.early) {
       for (const auto& [node, why] : run.hub.bad_signals()) {
-        run.event(std::string(kBadAtEndEvent), why, node);
+        run.event(EventKind::kUnhealthyAtEnd, why, node);
       }
     }
-    run.recorder.update_run(run.record);  // the clocks' uncertainty grows
   }
+  recorder.update_run(run.record);  // with the end cause, and the clocks' grown uncertainty
   recorder.finish();
+  const auto store_failed = [&](std::string problem) {
+    findings.add({FindingCode::kStoreFailed, std::move(problem)});
+    // If this fails too, the run's reason still has the text.
+    (void)store.add_event(run.record.id, finding_event(to_ns(mono_now()), findings.all().back()));
+  };
   for (std::string& problem : recorder.take_problems()) {
     run.listener.trouble(problem);
-    findings.add({FindingCode::kStoreFailed, std::move(problem)});
+    store_failed(std::move(problem));
   }
 
   RunOutcome outcome{.id = run.record.id,
@@ -142,7 +153,7 @@ RunOutcome conclude(RunContext& run, const Conducted& conducted, Recorder& recor
       outcome.verdict = judged->verdict;
       outcome.reason = judged->reason;
     } else {
-      findings.add({FindingCode::kStoreFailed, "judging failed: " + stored.error().message});
+      store_failed("judging failed: " + stored.error().message);
     }
   }
   std::vector<std::string> reasons = findings.texts(FindingEffect::kInvalid);
@@ -184,6 +195,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   record.cluster_path = cluster.path;
   record.cluster_text = cluster.text;
   record.labels = options.labels;
+  record.session = fleet.run().run();
   record.started_wall_ns = static_cast<std::int64_t>(fleet.run().epoch());
   record.started_mono_ns = to_ns(mono_now());
   record.controller_pid = self.pid;

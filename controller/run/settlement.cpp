@@ -14,7 +14,6 @@
 #include "controller/verify/impairment_witness.h"
 #include "controller/verify/process_witness.h"
 #include "controller/verify/unattributed.h"
-#include "results/store/strangers.h"
 
 namespace zq {
 namespace {
@@ -33,10 +32,10 @@ void compare_network(RunContext& run, const NodeRecord& node,
   std::set<std::string> others(disarmed.other_changes().begin(), disarmed.other_changes().end());
   others.insert(changes.others.begin(), changes.others.end());
   for (const std::string& change : others) {
-    run.event("note", "changed by others during the run: " + change, node.name);
+    run.event(EventKind::kNote, "changed by others during the run: " + change, node.name);
   }
   for (const std::string& dead : disarmed.dead()) {
-    run.event("note", "killed, and does not run again: " + dead, node.name);
+    run.event(EventKind::kNote, "killed, and does not run again: " + dead, node.name);
   }
   changes.left.insert(changes.left.end(), disarmed.left().begin(), disarmed.left().end());
   if (changes.left.empty()) return;
@@ -81,11 +80,10 @@ void take_evidence(RunContext& run, const Watch& watch, const Plan& plan, const 
     run.recorder.put_queues(counted.queues);
   }
   if (fault != nullptr && !counted.evidence.empty()) {
-    run.event("fault", fault_start(fault->at, counted.evidence).to_string());
+    run.event(EventKind::kFault, fault_start(fault->at, counted.evidence).to_string());
   }
-  for (const std::string& line : exempted.lines(run.cluster)) run.event("fault", line);
-  for (const std::string& line : unattributed.lines())
-    run.event(std::string(kStrangersEvent), line);
+  for (const std::string& line : exempted.lines(run.cluster)) run.event(EventKind::kFault, line);
+  for (const std::string& line : unattributed.lines()) run.event(EventKind::kExternalTraffic, line);
   if (const auto& addresses = watch.addresses()) {
     run.findings.merge(
         unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.unlisted()));
@@ -151,7 +149,7 @@ void take_witnesses(RunContext& run, const Plan& plan, const FaultInForce& fault
                            .steps = std::move(steps)};
   run.hub.liveness().add_to(evidence);
   ProcessWitnesses found = find_process_witnesses(plan, run.cluster, evidence);
-  for (const auto& [node, text] : found.witnesses) run.event("process", text, node);
+  for (const auto& [node, text] : found.witnesses) run.event(EventKind::kProcess, text, node);
   run.findings.merge(std::move(found.findings));
 }
 
@@ -172,7 +170,8 @@ void find_dead_processes(RunContext& run) {
   if (!processes) return;  // a testbed that is not there any more is told of elsewhere
   for (const Testbed::ProcessInfo& one : *processes) {
     if (one.alive || one.name == kTestbedAgent) continue;
-    run.event("note", fmt::format("{} ran before and does not run any more", one.name), one.node);
+    run.event(EventKind::kNote, fmt::format("{} ran before and does not run any more", one.name),
+              one.node);
   }
 }
 

@@ -111,7 +111,7 @@ Status Watch::check_agents() {
 Status Watch::check_clocks(const std::vector<AgentHealth>& health) {
   Status status;
   const auto take = [&](const ClockNews& news, const std::string& node) {
-    for (const std::string& note : news.notes) run_.event("clock", note, node);
+    for (const std::string& note : news.notes) run_.event(EventKind::kClock, note, node);
     if (!news.violation || !run_.fleet.may_be_armed() || !status) return;
     status = run_.end_with({FindingCode::kClockJump,
                             fmt::format("{}: {}: a fault that nobody planned",

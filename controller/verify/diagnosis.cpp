@@ -85,13 +85,19 @@ std::vector<std::string> NodeDiagnosis::obstacles() const {
 std::vector<std::string> common_obstacles(const std::vector<NodeDiagnosis>& nodes) {
   struct Obstacle {
     std::string text;
-    std::string common;  // without the node's name
+    std::string common;  // without the node's name, address and time of halt
     std::size_t others = 0;
   };
   std::vector<Obstacle> all;
   for (const NodeDiagnosis& node : nodes) {
     for (const std::string& text : node.obstacles()) {
-      const std::string common = text.starts_with(node.node) ? text.substr(node.node.size()) : text;
+      // Nodes have an obstacle in common if only their own values differ in it.
+      std::string common = text;
+      if (const std::string& halted = node.reply.halted(); !halted.empty()) {
+        replace_all(common, halted, node.reply.last_halt().by() + node.reply.last_halt().why());
+      }
+      replace_all(common, node.address, "");
+      replace_all(common, node.node, "");
       const auto known = std::ranges::find(all, common, &Obstacle::common);
       if (known == all.end()) {
         all.push_back({text, common});

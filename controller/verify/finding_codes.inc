@@ -162,6 +162,12 @@ ZQ_FINDING(kExperimentUnfit, "experiment-unfit", kInvalid, kRun,
 ZQ_FINDING(kRunError, "run-error", kInvalid, kFaults,
   "A step of the run failed, such as reaching the agents, querying a system or arming a node.",
   "Follow the message. `zonequake doctor` checks the agents and their nodes.")
+ZQ_FINDING(kOtherUnproven, "other-unproven", kUnproven, kFaults,
+  "Another version of zonequake recorded a finding for which this version has no code.",
+  "Follow the message.")
+ZQ_FINDING(kOtherInconclusive, "other-inconclusive", kInconclusive, kRun,
+  "An earlier version of zonequake recorded a gap in the observations without a code.",
+  "Follow the message.")
 ZQ_FINDING(kStopped, "stopped", kAborted, kRun,
   "A user stopped the run with Ctrl-C, a signal or `zonequake halt`.",
   "Run the experiment again; after a halt, lift it first.")

@@ -14,7 +14,6 @@
 #include "results/compare/own_signals.h"
 #include "results/compare/selection.h"
 #include "results/report/report.h"
-#include "results/store/early_end.h"
 #include "results/store/recorded_context.h"
 
 namespace zq::comparison {
@@ -90,12 +89,7 @@ std::set<std::string> zones_cut(const RunRecord& run) {
   return blast->at("zones_cut").get<std::set<std::string>>();
 }
 
-bool contains_kind(const std::vector<EventRecord>& events, std::string_view kind) {
-  return std::ranges::find(events, kind, &EventRecord::kind) != events.end();
-}
-
-// Null where the run does not count for what it ran on.
-Result<std::optional<MeasuredRun>> measure(const Store& store, const RunRecord& run) {
+Result<MeasuredRun> measure(const Store& store, const RunRecord& run) {
   std::vector<std::string> signals = general_signals();
   ZQ_TRY(const std::vector<std::string> recorded, store.signals(run.id));
   std::ranges::copy_if(recorded, std::back_inserter(signals),
@@ -103,21 +97,16 @@ Result<std::optional<MeasuredRun>> measure(const Store& store, const RunRecord& 
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(run.id));
   ZQ_TRY(const std::vector<Series> series, store.series(run.id, signals));
   const JudgeContext context = recorded_context(run, phases);
-  // What came before the first fault is no reason.
-  if (context.phases.size() > 1 &&
-      was_short_of_cpu(series, context.phases[1].from, context.phases.back().until)) {
-    return std::optional<MeasuredRun>{};
-  }
   ZQ_TRY(const std::vector<NodeRecord> nodes, store.nodes(run.id));
   ZQ_TRY(const std::vector<MeasurementRecord> measurements, store.measurements(run.id));
   MeasuredRun measured = measure_run(context, zones_cut(run), nodes, series, measurements);
   if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
   ZQ_TRY(measured.verdicts, store.verdicts(run.id));
   ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
-  if (contains_kind(events, kEarlyEndEvent)) {
+  if (has_event(events, EventKind::kEarlyEnd)) {
     leave_out_totals(measured);
   }
-  return std::optional(std::move(measured));
+  return measured;
 }
 
 void leave_out(Side& side, const std::string& why, RunId run) {
@@ -129,39 +118,25 @@ void leave_out(Side& side, const std::string& why, RunId run) {
   same->runs.push_back(run);
 }
 
-// LimitGuard words these reasons; the store has nothing else that tells them from a Ctrl-C.
 bool was_ended_by_limit(const RunRecord& run) {
-  return run.verdict == RunVerdict::kAborted &&
-         (run.reason.find("the limit abort_if") != std::string::npos ||
-          run.reason.find("the guard '") != std::string::npos);
+  return run.end_cause == FindingCode::kAbortLimit || run.end_cause == FindingCode::kGuardBroken;
 }
 
 Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<RunRecord> runs,
                                               Side& side) {
   std::vector<MeasuredRun> measured;
   for (RunRecord& run : runs) {
-    if (was_ended_by_limit(run)) {
-      leave_out(side, "aborted by abort_if or a guard", run.id);
-      ++side.ended_by_limit;
-      continue;
-    }
-    if (!says_something(run.verdict)) {
-      leave_out(side, std::string(to_string(run.verdict)), run.id);
+    ZQ_TRY(const std::string why, why_left_out(store, run));
+    if (!why.empty()) {
+      leave_out(side, why, run.id);
+      if (was_ended_by_limit(run)) ++side.ended_by_limit;
       continue;
     }
     ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
-    if (contains_kind(events, kUnprovenEvent)) {
-      leave_out(side, "with a fault that is not proven", run.id);
-      continue;
-    }
-    ZQ_TRY(std::optional<MeasuredRun> one, measure(store, run));
-    if (!one) {
-      leave_out(side, "short of CPU", run.id);
-      continue;
-    }
-    if (contains_kind(events, kJudgedEvent)) side.judged_again.push_back(run.id);
-    if (contains_kind(events, kEarlyEndEvent)) side.ended_early.push_back(run.id);
-    measured.push_back(std::move(*one));
+    ZQ_TRY(MeasuredRun one, measure(store, run));
+    if (has_event(events, EventKind::kJudged)) side.judged_again.push_back(run.id);
+    if (has_event(events, EventKind::kEarlyEnd)) side.ended_early.push_back(run.id);
+    measured.push_back(std::move(one));
     run.plan_json.clear();
     run.cluster_text.clear();
     side.runs.push_back(std::move(run));
@@ -326,6 +301,16 @@ std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
 }
 
 }  // namespace
+
+Result<std::string> why_left_out(const Store& store, const RunRecord& run) {
+  if (was_ended_by_limit(run)) return "aborted by abort_if or a guard";
+  if (!says_something(run.verdict)) return std::string(to_string(run.verdict));
+  ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
+  if (findings_in(events).has(FindingEffect::kUnproven)) return "with a fault that is not proven";
+  ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(run.id));
+  ZQ_TRY(const auto waits, store.series(run.id, std::vector{std::string(kCpuWait)}));
+  return ran_short_of_cpu(run, phases, waits) ? "short of CPU" : "";
+}
 
 std::string letter(std::size_t side) {
   constexpr std::size_t kLetters = 26;

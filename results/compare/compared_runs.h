@@ -61,6 +61,9 @@ struct Comparison {
   [[nodiscard]] bool could_tell() const { return !experiments.empty() && doubts().empty(); }
 };
 
+// Returns why the run does not count in a comparison, such as "short of CPU"; empty if it counts.
+Result<std::string> why_left_out(const Store& store, const RunRecord& run);
+
 // "A", "B" ...: how texts call a side.
 [[nodiscard]] std::string letter(std::size_t side);
 

@@ -225,7 +225,7 @@ std::optional<QuantityValues> worst_values(const VerdictRecord& example,
   };
   Quantity quantity{.id = "worst." + example.expectation,
                     .title = example.title + ": worst value",
-                    .unit = unit_of_amounts(example.predicted),
+                    .unit = unit_of_amounts(example),
                     .definition = "worst value seen of: " + example.predicted,
                     .relative = kRelative};
   QuantityValues worst = collect(std::move(quantity), sides, example.expectation, value_of);

@@ -12,9 +12,8 @@
 #include "agent/base/network_changes.h"
 #include "agent/base/programme.h"
 #include "agent/base/text.h"
+#include "experiments/format/toml/hint.h"
 #include "results/report/verdict_words.h"
-#include "results/store/early_end.h"
-#include "results/store/strangers.h"
 
 namespace zq {
 namespace {
@@ -182,14 +181,11 @@ std::string cut_in_words(const RunReport& report, const InForce& cut) {
 
 // What measurements during the fault say of each thing that was asked for, like "delay", "loss" and "rate". Those from
 // before and after it say nothing of it.
-std::string measured_in_words(const RunReport& report, const std::set<std::string>& asked) {
+std::string measured_in_words(const RunReport& report, std::span<const FaultProof> proofs) {
   std::vector<std::string> missing;
-  for (const std::string& text : asked) {  // "delay 50ms, loss 1%"
-    for (std::size_t at = 0; at < text.size();) {
-      const std::size_t end = std::min(text.find(", ", at), text.size());
-      add_once(missing, text.substr(at, std::min(text.find(' ', at), end) - at));
-      at = end + 2;
-    }
+  for (const FaultProof& proof : proofs) {
+    if (!proof.began()) continue;
+    for (const std::string& key : proof.requests) add_once(missing, key);
   }
   std::size_t all = 0, within = 0;
   for (const MeasurementRecord& one : report.measurements) {
@@ -208,7 +204,8 @@ std::string measured_in_words(const RunReport& report, const std::set<std::strin
   return text;
 }
 
-std::string impairment_in_words(const RunReport& report, const InForce& impaired) {
+std::string impairment_in_words(const RunReport& report, const InForce& impaired,
+                                std::span<const FaultProof> proofs) {
   const std::size_t kinds = impaired.asked.size();
   std::string text = fmt::format(
       "{}{}{} {}", kinds == 1 ? *impaired.asked.begin() : "The impairment", impaired.where(report),
@@ -218,7 +215,7 @@ std::string impairment_in_words(const RunReport& report, const InForce& impaired
   }
   if (impaired.packets == 0) return text + ".";
   return fmt::format("{}: {} packets met it{}", text, grouped(impaired.packets),
-                     measured_in_words(report, impaired.asked));
+                     measured_in_words(report, proofs));
 }
 
 // "Processes: kill on 2 nodes, start on 2 nodes."
@@ -249,7 +246,23 @@ bool touched_none(const RunReport& report) {
                              [](const NodeRecord& node) { return node.dump_before.empty(); });
 }
 
-std::string networks_in_words(const RunReport& report) {
+// Returns "Not proven: kill in phase 'crash' [slow-stop]." for the faults with this status.
+std::string doubts_in_words(std::span<const FaultProof> proofs, ProofStatus status,
+                            const char* what) {
+  constexpr std::size_t kNamed = 3;
+  std::vector<std::string> names;
+  for (const FaultProof& proof : proofs) {
+    if (proof.status != status) continue;
+    const std::vector<FindingCode> codes = proof.findings.codes();
+    add_once(names, codes.empty() ? proof.name()
+                                  : fmt::format("{} [{}]", proof.name(), to_string(codes.front())));
+  }
+  return names.empty() ? "" : fmt::format("{}: {}.", what, join_first(std::move(names), kNamed));
+}
+
+}  // namespace
+
+std::string networks_in_words(const RunReport& report, std::optional<bool>& restored) {
   if (touched_none(report)) return "";
   std::vector<std::string> left, changed, unknown;
   std::size_t same = 0;
@@ -263,6 +276,11 @@ std::string networks_in_words(const RunReport& report) {
       const bool ours = !changes_between(node.dump_before, node.dump_after).left.empty();
       (ours ? left : changed).push_back(node.name);
     }
+  }
+  if (!left.empty() || !changed.empty()) {
+    restored = false;
+  } else if (unknown.empty() && same > 0) {
+    restored = true;
   }
   if (left.empty() && changed.empty() && unknown.empty()) {
     return same == 0 ? "" : "Every node's network is as before.";
@@ -280,15 +298,9 @@ std::string networks_in_words(const RunReport& report) {
   return fmt::format("{}", fmt::join(parts, " "));
 }
 
-}  // namespace
-
-std::string fault_in_words(const RunReport& report) {
+std::string injected_in_words(const RunReport& report, std::span<const FaultProof> proofs) {
   const RunRecord& run = report.run;
-  // The last phase has no faults. It begins earlier than planned where the others ended early.
-  const std::int64_t healed =
-      report.phases.empty()
-          ? report.recorded_until_mono_ns
-          : report.phases.back().from_mono_ns.value_or(report.recorded_until_mono_ns);
+  const std::int64_t healed = report.healed_mono_ns();
   InForce cut, impaired;
   for (const FaultEvidenceRecord& one : report.evidence) {
     if (one.told.from_mono_ns() >= healed) continue;  // planned, but the run ended before
@@ -296,12 +308,7 @@ std::string fault_in_words(const RunReport& report) {
   }
   std::vector<std::string> sentences;
   if (!cut.nodes.empty()) sentences.push_back(cut_in_words(report, cut));
-  if (!impaired.nodes.empty()) sentences.push_back(impairment_in_words(report, impaired));
-  // They may have been of a node that had not told its addresses yet.
-  if (const auto strangers = std::ranges::find(report.events, kStrangersEvent, &EventRecord::kind);
-      strangers != report.events.end() && !sentences.empty()) {
-    sentences.push_back(strangers->text.substr(0, strangers->text.find(',')) + ".");
-  }
+  if (!impaired.nodes.empty()) sentences.push_back(impairment_in_words(report, impaired, proofs));
   if (!report.processes.empty()) sentences.push_back(steps_in_words(report));
   // Nodes tell at the end what their gates did: till then silence does not mean that there was no fault.
   if (sentences.empty() && run.fault_mono_ns && run.goes_on()) {
@@ -314,16 +321,18 @@ std::string fault_in_words(const RunReport& report) {
     sentences.emplace_back(run.verdict == RunVerdict::kPassed ? "Nothing was cut or changed."
                                                               : "No fault was set.");
   }
-  if (const auto early = std::ranges::find(report.events, kEarlyEndEvent, &EventRecord::kind);
+  for (const std::string& doubts :
+       {doubts_in_words(proofs, ProofStatus::kUnproven, "Not proven"),
+        doubts_in_words(proofs, ProofStatus::kIncomplete, "Not fully checked")}) {
+    if (!doubts.empty()) sentences.push_back(doubts);
+  }
+  if (const auto early = std::ranges::find(report.events, EventKind::kEarlyEnd, &EventRecord::kind);
       early != report.events.end()) {
     sentences.push_back(fmt::format("Ended early: {}.", early->text));
   }
   if (run.is_cut_short()) {
     sentences.push_back(
         fmt::format("The record ends at {}.", report.instant(report.recorded_until_mono_ns)));
-  }
-  if (std::string networks = networks_in_words(report); !networks.empty()) {
-    sentences.push_back(std::move(networks));
   }
   return fmt::format("{}", fmt::join(sentences, " "));
 }

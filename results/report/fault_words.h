@@ -1,14 +1,19 @@
-// The proof of a run's fault, as people read it.
+// States what the nodes did and counted during a run, for the ReportModel.
 #pragma once
 
+#include <optional>
+#include <span>
 #include <string>
 
+#include "results/report/proofs.h"
 #include "results/report/run_report.h"
 
 namespace zq {
 
-// "The cut between a+c and b was in force on all 7 nodes for 29 s: 41,077 packets dropped, none
-// passed. Every node's network is as before." Also that a phase ended early, since nothing there could change a verdict.
-[[nodiscard]] std::string fault_in_words(const RunReport& report);
+// Returns sentences on the packets and process steps, and on each fault that is not proven.
+[[nodiscard]] std::string injected_in_words(const RunReport& report,
+                                            std::span<const FaultProof> proofs);
+// Returns sentences on whether the nodes' networks are as before, and sets `restored` if that is known.
+[[nodiscard]] std::string networks_in_words(const RunReport& report, std::optional<bool>& restored);
 
 }  // namespace zq

@@ -8,7 +8,6 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
-#include "agent/base/network_changes.h"
 #include "controller/verify/gate_records.h"
 #include "results/report/dump_difference.h"
 #include "results/report/html_template.h"
@@ -35,11 +34,9 @@ void keep_only(json& records, std::initializer_list<const char*> keys) {
 void describe_dumps(json& nodes) {
   for (json& node : nodes) {
     json& lines = node["difference"] = json::array();
-    node["left"] = false;
     if (!node["dumps_taken"].get<bool>() || node["dumps_equal"].get<bool>()) continue;
     const auto& before = node["dump_before"].get_ref<const std::string&>();
     const auto& after = node["dump_after"].get_ref<const std::string&>();
-    node["left"] = !changes_between(before, after).left.empty();
     for (const std::string& line : dump_difference(before, after)) {
       if (lines.size() < kDifferenceLines) lines.push_back(line);
     }
@@ -147,14 +144,13 @@ Result<std::string> render_html(const Store& store, RunId run) {
   describe_dumps(document["nodes"]);
   keep_only(document["nodes"],
             {"name", "zone", "group", "roles", "addresses", "agentless", "dumps_taken",
-             "dumps_equal", "difference", "left", "clock_uncertainty_ns"});
-  keep_only(document["evidence"],
-            {"node", "treatment", "from_mono_ns", "until_mono_ns", "dropped_packets",
-             "passed_packets", "impaired_packets", "lost_packets"});
-  document.erase("queues");
+             "dumps_equal", "difference", "clock_uncertainty_ns"});
+  keep_only(document["evidence"], {"node", "dropped_packets", "impaired_packets"});
+  for (const char* key : {"queues", "measurements", "processes"}) document.erase(key);
   document["run"].erase("controller");
   if (json& plan = document["plan"]; plan.is_object()) {
-    for (const char* key : {"address_book", "path_targets", "environment"}) plan.erase(key);
+    for (const char* key : {"address_book", "faults", "path_targets", "environment"})
+      plan.erase(key);
   }
   hide_machine_paths(document);
 

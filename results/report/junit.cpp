@@ -6,9 +6,8 @@
 #include <filesystem>
 
 #include "agent/base/text.h"
-#include "results/report/fault_words.h"
 #include "results/report/report.h"
-#include "results/report/verdict_words.h"
+#include "results/report/report_model.h"
 
 namespace zq {
 namespace {
@@ -16,6 +15,15 @@ namespace {
 struct Counts {
   std::size_t tests = 0, failures = 0, errors = 0, skipped = 0;
 };
+
+// Returns the name, with a number if it is taken, and takes it.
+std::string unique_name(const std::string& name, std::set<std::string>* taken) {
+  std::string unique = name;
+  for (unsigned i = 2; taken != nullptr && !taken->insert(unique).second; ++i) {
+    unique = fmt::format("{}-{}", name, i);
+  }
+  return unique;
+}
 
 std::string test_case(const std::string& place, std::string_view name, const std::string& content) {
   const std::string begin = fmt::format(R"(    <testcase classname="{}" name="{}")",
@@ -32,14 +40,14 @@ std::string_view count_open(const RunRecord& run, Counts& counts) {
   return decides ? "error" : "skipped";
 }
 
-std::string prediction(const RunReport& report, const VerdictRecord& verdict,
-                       const std::string& place, Counts& counts) {
-  const VerdictWords words = in_words(report, verdict);
+std::string outcome_of(const RunRecord& run, const ExpectationResult& result, Counts& counts) {
+  const VerdictRecord& verdict = result.record;
+  const VerdictWords& words = result.words;
   std::string measured = words.measured;
   if (!words.bound.empty()) measured += (measured.empty() ? "" : ", ") + words.bound;
   const auto outcome = [&](std::string_view element) {
     return fmt::format(R"(<{0} type="{1}" message="{2}">{3}</{0}>)", element,
-                       escape_markup(verdict.verdict), escape_markup(measured),
+                       escape_markup(verdict.code), escape_markup(measured),
                        escape_markup(verdict.evidence));
   };
   ++counts.tests;
@@ -48,12 +56,12 @@ std::string prediction(const RunReport& report, const VerdictRecord& verdict,
     ++counts.failures;
     content = outcome("failure");
   } else if (words.mark == "?") {
-    content = outcome(count_open(report.run, counts));
+    content = outcome(count_open(run, counts));
   } else {
     content = fmt::format("<system-out>{}: {}</system-out>", escape_markup(measured),
                           escape_markup(verdict.evidence));
   }
-  return test_case(place, words.title, content);
+  return content;
 }
 
 std::string suite(const std::string& name, const Counts& counts, Nanos took,
@@ -68,30 +76,33 @@ std::string suite(const std::string& name, const Counts& counts, Nanos took,
 
 }  // namespace
 
-std::string junit_suite(const RunReport& report) {
+std::string junit_suite(const RunReport& report, std::set<std::string>* classes) {
   const RunRecord& run = report.run;
+  const ReportModel model = make_report_model(report);
   const std::string experiment = std::filesystem::path(run.experiment_path).stem().string();
-  const std::string place = fmt::format("{}.{}", run.cluster_name, experiment);
+  const std::string place =
+      unique_name(fmt::format("{}.{}", run.cluster_name, experiment), classes);
+  const std::string type =
+      model.codes.empty() ? std::string(to_string(run.verdict)) : model.codes.front();
+  const std::string faults = escape_markup(model.fault_summary());
   Counts counts{.tests = 1};
-  std::string cases;
+  std::string content;
   if (says_something(run.verdict)) {
-    std::string content =
-        fmt::format("<system-out>{}</system-out>", escape_markup(fault_in_words(report)));
-    if (const std::string why = reason_beside_predictions(report); !why.empty()) {
-      content = fmt::format(R"(<{} type="{}" message="{}"/>)", count_open(run, counts),
-                            to_string(run.verdict), escape_markup(why)) +
-                content;
+    if (!model.reason.empty()) {
+      content = fmt::format(R"(<{} type="{}" message="{}"/>)", count_open(run, counts), type,
+                            escape_markup(model.reason));
     }
-    cases = test_case(place, "the fault was in force, and is gone", content);
+    content += fmt::format("<system-out>{}</system-out>", faults);
   } else {
     ++counts.errors;
-    cases =
-        test_case(place, "the fault was in force, and is gone",
-                  fmt::format(R"(<error type="{}" message="{}">{}</error>)", to_string(run.verdict),
-                              escape_markup(run.reason), escape_markup(fault_in_words(report))));
+    content = fmt::format(R"(<error type="{}" message="{}">{}</error>)", type,
+                          escape_markup(model.reason), faults);
   }
-  for (const VerdictRecord& verdict : verdicts_that_count(report)) {
-    cases += prediction(report, verdict, place, counts);
+  std::set<std::string> names;
+  std::string cases =
+      test_case(place, unique_name("the fault was in force, and is gone", &names), content);
+  for (const ExpectationResult& one : model.expectations) {
+    cases += test_case(place, unique_name(one.words.title, &names), outcome_of(run, one, counts));
   }
   std::string properties;
   const auto property = [&](std::string_view name, std::string_view value) {
@@ -100,8 +111,13 @@ std::string junit_suite(const RunReport& report) {
   };
   property("run", std::to_string(run.id));
   property("verdict", to_string(run.verdict));
-  if (const std::string again = judged_again(report); !again.empty())
-    property("verdict was", again);
+  for (const std::string& code : model.codes) property("finding", code);
+  for (const std::string& remark : model.remarks) property("remark", remark);
+  for (const FaultProof& proof : model.proofs)
+    property("proof " + proof.name(), to_string(proof.status));
+  for (const Anomaly& one : model.anomalies.found) {
+    property(fmt::format("anomaly {}", to_string(one.code)), one.text);
+  }
   property("caveat", run.caveat);
   property("title", run.title);
   for (const auto& [name, value] : run.labels) property("label " + name, value);
@@ -110,8 +126,8 @@ std::string junit_suite(const RunReport& report) {
   return suite(place, counts, took, run.started_wall_ns, properties, cases);
 }
 
-std::string junit_suite(const Error& error) {
-  const std::string name = "zonequake";
+std::string junit_suite(const Error& error, std::set<std::string>* classes) {
+  const std::string name = unique_name("zonequake", classes);
   return suite(name, {.tests = 1, .errors = 1}, {}, wall_now_ns(), "",
                test_case(name, "all that was asked for was run",
                          fmt::format(R"(<error type="error" message="{}"/>)",

@@ -5,9 +5,8 @@
 #include <vector>
 
 #include "agent/base/text.h"
-#include "results/report/fault_words.h"
 #include "results/report/report.h"
-#include "results/report/verdict_words.h"
+#include "results/report/report_model.h"
 
 namespace zq {
 namespace {
@@ -45,16 +44,16 @@ std::string render_markdown(const RunReport& report) {
   std::string text =
       fmt::format("### {} {}: {}{}\n\n", icon_of(run.verdict), verdict_word(run), plain(run.title),
                   run.caveat.empty() ? "" : fmt::format(" ({})", run.caveat));
-  if (const std::string again = judged_again(report); !again.empty()) {
-    text += fmt::format("Was {}.\n\n", plain(again));
+  const ReportModel model = make_report_model(report);
+  if (!model.reason.empty()) {
+    text += plain(model.reason);
+    for (const std::string& code : model.codes) text += fmt::format(" `{}`", code);
+    text += "\n\n";
   }
-  if (const std::string reason = reason_beside_predictions(report); !reason.empty()) {
-    text += plain(reason) + "\n\n";
-  }
+  for (const std::string& remark : model.remarks) text += plain(remark) + "\n\n";
   std::string open, why, held;
   std::size_t held_count = 0;
-  for (const VerdictRecord& verdict : verdicts_that_count(report)) {
-    const VerdictWords words = in_words(report, verdict);
+  for (const auto& [verdict, words] : model.expectations) {
     if (words.mark == "ok") {
       held += row(words);
       ++held_count;
@@ -64,8 +63,12 @@ std::string render_markdown(const RunReport& report) {
     why += fmt::format("- {}: {}\n", plain(words.title), plain(verdict.evidence));
   }
   if (!open.empty()) text += fmt::format("{}{}\n{}\n", kHead, open, why);
-  text += fmt::format("{} On {}, run {}.\n", plain(fault_in_words(report)), plain(run.cluster_name),
-                      run.id);
+  for (const Anomaly& one : model.anomalies.found) {
+    text += fmt::format("⚠️ {} `{}`\n\n", plain(one.text), to_string(one.code));
+  }
+  text +=
+      fmt::format("{} On {}{}, run {}.\n", plain(model.fault_summary()), plain(run.cluster_name),
+                  model.versions.empty() ? "" : " (" + plain(model.versions) + ")", run.id);
   if (held_count > 0) {
     text += fmt::format("\n<details><summary>{} prediction{} held</summary>\n\n{}{}\n</details>\n",
                         held_count, held_count == 1 ? "" : "s", kHead, held);

@@ -9,8 +9,8 @@
 #include "agent/base/text.h"
 #include "results/report/evidence_sections.h"
 #include "results/report/fault_sections.h"
+#include "results/report/report_model.h"
 #include "results/report/verdict_words.h"
-#include "results/store/early_end.h"
 
 namespace zq {
 
@@ -19,8 +19,7 @@ namespace {
 constexpr std::size_t kEventsShown = 60;
 // Columns of the list of runs.
 constexpr std::size_t kRunColumns = 8, kRunColumnsThatMatter = 6;
-constexpr std::size_t kRoomForTitles = 20;         // beside their longest word
-constexpr std::string_view kTimerEvent = "timer";  // one was read from the live cluster
+constexpr std::size_t kRoomForTitles = 20;  // beside their longest word
 
 std::string quantity(double value, const std::string& unit) {
   if (unit == "s") return format_duration(from_seconds(value));
@@ -70,10 +69,14 @@ std::string render_setup(const RunReport& report) {
   std::string text = report.heading("What was run against what");
   text += field(report, "verdict", std::string(verdict_word(run)));
   text += field(report, "because", run.reason);
+  if (run.end_cause) text += field(report, "ended by", std::string(to_string(*run.end_cause)));
+  if (!report.verdicts.empty()) {
+    text += field(report, "judged by", fmt::format("rules {}", report.verdicts.front().rules));
+  }
   const auto judged =
       std::find_if(report.events.rbegin(), report.events.rend(),
-                   [](const EventRecord& event) { return event.kind == kJudgedEvent; });
-  if (judged != report.events.rend()) text += field(report, "", judged->text);
+                   [](const EventRecord& event) { return event.kind == EventKind::kJudged; });
+  if (judged != report.events.rend()) text += field(report, "", judged->full_text());
   text +=
       field(report, "cluster",
             run.cluster_path.empty() ? run.cluster_name
@@ -96,7 +99,7 @@ std::string render_setup(const RunReport& report) {
   text += field(report, "variables", join_map(variables, "="));
   std::string timers;
   for (const EventRecord& event : report.events) {
-    if (event.kind == kTimerEvent) timers += hanging("  ", event.text, report.width);
+    if (event.kind == EventKind::kTimer) timers += hanging("  ", event.text, report.width);
   }
   return timers.empty() ? text : text + report.heading("Timers, and what says so") + timers;
 }
@@ -120,17 +123,25 @@ std::string render_verdicts(const RunReport& report) {
       text += hanging(below, fmt::format("“{}”", verdict.page), report.width);
     text +=
         hanging(below, fmt::format("{}: {}", verdict.expectation, verdict.predicted), report.width);
-    text += hanging(below, fmt::format("{}: {}", outcome, verdict.evidence), report.width);
+    text += hanging(below,
+                    fmt::format("{}: {}{}", outcome, verdict.evidence,
+                                verdict.code.empty() ? "" : " [" + verdict.code + "]"),
+                    report.width);
   }
-  return report.verdicts.empty() ? "" : text;
+  if (report.verdicts.empty()) text.clear();
+  const std::vector<Anomaly> anomalies = make_report_model(report).anomalies.found;
+  if (!anomalies.empty()) text += report.heading("Anomalies");
+  for (const Anomaly& one : anomalies) {
+    text += hanging("   !  ", fmt::format("{} [{}]", one.text, to_string(one.code)), report.width);
+  }
+  return text;
 }
 
 std::string render_phases(const RunReport& report) {
   if (report.phases.empty()) return "";
   Table table;
   // What was planned is replaced where nothing could change a verdict any more.
-  const bool is_replaced =
-      std::ranges::find(report.events, kEarlyEndEvent, &EventRecord::kind) != report.events.end();
+  const bool is_replaced = has_event(report.events, EventKind::kEarlyEnd);
   for (const PhaseRecord& phase : report.phases) {
     const bool whole = phase.from_mono_ns && phase.until_mono_ns;
     table.add(
@@ -152,19 +163,21 @@ std::string render_phases(const RunReport& report) {
 std::string render_events(const RunReport& report) {
   std::vector<EventRecord> events;
   std::ranges::copy_if(report.events, std::back_inserter(events), [](const EventRecord& event) {
-    return event.kind != kTimerEvent;  // the setup has them
+    return event.kind != EventKind::kTimer;  // the setup has them
   });
   if (events.empty()) return "";
   Table table;
   const std::size_t skipped = events.size() - std::min(events.size(), kEventsShown);
   for (std::size_t i = 0; i < events.size(); ++i) {
     const EventRecord& event = events[i];
-    const bool violation = event.kind == "violation";
+    const bool violation = event.kind == EventKind::kViolation;
     if (i < skipped && !violation) continue;
-    table.add({{"When", report.instant(event.at_mono_ns)},
-               {"Kind", event.kind, violation ? Style::kBad : Style::kPlain},
-               {"Node", event.node},
-               {"What", event.text}});
+    table.add(
+        {{"When", report.instant(event.at_mono_ns)},
+         {"Kind", std::string(to_string(event.kind)), violation ? Style::kBad : Style::kPlain},
+         {"Node", event.node},
+         {"What", event.code ? fmt::format("{} [{}]", event.text, to_string(*event.code))
+                             : event.full_text()}});
   }
   std::string title = "Events";
   if (skipped > 0) {

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/json.h"
+#include "results/report/report_model.h"
 #include "results/report/run_report.h"
 #include "results/store/columns.h"
 #include "results/store/message_json.h"
@@ -15,8 +16,17 @@ namespace {
 using nlohmann::json;
 
 template <class T>
+json value_json(const T& value) {
+  if constexpr (std::is_enum_v<T>) {
+    return json(to_string(value));
+  } else {
+    return json(value);
+  }
+}
+
+template <class T>
 json nullable(const std::optional<T>& value) {
-  return value ? json(*value) : json(nullptr);
+  return value ? value_json(*value) : json(nullptr);
 }
 
 template <class Record, class Value>
@@ -27,7 +37,7 @@ void add_column(json& object, const Record& record, const Column<Record, Value>&
   } else if constexpr (requires { value.has_value(); }) {
     object[std::string(column.name)] = nullable(value);
   } else {
-    object[std::string(column.name)] = value;
+    object[std::string(column.name)] = value_json(value);
   }
 }
 
@@ -97,6 +107,8 @@ json run_header(const RunRecord& run) {
           {"uncertainty_ns", run.uncertainty_ns},
           {"verdict", to_string(run.verdict)},
           {"reason", run.reason},
+          {"end_cause", nullable(run.end_cause)},
+          {"session", run.session},
           {"controller",
            {{"pid", run.controller_pid},
             {"start_ticks", run.controller_start_ticks},
@@ -128,6 +140,11 @@ Result<RunRecord> parse_run_header(std::string_view text) {
     run.verdict =
         parse_run_verdict(header.at("verdict").get<std::string>()).value_or(RunVerdict::kInvalid);
     read("reason", run.reason);
+    // Servers also have the headers of versions that did not record these two.
+    run.session = header.value("session", "");
+    if (const json cause = header.value("end_cause", json()); cause.is_string()) {
+      run.end_cause = parse_finding_code(cause.get<std::string>());
+    }
     const json& controller = header.at("controller");
     controller.at("pid").get_to(run.controller_pid);
     controller.at("start_ticks").get_to(run.controller_start_ticks);
@@ -145,6 +162,7 @@ Result<json> run_document(const Store& store, RunId run, RunParts parts) {
       {"schema_version", migrations().size()},
       {"zonequake_version", ZQ_VERSION},
       {"run", run_header(all.run)},
+      {"report", model_json(make_report_model(all))},
       {"phases", list(all.phases, record_json<PhaseRecord>)},
       {"nodes",
        list(all.nodes, [&](const NodeRecord& node) { return node_json(node, parts.texts); })},

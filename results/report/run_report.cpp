@@ -8,6 +8,7 @@
 #include <set>
 
 #include "agent/base/list.h"
+#include "results/report/anomalies.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -61,6 +62,10 @@ Result<RunReport> RunReport::load(const Store& store, RunId run) {
   ZQ_TRY(report.queues, store.queues(run));
   ZQ_TRY(report.processes, store.processes(run));
   ZQ_TRY(report.events, store.events(run));
+  ZQ_TRY(std::vector<std::string> signals, store.signals(run));
+  std::erase_if(signals, [](const std::string& name) { return !is_checked_for_anomalies(name); });
+  signals.emplace_back(kCpuWait);
+  ZQ_TRY(report.series, store.series(run, signals));
   if (report.run.goes_on()) {
     report.recorded_until_mono_ns = to_ns(mono_now());
   } else if (report.run.is_cut_short()) {
@@ -78,6 +83,12 @@ std::string signed_duration(std::int64_t ns) {
 }
 
 std::string around_fault(std::int64_t ns) { return ns == 0 ? "T" : "T" + signed_duration(ns); }
+
+std::int64_t RunReport::healed_mono_ns() const {
+  // The last phase has no faults. It begins earlier than planned where the others ended early.
+  if (phases.empty()) return recorded_until_mono_ns;
+  return phases.back().from_mono_ns.value_or(recorded_until_mono_ns);
+}
 
 std::string RunReport::instant(std::int64_t mono_ns) const {
   if (!run.fault_mono_ns) return signed_duration(mono_ns - run.started_mono_ns);

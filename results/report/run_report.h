@@ -29,6 +29,7 @@ struct RunReport {
   std::vector<QueueRecord> queues;
   std::vector<ProcessRecord> processes;
   std::vector<EventRecord> events;
+  std::vector<Series> series;  // Only those that make_report_model() needs.
   // Where the record ends of a run that has not: nobody knows what was planned for later. Such phases have no end
   // behind it.
   std::int64_t recorded_until_mono_ns = std::numeric_limits<std::int64_t>::max();
@@ -39,6 +40,8 @@ struct RunReport {
   std::map<std::uint32_t, std::string> group_names;
   std::map<std::string, std::string> group_of_node;
 
+  // Returns the instant from which no fault was in force, as far as the record goes.
+  [[nodiscard]] std::int64_t healed_mono_ns() const;
   // "T+1.5s" once there is a T, else "+1.5s" from the start of the run.
   [[nodiscard]] std::string instant(std::int64_t mono_ns) const;
   [[nodiscard]] std::string instant_or_never(const std::optional<std::int64_t>& mono_ns) const;

@@ -11,17 +11,18 @@
 #include "agent/base/text.h"
 #include "experiments/format/toml/hint.h"
 #include "experiments/format/toml/toml_document.h"
-#include "results/report/fault_words.h"
 #include "results/report/report.h"
+#include "results/report/report_model.h"
+#include "results/report/run_report.h"
 #include "results/report/table.h"
 #include "results/report/verdict_words.h"
-#include "results/store/silence.h"
 
 namespace zq {
 namespace {
 
 constexpr std::size_t kWidest = 100;           // longer lines are hard to read
 constexpr std::size_t kHeldShown = 6;          // of the predictions that held
+constexpr std::size_t kAnomaliesShown = 2;
 constexpr std::size_t kObservation = 3;        // lines of the one that decided
 constexpr std::string_view kMarks = "      ";  // as wide as the marks and the gap behind them
 
@@ -33,67 +34,33 @@ std::string paragraph(const RunReport& report, const std::string& text) {
   return hanging("", text, text_width(report));
 }
 
-// The deciding observation without the labels that tell one of many equal instances from another, and
-// each change once.
-std::string observation(std::string text) {
-  for (const std::string_view label : {"instance=", "system=", "seen_by="}) {
-    for (std::size_t at = text.find(label); at != std::string::npos; at = text.find(label, at)) {
-      if (at == 0 || (text[at - 1] != '{' && text[at - 1] != ',')) {
-        ++at;
-        continue;
-      }
-      const std::size_t end = text.find_first_of(",}", at);
-      if (end == std::string::npos) break;
-      // The comma goes with it: the one behind, or that in front of the last label.
-      const bool last = text[end] == '}';
-      const std::size_t begin = last && text[at - 1] == ',' ? at - 1 : at;
-      text.erase(begin, (last ? end : end + 1) - begin);
-      at = begin;
-    }
-  }
-  // "A went from 1 to 0, A went from 1 to 0 at +2s" -> "A went from 1 to 0 at +2s"
-  std::size_t begin = text.find(": ");
-  while (begin != std::string::npos) {
-    const std::size_t part = begin + 2;
-    const std::size_t end = text.find('}', part);
-    const std::size_t next = end == std::string::npos ? end : text.find(", ", end);
-    if (next == std::string::npos) break;
-    const std::string_view one = std::string_view(text).substr(part, next - part);
-    if (std::string_view(text).substr(next + 2).starts_with(one)) {
-      text.erase(part, one.size() + 2);
-    } else {
-      begin = next;
-    }
-  }
-  return text;
-}
-
-// An observation in at most so many lines. What decided stands behind the last series, with its time, and stays: words
-// before it make room, and the labels.
-std::vector<std::string> in_lines(const std::string& text, std::size_t width, std::size_t most) {
-  std::vector<std::string> lines = wrap(text, width);
-  if (lines.size() <= most) return lines;
-  std::string begin = text, decided;
-  if (const std::size_t end = text.rfind("} "); end != std::string::npos) {
-    const std::size_t labels = text.rfind('{', end);
-    const std::size_t series = text.rfind(' ', labels) + 1;
-    begin.resize(series);
-    decided = text.substr(series, labels - series) + "{...}" +
-              text.substr(end + 1, text.find("; ", end) - end - 1);
-  }
-  for (std::string gap; lines.size() > most; gap = "... ") {
-    lines = wrap(begin + gap + decided, width);
-    if (begin.empty()) break;
-    begin.erase(begin.find_last_of(' ', begin.size() - 2) + 1);
-  }
-  lines.resize(std::min(lines.size(), most));
-  return lines;
-}
-
 struct Line {
   VerdictWords words;
-  std::string observed;  // what decided
+  const VerdictRecord* observed = nullptr;  // Its evidence is shown below the line.
 };
+
+// Returns the evidence in at most `most` lines. If it is longer, the last line has what decided, and when.
+std::vector<std::string> in_lines(const RunReport& report, const VerdictRecord& verdict,
+                                  std::size_t width, std::size_t most) {
+  const std::string code = verdict.code.empty() ? "" : fmt::format(" [{}]", verdict.code);
+  std::vector<std::string> lines = wrap(verdict.evidence + code, width);
+  if (lines.size() <= most) return lines;
+  const std::string end =
+      (verdict.at_mono_ns ? " at " + report.instant(*verdict.at_mono_ns) : "") + code;
+  const std::size_t room = width - std::min(width, end.size() + 4);
+  lines.resize(most);
+  if (verdict.deciding_series.empty()) {
+    lines.back() = wrap(lines.back(), room).front() + " ..." + end;
+  } else {
+    const std::string& series = verdict.deciding_series;
+    // The labels that come last name the node and its zone.
+    const std::size_t labels = std::min(series.find('{'), room), rest = room - labels;
+    lines.back() = series.size() <= room ? "... " + series + end
+                                         : series.substr(0, labels) + "{..." +
+                                               series.substr(series.size() - rest) + end;
+  }
+  return lines;
+}
 
 // How wide the three columns of lines are.
 struct Columns {
@@ -137,9 +104,9 @@ std::string render_lines(const RunReport& report, std::vector<Line> lines,
     }
     text += first + "\n";
     for (std::size_t i = 1; i < titles.size(); ++i) text += std::string(kMarks) + titles[i] + "\n";
-    if (line.observed.empty() || observation_lines == 0) continue;
+    if (line.observed == nullptr || observation_lines == 0) continue;
     for (const std::string& part :
-         in_lines(line.observed, text_width(report) - kMarks.size(), observation_lines)) {
+         in_lines(report, *line.observed, text_width(report) - kMarks.size(), observation_lines)) {
       text += std::string(kMarks) + styled(part, Style::kFaint, report.color) + "\n";
     }
   }
@@ -147,47 +114,39 @@ std::string render_lines(const RunReport& report, std::vector<Line> lines,
 }
 
 // How much a prediction that held says: first those with a time, and of these what the page says.
-int weight(const VerdictRecord& verdict) {
+int weight(const ExpectationResult* result) {
+  const VerdictRecord& verdict = result->record;
   const bool timed = verdict.unit == "s" && verdict.measured.value_or(0) > 0;
   return (timed ? 2 : 0) + (verdict.page.empty() ? 0 : 1);
 }
 
-std::vector<const VerdictRecord*> most_telling(std::vector<const VerdictRecord*> held,
-                                               std::size_t most) {
-  if (held.size() <= most) return held;
-  const std::vector<const VerdictRecord*> in_order = held;
-  std::ranges::stable_sort(held, std::greater{},
-                           [](const VerdictRecord* one) { return weight(*one); });
-  held.resize(most);
-  std::vector<const VerdictRecord*> result;
-  std::ranges::copy_if(in_order, std::back_inserter(result), [&](const VerdictRecord* one) {
-    return std::ranges::find(held, one) != held.end();
-  });
-  return result;
+std::vector<const ExpectationResult*> most_telling(std::vector<const ExpectationResult*> held,
+                                                   std::size_t most) {
+  std::ranges::stable_sort(held, std::greater{}, weight);
+  held.resize(std::min(held.size(), most));
+  std::ranges::sort(held);  // They point into one list, which has the experiment's order.
+  return held;
 }
 
-std::string render_predictions(const RunReport& report, std::span<const VerdictRecord> verdicts,
+std::string render_predictions(const RunReport& report, const ReportModel& model,
                                const Invocation& invocation, std::size_t room) {
   std::vector<Line> open;
-  std::vector<const VerdictRecord*> held;
+  std::vector<const ExpectationResult*> held;
   for (const std::string_view mark : {"FAIL", "?", "bug", "->"}) {
-    for (const VerdictRecord& verdict : verdicts) {
-      VerdictWords words = in_words(report, verdict);
-      if (words.mark != mark) continue;
-      open.push_back({std::move(words), observation(verdict.evidence)});
+    for (const ExpectationResult& one : model.expectations) {
+      if (one.words.mark == mark) open.push_back({one.words, &one.record});
     }
   }
-  for (const VerdictRecord& verdict : verdicts) {
-    if (in_words(report, verdict).mark == "ok") held.push_back(&verdict);
+  for (const ExpectationResult& one : model.expectations) {
+    if (one.words.mark == "ok") held.push_back(&one);
   }
   const std::string all = invocation.command(fmt::format("show {} --predictions", report.run.id));
   const auto attempt = [&](std::size_t open_shown, std::size_t held_shown, std::size_t observed) {
     std::vector<Line> lines(open.begin(), open.begin() + static_cast<std::ptrdiff_t>(open_shown));
     // A line that says "1 more" could as well be that one.
     if (held.size() == held_shown + 1) ++held_shown;
-    for (const VerdictRecord* one : most_telling(held, held_shown)) {
-      lines.push_back({in_words(report, *one), ""});
-    }
+    for (const ExpectationResult* one : most_telling(held, held_shown))
+      lines.push_back({one->words});
     std::string text = render_lines(report, lines, observed);
     const std::size_t hidden = open.size() - open_shown;
     if (hidden > 0) {
@@ -256,17 +215,18 @@ bool met_nothing(const RunReport& report) {
 }
 
 // What an inconclusive run lacks. The same run once more helps only where somebody failed to look.
-const char* how_to_decide(const RunReport& report) {
+const char* how_to_decide(const RunReport& report, const ReportModel& model) {
   if (met_nothing(report)) {
     return "Let something use what the fault is about, and run it again: else it decides nothing.";
   }
-  return reason_beside_predictions(report).empty()
+  return model.reason.empty()
              ? "What nobody saw confirms nothing. Run it again to decide it."
              : "What is not proven confirms nothing. Remove the cause, and run it again.";
 }
 
 // What to do now.
-std::string next_steps(const RunReport& report, const Invocation& invocation) {
+std::string next_steps(const RunReport& report, const ReportModel& model,
+                       const Invocation& invocation) {
   const RunRecord& run = report.run;
   std::vector<std::pair<std::string, std::string>> steps;
   switch (run.verdict) {
@@ -275,7 +235,7 @@ std::string next_steps(const RunReport& report, const Invocation& invocation) {
                          invocation.command(fmt::format("judge {} --experiment FILE", run.id)));
       break;
     case RunVerdict::kInconclusive:
-      steps.emplace_back(how_to_decide(report), "");
+      steps.emplace_back(how_to_decide(report, model), "");
       break;
     case RunVerdict::kInvalid:
       steps.emplace_back("This says nothing about the cluster. Remove the cause, and run it again.",
@@ -296,6 +256,10 @@ std::string next_steps(const RunReport& report, const Invocation& invocation) {
     case RunVerdict::kRunning:
       break;
   }
+  if (!model.codes.empty() && run.end_cause != FindingCode::kStopped) {
+    steps.emplace_back("Cause and remedy:",
+                       fmt::format("{} explain {}", invocation.program, model.codes.front()));
+  }
   if (!run.goes_on()) {
     steps.emplace_back("A picture of it:", invocation.command(fmt::format("report {}", run.id)));
   }
@@ -315,21 +279,19 @@ std::string next_steps(const RunReport& report, const Invocation& invocation) {
                                               fmt::join(others.begin() + 1, others.end(), ", ")));
 }
 
-// The signals of the user's own service of which an event of some kind tells, and why.
-std::string own_signals(const RunReport& report, std::string_view kind, const std::string& what) {
-  constexpr std::size_t kShown = 3;
-  std::vector<std::string> all;
-  for (const EventRecord& event : report.events) {
-    if (event.kind != kind) continue;
-    all.push_back(event.node.empty() ? event.text : event.node + " asking " + event.text);
+// The most important anomalies. The section --predictions has all of them.
+std::string render_anomalies(const RunReport& report, const std::vector<Anomaly>& anomalies) {
+  const std::size_t most = report.width == kWholeLines ? anomalies.size() : kAnomaliesShown;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(most, anomalies.size()); ++i) {
+    const std::size_t hidden = i + 1 == most ? anomalies.size() - most : 0;
+    text +=
+        hanging("   !  ",
+                fmt::format("{} [{}]{}", anomalies[i].text, to_string(anomalies[i].code),
+                            hidden == 0 ? "" : fmt::format("; {} more in --predictions", hidden)),
+                text_width(report));
   }
-  if (all.empty()) return "";
-  return paragraph(report, fmt::format("{}: {}.", what, join_first(std::move(all), kShown)));
-}
-
-std::string judging(const RunReport& report) {
-  const std::string again = judged_again(report);
-  return again.empty() ? "" : paragraph(report, "Was " + again + ".");
+  return text;
 }
 
 }  // namespace
@@ -339,16 +301,24 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
     return static_cast<std::size_t>(std::ranges::count(text, '\n'));
   };
   const std::string head = headline(report) + "\n";
-  const std::string why = reason_beside_predictions(report);
+  const ReportModel model = make_report_model(report);
   const std::string tail =
-      "\n" + paragraph(report, fault_in_words(report)) + next_steps(report, invocation);
-  std::string middle =
-      judging(report) +
-      own_signals(report, kBadBeforeEvent, "Your own service was bad before the fault") +
-      own_signals(report, kBadAtEndEvent, "Your own service was bad at the end") +
-      own_signals(report, kSilentEvent, "Your own service was not seen");
-  if (!why.empty()) middle += paragraph(report, "Because: " + why);
-  const std::vector<VerdictRecord> verdicts = verdicts_that_count(report);
+      render_anomalies(report, model.anomalies.found) + "\n" +
+      paragraph(report, model.fault_summary()) +
+      (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
+      next_steps(report, model, invocation);
+  std::string middle;
+  if (!model.reason.empty()) {
+    middle += paragraph(report, model.codes.empty() ? "Because: " + model.reason
+                                                    : fmt::format("Because: {} [{}]", model.reason,
+                                                                  fmt::join(model.codes, ", ")));
+  }
+  for (const std::string& remark : model.remarks) {
+    for (const std::string& line : wrap(remark, text_width(report))) {
+      middle += styled(line, Style::kWarning, report.color) + "\n";
+    }
+  }
+  const std::vector<ExpectationResult>& verdicts = model.expectations;
   const bool is_whole = says_something(report.run.verdict);
   if (is_whole && verdicts.empty()) middle += "This experiment predicts nothing.\n";
   if (!is_whole && !verdicts.empty()) {
@@ -360,7 +330,7 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
     const std::size_t taken = lines(head) + lines(middle) + lines(tail);
     // In a log nothing is left out for want of room.
     const std::size_t room = report.width == kWholeLines ? kWholeLines : kSummaryLines;
-    middle += render_predictions(report, verdicts, invocation, room - std::min(room, taken));
+    middle += render_predictions(report, model, invocation, room - std::min(room, taken));
   }
   return head + middle + tail;
 }

@@ -6,20 +6,17 @@
 #include <cmath>
 #include <cstdlib>
 #include <iterator>
-#include <ranges>
 #include <set>
 
 #include "agent/base/text.h"
 #include "controller/judge/interval.h"
+#include "controller/judge/judge.h"
 #include "experiments/format/expression/expression.h"
-#include "results/report/report.h"
 #include "results/report/run_report.h"
 
 namespace zq {
 namespace {
 
-// In the judge's evidence, if there were violations that `for` forgives.
-constexpr std::string_view kForgiven = ", but for ";
 constexpr std::int64_t kSameInstant =
     500'000'000;  // ns; borders of phases and windows differ by less
 
@@ -32,12 +29,10 @@ struct Comparison {
 };
 
 // None where several comparisons are joined: nobody knows which one the numbers are of.
-std::optional<Comparison> comparison_of(std::string_view predicted) {
-  constexpr std::string_view kAlways = "always ", kNever = "never ";
-  const bool never = predicted.starts_with(kNever);
-  if (!never && !predicted.starts_with(kAlways)) return std::nullopt;
-  predicted.remove_prefix(never ? kNever.size() : kAlways.size());
-  const auto condition = Expression::parse_condition(predicted, {});
+std::optional<Comparison> comparison_of(const VerdictRecord& verdict) {
+  const bool never = verdict.temporal == "never";
+  if (!never && verdict.temporal != "always") return std::nullopt;
+  const auto condition = Expression::parse_condition(verdict.condition, {});
   if (!condition) return std::nullopt;
   const auto* const compared = std::get_if<CompareExpr>(&condition->root().value);
   if (compared == nullptr) return std::nullopt;
@@ -52,7 +47,9 @@ std::optional<Comparison> comparison_of(std::string_view predicted) {
   if (observed != nullptr && observed->op != AggregateOp::kCount) {
     if (observed->signal.ends_with("_ms")) comparison.unit = "ms";
     if (observed->signal.ends_with("_mbps")) comparison.unit = "Mbit/s";
-    comparison.counts = observed->signal.starts_with("write.") && comparison.unit.empty();
+    comparison.counts = observed->signal.starts_with("write.") && comparison.unit.empty() &&
+                        observed->signal != "write.lost" &&
+                        observed->function == SeriesFunction::kValue;
     comparison.is_check = observed->signal.ends_with(".ok") && observed->op == AggregateOp::kMin;
   }
   return comparison;
@@ -126,7 +123,7 @@ Nanos since_fault(const RunReport& report, const std::string& name) {
   return Nanos{std::abs(after) < kSameInstant || is_over ? 0 : after};
 }
 
-// `eventually`. Times count from the fault or from the heal, wherever the phase begins, as in the web page.
+// `eventually` and `once`. Times count from the fault or from the heal, wherever the phase begins.
 void say_when(const RunReport& report, const VerdictRecord& verdict, VerdictWords& words) {
   const bool healed = begins_with_heal(report, verdict.during);
   Nanos before = healed ? Nanos{} : since_fault(report, verdict.during);
@@ -140,10 +137,15 @@ void say_when(const RunReport& report, const VerdictRecord& verdict, VerdictWord
   if (!verdict.measured) {
     if (words.mark != "?" && verdict.watched) {
       words.measured = fmt::format("not in {}", rounded(before + from_seconds(*verdict.watched)));
+      if (verdict.code == to_string(VerdictCode::kRelapsed)) words.measured = "did not last";
+      words.used = 1;
     }
     return;
   }
   const Nanos after = before + from_seconds(*verdict.measured);
+  if (verdict.bound > 0.0) {
+    words.used = std::clamp(to_seconds(after) / (to_seconds(before) + *verdict.bound), 0.0, 1.0);
+  }
   if (after < Nanos{0}) {
     words.measured = rounded(-after) + " before the fault";
     return;
@@ -164,17 +166,44 @@ void say_when(const RunReport& report, const VerdictRecord& verdict, VerdictWord
   }
 }
 
+// Returns how long an expectation's phases lasted; none if they did not run.
+std::optional<Nanos> length_of_phase(const RunReport& report, const std::string& during,
+                                     const std::string& through) {
+  const auto first = std::ranges::find(report.phases, during, &PhaseRecord::name);
+  const auto last =
+      std::ranges::find(report.phases, through.empty() ? during : through, &PhaseRecord::name);
+  if (first == report.phases.end() || last == report.phases.end() || !first->from_mono_ns ||
+      !last->until_mono_ns) {
+    return std::nullopt;
+  }
+  return Nanos{*last->until_mono_ns - *first->from_mono_ns};
+}
+
 // `always` and `never`
 void say_how_much(const RunReport& report, const VerdictRecord& verdict, VerdictWords& words) {
   const bool held = words.mark == "ok";
-  const bool at_times = held && verdict.evidence.find(kForgiven) != std::string::npos;
-  const auto comparison = comparison_of(verdict.predicted);
+  const bool at_times = held && verdict.violations > 0;
+  const auto comparison = comparison_of(verdict);
   // Where nobody can tell, the numbers are those of the part that is known.
   const bool compared = comparison && verdict.measured && verdict.bound && words.mark != "?";
   const std::string unit = comparison && !comparison->unit.empty() ? " " + comparison->unit : "";
   const auto amount = [&unit](double value) { return short_number(value) + unit; };
   const bool ordered =
       compared && comparison->op != CompareOp::kEqual && comparison->op != CompareOp::kNotEqual;
+  if (verdict.code == to_string(VerdictCode::kOverTolerance) && verdict.violated_seconds) {
+    words.measured = "violated for " + rounded(from_seconds(*verdict.violated_seconds));
+    words.bound = plural(verdict.violations, "time");
+    return;
+  }
+  // A counter's value is its total since the run began, so only the excess is about the phase.
+  if (ordered && !held && comparison->counts) {
+    const double excess = *verdict.measured - *verdict.bound;
+    words.measured = fmt::format(
+        "{} too {}", amount(std::max(std::abs(excess), 1.0)),
+        comparison->op == CompareOp::kLess || comparison->op == CompareOp::kLessEqual ? "many"
+                                                                                      : "few");
+    return;
+  }
   // What stayed as it was, like everything that runs, has no numbers that say more.
   if (ordered && (!held || at_times || *verdict.measured != *verdict.bound) &&
       !(held && comparison->counts)) {
@@ -193,46 +222,33 @@ void say_how_much(const RunReport& report, const VerdictRecord& verdict, Verdict
   }
   if (held) {
     // For how long it could have failed.
-    const auto lasted = length_of_phase(report, verdict.during);
+    const auto lasted = length_of_phase(report, verdict.during, verdict.through);
     words.measured = at_times ? "but for brief moments"
                      : lasted ? "watched for " + rounded(*lasted)
                               : "all the time";
   } else if (compared && comparison->is_check && *verdict.measured == 0) {
-    words.measured = "was not good";
-    words.bound = "must stay good";
+    words.measured = "was unhealthy";
+    words.bound = "must stay healthy";
   } else if (compared) {
     words.measured = "was " + amount(*verdict.measured);
     words.bound = (comparison->op == CompareOp::kEqual ? "must stay " : "must never be ") +
                   amount(*verdict.bound);
-  } else if (words.mark == "FAIL") {
+  } else if (words.mark != "?" && verdict.measured && verdict.bound) {
+    // These are the numbers of the comparison that decided, of which the operator is not recorded.
+    words.measured = "was " + amount(*verdict.measured);
+    words.bound = "limit " + amount(*verdict.bound);
+  } else if (words.mark != "?") {
     words.measured = "not all the time";
   }
 }
 
-// "unknown in at-40: ...; held in at-10; did not hold in at-1m: ..."
-std::string found(std::string_view evidence) {
-  constexpr std::string_view kHeld = "held in ", kUnknown = "unknown in ", kNext = "; ";
-  std::vector<std::string_view> phases;
-  bool all_known = true;
-  while (!evidence.empty()) {
-    const std::string_view part = evidence.substr(0, evidence.find(kNext));
-    evidence.remove_prefix(std::min(part.size() + kNext.size(), evidence.size()));
-    if (part.starts_with(kHeld)) phases.push_back(part.substr(kHeld.size()));
-    all_known = all_known && !part.starts_with(kUnknown);
-  }
-  if (!phases.empty()) return fmt::format("in {}", fmt::join(phases, ", "));
-  return all_known ? "in no phase" : "not known";
+std::string found(const VerdictRecord& verdict) {
+  if (!verdict.held_in.empty()) return fmt::format("in {}", fmt::join(verdict.held_in, ", "));
+  const bool first_failed = !verdict.among.empty() && verdict.failed_in == verdict.among.front();
+  return first_failed ? "in no phase" : "not known";
 }
 
 }  // namespace
-
-std::optional<Nanos> length_of_phase(const RunReport& report, const std::string& phase) {
-  const auto found = std::ranges::find(report.phases, phase, &PhaseRecord::name);
-  if (found == report.phases.end() || !found->from_mono_ns || !found->until_mono_ns) {
-    return std::nullopt;
-  }
-  return Nanos{*found->until_mono_ns - *found->from_mono_ns};
-}
 
 std::string rounded(Nanos duration) {
   const double seconds = to_seconds(duration);
@@ -248,7 +264,7 @@ VerdictWords in_words(const RunReport& report, const VerdictRecord& verdict) {
   words.style = style_of_mark(words.mark);
   words.title = verdict.title.empty() ? verdict.expectation : verdict.title;
   if (words.mark == "->") {
-    words.measured = found(verdict.evidence);
+    words.measured = found(verdict);
   } else if (verdict.unit == "s") {
     say_when(report, verdict, words);
   } else {
@@ -257,38 +273,9 @@ VerdictWords in_words(const RunReport& report, const VerdictRecord& verdict) {
   return words;
 }
 
-std::string unit_of_amounts(std::string_view predicted) {
-  const auto comparison = comparison_of(predicted);
+std::string unit_of_amounts(const VerdictRecord& verdict) {
+  const auto comparison = comparison_of(verdict);
   return comparison ? comparison->unit : "";
-}
-
-std::vector<VerdictRecord> verdicts_that_count(const RunReport& report) {
-  std::vector<VerdictRecord> verdicts = report.verdicts;
-  if (says_something(report.run.verdict)) return verdicts;
-  const bool ended = report.run.verdict == RunVerdict::kAborted || report.run.is_cut_short();
-  std::erase_if(verdicts, [&](const VerdictRecord& verdict) {
-    const std::string_view mark = in_words(report, verdict).mark;
-    return !ended || (mark != "FAIL" && mark != "bug");
-  });
-  return verdicts;
-}
-
-std::string judged_again(const RunReport& report) {
-  const auto newest_first = std::views::reverse(report.events);
-  const auto judged = std::ranges::find(newest_first, kJudgedEvent, &EventRecord::kind);
-  if (judged == newest_first.end()) return "";
-  std::string text = judged->text;
-  if (const std::size_t hash = text.find(" (sha256 "); hash != std::string::npos) {
-    text.erase(hash, text.find(')', hash) + 1 - hash);
-  }
-  return text;
-}
-
-std::string reason_beside_predictions(const RunReport& report) {
-  const std::string& reason = report.run.reason;
-  const bool names_them =
-      reason.starts_with(RunRecord::kRefuted) || reason.starts_with(RunRecord::kOpen);
-  return names_them && says_something(report.run.verdict) ? "" : reason;
 }
 
 }  // namespace zq

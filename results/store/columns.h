@@ -131,8 +131,13 @@ struct RecordTable<EventRecord> {
   using R = EventRecord;
   static constexpr std::string_view kName = "events", kOrder = "at_mono_ns, id";
   static constexpr std::tuple kColumns{Column{"at_mono_ns", &R::at_mono_ns},
-                                       Column{"kind", &R::kind}, Column{"node", &R::node},
-                                       Column{"text", &R::text, redact_urls}};
+                                       Column{"kind", &R::kind},
+                                       Column{"node", &R::node},
+                                       Column{"text", &R::text, redact_urls},
+                                       Column{"detail", &R::detail, redact_urls},
+                                       Column{"code", &R::code},
+                                       Column{"phase", &R::phase},
+                                       Column{"fault", &R::fault}};
 };
 
 template <>
@@ -151,7 +156,19 @@ struct RecordTable<VerdictRecord> {
                                        Column{"at_mono_ns", &R::at_mono_ns},
                                        Column{"title", &R::title},
                                        Column{"during", &R::during},
-                                       Column{"watched", &R::watched}};
+                                       Column{"watched", &R::watched},
+                                       Column{"operator", &R::temporal},
+                                       Column{"rules", &R::rules},
+                                       Column{"code", &R::code},
+                                       Column{"condition", &R::condition},
+                                       Column{"through", &R::through},
+                                       Column{"among", &R::among},
+                                       Column{"violations", &R::violations},
+                                       Column{"violated_seconds", &R::violated_seconds},
+                                       Column{"held_in", &R::held_in},
+                                       Column{"failed_in", &R::failed_in},
+                                       Column{"deviation", &R::deviation},
+                                       Column{"deciding_series", &R::deciding_series, redact_urls}};
 };
 
 }  // namespace zq

@@ -91,6 +91,12 @@ template <std::integral Integer>
 void bind_one(SQLite::Statement& statement, int index, Integer value) {
   statement.bind(index, static_cast<std::int64_t>(value));
 }
+// An enumeration is stored by its name, which read_stored() turns back.
+template <class Enum>
+requires std::is_enum_v<Enum>
+void bind_one(SQLite::Statement& statement, int index, Enum value) {
+  bind_one(statement, index, to_string(value));
+}
 template <class T>
 void bind_one(SQLite::Statement& statement, int index, const std::optional<T>& value) {
   if (value) {
@@ -132,6 +138,9 @@ class Row {
   void read(Integer& value) {
     value = static_cast<Integer>(statement_.getColumn(next_++).getInt64());
   }
+  template <class Enum>
+  requires std::is_enum_v<Enum>
+  void read(Enum& value) { read_stored(get<std::string>(), value); }
   template <class T>
   void read(std::optional<T>& value) {
     if (statement_.getColumn(next_).isNull()) {

@@ -16,7 +16,7 @@ std::optional<std::int64_t> newest_instant(SQLite::Database& database, RunId run
       database,
       "SELECT max(at) FROM (SELECT max(at_mono_ns) AS at FROM events WHERE run = ?1 AND kind <> ?2 UNION ALL "
       "SELECT max(last_ns) FROM segments WHERE series IN (SELECT id FROM series WHERE run = ?1))");
-  bind_all(newest, run, kJudgedEvent).executeStep();
+  bind_all(newest, run, EventKind::kJudged).executeStep();
   return Row(newest).get<std::optional<std::int64_t>>();
 }
 

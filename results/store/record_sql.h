@@ -10,6 +10,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "agent/base/json.h"
 #include "results/store/columns.h"
 #include "results/store/database.h"
 #include "results/store/message_json.h"
@@ -25,6 +26,8 @@ void bind_column(SQLite::Statement& statement, int index, const Record& record,
   const Value& value = record.*column.member;
   if constexpr (kIsMessage<Value>) {
     bind_one(statement, index, message_json(value).dump());
+  } else if constexpr (std::is_same_v<Value, std::vector<std::string>>) {
+    bind_one(statement, index, nlohmann::json(value).dump());
   } else if constexpr (std::is_same_v<Value, std::string>) {
     bind_one(statement, index, column.redact != nullptr ? column.redact(value) : value);
   } else {
@@ -36,6 +39,11 @@ template <class Record, class Value>
 Status read_column(Row& row, Record& record, const Column<Record, Value>& column) {
   if constexpr (kIsMessage<Value>) {
     return parse_message(row.get<std::string>(), record.*column.member);
+  } else if constexpr (std::is_same_v<Value, std::vector<std::string>>) {
+    for (const nlohmann::json& item : parse_json(row.get<std::string>())) {
+      if (item.is_string()) (record.*column.member).push_back(item.template get<std::string>());
+    }
+    return {};
   } else {
     row.read(record.*column.member);
     return {};

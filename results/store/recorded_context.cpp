@@ -15,4 +15,10 @@ JudgeContext recorded_context(const RunRecord& run, std::span<const PhaseRecord>
   return context;
 }
 
+bool ran_short_of_cpu(const RunRecord& run, std::span<const PhaseRecord> phases,
+                      std::span<const Series> series) {
+  const std::vector<PhaseWindow> windows = recorded_context(run, phases).phases;
+  return windows.size() > 1 && was_short_of_cpu(series, windows[1].from, windows.back().until);
+}
+
 }  // namespace zq

@@ -81,7 +81,7 @@ Result<std::vector<std::string>> judgings(const Store& store, RunId run) {
   ZQ_TRY(const std::vector<EventRecord> events, store.events(run));
   std::vector<std::string> texts;
   for (const EventRecord& event : events) {
-    if (event.kind == kJudgedEvent) texts.push_back(event.text);
+    if (event.kind == EventKind::kJudged) texts.push_back(event.full_text());
   }
   return texts;
 }

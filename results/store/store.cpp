@@ -16,20 +16,10 @@ namespace zq {
 
 namespace {
 
-constexpr std::array<std::pair<RunVerdict, std::string_view>, 7> kVerdicts{{
-    {RunVerdict::kRunning, "running"},
-    {RunVerdict::kPassed, "passed"},
-    {RunVerdict::kFailed, "failed"},
-    {RunVerdict::kInconclusive, "inconclusive"},
-    {RunVerdict::kInvalid, "invalid"},
-    {RunVerdict::kAborted, "aborted"},
-    {RunVerdict::kInterrupted, "interrupted"},
-}};
-
 constexpr std::string_view kHeaderColumns =
     "id, title, caveat, experiment_path, cluster_name, cluster_path, started_wall_ns, "
     "started_mono_ns, ended_wall_ns, fault_mono_ns, uncertainty_ns, verdict, reason, "
-    "controller_pid, controller_start_ticks, boot_id";
+    "controller_pid, controller_start_ticks, boot_id, session, end_cause";
 
 // The columns of kHeaderColumns, and the run's maps.
 RunRecord read_header(SQLite::Database& database, Row& row) {
@@ -50,6 +40,8 @@ RunRecord read_header(SQLite::Database& database, Row& row) {
   row.read(record.controller_pid);
   row.read(record.controller_start_ticks);
   row.read(record.boot_id);
+  row.read(record.session);
+  row.read(record.end_cause);
   if (record.goes_on() && lacks_controller(database, record)) {
     record.verdict = RunVerdict::kInterrupted;
     record.reason = fmt::format(
@@ -64,20 +56,6 @@ RunRecord read_header(SQLite::Database& database, Row& row) {
 }
 
 }  // namespace
-
-std::string_view to_string(RunVerdict verdict) {
-  for (const auto& [known, text] : kVerdicts) {
-    if (known == verdict) return text;
-  }
-  return "unknown";
-}
-
-std::optional<RunVerdict> parse_run_verdict(std::string_view text) {
-  for (const auto& [verdict, known] : kVerdicts) {
-    if (known == text) return verdict;
-  }
-  return std::nullopt;
-}
 
 struct Store::Impl {
   Impl(std::string file, Snapshot opened)
@@ -221,14 +199,14 @@ Result<RunId> Store::begin_run(const RunRecord& record) {
         database,
         "INSERT INTO runs (title, caveat, experiment_path, experiment_text, cluster_name, "
         "cluster_path, cluster_text, plan_json, started_wall_ns, started_mono_ns, fault_mono_ns, "
-        "uncertainty_ns, verdict, controller_pid, controller_start_ticks, boot_id) "
-        "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'running', ?, ?, ?)");
+        "uncertainty_ns, verdict, controller_pid, controller_start_ticks, boot_id, session) "
+        "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, ?)");
     execute(insert, record.title, record.caveat, record.experiment_path,
             redact_secrets(record.experiment_text), record.cluster_name, record.cluster_path,
             redact_secrets(record.cluster_text), redact_urls(record.plan_json),
             record.started_wall_ns, record.started_mono_ns, record.fault_mono_ns,
             record.uncertainty_ns, record.controller_pid, record.controller_start_ticks,
-            record.boot_id);
+            record.boot_id, record.session);
     const RunId run = database.getLastInsertRowid();
     replace_map(database, "run_labels", run, record.labels);
     replace_map(database, "run_variables", run, record.variables);
@@ -242,11 +220,12 @@ Status Store::update_run(const RunRecord& record) {
   return impl_->write(fmt::format("cannot update run {}", record.id), [&]() -> Status {
     ZQ_CHECK(impl_->require_run(record.id));
     SQLite::Database& database = *impl_->database;
-    SQLite::Statement update(database,
-                             "UPDATE runs SET plan_json = ?, fault_mono_ns = ?, uncertainty_ns = ? "
-                             "WHERE id = ? AND verdict = 'running'");
+    SQLite::Statement update(
+        database,
+        "UPDATE runs SET plan_json = ?, fault_mono_ns = ?, uncertainty_ns = ?, "
+        "end_cause = ? WHERE id = ? AND verdict = 'running'");
     if (execute(update, redact_urls(record.plan_json), record.fault_mono_ns, record.uncertainty_ns,
-                record.id) == 0) {
+                record.end_cause, record.id) == 0) {
       return fail(ErrorCode::kRefused, "run {} has ended and does not change any more", record.id);
     }
     replace_map(database, "run_variables", record.id, record.variables);

@@ -19,6 +19,8 @@
 #include "agent/base/time.h"
 #include "controller/verify/records.h"
 #include "experiments/format/expression/signal.h"
+#include "results/store/events.h"
+#include "results/store/run_verdict.h"
 
 namespace SQLite {
 class Database;
@@ -31,18 +33,6 @@ struct QueueRecord;
 struct Snapshot;  // results/store/database.h
 
 using RunId = std::int64_t;
-
-enum class RunVerdict {
-  kRunning,
-  kPassed,
-  kFailed,
-  kInconclusive,
-  kInvalid,
-  kAborted,
-  kInterrupted
-};
-[[nodiscard]] std::string_view to_string(RunVerdict verdict);
-[[nodiscard]] std::optional<RunVerdict> parse_run_verdict(std::string_view text);
 
 struct RunRecord {
   RunId id = 0;
@@ -63,8 +53,8 @@ struct RunRecord {
   RunVerdict verdict = RunVerdict::kRunning;
   // Why it is not passed; of a running one in a copy of the results that it did not end there.
   std::string reason;
-  // How reasons begin that only name predictions.
-  static constexpr std::string_view kRefuted = "refuted: ", kOpen = "inconclusive: ";
+  std::optional<FindingCode> end_cause = {};  // Why it ended before its plan did, if it did.
+  std::string session = {};                   // The name by which it holds the agents.
   // Identity of the controller process, to tell a crashed run from one that goes on.
   std::int64_t controller_pid = 0;
   std::uint64_t controller_start_ticks = 0;
@@ -97,20 +87,6 @@ struct NodeRecord {
   [[nodiscard]] bool agentless() const { return agent_version == "none"; }
 };
 
-// Kind of the events that say that a run was judged again, and how that changed its verdict.
-inline constexpr std::string_view kJudgedEvent = "judged";
-
-// Kind of the events that say why the fault may not have been in force as it was planned. Then no prediction counts as
-// refuted, and the run is compared with no other.
-inline constexpr std::string_view kUnprovenEvent = "unproven";
-
-struct EventRecord {
-  std::int64_t at_mono_ns = 0;
-  std::string kind;  // "phase", "fault", "violation", "agent", "process", "note", "judged"
-  std::string node;  // may be empty
-  std::string text;
-};
-
 struct VerdictRecord {
   std::string expectation, page, predicted, verdict, unit, evidence;
   std::string title;   // the expectation in words
@@ -118,6 +94,16 @@ struct VerdictRecord {
   std::optional<double> measured, bound, margin;
   std::optional<double> watched;  // Verdict::watched
   std::optional<std::int64_t> at_mono_ns;
+  int rules = 0;  // The kJudgeRules of the version that judged it.
+  // These are as in Expectation. `temporal` is one of kTemporalKeys, and `condition` an expression.
+  std::string temporal = {}, condition = {}, through = {};
+  std::vector<std::string> among = {};
+  // These are as in Verdict. Rules 1 did not record `violated_seconds`, `deviation` and `deciding_series`.
+  std::string code = {};
+  unsigned violations = 0;
+  std::optional<double> violated_seconds = {};
+  std::vector<std::string> held_in = {};
+  std::string failed_in = {}, deviation = {}, deciding_series = {};
 };
 
 struct RunFilter {
@@ -146,7 +132,7 @@ class Store {
   ~Store();
 
   Result<RunId> begin_run(const RunRecord& record);  // id and verdict are ignored
-  // Updates plan, variables, versions, fault instant, uncertainty of a run that goes on.
+  // Updates plan, variables, versions, fault instant, uncertainty and end cause of a run that goes on.
   Status update_run(const RunRecord& record);
   Status finish_run(RunId run, RunVerdict verdict, const std::string& reason);
 

@@ -136,7 +136,7 @@ TEST_F(OwnService, EndsTheCutThatItSuffersFrom) {
   EXPECT_THAT(run.reason, AllOf(HasSubstr("abort_if = \"min(shop.ok{zone!=cut}) < 1\" was reached"),
                                 HasSubstr("(shop from ")));
   const std::vector<EventRecord> events = value_of(store.events(1));
-  const auto abort = std::ranges::find(events, "abort", &EventRecord::kind);
+  const auto abort = std::ranges::find(events, EventKind::kAbort, &EventRecord::kind);
   ASSERT_NE(abort, events.end());
   const double after = static_cast<double>(abort->at_mono_ns - run.fault_mono_ns.value()) / 1e9;
   std::printf("the cut ended %.3f s after it began: %s\n", after, run.reason.c_str());

@@ -62,7 +62,7 @@ std::string sound_store() {
       .stage = "before", .from = "a1", .to = "b1", .address = "10.66.2.1", .quantity = "delay_ms"};
   check(store.add_measurements(run, {&measurement, 1}));
   check(store.put_process(run, {.node = "a1", .step = "kill", .target = "x.service"}));
-  check(store.add_event(run, {7, "note", "a1", "x"}));
+  check(store.add_event(run, {7, EventKind::kNote, "a1", "x"}));
   const VerdictRecord verdict{.expectation = "e",
                               .predicted = "always x == 1",
                               .verdict = "refuted",

@@ -41,7 +41,7 @@ Finished on_results(const Workspace& work, std::vector<std::string> arguments) {
 std::vector<std::string> judged_events(const Workspace& work) {
   std::vector<std::string> texts;
   for (const EventRecord& event : value_of(work.store().events(1))) {
-    if (event.kind == kJudgedEvent) texts.push_back(event.text);
+    if (event.kind == EventKind::kJudged) texts.push_back(event.full_text());
   }
   return texts;
 }
@@ -104,8 +104,8 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
   EXPECT_EQ(value_of(work.store().run(1)).verdict, RunVerdict::kFailed);
   const auto events = judged_events(work);
   ASSERT_EQ(events.size(), 2U);
-  EXPECT_NE(events[1].find(stricter + " (sha256 "), std::string::npos) << events[1];
-  EXPECT_NE(events[1].find(": passed -> failed"), std::string::npos) << events[1];
+  EXPECT_NE(events[1].find(stricter + ": passed -> failed (sha256 "), std::string::npos)
+      << events[1];
 
   // A verdict is about what was done.
   const std::string other = work.file("other.toml", edited(experiment, "zone:b", "zone:c"));

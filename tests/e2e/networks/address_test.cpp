@@ -153,8 +153,8 @@ TEST(Address, ThatTheFileLacksIsCutWithWhoeverHasIt) {
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
   std::map<std::string, int> events;
   for (const EventRecord& event : value_of(work.store().events(1))) {
-    if (event.kind == "address") ++events[event.text.substr(0, event.text.find(';'))];
-    if (event.kind == "address") std::cout << event.text << '\n';
+    if (event.kind == EventKind::kAddress) ++events[event.text.substr(0, event.text.find(';'))];
+    if (event.kind == EventKind::kAddress) std::cout << event.text << '\n';
   }
   EXPECT_EQ(events["10.80.1.100 moved from b1 (zone b) to a1 (zone a)"], 5);
   EXPECT_EQ(events["10.80.1.100 moved from a1 (zone a) to b1 (zone b)"], 5);

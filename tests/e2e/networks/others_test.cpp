@@ -35,7 +35,7 @@ class Meddled {
     const Store store = work_.store();
     run_record = value_of(store.run(1));
     for (const EventRecord& event : value_of(store.events(1))) {
-      if (event.kind == "note" && event.node == "c1") notes.insert(event.text);
+      if (event.kind == EventKind::kNote && event.node == "c1") notes.insert(event.text);
     }
   }
 

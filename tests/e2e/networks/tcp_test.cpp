@@ -168,7 +168,8 @@ within     = "4s"
     std::string events;
     const auto all = value_of(Store::open_to_read(db)).events(id);
     if (!all) return events;
-    for (const EventRecord& event : *all) events += event.kind + ": " + event.text + "\n";
+    for (const EventRecord& event : *all)
+      events += std::string(to_string(event.kind)) + ": " + event.text + "\n";
     return events;
   };
   const std::string events = events_of(1);

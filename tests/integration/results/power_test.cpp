@@ -40,7 +40,8 @@ TEST_F(Power, LeavesWhatWasToBeDoneToProcesses) {
 }
 
 TEST_F(Power, LeavesEverythingBeforeThePhaseThatHasBegun) {
-  check(store_.add_event(run_, {.at_mono_ns = 1, .kind = "note", .node = {}, .text = "before"}));
+  check(store_.add_event(
+      run_, {.at_mono_ns = 1, .kind = EventKind::kNote, .node = {}, .text = "before"}));
   const std::vector<PhaseRecord> phases{{.name = "off", .from_mono_ns = 1, .until_mono_ns = 2}};
   check(store_.put_phases(run_, phases));
   const Store found = lose_power();

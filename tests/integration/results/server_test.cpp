@@ -121,7 +121,7 @@ TEST_F(Server, HasEachRunOnceAsItWasRecorded) {
             "2026-11-24 22:30:31");
 
   // The next push updates runs that have ended, or were judged again, since the last one.
-  ASSERT_TRUE(store().add_event(second, {1, std::string(kJudgedEvent), "", "passed -> failed"}));
+  ASSERT_TRUE(store().add_event(second, {1, EventKind::kJudged, "", "passed -> failed"}));
   ASSERT_TRUE(store().finish_run(second, RunVerdict::kFailed, "refuted"));
   ASSERT_TRUE(store().finish_run(goes_on, RunVerdict::kPassed, ""));
   EXPECT_THAT(push().out, HasSubstr("1 run added"));

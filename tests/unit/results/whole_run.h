@@ -47,7 +47,8 @@ class WholeRun : public ResultsTest {
                                         .within = "yes"};
     expect(store().add_measurements(run, {&measurement, 1}));
     expect(store().put_process(run, {.node = "a1", .step = "kill", .target = "web"}));
-    expect(store().add_event(run, {start + kOneSecond, "note", "a1", "steady, and \"quiet\""}));
+    expect(store().add_event(
+        run, {start + kOneSecond, EventKind::kNote, "a1", "steady, and \"quiet\""}));
     VerdictRecord verdict;
     verdict.expectation = "apps-run-on";
     verdict.title = "apps run on";

@@ -24,12 +24,44 @@ export interface Verdict {
   page: string;
   predicted: string;
   verdict: string;
-  unit: string;
   evidence: string;
-  measured: number | null;
-  bound: number | null;
-  watched: number | null;
   at_mono_ns: number | null;
+}
+
+export interface Proof {
+  name: string;
+  packets: boolean;
+  processes: boolean;
+  nodes: string[];
+  from_mono_ns: number | null;
+  until_mono_ns: number | null;
+  status: 'proven' | 'incomplete' | 'unproven' | 'pending' | 'not-injected';
+  findings: { code: string; text: string }[];
+}
+
+export interface Expectation {
+  expectation: string;
+  title: string;
+  verdict: string;
+  code: string;
+  measured: string;
+  bound: string;
+  used: number | null; // the share of its time bound that it took
+}
+
+// The ReportModel of results/report/report_model.h. The page shows it and decides none of this itself.
+export interface Report {
+  score: string;
+  reason: string;
+  codes: string[];
+  remarks: string[];
+  proofs: Proof[];
+  injected: string;
+  cleanup: string;
+  restored: boolean | null;
+  expectations: Expectation[];
+  anomalies: { code: string; text: string; from_mono_ns: number; until_mono_ns: number }[];
+  absent_anomalies: string[];
 }
 
 export interface Node {
@@ -42,19 +74,13 @@ export interface Node {
   dumps_taken: boolean;
   dumps_equal: boolean;
   difference: string[];
-  left: boolean; // some of it is zonequake's own
   clock_uncertainty_ns: number;
 }
 
 export interface Evidence {
   node: string;
-  treatment: string;
-  from_mono_ns: number;
-  until_mono_ns: number;
   dropped_packets: number;
-  passed_packets: number;
   impaired_packets: number;
-  lost_packets: number;
 }
 
 export interface Path {
@@ -67,16 +93,6 @@ export interface Path {
   sent_in_window: number;
   rtt_p50_ns: number;
   allowed_loss: number;
-}
-
-export interface Measurement {
-  stage: string;
-  from: string;
-  to: string;
-  quantity: string;
-  asked: number;
-  measured: number | null;
-  within: string;
 }
 
 export interface Document {
@@ -100,6 +116,7 @@ export interface Document {
     ended_wall_ns: number | null;
     fault_mono_ns: number | null;
   };
+  report: Report;
   plan: Plan | null;
   phases: {
     name: string;
@@ -112,15 +129,6 @@ export interface Document {
   verdicts: Verdict[];
   evidence: Evidence[];
   paths: Path[];
-  measurements: Measurement[];
-  processes: {
-    node: string;
-    step: string;
-    target: string;
-    began_mono_ns: number | null;
-    done_mono_ns: number | null;
-    error: string;
-  }[];
   events: { at_mono_ns: number; kind: string; node: string; text: string }[];
   // For each value: milliseconds since the last sight of the one before, for how long it was seen, and the value
   // or null. As text, since a large run has a million, of which few are looked at.

@@ -33,6 +33,8 @@ function asProven(run: Run, faults: Fault[], [first, ...rest]: Rich): Rich {
 // Why there was no fault.
 function nothing({ planned, verdict, document }: Run): string {
   const goesOn = verdict === 'running';
+  // The page draws only what happens between nodes.
+  if (document.report.proofs.some(one => one.status !== 'not-injected')) return document.report.injected;
   if (!document.plan) {
     if (document.run.fault_mono_ns !== null) return 'What was done to the cluster is not recorded.';
     return goesOn ? 'Nothing is planned yet.' : 'No fault was set: the run ended before it had a plan.';

@@ -108,34 +108,6 @@ export const unseen = (run: Run, line: Line) =>
     ...line.spans(Number.isNaN, run.start, run.end),
   ].filter(one => length(one) > 1);
 
-export interface Silence {
-  name: string;
-  spans: Span[];
-  why: string; // if the run's log says it
-}
-// Checks of the user's own service that told nothing for a while.
-export const silences = once((run): Silence[] => {
-  const whole = { from: run.start, until: run.end };
-  // "errors: connection refused", of the node that asked; nobody may have told anything else of it.
-  const logged = run.document.events
-    .filter(one => one.kind === 'silent')
-    .map(({ node, text }) => {
-      const [signal] = text.split(': ', 1);
-      return { name: `${signal}.ok${node && ` ${node}`}`, why: text.slice(signal.length + 2) };
-    });
-  const asked = ownSignals(run)
-    .filter(one => one.yesOrNo)
-    .map(({ name, line }) => ({ name, spans: unseen(run, line) }));
-  const others = logged.filter(({ name }) => !asked.some(one => one.name === name));
-  return [...asked, ...others.map(({ name }) => ({ name, spans: [whole] }))]
-    .map(({ name, spans }) => ({
-      name,
-      spans,
-      why: logged.find(one => one.name === name)?.why ?? '',
-    }))
-    .filter(one => one.spans.length);
-});
-
 export interface Overlap extends Span {
   role: Role;
   nodes: string[];

@@ -30,7 +30,7 @@ export const isWhole = ({ kind, what, oneWay, partial, repeats }: Fault) =>
 const kProtocols: Record<number, string> = { 1: 'ICMP', 6: 'TCP', 17: 'UDP', 58: 'ICMPv6', 132: 'SCTP' };
 
 function scope(segment: Segment): string {
-  const { protocol, ports, source_ports, destination_ports, network } = segment.scope as Record<string, any>;
+  const { protocol, ports, source_ports, destination_ports, network, larger_than } = segment.scope as Record<string, any>;
   const ranges: number[][] = [ports, source_ports, destination_ports].flat().filter(Boolean);
   const name = protocol ? (kProtocols[protocol] ?? `protocol ${protocol}`) : '';
   const texts = ranges.map(([a, b]) => (a === b ? `${a}` : `${a} to ${b}`));
@@ -38,7 +38,7 @@ function scope(segment: Segment): string {
   const packets = texts.length
     ? `on ${name ? name + ' ' : ''}port${several ? 's' : ''} ${texts.join(', ')}`
     : name && `by ${name}`;
-  return [packets, network && `in network ${network}`].filter(Boolean).join(' ');
+  return [packets, larger_than && `over ${larger_than} bytes`, network && `in network ${network}`].filter(Boolean).join(' ');
 }
 
 // The plan's instants as they came about: a phase may have ended earlier or later.

@@ -1,13 +1,13 @@
-// The part of the story that numbers tell: writes, probes, the user's own service, and the machine itself.
+// The part of the story that numbers tell: writes, probes, and the user's own service.
 import type { Path } from './data';
-import { longest, ownSignals, silences } from './facts';
+import { longest, ownSignals, unseen } from './facts';
 import { kCountedEach, length, sum, type Span } from './line';
 import type { Rich, Run } from './model';
 import { isCutOff } from './proof';
-import { strong, type Sentence, type Story } from './story';
+import { strong, type Story } from './story';
 import { list, number, span } from './words';
 
-export function writes({ run, sentences, findings }: Story) {
+export function writes({ run, sentences }: Story) {
   const counters = (signal: string, nodes: string[]) =>
     run.series(signal, labels => nodes.includes(labels.node)).map(one => one.line.known);
   const all = [...run.nodes.keys()];
@@ -58,16 +58,6 @@ export function writes({ run, sentences, findings }: Story) {
     bad: lost > 0,
     text,
   });
-  if (lost > 0)
-    findings.push({
-      at: run.heal,
-      weight: 99,
-      bad: true,
-      text: [
-        strong(`${number(lost)} acknowledged writes were lost`),
-        ': reading back after the heal did not find them.',
-      ],
-    });
 }
 
 // What an impairment did to probes.
@@ -89,33 +79,23 @@ export function network({ run, sentences }: Story) {
   sentences.push({ at: impaired[0].from + 0.01, weight: 58, text: [`${trips}${losses}.`] });
 }
 
-export function ownService({ run, sentences, findings }: Story) {
+export function ownService({ run, sentences }: Story) {
   const bad = ownSignals(run)
     .filter(one => one.yesOrNo)
     .map(one => ({ ...one, spans: one.line.spans(v => v === 0, run.start, run.end) }))
     .filter(one => one.spans.length);
-  const tell = (some: typeof bad, when: string): Sentence => {
-    const all = some.flatMap(one => one.spans).sort((a, b) => a.from - b.from);
-    const names = some.length > 4 ? `${some.length} signals` : list(some.map(one => one.name)).join('');
-    return {
-      at: all[0].from,
-      weight: 85,
-      text: [
-        strong(`Your own service was not good${when}`),
-        `: ${names}, first ${run.when(all[0].from)}, for up to ${span(longest(all))}.`,
-      ],
-      look: { from: all[0].from - 3, until: all.at(-1)!.until + 3 },
-    };
-  };
-  if (bad.length) sentences.push(tell(bad, ''));
-  // Nobody knows where the service stands and what it needs: any fault may explain it, whoever asks.
-  const unexplained = bad
-    .map(one => ({ ...one, spans: one.spans.filter(when => !run.isExplained(when, one.late)) }))
-    .filter(one => one.spans.length);
-  if (unexplained.length && run.faults.length)
-    findings.push({ ...tell(unexplained, ' while no fault was in force'), bad: true });
-  const lost = bad.filter(one => one.line.at(run.end - 0.01) === 0);
-  if (lost.length && run.hasEnd) findings.push({ ...tell(lost, ', and still not at the end'), bad: true });
+  if (!bad.length) return;
+  const all = bad.flatMap(one => one.spans).sort((a, b) => a.from - b.from);
+  const names = bad.length > 4 ? `${bad.length} signals` : list(bad.map(one => one.name)).join('');
+  sentences.push({
+    at: all[0].from,
+    weight: 85,
+    text: [
+      strong('Your own service was unhealthy'),
+      `: ${names}, first ${run.when(all[0].from)}, for up to ${span(longest(all))}.`,
+    ],
+    look: { from: all[0].from - 3, until: all.at(-1)!.until + 3 },
+  });
 }
 
 // The checks' rows of the timeline in words: their name, when they were not good, when silent, and their numbers.
@@ -124,10 +104,9 @@ export function ownInWords(run: Run): string[][] {
     const first = spans.slice(0, 5).map(one => `${run.when(one.from)} for ${span(length(one))}`);
     return [...first, ...(spans.length > 5 ? [`${spans.length - 5} times more`] : [])].join('; ') || 'never';
   };
-  const quiet = silences(run);
-  const asked = ownSignals(run).flatMap(({ name, line, yesOrNo }) => {
+  return ownSignals(run).flatMap(({ name, line, yesOrNo }) => {
     if (yesOrNo) {
-      const silent = quiet.find(one => one.name === name)?.spans ?? [];
+      const silent = unseen(run, line);
       const known = line.values(run.start, run.end).length > 0;
       return [[name, known ? times(line.spans(v => v === 0, run.start, run.end)) : 'not known', times(silent), '']];
     }
@@ -135,52 +114,4 @@ export function ownInWords(run: Run): string[][] {
     const [least, most] = values.reduce(([a, b], v) => [Math.min(a, v), Math.max(b, v)], [Infinity, -Infinity]);
     return values.length ? [[name, '', '', `${number(least)} to ${number(most)}`]] : [];
   });
-  const others = quiet.filter(one => !asked.some(([name]) => name === one.name));
-  return [...asked, ...others.map(one => [one.name, 'not known', times(one.spans), ''])];
-}
-
-// Silence is no good news.
-export function silence({ run, findings }: Story) {
-  const alike = new Map<string, string[]>(); // "for 7 s (connection refused)": names
-  for (const { name, spans, why } of silences(run)) {
-    const total = spans.reduce((sum, one) => sum + length(one), 0);
-    const long = total > run.end - run.start - 1 ? 'for the whole run' : `for ${span(total)}`;
-    const key = long + (why && ` (${why})`);
-    alike.set(key, [...(alike.get(key) ?? []), name]);
-  }
-  if (!alike.size) return;
-  const all = silences(run).flatMap(one => one.spans);
-  const parts = [...alike].map(([how, names]) => `${list(names).join('')} ${how}`);
-  findings.push({
-    at: Math.min(...all.map(one => one.from)),
-    weight: 88,
-    look: { from: Math.min(...all.map(one => one.from)) - 3, until: Math.max(...all.map(one => one.until)) + 3 },
-    text: [strong('Nobody knows how your own service was'), ` while its checks were silent: ${parts.join('; ')}.`],
-  });
-}
-
-// The nodes of a testbed share a machine: what came late may be its fault.
-export function theMachine({ run, findings }: Story) {
-  const wait = run.series('testbed.cpu_wait')[0]?.line;
-  if (!wait) return;
-  const busy: Span[] = [];
-  for (let i = 1; i < wait.t.length; i++) {
-    const took = wait.t[i] - wait.t[i - 1],
-      waited = wait.v[i] - wait.v[i - 1];
-    if (!(waited > took / 2)) continue;
-    const last = busy.at(-1);
-    if (last && wait.t[i - 1] - last.until < 5) last.until = wait.t[i];
-    else busy.push({ from: wait.t[i - 1], until: wait.t[i] });
-  }
-  const total = busy.reduce((sum, one) => sum + length(one), 0);
-  if (total > 5)
-    findings.push({
-      at: busy[0].from,
-      weight: 40,
-      look: { from: busy[0].from - 5, until: busy.at(-1)!.until + 5 },
-      text: [
-        strong('The machine of this testbed was short of CPU'),
-        ` for ${span(total)} in all, first ${run.when(busy[0].from)}: what came late then may be its fault, not the cluster's.`,
-      ],
-    });
 }

@@ -26,10 +26,10 @@ export class Series {
 
 const kWhile = 10; // seconds; what a fault did may be seen only so long after its end
 
-export const kSameInstant = 0.5; // seconds; borders of phases and of faults differ by less
+const kSameInstant = 0.5; // seconds; borders of phases and of faults differ by less
 
 // What times count from: the begin of a fault, or its end.
-export interface Origin {
+interface Origin {
   at: number;
   healed: boolean;
 }
@@ -95,10 +95,6 @@ export class Run {
   get isOpen(): boolean {
     return ['running', 'unfinished', 'interrupted'].includes(this.verdict);
   }
-  // Whether it goes on for long enough to tell what was so in the end, after all faults.
-  get hasEnd(): boolean {
-    return !this.isOpen && (!this.faults.length || this.heal < this.end - 5);
-  }
 
   seconds(monoNs: number): number {
     return (monoNs - (this.document.run.fault_mono_ns ?? this.document.run.started_mono_ns)) / 1e9 - this.late;
@@ -156,13 +152,13 @@ export class Run {
   }
 
   // "with the cut", "after 3.5 s", "3.5 s after the cut at 30 s", "4.3 s after the heal", "2 s before the fault"
-  // Since the newest fault that was in force then, or the newest heal, which is named unless the reader knows `since`.
-  when(time: number, since?: Origin): string {
+  // Since the newest fault that was in force then, or the newest heal.
+  when(time: number): string {
     if (!this.faults.length) return `${span(time - this.start)} into the run`;
-    const { at, healed } = since ?? this.newest(time);
+    const { at, healed } = this.newest(time);
     const took = time - at;
     if (took < -0.005) return `${span(took)} before the ${this.noun}`;
-    const isOther = !since && Math.abs(at - (healed ? this.heal : 0)) > kSameInstant;
+    const isOther = Math.abs(at - (healed ? this.heal : 0)) > kSameInstant;
     const which = isOther ? ` at ${span(at)}` : '';
     if (healed && took < 0.005) return `${this.noun === 'cut' ? 'with the heal' : 'as the fault ended'}${which}`;
     if (healed) return `${this.afterHeal(took)}${which}`;

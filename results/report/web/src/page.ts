@@ -5,7 +5,7 @@ import { givenUp, judges, leaders, leadersAt } from './facts';
 import { map } from './map';
 import { ownInWords } from './measures';
 import { plain, type Run } from './model';
-import { judgedAgain, predictions, reason, score } from './predictions';
+import { predictions } from './predictions';
 import { nodeTable, proof, reachability } from './proof';
 import { Story, type Sentence } from './story';
 import { Timeline } from './timeline';
@@ -23,8 +23,8 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
     timeZone: 'UTC',
   });
   const took = record.ended_wall_ns ? ` · took ${span((record.ended_wall_ns - record.started_wall_ns) / 1e9)}` : '';
-  const why = reason(run),
-    again = judgedAgain(run);
+  const { score, reason, codes, remarks } = run.document.report;
+  const why = reason && codes.length ? `${reason} [${codes.join(', ')}]` : reason;
   return h(
     'header',
     {},
@@ -32,7 +32,7 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
       'p',
       { class: 'meta' },
       h('span', { class: 'verdict' }, run.verdict),
-      h('b', { class: 'score' }, score(run)),
+      h('b', { class: 'score' }, score),
       h(
         'span',
         {},
@@ -43,9 +43,9 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
     ),
     h('h1', {}, record.title),
     why.length > 300
-      ? h('details', { class: 'reason' }, h('summary', {}, `Because: ${why.split('; ')[0]} …`), why)
+      ? h('details', { class: 'reason' }, h('summary', {}, `Because: ${why.slice(0, 200)} …`), why)
       : why && h('p', { class: 'reason' }, `Because: ${why}`),
-    again && h('p', { class: 'reason' }, `${again}.`),
+    ...remarks.map(remark => h('p', { class: 'reason' }, `${remark}.`)),
     h(
       'div',
       { class: 'top' },
@@ -60,18 +60,15 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
             { class: 'story' },
             ...story.best.map(one => h('li', { class: one.bad ? 'bad' : '' }, ...rich(one.text), ' ', show(one))),
           ),
-        ...run.document.events
-          .filter(event => event.kind === 'early-end')
-          .map(event => h('p', { class: 'hint' }, `The run ended early: ${event.text}.`)),
       ),
       proof(run),
     ),
   );
 }
 
-function findings(story: Story, show: (one: Sentence) => HTMLElement | string): HTMLElement | string {
-  const { run, findings, watched } = story;
-  if (!findings.length) {
+function anomalies(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLElement | string {
+  const { anomalies: found, absent_anomalies: watched } = run.document.report;
+  if (!found.length) {
     if (!watched.length) return '';
     const nothing = `${run.isOpen ? 'As far as the record goes, nothing' : 'Nothing'} else is worth a look: `;
     return h('p', { class: 'hint look' }, h('b', {}, nothing), `${watched.join(', ')}.`);
@@ -80,7 +77,14 @@ function findings(story: Story, show: (one: Sentence) => HTMLElement | string): 
     'section',
     { class: 'look some', 'aria-labelledby': 'h-look' },
     h('h2', { id: 'h-look' }, 'Worth a look, whatever was predicted'),
-    h('ul', {}, ...findings.slice(0, 5).map(one => h('li', {}, ...rich(one.text), ' ', show(one)))),
+    h(
+      'ul',
+      {},
+      ...found.map(({ code, text, from_mono_ns, until_mono_ns }) => {
+        const look = { from: run.seconds(from_mono_ns) - 3, until: run.seconds(until_mono_ns) + 3 };
+        return h('li', {}, `${text}. `, h('code', {}, code), ' ', show({ at: look.from, weight: 0, text: [text], look }));
+      }),
+    ),
   );
 }
 
@@ -237,7 +241,7 @@ export function showRun(run: Run, into: HTMLElement) {
     beside = reach && !reach.classList.contains('broad');
   into.replaceChildren(
     header(run, story, show),
-    findings(story, show),
+    anomalies(run, show),
     timeline.element,
     beside ? h('div', { class: 'two' }, reach, predictions(run)) : predictions(run),
     ...(reach && !beside ? [reach] : []),

@@ -1,44 +1,23 @@
 // The proof: that the fault was in force, that it was nowhere else, and that nothing is left.
-import type { Path } from './data';
+import type { Path, Proof } from './data';
 import { h, tint } from './dom';
 import { isWhole, type Fault } from './faults';
-import { length, overlaps } from './line';
-import { plain, type Run } from './model';
-import { list, number, span, upper } from './words';
+import type { Run } from './model';
+import { list, number, some, span, upper } from './words';
 
 const sum = <T>(items: T[], value: (item: T) => number) => items.reduce((total, item) => total + value(item), 0);
 const distinct = <T>(items: T[]) => new Set(items).size;
 
-// What is recorded of a process fault that has several ways: a testbed kills what it is to restart, and also what it is
-// to stop on a node without an agent.
-const kWays: Record<string, string[][]> = {
-  restart: [['restart'], ['kill', 'start']],
-  stop: [['stop'], ['kill']],
-};
-
-// Whether the nodes' counts and the probes prove that this fault was in force. A plan alone proves nothing.
+// Whether the report model has proven all faults of the experiment that make up this drawn fault.
 export function isProven(run: Run, fault: Fault): boolean {
-  const { events, evidence, paths, processes } = run.document;
-  const concerned = new Set([...fault.hit, ...fault.others]);
-  if (fault.kind === 'process') {
-    const step = fault.what.startsWith('hook') ? fault.what : fault.what.split(' ')[0];
-    const ways = kWays[step] ?? [[step]];
-    const steps = processes.filter(one => ways.flat().includes(one.step) && concerned.has(one.node));
-    return (
-      steps.every(one => !one.error && one.done_mono_ns !== null) &&
-      ways.some(way => way.every(name => steps.some(one => one.step === name)))
-    );
-  }
-  if (events.some(event => event.kind === 'unproven')) return false;
-  const own = evidence.filter(
-    one =>
-      one.treatment === fault.kind &&
-      concerned.has(one.node) &&
-      overlaps(fault, { from: run.seconds(one.from_mono_ns), until: run.seconds(one.until_mono_ns) }),
-  );
-  if (fault.kind === 'impair') return own.some(one => one.impaired_packets > 0);
-  const leaks = paths.some(path => path.expected_cut && path.received > 0);
-  return own.some(one => one.dropped_packets > 0) && own.every(one => one.passed_packets === 0) && !leaks;
+  const slack = 0.02; // seconds; faults that only touch do not overlap
+  const own = run.document.report.proofs.filter(one => {
+    if (one.from_mono_ns === null || one.until_mono_ns === null) return false;
+    const [from, until] = [run.seconds(one.from_mono_ns), run.seconds(one.until_mono_ns)];
+    const overlap = Math.abs(from - fault.from) < slack || (from < fault.until - slack && fault.from < until - slack);
+    return overlap && (fault.kind === 'process' ? one.processes && fault.hit.some(node => one.nodes.includes(node)) : one.packets);
+  });
+  return own.length > 0 && own.every(one => one.status === 'proven');
 }
 
 // Whether nothing went between these nodes and all others, and that is proven.
@@ -47,119 +26,35 @@ export const isCutOff = (run: Run, nodes: string[]) =>
     fault => isWhole(fault) && nodes.every(node => fault.hit.includes(node)) && isProven(run, fault),
   );
 
-interface Point {
-  good: boolean | null; // null: nobody looked yet
-  what: string;
-  detail: string;
-}
+// The style and the heading of each status, the worst first.
+const kStatus: Record<Proof['status'], [string, string]> = {
+  unproven: ['no', 'Not proven'],
+  incomplete: ['open', 'Not fully checked'],
+  pending: ['open', 'Not proven yet'],
+  'not-injected': ['open', 'Not injected'],
+  proven: ['ok', 'Proven'],
+};
 
-// What measurements during the fault say of each thing that was asked for: "delay", "loss", "rate". Those from before
-// and after it say nothing of it.
-function measured({ faults, document: { measurements } }: Run): { good: boolean | null; detail: string } {
-  const during = measurements.filter(
-    one => one.stage.startsWith('during') && one.asked > 0 && one.within !== 'unknown',
-  );
-  const within = during.filter(one => one.within === 'yes').length;
-  const texts = faults.flatMap(fault => fault.steps.flatMap(step => (step.text ? step.text.split(', ') : [])));
-  const missing = [...new Set(texts.map(text => text.split(' ')[0]))].filter(
-    what => !during.some(one => one.quantity.split('_')[0] === what),
-  );
-  const parts = [];
-  if (during.length) parts.push(`${number(within)} of ${number(during.length)} measurements within tolerance`);
-  if (missing.length) parts.push(`not measured during the fault: ${list(missing).join('')}`);
-  return { good: within < during.length ? false : missing.length ? null : true, detail: parts.join('; ') };
-}
-
-export function points(run: Run): Point[] {
-  const { evidence, paths, nodes, processes } = run.document;
-  const points: Point[] = [];
-  const goesOn = run.document.run.verdict === 'running';
-  const drops = evidence.filter(one => one.treatment !== 'impair');
-  const cuts = run.faults.filter(fault => fault.kind === 'drop' || fault.kind === 'reject');
-  if (cuts.length) {
-    const dropped = sum(drops, one => one.dropped_packets),
-      passed = sum(drops, one => one.passed_packets);
-    const active = distinct(drops.filter(one => one.dropped_packets > 0).map(one => one.node));
-    const good = cuts.every(cut => isProven(run, cut));
-    // The counters of a run without an end are those that were last fetched, which may be long before its record ends.
-    const isOpen = run.document.run.verdict === 'interrupted' || goesOn;
-    const lasted = isOpen ? 'when they were last counted' : `for ${span(Math.max(...cuts.map(length)))}`;
-    points.push({
-      good: good || !goesOn ? good : null,
-      what: good ? 'The cut was real' : `The cut is not proven${goesOn ? ' yet' : ''}`,
-      detail: `${number(dropped)} packets dropped, ${number(passed)} let through, on ${active} of ${distinct(drops.map(one => one.node))} nodes, ${lasted}`,
-    });
-    const cut = paths.filter(path => path.expected_cut);
-    const crossed = sum(cut, path => path.received),
-      sent = sum(cut, path => path.sent_in_window || path.sent);
-    if (sent)
-      points.push({
-        good: crossed === 0,
-        what: crossed ? 'Probes crossed the border' : 'Probes agree',
-        detail: `${number(crossed)} of ${number(sent)} probes crossed the border`,
-      });
-  }
-  const impairments = run.faults.filter(fault => fault.kind === 'impair');
-  if (impairments.length) {
-    const impaired = evidence.filter(one => one.treatment === 'impair');
-    const packets = sum(impaired, one => one.impaired_packets),
-      lost = sum(impaired, one => one.lost_packets);
-    const met = impairments.every(fault => isProven(run, fault));
-    const { good, detail } = measured(run);
-    points.push({
-      good: met ? good : goesOn ? null : false,
-      what: !met
-        ? `The impairment is not proven${goesOn ? ' yet' : ''}`
-        : good
-          ? 'The network was as bad as asked for'
-          : good === null
-            ? 'Not all of the impairment was measured'
-            : 'The network was not as asked for',
-      detail: `${number(packets)} packets met the impairment${lost ? `, ${number(lost)} of them lost` : ''}; ${detail}`,
-    });
-  }
-  if (processes.length) {
-    const failed = processes.filter(one => one.error || one.done_mono_ns === null);
-    points.push({
-      good: !failed.length,
-      what: failed.length ? 'Not every step worked' : 'Every process step was done',
-      detail: `${processes.length - failed.length} of ${processes.length} steps on ${distinct(processes.map(one => one.node))} nodes`,
-    });
-  }
-  const watched = nodes.filter(node => !node.agentless);
-  const taken = watched.filter(node => node.dumps_taken);
-  const same = taken.filter(node => node.dumps_equal).length;
-  const after = paths.filter(path => path.stage === 'after' && path.sent > 0);
-  const open = after.filter(path => path.received > 0).length;
-  const left = watched.filter(node => node.left).map(node => node.name);
-  const unknown = watched.filter(node => !node.dumps_taken).map(node => node.name);
-  const changed = same < taken.length || open < after.length;
-  const probed = after.length ? `, ${open} of ${after.length} probed paths open` : '';
-  points.push({
-    good: changed ? false : unknown.length || !taken.length ? null : true,
-    what: !taken.length
-      ? `What is left was not looked at${goesOn ? ' yet' : ''}`
-      : left.length
-        ? `Something of zonequake’s is left on ${left.join(', ')}`
-        : changed
-          ? 'Not every node’s network is as before'
-          : unknown.length
-            ? `Whether the network is as before is not known of ${plain(run.names(unknown))}`
-            : 'Every node’s network is as before',
-    detail: taken.length
-      ? `network settings identical on ${same} of ${watched.length} nodes${probed}`
-      : 'no node’s network settings were compared',
+export function points({ document: { report } }: Run): { style: string; what: string; detail: string }[] {
+  const points = Object.entries(kStatus).flatMap(([status, [style, word]]) => {
+    const own = report.proofs.filter(one => one.status === status);
+    if (!own.length) return [];
+    const names = [...new Set(own.map(one => one.name))];
+    const codes = new Map(own.flatMap(one => one.findings).map(one => [one.code, `${one.text} [${one.code}]`]));
+    const what = `${word}: ${names.length > 3 ? some(own.length, 'fault') : names.join(', ')}`;
+    return [{ style, what, detail: [...codes.values()].join('; ') }];
   });
-  return points;
+  if (!points.length) points.push({ style: 'open', what: 'No fault to prove', detail: '' });
+  points[0].detail = [points[0].detail, report.injected].filter(Boolean).join('. ');
+  const style = report.restored === null ? 'open' : report.restored ? 'ok' : 'no';
+  return report.cleanup ? [...points, { style, what: report.cleanup, detail: '' }] : points;
 }
 
 export const proof = (run: Run) =>
   h(
     'ul',
     { class: 'proof', 'aria-label': 'Proof' },
-    ...points(run).map(({ good, what, detail }) =>
-      h('li', { class: good === null ? 'open' : good ? 'ok' : 'no' }, h('b', {}, what), detail),
-    ),
+    ...points(run).map(({ style, what, detail }) => h('li', { class: style }, h('b', {}, what), detail)),
   );
 
 // Places that all faults treat alike, as in the terminal's report: zones, or nodes where a zone is divided.

@@ -63,7 +63,7 @@ test('the page says what happened', async () => {
   assert.equal(await page.title(), 'passed: An agent-only zone is partitioned (T1-C2, run 7)');
   const text = await page.locator('main').innerText();
   for (const part of [
-    'all 2 predictions came true',
+    'all 2 expectations held',
     'could not exchange a single packet',
     '3,500 packets dropped',
     'Masters gave up on zone b',
@@ -84,11 +84,11 @@ test('what zonequake writes is what the page reads', async () => {
   for (const part of [
     'For 30 s, zone b (b1) could not exchange a single packet with zone a.',
     'One instance in zone b went on answering',
-    '500 packets dropped, 0 let through',
-    '0 of 600 probes crossed the border',
-    'network settings identical on 1 of 2 nodes',
+    "Proven: partition in phase 'partition'",
+    '500 packets dropped, none passed',
+    'Others changed the network of b1',
     'Copies ran in other zones',
-    'after 12.3 s',
+    'after 12 s',
   ]) {
     assert.ok(text.includes(part), `${part} is not in ${text}`);
   }

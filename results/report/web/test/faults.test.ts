@@ -4,17 +4,12 @@ import type { Document, Segment } from '../src/data';
 import { plain, Run } from '../src/model';
 import { done, label } from '../src/done';
 import { map } from '../src/map';
-import { judgedAgain, reason, tell } from '../src/predictions';
-import { points } from '../src/proof';
 import { Story } from '../src/story';
-import { cut, phase, plan, recorded } from './run';
+import { cut, phase, plan, proofOf, recorded } from './run';
 
 const say = (made: ReturnType<typeof plan>) => {
   const run = recorded(document => {
     document.plan = made;
-    document.evidence.push(
-      ...document.evidence.map(one => ({ ...one, treatment: 'impair', dropped_packets: 0, impaired_packets: 9 })),
-    );
   });
   return done(new Run(run)).map(plain).join(' ');
 };
@@ -174,17 +169,16 @@ test('what a run that ended early never came to is not told', () => {
   const told = (segments: Segment[], phases: Document['phases']) => {
     const made = recorded(document => {
       Object.assign(document.run, { verdict: 'aborted', reason: 'stopped' });
+      if (segments[0].from_ns > 0) document.report.proofs[0].status = 'not-injected';
       Object.assign(document, { phases: [phase('baseline', -10, 0), ...phases] });
       document.plan = plan(groups, [
         [0, 1, segments],
         [1, 0, segments],
       ]);
       document.plan!.impairments = [{ text: 'delay 5ms' }, { text: 'delay 50ms' }, { text: 'loss 1%' }];
-      const { treatment } = segments[0];
-      for (const one of document.evidence) Object.assign(one, { treatment, impaired_packets: 9 });
     });
     const run = new Run(made);
-    return { run, text: done(run).map(plain).join(' '), proof: points(run)[0].detail };
+    return { run, text: done(run).map(plain).join(' ') };
   };
   const early = phase('recovery', 45, 75, [5, 12]);
   const ramp = [0, 1, 2].map(i => cut(i * 15, i * 15 + 15, { treatment: 'impair', impairment: i }));
@@ -195,7 +189,6 @@ test('what a run that ended early never came to is not told', () => {
     early,
   ]);
   assert.match(impaired.text, /^For 5 s, packets between .* were impaired: delay 5ms\.$/);
-  assert.match(impaired.proof, /not measured during the fault: delay$/);
   assert.deepEqual([impaired.run.heal, impaired.run.end], [5, 12]);
   // One cut through two phases, of which the second never began.
   const split = told([cut(0, 45)], [phase('split', 0, 30, [0, 5]), phase('settled', 30, 45, null), early]);
@@ -203,43 +196,6 @@ test('what a run that ended early never came to is not told', () => {
   assert.equal(split.run.heal, 5);
   const never = told([cut(10, 45)], [phase('split', 0, 45, [0, 5]), early]);
   assert.equal(never.text, 'The fault never came: the run ended before it.');
-});
-
-test('with several faults, times count from the one that a prediction is about', () => {
-  const told = (during: string, ...[first, ...more]: Segment[]) => {
-    const made = recorded(document => {
-      document.phases = [
-        phase('baseline', -10, 0),
-        phase('first', 0, 20),
-        phase('between', 20, 40),
-        phase('second', 40, 60),
-        phase('still', 60, 70),
-        phase('recovery', 70, 90),
-      ];
-      document.plan = plan(groups, [
-        [0, 1, [first]],
-        [2, 1, more],
-      ]);
-    });
-    const one = { ...made.verdicts[1], during, measured: 3, bound: 15 };
-    const { said, limit, used } = tell(new Run(made), one);
-    // What was not so all the time counts from the same fault.
-    const begin = made.phases.find(({ name }) => name === during)!.from_mono_ns!;
-    const wrong = { ...made.verdicts[0], during, verdict: 'refuted', at_mono_ns: begin + 3e9 };
-    if (begin >= 100e9) assert.equal(tell(new Run(made), wrong).limit, said);
-    return `${said}, ${limit}, ${Math.round(used! * 100)} %`;
-  };
-  const rolling = [cut(0, 20), cut(40, 70)];
-  assert.equal(told('first', ...rolling), 'after 3 s, at most 15 s, 20 %');
-  assert.equal(told('between', ...rolling), '3 s after the heal, at most 15 s, 20 %');
-  assert.equal(told('second', ...rolling), 'after 3 s, at most 15 s, 20 %');
-  assert.equal(told('still', ...rolling), 'after 23 s, at most 35 s, 66 %');
-  assert.equal(told('recovery', ...rolling), '3 s after the heal, at most 15 s, 20 %');
-  assert.equal(told('baseline', ...rolling), 'after 3 s, at most 15 s, 20 %');
-  assert.equal(told('second', cut(0, 20), cut(42, 70)), 'after 1 s, at most 13 s, 8 %');
-  assert.equal(told('second', cut(0, 20), cut(44, 70)), '1 s before the cut, at most 11 s, 0 %');
-  const ramp = [0, 1].map(i => cut(i * 40, i * 30 + 40, { treatment: 'impair', impairment: i }));
-  assert.equal(told('second', cut(0, 70), ...ramp), 'after 3 s, at most 15 s, 20 %');
 });
 
 test('sentences name the fault that they count from, unless it is the first, or the last heal', () => {
@@ -273,14 +229,13 @@ test('times count from the fault, however late in its phase it comes', () => {
   assert.deepEqual([run.faults[0].from, run.heal, run.start, run.end], [0, 29, -11, 59]);
   assert.equal(run.series('member.state', ({ node }) => node === 'b1')[0].line.at(2.6), 0);
   assert.match(plain(done(run)[0]), /^For 29 s, zone b/);
-  const { said, limit } = tell(run, late.verdicts[1]);
-  assert.equal(`${said}, ${limit}`, 'after 2.5 s, at most 6.5 s');
 });
 
 test('a run without a fault says why there was none', () => {
   const told = (verdict: string, change: (document: Document) => void = () => {}) => {
     const made = recorded(document => {
       Object.assign(document.run, { verdict, fault_mono_ns: null });
+      document.report.proofs = [];
       change(document);
     });
     return plain(done(new Run(made))[0]);
@@ -306,27 +261,14 @@ test('a fault that is still in force has no length yet', () => {
 });
 
 test('only what is proven is told as a fact', () => {
-  const impaired = [cut(0, 30, { treatment: 'impair', impairment: 0 })];
-  const killed = { what: 'kill', nodes: ['b1'], system: '', hook: '', at_ns: 0, undo_at_ns: 30e9 };
-  const step = { node: 'b1', step: 'kill', target: 'x', began_mono_ns: 1, done_mono_ns: null, error: 'no such unit' };
-  const open = { at_mono_ns: 160e9, kind: 'unproven', node: '', text: 'a1 dropped 14 packets that it could not read' };
+  const stopped = { what: 'stop', nodes: ['b1'], system: '', hook: '', at_ns: 0, undo_at_ns: 30e9 };
   const unproven: Record<string, (document: Document) => void> = {
-    'the runner found a gap': ({ events }) => events.push(open),
-    'the runner found a gap in an impairment': document => {
-      document.plan = plan(groups, [[0, 1, impaired]]);
-      for (const one of document.evidence) Object.assign(one, { treatment: 'impair', impaired_packets: 9 });
-      document.events.push(open);
-    },
-    'nobody sent anything': ({ evidence }) => evidence.forEach(one => (one.dropped_packets = 0)),
-    'the nodes did not tell': document => (document.evidence = []),
-    'a packet passed': ({ evidence }) => (evidence[0].passed_packets = 1),
-    'a probe arrived': ({ paths }) => (paths[3].received = 1),
-    'no packet met the impairment': document => {
-      document.plan = plan(groups, [[0, 1, impaired]]);
-    },
-    'the step failed': document => {
-      Object.assign(document.plan!, { groups: [], processes: [killed] });
-      document.processes = [step];
+    'a finding counts against it': ({ report }) => (report.proofs[0].status = 'unproven'),
+    'checks are missing': ({ report }) => (report.proofs[0].status = 'incomplete'),
+    'only a later fault is proven': ({ report }) => (report.proofs = [proofOf(30, 40)]),
+    'the stop took most of its time': document => {
+      Object.assign(document.plan!, { groups: [], processes: [stopped] });
+      document.report.proofs = [proofOf(0, 30), proofOf(0, 30, { processes: true, nodes: ['b1'], status: 'unproven' })];
     },
   };
   for (const [why, change] of Object.entries(unproven)) {
@@ -338,25 +280,6 @@ test('only what is proven is told as a fact', () => {
   }
 });
 
-test('a testbed kills and starts what it restarts', () => {
-  const told = (what: string, ...steps: [step: string, done: number | null][]) => {
-    const run = recorded(document => {
-      const step = { what, nodes: ['b1'], system: '', hook: '', at_ns: 0, undo_at_ns: 0 };
-      Object.assign(document.plan!, { groups: [], processes: [step] });
-      document.processes = steps.map(([step, done_mono_ns]) => {
-        return { node: 'b1', step, target: '', began_mono_ns: 1, done_mono_ns, error: '' };
-      });
-    });
-    return plain(done(new Run(run))[0]);
-  };
-  const restarted = 'At once, every process on b1 was restarted.';
-  assert.equal(told('restart', ['kill', 2], ['start', 3]), restarted);
-  assert.equal(told('restart', ['restart', 2]), restarted);
-  assert.match(told('restart', ['kill', 2]), /^Planned, but not proven: /);
-  assert.match(told('restart', ['kill', 2], ['start', null]), /^Planned, but not proven: /);
-  assert.equal(told('stop', ['kill', 2], ['start', 3]), 'At once, every process on b1 was stopped.');
-});
-
 test('each node is dead until its own processes are started again', () => {
   const run = new Run(
     recorded(document => {
@@ -364,9 +287,6 @@ test('each node is dead until its own processes are started again', () => {
         return { what: 'kill', nodes, system: '', hook: '', at_ns: 0, undo_at_ns: until * 1e9 };
       };
       Object.assign(document.plan!, { groups: [], processes: [kill(['b1'], 10), kill(['b2'], 30), kill(['c1'], 30)] });
-      document.processes = ['b1', 'b2', 'c1'].map(node => {
-        return { node, step: 'kill', target: '', began_mono_ns: 1, done_mono_ns: 2, error: '' };
-      });
     }),
   );
   assert.deepEqual(done(run).map(plain), [
@@ -375,34 +295,6 @@ test('each node is dead until its own processes are started again', () => {
   ]);
   // They were killed at the same moment.
   assert.equal(new Story(run).moments[0].label, 'zones b and c: every process killed');
-});
-
-test('a reason that does more than name predictions stands beside the verdict', () => {
-  const why = (verdict: string, reason: string) =>
-    new Run(
-      recorded(document => {
-        Object.assign(document.run, { verdict, reason });
-        document.verdicts[0].verdict = verdict === 'failed' ? 'refuted' : 'inconclusive';
-      }),
-    );
-  for (const [verdict, text, shown] of [
-    ['inconclusive', 'nothing was sent', true],
-    ['inconclusive', 'inconclusive: apps-kept-running', false],
-    ['failed', 'refuted: apps-kept-running', false],
-    ['aborted', 'stopped', true],
-  ] as const)
-    assert.equal(reason(why(verdict, text)), shown ? text : '');
-});
-
-test('a verdict that came about later says so', () => {
-  const judged = recorded(({ events }) =>
-    events.push(
-      { at_mono_ns: 900e9, kind: 'judged', node: '', text: 'judged again under a.toml (sha256 12ab): passed -> failed' },
-      { at_mono_ns: 950e9, kind: 'judged', node: '', text: 'judged again under b.toml (sha256 34cd): failed -> passed' },
-    ),
-  );
-  assert.equal(judgedAgain(new Run(judged)), 'Judged again under b.toml: failed → passed');
-  assert.equal(judgedAgain(new Run(recorded())), '');
 });
 
 test('a run in which only the network was watched has its fault', () => {

@@ -1,6 +1,6 @@
 // A small run as results/report/html.cpp writes it: zone b (b1, b2) is cut from zones a (m1, m2, m3, a1) and c (c1)
 // for 30 s; six instances answer. Tests change what they are about.
-import type { Document, Segment } from '../src/data';
+import type { Document, Proof, Segment } from '../src/data';
 
 const kZero = 100e9; // T on the controller's clock
 const kZones: Record<string, string[]> = { a: ['m1', 'm2', 'm3', 'a1'], b: ['b1', 'b2'], c: ['c1'] };
@@ -69,6 +69,21 @@ export function phase(name: string, from: number, until: number, came: [number, 
   };
 }
 
+export const proofOf = (from: number, until: number, more: Partial<Proof> = {}): Proof => ({
+  name: "partition in phase 'partition'",
+  packets: true,
+  processes: false,
+  nodes: [],
+  from_mono_ns: kZero + from * 1e9,
+  until_mono_ns: kZero + until * 1e9,
+  status: 'proven',
+  findings: [],
+  ...more,
+});
+const result = (title: string, measured: string, bound: string, used: number | null) => {
+  return { expectation: title.replaceAll(' ', '-'), title, verdict: 'confirmed', code: 'held', measured, bound, used };
+};
+
 export function recorded(change: (document: Document) => void = () => {}): Document {
   const nodes = Object.entries(kZones).flatMap(([zone, names]) =>
     names.map(name => ({
@@ -81,7 +96,6 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
       dumps_taken: true,
       dumps_equal: true,
       difference: [],
-      left: false,
       clock_uncertainty_ns: 200000,
     })),
   );
@@ -103,11 +117,7 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
     page: '',
     predicted: 'always sum(app.answers{zone=cut}) >= baseline',
     verdict: 'confirmed',
-    unit: '',
     evidence: 'it held',
-    measured: 2,
-    bound: 2,
-    watched: null,
     at_mono_ns: kZero,
     ...more,
   });
@@ -132,6 +142,22 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
       ended_wall_ns: 1795559505e9,
       fault_mono_ns: kZero,
     },
+    report: {
+      score: 'all 2 expectations held',
+      reason: '',
+      codes: [],
+      remarks: [],
+      proofs: [proofOf(0, 1000, { processes: true, nodes: nodes.map(node => node.name) })],
+      injected: 'The cut between a+c and b was in force on all 7 nodes for 30 s: 3,500 packets dropped, none passed.',
+      cleanup: "Every node's network is as before.",
+      restored: true,
+      expectations: [
+        result('apps kept running in zone b', 'watched for 30 s', '', null),
+        result('masters gave up on zone b', 'after 3.5 s', 'at most 7.5 s', 3.5 / 7.5),
+      ],
+      anomalies: [],
+      absent_anomalies: ['there were never two leaders'],
+    },
     plan: plan(
       [
         ['m1', 'm2', 'm3', 'a1', 'c1'],
@@ -145,28 +171,18 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
       verdict('apps kept running in zone b', {}),
       verdict('masters gave up on zone b', {
         predicted: 'max(known member.state{zone=cut}) == 0 within unreachable_max',
-        unit: 's',
-        measured: 3.5,
-        bound: 7.5,
       }),
     ],
     evidence: nodes.map(node => ({
       node: node.name,
-      treatment: 'drop',
-      from_mono_ns: kZero,
-      until_mono_ns: kZero + 30e9,
       dropped_packets: 500,
-      passed_packets: 0,
       impaired_packets: 0,
-      lost_packets: 0,
     })),
     paths: ['before', 'during:partition', 'after'].flatMap(stage => [
       path(stage, 'm1', 'b1', stage[0] === 'd'),
       path(stage, 'b1', 'm1', stage[0] === 'd'),
       path(stage, 'm1', 'c1', false),
     ]),
-    measurements: [],
-    processes: [],
     events: [{ at_mono_ns: kZero, kind: 'phase', node: '', text: 'partition' }],
     series: [
       ...['m1', 'm2', 'm3'].map(node =>

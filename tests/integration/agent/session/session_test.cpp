@@ -146,7 +146,9 @@ TEST(TimedSessionBeats, AreAnsweredWhileTheNodeIsArmed) {
              format_duration(mono_now() - begun), format_duration(slowest));
   EXPECT_GT(answers, 5);
   EXPECT_LT(slowest, 1s);
-  EXPECT_EQ(armed.session().holder(), request.run().run());
+  zonequake::DescribeReply described;
+  armed.session().name_holder(described);
+  EXPECT_EQ(described.holder_run(), request.run().run());
 }
 
 TEST(SessionBeats, TellTheAddressesUntilTheControllerHasThem) {

@@ -129,7 +129,7 @@ TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
   for (const RunVerdict end :
        {RunVerdict::kInterrupted, RunVerdict::kAborted, RunVerdict::kInvalid}) {
     const RunId run = failed_run();
-    ASSERT_TRUE(store().add_event(run, {3, "note", "", "the last that was recorded"}));
+    ASSERT_TRUE(store().add_event(run, {3, EventKind::kNote, "", "the last that was recorded"}));
     ASSERT_TRUE(store().finish_run(run, end, "it ended so"));
     const auto recorded = [&] {
       auto document = nlohmann::json::parse(export_json(store(), run).value_or("{}"));

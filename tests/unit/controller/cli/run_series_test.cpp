@@ -59,6 +59,18 @@ TEST(RunSeries, ResumesAfterRunsOfExactlyThisThatSaidSomething) {
   add(same, RunVerdict::kFailed);
   add(same, RunVerdict::kInvalid);
   add(same, RunVerdict::kAborted);
+  // What `compare` leaves out has to be run again: an unproven fault, and a testbed short of CPU.
+  add(same, RunVerdict::kInconclusive);
+  ASSERT_TRUE(store->add_event(5, finding_event(1, {FindingCode::kFaultNotHit, "no packet"})));
+  add(same, RunVerdict::kPassed);
+  constexpr std::int64_t kTen = 10'000'000'000;
+  ASSERT_TRUE(
+      store->put_phases(6, std::vector<PhaseRecord>{{"baseline", -kTen, 0, 0, kTen},
+                                                    {"recovery", 0, kTen, kTen, 2 * kTen}}));
+  for (const double second : {10.0, 20.0}) {
+    const Sample waited{std::string(kCpuWait), {}, MonoTime{from_seconds(second)}, second};
+    ASSERT_TRUE(store->add_samples(6, std::vector<Store::SeriesSample>{{&waited, Nanos{kTen}}}));
+  }
   RunRecord edited = same;
   edited.experiment_text += "# edited\n";
   add(edited, RunVerdict::kPassed);

@@ -39,17 +39,22 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
   const auto failed = judge_recorded(store(), run, *experiment, {});
   ASSERT_TRUE(failed) << failed.error().message;
   EXPECT_EQ(failed->verdict, RunVerdict::kFailed);
-  const auto again_with = [&](std::string_view kind, const std::string& text) {
-    EXPECT_TRUE(store().add_event(run, {7'000'000'000, std::string(kind), "", text}));
+  const auto again_with = [&](FindingCode code, const std::string& text) {
+    EXPECT_TRUE(store().add_event(run, finding_event(7'000'000'000, {code, text})));
     return judge_recorded(store(), run, *experiment, {}).value_or(Judged{});
   };
-  EXPECT_EQ(again_with(kInconclusiveEvent, "an answer was late").verdict, RunVerdict::kFailed)
+  EXPECT_EQ(again_with(FindingCode::kObservationsLost, "an answer was late").verdict,
+            RunVerdict::kFailed)
       << "what was seen is certain";
-  const Judged open = again_with(kUnprovenEvent, "no packet met the cut");
+  const Judged open = again_with(FindingCode::kFaultNotHit, "no packet met the cut");
   EXPECT_EQ(open.verdict, RunVerdict::kInconclusive);
+  EXPECT_EQ(open.records.front().code, "fault-unproven");
+  EXPECT_EQ(open.records.front().temporal, "always");
+  EXPECT_EQ(open.records.front().rules, kJudgeRules);
   EXPECT_EQ(open.reason, "no packet met the cut");
   EXPECT_EQ(open.verdicts.front().kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(open.verdicts.front().evidence, testing::HasSubstr("but the fault is not proven"));
+  EXPECT_THAT(open.verdicts.front().evidence,
+              testing::HasSubstr("cannot attribute that to the fault"));
 }
 
 }  // namespace

@@ -54,6 +54,24 @@ TEST(Diagnosis, NodesThatAreAlikeAreShownTogetherAndNothingIsMissing) {
   EXPECT_THAT(text, HasSubstr("64 KiB"));
 }
 
+TEST(Diagnosis, OneHaltAndOneSilenceOfAllNodesAreReportedOnce) {
+  std::vector<Result<zonequake::DescribeReply>> halted, silent;
+  for (const std::string name : {"a1", "a2", "b1"}) {
+    zonequake::DescribeReply one = reply(name, true);
+    one.set_halted(fmt::format("halted by bob at 12:00:00.00{}Z: fire", halted.size()));
+    one.mutable_last_halt()->set_by("bob");
+    one.mutable_last_halt()->set_why(name == "b1" ? "flood" : "fire");
+    halted.emplace_back(one);
+    silent.emplace_back(
+        fail(ErrorCode::kTimeout, "the agent of {0} at unix:/{0} did not answer", name));
+  }
+  const std::vector<std::string> addresses{"unix:/a1", "unix:/a2", "unix:/b1"};
+  EXPECT_THAT(common_obstacles(diagnose(three_nodes(), addresses, halted)),
+              ElementsAre(HasSubstr("(likewise 1 other node)"), HasSubstr("b1 is halted")));
+  EXPECT_THAT(common_obstacles(diagnose(three_nodes(), addresses, silent)),
+              ElementsAre(HasSubstr("did not answer (likewise 2 other nodes)")));
+}
+
 TEST(Diagnosis, WhatManyNodesHaveInCommonIsSaidOnce) {
   std::vector<Result<zonequake::DescribeReply>> replies;
   for (const char* const name : {"a1", "a2", "b1"}) {

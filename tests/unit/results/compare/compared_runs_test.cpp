@@ -7,7 +7,6 @@
 
 #include "results/compare/comparison_json.h"
 #include "results/compare/comparison_text.h"
-#include "results/store/early_end.h"
 #include "tests/support/zonequake.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
@@ -196,14 +195,11 @@ TEST_F(Doubts, AreAboutTheNewestOfASeries) {
 
 TEST_F(Doubts, AreAboutRunsThatALimitEnded) {
   record_alike();
-  record({.release = "2", .verdict = RunVerdict::kAborted, .reason = "stopped by the user"});
+  record({.release = "2", .verdict = RunVerdict::kAborted, .end_cause = FindingCode::kStopped});
   EXPECT_THAT(doubts(), IsEmpty());
-  for (
-      const char* const reason :
-      {"the limit abort_if = \"min(shop.ok) < 1\" was reached (shop from a1: status 500)",
-       "nobody can say whether the limit abort_if = \"min(shop.ok) < 1\" was reached; silent: shop.ok",
-       "the guard 'the shop is open' no longer holds"}) {
-    record({.release = "2", .verdict = RunVerdict::kAborted, .reason = reason});
+  for (const FindingCode cause :
+       {FindingCode::kAbortLimit, FindingCode::kAbortLimit, FindingCode::kGuardBroken}) {
+    record({.release = "2", .verdict = RunVerdict::kAborted, .end_cause = cause});
   }
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("ended 3 runs of B")));
   EXPECT_THAT(doubts({"release=2", "release=1"}), IsEmpty());
@@ -278,7 +274,7 @@ TEST_F(ComparedRuns, OneAfterTheOtherIsSaid) {
 
 TEST_F(ComparedRuns, RunsThatEndedTheirFaultsEarlyAreMarked) {
   for (const char* const release : {"1", "2", "1"}) record({.release = release});
-  ASSERT_TRUE(store().add_event(2, {1, std::string(kEarlyEndEvent), "", "all was decided"}));
+  ASSERT_TRUE(store().add_event(2, {1, EventKind::kEarlyEnd, "", "all was decided"}));
   EXPECT_THAT(compare({"release=1", "release=2"}).experiments.at(0).warnings,
               ElementsAre(HasSubstr("1 run of B: ended early by --until-decided")));
 }

@@ -238,18 +238,19 @@ TEST(Quantities, WorstValuesAreComparedWhereTheBoundIsTheSame) {
 }
 
 TEST(Quantities, WorstValuesAreInTheUnitOfTheirPrediction) {
-  const auto unit_of = [](const std::string& predicted) {
+  const auto unit_of = [](const std::string& temporal, const std::string& condition) {
     std::vector<std::vector<MeasuredRun>> sides;
     for (const double measured : {7.0, 129.0}) {
       VerdictRecord slow = verdict("slow", "refuted", measured, 5, std::nullopt);
-      slow.predicted = predicted;
+      slow.temporal = temporal;
+      slow.condition = condition;
       sides.push_back({run_with({slow})});
     }
     return quantities_of(sides).back().quantity.unit;
   };
-  EXPECT_EQ(unit_of("always max(shop.latency_ms) < 5"), "ms");
-  EXPECT_EQ(unit_of("never min(net.throughput_mbps) < 5"), "Mbit/s");
-  EXPECT_EQ(unit_of("always sum(app.answers) <= 5"), "");
+  EXPECT_EQ(unit_of("always", "max(shop.latency_ms) < 5"), "ms");
+  EXPECT_EQ(unit_of("never", "min(net.throughput_mbps) < 5"), "Mbit/s");
+  EXPECT_EQ(unit_of("always", "sum(app.answers) <= 5"), "");
 }
 
 TEST(Quantities, NothingIsComparedTwice) {

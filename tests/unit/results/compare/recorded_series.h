@@ -28,7 +28,7 @@ class RecordedSeries : public ResultsTest {
     std::string unproven = {};           // why the fault is not; empty: it is
     double cpu_wait = 0;                 // share of the time
     double shop_gone = 0;                // seconds after the fault in which shop.ok is 0
-    std::string reason = {};
+    std::optional<FindingCode> end_cause = {};
     std::string judged_by = {};         // another prediction than the experiment's
     std::optional<double> orders = {};  // orders.value, all the time
     std::string cluster_text = {};
@@ -73,7 +73,7 @@ class RecordedSeries : public ResultsTest {
     verdict.predicted = "max(known member.state{zone=cut}) == 0 within 20s";
     if (!as.judged_by.empty()) {
       verdict.predicted = as.judged_by;
-      ASSERT_TRUE(store().add_event(*id, {50 * kSecond, std::string(kJudgedEvent), "", "again"}));
+      ASSERT_TRUE(store().add_event(*id, {50 * kSecond, EventKind::kJudged, "", "again"}));
     }
     verdict.unit = "s";
     verdict.bound = 20;
@@ -81,11 +81,14 @@ class RecordedSeries : public ResultsTest {
     if (as.judged) verdict.measured = as.given_up;
     verdict.verdict = !as.judged ? "inconclusive" : as.given_up ? "confirmed" : "refuted";
     if (!as.unproven.empty()) {
-      ASSERT_TRUE(
-          store().add_event(*id, {30 * kSecond, std::string(kUnprovenEvent), "", as.unproven}));
+      ASSERT_TRUE(store().add_event(
+          *id, finding_event(30 * kSecond, {FindingCode::kFaultNotHit, as.unproven})));
     }
     ASSERT_TRUE(store().put_verdicts(*id, std::vector{verdict}));
-    ASSERT_TRUE(store().finish_run(*id, as.verdict, as.reason));
+    run.id = *id;
+    run.end_cause = as.end_cause;
+    ASSERT_TRUE(store().update_run(run));
+    ASSERT_TRUE(store().finish_run(*id, as.verdict, ""));
   }
 
   // Records the versions in the order A B B A A B ..., with up to half a second of noise.

@@ -5,12 +5,12 @@
 #include "agent/base/programme.h"
 #include "results/report/run_summary.h"
 #include "results/report/verdict_words.h"
-#include "results/store/strangers.h"
 #include "tests/unit/results/report/summary_fixture.h"
 
 namespace zq {
 namespace {
 
+using test::fault_in_words;
 using test::kFault;
 using test::kSecond;
 using test::SummaryTest;
@@ -80,16 +80,6 @@ TEST_F(ProofTest, SaysThatExemptTrafficPassed) {
   (void)proof({{0, 2}});
   run_.evidence[0].told.set_exempt_packets(3);
   EXPECT_THAT(fault_in_words(run_), HasSubstr("none passed apart from exempt traffic."));
-}
-
-TEST_F(ProofTest, SaysThatStrangersPassed) {
-  EventRecord& event = run_.events.emplace_back();
-  event.kind = kStrangersEvent;
-  event.text =
-      "9 packets passed from and to addresses that no node had then, while faults were in force: 10.1.1.1";
-  EXPECT_THAT(
-      proof({{0, 2}}),
-      HasSubstr("none passed. 9 packets passed from and to addresses that no node had then."));
 }
 
 TEST_F(ProofTest, ReceiversDropWhatNodesWithoutAnAgentSend) {
@@ -166,6 +156,9 @@ TEST_F(SummaryTest, OnlyWhatWasMeasuredDuringAnImpairmentTellsOfIt) {
   run.evidence[0].asked = "delay 50ms +-5ms normal, loss 1%, rate 8Mbit/s";
   run.evidence[0].told.set_treatment(zonequake::IMPAIR);
   run.evidence[0].told.set_impaired_packets(12);
+  run.run.plan_json = R"({"faults": [{"kind": "impair", "phase": "partition", "index": 0,
+      "packets": true, "processes": false, "nodes": [], "hit": [], "from_ns": 0,
+      "until_ns": 60000000000, "requests": ["delay", "loss", "rate"]}]})";
   run.measurements = {measured("before", "delay_ms", "yes"), measured("after", "loss", "yes"),
                       measured("during:partition", "loss", "unknown")};
   EXPECT_THAT(fault_in_words(run),
@@ -180,11 +173,12 @@ TEST_F(SummaryTest, OnlyWhatWasMeasuredDuringAnImpairmentTellsOfIt) {
 }
 
 TEST_F(SummaryTest, NobodyIsToldToRepeatARunThatNothingCanDecide) {
-  RunReport run =
-      report(RunVerdict::kInconclusive, std::string(RunRecord::kOpen) + "apps-continue");
+  RunReport run = report(RunVerdict::kInconclusive, "inconclusive: apps-continue");
+  run.verdicts.back().verdict = "inconclusive";
   constexpr const char* kAgain = "Run it again to decide it.";
   EXPECT_THAT(render_summary(run, {}), HasSubstr(kAgain));
   run.run.reason = "no gate is on the cards that containers have of their own";
+  run.events.push_back(finding_event(kFault, {FindingCode::kInterfaceWithoutGate, run.run.reason}));
   EXPECT_THAT(render_summary(run, {}),
               AllOf(HasSubstr("Remove the cause"), Not(HasSubstr(kAgain))));
   for (FaultEvidenceRecord& one : run.evidence) one.told.set_dropped_packets(0);

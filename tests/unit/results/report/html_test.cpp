@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "controller/judge/judge.h"
 #include "controller/verify/gate_records.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -44,12 +45,13 @@ class HtmlTest : public test::ResultsTest {
     EXPECT_TRUE(
         store().add_paths(id, std::vector<PathRecord>{{"during:partition", "a1", name, "10.66.0.1",
                                                        true, 600, 0, 600, 0, 0, 0}}));
-    EXPECT_TRUE(store().add_event(id, {kFault, "phase", "", "partition"}));
+    EXPECT_TRUE(store().add_event(id, {kFault, EventKind::kPhase, "", "partition"}));
     for (const auto& [at, value] :
          std::map<double, double>{{100, 1}, {101.5, 1}, {102, 1}, {140.25, 0}}) {
       EXPECT_TRUE(add(id, answer(name, "b", at, value), std::chrono::seconds(60)));
     }
     EXPECT_TRUE(add(id, answer("a1", "a", 100, 1), std::chrono::seconds(60)));
+    EXPECT_TRUE(store().finish_run(id, RunVerdict::kPassed, ""));
     return id;
   }
 
@@ -65,6 +67,17 @@ class HtmlTest : public test::ResultsTest {
                    {{{"direction", "egress"}, {"peer", 1 - number}, {"segments", {segment}}}}}};
     };
     return json{{"groups", {group(0, "a1"), group(1, name)}},
+                {"faults",
+                 {{{"kind", "partition"},
+                   {"phase", "partition"},
+                   {"index", 0},
+                   {"packets", true},
+                   {"processes", false},
+                   {"nodes", {"a1", name}},
+                   {"hit", {name}},
+                   {"requests", json::array()},
+                   {"from_ns", 0},
+                   {"until_ns", 30 * kSecond}}}},
                 {"impairments", json::array()},
                 {"phases", json::array()},
                 {"processes", json::array()},
@@ -91,6 +104,8 @@ class HtmlTest : public test::ResultsTest {
     one.title = "copies ran in other zones";
     one.during = "partition";
     one.verdict = "confirmed";
+    one.code = "held";
+    one.rules = kJudgeRules;
     one.unit = "s";
     one.measured = 12.25;
     one.bound = 40;
@@ -116,6 +131,7 @@ TEST_F(HtmlTest, WritesWhatTheFrontEndIsTestedWith) {
   json data = json::parse(data_text(page(recorded())));
   data["zonequake_version"] = "0";
   data["schema_version"] = 0;
+  data["run"]["ended_wall_ns"] = nullptr;
   test::expect_front_end_has("written.json", data.dump(1) + "\n");
 }
 

@@ -4,7 +4,9 @@
 #include <fstream>
 #include <functional>
 #include <nlohmann/json.hpp>
+#include <set>
 
+#include "agent/base/text.h"
 #include "results/report/junit.h"
 #include "results/report/markdown.h"
 #include "results/report/run_json.h"
@@ -38,6 +40,14 @@ class PipelinesTest : public test::ReportTest {
                                         .asked = 50};
     EXPECT_TRUE(store().add_measurements(run, {&measurement, 1}));
     EXPECT_TRUE(store().put_process(run, {.node = "b1", .step = "kill", .target = "a.service"}));
+    RunRecord planned = store().run(run).value();
+    planned.plan_json = R"({"faults": [{"kind": "partition", "phase": "partition", "index": 0,
+        "packets": true, "processes": false, "nodes": ["b1"], "hit": ["b1"], "from_ns": 0,
+        "until_ns": 60000000000, "requests": []}]})";
+    EXPECT_TRUE(store().update_run(planned));
+    EXPECT_TRUE(store().add_event(
+        run, finding_event(test::kFault, {FindingCode::kTooFewSamples, "3 samples"})));
+    EXPECT_TRUE(add(run, {"write.lost", {}, MonoTime{}, 3}));
     EXPECT_TRUE(add(run, sample(1, 2)));
     EXPECT_TRUE(add(run, sample(2, std::nullopt)));
     return run;
@@ -114,12 +124,33 @@ TEST_F(PipelinesTest, TheXmlIsThatOfJUnit) {
       suites[0],
       AllOf(HasSubstr(R"(tests="4" failures="1" errors="0" skipped="1")"),
             HasSubstr(R"(classname="swarm-3.t1-c2" name="apps kept running")"),
-            HasSubstr(R"(<failure type="refuted" message="down to 2, at least 3">it was 2<)")));
+            HasSubstr(R"(<failure type="violated" message="down to 2, at least 3">it was 2<)")));
   EXPECT_THAT(suites[1], AllOf(HasSubstr(R"(tests="1" failures="0" errors="1" skipped="0")"),
                                HasSubstr(R"(message="the lease of b1 lapsed")"),
                                Not(HasSubstr("apps kept running"))));
   EXPECT_THAT(suites[2], AllOf(HasSubstr(R"(tests="1" failures="0" errors="1" skipped="0")"),
                                HasSubstr("there is no file ")));
+}
+
+// CI servers keep one test case of each class and name, so a repeat would hide a failure.
+TEST_F(PipelinesTest, NoTwoTestCasesHaveTheSameClassAndName) {
+  const RunId run = recorded();
+  ASSERT_TRUE(store().put_verdicts(run, [] {
+    auto same = verdicts();
+    same[1].title = same[0].title;
+    return same;
+  }()));
+  finish(run, RunVerdict::kFailed, "refuted: apps-continue");
+  std::set<std::string> classes, cases;
+  std::string all;
+  for (int repeat = 0; repeat < 3; ++repeat) {
+    all +=
+        junit_suite(loaded(run), &classes) + junit_suite(Error{ErrorCode::kInput, "x"}, &classes);
+  }
+  for (const std::string_view line : lines_of(all)) {
+    if (line.starts_with("    <testcase")) cases.emplace(line);
+  }
+  EXPECT_EQ(cases.size(), 3U * 4U) << all;
 }
 
 // A prediction that was refuted before the run was ended stays so; others remain open.
@@ -162,7 +193,7 @@ TEST_F(PipelinesTest, TheXmlIsGreenOnlyWhereTheExitCodeIs) {
                                    RunVerdict::kAborted, RunVerdict::kInterrupted}) {
     const RunId run = recorded();
     ASSERT_TRUE(store().put_verdicts(run, std::vector{open}));
-    finish(run, verdict, std::string(RunRecord::kOpen) + open.expectation);
+    finish(run, verdict, "inconclusive: " + open.expectation);
     EXPECT_THAT(junit_suite(loaded(run)),
                 AllOf(HasSubstr(R"(errors="1" skipped="0")"), HasSubstr("<error ")))
         << to_string(verdict);
@@ -172,8 +203,8 @@ TEST_F(PipelinesTest, TheXmlIsGreenOnlyWhereTheExitCodeIs) {
 TEST_F(PipelinesTest, AVerdictThatWasReplacedSaysSo) {
   const RunId run = recorded();
   ASSERT_TRUE(
-      store().add_event(run, {kFault + kSecond, "judged", "",
-                              "judged again under mine.toml (sha256 12ab): failed -> passed"}));
+      store().add_event(run, {kFault + kSecond, EventKind::kJudged, "",
+                              "judged again under mine.toml: failed -> passed", "sha256 12ab"}));
   finish(run, RunVerdict::kPassed, "");
   constexpr const char* kSaid = "judged again under mine.toml: failed -&gt; passed";
   EXPECT_THAT(junit_suite(loaded(run)), HasSubstr(kSaid));
@@ -192,7 +223,7 @@ TEST_F(PipelinesTest, TheMarkdownShowsWhatDidNotHoldAndFoldsTheRest) {
 
 - apps kept running: it was 2
 
-The cut between a and b was in force on all 3 nodes for 1m00s: 2,000 packets dropped, none passed. Every node's network is as before. On swarm-3, run 1.
+The cut between a and b was in force on all 3 nodes for 1m00s: 2,000 packets dropped, none passed. Every node's network is as before. On swarm-3 (swarm 20.10.24), run 1.
 
 <details><summary>1 prediction held</summary>
 

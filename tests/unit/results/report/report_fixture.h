@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include "controller/judge/judge.h"
 #include "controller/verify/gate_records.h"
 #include "tests/unit/results/results_fixture.h"
 
@@ -39,8 +40,9 @@ class ReportTest : public ResultsTest {
                                     path("during:partition", "a1", "b1", true, 600, 0),
                                     path("after", "a1", "b1", false, 50, 49),
                                     path("before", "a1", "a2", false, 50, 50)}));
-    EXPECT_TRUE(store().add_event(id, {kFault - 5 * kSecond, "note", "", "steady"}));
-    EXPECT_TRUE(store().add_event(id, {kFault + kSecond, "violation", "b1", "lease lapsed"}));
+    EXPECT_TRUE(store().add_event(id, {kFault - 5 * kSecond, EventKind::kNote, "", "steady"}));
+    EXPECT_TRUE(
+        store().add_event(id, {kFault + kSecond, EventKind::kViolation, "b1", "lease lapsed"}));
     return id;
   }
 
@@ -77,6 +79,12 @@ class ReportTest : public ResultsTest {
     missed.measured = 2;
     missed.bound = 3;
     missed.margin = -1;
+    met.code = "held";
+    met.temporal = "eventually";
+    missed.code = "violated";
+    missed.temporal = "always";
+    missed.condition = "sum(app.answers) >= 3";
+    met.rules = missed.rules = kJudgeRules;
     return {met, missed};
   }
 

@@ -38,10 +38,10 @@ Predictions
   ok  copies ran in the other zones
       “Schedulers might reschedule copies elsewhere.”
       copies-elsewhere: sum(app.instances{zone!=b}) >= replicas within reschedule_max
-      confirmed: 12.25s (bound 40s), margin +27.75s: app.instances{zone=a} became 3
+      confirmed: 12.25s (bound 40s), margin +27.75s: app.instances{zone=a} became 3 [held]
 FAIL  apps kept running
       apps-continue: always sum(app.answers) >= 3
-      refuted: 2 (bound 3), margin -1: it was 2
+      refuted: 2 (bound 3), margin -1: it was 2 [violated]
 
 Fault evidence: packets inside the windows; times from the opening
   From  To  Window     Fault  Dropped at  Nodes   Dropped  Passed  Exempt  Last pass  First drop
@@ -62,6 +62,7 @@ What the nodes' networks looked like before and after
 
 What was run against what
   verdict     running
+  judged by   rules 2
   cluster     swarm-3 (experiments/clusters/swarm-3.toml)
   experiment  experiments/catalogue/t1-c2.toml
   started     2026-11-24T22:30:31.000Z
@@ -81,12 +82,13 @@ TEST_F(ReportTest, SaysWhyARunIsInvalid) {
 
 TEST_F(ReportTest, TheNewestJudgingIsInTheHeader) {
   const RunId run = recorded();
-  ASSERT_TRUE(store().add_event(
-      run, {kFault + 200 * kSecond, "judged", "", "judged again under a.toml: passed -> failed"}));
-  ASSERT_TRUE(store().add_event(
-      run, {kFault + 300 * kSecond, "judged", "", "judged again under b.toml: failed -> passed"}));
+  ASSERT_TRUE(store().add_event(run, {kFault + 200 * kSecond, EventKind::kJudged, "",
+                                      "judged again under a.toml: passed -> failed"}));
+  ASSERT_TRUE(store().add_event(run, {kFault + 300 * kSecond, EventKind::kJudged, "",
+                                      "judged again under b.toml: failed -> passed"}));
   ASSERT_TRUE(store().finish_run(run, RunVerdict::kPassed, ""));
   EXPECT_THAT(rendered(run), HasSubstr("verdict     passed\n"
+                                       "  judged by   rules 2\n"
                                        "              judged again under b.toml: failed -> passed\n"
                                        "  cluster "));
 }
@@ -142,7 +144,7 @@ TEST_F(ReportTest, WindowsOfNodesWithOtherClocksAreOneWindow) {
 TEST_F(ReportTest, ManyEventsAreCutButViolationsStay) {
   const RunId run = recorded();
   for (int i = 0; i < 100; ++i) {
-    ASSERT_TRUE(store().add_event(run, {kFault + (2 + i) * kSecond, "note", "", "tick"}));
+    ASSERT_TRUE(store().add_event(run, {kFault + (2 + i) * kSecond, EventKind::kNote, "", "tick"}));
   }
   const std::string text = rendered(run);
   EXPECT_THAT(text, HasSubstr("Events (the newest 60 of 102; export has all)"));

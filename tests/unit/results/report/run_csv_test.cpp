@@ -39,24 +39,26 @@ TEST_F(RunCsv, WhatNobodyCouldTellIsEmpty) {
 TEST_F(RunCsv, NoTextIsAFormula) {
   const RunId run = begin();
   for (const char* text : {"=cmd|x", "-2+cmd|x", "@SUM(A1)", "-1.5e+3"}) {
-    ASSERT_TRUE(store().add_event(run, {0, "note", "a1", text}));
+    ASSERT_TRUE(store().add_event(run, {0, EventKind::kNote, "a1", text}));
   }
   EXPECT_THAT(file("events.csv", run),
-              testing::AllOf(HasSubstr(",\"'=cmd|x\"\r"), HasSubstr(",\"'-2+cmd|x\"\r"),
-                             HasSubstr(",\"'@SUM(A1)\"\r"), HasSubstr(",-1.5e+3\r")));
+              testing::AllOf(HasSubstr(",\"'=cmd|x\",,,,\r"), HasSubstr(",\"'-2+cmd|x\",,,,\r"),
+                             HasSubstr(",\"'@SUM(A1)\",,,,\r"), HasSubstr(",-1.5e+3,,,,\r")));
 }
 
 TEST_F(RunCsv, RecordsAreTablesWithInstantsInSeconds) {
   const RunId run = recorded();
-  EXPECT_THAT(file("expectations.csv", run),
-              HasSubstr(",measured,bound,margin,at_utc,at_s,title,during,watched\r\n"
-                        "1,apps-run-on,,,confirmed,s,,1.5,,,2026-11-24T22:30:33.000Z,2.000000,"
-                        "apps run on,baseline,\r\n"));
+  EXPECT_THAT(
+      file("expectations.csv", run),
+      HasSubstr(
+          ",measured,bound,margin,at_utc,at_s,title,during,watched,operator,rules,code,condition,through,among,violations,violated_seconds,held_in,failed_in,deviation,deciding_series\r\n"
+          "1,apps-run-on,,,confirmed,s,,1.5,,,2026-11-24T22:30:33.000Z,2.000000,"
+          "apps run on,baseline,,,0,,,,,0,,,,,\r\n"));
   EXPECT_THAT(file("measurements.csv", run),
               HasSubstr("\r\n1,during:slow,a1,b1,10.66.1.2,delay_ms,50,50.5,45,55,100,yes\r\n"));
   EXPECT_EQ(file("events.csv", run),
-            "run,at_utc,at_s,kind,node,text\r\n"
-            "1,2026-11-24T22:30:32.000Z,1.000000,note,a1,\"steady, and \"\"quiet\"\"\"\r\n");
+            "run,at_utc,at_s,kind,node,text,detail,code,phase,fault\r\n"
+            "1,2026-11-24T22:30:32.000Z,1.000000,note,a1,\"steady, and \"\"quiet\"\"\",,,,\r\n");
 }
 
 }  // namespace

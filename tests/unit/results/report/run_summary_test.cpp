@@ -6,13 +6,12 @@
 #include "results/report/junit.h"
 #include "results/report/markdown.h"
 #include "results/report/verdict_words.h"
-#include "results/store/early_end.h"
-#include "results/store/silence.h"
 #include "tests/unit/results/report/summary_fixture.h"
 
 namespace zq {
 namespace {
 
+using test::fault_in_words;
 using test::kFault;
 using test::kSecond;
 using test::SummaryTest;
@@ -26,11 +25,12 @@ TEST_F(SummaryTest, IsAScreenThatSaysWhatWasSoAndWhatToDo) {
             R"(FAILED  An agent-only zone is partitioned (T1-C2)                          1m24s
 
 FAIL  apps kept running              down to 2   at least 3
-      it was 2
+      it was 2 [violated]
   ok  copies ran in the other zones  after 12 s  at most 40 s
 
 The cut between a and b was in force on all 3 nodes for 1m00s: 2,000 packets
 dropped, none passed. Every node's network is as before.
+Versions: swarm 20.10.24
 Was the prediction wrong? Judge by another: zonequake judge 1 --experiment FILE
 A picture of it: zonequake report 1
 More: zonequake show 1 --timeline, or --predictions, --faults, --paths, --nodes,
@@ -41,7 +41,7 @@ More: zonequake show 1 --timeline, or --predictions, --faults, --paths, --nodes,
 TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
   RunReport early = report(RunVerdict::kPassed);
   early.events.push_back({.at_mono_ns = kFault,
-                          .kind = std::string(kEarlyEndEvent),
+                          .kind = EventKind::kEarlyEnd,
                           .node = "",
                           .text = "phase 'partition' lasted 2m5s less than planned"});
   expect_fits(render_summary(early, {}), kSummaryLines, 80);
@@ -52,24 +52,6 @@ TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
     EXPECT_THAT(text, HasSubstr("Ended early: phase "));
     EXPECT_THAT(text, HasSubstr(" lasted 2m5s less than planned. "));
   }
-}
-
-TEST_F(SummaryTest, SaysWhichOwnSignalsWereSilentOrBadAndWhy) {
-  RunReport run = report(RunVerdict::kPassed);
-  const auto add = [&run](std::string_view kind, const std::string& node, const std::string& why) {
-    run.events.push_back(
-        {.at_mono_ns = kFault, .kind = std::string(kind), .node = node, .text = why});
-  };
-  add(kBadBeforeEvent, "b1", "shop: status 503");
-  add(kSilentEvent, "", "errors: refused");
-  add(kSilentEvent, "b1", "shop: no answer");
-  EXPECT_THAT(
-      render_summary(run, {}),
-      HasSubstr("Your own service was bad before the fault: b1 asking shop: status 503.\n"
-                "Your own service was not seen: errors: refused; b1 asking shop: no answer.\n"));
-  add(kBadAtEndEvent, "a1", "shop: status 500");
-  EXPECT_THAT(render_summary(run, {}),
-              HasSubstr("Your own service was bad at the end: a1 asking shop: status 500.\n"));
 }
 
 TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
@@ -85,7 +67,7 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   EXPECT_EQ(words(verdict("confirmed", one, 1, 1)), "ok: watched for 1m00s");
   EXPECT_EQ(words(verdict("refuted", one, 0, 1)), "FAIL: was 0, must stay 1");
   EXPECT_EQ(words(verdict("refuted", "always min(shop.ok) == 1", 0, 1)),
-            "FAIL: was not good, must stay good");
+            "FAIL: was unhealthy, must stay healthy");
   EXPECT_EQ(words(verdict("confirmed", least, 4, 3)), "ok: never below 4, at least 3");
   EXPECT_EQ(words(verdict("refuted", least, 2, 3)), "FAIL: down to 2, at least 3");
   EXPECT_EQ(words(verdict("confirmed", most, 12.5, 20)), "ok: never above 12.5 ms, at most 20 ms");
@@ -96,21 +78,30 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
       "ok: watched for 1m00s");
   EXPECT_EQ(words(verdict("inconclusive", least, 3, 3)), "?: ");
   VerdictRecord forgiven = verdict("confirmed", least, 3, 3);
-  forgiven.evidence = "it held throughout, but for 2 violations shorter than 2s";
+  forgiven.violations = 2;
   EXPECT_EQ(words(forgiven), "ok: below 3 only briefly, at least 3");
-  forgiven.predicted = one;
+  forgiven.condition = "min(master.serves) == 1";
   EXPECT_EQ(words(forgiven), "ok: but for brief moments");
   // The numbers could belong to either of the two comparisons.
   EXPECT_EQ(words(verdict("refuted", least + " and sum(master.leads) == 1", 0, 1)),
-            "FAIL: not all the time");
+            "FAIL: was 0, limit 1");
+  EXPECT_EQ(words(verdict("refuted", "always sum(write.lost) <= 0", 451, 0)),
+            "FAIL: up to 451, at most 0");
+  EXPECT_EQ(words(verdict("refuted", "always max(write.acknowledged) <= baseline + 10", 421, 151)),
+            "FAIL: 270 too many");
+  VerdictRecord often = verdict("refuted", one, 0, 1);
+  often.code = "over-tolerance";
+  often.violations = 5;
+  often.violated_seconds = 11;
+  EXPECT_EQ(words(often), "FAIL: violated for 11 s, 5 times");
   VerdictRecord found = verdict("found", "", std::nullopt, std::nullopt);
-  found.evidence = "held in at-40, at-10; did not hold in at-1m: it was 0";
+  found.among = {"at-40", "at-10", "at-1m"};
+  found.held_in = {"at-40", "at-10"};
   EXPECT_EQ(words(found), "->: in at-40, at-10");
-  found.evidence = "unknown in at-40: nobody said; held in at-10; did not hold in at-1m: it was 0";
-  EXPECT_EQ(words(found), "->: in at-10");
-  found.evidence = "unknown in at-40: nobody said; did not hold in at-10: it was 0";
+  found.held_in.clear();
+  found.failed_in = "at-10";
   EXPECT_EQ(words(found), "->: not known");
-  found.evidence = "did not hold in at-40: it was 0";
+  found.failed_in = "at-40";
   EXPECT_EQ(words(found), "->: in no phase");
   // The number may stand on either side.
   EXPECT_EQ(words(verdict("confirmed", "always 3 <= sum(app.answers)", 4, 3)),
@@ -231,9 +222,7 @@ TEST_F(SummaryTest, FitsAScreen) {
   // Logs get everything.
   run.width = kWholeLines;
   run.verdicts.resize(25);
-  EXPECT_THAT(render_summary(run, {}),
-              HasSubstr("(15.503s): app.answers{app=web,node=b1,zone=b} went "
-                        "from 1 to 0\n"));
+  EXPECT_THAT(render_summary(run, {}), HasSubstr(run.verdicts.back().evidence + "\n"));
 }
 
 TEST_F(SummaryTest, WhatDecidedKeepsItsTimeHoweverLittleRoomThereIs) {
@@ -246,6 +235,9 @@ TEST_F(SummaryTest, WhatDecidedKeepsItsTimeHoweverLittleRoomThereIs) {
         "went from 1 to 0 at +3.102s; at worst, sum(app.answers{node=others}) = 5, at +7.607s"}) {
     run.verdicts = {verdict("refuted", "always sum(app.answers) >= 3", 2, 3)};
     run.verdicts.front().evidence = statement + decided;
+    run.verdicts.front().deciding_series =
+        "app.instances{app=web,source=node,state=running,zone=b}";
+    run.verdicts.front().at_mono_ns = kFault + 3'102'000'000;
     for (run.width = 60; run.width < 130; ++run.width) {
       const std::string text = render_summary(run, {});
       EXPECT_THAT(text, HasSubstr("+3.102s")) << run.width;

@@ -7,10 +7,16 @@
 #include <string>
 
 #include "agent/base/text.h"
+#include "results/report/report_model.h"
+#include "results/report/run_report.h"
 #include "results/report/verdict_words.h"
 #include "tests/unit/results/report/report_fixture.h"
 
 namespace zq::test {
+
+inline std::string fault_in_words(const RunReport& report) {
+  return make_report_model(report).fault_summary();
+}
 
 class SummaryTest : public ReportTest {
  protected:
@@ -34,6 +40,9 @@ class SummaryTest : public ReportTest {
     one.measured = measured;
     one.bound = bound;
     one.unit = predicted.find("within") == std::string::npos ? "" : "s";
+    one.temporal = one.unit.empty() ? predicted.substr(0, predicted.find(' ')) : "eventually";
+    one.condition = predicted.substr(predicted.find(' ') + 1);
+    one.rules = kJudgeRules;
     return one;
   }
 

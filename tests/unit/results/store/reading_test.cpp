@@ -132,7 +132,7 @@ TEST_F(Reading, IsOfOneMoment) {
   const RunId run = begin();
   const auto reader = Store::open_to_read(path());
   ASSERT_TRUE(reader) << reader.error().message;
-  ASSERT_TRUE(store().add_event(run, {1, "note", "", "later"}));
+  ASSERT_TRUE(store().add_event(run, {1, EventKind::kNote, "", "later"}));
   EXPECT_THAT(*reader->events(run), SizeIs(0));
   EXPECT_THAT(*Store::open_to_read(path())->events(run), SizeIs(1));
 }

@@ -62,7 +62,7 @@ TEST_F(RunCopy, MergingReplacesWhatWasJudgedAgain) {
   recorded();
   const RunId changed = recorded();
   merge(store(), other_);
-  ASSERT_TRUE(store().add_event(changed, {1, std::string(kJudgedEvent), "", "passed -> failed"}));
+  ASSERT_TRUE(store().add_event(changed, {1, EventKind::kJudged, "", "passed -> failed"}));
   ASSERT_TRUE(store().finish_run(changed, RunVerdict::kFailed, "refuted"));
   EXPECT_THAT(merge(store(), other_), ElementsAre(std::pair(MergeOutcome::kKnown, 1),
                                                   std::pair(MergeOutcome::kUpdated, 2)));
@@ -76,8 +76,7 @@ TEST_F(RunCopy, MergingSaysWhereCopiesWereJudgedDifferently) {
   const RunId run = recorded();
   merge(store(), other_);
   const auto judge = [run](Store& where, RunVerdict verdict) {
-    ASSERT_TRUE(
-        where.add_event(run, {1, std::string(kJudgedEvent), "", std::string(to_string(verdict))}));
+    ASSERT_TRUE(where.add_event(run, {1, EventKind::kJudged, "", std::string(to_string(verdict))}));
     ASSERT_TRUE(where.finish_run(run, verdict, ""));
   };
   judge(other_, RunVerdict::kPassed);

@@ -148,8 +148,8 @@ TEST_F(ResultsTest, WhatBelongsToARunKeepsItsOrder) {
   EXPECT_TRUE(paths->at(0).expected_cut);
   EXPECT_EQ(paths->at(0).received_in_window, 4U);
 
-  ASSERT_TRUE(store().add_event(run, {20, "note", "", "second"}));
-  ASSERT_TRUE(store().add_event(run, {10, "note", "m1", "first"}));
+  ASSERT_TRUE(store().add_event(run, {20, EventKind::kNote, "", "second"}));
+  ASSERT_TRUE(store().add_event(run, {10, EventKind::kNote, "m1", "first"}));
   const auto events = store().events(run);
   ASSERT_TRUE(events);
   ASSERT_THAT(*events, SizeIs(2));
@@ -170,7 +170,7 @@ TEST_F(ResultsTest, WhatBelongsToARunKeepsItsOrder) {
 }
 
 TEST_F(ResultsTest, NothingIsStoredForARunThatIsNotThere) {
-  const EventRecord event{1, "note", "", "x"};
+  const EventRecord event{1, EventKind::kNote, "", "x"};
   EXPECT_EQ(store().add_event(9, event).error().code, ErrorCode::kNotFound);
   EXPECT_EQ(add(9, sample(1, 1)).error().code, ErrorCode::kNotFound);
   EXPECT_EQ(store().finish_run(9, RunVerdict::kPassed, "").error().code, ErrorCode::kNotFound);
@@ -179,7 +179,7 @@ TEST_F(ResultsTest, NothingIsStoredForARunThatIsNotThere) {
 
 TEST_F(ResultsTest, WhatIsWrittenAtOnceIsThereAsAWholeOrNotAtAll) {
   const RunId run = begin();
-  const EventRecord event{.at_mono_ns = 1, .kind = "judged", .node = "", .text = "again"};
+  const EventRecord event{.at_mono_ns = 1, .kind = EventKind::kJudged, .node = "", .text = "again"};
   const auto judge = [&](Status end) {
     return store().write_at_once([&]() -> Status {
       ZQ_CHECK(store().add_event(run, event));
@@ -292,7 +292,8 @@ TEST_F(ResultsTest, ARunWhoseControllerNobodySeesGoesOnAsLongAsItRecords) {
   const auto silent = store().begin_run(elsewhere);
   const auto recording = store().begin_run(elsewhere);
   ASSERT_TRUE(fresh && silent && recording);
-  ASSERT_TRUE(store().add_event(*recording, {to_ns(mono_now()), "note", "", "still here"}));
+  ASSERT_TRUE(
+      store().add_event(*recording, {to_ns(mono_now()), EventKind::kNote, "", "still here"}));
   const auto marked = store().mark_interrupted();
   ASSERT_TRUE(marked) << marked.error().message;
   ASSERT_THAT(*marked, SizeIs(1));
@@ -345,7 +346,7 @@ TEST_F(ResultsTest, SecretsDoNotReachTheFile) {
   secret.plan_json = R"({"endpoint": "https://u:hunter2@h/"})";
   const auto run = store().begin_run(secret);
   ASSERT_TRUE(run);
-  ASSERT_TRUE(store().add_event(*run, {1, "note", "", "asked http://u:hunter2@h/x"}));
+  ASSERT_TRUE(store().add_event(*run, {1, EventKind::kNote, "", "asked http://u:hunter2@h/x"}));
   ASSERT_TRUE(store().finish_run(*run, RunVerdict::kAborted, "http://u:hunter2@h failed"));
   const auto text = export_json(store(), *run);
   ASSERT_TRUE(text);

@@ -40,9 +40,9 @@ TEST_F(RecorderTest, NobodyWaitsForALockedDatabaseAndNothingIsLost) {
   SQLite::Database other(path(), SQLite::OPEN_READWRITE);
   other.exec("BEGIN IMMEDIATE");
   // The store would refuse these after its busy time-out if they were written at once.
-  recorder.add_event({.at_mono_ns = 1, .kind = "note", .node = "", .text = "first"});
+  recorder.add_event({.at_mono_ns = 1, .kind = EventKind::kNote, .node = "", .text = "first"});
   recorder.add_samples({{.sample = {"net.loss", {}, mono_now(), 0.0}, .stale_after = seconds(1)}});
-  recorder.add_event({.at_mono_ns = 2, .kind = "note", .node = "", .text = "second"});
+  recorder.add_event({.at_mono_ns = 2, .kind = EventKind::kNote, .node = "", .text = "second"});
   EXPECT_FALSE(recorder.wait_written(Nanos{0}));
   other.exec("COMMIT");
   recorder.finish();
@@ -76,13 +76,13 @@ TEST_F(RecorderTest, ResultsThatCannotBeWrittenAreAProblemWhileTheyWait) {
   SQLite::Database other(path(), SQLite::OPEN_READWRITE);
   other.exec("BEGIN IMMEDIATE");
   EXPECT_THAT(recorder.take_problems(), IsEmpty());
-  recorder.add_event({.at_mono_ns = 1, .kind = "note", .node = "", .text = "before"});
+  recorder.add_event({.at_mono_ns = 1, .kind = EventKind::kNote, .node = "", .text = "before"});
   EXPECT_FALSE(recorder.wait_written(std::chrono::milliseconds(200)));
   EXPECT_THAT(recorder.take_problems(),
               ElementsAre(HasSubstr("the results could not be written for 100ms")));
   EXPECT_THAT(recorder.take_problems(), IsEmpty()) << "once is enough";
   recorder.add_samples({{.sample = {"net.loss", {}, mono_now(), 0.0}, .stale_after = seconds(1)}});
-  recorder.add_event({.at_mono_ns = 2, .kind = "fault", .node = "", .text = "healed"});
+  recorder.add_event({.at_mono_ns = 2, .kind = EventKind::kFault, .node = "", .text = "healed"});
   other.exec("COMMIT");
   EXPECT_FALSE(recorder.wait_written(seconds(20))) << "something is missing for ever";
   recorder.finish();
@@ -93,7 +93,7 @@ TEST_F(RecorderTest, ResultsThatCannotBeWrittenAreAProblemWhileTheyWait) {
 TEST_F(RecorderTest, WhatCannotBeStoredIsToldOnce) {
   Recorder recorder(store(), run_ + 1, Recorder::kPatience);  // there is no such run
   for (int i = 0; i < 3; ++i) {
-    recorder.add_event({.at_mono_ns = i, .kind = "note", .node = "", .text = "lost"});
+    recorder.add_event({.at_mono_ns = i, .kind = EventKind::kNote, .node = "", .text = "lost"});
   }
   recorder.finish();
   EXPECT_THAT(recorder.take_problems(), ElementsAre(HasSubstr("an event could not be stored")));

@@ -1,0 +1,102 @@
+#include "controller/cli/explain_command.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "agent/base/list.h"
+#include "controller/cli/exit_code.h"
+#include "controller/cli/inputs.h"
+#include "controller/judge/judge.h"
+#include "controller/verify/findings.h"
+#include "experiments/format/toml/hint.h"
+#include "results/report/anomalies.h"
+#include "results/report/table.h"
+
+namespace zq {
+namespace {
+
+struct ExplainArguments {
+  std::string code;
+  bool json = false;
+};
+
+struct Explanation {
+  std::string_view name, of, effect, cause, remedy;
+};
+
+std::vector<Explanation> explanations() {
+  std::vector<Explanation> all;
+  for (const FindingType& type : finding_types()) {
+    all.push_back({type.code, "finding", to_string(type.effect), type.cause, type.remedy});
+  }
+  for (const VerdictCodeInfo& info : verdict_codes()) {
+    all.push_back({info.name, "expectation", to_string(info.kind), info.cause, info.remedy});
+  }
+  for (const AnomalyType& type : anomaly_types()) {
+    all.push_back({type.code, "anomaly", "note", type.cause, type.remedy});
+  }
+  return all;
+}
+
+nlohmann::json explanation_json(const Explanation& one) {
+  return {{"code", one.name},
+          {"of", one.of},
+          {"effect", one.effect},
+          {"cause", one.cause},
+          {"remedy", one.remedy}};
+}
+
+Result<int> explain_code(const ExplainArguments& arguments) {
+  const std::vector<Explanation> all = explanations();
+  const std::size_t width = terminal_width();
+  if (arguments.code.empty()) {
+    nlohmann::json list = nlohmann::json::array();
+    Table table;
+    for (const Explanation& one : all) {
+      list.push_back(explanation_json(one));
+      table.add({{"code", std::string(one.name)},
+                 {"of", std::string(one.of)},
+                 {"effect", std::string(one.effect)}});
+    }
+    fmt::print("{}\n", arguments.json ? list.dump(2)
+                                      : table.render(width, wants_color(STDOUT_FILENO)) +
+                                            "\n'zonequake explain CODE' gives cause and remedy.");
+    return kExitPassed;
+  }
+  const auto one = std::ranges::find(all, std::string_view(arguments.code), &Explanation::name);
+  if (one == all.end()) {
+    const std::vector<std::string> names = names_of(all);
+    const std::string_view near = nearest_name(arguments.code, names);
+    return fail(ErrorCode::kInput, "cannot explain '{}': there is no such code; {}", arguments.code,
+                near.empty() ? "'zonequake explain' lists all codes"
+                             : fmt::format("did you mean '{}'?", near));
+  }
+  if (arguments.json) {
+    fmt::print("{}\n", explanation_json(*one).dump(2));
+  } else {
+    fmt::print("{} ({}: {})\n\n{}{}", one->name, one->of, one->effect,
+               hanging("Cause:   ", std::string(one->cause), width),
+               hanging("Remedy:  ", std::string(one->remedy), width));
+  }
+  return kExitPassed;
+}
+
+}  // namespace
+
+void add_explain_command(CLI::App& app, int& exit_code) {
+  auto arguments = std::make_shared<ExplainArguments>();
+  CLI::App* explain =
+      app.add_subcommand("explain", "The cause and remedy of a code that a report shows");
+  explain->add_option("code", arguments->code, "Such as probe-leak; without one, all are listed");
+  explain->add_flag("--json", arguments->json, "As JSON: an array, or with CODE an object");
+  on_call(explain, arguments, exit_code, explain_code);
+}
+
+}  // namespace zq

@@ -1,0 +1,139 @@
+#include "results/report/proofs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "agent/base/json.h"
+#include "agent/base/list.h"
+#include "results/report/run_report.h"
+
+namespace zq {
+namespace {
+
+// A node's times differ from the planned ones by the clocks' uncertainty, which is less than this.
+constexpr std::int64_t kClockSlackNs = 20'000'000;
+
+// Reads the plan's faults, with their times relative to T. A damaged plan has none.
+std::vector<FaultProof> planned_faults(const std::string& plan_json) {
+  std::vector<FaultProof> faults;
+  try {
+    const nlohmann::json plan = parse_json(plan_json);
+    if (!plan.contains("faults")) return faults;
+    for (const nlohmann::json& planned : plan.at("faults")) {
+      FaultProof& fault = faults.emplace_back();
+      const auto read = [&](const char* key, auto& value) { planned.at(key).get_to(value); };
+      read("kind", fault.kind);
+      read("phase", fault.phase);
+      read("index", fault.index);
+      read("packets", fault.packets);
+      read("processes", fault.processes);
+      read("nodes", fault.nodes);
+      read("hit", fault.hit);
+      read("requests", fault.requests);
+      read("from_ns", fault.from_mono_ns);
+      read("until_ns", fault.until_mono_ns);
+    }
+  } catch (const nlohmann::json::exception&) {
+    return {};
+  }
+  return faults;
+}
+
+// The fault's times are still those of the plan.
+bool counts_against(const RunReport& report, const RunFinding& finding, const FaultProof& fault) {
+  const FindingType& type = type_of(finding.code);
+  if (type.effect == FindingEffect::kNote || type.subject == FindingSubject::kRun) return false;
+  if (type.subject == FindingSubject::kPackets && !fault.packets) return false;
+  if (type.subject == FindingSubject::kProcesses && !fault.processes) return false;
+  if (finding.fault && !finding.phase.empty()) {
+    return finding.phase == fault.phase && finding.fault == fault.index;
+  }
+  // Packets are also dropped on nodes that the fault does not name, such as the peers of a zone.
+  if (type.subject == FindingSubject::kProcesses && !finding.node.empty() &&
+      !contains(fault.nodes, finding.node)) {
+    return false;
+  }
+  const auto phase = std::ranges::find(report.phases, finding.phase, &PhaseRecord::name);
+  return phase == report.phases.end() || finding.phase == fault.phase ||
+         (fault.from_mono_ns < phase->planned_until_ns &&
+          phase->planned_from_ns < fault.until_mono_ns);
+}
+
+// Findings exist only once a run has ended, so these two also look at the records themselves.
+bool counters_show(const RunReport& report, const FaultProof& fault) {
+  const bool impairs = !fault.requests.empty();
+  bool matched = false;
+  for (const FaultEvidenceRecord& one : report.evidence) {
+    if (one.impairs() != impairs || one.told.from_mono_ns() >= fault.until_mono_ns ||
+        one.told.until_mono_ns() <= fault.from_mono_ns + kClockSlackNs) {
+      continue;
+    }
+    if (!impairs && one.told.passed_packets() > 0) return false;
+    matched = matched || one.told.dropped_packets() + one.told.impaired_packets() > 0;
+  }
+  return matched && (impairs || std::ranges::none_of(report.paths, [](const PathRecord& path) {
+                       return path.expected_cut && path.received > 0;
+                     }));
+}
+
+bool steps_show(const RunReport& report, const FaultProof& fault) {
+  bool done = false;
+  for (const ProcessRecord& step : report.processes) {
+    if (step.undoes() || !contains(fault.nodes, step.node) ||
+        step.planned_mono_ns < fault.from_mono_ns - kClockSlackNs ||
+        step.planned_mono_ns > fault.until_mono_ns + kClockSlackNs) {
+      continue;
+    }
+    if (!step.error.empty() || !step.done_mono_ns) return false;
+    done = true;
+  }
+  return done;
+}
+
+ProofStatus status_of(const RunReport& report, const FaultProof& fault) {
+  const RunRecord& run = report.run;
+  if (run.goes_on()) return ProofStatus::kPending;
+  if (fault.findings.has(FindingEffect::kInvalid) || fault.findings.has(FindingEffect::kUnproven) ||
+      (fault.packets && !counters_show(report, fault)) ||
+      (fault.processes && !steps_show(report, fault))) {
+    return ProofStatus::kUnproven;
+  }
+  // Witnesses and the counters of each direction are checked only when a run reaches its end.
+  const bool was_checked = !run.end_cause && !run.is_cut_short();
+  return was_checked && fault.findings.all().empty() ? ProofStatus::kProven
+                                                     : ProofStatus::kIncomplete;
+}
+
+}  // namespace
+
+std::string_view to_string(ProofStatus status) {
+  static constexpr std::string_view kNames[] = {"proven", "incomplete", "unproven", "pending",
+                                                "not-injected"};
+  return kNames[static_cast<std::size_t>(status)];
+}
+
+std::string FaultProof::name() const { return fmt::format("{} in phase '{}'", kind, phase); }
+
+std::vector<FaultProof> prove_faults(const RunReport& report) {
+  std::vector<FaultProof> faults = planned_faults(report.run.plan_json);
+  if (!report.run.fault_mono_ns) return faults;
+  const Findings findings = findings_in(report.events);
+  const std::int64_t healed = report.healed_mono_ns();
+  for (FaultProof& fault : faults) {
+    Findings against;
+    for (const RunFinding& finding : findings.all()) {
+      if (counts_against(report, finding, fault)) against.add(finding);
+    }
+    fault.from_mono_ns += *report.run.fault_mono_ns;
+    fault.until_mono_ns += *report.run.fault_mono_ns;
+    if (fault.from_mono_ns >= healed) continue;
+    fault.until_mono_ns = std::min(fault.until_mono_ns, healed);
+    fault.findings = std::move(against);
+    fault.status = status_of(report, fault);
+  }
+  return faults;
+}
+
+}  // namespace zq

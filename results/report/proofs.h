@@ -1,0 +1,44 @@
+// Decides for each planned fault of a recorded run whether it is proven to have been in force.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "controller/verify/findings.h"
+
+namespace zq {
+
+struct RunReport;  // results/report/run_report.h
+
+enum class ProofStatus {
+  kProven,
+  kIncomplete,   // It was injected and nothing contradicts it, but some checks are missing.
+  kUnproven,     // A finding counts against it, or the counters and steps do not show it.
+  kPending,      // The run is still going on.
+  kNotInjected,  // The run ended, or is recorded, only up to before its start.
+};
+[[nodiscard]] std::string_view to_string(ProofStatus status);
+
+// A fault of the stored plan (see PlannedFault), and its proof.
+struct FaultProof {
+  std::string kind, phase;
+  std::size_t index = 0;
+  bool packets = false, processes = false;
+  std::vector<std::string> nodes = {}, hit = {}, requests = {};
+  // When it was in force, on the controller's clock. A run that ends early shortens it.
+  std::int64_t from_mono_ns = 0, until_mono_ns = 0;
+  ProofStatus status = ProofStatus::kNotInjected;
+  Findings findings = {};  // These count against it.
+
+  [[nodiscard]] bool began() const { return status != ProofStatus::kNotInjected; }
+  // Returns "kill in phase 'crash'".
+  [[nodiscard]] std::string name() const;
+};
+
+// Returns the proofs in the plan's order. It is pure.
+[[nodiscard]] std::vector<FaultProof> prove_faults(const RunReport& report);
+
+}  // namespace zq

@@ -1,0 +1,177 @@
+#include "results/report/report_model.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "controller/judge/judge.h"
+#include "results/report/fault_words.h"
+#include "results/report/report.h"
+#include "results/report/run_report.h"
+#include "results/store/recorded_context.h"
+
+namespace zq {
+namespace {
+
+std::size_t count_of(const ReportModel& model, VerdictKind kind) {
+  return static_cast<std::size_t>(std::ranges::count(
+      model.expectations, to_string(kind), [](const auto& one) { return one.record.verdict; }));
+}
+
+std::string score_of(const RunReport& report, const ReportModel& model) {
+  const RunRecord& run = report.run;
+  if (run.goes_on()) return "the run is still going on";
+  if (run.verdict == RunVerdict::kInvalid) return "this run says nothing about the expectations";
+  const std::size_t all = report.verdicts.size() - count_of(model, VerdictKind::kFound);
+  std::vector<std::string> parts;
+  const auto add = [&](VerdictKind kind, const char* what) {
+    const std::size_t count = count_of(model, kind);
+    if (count == 0) return;
+    parts.push_back(all == 1 ? fmt::format("the expectation {}", what)
+                             : fmt::format("{} expectations {}", some_of(count, all), what));
+  };
+  if (!says_something(run.verdict)) parts.emplace_back("the run did not reach its end");
+  add(VerdictKind::kRefuted, "did not hold");
+  add(VerdictKind::kInconclusive, "could not be decided");
+  if (parts.empty()) add(VerdictKind::kConfirmed, "held");
+  add(VerdictKind::kKnownDeviation, "did not hold, which is a known deviation");
+  if (!model.codes.empty() && says_something(run.verdict)) {
+    parts.emplace_back("not everything about the run is proven");
+  }
+  return fmt::format("{}", fmt::join(parts, "; "));
+}
+
+std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& model) {
+  std::vector<std::string> remarks;
+  for (const auto& [record, words] : model.expectations) {
+    if (record.verdict != to_string(VerdictKind::kKnownDeviation)) continue;
+    remarks.push_back(fmt::format("KNOWN DEVIATION{}{}: '{}' did not hold",
+                                  record.deviation.empty() ? "" : " ", record.deviation,
+                                  words.title));
+  }
+  for (const RunFinding& finding : model.findings.all()) {
+    if (finding.effect() != FindingEffect::kNote) continue;
+    remarks.push_back(fmt::format("Note: {} [{}]", finding.text, to_string(finding.code)));
+  }
+  if (ran_short_of_cpu(report.run, report.phases, report.series)) {
+    remarks.emplace_back(
+        "The testbed was short of CPU, so this run's times may be too long; `compare` and "
+        "`run --resume` do not count it [short-of-cpu]");
+  }
+  if (!report.verdicts.empty() && report.verdicts.front().rules != kJudgeRules) {
+    remarks.push_back(fmt::format("Judged by rules {}; `zonequake judge` applies rules {}",
+                                  report.verdicts.front().rules, kJudgeRules));
+  }
+  const auto judged = std::find_if(report.events.rbegin(), report.events.rend(),
+                                   [](const auto& one) { return one.kind == EventKind::kJudged; });
+  if (judged != report.events.rend()) remarks.push_back("Was " + judged->text);
+  return remarks;
+}
+
+nlohmann::json finding_list(const Findings& findings) {
+  nlohmann::json list = nlohmann::json::array();
+  for (const RunFinding& finding : findings.all()) {
+    list.push_back({{"code", to_string(finding.code)},
+                    {"effect", to_string(finding.effect())},
+                    {"node", finding.node},
+                    {"phase", finding.phase},
+                    {"text", finding.text}});
+  }
+  return list;
+}
+
+}  // namespace
+
+std::string ReportModel::fault_summary() const {
+  return cleanup.empty() ? injected : injected + " " + cleanup;
+}
+
+ReportModel make_report_model(const RunReport& report) {
+  const RunRecord& run = report.run;
+  ReportModel model;
+  model.findings = findings_in(report.events);
+  model.proofs = prove_faults(report);
+  model.injected = injected_in_words(report, model.proofs);
+  model.cleanup = networks_in_words(report, model.restored);
+  // What an invalid run saw may be the doing of whatever made it invalid.
+  if (run.verdict != RunVerdict::kInvalid) model.anomalies = find_anomalies(report, model.proofs);
+
+  const bool was_ended = run.verdict == RunVerdict::kAborted || run.is_cut_short();
+  for (const VerdictRecord& verdict : report.verdicts) {
+    const bool failed = verdict.verdict == to_string(VerdictKind::kRefuted) ||
+                        verdict.verdict == to_string(VerdictKind::kKnownDeviation);
+    if (says_something(run.verdict) || (was_ended && failed)) {
+      model.expectations.push_back({verdict, in_words(report, verdict)});
+    }
+  }
+
+  if (run.end_cause) model.codes.emplace_back(to_string(*run.end_cause));
+  for (const RunFinding& finding : model.findings.all()) {
+    if (finding.effect() == FindingEffect::kNote) continue;
+    add_once(model.codes, std::string(to_string(finding.code)));
+  }
+  const bool expectations_decide =
+      run.verdict == RunVerdict::kFailed ||
+      (run.verdict == RunVerdict::kInconclusive && !model.findings.has(FindingEffect::kUnproven) &&
+       count_of(model, VerdictKind::kInconclusive) > 0);
+  if (!expectations_decide) model.reason = run.reason;
+  model.score = score_of(report, model);
+  model.remarks = remarks_of(report, model);
+  std::vector<std::string> versions;
+  for (const auto& [name, version] : run.versions) {
+    if (!version.empty()) versions.push_back(fmt::format("{} {}", name, version));
+  }
+  model.versions = fmt::format("{}", fmt::join(versions, ", "));
+  return model;
+}
+
+nlohmann::json model_json(const ReportModel& model) {
+  using nlohmann::json;
+  json proofs = json::array(), expectations = json::array(), anomalies = json::array();
+  for (const FaultProof& proof : model.proofs) {
+    proofs.push_back({{"name", proof.name()},
+                      {"kind", proof.kind},
+                      {"phase", proof.phase},
+                      {"index", proof.index},
+                      {"packets", proof.packets},
+                      {"processes", proof.processes},
+                      {"nodes", proof.nodes},
+                      {"from_mono_ns", proof.began() ? json(proof.from_mono_ns) : json()},
+                      {"until_mono_ns", proof.began() ? json(proof.until_mono_ns) : json()},
+                      {"status", to_string(proof.status)},
+                      {"findings", finding_list(proof.findings)}});
+  }
+  for (const auto& [record, words] : model.expectations) {
+    expectations.push_back({{"expectation", record.expectation},
+                            {"title", words.title},
+                            {"verdict", record.verdict},
+                            {"code", record.code},
+                            {"measured", words.measured},
+                            {"bound", words.bound},
+                            {"used", words.used ? json(*words.used) : json()}});
+  }
+  for (const Anomaly& anomaly : model.anomalies.found) {
+    anomalies.push_back({{"code", to_string(anomaly.code)},
+                         {"text", anomaly.text},
+                         {"from_mono_ns", anomaly.from_mono_ns},
+                         {"until_mono_ns", anomaly.until_mono_ns}});
+  }
+  return {{"score", model.score},
+          {"reason", model.reason},
+          {"codes", model.codes},
+          {"remarks", model.remarks},
+          {"findings", finding_list(model.findings)},
+          {"proofs", std::move(proofs)},
+          {"injected", model.injected},
+          {"cleanup", model.cleanup},
+          {"restored", model.restored ? json(*model.restored) : json()},
+          {"expectations", std::move(expectations)},
+          {"anomalies", std::move(anomalies)},
+          {"absent_anomalies", model.anomalies.absent}};
+}
+
+}  // namespace zq

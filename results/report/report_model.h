@@ -1,0 +1,52 @@
+// Everything that the reports state about a run. The terminal, HTML, JUnit, Markdown and JSON lay out
+// this model and decide nothing themselves, so they cannot disagree.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "controller/verify/findings.h"
+#include "results/report/anomalies.h"
+#include "results/report/proofs.h"
+#include "results/report/verdict_words.h"
+#include "results/store/store.h"
+
+namespace zq {
+
+struct ExpectationResult {
+  VerdictRecord record;
+  VerdictWords words;
+};
+
+struct ReportModel {
+  std::string score;  // "1 of 3 expectations did not hold"
+  // Why the run has its verdict, unless the expectations say it all, and the codes of the findings
+  // that prevent a pass, the end cause first.
+  std::string reason;
+  std::vector<std::string> codes;
+  // Sentences that qualify the verdict and are never left out: known deviations, findings that are
+  // notes, a lack of CPU, an earlier verdict.
+  std::vector<std::string> remarks;
+  std::string versions;  // "etcd 3.4.23, agent 0.1.0"
+  Findings findings;
+  std::vector<FaultProof> proofs;
+  // Sentences on what the gates and process steps did, and on the nodes' networks afterwards.
+  std::string injected, cleanup;
+  std::optional<bool> restored;  // It is unknown unless every node's network was compared.
+  // Those that say something about the cluster, in the experiment's order: of a run that ended early
+  // only those that had failed by then, and of an invalid run none.
+  std::vector<ExpectationResult> expectations;
+  Anomalies anomalies;
+
+  // Returns `injected` and `cleanup` as one paragraph.
+  [[nodiscard]] std::string fault_summary() const;
+};
+
+// It is pure.
+[[nodiscard]] ReportModel make_report_model(const RunReport& report);
+// Returns the key "report" of results/run.schema.json.
+[[nodiscard]] nlohmann::json model_json(const ReportModel& model);
+
+}  // namespace zq

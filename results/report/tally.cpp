@@ -1,0 +1,85 @@
+#include "results/report/tally.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+
+#include "controller/judge/sweep.h"
+
+namespace zq {
+namespace {
+
+Tally tally_of(std::optional<double> value) {
+  if (!value) return {.unknown = 1};
+  return {.positive = *value > 0 ? 1 : 0, .zero = *value > 0 ? 0 : 1, .sum = *value};
+}
+
+void add_tally(Tally& to, const Tally& more, int sign) {
+  to.positive += sign * more.positive;
+  to.zero += sign * more.zero;
+  to.unknown += sign * more.unknown;
+  to.sum += sign * more.sum;
+}
+
+}  // namespace
+
+Nanos total(const Stretches& stretches) {
+  Nanos sum{};
+  for (const Stretch& one : stretches) sum += one.until - one.from;
+  return sum;
+}
+
+Stretches without(const Stretches& stretches, Stretch gap) {
+  Stretches rest;
+  for (const Stretch& one : stretches) {
+    if (one.from < gap.from) rest.push_back({one.from, std::min(one.until, gap.from)});
+    if (one.until > gap.until) rest.push_back({std::max(one.from, gap.until), one.until});
+  }
+  return rest;
+}
+
+TallyLine::TallyLine(const std::vector<const Series*>& group, bool zero_lasts) {
+  // The map first holds what changes at each instant, and then the running total.
+  for (const Series* series : group) {
+    Tally now;
+    const auto change = [&](MonoTime time, std::optional<double> value) {
+      if (!value && zero_lasts && now.zero > 0) return;
+      add_tally(steps_[time], now, -1);
+      now = tally_of(value);
+      add_tally(steps_[time], now, 1);
+    };
+    for (std::size_t i = 0; i < series->segments.size(); ++i) {
+      change(series->segments[i].from, series->segments[i].value);
+      change(segment_end(*series, i), std::nullopt);
+    }
+  }
+  Tally running;
+  for (auto& step : steps_) {
+    add_tally(running, step.second, 1);
+    step.second = running;
+  }
+}
+
+Tally TallyLine::at(MonoTime time) const {
+  const auto next = steps_.upper_bound(time);
+  return next == steps_.begin() ? Tally{} : std::prev(next)->second;
+}
+
+Stretches TallyLine::where(const std::function<bool(const Tally&)>& test, Stretch within,
+                           Nanos shortest) const {
+  Stretches found;
+  for (MonoTime from = within.from; from < within.until;) {
+    const auto next = steps_.upper_bound(from);
+    const MonoTime until =
+        next == steps_.end() ? within.until : std::min(next->first, within.until);
+    if (test(at(from))) {
+      if (found.empty() || found.back().until != from) found.push_back({from, until});
+      found.back().until = until;
+    }
+    from = until;
+  }
+  std::erase_if(found, [&](const Stretch& one) { return one.until - one.from <= shortest; });
+  return found;
+}
+
+}  // namespace zq

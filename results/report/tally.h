@@ -1,0 +1,43 @@
+// Counts over several series at each instant, and finds the stretches in which the count is as wanted.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "agent/base/time.h"
+#include "experiments/format/expression/signal.h"
+
+namespace zq {
+
+struct Stretch {
+  MonoTime from, until;
+};
+using Stretches = std::vector<Stretch>;
+[[nodiscard]] Nanos total(const Stretches& stretches);
+// Returns the parts of the stretches that lie outside of `gap`.
+[[nodiscard]] Stretches without(const Stretches& stretches, Stretch gap);
+
+// How many series have which kind of value at one instant. A series counts from its first segment on.
+struct Tally {
+  int positive = 0, zero = 0, unknown = 0;
+  double sum = 0;
+
+  [[nodiscard]] int known() const { return positive + zero; }
+};
+
+class TallyLine {
+ public:
+  // With `zero_lasts`, a series that was 0 stays so without data, like an instance that has ended.
+  TallyLine(const std::vector<const Series*>& group, bool zero_lasts);
+
+  [[nodiscard]] Tally at(MonoTime time) const;
+  // Returns the stretches inside `within` in which `test` holds for longer than `shortest`, in order.
+  [[nodiscard]] Stretches where(const std::function<bool(const Tally&)>& test, Stretch within,
+                                Nanos shortest) const;
+
+ private:
+  std::map<MonoTime, Tally> steps_;  // Each counts until the next.
+};
+
+}  // namespace zq

@@ -1,0 +1,62 @@
+// The log of a run. Code branches on an event's kind and code; its texts are only shown.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "controller/verify/findings.h"
+
+namespace zq {
+
+enum class EventKind {
+  kNote,
+  kPhase,      // A phase began; the text is its name.
+  kFault,      // Nodes were armed, or a fault was injected or healed.
+  kProcess,    // The controller finished a process step.
+  kViolation,  // Something happened that makes the run invalid.
+  kAbort,
+  kClock,
+  kAddress,          // An address moved between nodes.
+  kName,             // A host name was resolved and pinned.
+  kTimer,            // A bound was read from the live cluster.
+  kExternalTraffic,  // Packets of addresses that belong to no node passed during a fault.
+  kEarlyEnd,         // A phase was shortened because all its expectations were decided.
+  // A [[signal]] had no data at the run's end, or was unhealthy before the first fault or at the
+  // planned end. The node is the one that queried it; the text names the signal and the cause.
+  kSilent,
+  kUnhealthyBefore,
+  kUnhealthyAtEnd,
+  kFinding,  // It holds a RunFinding.
+  kJudged,   // The run was judged again; the text has both verdicts.
+};
+[[nodiscard]] std::string_view to_string(EventKind kind);
+
+struct EventRecord {
+  std::int64_t at_mono_ns = 0;
+  EventKind kind = EventKind::kNote;
+  std::string node;  // It may be empty.
+  std::string text;
+  std::string detail = {};  // The timeline shows it; summaries leave it out.
+  // The other members of a RunFinding, for kFinding.
+  std::optional<FindingCode> code = {};
+  std::string phase = {};
+  std::optional<std::size_t> fault = {};
+
+  // Returns the text with its detail.
+  [[nodiscard]] std::string full_text() const;
+};
+
+[[nodiscard]] EventRecord finding_event(std::int64_t at_mono_ns, const RunFinding& finding);
+[[nodiscard]] Findings findings_in(std::span<const EventRecord> events);
+[[nodiscard]] bool has_event(std::span<const EventRecord> events, EventKind kind);
+
+// These read stored names. A name that only a newer version knows becomes a note, or a code that
+// keeps the run from passing if it is judged again.
+void read_stored(std::string_view name, EventKind& kind);
+void read_stored(std::string_view name, FindingCode& code);
+
+}  // namespace zq

@@ -1,0 +1,40 @@
+#include <gmock/gmock.h>
+
+#include <chrono>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/support/zonequake.h"
+
+namespace zq {
+namespace {
+
+auto explain(std::vector<std::string> arguments) {
+  arguments.insert(arguments.begin(), {ZQ_BIN_DIR "/zonequake", "explain"});
+  return e2e::run_to_end(arguments, std::chrono::seconds(60));
+}
+
+TEST(Explain, EveryCodeIsUniqueAndHasACauseAndARemedy) {
+  std::set<std::string> codes;
+  for (const nlohmann::json& one : nlohmann::json::parse(explain({"--json"}).out)) {
+    const auto code = one.at("code").get<std::string>();
+    EXPECT_TRUE(codes.insert(code).second) << code;
+    EXPECT_THAT(code, testing::MatchesRegex("[a-z]+(-[a-z]+)*"));
+    EXPECT_THAT(one.at("cause").get<std::string>(), testing::EndsWith(".")) << code;
+    EXPECT_THAT(one.at("remedy").get<std::string>(), testing::EndsWith(".")) << code;
+  }
+  EXPECT_THAT(codes, testing::IsSupersetOf({"probe-leak", "short-of-cpu", "writes-lost"}));
+}
+
+TEST(Explain, OneCodeIsExplainedAndAnUnknownOneRefused) {
+  EXPECT_THAT(explain({"probe-leak"}).out,
+              testing::StartsWith("probe-leak (finding: invalid)\n\nCause: "));
+  const auto unknown = explain({"probe-leek"});
+  EXPECT_EQ(unknown.exit_code, 64);
+  EXPECT_THAT(unknown.err, testing::HasSubstr("did you mean 'probe-leak'?"));
+}
+
+}  // namespace
+}  // namespace zq

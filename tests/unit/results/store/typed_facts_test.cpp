@@ -1,0 +1,79 @@
+// Stores of earlier versions have as sentences what is now typed.
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+
+#include <nlohmann/json.hpp>
+
+#include "results/store/database.h"
+#include "results/store/migrations.h"
+#include "tests/unit/results/results_fixture.h"
+
+namespace zq {
+namespace {
+
+using testing::ElementsAre;
+
+TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
+  const test::TemporaryDirectory directory;
+  const std::string path = directory.file("old.db");
+  {
+    auto old = open_database(path, migrations().first(5));
+    ASSERT_TRUE(old) << old.error().message;
+    (*old)->exec(R"sql(
+      INSERT INTO runs (title, caveat, experiment_path, experiment_text, cluster_name, cluster_path,
+          cluster_text, plan_json, started_wall_ns, started_mono_ns, uncertainty_ns, verdict, reason,
+          controller_pid, controller_start_ticks, boot_id)
+        VALUES ('', '', '', '', '', '', '',
+          '{"phases": [{"name": "baseline", "until_ns": 0}, {"name": "slow", "until_ns": 9}],
+            "impairments": [{"text": "delay 50ms +-5ms normal, rate 8Mbit/s"}],
+            "processes": [{"what": "kill", "nodes": ["b1"], "at_ns": 2, "undo_at_ns": 9}],
+            "groups": [{"programme": [{"segments": [
+              {"treatment": "impair", "impairment": 0, "from_ns": 0, "until_ns": 9}]}]}]}',
+          1, 1, 1, 'aborted', 'the limit abort_if = "x" was reached', 1, 1, 'b');
+      INSERT INTO events (run, at_mono_ns, kind, node, text) VALUES
+        (1, 1, 'fault', '', 'all nodes armed by prod-7-8; address book 12'),
+        (1, 2, 'unproven', '', 'no packet from {a1} to {b1} met ''drop'', so nothing proves it'),
+        (1, 3, 'unproven', '', 'something else'),
+        (1, 4, 'inconclusive', '', 'something else'),
+        (1, 5, 'invalid', '', 'during:x: 3 packets arrived on a1 -> b1, which is cut'),
+        (1, 6, 'judged', '', 'judged again under a.toml (sha256 ' || hex(zeroblob(32)) || '): a -> b');
+      INSERT INTO verdicts (run, position, expectation, page, predicted, verdict, unit, evidence) VALUES
+        (1, 0, 'a', '', 'never sum(a.ok) < 1', 'confirmed', '', 'it held, but for 2 violations'),
+        (1, 1, 'b', '', 'sum(a.ok) == 1 within 5s', 'refuted', 's', 'never'),
+        (1, 2, 'c', '', 'the first of p, q, r, s without: always sum(a.ok) == 1', 'found', '',
+         'unknown in p: "x"; held in q, r; did not hold in s: it was 0; at worst 0'),
+        (1, 3, 'd', '', 'the first of p without: always sum(a.ok) == 1', 'found', '', 'unknown in p: x');
+    )sql");
+  }
+  const auto store = Store::open(path);
+  ASSERT_TRUE(store) << store.error().message;
+  const RunRecord run = store->run(1).value();
+  EXPECT_EQ(run.verdict, RunVerdict::kAborted);
+  EXPECT_EQ(run.end_cause, FindingCode::kAbortLimit);
+  EXPECT_EQ(run.session, "prod-7-8");
+  const nlohmann::json faults = nlohmann::json::parse(run.plan_json).at("faults");
+  ASSERT_EQ(faults.size(), 2U);
+  EXPECT_EQ(faults[0].at("requests").dump(), R"(["delay","rate"])");
+  EXPECT_EQ(faults[1].at("kind").dump() + faults[1].at("phase").dump(), R"("kill""slow")");
+
+  const std::vector<EventRecord> events = store->events(1).value();
+  EXPECT_THAT(findings_in(events).codes(),
+              ElementsAre(FindingCode::kFaultNotHit, FindingCode::kOtherUnproven,
+                          FindingCode::kOtherInconclusive, FindingCode::kProbeLeak));
+  EXPECT_EQ(events.back().text, "judged again under a.toml: a -> b");
+  EXPECT_EQ(events.back().detail, "sha256 " + std::string(64, '0'));
+
+  std::vector<std::string> verdicts;
+  for (const VerdictRecord& one : store->verdicts(1).value_or(std::vector<VerdictRecord>{})) {
+    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", one.rules, one.verdict, one.code,
+                                   one.temporal, one.condition, one.violations, one.among.size(),
+                                   fmt::join(one.held_in, "+"), one.failed_in));
+  }
+  EXPECT_THAT(verdicts, ElementsAre("1 confirmed held|never|sum(a.ok) < 1|2 0  ",
+                                    "1 refuted never-held|eventually|sum(a.ok) == 1|0 0  ",
+                                    "1 found searched|always|sum(a.ok) == 1|0 4 q+r s",
+                                    "1 found searched|always|sum(a.ok) == 1|0 1  "));
+}
+
+}  // namespace
+}  // namespace zq
