@@ -146,10 +146,10 @@ Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& prepa
     watch.forget_last_poll();  // a path on which the first probe is on its way is not cut
     ZQ_CHECK(watch.wait(mono_now() + kFirstProbesEach, duties));
   }
-  const PathSnapshot before = watch.begin_stage(baseline.from + kCountTimeout);
+  PathSnapshot before = watch.begin_stage(baseline.from + kCountTimeout);
   const MonoTime until = baseline.from + std::max(length - lead, kMeasuredBefore);
   ZQ_CHECK(watch.wait(until, duties));
-  const PathSnapshot after = watch.poll_paths(mono_now() + kCountTimeout);
+  ZQ_TRY(const PathSnapshot after, watch.end_stage(before, duties));
   baseline.reference = after.since(before);
   run.take_stage(preparation, baseline.reference, run.path_stage("before"), before, after);
   run.put_phase(phase, baseline.from, mono_now());

@@ -10,7 +10,6 @@ namespace zq {
 namespace {
 
 constexpr int kHealAttempts = 3;
-constexpr Nanos kLastCountTimeout = std::chrono::seconds(3);
 constexpr Nanos kSettle = std::chrono::milliseconds(500);
 constexpr Nanos kPause = std::chrono::milliseconds(50);
 // Writers go on for at least this long after the heal.
@@ -102,14 +101,14 @@ Status watch_phase(RunContext& run, Watch& watch, const Preparation& preparation
       .limit = stopping_writers(run, preparation.plan, healed.drained, last_write)};
   // Packets that were held when the faults ended are on their way until then.
   ZQ_CHECK(watch.wait(healed.drained + kSettle, duties));
-  const PathSnapshot before = watch.begin_stage(healed.drained + kReadBackAfter);
+  PathSnapshot before = watch.begin_stage(healed.drained + kReadBackAfter);
   ZQ_CHECK(watch.wait(healed.drained + kReadBackAfter, duties));
   ZQ_CHECK(watch.wait(std::min(until - kSettle, mono_now() + kMeasuredAfter), duties));
   while (mono_now() < until - kSettle && !is_decided(run, preparation.plan)) {
     ZQ_CHECK(watch.wait(std::min(until - kSettle, mono_now() + kLookAgain), duties));
   }
+  ZQ_TRY(const PathSnapshot after, watch.end_stage(before, duties));
   const bool early = mono_now() < until - kSettle;
-  const PathSnapshot after = watch.poll_paths(mono_now() + watch.allow(kLastCountTimeout));
   run.take_stage(preparation, fault.before.reference, run.path_stage("after"), before, after);
   run.findings.merge(leaks(run.cluster, after));
   if (early) {

@@ -16,6 +16,11 @@ constexpr Nanos kSilence = std::chrono::seconds(2);
 // Without a fault only the agent's own orphan time limits how slow it may be.
 constexpr Nanos kSilenceWithoutFault = std::chrono::seconds(30);
 constexpr int kSlowFactor = 5;
+// A poll that takes this long has found a stalled agent.
+constexpr Nanos kSlowPoll = std::chrono::milliseconds(500);
+constexpr int kMostRepeats = 2;
+constexpr Nanos kRepeatedStage = std::chrono::seconds(2);
+constexpr Nanos kCountersTimeout = std::chrono::seconds(3);
 constexpr Nanos kStall = std::chrono::milliseconds(1500);
 
 }  // namespace
@@ -139,7 +144,17 @@ PathSnapshot Watch::poll_paths(std::optional<MonoTime> complete_until) {
 }
 
 PathSnapshot Watch::begin_stage(std::optional<MonoTime> complete_until) {
+  stage_has_stall_ = false;
   return poll(++stage_, complete_until);
+}
+
+Result<PathSnapshot> Watch::end_stage(PathSnapshot& first, const Duties& duties) {
+  for (int repeats = 0;; ++repeats) {
+    PathSnapshot last = poll_paths(mono_now() + allow(kCountersTimeout));
+    if (!stage_has_stall_ || repeats == kMostRepeats) return last;
+    first = begin_stage(mono_now() + allow(kCountersTimeout));
+    ZQ_CHECK(wait(mono_now() + kRepeatedStage, duties));
+  }
 }
 
 PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
@@ -148,6 +163,7 @@ PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
   for (std::size_t i = 0; i < run_.cluster.nodes.size(); ++i) {
     if (run_.cluster.nodes[i].has_agent() && !run_.fleet.is_away(i)) ++agents;
   }
+  const MonoTime began = mono_now();
   PathSnapshot snapshot;
   do {
     snapshot = run_.fleet.measure_paths(allow(kPollTimeout), begins_stage);
@@ -159,6 +175,7 @@ PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
     run_.findings.merge(leaks(run_.cluster, snapshot));
   }
   const MonoTime now = mono_now();
+  if (now - began > kSlowPoll) stage_has_stall_ = true;
   // The few probes between two polls that a stage's begin or end brought together may all be on
   // their way: that is no silence.
   const bool tells = last_poll_.paths().empty() || now - last_poll_at_ >= kPollInterval;

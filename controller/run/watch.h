@@ -41,6 +41,9 @@ class Watch {
   PathSnapshot poll_paths(std::optional<MonoTime> complete_until = std::nullopt);
   // The same; latencies are counted anew from there on.
   PathSnapshot begin_stage(std::optional<MonoTime> complete_until = std::nullopt);
+  // Returns the last counters of a stage without faults. If an agent stalled meanwhile, which looks
+  // like loss, measures a short new stage instead, at most twice, and replaces `first`. Errors as of wait().
+  Result<PathSnapshot> end_stage(PathSnapshot& first, const Duties& duties);
   // How many have begun.
   [[nodiscard]] std::uint32_t stages() const { return stage_; }
   // The next poll begins a new stretch: probes that were still on their way do not count as lost.
@@ -80,6 +83,7 @@ class Watch {
   MonoTime last_look_;      // a gap means that this process stood still
   MonoTime patient_until_;  // silence before it is excused
   std::uint32_t stage_ = 0;
+  bool stage_has_stall_ = false;
   std::set<std::string> lost_;          // nodes whose agent is gone
   std::optional<Error> found_in_poll_;  // what ends the next wait()
   std::optional<AddressFollower> addresses_;
