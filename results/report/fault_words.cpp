@@ -34,6 +34,19 @@ std::string grouped(std::uint64_t count) {
 using Groups = std::set<std::uint32_t>;
 using Span = std::pair<std::int64_t, std::int64_t>;  // from, until
 
+// Names a side by its nodes' zones or, if it has no nodes, by its external groups.
+std::string side_name(const RunReport& report, const Groups& side) {
+  std::vector<std::string> externals;
+  for (const std::uint32_t group : side) {
+    if (std::ranges::count(report.nodes, group, &NodeRecord::group) > 0) {
+      return place_name(report.nodes, side);
+    }
+    const auto name = report.group_names.find(group);
+    if (name != report.group_names.end()) externals.push_back(name->second);
+  }
+  return fmt::format("{}", fmt::join(externals, "+"));
+}
+
 // What one kind of treatment did, on all nodes.
 struct InForce {
   // The nodes that had the fault, those where packets meet it first, and those where some did.
@@ -76,7 +89,7 @@ struct InForce {
     constexpr std::size_t kLongest = 50;
     const std::vector<Groups> all = sides();
     std::vector<std::string> names, parts;
-    for (const Groups& side : all) names.push_back(place_name(report.nodes, side));
+    for (const Groups& side : all) names.push_back(side_name(report, side));
     bool apart = all.size() > 1;  // each side from each other
     for (std::size_t i = 0; i < all.size(); ++i) {
       for (std::size_t j = i; j < all.size(); ++j) {

@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <nlohmann/json.hpp>
 #include <set>
 
+#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "results/report/anomalies.h"
 #include "results/report/table.h"
@@ -19,6 +21,15 @@ void name_groups(RunReport& report) {
     std::string& name = report.group_names[node.group];
     if (name.empty()) name = place_name(report.nodes, {node.group});
     report.group_of_node[node.name] = name;
+  }
+  const nlohmann::json plan = parse_json(report.run.plan_json);
+  if (!plan.is_object()) return;
+  for (const nlohmann::json& external : plan.value("external_groups", nlohmann::json::array())) {
+    if (!external.is_object()) continue;
+    const nlohmann::json group = external.value("group", nlohmann::json());
+    const nlohmann::json name = external.value("name", nlohmann::json());
+    if (!group.is_number_unsigned() || !name.is_string()) continue;
+    report.group_names[group.get<std::uint32_t>()] = name.get<std::string>();
   }
 }
 

@@ -85,6 +85,14 @@ TEST(Outside, AZoneWithoutPowerLosesItsCustomers) {
   EXPECT_EQ(done.exit_code, 1) << done.out;
 }
 
+TEST(Outside, IsASideOfItsOwn) {
+  const OutsideRun lab(kOutsiderCheck);
+  const Finished done = lab.run("kind = 'partition'\nbetween = ['zone:b', 'outside']",
+                                "min(net.reachable) == 1 and min(shop.ok{zone!=b}) == 1");
+  EXPECT_EQ(done.exit_code, 0) << done.out;
+  EXPECT_THAT(done.out, testing::HasSubstr("between b and outside"));
+}
+
 TEST(Outside, AnUndeclaredTargetOfACheckPreventsAPass) {
   const OutsideRun lab(kOutsiderCheck);
   const char* const finding = "10.66.9.9 is the target of check 'shop'";

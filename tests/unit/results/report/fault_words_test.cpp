@@ -53,6 +53,13 @@ class ProofTest : public SummaryTest {
   RunReport run_;
 };
 
+TEST_F(ProofTest, NamesASideWithoutNodesByItsExternalGroups) {
+  run_.group_names[3] = "outside";
+  run_.evidence = {evidence("a1", zonequake::EGRESS, 3, 10, -1, 1),
+                   evidence("a1", zonequake::INGRESS, 3, 10, -1, 1)};
+  EXPECT_THAT(fault_in_words(run_), StartsWith("The cut between a and outside was in force"));
+}
+
 TEST_F(ProofTest, NamesTheSidesThatWereCutFromEachOther) {
   EXPECT_THAT(proof(both_ways({{0, 2}, {1, 2}})),
               StartsWith("The cut between a+b and c was in force on all 3 nodes for 1m00s: 40 "
