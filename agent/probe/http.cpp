@@ -293,12 +293,14 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
       break;
     case CURLE_RECV_ERROR:
     case CURLE_SEND_ERROR:
+      // With TLS 1.3 a server rejects the client's certificate only after the handshake. An errno
+      // is then that of an address that was tried before.
+      if (std::strstr(words_.data(), " alert ") != nullptr) {
+        return closed_result(
+            "the server ended TLS; does it need a client certificate ('cert' and 'key'), or another one?");
+      }
       if (error_number != 0) return result_of_errno(error_number);
-      // With TLS 1.3 a server rejects the client's certificate only after the handshake.
-      return closed_result(std::strstr(words_.data(), " alert ") != nullptr
-                               ? "the server ended TLS; does it need a client certificate ('cert' "
-                                 "and 'key'), or another one?"
-                               : "the connection broke");
+      return closed_result("the connection broke");
     case CURLE_SSL_CONNECT_ERROR:
       if (error_number != 0) return result_of_errno(error_number);
       [[fallthrough]];
