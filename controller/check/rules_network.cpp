@@ -20,6 +20,8 @@ constexpr double kSlackProbes = 2;
 // take their share of the bandwidth.
 constexpr double kMeasuringShare = 0.1;
 constexpr double kMeasuringMs = 0.5;
+// Above this RTT, TCP does not reach the link's bandwidth during the few seconds of a measurement.
+constexpr double kSlowStartRttMs = 200;
 constexpr std::uint64_t kFewProbes = 50;
 
 const char* link_between(const Node& a, const Node& b) {
@@ -200,7 +202,8 @@ void ports(const CheckInput& input, CheckResult& result) {
         "{} instances with addresses of their own were tried from every zone", instances.size()));
   }
   if (input.facts.ports.empty() && !input.cluster.systems.empty()) {
-    result.unknown.push_back("no connection was tried: no agent answered");
+    result.unknown.push_back(
+        "no connection was tried: no agent answered, or no system has known ports");
   }
   for (const auto& [node, why] : input.facts.unchecked) {
     result.unknown.push_back(
@@ -220,7 +223,17 @@ void measured_bandwidth(const CheckInput& input, CheckResult& result) {
     const std::string line = fmt::format(
         "{} ({} -> {}): {:.0f} Mbit/s, the page expects at least {:.0f} of {} links",
         ends(input, path.from, path.to), from.zone, to.zone, *path.throughput_mbps, least, link);
-    expect(result, *path.throughput_mbps >= least * (1 - kMeasuringShare), line);
+    const bool suffices = *path.throughput_mbps >= least * (1 - kMeasuringShare);
+    const bool is_far = std::ranges::any_of(input.facts.paths, [&](const PathFacts& other) {
+      return input.cluster.nodes[other.from].region == from.region &&
+             input.cluster.nodes[other.to].region == to.region && from.region != to.region &&
+             other.rtt_p50_ms > kSlowStartRttMs;
+    });
+    if (!suffices && is_far) {
+      result.unknown.push_back(line + ", but at this RTT TCP was still in slow start");
+    } else {
+      expect(result, suffices, line);
+    }
     double& known = best[{from.zone, to.zone}];
     known = std::max(known, *path.throughput_mbps);
   }

@@ -200,6 +200,21 @@ TEST(Checks, ALinkExactlyAtTheLimitsPasses) {
   EXPECT_EQ(run_one(cluster, facts, "P-10").status, CheckStatus::kPassed);
 }
 
+TEST(Checks, SlowStartIsNotTakenForANarrowLink) {
+  const Cluster cluster = agents_abroad();
+  Facts facts = sound_facts(cluster);
+  const auto status_at = [&](double rtt_ms) {
+    for (PathFacts& path : facts.paths) {
+      if (cluster.nodes[path.from].region == cluster.nodes[path.to].region) continue;
+      path.rtt_p50_ms = rtt_ms;
+      path.throughput_mbps = 3;
+    }
+    return run_one(cluster, facts, "P-10").status;
+  };
+  EXPECT_EQ(status_at(20), CheckStatus::kFailed);
+  EXPECT_EQ(status_at(500), CheckStatus::kCannotTell);
+}
+
 TEST(Checks, WhatIsNotThereDoesNotPass) {
   const Cluster cluster =
       make_cluster({{"m1", "a", "r1", {"master"}}, {"b1", "b", "r1", {"agent"}}});
