@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
@@ -41,8 +43,34 @@ std::vector<FaultProof> planned_faults(const std::string& plan_json) {
   return faults;
 }
 
-// The fault's times are still those of the plan.
-bool counts_against(const RunReport& report, const RunFinding& finding, const FaultProof& fault) {
+// Returns the steps that injected a process fault: on each node those that are planned during the
+// fault, or else the last one before, because the plan joins faults that follow each other.
+std::vector<const ProcessRecord*> steps_of(const RunReport& report, const FaultProof& fault) {
+  std::vector<const ProcessRecord*> steps;
+  if (!fault.processes) return steps;
+  const std::set<std::string> nodes(fault.nodes.begin(), fault.nodes.end());
+  std::map<std::string, const ProcessRecord*> earlier;
+  std::set<std::string> injected;
+  for (const ProcessRecord& step : report.processes) {  // They are ordered by their planned time.
+    if (!nodes.contains(step.node)) continue;
+    if (step.planned_mono_ns < fault.from_mono_ns - kClockSlackNs) {
+      earlier[step.node] = &step;
+    } else if (!step.undoes() &&
+               step.planned_mono_ns < std::max(fault.until_mono_ns - kClockSlackNs,
+                                               fault.from_mono_ns + kClockSlackNs)) {
+      steps.push_back(&step);
+      injected.insert(step.node);
+    }
+  }
+  for (const auto& [node, step] : earlier) {
+    if (!injected.contains(node) && !step->undoes()) steps.push_back(step);
+  }
+  return steps;
+}
+
+// `since`: when the first step of the fault was planned, which may be in an earlier phase.
+bool counts_against(const RunReport& report, const RunFinding& finding, const FaultProof& fault,
+                    std::int64_t since) {
   const FindingType& type = type_of(finding.code);
   if (type.effect == FindingEffect::kNote || type.subject == FindingSubject::kRun) return false;
   if (type.subject == FindingSubject::kPackets && !fault.packets) return false;
@@ -57,11 +85,11 @@ bool counts_against(const RunReport& report, const RunFinding& finding, const Fa
   }
   const auto phase = std::ranges::find(report.phases, finding.phase, &PhaseRecord::name);
   return phase == report.phases.end() || finding.phase == fault.phase ||
-         (fault.from_mono_ns < phase->planned_until_ns &&
-          phase->planned_from_ns < fault.until_mono_ns);
+         (since + kClockSlackNs < *report.run.fault_mono_ns + phase->planned_until_ns &&
+          *report.run.fault_mono_ns + phase->planned_from_ns < fault.until_mono_ns);
 }
 
-// Findings exist only once a run has ended, so these two also look at the records themselves.
+// Findings exist only once a run has ended, so the records themselves are checked too.
 bool counters_show(const RunReport& report, const FaultProof& fault) {
   const bool impairs = !fault.requests.empty();
   bool matched = false;
@@ -78,18 +106,10 @@ bool counters_show(const RunReport& report, const FaultProof& fault) {
                      }));
 }
 
-bool steps_show(const RunReport& report, const FaultProof& fault) {
-  bool done = false;
-  for (const ProcessRecord& step : report.processes) {
-    if (step.undoes() || !contains(fault.nodes, step.node) ||
-        step.planned_mono_ns < fault.from_mono_ns - kClockSlackNs ||
-        step.planned_mono_ns > fault.until_mono_ns + kClockSlackNs) {
-      continue;
-    }
-    if (!step.error.empty() || !step.done_mono_ns) return false;
-    done = true;
-  }
-  return done;
+bool steps_show(const std::vector<const ProcessRecord*>& steps) {
+  return !steps.empty() && std::ranges::all_of(steps, [](const ProcessRecord* step) {
+    return step->error.empty() && step->done_mono_ns;
+  });
 }
 
 ProofStatus status_of(const RunReport& report, const FaultProof& fault) {
@@ -97,7 +117,7 @@ ProofStatus status_of(const RunReport& report, const FaultProof& fault) {
   if (run.goes_on()) return ProofStatus::kPending;
   if (fault.findings.has(FindingEffect::kInvalid) || fault.findings.has(FindingEffect::kUnproven) ||
       (fault.packets && !counters_show(report, fault)) ||
-      (fault.processes && !steps_show(report, fault))) {
+      (fault.processes && !steps_show(steps_of(report, fault)))) {
     return ProofStatus::kUnproven;
   }
   // Witnesses and the counters of each direction are checked only when a run reaches its end.
@@ -122,15 +142,16 @@ std::vector<FaultProof> prove_faults(const RunReport& report) {
   const Findings findings = findings_in(report.events);
   const std::int64_t healed = report.healed_mono_ns();
   for (FaultProof& fault : faults) {
-    Findings against;
-    for (const RunFinding& finding : findings.all()) {
-      if (counts_against(report, finding, fault)) against.add(finding);
-    }
     fault.from_mono_ns += *report.run.fault_mono_ns;
     fault.until_mono_ns += *report.run.fault_mono_ns;
     if (fault.from_mono_ns >= healed) continue;
     fault.until_mono_ns = std::min(fault.until_mono_ns, healed);
-    fault.findings = std::move(against);
+    std::int64_t since = fault.from_mono_ns;
+    for (const ProcessRecord* step : steps_of(report, fault))
+      since = std::min(since, step->planned_mono_ns);
+    for (const RunFinding& finding : findings.all()) {
+      if (counts_against(report, finding, fault, since)) fault.findings.add(finding);
+    }
     fault.status = status_of(report, fault);
   }
   return faults;

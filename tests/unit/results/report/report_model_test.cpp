@@ -114,6 +114,18 @@ TEST_F(ModelTest, AFindingCountsAgainstTheFaultsThatItNames) {
   EXPECT_EQ(statuses({{kObservationsLost, ""}}), "proven proven proven");
 }
 
+// The plan kills a node once for two faults that follow each other.
+TEST_F(ModelTest, AFaultThatContinuesAnotherSharesItsStepAndItsFindings) {
+  plan("kill", "a2", -5);
+  plan("kill", "a2", 10);
+  run_.processes.pop_back();
+  EXPECT_EQ(statuses(), "proven proven proven");
+  EXPECT_EQ(statuses({{FindingCode::kSlowStop, "", "a2", "baseline"}}), "proven unproven unproven");
+  run_.processes.push_back(
+      {.node = "a2", .step = "start", .target = "x", .planned_mono_ns = kFault});
+  EXPECT_EQ(statuses(), "proven proven unproven");
+}
+
 TEST_F(ModelTest, APlanAloneProvesNothing) {
   plan("kill", "a2", 10);
   run_.run.end_cause = FindingCode::kStopped;
