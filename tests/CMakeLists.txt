@@ -102,7 +102,9 @@ zq_test(check_test DIRS unit/controller/check LINK zq_check LABELS unit)
 zq_test(results_test DIRS unit/results LINK zq_results LABELS unit TIMED timed)
 zq_test(systems_test DIRS unit/controller/systems LINK zq_check zq_systems zq_judge LABELS unit)
 zq_test(fleet_test DIRS unit/controller/fleet LINK zq_fleet LABELS unit)
-zq_test(run_test DIRS unit/controller/run unit/controller/verify LINK zq_run LABELS unit)
+zq_test(run_test DIRS unit/controller/run unit/controller/verify LINK zq_run LABELS unit
+        APART unit/controller/verify/measure_test.cpp
+              unit/controller/verify/path_asked_test.cpp)  # their seconds() is not that of plan_builder.h
 zq_test(discover_test DIRS unit/controller/discover LINK zq_discover LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_gameday LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli LINK zq_cli LABELS unit)
