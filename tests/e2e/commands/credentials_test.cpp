@@ -87,7 +87,7 @@ TEST(Credentials, AreUsedAndOccurNowhere) {
   Workspace work("bare-3-zones.toml", [&](std::string& text) {
     text += system_table(socket, "file:" + dir + "/secret");
   });
-  const std::string experiment = work.file("cut.toml", partition_experiment("4s"));
+  const std::string experiment = work.file("cut.toml", partition_experiment("6s"));
   const auto plan = run_to_end(
       {zonequake(), "plan", experiment, "--cluster", work.cluster_file(), "--json"}, seconds(30));
   expect_no_secret(plan.out + plan.err, "the plan");
@@ -122,7 +122,7 @@ TEST(Credentials, MissingOnesAreSaidBeforeAnythingIsTouched) {
   Workspace work("bare-3-zones.toml", [&](std::string& text) {
     text += system_table("/nowhere.sock", "env:ZQ_NO_SUCH_CREDENTIALS");
   });
-  const std::string experiment = work.file("cut.toml", partition_experiment("4s"));
+  const std::string experiment = work.file("cut.toml", partition_experiment("6s"));
   const auto done = run_to_end(work.run_command(experiment), seconds(60));
   EXPECT_EQ(done.exit_code, 64) << done.out << done.err;
   EXPECT_THAT(done.err, HasSubstr("credentials of system 'guarded': the environment has no "

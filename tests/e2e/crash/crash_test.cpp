@@ -121,7 +121,7 @@ TEST_F(Crash, TheNextRunHealsWhatAKilledControllerLeft) {
   Faulted faulted(work, {"--lease", "20s", "--orphan", "40s"});
   ASSERT_TRUE(faulted.in_fault) << faulted.run.output();
   faulted.run.signal(SIGKILL);
-  Running next({zonequake(), "run", work.file("next.toml", partition_experiment("3s")), "--cluster",
+  Running next({zonequake(), "run", work.file("next.toml", partition_experiment("6s")), "--cluster",
                 work.cluster_file(), "--db", work.db()});
   EXPECT_TRUE(next.wait_for_output("run 1 still held 6 nodes", seconds(10))) << next.output();
   EXPECT_TRUE(ping(work, "a1", "10.66.2.1")) << "long before the lease is over";
