@@ -115,6 +115,7 @@ class AnomalyFinder {
   [[nodiscard]] std::string when(MonoTime at) const {
     if (faults_.empty()) return rounded(at - whole_.from) + " into the run";
     if (at < faulty_.from) return rounded(faulty_.from - at) + " before the fault";
+    if (at == faulty_.from) return "as the fault began";
     if (at < faulty_.until) return rounded(at - faulty_.from) + " into the fault";
     return at == faulty_.until ? "from the heal on"
                                : rounded(at - faulty_.until) + " after the heal";
