@@ -177,6 +177,7 @@ TEST(ClientCertificate, IsShownToItsOwnOriginOnly) {
   const Server mover = answering("302 Found\r\nLocation: " + url_of(shop));
   const auto status_at = [&](const Server& server, bool with_certificate) {
     zonequake::Probe probe = client_probe(url_of(server));
+    probe.set_interval_ms(60'000);  // one attempt, as connections are counted
     probe.mutable_http()->set_ca_pem(servers.pem());
     if (with_certificate) probe.mutable_http()->set_cert_pem(client.pem());
     if (with_certificate) probe.mutable_http()->set_key_pem(client.key_pem());
