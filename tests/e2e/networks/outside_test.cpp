@@ -80,7 +80,7 @@ class OutsideRun {
 };
 
 TEST(Outside, AZoneWithoutPowerLosesItsCustomers) {
-  const OutsideRun lab(std::string(kOutsiderCheck) + "from = 'zone:b'\n");
+  const OutsideRun lab(std::string(kOutsiderCheck) + "from = 'zone:b'\n", "etcd-3.toml");
   const Finished done = lab.run("kind = 'zone-down'\nnodes = 'zone:b'", "min(shop.ok) == 1");
   EXPECT_EQ(done.exit_code, 1) << done.out;
 }
