@@ -43,7 +43,7 @@ TEST_F(SeriesTest, ASegmentKeepsTheDurationOfItsLastQuery) {
         "shop.ok", {}, mono_from_ns(0) + std::chrono::seconds(second), 1, Nanos{second}};
     const Store::SeriesSample one{&sample, std::chrono::seconds(5)};
     ASSERT_TRUE(store().add_samples(run, {&one, 1}));
-    ASSERT_TRUE(store().flush());
+    ASSERT_TRUE(store().series(run));  // Reading writes what waits in memory.
   }
   EXPECT_EQ(store().series(run)->at(0).segments.at(0).took, Nanos{2});
 }
