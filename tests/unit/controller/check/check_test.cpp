@@ -190,7 +190,7 @@ TEST(Checks, WhatNobodyToldCannotBeTold) {
 
 // The shipped clusters have such links: hosts add a little to the RTT, and headers to the data.
 TEST(Checks, ALinkExactlyAtTheLimitsPasses) {
-  const Cluster cluster = across_zones();
+  Cluster cluster = across_zones();
   Facts facts = sound_facts(cluster);
   for (PathFacts& path : facts.paths) {
     path.rtt_p99_ms = 10.6;
@@ -201,7 +201,7 @@ TEST(Checks, ALinkExactlyAtTheLimitsPasses) {
 }
 
 TEST(Checks, SlowStartIsNotTakenForANarrowLink) {
-  const Cluster cluster = agents_abroad();
+  Cluster cluster = agents_abroad();
   Facts facts = sound_facts(cluster);
   const auto status_at = [&](double rtt_ms) {
     for (PathFacts& path : facts.paths) {
