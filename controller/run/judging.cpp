@@ -9,6 +9,8 @@
 #include "agent/base/list.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal.h"
+#include "results/report/proofs.h"
+#include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
 
 namespace zq {
@@ -107,6 +109,20 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record,
   return context;
 }
 
+// Returns the run's findings, and one for each fault that the reports would call unproven without any.
+Result<Findings> findings_with_proofs(const Store& store, RunId run) {
+  ZQ_TRY(RunReport report, RunReport::load(store, run));
+  // A run is judged before its end is stored, and its proofs must not be pending then.
+  if (report.run.goes_on()) report.run.verdict = RunVerdict::kInconclusive;
+  Findings findings = findings_in(report.events);
+  for (const FaultProof& proof : prove_faults(report)) {
+    if (proof.status != ProofStatus::kUnproven || !proof.findings.all().empty()) continue;
+    findings.add({FindingCode::kFaultNotHit,
+                  fmt::format("no counter or process step shows the {}", proof.name())});
+  }
+  return findings;
+}
+
 Standing standing_of(const Expectation& expectation, const Verdict& verdict, bool phase_is_over) {
   switch (verdict.kind) {
     case VerdictKind::kConfirmed:
@@ -183,8 +199,7 @@ Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& e
   ZQ_TRY(const RunRecord record, store.run(run));
   ZQ_TRY(const JudgeContext context, context_of(store, record, experiment, deviations));
   ZQ_TRY(const std::vector<Series> series, store.series(run));
-  ZQ_TRY(const std::vector<EventRecord> events, store.events(run));
-  const Findings findings = findings_in(events);
+  ZQ_TRY(const Findings findings, findings_with_proofs(store, run));
   const auto reason_of = [&](FindingEffect effect) {
     // The first finding of each code, so that no cause hides behind the repeats of another.
     std::vector<FindingCode> codes;

@@ -57,5 +57,27 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
               testing::HasSubstr("cannot attribute that to the fault"));
 }
 
+// The reports would print "Not proven" under PASSED.
+TEST_F(Judging, ARunDoesNotPassWithAFaultThatNothingShows) {
+  const auto experiment = parse_experiment(kExperiment, "x.toml");
+  ASSERT_TRUE(experiment) << experiment.error().message;
+  const RunId run = begin();
+  const std::vector<PhaseRecord> phases{
+      {"baseline", -5'000'000'000, 0, 1'000'000'000, 4'000'000'000},
+      {"recovery", 2'000'000'000, 7'000'000'000, 6'000'000'000, 11'000'000'000}};
+  ASSERT_TRUE(store().put_phases(run, phases));
+  for (int second = 1; second < 12; ++second) ASSERT_TRUE(add(run, sample(second, 1)));
+  const auto verdict = [&] { return judge_recorded(store(), run, *experiment, {}).value(); };
+  EXPECT_EQ(verdict().verdict, RunVerdict::kPassed);
+  RunRecord record = store().run(run).value();
+  record.fault_mono_ns = 4'000'000'000;
+  record.plan_json = R"({"faults": [{"kind": "kill", "phase": "off", "index": 0, "packets": false,
+      "processes": true, "nodes": ["b1"], "hit": [], "requests": [], "from_ns": 0,
+      "until_ns": 2000000000}]})";
+  ASSERT_TRUE(store().update_run(record));
+  EXPECT_EQ(verdict().verdict, RunVerdict::kInconclusive);
+  EXPECT_THAT(verdict().reason, testing::HasSubstr("kill in phase 'off'"));
+}
+
 }  // namespace
 }  // namespace zq
