@@ -91,6 +91,8 @@ class Always {
     }
     violations_.push_back(&span);
     violated_ += span.length();
+    earlier_ += timeline_.unobserved_before(span.from);
+    shorter_ += std::min(timeline_.unobserved_before(span.until), span.length());
   }
 
   void doubt(const TruthSpan& span, VerdictCode code, std::string evidence) {
@@ -105,7 +107,7 @@ class Always {
 
   // Returns whether the violations decide the verdict.
   bool refute() {
-    const Nanos blur = tolerated_ > Nanos{} ? timeline_.uncertainty() : Nanos{};
+    const Nanos blur = tolerated_ > Nanos{} ? timeline_.uncertainty() + shorter_ : Nanos{};
     if (violated_ <= tolerated_ + blur) return false;
     for (const TruthSpan* span : violations_) note_worst(*span);
     const auto inexcusable = std::ranges::find_if_not(
@@ -148,10 +150,16 @@ class Always {
       verdict_.at = doubt_->at;
       return decide(verdict_, doubt_->code, doubt_->evidence);
     }
-    if (violated_ + blur > tolerated_) {
+    if (violated_ + blur > tolerated_ && earlier_ + shorter_ == Nanos{}) {
       return decide(
           verdict_, VerdictCode::kClockUncertainty,
           fmt::format("{}, and the clocks' uncertainty is {}", total(), format_duration(blur)));
+    }
+    if (violated_ + doubtful_ + earlier_ + blur > tolerated_) {
+      return decide(verdict_, VerdictCode::kNoData,
+                    fmt::format("{}; between the answers, the total may have been from {} to {}",
+                                total(), format_duration(violated_ - shorter_),
+                                format_duration(violated_ + doubtful_ + earlier_)));
     }
     if (!held_) {
       return decide(verdict_, VerdictCode::kPhaseTooShort,
@@ -193,6 +201,7 @@ class Always {
   std::optional<Evaluation> worst_;           // has a measure
   std::vector<const TruthSpan*> violations_;  // those that are certain and count
   Nanos violated_{};                          // their total
+  Nanos earlier_{}, shorter_{};  // by how much they may have begun, and ended, before that was seen
   Nanos ignored_total_{};
   std::optional<Doubt> doubt_;  // the first span that may have been a violation that counts
   Nanos doubtful_{};            // the total of those

@@ -70,6 +70,7 @@ Search search_lasting(const Timeline& timeline, const Expectation& expectation) 
     if (is(span, Truth::kFalse)) {
       const bool certain = !timeline.is_at_edge(span) && !timeline.may_be_empty(span);
       (certain ? violated : doubtful) += span.length();
+      doubtful += timeline.unobserved_before(span.from);
       ++violations;
       continue;
     }
@@ -195,6 +196,12 @@ class Bounded {
              search_.success == nullptr ? possible->evidence
                                         : fmt::format("{}, after the bound of {}; but {}",
                                                       success_text(), bound_, possible->evidence));
+    } else if (const auto seen = first_seen();
+               seen && *seen - timeline_.unobserved_before(*seen) <= deadline_) {
+      decide(verdict_, VerdictCode::kNoData,
+             fmt::format("it was seen to hold from {} on, and no query between the bound of {} and "
+                         "then saw the opposite; query more often",
+                         narrator_.instant(*seen), bound_));
     } else if (window_.until < deadline_) {
       decide(verdict_, VerdictCode::kPhaseTooShort,
              fmt::format("'{}' ended at {}, before the bound of {}", window_.name,
@@ -203,6 +210,12 @@ class Bounded {
       return false;
     }
     return true;
+  }
+
+  // Returns the earliest instant from which the expectation is met, or may be.
+  [[nodiscard]] std::optional<MonoTime> first_seen() const {
+    if (search_.possible) return search_.possible->from;
+    return search_.success != nullptr ? std::optional(search_.success->from) : std::nullopt;
   }
 
   void refute() {
@@ -221,6 +234,10 @@ class Bounded {
              fmt::format("{}, {} after the bound of {}: {}", success_text(),
                          format_duration(success->from - deadline_), bound_,
                          narrator_.cause(success->first)));
+    } else if (search_.possible && search_.possible->code == VerdictCode::kPhaseTooShort) {
+      verdict_.measured = to_seconds(search_.possible->from - window_.from);
+      decide(verdict_, VerdictCode::kLate,
+             fmt::format("after the bound of {}: {}", bound_, search_.possible->evidence));
     } else {
       decide(verdict_, VerdictCode::kNeverHeld, never_held());
     }

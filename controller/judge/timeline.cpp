@@ -62,6 +62,20 @@ bool Timeline::may_be_empty(const TruthSpan& span) const {
          std::ranges::none_of(began, [&](std::string_view clock) { return ended.contains(clock); });
 }
 
+Nanos Timeline::unobserved_before(MonoTime instant) const {
+  MonoTime earliest = instant;
+  for (const CompiledAggregate& aggregate : compiled_.aggregates) {
+    for (const std::uint32_t member : aggregate.members) {
+      const auto& segments = series_[member].segments;
+      const auto next = std::ranges::lower_bound(segments, instant, {}, &Segment::from);
+      if (next == segments.begin() || next == segments.end() || next->from != instant) continue;
+      const Segment& before = *std::prev(next);
+      if (before.value) earliest = std::min(earliest, before.last - before.took);
+    }
+  }
+  return instant - std::max(earliest, window_.from);
+}
+
 Nanos Timeline::two_probe_periods() const {
   Nanos longest{};
   for (const CompiledAggregate& aggregate : compiled_.aggregates) {

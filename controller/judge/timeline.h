@@ -32,6 +32,9 @@ class Timeline {
   // Returns whether the span may not have existed: one clock dated its start and another its end, and
   // their uncertainty is greater than its length.
   [[nodiscard]] bool may_be_empty(const TruthSpan& span) const;
+  // Returns how much earlier the change that was observed at the instant may have happened: since the start of the
+  // last query that saw the old value, but not before the window.
+  [[nodiscard]] Nanos unobserved_before(MonoTime instant) const;
   // Returns the time after which the slowest probe of the condition has answered twice more.
   [[nodiscard]] Nanos two_probe_periods() const;
   // See waited_for_cpu().

@@ -57,6 +57,31 @@ TEST(Freshness, AProbeThatFallsSilentIsNoWait) {
   EXPECT_EQ(judge(always("min(shop.ok) == 1"), all).code, VerdictCode::kNoData);
 }
 
+// The last unhealthy answer is at 12.5, the first healthy one at 17.5.
+TEST(Resolution, ABoundBetweenTwoAnswersIsNeitherMetNorMissed) {
+  const std::vector<Series> all{check("a1", {answers(0, 12.5, 0), answers(17.5, 60, 1)})};
+  for (const auto& expect : {eventually, once}) {
+    EXPECT_EQ(judge(expect("min(shop.ok) == 1", "2s", 0), all).code, VerdictCode::kLate);
+    EXPECT_EQ(judge(expect("min(shop.ok) == 1", "5s", 0), all).code, VerdictCode::kNoData);
+    EXPECT_EQ(judge(expect("min(shop.ok) == 1", "8s", 0), all).code, VerdictCode::kHeld);
+  }
+}
+
+// A hang shows only at the probe's timeout. This outage lasted 1 to 4.5 s.
+TEST(Resolution, ATotalCountsTheTimeBetweenAnswersAgainstEitherVerdict) {
+  const std::vector<Series> all{
+      check("a1", {answers(0, 20, 1), answers(22.5, 23.5, 0), answers(24.5, 60, 1)})};
+  const auto kind = [&](double tolerated) {
+    return judge(tolerating(tolerated, always("min(shop.ok) == 1")), all).kind;
+  };
+  EXPECT_EQ(kind(0.9), VerdictKind::kRefuted);
+  EXPECT_EQ(kind(1.5), VerdictKind::kInconclusive);
+  EXPECT_EQ(kind(4), VerdictKind::kInconclusive);
+  EXPECT_EQ(kind(4.5), VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(tolerating(4, eventually("min(shop.ok) == 1", "5s")), all).kind,
+            VerdictKind::kInconclusive);
+}
+
 TEST(Counters, ChangesCountFromTheStartOfThePhase) {
   const auto judged = [](const Points& terms) {
     return judge(always("max(changes(coordinator.term)) == 0"),

@@ -366,7 +366,8 @@ TEST(Property, EventuallyAgreesWithTheGrid) {
     const Verdict verdict = judge_expectation(expectation, around, all);
     ASSERT_EQ(verdict.kind, naive)
         << expectation.condition.text() << " in round " << round << ": " << verdict.evidence;
-    ASSERT_EQ(verdict.measured.has_value(), success.has_value()) << round;
+    // A hold that is both late and short has a time, too.
+    ASSERT_EQ(verdict.measured.has_value(), success || verdict.code == VerdictCode::kLate) << round;
     if (success) {
       ASSERT_EQ(*verdict.measured, to_seconds(*success - ms(10)));
     }
