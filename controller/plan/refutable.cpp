@@ -14,15 +14,31 @@ namespace {
 struct ExpectedWindow {
   std::string name;
   Nanos lasts{};
+  Nanos shortest_fault = Nanos::max();  // of those that begin in it; of one flap, if it flaps
 };
 
-std::vector<ExpectedWindow> windows_of(const Expectation& expectation,
+std::vector<ExpectedWindow> windows_of(const Experiment& experiment, const Expectation& expectation,
                                        std::span<const PlannedPhase> phases) {
   std::vector<ExpectedWindow> windows;
   const auto last = std::ranges::find(phases, expectation.through, &PlannedPhase::name);
   for (const PlannedPhase& phase : phases) {
     if (phase.name != expectation.during && !contains(expectation.among, phase.name)) continue;
-    windows.push_back({phase.name, (last == phases.end() ? phase : *last).until - phase.from});
+    const Nanos until = (last == phases.end() ? phase : *last).until;
+    ExpectedWindow window{phase.name, until - phase.from};
+    for (const PlannedPhase& covered : phases) {
+      const auto written = std::ranges::find(experiment.phases, covered.name, &Phase::name);
+      if (covered.from < phase.from || covered.until > until ||
+          written == experiment.phases.end()) {
+        continue;
+      }
+      for (const Fault& fault : written->faults) {
+        const Nanos rest =
+            (fault.through.empty() ? covered.until : until) - covered.from - fault.after;
+        const Nanos lasts = fault.period > Nanos{} ? fault.on : fault.lasts.value_or(rest);
+        window.shortest_fault = std::min(window.shortest_fault, lasts);
+      }
+    }
+    windows.push_back(window);
   }
   return windows;
 }
@@ -43,7 +59,7 @@ Status check_excuses(const Expectation& expectation, const ExpectedWindow& windo
       format_duration(excused), window.name, format_duration(window.lasts));
 }
 
-// A check that is slower than the phase cannot show a failure in it.
+// A check that is slower than the phase, or than a fault, cannot show a failure in it.
 Status check_pace(const Expectation& expectation, const ExpectedWindow& window,
                   const SignalSpec& signal) {
   const bool is_used = !expectation.condition.empty() &&
@@ -52,7 +68,16 @@ Status check_pace(const Expectation& expectation, const ExpectedWindow& window,
                        });
   const Nanos late = signal.every + signal.timeout;
   const Nanos excused = excused_in(expectation, window.lasts);
-  if (!is_used || late + excused <= window.lasts) return {};
+  if (!is_used) return {};
+  if (late + excused <= window.lasts) {
+    if (signal.every <= window.shortest_fault) return {};
+    return fail(ErrorCode::kInput,
+                "{}: '{}' could be confirmed without any check during a fault of phase '{}' that "
+                "lasts {}: signal '{}' ({}) runs every {}; make its `every` shorter",
+                expectation.position.to_string(), expectation.id, window.name,
+                format_duration(window.shortest_fault), signal.name, signal.position.to_string(),
+                format_duration(signal.every));
+  }
   return fail(
       ErrorCode::kInput,
       "{}: '{}' could never be refuted in phase '{}', which lasts {}: signal '{}' ({}) may "
@@ -69,7 +94,7 @@ Status check_pace(const Expectation& expectation, const ExpectedWindow& window,
 Status check_refutable(const Experiment& experiment, std::span<const PlannedPhase> phases,
                        std::span<const SignalSpec> signals) {
   for (const Expectation& expectation : experiment.expectations) {
-    for (const ExpectedWindow& window : windows_of(expectation, phases)) {
+    for (const ExpectedWindow& window : windows_of(experiment, expectation, phases)) {
       ZQ_CHECK(check_excuses(expectation, window));
       for (const SignalSpec& signal : signals) ZQ_CHECK(check_pace(expectation, window, signal));
     }

@@ -212,6 +212,12 @@ TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
   good.tolerate = {.time = 8_sec};
   EXPECT_THAT(said(), HasSubstr("`tolerate` allows violations of 8s"));
   good.tolerate = {};
+  cut.phases[1].faults = {fault(FaultKind::kPartition, "zone:a", "!zone:a")};
+  cut.phases[1].faults[0].lasts = 2_sec;
+  EXPECT_EQ(said(), "planned");
+  shop.every = 3_sec;
+  EXPECT_THAT(said(), HasSubstr("without any check during a fault"));
+  cut.phases[1].faults.clear();
   shop.timeout = 10_sec;
   EXPECT_THAT(said(),
               testing::AllOf(HasSubstr("experiment.toml:30:1"), HasSubstr("cluster.toml:15:1"),
