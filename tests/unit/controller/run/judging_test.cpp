@@ -57,6 +57,27 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
               testing::HasSubstr("cannot attribute that to the fault"));
 }
 
+TEST_F(Judging, ACheckThatWasNeverHealthyConfirmsNothing) {
+  std::string text = kExperiment;
+  text.replace(text.find("sum(app"), std::string::npos, "max(shop.ok) == 0\"\n");
+  const auto experiment = parse_experiment(text, "x.toml");
+  ASSERT_TRUE(experiment) << experiment.error().message;
+  const std::vector<PhaseRecord> phases{
+      {"baseline", -5'000'000'000, 0, 1'000'000'000, 6'000'000'000},
+      {"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
+  for (const bool was_healthy : {true, false}) {
+    const RunId run = begin();
+    ASSERT_TRUE(store().put_phases(run, phases));
+    for (int second = 1; second < 12; ++second) {
+      Sample one = sample(second, was_healthy && second < 3 ? 1 : 0);
+      one.signal = "shop.ok";
+      ASSERT_TRUE(add(run, one));
+    }
+    EXPECT_EQ(judge_recorded(store(), run, *experiment, {})->verdict,
+              was_healthy ? RunVerdict::kPassed : RunVerdict::kInconclusive);
+  }
+}
+
 // The reports would print "Not proven" under PASSED.
 TEST_F(Judging, ARunDoesNotPassWithAFaultThatNothingShows) {
   const auto experiment = parse_experiment(kExperiment, "x.toml");
