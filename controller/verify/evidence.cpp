@@ -246,12 +246,18 @@ bool lacks_questions(const Plan& plan, const Borders& borders, const BorderSegme
 }
 
 // External addresses send no path probes and may be idle. A fault that also separates nodes is proven there, and any
-// other by one packet in any direction.
+// other by one packet in any direction. Borders of one fault have the same scope, and here a group in common.
 bool is_proven_elsewhere(const Plan& plan, const Borders& borders, const BorderSegment& border,
                          const Seen& seen) {
+  const FaultSegment& segment = *seen.segment;
   return std::ranges::any_of(borders, [&](const auto& other) {
     const auto& [there, met] = other;
-    return there.window == border.window && met.segment->treatment == seen.segment->treatment &&
+    const bool same_fault =
+        there.window == border.window && met.segment->treatment == segment.treatment &&
+        (met.segment->scope == segment.scope || met.segment->scope == reversed(segment.scope)) &&
+        (there.from == border.from || there.from == border.to || there.to == border.from ||
+         there.to == border.to);
+    return same_fault &&
            (!plan.is_external(std::max(there.from, there.to)) || met.dropped + met.impaired > 0);
   });
 }

@@ -106,7 +106,30 @@ class WitnessSearch {
     return true;
   }
 
+  // A hook with an undo is meant to last until then. One without, like a reboot, ends by itself.
+  bool ended_early(const ProcessStep& step, NodeId node) {
+    const auto hook = std::ranges::find(cluster_.hooks, step.hook, &HookSpec::name);
+    if (hook == cluster_.hooks.end() || hook->undo.empty() || has_other_step(step, node)) {
+      return false;
+    }
+    for (const auto& [system, probes] : probes_[node]) {
+      for (const LivenessProbe* probe : probes) {
+        const ProbeView view = view_of(*probe, step, evidence_.fault_at + step.at);
+        if (!view.answered_last || !view.first_silence || view.last_answer <= view.first_silence) {
+          continue;
+        }
+        add_finding(FindingCode::kTargetStillAnswers, step, node,
+                    fmt::format("{} on {} answered again {} after hook {}, before its undo", system,
+                                cluster_.nodes[node].name, since_start(step, *view.last_answer),
+                                step.hook));
+        return true;
+      }
+    }
+    return false;
+  }
+
   void check_hook(const ProcessStep& step, NodeId node) {
+    if (ended_early(step, node)) return;
     const std::string command = fmt::format("hook {}{}", step.hook, ProcessRecord::kHookWitness);
     for (const ProcessRecord* record : records_of(step, node)) {
       if (record->step != command || !record->done_mono_ns || !record->error.empty()) continue;

@@ -58,6 +58,15 @@ void UndeclaredTraffic::add(NodeId node, const zonequake::EvidenceReply& reply) 
 }
 
 std::vector<UndeclaredAddress> UndeclaredTraffic::on_both_sides(const Plan& plan) const {
+  // A load balancer may pass a request on from another address than the one at which it arrived.
+  PayloadNodes requests;
+  for (const auto& [address, talks] : talks_) {
+    for (const auto& [node, talk] : talks) {
+      for (const std::uint64_t payload : talk.received) {
+        if ((payload & 1U) == 0) requests[payload].emplace(plan.programmes[node].group, node);
+      }
+    }
+  }
   std::vector<UndeclaredAddress> found;
   for (const auto& [address, talks] : talks_) {
     std::map<GroupId, NodeId> nodes;
@@ -68,7 +77,8 @@ std::vector<UndeclaredAddress> UndeclaredTraffic::on_both_sides(const Plan& plan
       for (const std::uint64_t payload : talk.sent) sent[payload].emplace(group, node);
       for (const std::uint64_t payload : talk.received) received[payload].emplace(group, node);
     }
-    const auto relayed = find_relayed(plan, sent, received);
+    auto relayed = find_relayed(plan, sent, received);
+    if (!relayed) relayed = find_relayed(plan, sent, requests);
     if (const auto pair = relayed ? relayed : find_separated(plan, nodes, nodes)) {
       found.push_back({address, pair->first, pair->second, relayed.has_value()});
     }

@@ -20,8 +20,8 @@
 namespace zq {
 namespace {
 
-constexpr std::size_t kWidest = 100;           // longer lines are hard to read
-constexpr std::size_t kHeldShown = 6;          // of the predictions that held
+constexpr std::size_t kWidest = 100;   // longer lines are hard to read
+constexpr std::size_t kHeldShown = 6;  // of the predictions that held
 constexpr std::size_t kAnomaliesShown = 2;
 constexpr std::size_t kObservation = 3;        // lines of the one that decided
 constexpr std::string_view kMarks = "      ";  // as wide as the marks and the gap behind them

@@ -359,6 +359,9 @@ TEST(Gates, AnIdleExternalLeavesOpenOnlyAFaultThatIsAboutNothingElse) {
   fixture.evidence.push_back(fixture.evidence[1]);
   fixture.evidence.back().told.set_group(2);
   EXPECT_THAT(fixture.assess().codes(), IsEmpty());
+  entries.back().segments[0].scope.protocol = 6;
+  EXPECT_THAT(fixture.assess().codes(), ElementsAre(FindingCode::kFaultNotHit)) << "another fault";
+  entries.back().segments[0].scope = {};
   entries.erase(entries.begin(), entries.end() - 1);
   fixture.plan.programmes[1].entries.clear();
   EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven),

@@ -152,6 +152,17 @@ TEST_F(ProcessWitness, AHookNeedsAnEffectOrAWitnessCommand) {
   EXPECT_EQ(witness_, "witness of hook power: store stopped answering after 5s");
 }
 
+TEST_F(ProcessWitness, AHookWithAnUndoMustLastUntilThen) {
+  inject({power_hook()});
+  observe(-1s, Seen::ANSWER);
+  observe(1s, Seen::REFUSED);
+  observe(4s, Seen::ANSWER);
+  cluster_.hooks.at(0).undo.clear();
+  EXPECT_EQ(codes(), Codes{});
+  cluster_.hooks.at(0).undo = {"/bin/true"};
+  EXPECT_EQ(codes(), Codes{FindingCode::kTargetStillAnswers});
+}
+
 TEST_F(ProcessWitness, APartitionIsNoWitnessOfAHook) {
   inject({power_hook(), test::fault(FaultKind::kPartition, "zone:b", "!zone:b")});
   report_path(0, kB1, 4s, 0);

@@ -33,7 +33,7 @@ class UndeclaredTrafficTest : public ::testing::Test {
     return assess_undeclared(cluster_, traffic_.on_both_sides(plan_), targets);
   }
 
-  const IpAddress address_ = *IpAddress::parse("10.66.0.99");
+  IpAddress address_ = *IpAddress::parse("10.66.0.99");
   Cluster cluster_;
   Plan plan_;
   UndeclaredTraffic traffic_;
@@ -67,6 +67,16 @@ TEST_F(UndeclaredTrafficTest, ARequestThatCrossesShowsARelay) {
   plan_.bypassable = {{0, 1}};
   EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress))
       << "that direction has no fault";
+}
+
+TEST_F(UndeclaredTrafficTest, ARequestThatLeavesByAnotherAddressShowsARelay) {
+  talk(2, {kRequest});
+  address_ = *IpAddress::parse("10.66.0.97");
+  talk(0, {}, {kOtherRequest});
+  EXPECT_THAT(assess().codes(), testing::IsEmpty());
+  talk(0, {}, {kRequest});
+  EXPECT_THAT(assess().texts(FindingEffect::kUnproven),
+              testing::ElementsAre(testing::HasSubstr("10.66.0.99 relayed traffic from b1 to a1")));
 }
 
 TEST_F(UndeclaredTrafficTest, AStreamOfResponsesThatCrossesShowsARelay) {
