@@ -108,6 +108,7 @@ Deviation read_deviation(TomlTable& table, const KnownKinds& kinds, UniqueNames&
     deviation.instead.id = deviation.expectation;
     read_statement(*instead, deviation.instead);
     if (const auto during = instead->string("during")) deviation.instead.during = during->value;
+    if (const auto last = instead->string("through")) deviation.instead.through = last->value;
     instead->finish();
   } else if (!table.has("instead")) {
     table.add_missing("instead", "what happens instead, like { always = \"...\" }");
