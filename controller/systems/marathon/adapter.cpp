@@ -200,7 +200,8 @@ class MarathonAdapter final : public SystemAdapter {
         if (named != nullptr) believed_leader_[place.id] = named->id;
       }
     }
-    return tell(answer, place, {{"scheduler.leads", leads}}, process_series(place, listens(seen)));
+    const std::optional<double> up = leads ? listens(seen) : std::nullopt;
+    return tell(answer, place, {{"scheduler.leads", leads}}, process_series(place, up));
   }
 
   std::vector<Sample> app(const Answer& answer, const SystemNode& place, const std::string& name) {

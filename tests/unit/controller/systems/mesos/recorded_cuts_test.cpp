@@ -283,7 +283,7 @@ void judge_events(const fs::path& folder, const char* file, const char* framewor
     const auto when = [&](const char* phase, const std::string& state) {
       Expectation expectation;
       expectation.during = phase;
-      expectation.temporal = Temporal::kEventually;
+      expectation.temporal = Temporal::kOnce;  // the recordings end before the phases do
       expectation.condition =
           Expression::parse_condition(
               fmt::format("sum(app.instances{{source=master, app=\"{}-3{}\", zone={}, state={}, "

@@ -266,6 +266,8 @@ TEST_F(SwarmTest, SeedsWhatWillExistAsUnknown) {
                                                         {"master.up", 2},
                                                         {"member.state", 2 * 5},
                                                         {"member.unreachable", 2 * 5},
+                                                        {"process.restarts", 3},
+                                                        {"process.up", 3},
                                                         {"scheduler.accepts", 2},
                                                         {"scheduler.leads", 2}}));
 }
