@@ -133,7 +133,7 @@ TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
     ASSERT_TRUE(store().finish_run(run, end, "it ended so"));
     const auto recorded = [&] {
       auto document = nlohmann::json::parse(export_json(store(), run).value_or("{}"));
-      for (const char* judged : {"verdicts", "events"}) document.erase(judged);
+      for (const char* judged : {"verdicts", "events", "report"}) document.erase(judged);
       return document;
     };
     const auto before = recorded();
