@@ -157,7 +157,7 @@ class EtcdAdapter final : public SystemAdapter {
       if (own && version) versions_.insert(*version);
     }
     return tell(answer, place, {{"coordinator.leads", leads}, {"coordinator.term", term}},
-                process_series(place, listens(answer.observation)));
+                process_series(place, leads ? listens(answer.observation) : std::nullopt));
   }
 
   // A follower's commit index rises only with messages from its leader.

@@ -182,7 +182,7 @@ const std::vector<Defect> kSchedulers{
      kZoneCut,
      {"copies-elsewhere"},
      {never_begins(kCopies), stays(kCutApps, "recovery", 0)}},
-    {"reschedules-late", kZoneCut, {"copies-elsewhere"}, {begins_later(kCopies, 38)}},
+    {"reschedules-late", kZoneCut, {"copies-elsewhere"}, {begins_later(kCopies, 42)}},
     {"reschedules-on-inactive",
      kShortCut,
      {"apps-continue-afterwards", "no-copies-afterwards", "nothing-is-restarted"},

@@ -280,10 +280,10 @@ void judge_events(const fs::path& folder, const char* file, const char* framewor
     SCOPED_TRACE(cut.cut.file);
     context.phases = {{"cut", recorded_at(cut.cut.from), recorded_at(cut.cut.until)},
                       {"heal", recorded_at(cut.cut.until), recorded_at(cut.cut.until + 60)}};
-    const auto when = [&](const char* phase, const std::string& state) {
+    const auto when = [&](Temporal temporal, const char* phase, const std::string& state) {
       Expectation expectation;
       expectation.during = phase;
-      expectation.temporal = Temporal::kOnce;  // the recordings end before the phases do
+      expectation.temporal = temporal;
       expectation.condition =
           Expression::parse_condition(
               fmt::format("sum(app.instances{{source=master, app=\"{}-3{}\", zone={}, state={}, "
@@ -294,8 +294,9 @@ void judge_events(const fs::path& folder, const char* file, const char* framewor
       expectation.within = Expression::parse_number("120s", {"test", 1, 1}).value();
       return judge_expectation(expectation, context, series);
     };
-    expect_after(when("cut", lost_as), cut.unreachable);
-    expect_after(when("heal", "running"), cut.back);
+    expect_after(when(Temporal::kEventually, "cut", lost_as), cut.unreachable);
+    // The recordings end before this phase does.
+    expect_after(when(Temporal::kOnce, "heal", "running"), cut.back);
   }
 }
 
