@@ -147,7 +147,9 @@ Result<Baseline> measure(RunContext& run, Watch& watch, const Preparation& prepa
     ZQ_CHECK(watch.wait(mono_now() + kFirstProbesEach, duties));
   }
   PathSnapshot before = watch.begin_stage(baseline.from + kCountTimeout);
-  const MonoTime until = baseline.from + std::max(length - lead, kMeasuredBefore);
+  // An agent that stalled before the stage began must not leave it empty.
+  const MonoTime until = std::max(baseline.from + std::max(length - lead, kMeasuredBefore),
+                                  mono_now() + kMeasuredBefore - kFirstProbes);
   ZQ_CHECK(watch.wait(until, duties));
   ZQ_TRY(const PathSnapshot after, watch.end_stage(before, duties));
   baseline.reference = after.since(before);
