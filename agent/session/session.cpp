@@ -301,12 +301,12 @@ Result<zonequake::ProcessReply> Session::control_processes(
   {
     const std::lock_guard lock(mutex_);
     ZQ_TRY(HeldRun* const run, held_by(request.run()));
-    if (!actions.empty()) ZQ_CHECK(run->check_open(node_));
+    if (actions.empty()) return to_wire(run->processes->results());
+    ZQ_CHECK(run->check_open(node_));
+    ZQ_CHECK(run->keeper->tighten());  // from here on a fault may be in force
     processes = run->processes;
   }
-  if (!actions.empty()) {
-    ZQ_CHECK(processes->act(actions, kProcessPatience, permissions_->unit_rule()));
-  }
+  ZQ_CHECK(processes->act(actions, kProcessPatience, permissions_->unit_rule()));
   return to_wire(processes->results());
 }
 
