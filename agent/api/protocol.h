@@ -9,7 +9,7 @@
 namespace zq {
 
 // The protocol version of this build. Raise it when agent.proto changes after a release.
-inline constexpr std::uint32_t kProtocol = 9;
+inline constexpr std::uint32_t kProtocol = 10;
 // The oldest agent protocol that the controller accepts: the previous one, from protocol 9 on. An older agent silently
 // ignores fields that it does not know, so the controller must check DescribeReply.protocol before it relies on one.
 inline constexpr std::uint32_t kOldestProtocol = 9;

@@ -10,6 +10,7 @@
 #define ZQ_SYSTEMS(SYSTEM) \
   SYSTEM(dcos)             \
   SYSTEM(etcd)             \
+  SYSTEM(kubernetes)       \
   SYSTEM(marathon)         \
   SYSTEM(mesos)            \
   SYSTEM(pacemaker)        \

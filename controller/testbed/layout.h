@@ -23,6 +23,7 @@ struct Layout {
   // Returns the file that processes on the nodes see as /etc/hosts.
   [[nodiscard]] std::string hosts_file() const;
   [[nodiscard]] std::string data_dir() const;
+  [[nodiscard]] std::string shared_dir() const { return data_dir() + "/.shared"; }
   [[nodiscard]] std::string node_dir(const std::string& node) const;
   [[nodiscard]] std::string node_data_dir(const std::string& node) const;
   // Returns the directory for the output of the recipe's steps.

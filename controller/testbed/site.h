@@ -25,6 +25,10 @@ class Site {
   [[nodiscard]] virtual bool is_testbed() const { return false; }
   // Returns the node's directory ("{dir}" in recipes and endpoints). Pass "{name}" to get a pattern for all nodes.
   [[nodiscard]] virtual std::string node_dir(const std::string& /*node*/) const { return {}; }
+  // Returns the directory that all nodes share ("{cluster_data}").
+  [[nodiscard]] virtual std::string cluster_data() const { return {}; }
+  // Returns the name of the node's network namespace under /run/netns.
+  [[nodiscard]] virtual std::string netns(const std::string& /*node*/) const { return {}; }
   // Sends SIGKILL to all recipe processes of the nodes at once. Their agents keep running.
   virtual Status kill(const std::vector<std::string>& /*nodes*/) { return refuse(); }
   // Restarts killed processes with the same directories. Does not wait for them to become ready.

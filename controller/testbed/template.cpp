@@ -173,7 +173,7 @@ class Expander {
 
   Result<std::string> plain(const std::string& name) const {
     if (name == "cluster") return context_.cluster->testbed_name();
-    if (name == "cluster_data") return layout_.data_dir() + "/.shared";
+    if (name == "cluster_data") return layout_.shared_dir();
     const std::string& binary = context_.agent_binary;
     if (name == "agent_binary") return binary;
     if (name == "agent_dir") return binary.substr(0, binary.rfind('/'));

@@ -283,6 +283,8 @@ std::string Testbed::agent_endpoint(const std::string& node) const {
 std::string Testbed::node_dir(const std::string& node) const {
   return impl_->layout.node_dir(node);
 }
+std::string Testbed::cluster_data() const { return impl_->layout.shared_dir(); }
+
 std::string Testbed::netns(const std::string& node) const { return impl_->layout.node_netns(node); }
 
 Status Testbed::kill(const std::vector<std::string>& nodes) {

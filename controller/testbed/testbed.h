@@ -42,6 +42,8 @@ class Testbed final : public Site {
 
   [[nodiscard]] bool is_testbed() const override { return true; }
   [[nodiscard]] std::string node_dir(const std::string& node) const override;
+  [[nodiscard]] std::string cluster_data() const override;
+  [[nodiscard]] std::string netns(const std::string& node) const override;
   Status kill(const std::vector<std::string>& nodes) override;
   Status restart(const std::vector<std::string>& nodes) override;
   [[nodiscard]] Result<std::vector<ProcessInfo>> status() const override;
@@ -52,7 +54,6 @@ class Testbed final : public Site {
   [[nodiscard]] const std::string& bin_dir() const;
   // Returns the address of the node's agent: "unix:/run/zonequake/testbed/NAME/NODE/agent.sock".
   [[nodiscard]] std::string agent_endpoint(const std::string& node) const;
-  [[nodiscard]] std::string netns(const std::string& node) const;  // name under /run/netns
 
   // Returns one line for each emulated WAN link of the testbed.
   [[nodiscard]] Result<std::vector<std::string>> environment() const;

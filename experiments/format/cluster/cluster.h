@@ -21,6 +21,10 @@ namespace zq {
 using NodeId = std::uint32_t;  // index into Cluster::nodes
 
 inline constexpr const char* kNoAgent = "none";
+// Stands for $KUBECONFIG, else ~/.kube/config, else the service account of the pod that zonequake runs in.
+inline constexpr const char* kDefaultKubeconfig = "default";
+// The default Kubernetes namespace of zonequake's Helm release and canaries.
+inline constexpr const char* kOwnNamespace = "zonequake";
 
 struct Node {
   std::string name;
@@ -67,6 +71,9 @@ struct AccessSpec {
   bool tls_verify = true;
   // The client certificate and its private key, as PEM: both references like `credentials`, or both empty.
   std::string cert = {}, key = {};
+  // A kubeconfig that supplies all of the above instead: a path, or kDefaultKubeconfig; empty = none.
+  std::string kubeconfig = {};
+  std::string context = {};  // of the kubeconfig; empty = its current one
 };
 
 // Software under test; an adapter in controller/systems understands `kind`.
@@ -102,7 +109,8 @@ struct HookSpec {
   Position position;
 };
 
-// An application whose instances are canaries: small test servers that run `zonequake-load canary`.
+// An application whose instances are canaries (small test servers that run `zonequake-load canary`), or pods of the
+// user's own workload.
 struct AppSpec {
   std::string name;
   std::string system;
@@ -112,6 +120,13 @@ struct AppSpec {
   std::uint16_t port_last = 0;
   std::map<std::string, std::string> labels;  // free-form; recipes can use them
   Position position;
+  // These are only for systems that run pods.
+  std::string name_space = {};
+  std::string selector = {};  // the label selector of the user's own pods; empty = a canary
+  std::map<std::string, std::string> options =
+      {};  // how to deploy a canary; the system validates them
+
+  [[nodiscard]] bool is_canary() const { return selector.empty(); }
 };
 
 // A periodic check of the user's own service. Exactly one of `http`, `tcp`, `prometheus` and `command` is set. In the
@@ -172,6 +187,7 @@ struct TestbedSpec {
   std::vector<TestbedLink> links{};
   Position position{};
   std::string name{};  // the testbed's name; empty = the cluster's name
+  std::map<std::string, std::string> parameters{};  // values for the recipe's parameters
 };
 
 struct Cluster {

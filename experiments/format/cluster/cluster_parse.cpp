@@ -242,7 +242,11 @@ class ClusterReader {
       read_system_nodes(table, system, nodes_known);
       read_endpoint(table, system);
       read_process_names(table, cluster_, system);
-      read_access(table, system.access);
+      if (system.traits.pods) {
+        read_kubeconfig(table, cluster_.path, system.access);
+      } else {
+        read_access(table, system.access);
+      }
       system.options = table.scalars("options");
       table.finish();
       cluster_.systems.push_back(std::move(system));
@@ -258,6 +262,7 @@ class ClusterReader {
   }
 
   void read_endpoint(TomlTable& table, SystemSpec& system) {
+    if (system.traits.pods && !table.has("endpoint")) return;  // the adapter has a default
     const std::string_view of_kind = system.traits.endpoint;
     const auto endpoint = table.required_string(
         "endpoint",
@@ -286,7 +291,11 @@ class ClusterReader {
         check_app_system(*system);
       }
       app.replicas = table.integer("replicas", {1, kMostReplicas}).value_or(app.replicas);
-      if (const auto ports = table.required_string("ports", "a range, like \"18080-18089\"")) {
+      const SystemSpec* const system = cluster_.find_system(app.system);
+      if (system != nullptr && system->traits.pods) {
+        read_pods_of_app(table, app);
+      } else if (const auto ports =
+                     table.required_string("ports", "a range, like \"18080-18089\"")) {
         read_ports(*ports, app);
       }
       app.labels = table.scalars("labels");

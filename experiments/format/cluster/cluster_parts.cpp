@@ -294,6 +294,39 @@ void read_access(TomlTable& table, AccessSpec& access) {
   }
 }
 
+void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file,
+                     AccessSpec& access) {
+  access.kubeconfig = kDefaultKubeconfig;
+  if (const auto context = table.string("context")) access.context = context->value;
+  const auto path = table.string("kubeconfig");
+  if (!path) return;
+  check_placeholders(*path, "kubeconfig", {"cluster_data"}, table.report());
+  access.kubeconfig = path->value.starts_with('{')
+                          ? path->value
+                          : (cluster_file.parent_path() / path->value).string();
+}
+
+void read_pods_of_app(TomlTable& table, AppSpec& app) {
+  if (const auto selector = table.string("selector")) {
+    app.selector = selector->value;
+    if (app.selector.empty())
+      table.report().add(selector->position,
+                         "'selector' is empty; expected labels, like \"app=shop\"");
+    if (!table.has("namespace")) table.add_missing("namespace", "the namespace of the pods");
+    if (!table.has("replicas")) table.add_missing("replicas", "how many of the pods should run");
+  } else {
+    app.options = table.scalars("options");
+  }
+  const auto name_space = table.string("namespace");
+  app.name_space = name_space ? name_space->value : kOwnNamespace;
+  if (app.name_space.empty() || app.name_space.find_first_not_of(
+                                    "abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
+    table.report().add(name_space->position,
+                       "'{}' is not a namespace; expected lower-case letters, digits and '-'",
+                       app.name_space);
+  }
+}
+
 void check_placeholders(const TomlString& text, std::string_view key,
                         const std::vector<std::string>& known, TomlReport& report) {
   const std::string_view value = text.value;

@@ -39,4 +39,11 @@ void read_access(TomlTable& table, AccessSpec& access);
 void check_placeholders(const TomlString& text, std::string_view key,
                         const std::vector<std::string>& known, TomlReport& report);
 
+// Reads the keys `kubeconfig` and `context` of a [[system]]. A relative path starts at the cluster file's directory.
+void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file,
+                     AccessSpec& access);
+
+// Reads the keys `namespace`, `selector` and `options` of an [[app]] whose instances are pods.
+void read_pods_of_app(TomlTable& table, AppSpec& app);
+
 }  // namespace zq

@@ -22,6 +22,7 @@ struct SystemTraits {
   bool writes = false;             // supports the "writes" workload
   bool launches = false;           // supports the "launches" workload
   std::string_view endpoint = {};  // describes the key `endpoint` in messages and help
+  bool pods = false;               // runs apps as pods, which have namespaces, labels and addresses
 };
 
 // Maps the `kind` of a [[system]] to its traits.

@@ -11,6 +11,10 @@ constexpr std::array<std::string_view, 4> kComponentLabels{"node", "zone", "syst
 constexpr std::array<std::string_view, 4> kMemberLabels{"node", "zone", "system", "seen_by"};
 constexpr std::array<std::string_view, 6> kInstanceLabels{"app",    "zone",   "state",
                                                           "source", "system", "seen_by"};
+constexpr std::array<std::string_view, 5> kTaintLabels{"node", "zone", "system", "seen_by",
+                                                       "effect"};
+constexpr std::array<std::string_view, 4> kEndpointLabels{"app", "zone", "system", "seen_by"};
+constexpr std::array<std::string_view, 3> kServiceLabels{"app", "node", "zone"};
 constexpr std::array<std::string_view, 3> kAppWaitingLabels{"app", "system", "seen_by"};
 constexpr std::array<std::string_view, 4> kAnswerLabels{"app", "instance", "node", "zone"};
 constexpr std::array<std::string_view, 2> kRequestedLabels{"node", "zone"};
@@ -25,11 +29,18 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {"master.serves", kNodeLabels, "1 while the node's master serves requests, else 0", 1},
     {"master.accepts", kNodeLabels,
      "1 while the node's master commits changes (an active no-op update succeeds), else 0", 1},
+    {"master.lease", kMemberLabels,
+     "1 while the leader lease of the masters names the node, as reported by node seen_by, else 0",
+     1},
     {"member.state", kMemberLabels,
      "1 while node seen_by reports the node as a healthy member, else 0", 1},
     {"member.unreachable", kMemberLabels,
      "1 while node seen_by has marked the node unreachable, else 0; a member can be inactive "
      "(member.state 0) without being marked",
+     1},
+    {"member.tainted", kTaintLabels,
+     "1 while the node is tainted as unreachable, not ready or out of service with that effect "
+     "(NoSchedule or NoExecute), as reported by node seen_by, else 0",
      1},
     {"app.instances", kInstanceLabels,
      "number of the app's instances in that state, as reported by node seen_by; source is "
@@ -38,11 +49,23 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
      "1 while the instance answers a local health check on its node, else 0", 1},
     {"app.waiting", kAppWaitingLabels,
      "number of the app's instances that the scheduler cannot place, as reported by node seen_by"},
+    {"app.blocked", kAppWaitingLabels,
+     "1 while the creation of the app's pods is rejected, for example by a webhook or a quota, as "
+     "reported by node seen_by, else 0",
+     1},
+    {"app.endpoints", kEndpointLabels,
+     "number of the app's pods in the zone that are ready endpoints of a Service, as reported by "
+     "node seen_by"},
+    {"app.reachable", kServiceLabels,
+     "1 while the node's latest TCP connection to the app's Service succeeded, else 0", 1},
     {"scheduler.up", kNodeLabels, "1 while the node's scheduler process answers, else 0", 1},
     {"scheduler.leads", kNodeLabels,
      "1 while the node's scheduler reports that it is the leader, else 0", 1},
     {"scheduler.accepts", kNodeLabels,
      "1 while the node's scheduler accepts changes (an active no-op update succeeds), else 0", 1},
+    {"scheduler.lease", kMemberLabels,
+     "1 while the leader lease of the schedulers names the node, as reported by node seen_by, else 0",
+     1},
     {"coordinator.serves", kNodeLabels, "1 while the node's coordinator serves clients, else 0", 1},
     {"coordinator.leads", kNodeLabels, "1 while the node's coordinator is the leader, else 0", 1},
     {"coordinator.term", kNodeLabels,

@@ -1,0 +1,98 @@
+#include "controller/kubernetes/client.h"
+
+#include <algorithm>
+
+#include "agent/base/text.h"
+#include "agent/base/url.h"
+#include "agent/os/netns.h"
+#include "agent/probe/attempt.h"
+#include "controller/systems/common/json.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using nlohmann::json;
+
+constexpr Nanos kRequestTimeout = std::chrono::seconds(15);
+constexpr int kPageSize = 200;  // objects of up to 40 KiB then fit the HTTP client's 8 MiB
+
+ErrorCode code_of(int status) {
+  if (status == 400 || status == 422) return ErrorCode::kInput;
+  if (status == 401 || status == 403) return ErrorCode::kRefused;
+  if (status == 404) return ErrorCode::kNotFound;
+  return status == 409 ? ErrorCode::kExists : ErrorCode::kUnavailable;
+}
+
+}  // namespace
+
+const SystemSpec* pod_system(const Cluster& cluster) {
+  const auto found =
+      std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+  return found == cluster.systems.end() ? nullptr : &*found;
+}
+
+Result<Client> Client::connect(const std::string& kubeconfig, const std::string& context) {
+  ZQ_TRY(auto credentials, load_context(kubeconfig, context).and_then(Credentials::make));
+  return Client(std::move(credentials));
+}
+
+Result<Client> Client::connect(const Cluster& cluster, const Site* site) {
+  const SystemSpec* const system = pod_system(cluster);
+  if (system == nullptr)
+    return fail(ErrorCode::kInput, "cluster '{}' has no [[system]] of kind kubernetes",
+                cluster.name);
+  const bool is_testbed = site != nullptr && site->is_testbed();
+  std::string kubeconfig = system->access.kubeconfig;
+  if (is_testbed) replace_all(kubeconfig, "{cluster_data}", site->cluster_data());
+  ZQ_TRY(Client client, connect(kubeconfig, system->access.context));
+  if (is_testbed) client.netns_ = site->netns(cluster.nodes.front().name);
+  return client;
+}
+
+Result<json> Client::list(const std::string& path) const {
+  json items = json::array();
+  std::string next;
+  do {
+    ZQ_TRY(const json page, get(fmt::format("{}{}limit={}&continue={}", path,
+                                            path.find('?') == std::string::npos ? '?' : '&',
+                                            kPageSize, percent_encoded(next))));
+    for (const json& item : json_list(page, {"items"})) items.push_back(item);
+    next = json_string(page, {"metadata", "continue"}).value_or("");
+  } while (!next.empty());
+  return items;
+}
+
+Result<json> Client::send(const std::string& method, const std::string& path,
+                          const json& body) const {
+  zonequake::Probe probe;
+  zonequake::HttpProbe& request = *probe.mutable_http();
+  request.set_url(credentials_->context().server + path);
+  request.set_method(method);
+  if (!body.is_null()) request.set_body(body.dump());
+  if (method == "PATCH")
+    (*request.mutable_headers())["Content-Type"] = "application/merge-patch+json";
+  credentials_->attach(request);
+  ProbeResult result;
+  const auto attempt = [&]() -> Status {
+    result = attempt_until(probe, mono_now() + kRequestTimeout);
+    return {};
+  };
+  if (netns_.empty()) {
+    ZQ_CHECK(attempt());
+  } else {
+    ZQ_TRY(const UniqueFd netns, open_netns(netns_));
+    ZQ_CHECK(in_netns(netns.get(), attempt));
+  }
+  if (result.outcome != zonequake::Observation::ANSWER) {
+    return fail(ErrorCode::kUnavailable,
+                "cannot reach the Kubernetes API at {}: {}; check that `kubectl get nodes` works",
+                credentials_->context().server, result.error);
+  }
+  json reply = parse_json(result.body);
+  if (result.status / 100 == 2 && reply.is_object()) return reply;
+  return fail(code_of(result.status), "cannot {} {}: status {}: {}", method,
+              path.substr(0, path.find('?')), result.status,
+              json_string(reply, {"message"}).value_or("the response is not from Kubernetes"));
+}
+
+}  // namespace zq::kubernetes

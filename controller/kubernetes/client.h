@@ -1,0 +1,44 @@
+// A blocking client of the Kubernetes API, for commands and for the steps before a fault. During a run, the agents query
+// the API servers instead; see controller/systems/kubernetes.
+#pragma once
+
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "controller/kubernetes/credentials.h"
+#include "controller/testbed/site.h"
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq::kubernetes {
+
+// Returns the cluster's system that runs pods, or null.
+[[nodiscard]] const SystemSpec* pod_system(const Cluster& cluster);
+
+// Copyable and thread-safe. Requests fail with kNotFound (404), kExists (409), kRefused (401 and 403), kInput (400 and
+// 422) or kUnavailable, and the message has the server's reason.
+class Client {
+ public:
+  // Loads the credentials, and sends no request yet; see load_context(). Fails with kInput.
+  static Result<Client> connect(const std::string& kubeconfig, const std::string& context);
+  // Connects to the pod_system() of the cluster. `site` may be null. In a testbed, the requests come from the network
+  // namespace of the first node.
+  static Result<Client> connect(const Cluster& cluster, const Site* site);
+
+  [[nodiscard]] const Credentials& credentials() const { return *credentials_; }
+  Result<nlohmann::json> get(const std::string& path) const { return send("GET", path); }
+  // Returns an array with the items of all pages. The path may have a query.
+  Result<nlohmann::json> list(const std::string& path) const;
+  // The body of a PATCH is a JSON merge patch.
+  Result<nlohmann::json> send(const std::string& method, const std::string& path,
+                              const nlohmann::json& body = nullptr) const;
+
+ private:
+  explicit Client(std::shared_ptr<const Credentials> credentials)
+      : credentials_(std::move(credentials)) {}
+
+  std::shared_ptr<const Credentials> credentials_;
+  std::string netns_;  // empty = that of the calling thread
+};
+
+}  // namespace zq::kubernetes

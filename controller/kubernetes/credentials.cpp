@@ -1,0 +1,130 @@
+#include "controller/kubernetes/credentials.h"
+
+#include <absl/time/clock.h>
+#include <absl/time/time.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <condition_variable>
+
+#include "agent/base/base64.h"
+#include "agent/base/text.h"
+#include "agent/os/file.h"
+#include "agent/os/subprocess.h"
+#include "controller/systems/common/json.h"
+#include "results/store/redact.h"
+
+namespace zq::kubernetes {
+namespace {
+
+// How often a token file is read, and the shortest time between two runs of a plugin.
+constexpr Nanos kShortestRenewal = std::chrono::seconds(2);
+
+std::vector<std::string> plugin_environment(const Context& context) {
+  nlohmann::json request{{"apiVersion", context.plugin->api_version},
+                         {"kind", "ExecCredential"},
+                         {"spec", {{"interactive", false}}}};
+  if (context.plugin->wants_cluster) {
+    request["spec"]["cluster"] = {{"server", context.server},
+                                  {"certificate-authority-data", to_base64(context.ca_pem)}};
+  }
+  std::vector<std::string> env = context.plugin->env;
+  env.push_back("KUBERNETES_EXEC_INFO=" +
+                request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view own = *entry;
+    const auto overrides = [&](const std::string& other) {
+      return other.starts_with(own.substr(0, own.find('=') + 1));
+    };
+    if (std::ranges::none_of(env, overrides)) env.emplace_back(own);
+  }
+  return env;
+}
+
+// Returns the ExecCredential that the plugin prints. Its messages, such as a login URL, go to standard error.
+Result<nlohmann::json> run_plugin(const Context& context, const std::stop_token& stop) {
+  const ExecPlugin& plugin = *context.plugin;
+  ZQ_TRY(const UniqueFd input, open_file("/dev/null", O_RDONLY));
+  const auto output = run_and_capture(
+      {.argv = plugin.argv, .env = plugin_environment(context), .stdio = {input.get(), -1, -1}},
+      Capture::kOutput, stop);
+  if (!output) {
+    return fail(ErrorCode::kInput, "{}; {}", output.error().message,
+                plugin.install_hint.empty() ? "install it" : trim(plugin.install_hint));
+  }
+  nlohmann::json reply = parse_json(output->text);
+  if (output->exit_code == 0 &&
+      (json_string(reply, {"status", "token"}) || json_string(reply, {"status", "clientKeyData"})))
+    return reply;
+  return fail(
+      ErrorCode::kInput,
+      "{} exited with {} and printed no credentials; log in until `kubectl get nodes` works",
+      plugin.argv.front(), output->exit_code);
+}
+
+}  // namespace
+
+Result<std::shared_ptr<const Credentials>> Credentials::make(Context context) {
+  const std::shared_ptr<Credentials> made(new Credentials(std::move(context)));
+  const auto wait = made->renew({});
+  if (!wait) {
+    return fail(ErrorCode::kInput, "cannot get the credentials for {}: {}", made->context_.server,
+                wait.error().message);
+  }
+  if (*wait)
+    made->renewer_ = std::jthread(std::bind_front(&Credentials::keep_renewing, made.get()), **wait);
+  return made;
+}
+
+Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
+  ClientIdentity identity = context_.identity;
+  std::optional<Nanos> wait;
+  if (!context_.token_file.empty()) {
+    ZQ_TRY(const std::string token, read_file(context_.token_file));
+    identity.token = trim(token);
+    if (identity.token.empty()) return fail(ErrorCode::kInput, "{} is empty", context_.token_file);
+    wait = kShortestRenewal;
+  } else if (context_.plugin && identity == ClientIdentity{}) {
+    ZQ_TRY(const nlohmann::json reply, run_plugin(context_, stop));
+    auto status = json_texts(reply, {"status"});
+    identity = {status["token"], status["clientCertificateData"], status["clientKeyData"]};
+    // Plugins return a cached token until shortly before it expires, so the waits halve.
+    if (absl::Time end;
+        absl::ParseTime(absl::RFC3339_full, status["expirationTimestamp"], &end, nullptr))
+      wait = std::max(kShortestRenewal, absl::ToChronoNanoseconds(end - absl::Now()) / 2);
+  }
+  const std::lock_guard lock(mutex_);
+  if (identity == identity_) return wait;
+  if (!identity.token.empty()) remember_secret(identity.token);
+  identity_ = std::move(identity);
+  ++revision_;
+  return wait;
+}
+
+void Credentials::keep_renewing(const std::stop_token& stop, Nanos first_wait) {
+  std::condition_variable_any stopped;
+  for (std::optional<Nanos> wait = first_wait; wait;
+       wait = renew(stop).value_or(kShortestRenewal)) {
+    std::unique_lock lock(mutex_);
+    if (stopped.wait_for(lock, stop, *wait, [&] { return stop.stop_requested(); })) return;
+  }
+}
+
+void Credentials::attach(zonequake::HttpProbe& request) const {
+  const std::lock_guard lock(mutex_);
+  if (!identity_.token.empty())
+    (*request.mutable_headers())["Authorization"] = "Bearer " + identity_.token;
+  request.set_cert_pem(identity_.cert_pem);
+  request.set_key_pem(identity_.key_pem);
+  request.set_ca_pem(context_.ca_pem);
+  request.set_server_name(context_.server_name);
+  if (context_.insecure) request.set_insecure(true);
+}
+
+std::uint64_t Credentials::revision() const {
+  const std::lock_guard lock(mutex_);
+  return revision_;
+}
+
+}  // namespace zq::kubernetes

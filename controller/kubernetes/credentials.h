@@ -1,0 +1,42 @@
+// The credentials of a kubeconfig's context, which renew themselves.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <thread>
+
+#include "agent.pb.h"
+#include "agent/base/time.h"
+#include "controller/kubernetes/kubeconfig.h"
+
+namespace zq::kubernetes {
+
+// Thread-safe. A thread rereads a token file, or runs an exec plugin again before its result expires, so that no caller
+// waits for either. If that fails, the previous credentials stay in use and the thread tries again.
+class Credentials {
+ public:
+  // Reads the token file or runs the plugin for the first time. Fails with kInput.
+  static Result<std::shared_ptr<const Credentials>> make(Context context);
+
+  [[nodiscard]] const Context& context() const { return context_; }
+  // Adds the current token or client certificate and the TLS settings to the request.
+  void attach(zonequake::HttpProbe& request) const;
+  // Returns a number that grows whenever attach() starts to add something else.
+  [[nodiscard]] std::uint64_t revision() const;
+
+ private:
+  explicit Credentials(Context context) : context_(std::move(context)) {}
+  // Returns how long to wait before the next renewal, or nullopt if none is needed.
+  Result<std::optional<Nanos>> renew(const std::stop_token& stop);
+  void keep_renewing(const std::stop_token& stop, Nanos first_wait);
+
+  const Context context_;
+  mutable std::mutex mutex_;
+  ClientIdentity identity_;
+  std::uint64_t revision_ = 0;
+  std::jthread renewer_;  // declared last, because it uses the other members
+};
+
+}  // namespace zq::kubernetes

@@ -1,0 +1,165 @@
+#include "controller/kubernetes/kubeconfig.h"
+
+#include <yaml-cpp/yaml.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <map>
+
+#include "agent/base/base64.h"
+#include "agent/base/text.h"
+#include "agent/base/url.h"
+#include "agent/os/file.h"
+#include "agent/toml/hint.h"
+#include "experiments/format/cluster/cluster.h"
+
+namespace zq::kubernetes {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr const char* kServiceAccountDir = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+std::string variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+// A mapping of a kubeconfig. Its methods throw YAML::Exception if the file has another structure.
+struct Section {
+  YAML::Node node;
+  fs::path file;
+
+  bool has(const std::string& key) const { return node && node[key] && !node[key].IsNull(); }
+  std::string text(const std::string& key) const {
+    return has(key) ? node[key].as<std::string>() : "";
+  }
+  bool flag(const std::string& key) const { return has(key) && node[key].as<bool>(); }
+  std::string path(const std::string& key) const {
+    return text(key).empty() ? "" : (file.parent_path() / text(key)).string();
+  }
+  // Returns the value of KEY-data, or else the contents of the file that KEY names.
+  Result<std::string> pem(const std::string& key) const {
+    if (has(key + "-data")) return from_base64(text(key + "-data"));
+    return path(key).empty() ? Result<std::string>() : read_file(path(key));
+  }
+  // Ignoring these keys would make zonequake act as another user, or take another route, than kubectl.
+  Status refuse(std::initializer_list<const char*> keys) const {
+    for (const char* const key : keys) {
+      if (!has(key)) continue;
+      return fail(ErrorCode::kInput, "zonequake does not support '{}'; use a context without it",
+                  key);
+    }
+    return {};
+  }
+};
+
+// Returns the "context", "cluster" or "user" with that name.
+Result<Section> find_entry(const std::vector<Section>& files, const std::string& kind,
+                           const std::string& name) {
+  std::vector<std::string> names;
+  for (const Section& file : files) {
+    for (const YAML::Node& entry : file.node[kind + "s"]) {
+      names.push_back(entry["name"].as<std::string>());
+      if (names.back() == name) return Section{entry[kind], file.file};
+    }
+  }
+  return fail(ErrorCode::kInput, "there is no {} '{}'{}", kind, name,
+              nearest_hint(name, names, "it has"));
+}
+
+ExecPlugin read_plugin(const Section& exec) {
+  const bool is_path = exec.text("command").find('/') != std::string::npos;
+  ExecPlugin plugin{.argv = {is_path ? exec.path("command") : exec.text("command")},
+                    .env = {},
+                    .api_version = exec.text("apiVersion"),
+                    .install_hint = exec.text("installHint"),
+                    .wants_cluster = exec.flag("provideClusterInfo")};
+  for (const YAML::Node& word : exec.node["args"]) plugin.argv.push_back(word.as<std::string>());
+  for (const YAML::Node& entry : exec.node["env"])
+    plugin.env.push_back(entry["name"].as<std::string>() + "=" + entry["value"].as<std::string>());
+  return plugin;
+}
+
+Result<Context> read_context(const std::vector<Section>& files, std::string name) {
+  for (const Section& file : files) {
+    if (name.empty()) name = file.text("current-context");
+  }
+  if (name.empty())
+    return fail(ErrorCode::kInput, "it has no current context; run `kubectl config use-context`");
+  ZQ_TRY(const Section entry, find_entry(files, "context", name));
+  ZQ_TRY(const Section cluster, find_entry(files, "cluster", entry.text("cluster")));
+  ZQ_TRY(const Section user, find_entry(files, "user", entry.text("user")));
+  ZQ_CHECK(cluster.refuse({"proxy-url"}));
+  ZQ_CHECK(user.refuse({"as", "auth-provider", "username"}));
+  Context context;
+  context.name = name;
+  context.name_space = entry.text("namespace").empty() ? "default" : entry.text("namespace");
+  context.server = cluster.text("server");
+  if (context.server.ends_with('/')) context.server.pop_back();
+  if (parse_http_url(context.server).host.empty())
+    return fail(ErrorCode::kInput, "the server of context '{}' is not an HTTP(S) URL", name);
+  context.server_name = cluster.text("tls-server-name");
+  context.insecure = cluster.flag("insecure-skip-tls-verify");
+  ZQ_TRY(context.ca_pem, cluster.pem("certificate-authority"));
+  ZQ_TRY(context.identity.cert_pem, user.pem("client-certificate"));
+  ZQ_TRY(context.identity.key_pem, user.pem("client-key"));
+  context.identity.token = user.text("token");
+  context.token_file = user.path("tokenFile");
+  if (user.has("exec")) context.plugin = read_plugin({user.node["exec"], user.file});
+  return context;
+}
+
+Result<Context> service_account() {
+  const std::string host = variable("KUBERNETES_SERVICE_HOST");
+  if (host.empty()) {
+    return fail(ErrorCode::kInput,
+                "cannot find a kubeconfig in $KUBECONFIG or ~/.kube/config; set KUBECONFIG to the "
+                "file that kubectl uses");
+  }
+  const fs::path dir = kServiceAccountDir;
+  Context context;
+  context.server =
+      fmt::format("https://{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]",
+                  variable("KUBERNETES_SERVICE_PORT"));
+  ZQ_TRY(context.name_space, read_file(dir / "namespace"));
+  ZQ_TRY(context.ca_pem, read_file(dir / "ca.crt"));
+  context.token_file = dir / "token";
+  return context;
+}
+
+}  // namespace
+
+Result<Context> parse_context(const std::vector<KubeconfigFile>& files, const std::string& name) {
+  std::string paths, cause;
+  try {
+    std::vector<Section> documents;
+    for (const KubeconfigFile& file : files) {
+      paths += (paths.empty() ? "" : ":") + file.path;
+      documents.push_back({YAML::Load(file.text), file.path});
+    }
+    Result<Context> context = read_context(documents, name);
+    if (context) return context;
+    cause = context.error().message;
+  } catch (const YAML::Exception& error) {
+    cause = error.what();
+  }
+  return fail(ErrorCode::kInput, "cannot use the kubeconfig {}: {}", paths, to_plain_text(cause));
+}
+
+Result<Context> load_context(const std::string& kubeconfig, const std::string& name) {
+  const bool is_default = kubeconfig == kDefaultKubeconfig;
+  std::string paths = is_default ? variable("KUBECONFIG") : kubeconfig;
+  if (paths.empty()) paths = variable("HOME") + "/.kube/config";
+  std::vector<KubeconfigFile> files;
+  for (const std::string_view path : split(paths, ':')) {
+    Result<std::string> text = read_file(std::string(path));
+    if (!text && is_default && text.error().code == ErrorCode::kNotFound) continue;
+    if (!text)
+      return fail(ErrorCode::kInput, "cannot read the kubeconfig: {}", text.error().message);
+    files.push_back({std::string(path), std::move(*text)});
+  }
+  return files.empty() ? service_account() : parse_context(files, name);
+}
+
+}  // namespace zq::kubernetes
