@@ -13,7 +13,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr Nanos kRequestTimeout = std::chrono::seconds(15);
 constexpr int kPageSize = 200;  // objects of up to 40 KiB then fit the HTTP client's 8 MiB
 
 ErrorCode code_of(int status) {
@@ -74,7 +73,7 @@ Result<json> Client::send(const std::string& method, const std::string& path,
   credentials_->attach(request);
   ProbeResult result;
   const auto attempt = [&]() -> Status {
-    result = attempt_until(probe, mono_now() + kRequestTimeout);
+    result = attempt_until(probe, mono_now() + timeout_);
     return {};
   };
   if (netns_.empty()) {

@@ -26,6 +26,8 @@ class Client {
   static Result<Client> connect(const Cluster& cluster, const Site* site);
 
   [[nodiscard]] const Credentials& credentials() const { return *credentials_; }
+  // Sets how long each later request of this copy may take. Not thread-safe.
+  void set_timeout(Nanos timeout) { timeout_ = timeout; }
   Result<nlohmann::json> get(const std::string& path) const { return send("GET", path); }
   // Returns an array with the items of all pages. The path may have a query.
   Result<nlohmann::json> list(const std::string& path) const;
@@ -39,6 +41,7 @@ class Client {
 
   std::shared_ptr<const Credentials> credentials_;
   std::string netns_;  // empty = that of the calling thread
+  Nanos timeout_ = std::chrono::seconds(15);
 };
 
 }  // namespace zq::kubernetes

@@ -147,17 +147,33 @@ Result<Context> parse_context(const std::vector<KubeconfigFile>& files, const st
   return fail(ErrorCode::kInput, "cannot use the kubeconfig {}: {}", paths, to_plain_text(cause));
 }
 
-Result<Context> load_context(const std::string& kubeconfig, const std::string& name) {
+std::string first_server(const std::string& text) {
+  try {
+    return YAML::Load(text)["clusters"][0]["cluster"]["server"].as<std::string>();
+  } catch (const YAML::Exception&) {
+    return "";
+  }
+}
+
+std::vector<std::string> kubeconfig_paths(const std::string& kubeconfig) {
   const bool is_default = kubeconfig == kDefaultKubeconfig;
   std::string paths = is_default ? variable("KUBECONFIG") : kubeconfig;
   if (paths.empty()) paths = variable("HOME") + "/.kube/config";
-  std::vector<KubeconfigFile> files;
+  std::vector<std::string> found;
   for (const std::string_view path : split(paths, ':')) {
-    Result<std::string> text = read_file(std::string(path));
-    if (!text && is_default && text.error().code == ErrorCode::kNotFound) continue;
+    std::error_code error;
+    if (!is_default || fs::exists(path, error) || error) found.push_back(fs::absolute(path, error));
+  }
+  return found;
+}
+
+Result<Context> load_context(const std::string& kubeconfig, const std::string& name) {
+  std::vector<KubeconfigFile> files;
+  for (const std::string& path : kubeconfig_paths(kubeconfig)) {
+    Result<std::string> text = read_file(path);
     if (!text)
       return fail(ErrorCode::kInput, "cannot read the kubeconfig: {}", text.error().message);
-    files.push_back({std::string(path), std::move(*text)});
+    files.push_back({path, std::move(*text)});
   }
   return files.empty() ? service_account() : parse_context(files, name);
 }

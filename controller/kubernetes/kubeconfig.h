@@ -46,6 +46,12 @@ struct KubeconfigFile {
 // Fails with kInput, also for settings that zonequake does not support, such as impersonation.
 Result<Context> parse_context(const std::vector<KubeconfigFile>& files, const std::string& name);
 
+// Returns the URL of the first cluster in a kubeconfig's text, or "" if there is none.
+[[nodiscard]] std::string first_server(const std::string& text);
+
+// Returns the absolute paths of the files that load_context() reads. Of the default files, these are the ones that exist.
+[[nodiscard]] std::vector<std::string> kubeconfig_paths(const std::string& kubeconfig);
+
 // Like parse_context(), for the file `kubeconfig` or for kDefaultKubeconfig.
 Result<Context> load_context(const std::string& kubeconfig, const std::string& name);
 

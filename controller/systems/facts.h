@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,9 +15,9 @@
 
 namespace zq {
 
-// Scalar resources of an agent or task: cores, MiB, MiB, devices, number of ports.
+// Scalar resources of an agent or task: cores, MiB, MiB, devices, number of ports, number of pods.
 struct Resources {
-  double cpus = 0, memory_mib = 0, disk_mib = 0, gpus = 0, ports = 0;
+  double cpus = 0, memory_mib = 0, disk_mib = 0, gpus = 0, ports = 0, pods = 0;
 };
 
 // A member that runs apps, as reported by its master.
@@ -30,7 +31,8 @@ struct MemberFacts {
   bool active = true;
   std::vector<IpAddress> advertised;  // addresses that it advertises
   std::optional<Resources> total;
-  std::optional<Resources> unused;  // neither allocated nor reserved
+  std::optional<Resources> unused;     // neither allocated nor reserved
+  std::vector<IpPrefix> subnets = {};  // from which its instances get their addresses
 };
 
 // A quorum member (a master, or a voting server of a coordinator such as etcd), as it reports itself.
@@ -61,6 +63,15 @@ struct PlacementConstraint {
   std::string value;  // may be empty
 };
 
+// A limit on how much an app's number of instances may differ between domains, which are the values of an attribute.
+struct SpreadLimit {
+  std::string field;
+  unsigned max_skew = 1;
+  unsigned min_domains = 1;  // with fewer domains, each may have only `max_skew` instances
+  bool counts_lost = true;   // a lost member's domain still counts, with no instances
+  std::set<std::string> members = {};  // the MemberFacts::id of those that form the domains
+};
+
 // An app's definition in its scheduler, and the members that run it.
 struct AppFacts {
   std::string system;
@@ -79,6 +90,19 @@ struct AppFacts {
   std::vector<std::string> running_on;  // MemberFacts::id, one entry per instance
   std::vector<IpAddress> addresses;     // instance IPs, unless they use their node's IP
   std::uint16_t port = 0;               // listening port at the instance IPs; 0 if unknown
+  std::set<std::string> excluded = {};  // the MemberFacts::id of those that may not run it
+  std::vector<SpreadLimit> spread = {};
+  std::string stays_because = {};         // for the user: why `reschedules` is false; may be empty
+  std::vector<std::string> unknown = {};  // what else may restrict its placement, for the user
+};
+
+// A service that the whole cluster depends on.
+struct ServiceFacts {
+  enum class Kind { kWebhook, kDns };
+  Kind kind = Kind::kDns;
+  std::string name;
+  std::vector<std::string> running_on = {};  // MemberFacts::id, one entry per ready instance
+  std::string unknown = {};  // why its instances are unknown; empty if they are known
 };
 
 // A path between two nodes, measured by their agents.
@@ -119,6 +143,7 @@ struct Facts {
   std::vector<VoterFacts> voters;
   std::vector<SchedulerFacts> schedulers;
   std::vector<AppFacts> apps;
+  std::vector<ServiceFacts> services;
   std::vector<TopologyClaim> topology_labels;
   std::vector<PathFacts> paths;
   std::vector<PortFacts> ports;
