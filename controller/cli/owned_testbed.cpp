@@ -35,6 +35,24 @@ void TestbedArguments::add_options(CLI::App& command) {
   command.add_option(
       "--bin-dir", bin_dir,
       "With --testbed: a directory with another version of the programs that the testbed runs");
+  command
+      .add_option("--set", settings,
+                  "With --testbed: KEY=VALUE for a parameter of the recipe; may be repeated")
+      ->allow_extra_args(false)
+      ->needs("--testbed");
+}
+
+Result<Cluster> with_parameters(Cluster cluster, const std::vector<std::string>& settings) {
+  for (const std::string& setting : settings) {
+    const std::size_t equals = setting.find('=');
+    if (equals == std::string::npos) {
+      return fail(ErrorCode::kInput, "cannot use --set {}: it has no value; write KEY=VALUE",
+                  setting);
+    }
+    if (cluster.testbed)
+      cluster.testbed->parameters[setting.substr(0, equals)] = setting.substr(equals + 1);
+  }
+  return cluster;
 }
 
 std::function<void(const std::string&)> printing_to(std::FILE* out) {
@@ -82,7 +100,8 @@ Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster,
 
 Status make_testbed(const TestbedArguments& arguments, const Cluster& cluster,
                     OwnedTestbed& testbed, const std::function<void(const std::string&)>& print) {
-  ZQ_TRY(Testbed up, Testbed::up(cluster, testbed_options(arguments, print)));
+  ZQ_TRY(const Cluster configured, with_parameters(cluster, arguments.settings));
+  ZQ_TRY(Testbed up, Testbed::up(configured, testbed_options(arguments, print)));
   testbed.hold(std::make_unique<Testbed>(std::move(up)), !arguments.keep);
   return {};
 }

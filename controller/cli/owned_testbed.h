@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "agent/base/error.h"
 #include "controller/cli/inputs.h"
@@ -32,13 +33,17 @@ class OwnedTestbed {
   bool owned_ = false;
 };
 
-// The command-line options --testbed, --keep, --agent and --bin-dir.
+// The command-line options --testbed, --keep, --agent, --bin-dir and --set.
 struct TestbedArguments {
   bool make = false, keep = false;
   std::string agent = default_agent(), bin_dir;
+  std::vector<std::string> settings = {};
 
   void add_options(CLI::App& command);
 };
+
+// Returns the cluster with the recipe's parameters overridden by `settings`, the KEY=VALUE arguments of --set.
+Result<Cluster> with_parameters(Cluster cluster, const std::vector<std::string>& settings);
 
 // Returns a function that prints each line to `out`, indented.
 [[nodiscard]] std::function<void(const std::string&)> printing_to(std::FILE* out);

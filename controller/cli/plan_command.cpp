@@ -117,9 +117,10 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
 // checked, because the run may happen on another.
 Status check_nodes_of_recipe(const Cluster& cluster) {
   if (!cluster.testbed) return {};
-  ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe));
+  ZQ_TRY(const testbed::Recipe recipe,
+         testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
   for (const testbed::ProcessRecipe& process : recipe.processes) {
-    ZQ_CHECK(process.on.resolve(cluster, {}, nullptr));
+    if (!process.on_core) ZQ_CHECK(process.on.resolve(cluster, {}, nullptr));
   }
   for (const testbed::StepRecipe& step : recipe.steps) {
     ZQ_CHECK(testbed::step_targets(step, cluster));

@@ -11,14 +11,15 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/offline_plan.h"
+#include "controller/cli/owned_testbed.h"
 
 namespace zq {
 namespace {
 
 struct TestbedCommandArguments {
   std::string cluster, name, agent = default_agent(), bin_dir, node;
-  std::vector<std::string> command;
-  bool all = false, json = false, force = false;
+  std::vector<std::string> command, settings;
+  bool all = false, json = false, force = false, no_agents = false;
 };
 
 Status check_root() {
@@ -34,8 +35,13 @@ Result<Testbed> open_testbed(const TestbedCommandArguments& arguments) {
 
 Result<int> bring_up(const TestbedCommandArguments& arguments) {
   ZQ_CHECK(check_root());
-  ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
-  ZQ_CHECK(check_systems(cluster));
+  ZQ_TRY(const Cluster from_file, find_cluster(arguments.cluster));
+  ZQ_CHECK(check_systems(from_file));
+  ZQ_TRY(Cluster cluster, with_parameters(from_file, arguments.settings));
+  if (cluster.testbed) cluster.testbed->name = arguments.name;
+  if (arguments.no_agents) {
+    for (Node& node : cluster.nodes) node.agent = kNoAgent;
+  }
   TestbedOptions options;
   ZQ_TRY(options.agent_binary, find_agent(arguments.agent));
   options.bin_dir = arguments.bin_dir;
@@ -109,9 +115,9 @@ Result<int> show_status(const TestbedCommandArguments& arguments) {
         {"processes", list}, {"environment", environment}, {"all_alive", all_alive}};
     fmt::print("{}\n", document.dump(2));
   } else {
-    fmt::print("{:<16} {:<16} {:>8}  STATE\n", "NODE", "PROCESS", "PID");
+    fmt::print("{:<16} {:<24} {:>8}  STATE\n", "NODE", "PROCESS", "PID");
     for (const auto& process : processes) {
-      fmt::print("{:<16} {:<16} {:>8}  {}\n", process.node, process.name, process.pid,
+      fmt::print("{:<16} {:<24} {:>8}  {}\n", process.node, process.name, process.pid,
                  process.alive ? "running" : "dead");
     }
     for (const std::string& link : environment) fmt::print("environment: {}\n", link);
@@ -152,6 +158,12 @@ void add_testbed_command(CLI::App& app, int& exit_code) {
   up->add_option(
       "--bin-dir", arguments->bin_dir,
       "A directory with another version of the programs that the testbed runs; later runs use it too");
+  up->add_option("--set", arguments->settings,
+                 "KEY=VALUE for a parameter of the recipe; may be repeated")
+      ->allow_extra_args(false);
+  up->add_option("--name", arguments->name, "The testbed's name (default: the cluster's name)");
+  up->add_flag("--no-agents", arguments->no_agents,
+               "Start no agents, so that you can install them as on a real cluster");
   on_call(up, arguments, exit_code, bring_up);
 
   CLI::App* down =
@@ -181,7 +193,9 @@ void add_testbed_command(CLI::App& app, int& exit_code) {
       "The command gets ZQ_NODE (the node's name) and ZQ_DIR (its directory) in its environment. zonequake exits "
       "with the command's exit code.");
   add_choice(exec, *arguments).first->required();  // use_defaults() waives this with --name
-  exec->add_option("node", arguments->node, "Name of the node")->required();
+  exec->add_option("node", arguments->node,
+                   "Name of the node, or core for a host outside all zones")
+      ->required();
   exec->add_option("command", arguments->command, "Program and arguments, after --")->required();
   on_call(exec, arguments, exit_code, execute);
 }

@@ -42,7 +42,11 @@ Result<std::vector<std::string>> environment(const TemplatePairs& pairs, const s
                                              const TemplateContext& context) {
   std::vector<std::string> env = usual_environment(home);
   ZQ_TRY(const auto more, expand_pairs(pairs, context));
-  for (const auto& [name, value] : more) env.push_back(fmt::format("{}={}", name, value));
+  for (const auto& [name, value] : more) {
+    const std::string prefix = name + "=";
+    std::erase_if(env, [&](const std::string& earlier) { return earlier.starts_with(prefix); });
+    env.push_back(prefix + value);
+  }
   return env;
 }
 
@@ -51,6 +55,11 @@ std::vector<std::string> wrap(const ProcessRecipe& process, const std::string& n
                               const std::vector<std::string>& setup,
                               std::vector<std::string> command) {
   std::vector<std::string> argv;
+  // The loop is in the process's cgroup, so a fault that kills the process also ends the loop.
+  if (process.restart) {
+    argv = {"/bin/sh", "-c", R"(while :; do "$@"; echo "$0 exited with $?"; sleep 1; done)",
+            process.name};
+  }
   if (process.own_mounts || process.own_hostname) argv.emplace_back("/usr/bin/unshare");
   if (process.own_mounts) {
     argv.insert(argv.end(), {"--mount", "--propagation", "private"});
@@ -69,18 +78,17 @@ std::vector<std::string> wrap(const ProcessRecipe& process, const std::string& n
   return argv;
 }
 
-Result<Launch> plan_launch(const ProcessRecipe& process, const Node& node,
-                           const TemplateContext& outer) {
-  const TemplateContext context = outer.for_node(node);
+Result<Launch> plan_launch(const ProcessRecipe& process, const std::string& node,
+                           const TemplateContext& context) {
   const Layout layout{context.cluster->testbed_name()};
-  Launch launch = begin_launch(layout, node.name, process.name,
-                               layout.node_cgroup(node.name) + "/" + process.name);
+  Launch launch =
+      begin_launch(layout, node, process.name, layout.node_cgroup(node) + "/" + process.name);
   launch.system = process.system;
   ZQ_TRY(const auto setup, expand_all(process.setup, context));
   ZQ_TRY(auto command, expand_all(process.command, context));
-  launch.request.argv = wrap(process, node.name, setup, std::move(command));
+  launch.request.argv = wrap(process, node, setup, std::move(command));
   ZQ_TRY(launch.request.env, environment(process.env, launch.request.directory, context));
-  launch.request.netns = layout.node_netns(node.name);
+  launch.request.netns = layout.node_netns(node);
   ZQ_TRY(launch.files, expand_pairs(process.files, context));
   if (process.ready) {
     const ReadyRecipe& ready = *process.ready;
@@ -116,9 +124,15 @@ Launch begin_launch(const Layout& layout, const std::string& node, const std::st
 Result<std::vector<Launch>> plan_launches(const Recipe& recipe, const TemplateContext& context) {
   std::vector<Launch> launches;
   for (const ProcessRecipe& process : recipe.processes) {
+    if (process.on_core) {
+      ZQ_TRY(Launch launch, plan_launch(process, kCoreNode, context));
+      launches.push_back(std::move(launch));
+      continue;
+    }
     ZQ_TRY(const NodeSet nodes, process.on.resolve(*context.cluster, {}, nullptr));
     for (const NodeId id : nodes) {
-      ZQ_TRY(Launch launch, plan_launch(process, context.cluster->nodes[id], context));
+      const Node& node = context.cluster->nodes[id];
+      ZQ_TRY(Launch launch, plan_launch(process, node.name, context.for_node(node)));
       launches.push_back(std::move(launch));
     }
   }
@@ -180,8 +194,8 @@ Status check_steps(const Recipe& recipe, const TemplateContext& context) {
   std::map<std::string, std::string> captured;
   TemplateContext with_captures = context;
   with_captures.vars = &captured;
-  for (const auto* steps : {&recipe.steps, &recipe.before_run}) {
-    captured.clear();  // startup and [[before_run]] steps do not share captured output
+  for (const auto* steps : {&recipe.before_start, &recipe.steps, &recipe.before_run}) {
+    captured.clear();  // the lists of steps do not share captured output
     for (const StepRecipe& step : *steps) {
       ZQ_TRY(const auto targets, step_targets(step, *context.cluster));
       for (const StepTarget& target : targets) ZQ_CHECK(plan_step(step, target, with_captures));
@@ -244,6 +258,9 @@ Status check_needs(const Recipe& recipe, const std::string& bin_dir) {
                   package, where_it_is_not(bin_dir));
     }
     if (::access(path->c_str(), R_OK) == 0) continue;
+    if (package.find(' ') != std::string::npos) {  // advice, because no Debian package has the file
+      return fail(ErrorCode::kInput, "the testbed's recipe needs {}; {}", *path, package);
+    }
     missing += (missing.empty() ? "" : ", ") + *path;
     packages += " " + package;
   }

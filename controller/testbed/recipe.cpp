@@ -1,56 +1,121 @@
 #include "controller/testbed/recipe.h"
 
 #include <array>
+#include <filesystem>
 #include <set>
 #include <span>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 
 namespace zq::testbed {
 namespace {
 
-// Parses one recipe and adds all errors to the report.
+// What the files of one recipe share while they are read.
+struct RecipeDraft {
+  Recipe recipe = {};
+  Parameters values;  // the given ones, and the defaults read so far
+  std::vector<std::string> declared = {};
+  std::set<std::filesystem::path> files = {};
+  std::set<std::string> process_names = {"agent"};  // reserved for each node's agent
+  std::set<std::string> step_names = {};
+};
+
+// Parses one file of a recipe and adds all errors to the report.
 class Reader {
  public:
-  explicit Reader(TomlReport& report) : report_(report) {}
+  Reader(TomlReport& report, RecipeDraft& draft, std::string folder)
+      : report_(report), draft_(draft), folder_(std::move(folder)) {}
 
-  Recipe read(TomlTable& root) {
-    Recipe recipe;
+  void read_parameters(TomlTable& root) {
+    auto choices = root.table("choices");
+    for (const auto& [key, usual] : root.scalars("parameters")) {
+      const std::string& value = draft_.values.try_emplace(key, usual).first->second;
+      if (!contains(draft_.declared, key)) draft_.declared.push_back(key);
+      if (!choices) continue;
+      std::vector<std::string> allowed;
+      for (const TomlString& choice : choices->strings(key)) allowed.push_back(choice.value);
+      if (allowed.empty() || contains(allowed, value)) continue;
+      report_.add(choices->value_position(key), "the parameter '{}' must be {}, not '{}'", key,
+                  join_or(allowed), value);
+    }
+    if (choices) choices->finish();
+  }
+
+  void read(TomlTable& root) {
+    Recipe& recipe = draft_.recipe;
     if (const auto why = root.string("needs_ipv4")) recipe.needs_ipv4 = why->value;
-    recipe.needs = pairs(root, "needs", "");
-    for (const auto& [file, package] : recipe.needs) {
+    for (const auto& [file, package] : pairs(root, "needs", "")) {
+      recipe.needs.emplace_back(file, package);
       const std::string usual = file.substr(file.rfind('|') + 1);
       if (usual.starts_with('/') || usual.find('/') == std::string::npos) continue;
       report_.add(root.value_position("needs"),
                   "[needs]: '{}' must start with '/', or be a program's name", file);
     }
     // Only net.* sysctls are per network namespace. Others would change the whole machine.
-    recipe.sysctls = pairs(root, "sysctl", "net.");
-    for (const auto& [name, value] : recipe.sysctls) {
+    for (const auto& [name, value] : pairs(root, "sysctl", "net.")) {
+      recipe.sysctls.emplace_back(name, value);
       if (name.find('/') == std::string::npos) continue;
       report_.add(root.value_position("sysctl"), "'{}': write sysctls with dots", name);
     }
-    for (TomlTable& table : root.tables("process")) recipe.processes.push_back(process(table));
-    for (TomlTable& table : root.tables("step")) recipe.steps.push_back(step(table));
-    for (TomlTable& table : root.tables("before_run")) recipe.before_run.push_back(step(table));
+    for (auto& variable : templates(root, "env")) recipe.env.push_back(std::move(variable));
+    add_entries(root, "before_start", &Reader::step, recipe.before_start);
+    add_entries(root, "process", &Reader::process, recipe.processes);
+    add_entries(root, "step", &Reader::step, recipe.steps);
+    add_entries(root, "before_run", &Reader::step, recipe.before_run);
     root.finish();
-    return recipe;
   }
 
  private:
+  // Validates all tables [[key]], and adds those whose `when` matches the parameters.
+  template <class Entry>
+  void add_entries(TomlTable& root, std::string_view key, Entry (Reader::*read_entry)(TomlTable&),
+                   std::vector<Entry>& entries) {
+    for (TomlTable& table : root.tables(key)) {
+      bool applies = true;
+      for (const auto& [parameter, value] : table.scalars("when")) {
+        if (contains(draft_.declared, parameter)) {
+          applies &= draft_.values.at(parameter) == value;
+        } else {
+          report_.add(table.value_position("when"), "the recipe has no parameter '{}'{}", parameter,
+                      nearest_hint(parameter, draft_.declared, "parameters"));
+        }
+      }
+      Entry entry = (this->*read_entry)(table);
+      if (applies) entries.push_back(std::move(entry));
+    }
+  }
+
+  // Replaces the placeholders that depend on no cluster. They can therefore be part of selectors.
+  [[nodiscard]] TemplateText filled(TemplateText text) const {
+    for (const auto& [key, value] : draft_.values) {
+      replace_all(text.value, fmt::format("{{param:{}}}", key), value);
+    }
+    replace_all(text.value, "{recipe_dir}", folder_);
+    return text;
+  }
+
+  [[nodiscard]] std::vector<TemplateText> filled(std::vector<TemplateText> texts) const {
+    for (TemplateText& text : texts) text = filled(std::move(text));
+    return texts;
+  }
+
   ProcessRecipe process(TomlTable& table) {
     ProcessRecipe process;
     process.position = table.position();
-    process.name = name(table, process_names_);
+    process.name = name(table, draft_.process_names);
     if (!process.name.empty()) {
       const Status good = check_name("process", process.name, Position{});
       if (!good) report_.add(table.value_position("name"), "{}", good.error().message);
     }
     process.system = table.string("system").value_or(TomlString{process.name, {}}).value;
-    process.on = on(table);
+    const auto nodes = on(table);
+    process.on_core = nodes && nodes->value == kCoreNode;
+    if (!process.on_core) process.on = selector_in(nodes);
+    process.restart = table.boolean("restart").value_or(false);
     isolation(table, process);
-    process.setup = table.strings("setup");
+    process.setup = filled(table.strings("setup"));
     process.command = command(table, true);
     process.env = templates(table, "env");
     process.files = templates(table, "files");
@@ -62,8 +127,8 @@ class Reader {
   StepRecipe step(TomlTable& table) {
     StepRecipe step;
     step.position = table.position();
-    step.name = name(table, step_names_);
-    step.on = on(table);
+    step.name = name(table, draft_.step_names);
+    step.on = selector_in(on(table));
     static const std::vector<std::string> kPicks{"first", "rest", "all"};
     const std::string pick = word(table, "pick", kPicks).value_or("all");
     step.pick = pick == "first"  ? StepRecipe::Pick::kFirst
@@ -99,8 +164,12 @@ class Reader {
     return name->value;
   }
 
-  Selector on(TomlTable& table) {
+  std::optional<TomlString> on(TomlTable& table) {
     const auto text = table.required_string("on", "a selector, like \"role:master\"");
+    return text ? std::optional(filled(*text)) : std::nullopt;
+  }
+
+  Selector selector_in(const std::optional<TomlString>& text) {
     if (!text) return {};
     auto selector = Selector::parse(text->value, text->position);
     if (!selector) {
@@ -117,7 +186,7 @@ class Reader {
 
   // Reads a command. The program needs an absolute path or a template, because PATH could select a different one.
   std::vector<TemplateText> command(TomlTable& table, bool required) {
-    auto command = table.strings("command");
+    auto command = filled(table.strings("command"));
     if (command.empty()) {
       if (required) {
         report_.add(table.position(), "{} has no 'command'; expected an array of strings",
@@ -137,7 +206,7 @@ class Reader {
     for (const char* kind : kKinds) {
       if (auto target = table.string(kind)) {
         given.emplace_back(kind);
-        ready.target = {std::move(*target)};
+        ready.target = {filled(std::move(*target))};
       }
     }
     if (auto argv = command(table, false); !argv.empty()) {
@@ -150,7 +219,7 @@ class Reader {
       report_.add(table.position(), "{} needs exactly one of http, tcp, four_letter, file, command",
                   table.title());
     }
-    ready.contains = table.string("contains");
+    if (const auto text = table.string("contains")) ready.contains = filled(*text);
     if (ready.contains && (ready.kind == "tcp" || ready.kind == "file")) {
       report_.add(ready.contains->position, "'contains' does not apply to a '{}' check",
                   ready.kind);
@@ -184,11 +253,11 @@ class Reader {
     return std::nullopt;
   }
 
-  static TemplatePairs templates(TomlTable& table, std::string_view key) {
+  TemplatePairs templates(TomlTable& table, std::string_view key) const {
     TemplatePairs out;
     for (const auto& [name, value] : table.scalars(key)) {
       const Position& position = table.value_position(key);
-      out.emplace_back(TemplateText{name, position}, TemplateText{value, position});
+      out.emplace_back(filled(TemplateText{name, position}), filled(TemplateText{value, position}));
     }
     return out;
   }
@@ -207,24 +276,57 @@ class Reader {
   }
 
   TomlReport& report_;
-  std::set<std::string> process_names_{"agent"};  // reserved for each node's agent
-  std::set<std::string> step_names_;
+  RecipeDraft& draft_;
+  const std::string folder_;
 };
 
-}  // namespace
-
-Result<Recipe> parse_recipe(const std::string& text, const std::string& path) {
+// Reads the file's parameters first, so that its defaults override those of the files that it includes.
+Status read_recipe_file(const std::string& text, const std::string& path, RecipeDraft& draft) {
+  std::error_code ignored;
+  const auto file =
+      std::filesystem::weakly_canonical(std::filesystem::absolute(path, ignored), ignored);
+  if (!draft.files.insert(file).second) return {};
   ZQ_TRY(const TomlValue document, parse_toml(text, path));
   TomlReport report(text);
   TomlTable root(document, "the recipe", report);
-  Recipe recipe = Reader(report).read(root);
-  ZQ_CHECK(report.status());
-  return recipe;
+  Reader reader(report, draft, file.parent_path());
+  reader.read_parameters(root);
+  for (const TomlString& name : root.strings("include")) {
+    const std::string other = file.parent_path() / name.value;
+    if (const auto included = read_text_file(other)) {
+      ZQ_CHECK(read_recipe_file(*included, other, draft));
+    } else {
+      report.add(name.position, "cannot include '{}': {}", name.value, included.error().message);
+    }
+  }
+  reader.read(root);
+  return report.status();
 }
 
-Result<Recipe> load_recipe(const std::string& path) {
+}  // namespace
+
+Result<Recipe> parse_recipe(const std::string& text, const std::string& path,
+                            const Parameters& given) {
+  RecipeDraft draft{.values = given};
+  ZQ_CHECK(read_recipe_file(text, path, draft));
+  for (const auto& [key, value] : given) {
+    if (contains(draft.declared, key)) continue;
+    return fail(ErrorCode::kInput, "cannot set '{}': the recipe {} has no such parameter{}", key,
+                path, nearest_hint(key, draft.declared, "parameters"));
+  }
+  Recipe& recipe = draft.recipe;
+  const auto inherit_env = [&recipe](auto& entries) {
+    for (auto& entry : entries)
+      entry.env.insert(entry.env.begin(), recipe.env.begin(), recipe.env.end());
+  };
+  inherit_env(recipe.processes);
+  for (auto* steps : {&recipe.before_start, &recipe.steps, &recipe.before_run}) inherit_env(*steps);
+  return std::move(recipe);
+}
+
+Result<Recipe> load_recipe(const std::string& path, const Parameters& given) {
   ZQ_TRY(const std::string text, read_text_file(path));
-  return parse_recipe(text, path);
+  return parse_recipe(text, path, given);
 }
 
 }  // namespace zq::testbed

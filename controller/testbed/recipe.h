@@ -2,6 +2,7 @@
 // they are ready. docs/reference/recipe.md describes the format.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +16,7 @@
 namespace zq::testbed {
 
 using TemplatePairs = std::vector<std::pair<TemplateText, TemplateText>>;
+using Parameters = std::map<std::string, std::string>;
 
 struct ReadyRecipe {
   std::string kind;                  // http, tcp, four_letter, file, command
@@ -27,6 +29,8 @@ struct ProcessRecipe {
   std::string name;
   std::string system;  // name or kind of the [[system]] that the process belongs to
   Selector on;
+  bool on_core = false;  // runs on the router between the zones, and `on` is unused
+  bool restart = false;  // the command is started again whenever it exits
   bool own_mounts = false;
   bool own_pids = false;
   bool own_hostname = false;
@@ -58,12 +62,17 @@ struct Recipe {
   std::string needs_ipv4;                                    // why IPv4 is required, if it is
   std::vector<std::pair<std::string, std::string>> needs;    // file or program, package
   std::vector<std::pair<std::string, std::string>> sysctls;  // dotted name, value
+  TemplatePairs env;  // for all processes and steps, and for Testbed::exec()
+  std::vector<StepRecipe> before_start;
   std::vector<ProcessRecipe> processes;
   std::vector<StepRecipe> steps;
   std::vector<StepRecipe> before_run;
 };
 
-Result<Recipe> load_recipe(const std::string& path);
-Result<Recipe> parse_recipe(const std::string& text, const std::string& path);
+// These read a recipe and the files that it includes, and replace {param:NAME} and {recipe_dir}. `given` overrides the
+// parameters' defaults. They return kInput if the recipe has no such parameter or does not allow the value.
+Result<Recipe> load_recipe(const std::string& path, const Parameters& given = {});
+Result<Recipe> parse_recipe(const std::string& text, const std::string& path,
+                            const Parameters& given = {});
 
 }  // namespace zq::testbed

@@ -78,10 +78,10 @@ struct flock whole_file() {
 }  // namespace
 
 Status save_state(const State& state) {
-  nlohmann::json json{{"version", kVersion},        {"cluster", state.cluster},
-                      {"complete", state.complete}, {"netns", state.netns},
-                      {"agents", state.agents},     {"launches", state.launches},
-                      {"bin_dir", state.bin_dir}};
+  nlohmann::json json{
+      {"version", kVersion},      {"cluster", state.cluster},       {"complete", state.complete},
+      {"netns", state.netns},     {"agents", state.agents},         {"launches", state.launches},
+      {"bin_dir", state.bin_dir}, {"parameters", state.parameters}, {"env", state.env}};
   if (state.environment) json["environment"] = *state.environment;
   return write_file(Layout{state.cluster}.state_file(), json.dump(1) + "\n");
 }
@@ -110,6 +110,8 @@ Result<State> load_state(const std::string& cluster) {
       state.environment = environment->get<Launch>();
     }
     state.bin_dir = json.value("bin_dir", "");
+    state.parameters = json.value("parameters", state.parameters);
+    state.env = json.value("env", state.env);
     json.at("agents").get_to(state.agents);
     json.at("launches").get_to(state.launches);
   } catch (const nlohmann::json::exception& error) {

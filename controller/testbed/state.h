@@ -20,7 +20,9 @@ struct State {
   std::optional<Launch> environment;  // the WAN emulator, if the testbed has links
   std::vector<Launch> agents;
   std::vector<Launch> launches;
-  std::string bin_dir = {};  // absolute path of --bin-dir; empty if not given
+  std::string bin_dir = {};           // absolute path of --bin-dir; empty if not given
+  Parameters parameters = {};         // those that were given to the recipe
+  std::vector<std::string> env = {};  // the recipe's [env], as "NAME=value"
 };
 
 Status save_state(const State& state);

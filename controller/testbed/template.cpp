@@ -173,6 +173,7 @@ class Expander {
 
   Result<std::string> plain(const std::string& name) const {
     if (name == "cluster") return context_.cluster->testbed_name();
+    if (name == "core_netns") return layout_.core_netns();
     if (name == "cluster_data") return layout_.shared_dir();
     const std::string& binary = context_.agent_binary;
     if (name == "agent_binary") return binary;
@@ -193,7 +194,8 @@ class Expander {
                      name);
       return of_node(name, *context_.node);
     }
-    std::vector<std::string> known{"cluster", "cluster_data", "agent_binary", "agent_dir"};
+    std::vector<std::string> known{"cluster", "cluster_data", "agent_binary", "agent_dir",
+                                   "core_netns"};
     known.insert(known.end(), kOfNode.begin(), kOfNode.end());
     known.insert(known.end(), kOfApp.begin(), kOfApp.end());
     return error("unknown variable {{{}}}{}", name, nearest_hint(name, known, "known"));

@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <set>
 
@@ -71,7 +72,8 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
   }
   Startup startup;
   ZQ_TRY(startup.addresses, testbed::plan_addresses(cluster));
-  ZQ_TRY(startup.recipe, testbed::load_recipe(cluster.testbed->recipe));
+  ZQ_TRY(startup.recipe,
+         testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
   ZQ_CHECK(testbed::check_families(startup.recipe, *context.cluster));
   ZQ_CHECK(testbed::check_needs(startup.recipe, context.bin_dir));
   ZQ_CHECK(testbed::check_bin_dir(startup.recipe, context));
@@ -79,6 +81,11 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
   const Layout layout{cluster.testbed_name()};
   startup.state.cluster = layout.cluster;
   startup.state.bin_dir = context.bin_dir;
+  startup.state.parameters = cluster.testbed->parameters;
+  for (const auto& [name, text] : startup.recipe.env) {
+    ZQ_TRY(const std::string value, testbed::expand(text, context));
+    startup.state.env.push_back(name.value + "=" + value);
+  }
   startup.state.netns = testbed::netns_names(layout, startup.addresses);
   ZQ_TRY(const auto environment, testbed::plan_environment(cluster, startup.addresses));
   if (environment) {
@@ -131,8 +138,8 @@ Status build(Startup& startup, const testbed::TemplateContext& context,
   const Cluster& cluster = *context.cluster;
   State& state = startup.state;
   const Layout layout{state.cluster};
-  std::vector<std::string> directories{layout.steps_dir(), layout.data_dir() + "/.shared"};
-  if (state.environment) directories.push_back(layout.node_dir(testbed::kCoreNode));
+  std::vector<std::string> directories{layout.steps_dir(), layout.shared_dir(),
+                                       layout.node_dir(testbed::kCoreNode)};
   for (const Node& node : cluster.nodes) {
     directories.push_back(layout.node_dir(node.name));
     directories.push_back(layout.node_data_dir(node.name));
@@ -150,6 +157,8 @@ Status build(Startup& startup, const testbed::TemplateContext& context,
     }
   }
   ZQ_CHECK(start_all(state.agents, layout, options));
+  ZQ_CHECK(
+      testbed::run_steps(startup.recipe.before_start, context, options.stop, options.progress));
   ZQ_CHECK(start_all(state.launches, layout, options));
   ZQ_CHECK(testbed::run_steps(startup.recipe.steps, context, options.stop, options.progress));
   if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
@@ -261,7 +270,8 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
         options, fmt::format("{} on {} is not running; restarting it", launch.name, launch.node));
     ZQ_CHECK(restart({launch.node}));
   }
-  ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe));
+  ZQ_TRY(const testbed::Recipe recipe,
+         testbed::load_recipe(cluster.testbed->recipe, impl_->state.parameters));
   testbed::TemplateContext context = context_of(cluster, options);
   context.bin_dir = bin_dir();
   return testbed::run_steps(recipe.before_run, context, options.stop, options.progress);
@@ -368,6 +378,10 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
   testbed::SpawnRequest request;
   // /usr/bin/env searches PATH for the command.
   request.argv = {"/usr/bin/env", "ZQ_NODE=" + node, "ZQ_DIR=" + node_dir(node)};
+  if (const char* const path = std::getenv("PATH")) {
+    request.argv.push_back(fmt::format("PATH={}/bin:{}", cluster_data(), path));
+  }
+  request.argv.insert(request.argv.end(), impl_->state.env.begin(), impl_->state.env.end());
   request.argv.insert(request.argv.end(), argv.begin(), argv.end());
   for (char** entry = environ; *entry != nullptr; ++entry) request.env.emplace_back(*entry);
   request.netns = netns(node);

@@ -4,10 +4,11 @@ install(FILES agent/package/zonequake-agent.service DESTINATION lib/systemd/syst
 install(FILES docs/reference/agent.md DESTINATION share/doc/zonequake-agent RENAME README.md COMPONENT agent)
 
 install(TARGETS zonequake RUNTIME DESTINATION bin COMPONENT controller)
-foreach(folder catalogue clusters examples gamedays init page recipes)
+foreach(folder catalogue clusters examples gamedays init page)
   install(DIRECTORY experiments/${folder} DESTINATION share/zonequake COMPONENT controller
           FILES_MATCHING PATTERN "*.toml")
 endforeach()
+install(DIRECTORY experiments/recipes DESTINATION share/zonequake COMPONENT controller USE_SOURCE_PERMISSIONS)
 install(FILES README.md DESTINATION share/doc/zonequake COMPONENT controller)
 install(DIRECTORY docs DESTINATION share/doc/zonequake COMPONENT controller)
 install(FILES results/comparison.schema.json results/run.schema.json DESTINATION share/doc/zonequake/results

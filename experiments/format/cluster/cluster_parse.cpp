@@ -71,12 +71,14 @@ class ClusterReader {
  private:
   void read_testbed(TomlTable& table) {
     const auto recipe = table.required_string("recipe", "the path of the testbed's recipe");
+    auto parameters = table.scalars("parameters");
     if (!recipe) return;
     const std::filesystem::path folder = std::filesystem::path(cluster_.path).parent_path();
     const std::filesystem::path path = folder / recipe->value;
     std::error_code error;
     const std::filesystem::path whole = std::filesystem::absolute(path, error);
     cluster_.testbed = TestbedSpec{(error ? path : whole).lexically_normal(), {}, recipe->position};
+    cluster_.testbed->parameters = std::move(parameters);
   }
 
   void read_regions(TomlTable& root) {
