@@ -18,9 +18,11 @@
 #include "agent/toml/toml_document.h"
 #include "controller/cli/defaults.h"
 #include "controller/cli/exit_code.h"
+#include "controller/discover/current_nodes.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/experiment/seed.h"
+#include "experiments/format/inline_secrets.h"
 #include "results/compare/selection.h"
 #include "results/server/server.h"
 #include "results/store/undos.h"
@@ -86,9 +88,12 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names) {
     return cluster;
   };
   std::error_code error;
-  if (names == HostNames::kLeaveOpen && fs::is_regular_file(name, error)) {
-    ZQ_TRY(std::string text, read_text_file(name));
-    return parse_cluster_offline(std::move(text), name).map(warn);
+  if (fs::is_regular_file(name, error)) {
+    const bool is_urgent = names == HostNames::kLeaveOpen;
+    ZQ_TRY(std::string text, is_urgent ? read_text_file(name) : read_file_without_secrets(name));
+    if (has_nodes_from(text))
+      return (is_urgent ? with_last_nodes(text, name) : with_current_nodes(text, name)).map(warn);
+    if (is_urgent) return parse_cluster_offline(std::move(text), name).map(warn);
   }
   if (fs::is_regular_file(name, error) || name.find('/') != std::string::npos ||
       name.ends_with(".toml")) {

@@ -23,6 +23,7 @@
 #include "controller/cli/result_files.h"
 #include "controller/cli/run_series.h"
 #include "controller/cli/terminal.h"
+#include "controller/discover/current_nodes.h"
 #include "controller/run/abandoned.h"
 #include "controller/run/runner.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -268,15 +269,16 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
     place = runs_.begin();
   }
   const MonoTime began = mono_now();
+  ZQ_TRY(const Cluster cluster, refresh_nodes(part.cluster));
   RunOutcome outcome;
   {
     const std::string caveat = experiment.caveat.empty() ? "" : experiment.caveat + ": ";
     TerminalListener terminal(out, fmt::format("{}{}{}", place.empty() ? "" : "[" + place + "] ",
                                                caveat, experiment.title));
     std::optional<LiveListener> live;
-    if (page_ != nullptr) live.emplace(page_->runs(), experiment, part.cluster, terminal);
+    if (page_ != nullptr) live.emplace(page_->runs(), experiment, cluster, terminal);
     RunListener& listener = live ? static_cast<RunListener&>(*live) : terminal;
-    ZQ_TRY(outcome, run_experiment(experiment, part.cluster, part.testbed.get(), store, options_,
+    ZQ_TRY(outcome, run_experiment(experiment, cluster, part.testbed.get(), store, options_,
                                    listener, interrupt_token()));
     if (live) live->over(outcome);
   }

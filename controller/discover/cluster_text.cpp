@@ -14,7 +14,8 @@
 namespace zq {
 namespace {
 
-constexpr std::array<std::string_view, 4> kOfTheTable{"credentials", "auth", "ca", "unit"};
+constexpr std::array<std::string_view, 6> kOfTheTable{"credentials", "auth",       "ca",
+                                                      "unit",        "kubeconfig", "context"};
 constexpr std::string_view kVerify = "tls_verify";  // setting written as a boolean, not a string
 
 std::string toml_string(std::string_view text) {
@@ -82,9 +83,10 @@ std::string selector_of(const Draft& draft, const DraftSystem& system) {
 std::string system_table(const Draft& draft, const DraftSystem& system) {
   const SystemSource& source = system.source;
   std::string text =
-      fmt::format("\n[[system]]\nname = {}\nkind = {}\nnodes = {}\nendpoint = {}\n",
-                  toml_string(source.name), toml_string(source.kind),
-                  toml_string(selector_of(draft, system)), toml_string(source.endpoint));
+      fmt::format("\n[[system]]\nname = {}\nkind = {}\nnodes = {}\n", toml_string(source.name),
+                  toml_string(source.kind), toml_string(selector_of(draft, system)));
+  if (!source.endpoint.empty())
+    text += fmt::format("endpoint = {}\n", toml_string(source.endpoint));
   std::vector<std::string> options;
   for (const auto& [key, value] : source.settings) {
     if (key == kVerify) {
@@ -101,12 +103,8 @@ std::string system_table(const Draft& draft, const DraftSystem& system) {
 
 }  // namespace
 
-std::string cluster_text(const Draft& draft, const std::string& name, const std::string& origin) {
-  std::string text = fmt::format(
-      "# Written by `zonequake discover` from {}.\n"
-      "# See `zonequake help cluster` for more keys, such as the apps to observe.\n\n"
-      "name = {}\n",
-      origin, toml_string(name));
+std::string topology_text(const Draft& draft) {
+  std::string text;
   const DraftNode* last = nullptr;
   for (const DraftNode& node : draft.nodes) {
     const bool new_region = last == nullptr || last->region != node.region;
@@ -120,6 +118,25 @@ std::string cluster_text(const Draft& draft, const std::string& name, const std:
     last = &node;
   }
   if (last != nullptr) text += "]\n";
+  for (const External& external : draft.externals) {
+    std::vector<std::string> addresses;
+    for (const IpPrefix& prefix : external.addresses) addresses.push_back(prefix.to_string());
+    text += fmt::format("\n[[external]]\nname = {}\naddresses = {}\n", toml_string(external.name),
+                        list(addresses));
+    if (!external.zone.empty()) text += fmt::format("zone = {}\n", toml_string(external.zone));
+  }
+  return text;
+}
+
+std::string cluster_text(const Draft& draft, const std::string& name, const std::string& origin) {
+  std::string text = fmt::format(
+      "# Written by `zonequake discover` from {}.\n"
+      "# See `zonequake help cluster` for more keys, such as the apps to observe.\n\n"
+      "name = {}\n",
+      origin, toml_string(name));
+  text += draft.nodes_from.empty()
+              ? topology_text(draft)
+              : fmt::format("nodes_from = {}\n", toml_string(draft.nodes_from));
   for (const DraftSystem& system : draft.systems) text += system_table(draft, system);
   return text +
          "\n# Faults never affect this traffic. Remove it only if you do not need SSH to nodes and agents.\n"

@@ -12,4 +12,7 @@ namespace zq {
 [[nodiscard]] std::string cluster_text(const Draft& draft, const std::string& name,
                                        const std::string& origin);
 
+// Returns only the draft's [[region]] and [[external]] tables.
+[[nodiscard]] std::string topology_text(const Draft& draft);
+
 }  // namespace zq

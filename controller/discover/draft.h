@@ -55,7 +55,10 @@ struct DraftSystem {
 struct Draft {
   std::vector<DraftNode> nodes;  // sorted by region, zone and name
   std::vector<DraftSystem> systems;
-  std::vector<std::string> notes = {};  // warnings about conflicting --zone hints
+  std::vector<std::string> notes = {};  // warnings, such as conflicting --zone hints
+  std::vector<External> externals = {};
+  std::string nodes_from =
+      {};  // the system that lists the nodes and externals at each run; may be empty
 };
 
 // Zones and the region that the user gave on the command line.

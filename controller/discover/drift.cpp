@@ -48,6 +48,13 @@ class Comparer {
     return std::nullopt;
   }
 
+  [[nodiscard]] bool is_external(const Member& member) const {
+    return std::ranges::any_of(cluster_.externals, [&](const External& external) {
+      return std::ranges::find_first_of(external.addresses, member.addresses,
+                                        &IpPrefix::contains) != external.addresses.end();
+    });
+  }
+
   void take_members(const std::string& system, const std::vector<Member>& members) {
     std::set<NodeId> listed;
     for (const Member& member : members) {
@@ -56,6 +63,7 @@ class Comparer {
         compare_reached(system, member, *node);
         continue;
       }
+      if (is_external(member)) continue;
       std::vector<std::string> names;
       if (!member.name.empty()) names.push_back(member.name);
       for (const IpAddress& address : member.addresses) names.push_back(address.to_string());

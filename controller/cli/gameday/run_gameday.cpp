@@ -15,6 +15,7 @@
 #include "controller/cli/interrupt.h"
 #include "controller/cli/owned_testbed.h"
 #include "controller/cli/terminal.h"
+#include "controller/discover/current_nodes.h"
 #include "controller/fleet/session.h"
 #include "controller/gameday/lock.h"
 #include "controller/gameday/notice.h"
@@ -88,10 +89,11 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
       .use = [&]() -> ClusterUse {
         const bool is_there = !arguments.testbed.make || testbed.get() != nullptr;
         if (!is_there) return {};
-        ClusterUse use = query_cluster_use(planned.cluster, testbed.get());
+        const Cluster cluster = refresh_nodes(planned.cluster).value_or(planned.cluster);
+        ClusterUse use = query_cluster_use(cluster, testbed.get());
         if (use.holder.empty()) return use;
-        const bool ended = end_abandoned(store, planned.cluster, testbed.get(), print);
-        return ended ? query_cluster_use(planned.cluster, testbed.get()) : use;
+        const bool ended = end_abandoned(store, cluster, testbed.get(), print);
+        return ended ? query_cluster_use(cluster, testbed.get()) : use;
       },
       .run = [&](std::size_t i) -> Result<RunOutcome> {
         // Create the testbed late, because it is not needed until an allowed time window opens.
@@ -104,9 +106,10 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
               made->prepare_run(planned.cluster, testbed_options(arguments.testbed, print));
           if (!prepared) print(prepared.error().message);
         }
+        ZQ_TRY(const Cluster cluster, refresh_nodes(planned.cluster));
         return progress.follow(i, [&](RunListener& listener) {
-          return run_experiment(planned.experiments[i].experiment, planned.cluster, testbed.get(),
-                                store, options, listener, stop);
+          return run_experiment(planned.experiments[i].experiment, cluster, testbed.get(), store,
+                                options, listener, stop);
         });
       },
       .sleep = [&stop](Nanos length) { sleep_until_stopped(length, stop); },

@@ -4,17 +4,20 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/shell_word.h"
+#include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/discover/cluster_text.h"
 #include "controller/discover/drift.h"
+#include "controller/discover/kubernetes.h"
 #include "controller/discover/survey.h"
 #include "controller/fleet/session.h"
 #include "controller/inspect/probe_once.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/files.h"
+#include "results/report/table.h"
 
 namespace zq {
 namespace {
@@ -24,7 +27,8 @@ constexpr Nanos kAgentsTimeout = std::chrono::seconds(5);
 struct DiscoverArguments {
   std::vector<std::string> systems, agents, zones;
   std::string cluster, region, name = "discovered", output;
-  bool force = false, json = false;
+  std::string kubeconfig = kDefaultKubeconfig, context, name_space = kOwnNamespace;
+  bool all_nodes = false, force = false, json = false;
 };
 
 Result<DraftHints> parse_hints(const DiscoverArguments& arguments) {
@@ -39,6 +43,60 @@ Result<DraftHints> parse_hints(const DiscoverArguments& arguments) {
     hints.zones.emplace_back(prefix, zone.substr(0, equals));
   }
   return hints;
+}
+
+struct NewFile {
+  std::string text;
+  std::vector<std::string> notes;
+};
+
+Result<NewFile> query_systems(const DiscoverArguments& arguments, const DraftHints& hints) {
+  if (arguments.all_nodes)
+    return fail(ErrorCode::kInput, "--all-nodes is only for `discover kubernetes`");
+  std::vector<SystemSource> sources;
+  std::vector<std::string> origin;
+  for (const std::string& system : arguments.systems) {
+    ZQ_TRY(SystemSource source, parse_source(system));
+    origin.push_back(fmt::format("{} at {}", source.kind, source.endpoint));
+    sources.push_back(std::move(source));
+  }
+  if (!arguments.agents.empty())
+    origin.push_back(fmt::format("{} agents", arguments.agents.size()));
+  ZQ_TRY(const Survey found, survey(sources, arguments.agents, hints, interrupt_token()));
+  return NewFile{
+      cluster_text(found.draft, arguments.name, fmt::format("{}", fmt::join(origin, ", "))),
+      found.notes};
+}
+
+Result<NewFile> query_kubernetes(const DiscoverArguments& arguments, const DraftHints& hints) {
+  if (arguments.systems != std::vector<std::string>{"kubernetes"} || !arguments.agents.empty()) {
+    return fail(
+        ErrorCode::kInput,
+        "`discover kubernetes` takes no endpoint, --agents or further systems; select the cluster with "
+        "--kubeconfig and --context");
+  }
+  ZQ_TRY(const auto client, kubernetes::Client::connect(arguments.kubeconfig, arguments.context));
+  ZQ_TRY(kubernetes::Listing listing, kubernetes::list_nodes(client, arguments.name_space));
+  kubernetes::find_api(client, listing);
+  ZQ_TRY(Draft draft, kubernetes::draft_of(listing, hints));
+  SystemSource& system = draft.systems.front().source;
+  if (arguments.all_nodes) draft.nodes_from = system.name;
+  const kubernetes::Context& context = client.credentials().context();
+  if (!context.name.empty()) {
+    // The context alone is not enough: it has the same name in the kubeconfig of every kubeadm cluster.
+    system.settings["context"] = context.name;
+    system.settings["kubeconfig"] =
+        fmt::to_string(fmt::join(kubernetes::kubeconfig_paths(arguments.kubeconfig), ":"));
+  }
+  std::set<std::string> zones;
+  for (const DraftNode& node : draft.nodes) zones.insert(node.zone);
+  draft.notes.insert(draft.notes.begin(),
+                     fmt::format("found {} in {} at {}", plural(draft.nodes.size(), "node"),
+                                 plural(zones.size(), "zone"), context.server));
+  for (std::string& note : draft.notes) note = to_plain_text(note);
+  return NewFile{cluster_text(draft, arguments.name, "Kubernetes") +
+                     kubernetes::apps_text(draft, arguments.name_space),
+                 draft.notes};
 }
 
 Result<int> write_new_file(const DiscoverArguments& arguments) {
@@ -56,26 +114,20 @@ Result<int> write_new_file(const DiscoverArguments& arguments) {
         "{} exists; pass --force to replace it, or --cluster {} to see what has changed since it was written",
         path, shell_word(path));
   }
-  std::vector<SystemSource> sources;
-  std::vector<std::string> origin;
-  for (const std::string& system : arguments.systems) {
-    ZQ_TRY(SystemSource source, parse_source(system));
-    origin.push_back(fmt::format("{} at {}", source.kind, source.endpoint));
-    sources.push_back(std::move(source));
-  }
-  if (!arguments.agents.empty())
-    origin.push_back(fmt::format("{} agents", arguments.agents.size()));
   ZQ_TRY(const DraftHints hints, parse_hints(arguments));
-  ZQ_TRY(const Survey found, survey(sources, arguments.agents, hints, interrupt_token()));
-
-  const std::string text =
-      cluster_text(found.draft, arguments.name, fmt::format("{}", fmt::join(origin, ", ")));
+  const bool is_kubernetes = std::ranges::any_of(
+      arguments.systems, [](const std::string& one) { return one.starts_with("kubernetes"); });
+  ZQ_TRY(const NewFile found,
+         is_kubernetes ? query_kubernetes(arguments, hints) : query_systems(arguments, hints));
+  const std::string& text = found.text;
   if (path.empty()) {
     fmt::print("{}", text);
   } else {
     ZQ_CHECK(testbed::write_file(std::filesystem::absolute(path), text));
   }
-  for (const std::string& note : found.notes) fmt::print(stderr, "zonequake: {}\n", note);
+  for (const std::string& note : found.notes)
+    fmt::print(stderr, "{}", fold("zonequake: " + note + "\n", terminal_width(::fileno(stderr))));
+  if (arguments.all_nodes) return kExitPassed;
   // Parse the new file: the parser's errors list the placeholders that the user must fill in.
   if (const auto read = parse_cluster(text, path.empty() ? "standard output" : path); !read) {
     fmt::print(
@@ -144,7 +196,9 @@ void add_discover_command(CLI::App& app, int& exit_code) {
   CLI::App* discover_nodes =
       app.add_subcommand("discover", "Generate a cluster file from live systems, or detect drift");
   discover_nodes->footer(
-      "Name each system as KIND=ENDPOINT. 'zonequake systems' lists the kinds, and the endpoint has the same "
+      "'zonequake discover kubernetes -o cluster.toml' reads the Nodes of kubectl's current context, and writes a "
+      "file that is ready to run. It needs no agents.\n\n"
+      "Name any other system as KIND=ENDPOINT. 'zonequake systems' lists the kinds, and the endpoint has the same "
       "form as in a cluster file. With --agents, the nodes' agents query the system, so the endpoint may contain "
       "{ip} and {name}. Otherwise this machine queries only the named server. If a system's servers do not know "
       "each other, a note says so; name each of them. Append other [[system]] keys as in "
@@ -156,7 +210,8 @@ void add_discover_command(CLI::App& app, int& exit_code) {
       "modified.\n\n"
       "Exit code: 0 file written or no differences, 1 differences found, 2 no agent or system responded, 3 "
       "stopped, 64 bad input, 70 internal error.");
-  discover_nodes->add_option("SYSTEM", arguments->systems, "KIND=ENDPOINT of a system to query");
+  discover_nodes->add_option("SYSTEM", arguments->systems,
+                             "kubernetes, or KIND=ENDPOINT of a system to query");
   discover_nodes->add_option("--agents,-a", arguments->agents,
                              "Addresses of the agents: /PATH of a Unix socket, or HOST:PORT");
   discover_nodes
@@ -166,6 +221,18 @@ void add_discover_command(CLI::App& app, int& exit_code) {
       ->allow_extra_args(false);
   discover_nodes->add_option("--region", arguments->region,
                              "Region of the nodes for which no system reports one");
+  discover_nodes->add_option("--kubeconfig", arguments->kubeconfig,
+                             "Kubernetes: the kubeconfig (default: as for kubectl)");
+  discover_nodes->add_option("--context", arguments->context,
+                             "Kubernetes: its context (default: the current one)");
+  discover_nodes
+      ->add_option("--namespace,-n", arguments->name_space,
+                   "Kubernetes: the namespace of the Helm release")
+      ->capture_default_str();
+  discover_nodes
+      ->add_flag("--all-nodes", arguments->all_nodes,
+                 "Kubernetes: list the nodes before each run, not in the file")
+      ->excludes("--zone", "--region");
   discover_nodes->add_option("--name", arguments->name, "The cluster's name")
       ->capture_default_str();
   discover_nodes->add_option("--output,-o", arguments->output, "Write to this file, not to stdout");

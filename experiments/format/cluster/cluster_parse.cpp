@@ -50,6 +50,7 @@ class ClusterReader {
     auto testbed = root.table("testbed");
     has_testbed_ = root.has("testbed");
     if (testbed) read_testbed(*testbed);
+    root.ignore("nodes_from");  // controller/discover/current_nodes.h has appended the nodes
     read_regions(root);
     cluster_.externals = externals_.read_externals(root, cluster_);
     if (testbed) {

@@ -1,0 +1,117 @@
+#include "controller/discover/current_nodes.h"
+
+#include <filesystem>
+
+#include "agent/base/text.h"
+#include "controller/discover/cluster_text.h"
+#include "controller/discover/kubernetes.h"
+#include "controller/fleet/credentials.h"
+#include "controller/systems/files.h"
+#include "controller/testbed/files.h"
+#include "experiments/format/cluster/cluster_parts.h"
+
+namespace zq {
+namespace {
+
+constexpr Nanos kUrgentTimeout = std::chrono::seconds(2);
+constexpr const char* kListedHeading = "\n# zonequake listed the following for `nodes_from`.\n";
+
+// What listing the nodes needs from the file. The parser reports the other mistakes once the file has its nodes.
+struct NodeSource {
+  AccessSpec access;
+  std::string name_space = kOwnNamespace;
+  std::vector<IpPrefix> externals;
+};
+
+Result<NodeSource> read_node_source(const std::string& text, const std::string& path) {
+  ZQ_TRY(const TomlValue document, parse_toml(text, path));
+  TomlReport report(text);
+  TomlTable root(document, "the cluster file", report);
+  for (const char* const key : {"region", "testbed"})
+    root.refuse(key, "'{}' cannot be combined with 'nodes_from'; remove one of them", key);
+  const std::string name = root.optional_text("nodes_from", "the name of a [[system]]");
+  NodeSource source;
+  for (TomlTable& system : root.tables("system")) {
+    if (system.optional_text("name", "a name") != name ||
+        system.optional_text("kind", "a kind") != "kubernetes")
+      continue;
+    read_kubeconfig(system, path, source.access);
+    source.name_space =
+        system.scalars("options").try_emplace("namespace", kOwnNamespace).first->second;
+  }
+  if (source.access.kubeconfig.empty())
+    report.add(root.value_position("nodes_from"),
+               "no [[system]] of kind kubernetes has the name '{}'", name);
+  for (TomlTable& external : root.tables("external")) {
+    for (const TomlString& address : external.strings("addresses")) {
+      if (const auto prefix = IpPrefix::parse(address.value)) source.externals.push_back(*prefix);
+    }
+  }
+  ZQ_CHECK(report.status());
+  return source;
+}
+
+Result<Draft> query_nodes(const NodeSource& source, bool is_urgent) {
+  ZQ_TRY(auto client, kubernetes::Client::connect(source.access.kubeconfig, source.access.context));
+  if (is_urgent) client.set_timeout(kUrgentTimeout);
+  ZQ_TRY(kubernetes::Listing listing, kubernetes::list_nodes(client, source.name_space));
+  if (!is_urgent) kubernetes::find_api(client, listing);
+  return kubernetes::draft_of(listing, {}, source.externals);
+}
+
+std::string saved_nodes_path(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::path(audit_path())
+      .replace_filename(
+          fmt::format("nodes-{:016x}.toml",
+                      short_hash(std::filesystem::weakly_canonical(path, error).string())));
+}
+
+}  // namespace
+
+bool has_nodes_from(const std::string& text) {
+  const auto document = parse_toml(text, "");
+  TomlReport report(text);
+  return document && TomlTable(*document, "", report).has("nodes_from");
+}
+
+Result<Cluster> with_current_nodes(const std::string& text, const std::string& path) {
+  ZQ_TRY(const NodeSource source, read_node_source(text, path));
+  ZQ_TRY(const Draft draft, query_nodes(source, /*is_urgent=*/false));
+  ZQ_TRY(Cluster cluster, parse_cluster(text + kListedHeading + topology_text(draft), path));
+  cluster.warnings.insert(cluster.warnings.end(), draft.notes.begin(), draft.notes.end());
+  if (const Status saved = testbed::write_file(saved_nodes_path(path), cluster.text); !saved) {
+    cluster.warnings.push_back(fmt::format(
+        "cannot save the nodes for `zonequake halt`: {}; set XDG_STATE_HOME to a writable directory",
+        saved.error().message));
+  }
+  return cluster;
+}
+
+Result<Cluster> with_last_nodes(const std::string& text, const std::string& path) {
+  ZQ_TRY(const NodeSource source, read_node_source(text, path));
+  const Result<Draft> draft = query_nodes(source, /*is_urgent=*/true);
+  if (draft) return parse_cluster(text + kListedHeading + topology_text(*draft), path);
+  const std::string saved_path = saved_nodes_path(path);
+  const auto saved = read_text_file(saved_path);
+  if (!saved) {
+    return fail(
+        ErrorCode::kUnavailable,
+        "{}\nThis machine has no saved nodes of {}. To heal without the API, repeat the command as the user "
+        "and on the machine that started the run, or end that run's zonequake process (in a pod: `crictl "
+        "stop` on its node). Every node then heals itself.",
+        draft.error().message, path);
+  }
+  ZQ_TRY(Cluster cluster, parse_cluster(*saved, path));
+  cluster.warnings.push_back(
+      fmt::format("using the nodes saved in {}: {}", saved_path, draft.error().message));
+  return cluster;
+}
+
+Result<Cluster> refresh_nodes(const Cluster& cluster) {
+  if (!has_nodes_from(cluster.text)) return cluster;
+  return with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)),
+                            cluster.path);
+}
+
+}  // namespace zq
