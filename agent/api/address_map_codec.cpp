@@ -86,6 +86,11 @@ zonequake::AddressMapRequest to_wire(const AddressMapChange& change) {
     message.set_address(to_wire(prefix.address()));
     message.set_length(prefix.mapped_length());
   }
+  for (const auto& [address, sets] : change.pods) {
+    zonequake::PodAddress& message = *request.add_pods();
+    message.set_address(to_wire(address));
+    message.set_sets(sets);
+  }
   return request;
 }
 
@@ -96,6 +101,10 @@ Result<AddressMapChange> read_address_map_change(const zonequake::AddressMapRequ
   for (const auto& entry : request.gone()) {
     ZQ_TRY(const IpPrefix prefix, read_prefix(entry.address(), entry.length(), "removed prefix"));
     change.gone.push_back(prefix);
+  }
+  for (const auto& pod : request.pods()) {
+    ZQ_TRY(const IpAddress address, read_address(pod.address(), "pod"));
+    change.pods[address] = static_cast<std::uint8_t>(pod.sets());
   }
   return change;
 }

@@ -14,7 +14,8 @@ Result<ProcessAction> read_action(const zonequake::ProcessAction& message) {
   }
   const bool on_unit = !message.unit().empty(), on_cgroup = !message.cgroup().empty();
   const bool may_be_on_node = *verb == ProcessVerb::kKill || *verb == ProcessVerb::kStart;
-  if ((on_unit && on_cgroup) || (!on_unit && !on_cgroup && !may_be_on_node)) {
+  if ((on_unit && on_cgroup) || (!on_cgroup && !message.pod().empty()) ||
+      (!on_unit && !on_cgroup && !may_be_on_node)) {
     return fail(
         ErrorCode::kInput,
         "processes: an action needs either a unit or a cgroup; only kill and start can apply to the whole node");
@@ -23,7 +24,8 @@ Result<ProcessAction> read_action(const zonequake::ProcessAction& message) {
     return fail(ErrorCode::kInput, "processes: an action's time {} is before the node booted",
                 message.at_mono_ns());
   }
-  return ProcessAction{*verb, message.unit(), message.cgroup(), mono_from_ns(message.at_mono_ns())};
+  return ProcessAction{*verb, message.unit(), message.cgroup(), mono_from_ns(message.at_mono_ns()),
+                       message.pod()};
 }
 
 }  // namespace
@@ -33,6 +35,7 @@ zonequake::ProcessAction to_wire(const ProcessAction& action) {
   message.set_verb(std::string(to_string(action.verb)));
   message.set_unit(action.unit);
   message.set_cgroup(action.cgroup);
+  message.set_pod(action.pod);
   message.set_at_mono_ns(to_ns(action.at));
   return message;
 }

@@ -42,6 +42,8 @@ void write_scope(const Scope& scope, zonequake::Scope& message) {
   write_ports(scope.destination_ports, *message.mutable_destination_ports());
   message.set_network(scope.network);
   message.set_larger_than(scope.larger_than);
+  message.set_pod_set(scope.pod_set);
+  message.set_pods(scope.pods);
 }
 
 Result<Scope> read_scope(const zonequake::Scope& message, const std::string& where) {
@@ -63,6 +65,12 @@ Result<Scope> read_scope(const zonequake::Scope& message, const std::string& whe
                 kGreatestSizeLimit);
   }
   scope.larger_than = static_cast<std::uint16_t>(message.larger_than());
+  if (message.pod_set() > kMaxPodSets) {
+    return fail(ErrorCode::kInput, "{}: pod set {} is above {}", where, message.pod_set(),
+                kMaxPodSets);
+  }
+  scope.pod_set = static_cast<std::uint8_t>(message.pod_set());
+  scope.pods = message.pods();
   return scope;
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -53,10 +54,15 @@ struct PathTarget {
   bool operator==(const PathTarget&) const = default;
 };
 
+// The addresses of the pods that network faults select, each with the pod_set_bit() of its sets. No bit means that the
+// address may belong to another pod by now: faults spare it, and its traffic makes the run invalid.
+using PodAddresses = std::map<IpAddress, std::uint8_t>;
+
 // The difference between two address maps.
 struct AddressMapChange {
   std::vector<MappedPrefix> put;  // prefixes that are new or have a new group or network
   std::vector<IpPrefix> gone;
+  PodAddresses pods = {};  // all of them, not a difference
   bool operator==(const AddressMapChange&) const = default;
 };
 [[nodiscard]] AddressMapChange change_between(std::vector<MappedPrefix> from,

@@ -28,4 +28,8 @@ inline constexpr const char* kSystemd = "systemd";       // faults on systemd un
 
 inline constexpr const char* kLoadProgram = "zonequake-load";  // workloads
 
+inline constexpr const char* kPodNetwork = "pod-network";      // network faults on pods
+inline constexpr const char* kPodProcesses = "pod-processes";  // process faults on pods
+inline constexpr const char* kHost = "host";                   // the agent does not run in a pod
+
 }  // namespace zq::capability

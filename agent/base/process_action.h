@@ -50,6 +50,9 @@ struct ProcessAction {
   std::string unit;    // a systemd unit; excludes `cgroup`
   std::string cgroup;  // a path below the cgroup v2 root
   MonoTime at{};       // zero = immediately
+  // "NAMESPACE/NAME" of a pod. `cgroup` is then the pod's UID, by which the agent finds its cgroup. A killed or stopped
+  // pod stays down until kResume.
+  std::string pod = {};
   bool operator==(const ProcessAction&) const = default;
 };
 

@@ -44,6 +44,7 @@ bool has_ports(std::uint8_t protocol) {
 std::string to_string(const Scope& scope) {
   if (scope.everything()) return "all";
   std::vector<std::string> parts;
+  if (scope.pod_set != 0) parts.push_back(scope.pods);
   if (scope.protocol != 0) parts.push_back(protocol_name(scope.protocol));
   if (!scope.ports.empty()) parts.push_back("ports " + port_list(scope.ports));
   if (!scope.source_ports.empty()) parts.push_back("from " + port_list(scope.source_ports));

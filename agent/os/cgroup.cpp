@@ -41,13 +41,13 @@ std::vector<std::string> cgroups_of(const std::string& process) {
   return paths;
 }
 
-// Returns the mount point of systemd's cgroup v1 hierarchy, or "" if there is none.
-std::string systemd_hierarchy() {
-  for (const Mount& mount : read_mounts()) {
-    if (mount.type == "cgroup" && contains(split(mount.options, ','), "name=systemd"))
-      return mount.point;
-  }
-  return {};
+// Returns whether systemd or a container runtime finds the processes to kill in this cgroup v1 hierarchy.
+bool tracks_processes(const Mount& mount) {
+  const auto options = split(mount.options, ',');
+  const bool in_pod = cgroup_of(::getpid()).find("kubepods") != std::string::npos;
+  return mount.type == "cgroup" &&
+         (contains(options, "name=systemd") ||
+          (in_pod && (contains(options, "devices") || contains(options, "freezer"))));
 }
 
 // Moves the calling process into the cgroup.
@@ -124,7 +124,9 @@ Result<std::string> cgroup2_mount() {
 }
 
 Status join_guardian_cgroup() {
-  if (const std::string systemd = systemd_hierarchy(); !systemd.empty()) ZQ_CHECK(move_to(systemd));
+  for (const Mount& mount : read_mounts()) {
+    if (tracks_processes(mount)) ZQ_CHECK(move_to(mount.point));
+  }
   const auto root = cgroup2_mount();
   if (!root) return {};  // no need to move: only a v2 cgroup can be killed as a whole
   const std::string directory = fmt::format("{}/{}", *root, kGuardianCgroup);

@@ -67,7 +67,7 @@ class Stall {
 // The cgroup of the guardians, which undo process faults if an agent dies (agent/processes/guardian.h). It is directly
 // below the cgroup v2 root, outside the agent's own cgroup.
 inline constexpr std::string_view kGuardianCgroup = "zonequake-guardian";
-// Moves this process into the guardian cgroup and out of its service's systemd cgroup v1, so that killing, freezing or
+// Moves this process into the guardian cgroup and out of its service's or container's cgroup v1, so that killing, freezing or
 // OOM-killing its original cgroup no longer affects it.
 Status join_guardian_cgroup();
 // Moves this process from the guardian cgroup to the root, and removes the guardian cgroup if it is empty.

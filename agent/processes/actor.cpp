@@ -10,6 +10,7 @@
 #include "agent/os/proc.h"
 #include "agent/processes/killing.h"
 #include "agent/processes/node_containers.h"
+#include "agent/processes/pods.h"
 
 namespace zq {
 namespace {
@@ -25,6 +26,11 @@ constexpr Nanos kStopTimeout = std::chrono::seconds(100);
 // Returns whether the action targets the whole node.
 bool is_on_node(const ProcessAction& action) {
   return action.unit.empty() && action.cgroup.empty();
+}
+
+// Returns whether the action leaves its cgroup frozen.
+bool freezes(const ProcessAction& action) {
+  return action.verb == ProcessVerb::kPause || (!action.pod.empty() && facts_of(action.verb).dead);
 }
 
 bool needs_cgroup(const ProcessAction& action) {
@@ -124,6 +130,10 @@ Result<PreparedAction> ProcessActor::prepare(const ProcessAction& action) {
   std::string cgroup = action.cgroup;
   if (!action.unit.empty()) {
     ZQ_CHECK(prepare_unit(action, prepared, cgroup));
+  } else if (!action.pod.empty()) {
+    ZQ_CHECK(check_guardian_survives());
+    ZQ_TRY(cgroup, find_pod_cgroup(action.cgroup));
+    prepared.touched.push_back(cgroup.substr(1));
   } else if (action.verb == ProcessVerb::kStart || action.verb == ProcessVerb::kRestart) {
     return fail(ErrorCode::kInput,
                 "{}: only systemd's units can be started or restarted, but the target is a cgroup",
@@ -133,21 +143,23 @@ Result<PreparedAction> ProcessActor::prepare(const ProcessAction& action) {
   ZQ_TRY(prepared.cgroup, ProcessCgroup::find(cgroup));
   const ProcessUndoRecord pause{ProcessUndoRecord::What::kPaused, prepared.cgroup->name(),
                                 action.at};
-  const bool ours =
-      std::any_of(undo_records_.begin(), undo_records_.end(), [&](const UndoRecord& undo_record) {
-        return undo_record.begun && undo_record.what.what == pause.what &&
-               undo_record.what.name == pause.name;
-      });
-  const bool freezer = action.verb == ProcessVerb::kPause || action.verb == ProcessVerb::kResume;
-  if (freezer && !ours && prepared.cgroup->freeze_requested()) {
+  const bool freezer = freezes(action) || action.verb == ProcessVerb::kResume;
+  if (freezer && !has_paused(*prepared.cgroup) && prepared.cgroup->freeze_requested()) {
     return fail(ErrorCode::kRefused, "{}: the cgroup is frozen already, but not by this run",
                 to_string(action));
   }
   // A kill freezes its cgroups first, so like a pause it needs an undo record, which thaws them after an agent crash.
-  if (action.verb == ProcessVerb::kPause || action.verb == ProcessVerb::kKill) {
+  if (freezes(action) || action.verb == ProcessVerb::kKill) {
     prepared.undo_records.push_back(pause);
   }
   return prepared;
+}
+
+bool ProcessActor::has_paused(const ProcessCgroup& cgroup) const {
+  return std::ranges::any_of(undo_records_, [&](const UndoRecord& undo_record) {
+    return undo_record.begun && undo_record.what.what == ProcessUndoRecord::What::kPaused &&
+           undo_record.what.name == cgroup.name();
+  });
 }
 
 Status ProcessActor::write_journal() {
@@ -212,6 +224,8 @@ std::vector<BegunAction> ProcessActor::kill(const std::vector<const PreparedActi
     targets.push_back({.cgroups = cgroups_killed_by(*prepared),
                        .whole_node = is_on_node(prepared->action),
                        .powerless = prepared->powerless});
+    // The kubelet would restart the containers at once. In a frozen cgroup they cannot start.
+    if (freezes(prepared->action)) targets.back().status = prepared->cgroup->freeze(true);
   }
   MonoTime at;
   kill_together(targets, [&] {
@@ -228,7 +242,8 @@ std::vector<BegunAction> ProcessActor::kill(const std::vector<const PreparedActi
     for (std::size_t j = 0; j < targets[i].cgroups.size(); ++j) {
       const std::string& name = targets[i].cgroups[j].name();
       const bool is_unit = !action.unit.empty() || name.ends_with(".service");
-      if (!is_unit && !targets[i].processes[j].empty()) killed_[name] = targets[i].commands[j];
+      if (!is_unit && action.pod.empty() && !targets[i].processes[j].empty())
+        killed_[name] = targets[i].commands[j];
     }
     BegunAction& begun = all.emplace_back();
     begun.processes = targets[i].count();
@@ -284,12 +299,18 @@ BegunAction ProcessActor::begin_cgroup(const PreparedAction& prepared) {
         fail(ErrorCode::kNotFound, "{}: there is no process", to_string(prepared.action));
     return begun;
   }
+  if (!prepared.action.pod.empty() && !cgroup.exists()) {  // deleted during the fault
+    begun.progress = [] { return Result<bool>(true); };
+    return begun;
+  }
   switch (prepared.action.verb) {
+    case ProcessVerb::kRestart:
     case ProcessVerb::kStop:
       begun.status = cgroup.terminate();
       begun.time_limit = kStopTimeout;
-      begun.progress = [dying = KillTarget{.cgroups = {cgroup}, .processes = {before}}] {
-        return Result<bool>(dying.gone());
+      begun.progress = [this, action = prepared.action,
+                        dying = KillTarget{.cgroups = {cgroup}, .processes = {before}}] {
+        return action.pod.empty() ? Result<bool>(dying.gone()) : finish_pod(action, dying);
       };
       break;
     case ProcessVerb::kPause:
@@ -309,6 +330,20 @@ BegunAction ProcessActor::begin_cgroup(const PreparedAction& prepared) {
       break;
   }
   return begun;
+}
+
+Result<bool> ProcessActor::finish_pod(const ProcessAction& action, const KillTarget& dying) {
+  const ProcessCgroup& cgroup = dying.cgroups.front();
+  if (freezes(action) && !has_paused(cgroup)) {
+    return fail(ErrorCode::kTimeout, "the pod had not stopped when the fault ended");
+  }
+  if (!cgroup.exists()) return true;
+  for (const int process : cgroup.processes()) {
+    if (contains(dying.processes.front(), process) && handles_sigterm(process)) return false;
+  }
+  if (freezes(action)) ZQ_CHECK(cgroup.freeze(true));
+  ZQ_CHECK(cgroup.kill());
+  return dying.gone();
 }
 
 // Ends a simulated power loss: restarts the services that it killed, before other units that may need them.
@@ -373,7 +408,8 @@ void ProcessActor::finished(const PreparedAction& prepared) {
   const ProcessVerb verb = prepared.action.verb;
   const std::string& unit = prepared.action.unit;
   const auto before = undo_records_.size();
-  if (verb == ProcessVerb::kPause) pauses_.add(*prepared.cgroup);
+  if (freezes(prepared.action))
+    return pauses_.add(*prepared.cgroup, /*may_end=*/!prepared.action.pod.empty());
   if (verb == ProcessVerb::kStart) {
     std::vector<std::string> started{unit};
     for (const auto& [name, reported] : dependants_[unit]) started.push_back(name);

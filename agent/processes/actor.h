@@ -81,6 +81,9 @@ class ProcessActor {
   // Adds undo records that restart the unit and its dependants when the action's own unit starts or the run ends.
   Status record_restart(const std::string& unit, PreparedAction& prepared);
   BegunAction begin_cgroup(const PreparedAction& prepared);
+  // Returns false while a pod that got SIGTERM shuts down. Then kills the rest of it, and keeps a stopped pod down.
+  Result<bool> finish_pod(const ProcessAction& action, const KillTarget& dying);
+  [[nodiscard]] bool has_paused(const ProcessCgroup& cgroup) const;
   BegunAction begin_unit(const ProcessAction& action);
   BegunAction begin_node();
   Status write_journal();

@@ -63,7 +63,7 @@ bool Pauses::Pause::ran_elsewhere() {
   return from && until && spent > *until - *from + kUncounted;
 }
 
-void Pauses::add(const ProcessCgroup& cgroup) {
+void Pauses::add(const ProcessCgroup& cgroup, bool may_end) {
   if (!writes_) writes_.reset(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
   const std::string file =
       fmt::format("{}/{}/cgroup.freeze", cgroup2_mount().value_or(""), cgroup.name());
@@ -75,7 +75,7 @@ void Pauses::add(const ProcessCgroup& cgroup) {
                     "fs.inotify.max_user_instances and max_user_watches on this node",
                     cgroup.name(), why));
   }
-  Pause& pause = pauses_.emplace_back(Pause{cgroup, watch, cgroup.cpu_time(), {}});
+  Pause& pause = pauses_.emplace_back(Pause{cgroup, watch, cgroup.cpu_time(), {}, may_end});
   for (const int process : cgroup.processes()) {
     if (const auto time = cpu_time_of(process)) pause.processes.emplace(process, *time);
   }
@@ -102,7 +102,7 @@ void Pauses::check_pauses(const std::function<bool(const ProcessCgroup&)>& which
     if (!which(cgroup)) return false;
     // An empty cgroup is no error in the last check: another action of this run may have just ended its processes.
     if (cgroup.populated() ? pause.has_run || !cgroup.freeze_requested() || pause.has_lost_one()
-                           : !for_the_last_time) {
+                           : !for_the_last_time && !pause.may_end) {
       unreported_.push_back(fmt::format(
           "cgroup {} did not stay paused: another program resumed, moved, ended or restarted its processes",
           cgroup.name()));

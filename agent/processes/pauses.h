@@ -15,8 +15,8 @@ namespace zq {
 // Not thread-safe.
 class Pauses {
  public:
-  // Starts watching a cgroup that is completely frozen now.
-  void add(const ProcessCgroup& cgroup);
+  // Starts watching a cgroup that is completely frozen now. With `may_end`, it need not keep any process.
+  void add(const ProcessCgroup& cgroup, bool may_end = false);
   // Checks the matching cgroups one last time and stops watching them. Call it before the run itself acts on them.
   void forget(const std::function<bool(const ProcessCgroup&)>& which);
   // Returns one message, once, for each pause that another program interrupted, even briefly or for a single process,
@@ -29,6 +29,7 @@ class Pauses {
     int watch = -1;                  // watch descriptor in `writes_`
     std::optional<Nanos> cpu_time;   // CPU time of the cgroup at the last check
     std::map<int, Nanos> processes;  // CPU time of each paused PID at the last check
+    bool may_end = false;
     bool has_run = false;
 
     [[nodiscard]] bool has_lost_one() const;

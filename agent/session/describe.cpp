@@ -15,9 +15,11 @@
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/gate/hooks.h"
 #include "agent/dataplane/gate/uplink.h"
+#include "agent/dataplane/netlink/conntrack.h"
 #include "agent/os/cgroup.h"
 #include "agent/os/proc.h"
 #include "agent/probe/workload.h"
+#include "agent/processes/pods.h"
 #include "agent/processes/units.h"
 #include "agent/session/inventory.h"
 #include "agent/session/neighbours.h"
@@ -59,6 +61,20 @@ Abilities try_all(const std::string& load_program) {
         return fmt::format("systemd {}: units", number);
       }),
                     "process faults on this node can target cgroups, but not systemd units"));
+  all.push_back(capability_of(capability::kPodNetwork,
+                              list_translated_connections().map([](const auto&) {
+                                return std::string("network faults can select pods");
+                              }),
+                              "network faults cannot select pods"));
+  all.push_back(capability_of(capability::kPodProcesses,
+                              check_guardian_survives().and_then(try_freezer).map([] {
+                                return std::string("pods can be killed, stopped and paused");
+                              }),
+                              "pods cannot be killed, stopped or paused"));
+  all.push_back(capability_of(
+      capability::kHost,
+      check_on_host().map([] { return std::string("the agent does not run in a pod"); }),
+      "it cannot act on the kubelet, the container runtime or the whole node"));
   return tried;
 }
 

@@ -10,6 +10,7 @@
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/netlink/routes.h"
 #include "agent/os/clocks.h"
+#include "agent/session/masquerade.h"
 #include "agent/session/neighbours.h"
 #include "agent/session/replies.h"
 
@@ -18,6 +19,8 @@ namespace {
 
 constexpr Nanos kHealTimeout = std::chrono::seconds(10);
 constexpr Nanos kInspectEach = std::chrono::milliseconds(500);
+// The kernel remembers a connection for longer than this.
+constexpr Nanos kConnectionsEach = std::chrono::seconds(2);
 // Grace period in which the controller can end a fault that is exactly as long as the node allows.
 constexpr Nanos kEndsByItself = std::chrono::seconds(2);
 // The fastest failure detectors consider a node dead after a stall of this length.
@@ -193,6 +196,7 @@ Status HeldRun::load(FaultSchedule schedule) {
     return loaded;
   }
   prober->set_schedule(schedule);
+  pod_faults_ = pods_.empty() ? std::vector<ScheduleEntry>() : schedule.entries;
   const MonoTime earlier = std::exchange(schedule_, std::move(schedule)).start;
   if (postpones_ && mono_now() >= earlier)
     heal_for({"the request to postpone the fault came after its start"});
@@ -245,7 +249,13 @@ Status HeldRun::change_address_map(const AddressMapChange& change, const std::st
         "address_map_hash: the controller sent {}, but the agent's updated map of node addresses has the hash {}",
         hash, made);
   }
-  ZQ_CHECK(gate.change_address_map(change_between(address_map_, wanted)));
+  AddressMapChange step = change_between(address_map_, wanted);
+  step.pods = change.pods;
+  ZQ_CHECK(gate.change_address_map(step));
+  pods_ = change.pods;
+  // A pod that started just before the heal is reported after it.
+  ZQ_TRY(const auto escaped, find_escaped_pods(/*at_once=*/false));
+  heal_for(escaped);
   address_map_ = std::move(wanted);
   seen_containers_->settle(address_map_, mono_now());
   return {};
@@ -379,6 +389,7 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
         ZQ_TRY(const auto sightings, gate.sightings());
         return seen_containers_->take(sightings).map(none);
       },
+      [&] { return inspects ? find_escaped_pods(at_once) : Violations(); },
       [&] { return gate.stay_ahead(); },
       [&] { return route_watch_->poll(at_once); },
       [&] { return monitor_->violations(); }};
@@ -392,6 +403,28 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
     if (const Status here = network_.check(); !here) return {here.error().message};
   }
   return found;
+}
+
+Result<std::vector<std::string>> HeldRun::find_escaped_pods(bool at_once) {
+  using Violations = std::vector<std::string>;
+  if (pod_faults_.empty()) return Violations();
+  ZQ_TRY(const auto late, gate.late_pods());
+  if (!late.empty()) {
+    return Violations{fmt::format(
+        "packets of the selected pod at {} passed the fault before its address was confirmed; run the experiment while no selected pod starts or ends",
+        late.front().to_string())};
+  }
+  // A busy node's connections take too long to list under the session's lock, except after the heal.
+  if (const MonoTime now = mono_now();
+      at_once || (!translated_.valid() && !healed_at_ && now >= list_translated_at_)) {
+    translated_ = std::async(std::launch::async, list_translated_connections);
+    list_translated_at_ = now + kConnectionsEach;
+  }
+  if (!translated_.valid() ||
+      (!at_once && translated_.wait_for(Nanos{0}) != std::future_status::ready))
+    return Violations();
+  ZQ_TRY(const auto connections, translated_.get());
+  return find_masqueraded(connections, order, address_map_, pods_, pod_faults_);
 }
 
 bool HeldRun::is_faulty(MonoTime now) const {

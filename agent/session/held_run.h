@@ -2,6 +2,7 @@
 // that ends faults. Any deviation from the requested fault heals all faults. Not thread-safe; Session holds the lock.
 #pragma once
 
+#include <future>
 #include <memory>
 #include <optional>
 #include <set>
@@ -16,6 +17,7 @@
 #include "agent/dataplane/gate/dump.h"
 #include "agent/dataplane/gate/gate.h"
 #include "agent/dataplane/gate/monitor.h"
+#include "agent/dataplane/netlink/conntrack.h"
 #include "agent/os/clocks.h"
 #include "agent/paths/prober.h"
 #include "agent/paths/throughput.h"
@@ -117,6 +119,8 @@ class HeldRun {
   HeldRun(ArmOrder order_in, const zonequake::ArmRequest& request, const OwnNetwork& network,
           Gate gate_in, const std::string& state_dir);
   [[nodiscard]] std::vector<std::string> find_violations(bool at_once);
+  // Reports traffic of selected pods that the gate did not recognise as theirs.
+  Result<std::vector<std::string>> find_escaped_pods(bool at_once);
   // Returns whether a packet or process fault may be active now.
   [[nodiscard]] bool is_faulty(MonoTime now) const;
   // Records new deviations from the requested fault. If any, heals; every call retries until healing succeeds.
@@ -137,6 +141,10 @@ class HeldRun {
   FaultSchedule schedule_;
   bool postpones_ = false;                 // the new fault schedule starts later than schedule_
   std::vector<MappedPrefix> address_map_;  // the packet filter's map of IP prefixes to groups
+  PodAddresses pods_;
+  std::vector<ScheduleEntry> pod_faults_;  // those of the last schedule; kept after the heal
+  std::future<Result<std::vector<TranslatedConnection>>> translated_;
+  MonoTime list_translated_at_{};
   std::vector<std::string> violations_;
   std::string processes_left_;  // why some processes could not be restored
   std::optional<MonoTime> healed_at_;

@@ -297,6 +297,7 @@ Status Permissions::check(const FaultSchedule& schedule, const std::vector<Proce
   }
   if (limits->units.empty()) return {};
   for (const ProcessAction& action : actions) {
+    if (!action.pod.empty() && !power_is_lost) continue;  // unit_rule() checks the pod's cgroup
     const std::string name = power_is_lost ? "" : action.unit.empty() ? action.cgroup : action.unit;
     if (matches(limits->units, name)) continue;
     return fail(ErrorCode::kRefused,

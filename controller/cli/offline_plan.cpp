@@ -18,7 +18,7 @@ using FindLeader = std::function<Result<NodeId>(const std::string& system)>;
 
 Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& cluster,
                               std::map<std::string, double> variables, FindLeader leader,
-                              const Inventories& inventories = {}) {
+                              const Inventories& inventories = {}, const PodReading& pods = {}) {
   OfflinePlan result;
   // `replicas` is the total of all apps. Set it first, because the loop below sets unknown variables to kAssumedBound.
   for (const AppSpec& app : cluster.apps) variables["replicas"] += app.replicas;
@@ -33,7 +33,8 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
                                  .variables = std::move(variables),
                                  .live = &live,
                                  .inventories = inventories,
-                                 .controller = own_node(inventories)}));
+                                 .controller = own_node(inventories),
+                                 .pods = pods}));
   return result;
 }
 
@@ -111,7 +112,7 @@ Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cl
   return plan_with(
       experiment, cluster, given.timers,
       [&](const std::string& system) { return named_leader(cluster, given, system); },
-      given.inventories);
+      given.inventories, given.pods);
 }
 
 Result<OfflinePlan> plan_for_any_leader(const Experiment& experiment, const Cluster& cluster,

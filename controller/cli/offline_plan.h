@@ -19,6 +19,7 @@ struct PlanAssumptions {
   std::map<std::string, double> timers;        // bounds, in seconds
   std::map<std::string, std::string> leaders;  // system -> node
   Inventories inventories = {};
+  PodReading pods = {};
 };
 
 struct OfflinePlan {

@@ -152,6 +152,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
       given.leaders.emplace(system, cluster.nodes[node].name);
     }
     given.inventories = reading.inventories;
+    given.pods = reading.pods;
   }
   ZQ_TRY(const OfflinePlan offline, plan_offline(experiment, cluster, given));
   const auto undeclared =

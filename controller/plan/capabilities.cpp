@@ -21,6 +21,15 @@ constexpr const char* kNetemOrLine = "netem and no delay-line";
 // Maps (missing capability, purpose) to the nodes that lack it.
 using Missing = std::map<std::pair<std::string, std::string>, std::vector<NodeId>>;
 
+// Explains the capabilities that an agent lacks because of how it is installed.
+const char* reason_for(const std::string& missing) {
+  if (missing == capability::kHost) {
+    return "; an agent in a pod depends on the kubelet and the container runtime, and could not bring them back; install the agent's package on the node, or use a hook";
+  }
+  if (missing != capability::kPodProcesses) return "";
+  return "; the guardian, which undoes the fault if the agent dies, must outlive the agent's pod; install the Helm chart with --set agent.processFaults=true";
+}
+
 class CapabilityCheck {
  public:
   CapabilityCheck(const PlanInput& input, const Plan& plan) : input_(input), plan_(plan) {}
@@ -45,6 +54,7 @@ class CapabilityCheck {
       nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
       text += fmt::format("\n  {}: no {}, which {} needs",
                           list_nodes(input_.cluster, nodes, kNodesShown), what.first, what.second);
+      text += reason_for(what.first);
     }
     return fail(
         ErrorCode::kRefused,
@@ -60,6 +70,7 @@ class CapabilityCheck {
 
   void check_segment(NodeId node, Direction direction, const FaultSegment& segment) {
     need(node, capability::kGate, "every network fault");
+    if (segment.scope.pod_set != 0) need(node, capability::kPodNetwork, "a network fault on pods");
     if (segment.treatment == Treatment::kReject) need(node, capability::kReject, "reject = true");
     if (segment.treatment != Treatment::kImpair) return;
     const Impairment& impairment = plan_.impairments[segment.impairment];
@@ -91,9 +102,16 @@ class CapabilityCheck {
 
   void check_step(const ProcessStep& step) {
     if (!step.hook.empty()) return;
+    const bool runs_pods = std::ranges::any_of(
+        input_.cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
     for (const NodeId node : step.nodes) {
+      if (step.pods.contains(node)) {
+        need(node, capability::kPodProcesses, "a process fault on pods");
+        continue;
+      }
+      if (runs_pods) need(node, capability::kHost, "a process fault outside pods");
       if (step.verb == ProcessVerb::kPause) need(node, capability::kFreezer, "pause");
-      if (uses_unit(step, node)) {
+      if (step.component != nullptr || uses_unit(step, node)) {
         need(node, capability::kSystemd, "a process fault on a systemd unit");
       }
     }

@@ -144,6 +144,7 @@ std::string describe_processes(const Plan& plan, const Cluster& cluster) {
   bool whole_nodes = false;
   for (const ProcessStep& step : plan.processes) {
     const std::string what = !step.hook.empty()    ? fmt::format("hook {}", step.hook)
+                             : !step.part.empty()  ? step.part
                              : step.system.empty() ? "all processes"
                                                    : "processes of " + step.system;
     const std::string_view done =

@@ -106,7 +106,7 @@ class Collector {
         FaultDemand demand{.fault = &fault,
                            .window = resolved.window,
                            .begin = resolved.window.from,
-                           .scope = back ? reversed(fault.scope) : fault.scope,
+                           .scope = back ? reversed(resolved.scope) : resolved.scope,
                            .treatment = fault.reject ? Treatment::kReject : Treatment::kDrop};
         if (fault.kind != FaultKind::kImpair) {
           demands_[{from, to}].push_back(std::move(demand));
@@ -195,7 +195,7 @@ bool cuts_connections(const FaultDemands& demands, GroupId from, GroupId to, Nan
     const bool all = demand.treatment != Treatment::kImpair ||
                      demand.impairment.missing_share() >= 1 || demand.impairment.gray > 0;
     return all && demand.window.from <= at && at < demand.window.until &&
-           carries_connections(demand.scope);
+           demand.scope.pod_set == 0 && carries_connections(demand.scope);
   });
 }
 

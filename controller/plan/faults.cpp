@@ -137,6 +137,10 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
       ResolvedFault resolved{.phase = phase, .fault = &fault, .sides = {}, .window = {}};
       ZQ_CHECK(resolve_sides(input, targets[phase], resolved));
       ZQ_TRY(resolved.window, window_of(fault, phase, phases));
+      auto scope = resolve_scope(input.cluster, input.experiment, input.pods, fault);
+      if (!scope)
+        return tl::unexpected(std::move(scope).error().with_context(fault.position.to_string()));
+      resolved.scope = *std::move(scope);
       faults.push_back(std::move(resolved));
     }
   }

@@ -17,6 +17,7 @@ struct ResolvedFault {
   std::vector<NodeSet> sides;       // a process fault has one side: its target nodes
   Window window;                    // empty for kRestart
   std::vector<Places> places = {};  // the non-node addresses of each of `sides`
+  Scope scope = {};                 // see resolve_scope()
 };
 
 // Resolves all faults in the order of their phases, and adds the leaders that it queries to `targets`. Fails with

@@ -15,6 +15,7 @@
 #include "agent/base/schedule.h"
 #include "agent/base/time.h"
 #include "controller/plan/address_map.h"
+#include "controller/plan/pods.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
 
@@ -42,6 +43,10 @@ struct ProcessStep {
   std::string hook;    // the [[hook]] to run instead of `verb`, if any
   Nanos at{};          // relative to T
   Nanos undo_at{};     // time of the restart, resume or hook undo; for kRestart equal to `at`
+  // The part of `system` that is affected, such as "kubelet" or "pods in namespace shop"; empty = all of it.
+  std::string part = {};
+  const Component* component = nullptr;                  // set if `part` is one
+  std::map<NodeId, std::vector<SelectedPod>> pods = {};  // on the nodes where `part` runs as pods
 
   // Returns the verb's name, such as "kill", or "hook".
   [[nodiscard]] std::string_view name() const { return hook.empty() ? to_string(verb) : "hook"; }
@@ -151,6 +156,7 @@ struct PlanInput {
   // PlannedPhase::leaders of the first phases. These leaders are not queried again.
   std::vector<std::map<std::string, NodeId>> leaders = {};
   std::optional<NodeId> controller = {};  // the node that runs the controller, if any
+  PodReading pods = {};
 };
 
 // Computes the plan. Fails with kInput for an empty selection, an unknown variable, overlapping sides or addresses,

@@ -32,6 +32,7 @@ json scope_json(const Scope& scope) {
     object["destination_ports"] = ports_json(scope.destination_ports);
   }
   if (scope.network != 0) object["network"] = scope.network;
+  if (scope.pod_set != 0) object["pods"] = scope.pods;
   if (scope.larger_than != 0) object["larger_than"] = scope.larger_than;
   return object;
 }
@@ -94,6 +95,7 @@ json processes_json(const Plan& plan, const Cluster& cluster) {
                     {"hook", step.hook},
                     {"at_ns", step.at.count()},
                     {"undo_at_ns", step.undo_at.count()}});
+    if (!step.part.empty()) list.back()["part"] = step.part;
   }
   return list;
 }

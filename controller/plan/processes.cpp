@@ -4,6 +4,8 @@
 #include <map>
 #include <tuple>
 
+#include "experiments/format/experiment/process_target.h"
+
 namespace zq {
 
 namespace {
@@ -12,10 +14,17 @@ namespace {
 struct NodeFault {
   Window window;
   const Fault* fault = nullptr;
+  const Component* component = nullptr;
+  std::vector<SelectedPod> pods;
 };
 
 bool ends_before(const Window& one, const Window& other) {
   return one.until < other.from || (one.until == other.from && one.from < one.until);
+}
+
+bool share_a_pod(const NodeFault& one, const NodeFault& other) {
+  return std::ranges::find_first_of(one.pods, other.pods, {}, &SelectedPod::uid,
+                                    &SelectedPod::uid) != one.pods.end();
 }
 
 class ProcessPlanner {
@@ -32,8 +41,13 @@ class ProcessPlanner {
         ZQ_TRY(const SystemSpec* found, find_system_by(input_.cluster, system));
         system = found->name;
       }
-      for (const NodeId node : fault.sides[0]) {
-        stretches_[{node, spec.verb, system, spec.hook}].push_back({fault.window, &spec});
+      ZQ_TRY(const ProcessStep target, find_part(fault));
+      if (!target.part.empty()) system = target.system;
+      for (const NodeId node : target.nodes) {
+        const auto pods = target.pods.find(node);
+        stretches_[{node, spec.verb, system, spec.hook, target.part}].push_back(
+            {fault.window, &spec, target.component,
+             pods == target.pods.end() ? std::vector<SelectedPod>() : pods->second});
       }
     }
     for (auto& [key, list] : stretches_) join(list);
@@ -44,7 +58,40 @@ class ProcessPlanner {
   }
 
  private:
-  using Key = std::tuple<NodeId, ProcessVerb, std::string, std::string>;  // node, system, hook
+  // The strings are the system, the hook and the part.
+  using Key = std::tuple<NodeId, ProcessVerb, std::string, std::string, std::string>;
+
+  // Returns a step with the fault's nodes, and with the part of a system to which it is limited, if any.
+  [[nodiscard]] Result<ProcessStep> find_part(const ResolvedFault& fault) const {
+    const Fault& spec = *fault.fault;
+    ProcessStep step;
+    step.nodes.assign(fault.sides[0].begin(), fault.sides[0].end());
+    ZQ_TRY(const SystemPart part, part_of(input_.cluster, spec));
+    if (part.system == nullptr) return step;
+    step.system = part.system->name;
+    step.component = part.component;
+    step.part = part.component != nullptr ? spec.component : spec.pods.to_string();
+    const auto selected = input_.pods.pods.find(part.pods);
+    if (selected == input_.pods.pods.end()) return step;
+    for (const NodeId node : step.nodes) {
+      for (const SelectedPod& pod : selected->second) {
+        if (!pod.runs || pod.ends || pod.node != input_.cluster.nodes[node].name) continue;
+        // The quorum limit can count the control plane only by its components.
+        if (pod.is_ours || (pod.control_plane && part.component == nullptr)) {
+          return fail(ErrorCode::kRefused, "{}: cannot {} pod {}: {}", spec.position.to_string(),
+                      to_string(spec.verb), pod.name,
+                      pod.is_ours ? "it runs zonequake; exclude it with a label selector in 'pods'"
+                                  : "it belongs to the control plane; name it with 'component'");
+        }
+        step.pods[node].push_back(pod);
+      }
+    }
+    if (part.component != nullptr) return step;
+    std::erase_if(step.nodes, [&](NodeId node) { return !step.pods.contains(node); });
+    if (!step.nodes.empty()) return step;
+    return fail(ErrorCode::kInput, "{}: the fault would have no effect: no {} run on '{}'",
+                spec.position.to_string(), step.part, spec.a.text());
+  }
 
   Status check_end(const ResolvedFault& fault) {
     if (fault.window.until < plan_.phases.back().until || fault.window.from == fault.window.until) {
@@ -82,40 +129,47 @@ class ProcessPlanner {
   Status check_conflicts() const {
     struct Busy {
       NodeFault stretch;
-      std::string system;
+      std::string system, part;
     };
     std::map<NodeId, std::vector<Busy>> by_node;
     for (const auto& [key, list] : stretches_) {
-      const auto& [node, verb, system, hook] = key;
+      const auto& [node, verb, system, hook, part] = key;
       if (!hook.empty()) continue;
       for (const NodeFault& stretch : list) {
         for (const Busy& other : by_node[node]) {
           const bool apart = ends_before(stretch.window, other.stretch.window) ||
                              ends_before(other.stretch.window, stretch.window);
           const bool same = system.empty() || other.system.empty() || system == other.system;
-          if (apart || !same) continue;
+          const bool other_part = !part.empty() && !other.part.empty() && part != other.part &&
+                                  !share_a_pod(stretch, other.stretch);
+          if (apart || !same || other_part) continue;
           return fail(ErrorCode::kInput,
                       "{} and {} act on processes of {} at the same time; give them different "
                       "times, nodes or systems",
                       other.stretch.fault->position.to_string(),
                       stretch.fault->position.to_string(), input_.cluster.nodes[node].name);
         }
-        by_node[node].push_back({stretch, system});
+        by_node[node].push_back({stretch, system, part});
       }
     }
     return {};
   }
 
   void make_steps() {
-    std::map<std::tuple<Nanos, Nanos, ProcessVerb, std::string, std::string>, ProcessStep> steps;
+    std::map<std::tuple<Nanos, Nanos, ProcessVerb, std::string, std::string, std::string>,
+             ProcessStep>
+        steps;
     for (const auto& [key, list] : stretches_) {
-      const auto& [node, verb, system, hook] = key;
-      for (const auto& [window, fault] : list) {
-        ProcessStep& step = steps[{window.from, window.until, verb, system, hook}];
+      const auto& [node, verb, system, hook, part] = key;
+      for (const auto& [window, fault, component, pods] : list) {
+        ProcessStep& step = steps[{window.from, window.until, verb, system, hook, part}];
         step.verb = verb;
         step.nodes.push_back(node);  // stays sorted, because the key starts with the node
         step.system = system;
         step.hook = hook;
+        step.part = part;
+        step.component = component;
+        if (!pods.empty()) step.pods[node] = pods;
         step.at = window.from;
         step.undo_at = window.until;
       }
@@ -153,6 +207,7 @@ NodeSet dead_nodes(const Plan& plan, const SystemSpec& system, Nanos at) {
   NodeSet dead;
   for (const ProcessStep& step : plan.processes) {
     if (!step.system.empty() && step.system != system.name) continue;
+    if (!step.part.empty() && (step.component == nullptr || !step.component->votes)) continue;
     Nanos until = step.undo_at;
     if (step.verb != ProcessVerb::kPause) {
       const auto phase = std::ranges::find_if(plan.phases, [&](const PlannedPhase& candidate) {

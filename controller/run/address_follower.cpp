@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/externals.h"
 
 namespace zq {
@@ -11,17 +12,23 @@ namespace {
 constexpr Nanos kUpdateTimeout = std::chrono::seconds(1);
 // An agent that does not answer for this long is lost, which the run detects separately.
 constexpr Nanos kReportTimeLimit = std::chrono::seconds(5);
+constexpr Nanos kPodsEach = std::chrono::seconds(1);
+constexpr Nanos kPodsTimeLimit = std::chrono::seconds(10);
 constexpr Nanos kUpdateTimeoutWithoutFault = std::chrono::seconds(30);
 
 }  // namespace
 
 AddressFollower::AddressFollower(const RunContext& run, const Plan& plan,
-                                 const Inventories& inventories)
+                                 const Inventories& inventories, const SelectedPods& pods)
     : run_(run),
       armed_(plan.address_map),
       external_(external_addresses(plan)),
       known_(inventories),
-      moves_(run.cluster, attribute_containers(run.cluster, inventories)) {
+      moves_(run.cluster, attribute_containers(run.cluster, inventories)),
+      pod_sets_(pod_sets_of(run.experiment)),
+      listed_at_(run.clock.now()) {
+  // The gates start with the pods of the plan, so that no fault can begin without them.
+  listing_ = std::async(std::launch::deferred, [pods]() -> Result<SelectedPods> { return pods; });
   for (const NodeSchedule& schedule : plan.schedules) group_of_.push_back(schedule.group);
   known_.resize(group_of_.size());
 }
@@ -50,6 +57,10 @@ Status AddressFollower::take(const std::vector<AgentHealth>& health) {
     const Nanos offset = health[i].clock.value_or(ClockEstimate{}).offset;
     as_before_ = std::min(as_before_, inventory->as_before - offset);
   }
+  ZQ_TRY(const bool listed, poll_pods());
+  if (listed || changed) {
+    ZQ_TRY(wanted_.pods, pods_.addresses(known_));
+  }
   if (!changed) return {};
   const Attribution held = attribute_containers(run_.cluster, known_);
   left_out_.insert(held.left_out.begin(), held.left_out.end());
@@ -59,9 +70,38 @@ Status AddressFollower::take(const std::vector<AgentHealth>& health) {
   }
   std::ranges::move(moves_.update(held), std::back_inserter(news_));
   ZQ_TRY(const auto address_map, make_address_map(run_.cluster, group_of_, held, external_));
+  PodAddresses pods = std::move(wanted_.pods);
   wanted_ = change_between(armed_, address_map);
+  wanted_.pods = std::move(pods);
   wanted_hash_ = hash_address_map(address_map);
   return {};
+}
+
+Result<bool> AddressFollower::poll_pods() {
+  const MonoTime now = run_.clock.now();
+  if (pod_sets_.empty() || now < list_at_) return false;
+  if (!listing_.valid()) {
+    listing_ = std::async(std::launch::async, [this]() -> Result<SelectedPods> {
+      if (!client_) {
+        ZQ_TRY(client_, kubernetes::Client::connect(run_.cluster, &run_.site));
+      }
+      return kubernetes::list_selected_pods(*client_, pod_sets_);
+    });
+  }
+  Result<SelectedPods> pods = fail(ErrorCode::kTimeout, "the Kubernetes API does not respond");
+  if (listing_.wait_for(Nanos{0}) != std::future_status::timeout) {
+    pods = listing_.get();
+    list_at_ = now + kPodsEach;
+  }
+  if (!pods) {
+    if (now - listed_at_ < kPodsTimeLimit) return false;
+    return fail(ErrorCode::kUnavailable, "cannot follow the selected pods for {}: {}",
+                format_duration(kPodsTimeLimit), pods.error().message);
+  }
+  listed_at_ = now;
+  if (const Status taken = pods_.take(run_.cluster, pod_sets_, *pods); !taken)
+    return fail(ErrorCode::kUnavailable, "{}", taken.error().message);
+  return true;
 }
 
 Status AddressFollower::update_gates() {

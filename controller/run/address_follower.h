@@ -1,13 +1,16 @@
 // Updates the packet filters' address maps when addresses appear, move or vanish during a run, and records the changes.
 #pragma once
 
+#include <future>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "controller/kubernetes/client.h"
 #include "controller/plan/address_moves.h"
+#include "controller/plan/pod_tracker.h"
 #include "controller/run/context.h"
 
 namespace zq {
@@ -15,7 +18,8 @@ namespace zq {
 class AddressFollower {
  public:
   // The nodes must be armed with the plan's address map, which was built from `inventories`. `run` must outlive this.
-  AddressFollower(const RunContext& run, const Plan& plan, const Inventories& inventories);
+  AddressFollower(const RunContext& run, const Plan& plan, const Inventories& inventories,
+                  const SelectedPods& pods);
 
   // Updates all packet filters if a node's addresses or containers have changed since the last call. Fails with
   // kUnavailable if a filter cannot be updated, because faults would then hit the wrong node.
@@ -32,6 +36,8 @@ class AddressFollower {
  private:
   Status take(const std::vector<AgentHealth>& health);
   Status update_gates();
+  // Lists the pods that network faults select, in the background. Returns whether a new listing has arrived.
+  Result<bool> poll_pods();
 
   const RunContext& run_;
   const std::vector<MappedPrefix> armed_;
@@ -47,6 +53,11 @@ class AddressFollower {
   std::vector<std::string> news_;         // address changes that are not recorded yet
   MonoTime as_before_ = MonoTime::max();  // address maps may be stale since this time
   std::optional<MonoTime> updating_since_;
+  const std::vector<PodSelector> pod_sets_;
+  PodTracker pods_;
+  std::optional<kubernetes::Client> client_;  // used only by the thread of listing_
+  std::future<Result<SelectedPods>> listing_;
+  MonoTime listed_at_, list_at_{};
 };
 
 }  // namespace zq

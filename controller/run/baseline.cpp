@@ -256,7 +256,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   // Machines that are slow to arm are also slow to load fault schedules.
   const Nanos lead =
       std::max(run.options.lead, std::min((run.clock.now() - arming) / 2, kLongestFirstLead));
-  watch.follow_addresses(preparation.plan, preparation.inventories);
+  watch.follow_addresses(preparation.plan, preparation.inventories, preparation.pods.pods);
   ZQ_CHECK(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   baseline.flow_seed = flow_seed;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "controller/fleet/session.h"
+#include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/targets.h"
 #include "controller/run/agent_messages.h"
@@ -147,6 +148,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   LiveReading reading;
   ZQ_TRY(reading.capabilities, describe_nodes(run));
   ZQ_CHECK(look_up_names(run));
+  ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
   watch.observe();
   ZQ_CHECK(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
   ZQ_CHECK(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));

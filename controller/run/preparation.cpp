@@ -41,7 +41,8 @@ PlanInput plan_input(const RunContext& run, const Preparation& preparation, cons
       .live = &live,
       .capabilities = reported ? preparation.capabilities : std::vector<std::set<std::string>>{},
       .inventories = preparation.inventories,
-      .controller = own_node(preparation.inventories)};
+      .controller = own_node(preparation.inventories),
+      .pods = preparation.pods};
   for (std::size_t i = 0; i < phase; ++i) {
     input.leaders.push_back(preparation.plan.phases[i].leaders);
   }
@@ -138,7 +139,8 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
                      .variables = std::move(live.variables),
                      .plan = {},
                      .steps = {},
-                     .inventories = std::move(live.inventories)};
+                     .inventories = std::move(live.inventories),
+                     .pods = std::move(live.pods)};
   const LiveCluster leaders = run.live_cluster();
   ZQ_TRY(result.plan, make_plan(plan_input(run, result, leaders, 0)));
   ZQ_CHECK(check_lengths(run.experiment, result.plan));

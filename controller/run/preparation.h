@@ -19,6 +19,7 @@ struct Preparation {
   Plan plan;
   ProcessSchedule steps;
   Inventories inventories;  // each node's addresses and containers, as used for the plan
+  PodReading pods = {};
 };
 
 // Builds and records the plan. Fails with kInput if the experiment does not fit the live cluster.

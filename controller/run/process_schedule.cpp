@@ -27,7 +27,12 @@ class ProcessScheduler {
     }
     std::vector<std::string> idle;
     for (const NodeId node : step.nodes) {
-      const auto targets = targets_(node, step.system);
+      if (step.pods.contains(node) && cluster_.nodes[node].has_agent()) {
+        add_pods(step, node);
+        continue;
+      }
+      const auto targets =
+          step.component != nullptr ? component_targets(step, node) : targets_(node, step.system);
       if (!targets && targets.error().code == ErrorCode::kNotFound) {
         idle.push_back(cluster_.nodes[node].name);
         continue;
@@ -39,8 +44,8 @@ class ProcessScheduler {
     }
     // A fault that hits no process would look like one that did no harm.
     if (idle.empty() || idle.size() < step.nodes.size()) return {};
-    return fail(ErrorCode::kInput, "{} would have no effect: the testbed runs no process on {}",
-                step.name(), fmt::join(idle, ", "));
+    return fail(ErrorCode::kInput, "{} would have no effect: the testbed runs no {} on {}",
+                step.name(), step.part.empty() ? "process" : step.part, fmt::join(idle, ", "));
   }
 
   ProcessSchedule finish() {
@@ -61,6 +66,27 @@ class ProcessScheduler {
   }
 
  private:
+  void add_pods(const ProcessStep& step, NodeId node) {
+    for (const SelectedPod& pod : step.pods.at(node)) {
+      const ProcessTarget target{.unit = {}, .cgroup = pod.uid, .pod = pod.name};
+      schedule_.agents.push_back({node, step.verb, target, step.at});
+      if (facts_of(step.verb).undo)
+        schedule_.agents.push_back({node, ProcessVerb::kResume, target, step.undo_at});
+    }
+  }
+
+  [[nodiscard]] Result<std::vector<ProcessTarget>> component_targets(const ProcessStep& step,
+                                                                     NodeId node) const {
+    if (!testbed_)
+      return std::vector<ProcessTarget>{{.unit = step.part + ".service", .cgroup = {}}};
+    ZQ_TRY(std::vector<ProcessTarget> targets, targets_(node, step.system));
+    const auto others =
+        std::erase_if(targets, [&](const ProcessTarget& one) { return one.process != step.part; });
+    if (others > 0 && targets.empty())
+      return fail(ErrorCode::kNotFound, "no process {}", step.part);
+    return targets;
+  }
+
   Status add_hook(const ProcessStep& step, NodeId node) {
     const auto hook = std::ranges::find(cluster_.hooks, step.hook, &HookSpec::name);
     if (hook == cluster_.hooks.end()) {

@@ -28,6 +28,7 @@ struct ProcessTarget {
   std::string unit;          // a systemd unit
   std::string cgroup;        // relative to the cgroup v2 root
   std::string process = {};  // name of a testbed process; empty for all on the node
+  std::string pod = {};      // see ProcessAction::pod
 };
 
 struct AgentStep {

@@ -231,6 +231,7 @@ std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps, Nod
     if (back == steps.end() || back->at + kSurelyTaken <= heard) continue;
     const ProcessTarget& target = step.target;
     add_once(found, !target.unit.empty()     ? "unit " + target.unit
+                    : !target.pod.empty()    ? "pod " + target.pod
                     : !target.cgroup.empty() ? "cgroup " + target.cgroup
                                              : "containers and virtual machines");
   }

@@ -77,8 +77,9 @@ class Watch {
   void forget_last_poll() { last_poll_ = {}; }
 
   // Starts updating the packet filters when IP addresses move (see AddressFollower). Call it after arming the nodes.
-  void follow_addresses(const Plan& plan, const Inventories& inventories) {
-    addresses_.emplace(run_, plan, inventories);
+  void follow_addresses(const Plan& plan, const Inventories& inventories,
+                        const SelectedPods& pods) {
+    addresses_.emplace(run_, plan, inventories, pods);
   }
   // Is empty before follow_addresses().
   [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }

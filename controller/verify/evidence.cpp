@@ -151,7 +151,12 @@ bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries,
   });
 }
 
-// Returns whether a fault on external addresses, which send no probes and may be idle, is proven by other means: it
+// External addresses and pods send no path probes.
+bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const Seen& seen) {
+  return plan.is_external(std::max(boundary.from, boundary.to)) || seen.segment->scope.pod_set != 0;
+}
+
+// Returns whether a fault on external addresses or pods, which may be idle, is proven by other means: it
 // also applies between two groups of nodes, where it is checked, or it hit a packet between any pair of its groups.
 // Two pairs belong to the same fault if they match the same packets at the same time and have a group in common.
 bool is_proven_elsewhere(const Plan& plan, const Boundaries& boundaries,
@@ -164,8 +169,7 @@ bool is_proven_elsewhere(const Plan& plan, const Boundaries& boundaries,
         (met.segment->scope == segment.scope || met.segment->scope == reversed(segment.scope)) &&
         (there.from == boundary.from || there.from == boundary.to || there.to == boundary.from ||
          there.to == boundary.to);
-    return same_fault &&
-           (!plan.is_external(std::max(there.from, there.to)) || met.dropped + met.impaired > 0);
+    return same_fault && (!may_be_idle(plan, there, met) || met.dropped + met.impaired > 0);
   });
 }
 
@@ -288,7 +292,7 @@ Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_a
   ProbedBoundaries probed = probed_boundaries(plan, nodes, paths);
   for (const auto& [boundary, seen] : boundaries) {
     if (seen.dropped == 0 && requests_were_dropped(plan, boundaries, boundary, seen)) continue;
-    if (plan.is_external(std::max(boundary.from, boundary.to)) &&
+    if (may_be_idle(plan, boundary, seen) &&
         is_proven_elsewhere(plan, boundaries, boundary, seen)) {
       continue;
     }

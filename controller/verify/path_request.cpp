@@ -154,7 +154,7 @@ bool scope_holds_probe(const Scope& scope, const ProbeFlow& flow) {
   const bool has_ports =
       !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
   // Probes use only the nodes' first addresses.
-  if (scope.network > 1) return false;
+  if (scope.network > 1 || scope.pod_set != 0) return false;
   // The probes that measure impairments are small. Large ones only detect packets that evade a fault (see PathProber).
   if (scope.larger_than != 0) return false;
   const std::uint8_t protocol = flow.icmp ? IPPROTO_ICMP : flow.tcp ? IPPROTO_TCP : IPPROTO_UDP;

@@ -60,7 +60,13 @@ class WitnessSearch {
     bool probed = false;
     for (const auto& [system, probes] : probes_[node]) {
       if (!step.system.empty() && step.system != system) continue;
-      probed = check_system(step, node, *done, probes) || probed;
+      std::vector<const LivenessProbe*> affected = probes;
+      if (!step.part.empty() && step.part != cluster_.find_system(system)->kind) {
+        std::erase_if(affected, [&](const LivenessProbe* probe) {
+          return step.component == nullptr || step.component->probe != probe->name;
+        });
+      }
+      probed = (!affected.empty() && check_system(step, node, *done, affected)) || probed;
     }
     if (probed) return;
     add_witness(step, node,
@@ -72,7 +78,7 @@ class WitnessSearch {
   // Checks that a system stopped answering its liveness probes. Returns false if they could not have shown the fault.
   bool check_system(const ProcessStep& step, NodeId node, MonoTime done,
                     const std::vector<const LivenessProbe*>& probes) {
-    const std::string& system = probes.front()->system;
+    const std::string& system = step.part.empty() ? probes.front()->system : step.part;
     const std::string& name = cluster_.nodes[node].name;
     std::size_t usable = 0, answering = 0;
     MonoTime last_answer{};

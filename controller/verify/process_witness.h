@@ -23,6 +23,7 @@ struct LivenessProbe {
   std::string system;
   Nanos period{}, timeout{};
   std::vector<Query> queries = {};  // in the order of time
+  std::string name = {};            // as in SystemKind::liveness_probes
 };
 
 // No path probe from one node reached another in the second before `at`.

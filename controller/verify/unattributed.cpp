@@ -97,7 +97,7 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
         {FindingCode::kUnreadablePackets,
          fmt::format(
              "{} packets with unreadable ports (IP protocol {}) passed {} during a fault on specific "
-             "ports or protocols; it is unknown whether the fault should have hit them",
+             "ports, protocols or pods; it is unknown whether the fault should have hit them",
              counted.packets, protocol, some_places(counted.places))});
   }
   if (tunnelled_.packets > 0) {

@@ -270,6 +270,7 @@ static __always_inline int follow_schedule(struct __sk_buff* skb, struct packet*
     read_transport(skb, ref_of(packet));
     transport = transport_word(packet, networks);
     inside = read_inside(skb, ref_of(packet), networks, direction);
+    if (entry->pod_sets) find_pod_sets(ref_of(packet), inside != 0, entry->pod_sets, direction);
     const __u32 size = entry->sized ? find_wire_size(skb, ref_of(packet)) : 0;
     transport = with_size(transport, size);
     inside = with_size(inside, size);

@@ -5,6 +5,7 @@
 #include "bpf/gate_maps.h"
 #include "bpf/gate_older.h"
 #include "bpf/gate_packet.h"
+#include "bpf/gate_pods.h"
 
 #define NO_SEGMENT 0xffffffffU
 // Bit positions in the result of transport_word().
@@ -55,6 +56,10 @@ __attribute__((noinline)) int zq_matches(zq_segment_ref lent, __u64 transport) {
   if (is_too_small(segment, transport)) return 0;
   if (segment->protocol != 0 && segment->protocol != protocol) return 0;
   if (segment->networks != 0 && (segment->networks & networks) == 0) return 0;
+  if (segment->pod_set != 0) {
+    const __u32* sets = current_pod_sets();
+    if (!sets || (*sets & segment->pod_set) == 0) return 0;
+  }
   if (segment->sides == 0) return 1;
   if ((transport & 1ULL << 40) == 0) return 0;
   __u32 met = 0;
@@ -141,7 +146,8 @@ static __noinline __u32 find_segment(const struct zq_schedule_entry* entry, __u6
 static long look_for_ports(__u32 index, struct search* search) {
   if (index == search->class_id) return 1;
   const struct zq_segment* segment = segment_at(search->entry, index);
-  if (segment->protocol == 0 && segment->sides == 0) return 0;
+  const bool hides_pods = search->encrypted && segment->pod_set != 0;
+  if (segment->protocol == 0 && segment->sides == 0 && !hides_pods) return 0;
   if (!in_force(segment, search->now) || (segment->to_many && !search->to_many)) return 0;
   const __u64 transport = search->transport;
   if (segment->networks != 0 && (segment->networks & (transport >> NETWORKS_SHIFT)) == 0) return 0;

@@ -14,6 +14,8 @@
 #define ZQ_MAX_SIGHTINGS 1024
 #define ZQ_JITTER_VALUES 1024
 #define ZQ_FLOWS 65536
+#define ZQ_MAX_PODS 65536
+#define ZQ_MAX_SPARED 8192
 #define ZQ_SCHEDULE_FLAGS 1024
 
 /* Stamps in skb->tc_index carry a packet's state between the gate and its queues: the kind in the upper six bits,
@@ -116,7 +118,7 @@ struct zq_segment {
   __u8 ranges;
   __u8 sides;    /* zq_side bits that have a port list */
   __u8 networks; /* one bit per network, network 1 lowest; 0 = any */
-  __u8 reserved;
+  __u8 pod_set;  /* the bit of a set of pods; 0 = any packet */
   struct zq_ports port[ZQ_MAX_RANGES];
   __u16 larger_than; /* bytes of an IP packet on the wire; 0 = any size */
 };
@@ -126,11 +128,11 @@ struct zq_segment {
 struct zq_schedule_entry {
   __u32 segments;
   __u32 evidence_slot;
-  __u8 scoped; /* at least one segment has a scope */
-  __u8 noted;  /* at least one segment has note_from or note_until */
-  __u8 sized;  /* at least one segment has larger_than */
-  __u8 reserved;
-  __u32 load; /* sequence number of the loaded schedule */
+  __u8 scoped;   /* at least one segment has a scope */
+  __u8 noted;    /* at least one segment has note_from or note_until */
+  __u8 sized;    /* at least one segment has larger_than */
+  __u8 pod_sets; /* the pod_set bits of all segments */
+  __u32 load;    /* sequence number of the loaded schedule */
   struct zq_segment segment[ZQ_MAX_SEGMENTS];
 };
 

@@ -252,6 +252,7 @@ Result<std::vector<UnattributedPackets>> Gate::unattributed() const {
   devices.insert(devices.end(), impl_->backstops.begin(), impl_->backstops.end());
   return impl_->object.unattributed(devices);
 }
+Result<std::vector<IpAddress>> Gate::late_pods() const { return impl_->object.late_pods(); }
 Result<std::vector<Sighting>> Gate::sightings() const { return impl_->object.sightings(); }
 Result<std::vector<zq_exempted>> Gate::exempted() const { return impl_->object.exempted(); }
 Result<std::vector<QueueState>> Gate::queues() const { return impl_->queues.state(); }

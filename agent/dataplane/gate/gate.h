@@ -107,6 +107,8 @@ class Gate {
   // when the spare capacity is used up: 1000 hosts plus 25% of the initial number. Nearby IPv4 addresses share
   // capacity, which is not freed when they are removed.
   Status change_address_map(const AddressMapChange& change);
+  // Returns the selected pods whose packets escaped a fault before change_address_map() put them into their sets.
+  [[nodiscard]] Result<std::vector<IpAddress>> late_pods() const;
 
   // Attaches the gate to another device. Call it in the gate's network namespace. Fails with kRefused while the delay
   // line runs, because that serves only the devices that existed when it started.

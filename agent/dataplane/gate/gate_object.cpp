@@ -68,6 +68,20 @@ Status fill_part(const bpf_map* map, const AddressMapPart<Key>& part) {
   return fill_map(bpf_map__fd(map), bpf_map__name(map), part.keys, part.places);
 }
 
+Status replace_pods(int map, const PodAddresses& before, const PodAddresses& after) {
+  for (const auto& [address, sets] : before) {
+    const zq_address key = to_kernel(address);
+    if (!after.contains(address)) ZQ_CHECK(remove_from_map(map, "zq_pods", &key));
+  }
+  std::vector<zq_address> keys;
+  std::vector<std::uint8_t> values;
+  for (const auto& [address, sets] : after) {
+    keys.push_back(to_kernel(address));
+    values.push_back(sets);
+  }
+  return fill_map(map, "zq_pods", keys, values);
+}
+
 Status check_transit(const GateConfig& config) {
   const GateTransit& transit = config.transit;
   if (transit.zones > kMaxTransitZones ||
@@ -251,7 +265,25 @@ Status GateObject::change_address_map(const AddressMapChange& change) {
                             : remove_from_map(bpf_map__fd(hosts6), "zq_hosts6", &address));
   }
   for (const AddressTree::Entry& host : put.v4) ZQ_CHECK(addresses4_.put(host));
-  return fill_part(hosts6, put.hosts6);
+  ZQ_CHECK(fill_part(hosts6, put.hosts6));
+  ZQ_CHECK(replace_pods(bpf_map__fd(skeleton_->maps.zq_pods), pods_, change.pods));
+  pods_ = change.pods;
+  return {};
+}
+
+Result<std::vector<IpAddress>> GateObject::late_pods() const {
+  std::vector<IpAddress> late;
+  if (pods_.empty()) return late;
+  std::vector<zq_address> addresses(ZQ_MAX_SPARED);
+  std::vector<std::uint8_t> spared(addresses.size());
+  ZQ_TRY(const std::size_t count, read_map(bpf_map__fd(skeleton_->maps.zq_spared), "zq_spared",
+                                           addresses.data(), spared.data(), addresses.size()));
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto pod = pods_.find(from_kernel(addresses[i]));
+    if (pod != pods_.end() && (pod->second == 0 || (pod->second & spared[i]) != 0))
+      late.push_back(pod->first);
+  }
+  return late;
 }
 
 Status GateObject::add_uplink(const Uplink& uplink, std::size_t slot) const {

@@ -27,7 +27,8 @@ class GateObject {
   GateObject& operator=(GateObject&&) noexcept;
   ~GateObject();
 
-  Status change_address_map(const AddressMapChange& change);  // see Gate::change_address_map()
+  Status change_address_map(const AddressMapChange& change);       // see Gate::change_address_map()
+  [[nodiscard]] Result<std::vector<IpAddress>> late_pods() const;  // see Gate::late_pods()
   // Registers another network device in the BPF maps. `slot` is its position among the devices that have the gate.
   Status add_uplink(const Uplink& uplink, std::size_t slot) const;
   Status add_backstop(const Backstop& backstop) const;
@@ -64,6 +65,7 @@ class GateObject {
   explicit GateObject(::gate* skeleton);
 
   std::unique_ptr<::gate, Destroy> skeleton_;
+  PodAddresses pods_;
   AddressTree addresses4_;
   std::uint32_t groups_ = 0;
   std::uint32_t exemptions_ = 0;

@@ -51,6 +51,7 @@ void put_scope(zq_segment& segment, const Scope& scope) {
   if (segment.protocol == IPPROTO_ICMPV6) segment.protocol = IPPROTO_ICMP;
   if (scope.network != 0) segment.networks = static_cast<std::uint8_t>(1U << (scope.network - 1U));
   segment.larger_than = scope.larger_than;
+  segment.pod_set = pod_set_bit(scope.pod_set);
   put_ports(segment, scope.ports, ZQ_EITHER);
   put_ports(segment, scope.source_ports, ZQ_SOURCE);
   put_ports(segment, scope.destination_ports, ZQ_DESTINATION);
@@ -102,6 +103,7 @@ zq_schedule_entry kernel_entry(const ScheduleEntry& entry, const std::vector<Seg
     put_notes(in_kernel, segment, entry, span);
     if (in_kernel.scoped != 0) result.scoped = 1;
     if (in_kernel.larger_than != 0) result.sized = 1;
+    result.pod_sets |= in_kernel.pod_set;
     if (segment.treatment != Treatment::kImpair) result.noted = 1;
   }
   return result;

@@ -45,7 +45,8 @@ void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>&
         .log = {.node = one.node,
                 .system = system.name,
                 .period = std::chrono::milliseconds(one.probe.interval_ms()),
-                .timeout = std::chrono::milliseconds(one.probe.timeout_ms())},
+                .timeout = std::chrono::milliseconds(one.probe.timeout_ms()),
+                .name = std::string(id.substr(id.find('/') + 1))},
         .is_command = one.probe.has_exec()};
   }
 }

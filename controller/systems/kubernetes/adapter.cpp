@@ -1,4 +1,5 @@
 #include "controller/systems/common/system_adapter.h"
+#include "controller/systems/kubernetes/components.h"
 #include "controller/systems/system_kind.h"
 
 namespace zq::kubernetes {
@@ -23,7 +24,11 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
 extern const SystemKind kKind{
     .name = "kubernetes",
     .software = "Kubernetes 1.29 to 1.34",
-    .traits = {.scheduler = true, .masters = true, .voters = Voters::kNone, .pods = true},
+    .traits = {.scheduler = true,
+               .masters = true,
+               .voters = Voters::kNone,
+               .pods = true,
+               .components = kubernetes::kComponents},
     .endpoint = "the API server on each master",
     .make_adapter = make_adapter,
 };

@@ -44,7 +44,7 @@ std::string SystemSpec::unit_on(const Node& node) const {
   for (const auto& [role, unit] : units) {
     if (role.empty() || node.has_role(role)) return unit;
   }
-  return {};
+  return traits.pods && cgroup.empty() ? "kubelet.service" : "";
 }
 
 const Node* Cluster::find_node(const std::string& node) const {

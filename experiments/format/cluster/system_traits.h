@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,14 @@ namespace zq {
 
 // Selects which nodes of a system count towards its quorum.
 enum class Voters { kNone, kMasters, kAll };
+
+// A program of a system that a process fault can name.
+struct Component {
+  std::string_view name;        // also that of its process in a testbed, and of its systemd service
+  std::string_view probe = {};  // the liveness probe that it answers, if any
+  bool votes = false;           // it runs on the masters, and a master without it counts as down
+  std::string_view name_space = {}, labels = {};  // select its pods, if it can run as a pod
+};
 
 struct SystemTraits {
   bool scheduler = false;    // runs apps, so an [[app]] may name it
@@ -23,6 +32,7 @@ struct SystemTraits {
   bool launches = false;           // supports the "launches" workload
   std::string_view endpoint = {};  // describes the key `endpoint` in messages and help
   bool pods = false;               // runs apps as pods, which have namespaces, labels and addresses
+  std::span<const Component> components = {};
 };
 
 // Maps the `kind` of a [[system]] to its traits.

@@ -42,6 +42,20 @@ struct ExternalChoice {
   Position position;
 };
 
+// The keys `namespace` and `pods` of a fault. An empty member does not restrict the pods.
+struct PodSelector {
+  std::string name_space = {};
+  std::string labels = {};  // a Kubernetes label selector
+  auto operator<=>(const PodSelector&) const = default;
+
+  [[nodiscard]] bool empty() const { return name_space.empty() && labels.empty(); }
+  // Returns a description such as "pods app=web in namespace shop".
+  [[nodiscard]] std::string to_string() const {
+    return "pods" + (labels.empty() ? "" : " " + labels) +
+           (name_space.empty() ? "" : " in namespace " + name_space);
+  }
+};
+
 struct Fault {
   FaultKind kind = FaultKind::kPartition;
   ProcessVerb verb = ProcessVerb::kKill;  // for kProcesses; kZoneDown kills
@@ -63,7 +77,9 @@ struct Fault {
   std::string hook;            // kHook
   Position position;
   std::vector<ExternalChoice> externals = {};
-  bool inside = false;  // kImpair: between any two nodes of `a`; `b` is empty
+  bool inside = false;         // kImpair: between any two nodes of `a`; `b` is empty
+  PodSelector pods = {};       // limits the fault to the packets or processes of these pods
+  std::string component = {};  // limits a process fault to this Component
 
   [[nodiscard]] bool of_processes() const { return kind >= FaultKind::kProcesses; }
 };

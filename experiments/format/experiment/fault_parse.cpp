@@ -32,19 +32,20 @@ Keys join(std::initializer_list<Keys> lists) {
 
 const std::vector<FaultForm>& fault_forms() {
   static const Keys kPackets =
-      join({scope_keys(), {"flap", "after", "lasts", "through", "externals"}});
+      join({scope_keys(), {"flap", "after", "lasts", "through", "externals", "namespace", "pods"}});
   static const std::vector<FaultForm> kForms = [] {
     std::vector<FaultForm> forms{
         {"partition", FaultKind::kPartition, join({{"between", "reject"}, kPackets})},
         {"one-way", FaultKind::kOneWay, join({{"from", "to", "reject"}, kPackets})},
         {"impair", FaultKind::kImpair,
          join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})}};
+    const Keys target{"nodes", "system", "component", "namespace", "pods"};
     for (const ProcessVerbFacts& verb : kProcessVerbs) {
       if (verb.as_fault.empty()) continue;
-      forms.push_back({std::string(verb.name), FaultKind::kProcesses,
-                       verb.undo ? Keys{"nodes", "system", "after", "lasts", "through"}
-                                 : Keys{"nodes", "system", "after"},
-                       *find_process_verb(verb.name)});
+      forms.push_back(
+          {std::string(verb.name), FaultKind::kProcesses,
+           verb.undo ? join({target, {"after", "lasts", "through"}}) : join({target, {"after"}}),
+           *find_process_verb(verb.name)});
     }
     forms.push_back({"zone-down", FaultKind::kZoneDown, {"nodes", "after", "lasts", "through"}});
     forms.push_back({"hook", FaultKind::kHook, {"nodes", "hook", "after", "lasts", "through"}});
@@ -80,6 +81,7 @@ class FaultReader {
       fault_.system =
           table_.optional_text("system", "a system's name; omit 'system' to act on all systems");
     }
+    if (contains(form->keys, "pods")) read_pods();
     if (contains(form->keys, "hook")) {
       fault_.hook = table_.required_text("hook", "the name of a [[hook]] of the cluster");
     }
@@ -177,6 +179,17 @@ class FaultReader {
                   "'{}' needs two or more selectors, like between = [\"isolated\", "
                   "\"!isolated\"]; this has {}",
                   form.kind, list->size());
+    }
+  }
+
+  void read_pods() {
+    fault_.pods = {table_.optional_text("namespace", "the name of a Kubernetes namespace"),
+                   table_.optional_text("pods", "a label selector, like \"app=shop\"")};
+    if (!fault_.of_processes()) return;
+    fault_.component = table_.optional_text("component", "a program, like \"kubelet\"");
+    if (!fault_.component.empty() && !fault_.pods.empty()) {
+      report_.add(table_.key_position("component"),
+                  "'component' together with 'namespace' or 'pods'; expected one target");
     }
   }
 

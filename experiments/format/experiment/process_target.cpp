@@ -1,5 +1,7 @@
 #include "experiments/format/experiment/process_target.h"
 
+#include <algorithm>
+
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/experiment/fault_parse.h"
@@ -44,6 +46,19 @@ Status check_controllable(const Fault& fault, const Node& node,
   return {};
 }
 
+Result<NodeSet> nodes_of_part(const Cluster& cluster, const Fault& fault, const SystemPart& part,
+                              NodeSet nodes) {
+  ZQ_TRY(const NodeSet where, part.system->nodes.resolve(cluster, {}, nullptr));
+  const bool on_masters =
+      part.component != nullptr && part.component->votes && part.system->traits.pods;
+  std::erase_if(nodes, [&](NodeId node) {
+    return !where.contains(node) || (on_masters && !cluster.nodes[node].has_role("master"));
+  });
+  if (!nodes.empty()) return nodes;
+  return fail(ErrorCode::kInput, "'{}' selects no {} of system '{}'", fault.a.text(),
+              on_masters ? "master" : "node", part.system->name);
+}
+
 }  // namespace
 
 Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const NodeSet& nodes) {
@@ -51,6 +66,8 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
     ZQ_CHECK(check_hook(cluster, fault.hook));
     return nodes;
   }
+  ZQ_TRY(const SystemPart part, part_of(cluster, fault));
+  if (part.system != nullptr) return nodes_of_part(cluster, fault, part, nodes);
   std::vector<std::pair<const SystemSpec*, NodeSet>> systems;
   for (const SystemSpec& system : cluster.systems) {
     ZQ_TRY(NodeSet where, system.nodes.resolve(cluster, {}, nullptr));
@@ -75,6 +92,30 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
     ZQ_CHECK(check_controllable(fault, cluster.nodes[node], here));
   }
   return chosen;
+}
+
+Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault) {
+  if (fault.component.empty() && fault.pods.empty()) return SystemPart{};
+  const auto system =
+      std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+  if (system == cluster.systems.end()) {
+    return fail(
+        ErrorCode::kInput,
+        "cannot select pods or components: cluster '{}' has no [[system]] of kind kubernetes",
+        cluster.name);
+  }
+  if (fault.component.empty()) return SystemPart{&*system, nullptr, fault.pods};
+  const auto known = system->traits.components;
+  const auto component = std::ranges::find(known, fault.component, &Component::name);
+  if (component == known.end()) {
+    return fail(ErrorCode::kInput, "system '{}' has no component '{}'{}", system->name,
+                fault.component, nearest_hint(fault.component, names_of(known), "it has"));
+  }
+  // A component that is also a [[system]] has its own nodes, probes and quorum.
+  const auto own = std::ranges::find(cluster.systems, fault.component, &SystemSpec::kind);
+  return SystemPart{own != cluster.systems.end() ? &*own : &*system,
+                    &*component,
+                    {std::string(component->name_space), std::string(component->labels)}};
 }
 
 }  // namespace zq

@@ -12,4 +12,13 @@ namespace zq {
 // if a node has no agent, or a system has no unit. A cgroup is enough for a pause, which needs no restart.
 Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const NodeSet& nodes);
 
+// The part of a system to which a fault is limited by the keys `component`, `namespace` and `pods`.
+struct SystemPart {
+  const SystemSpec* system = nullptr;  // null if the fault has none of these keys
+  const Component* component = nullptr;
+  PodSelector pods = {};  // the fault's own, or those as which the component may run
+};
+// Fails with kInput if no system of the cluster runs pods, or if that system has no such component.
+Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault);
+
 }  // namespace zq

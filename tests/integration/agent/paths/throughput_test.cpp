@@ -264,7 +264,8 @@ TEST(AgentCapabilities, AreAllNamedWithWhatFollows) {
     EXPECT_FALSE(capability.text().empty());
   }
   EXPECT_THAT(names, testing::ElementsAre("gate", "tcx", "reject", "queues", "htb", "netem",
-                                          "delay-line", "zonequake-load", "freezer", "systemd"));
+                                          "delay-line", "zonequake-load", "freezer", "systemd",
+                                          "pod-network", "pod-processes", "host"));
   for (const std::string name : {"gate", "reject", "zonequake-load", "freezer"})
     EXPECT_TRUE(present[name]) << name;
 }

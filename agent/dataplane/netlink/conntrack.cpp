@@ -1,0 +1,45 @@
+#include "agent/dataplane/netlink/conntrack.h"
+
+#include <arpa/inet.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+
+#include "agent/dataplane/netlink/netlink.h"
+
+namespace zq {
+namespace {
+
+TranslatedConnection::End decode_tuple(nlattr* nest, std::uint8_t& protocol) {
+  const auto tuple = Attributes<CTA_TUPLE_MAX + 1>::nested(nest);
+  const auto ip = Attributes<CTA_IP_MAX + 1>::nested(tuple[CTA_TUPLE_IP]);
+  const auto transport = Attributes<CTA_PROTO_MAX + 1>::nested(tuple[CTA_TUPLE_PROTO]);
+  const bool v4 = ip[CTA_IP_V4_SRC] != nullptr;
+  nlattr* const port = transport[CTA_PROTO_SRC_PORT];
+  protocol = nla_get_u8(transport[CTA_PROTO_NUM]);
+  return {.address = ip.address(v4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC).value_or(IpAddress()),
+          .peer = ip.address(v4 ? CTA_IP_V4_DST : CTA_IP_V6_DST).value_or(IpAddress()),
+          .port = port != nullptr ? ntohs(nla_get_u16(port)) : std::uint16_t{0}};
+}
+
+}  // namespace
+
+Result<std::vector<TranslatedConnection>> list_translated_connections() {
+  ZQ_TRY(auto socket, NetlinkSocket::open(NETLINK_NETFILTER));
+  NetlinkMessage message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, 0);
+  message.header(nfgenmsg{});
+  std::vector<TranslatedConnection> all;
+  const auto add = [&](const nlmsghdr* header) {
+    const auto entry = Attributes<CTA_MAX + 1>::of(header, sizeof(nfgenmsg));
+    TranslatedConnection one;
+    one.client = decode_tuple(entry[CTA_TUPLE_ORIG], one.protocol);
+    one.server = decode_tuple(entry[CTA_TUPLE_REPLY], one.protocol);
+    if (one.client.peer != one.server.address || one.server.peer != one.client.address)
+      all.push_back(one);
+  };
+  const auto begin = [&] { all.clear(); };
+  ZQ_CHECK(
+      socket.dump(message, begin, add).status("cannot list connections (nf_conntrack_netlink)"));
+  return all;
+}
+
+}  // namespace zq

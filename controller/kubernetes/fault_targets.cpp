@@ -1,0 +1,122 @@
+#include "controller/kubernetes/fault_targets.h"
+
+#include <netinet/in.h>
+
+#include <cstdlib>
+
+#include "agent/base/list.h"
+#include "agent/base/url.h"
+#include "controller/systems/common/json.h"
+#include "experiments/format/experiment/process_target.h"
+
+namespace zq::kubernetes {
+namespace {
+
+std::string namespace_path(const std::string& name_space) {
+  return name_space.empty() ? "" : "/namespaces/" + percent_encoded(name_space);
+}
+
+void add_service_ports(const nlohmann::json& service, const nlohmann::json& slice,
+                       std::vector<ServicePort>& all) {
+  const auto number = [](const nlohmann::json& port) {
+    return static_cast<std::uint16_t>(json_number(port, {"port"}).value_or(0));
+  };
+  for (const nlohmann::json& port : json_list(service, {"spec", "ports"})) {
+    const std::string name = json_string(port, {"protocol"}).value_or("TCP");
+    const auto protocol = static_cast<std::uint8_t>(name == "TCP"   ? IPPROTO_TCP
+                                                    : name == "UDP" ? IPPROTO_UDP
+                                                                    : IPPROTO_SCTP);
+    for (const nlohmann::json& target : json_list(slice, {"ports"})) {
+      if (json_string(target, {"name"}).value_or("") != json_string(port, {"name"}).value_or("") ||
+          number(target) == 0)
+        continue;
+      add_once(all, {json_string(service, {"metadata", "namespace"}).value_or(""), protocol,
+                     number(port), number(target)});
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<SelectedPod> parse_selected_pods(const nlohmann::json& pods) {
+  const char* const own_name = std::getenv("HOSTNAME");
+  std::vector<SelectedPod> all;
+  for (const nlohmann::json& item : pods) {
+    const auto metadata = [&](std::string_view key) {
+      return json_string(item, {"metadata", key}).value_or("");
+    };
+    const auto node = json_string(item, {"spec", "nodeName"});
+    if (!node) continue;
+    const auto phase = json_string(item, {"status", "phase"});
+    const auto static_uid =
+        json_string(item, {"metadata", "annotations", "kubernetes.io/config.mirror"});
+    auto labels = json_texts(item, {"metadata", "labels"});
+    all.push_back({.name = metadata("namespace") + "/" + metadata("name"),
+                   .uid = static_uid.value_or(metadata("uid")),
+                   .node = *node,
+                   .runs = phase == "Running",
+                   .ends = phase == "Succeeded" || phase == "Failed" ||
+                           !metadata("deletionTimestamp").empty(),
+                   .host_network = json_bool(item, {"spec", "hostNetwork"}).value_or(false),
+                   .control_plane = static_uid && labels["tier"] == "control-plane",
+                   .is_ours = labels["app.kubernetes.io/name"].starts_with("zonequake") ||
+                              (own_name != nullptr && metadata("name") == own_name)});
+    for (const nlohmann::json& entry : json_list(item, {"status", "podIPs"})) {
+      if (const auto address = IpAddress::parse(json_string(entry, {"ip"}).value_or("")))
+        all.back().addresses.push_back(*address);
+    }
+  }
+  return all;
+}
+
+std::vector<ServicePort> parse_service_ports(const nlohmann::json& services,
+                                             const nlohmann::json& slices) {
+  std::vector<ServicePort> all;
+  for (const nlohmann::json& slice : slices) {
+    const auto owner = json_string(slice, {"metadata", "labels", "kubernetes.io/service-name"});
+    for (const nlohmann::json& service : services) {
+      if (json_string(service, {"metadata", "name"}) == owner)
+        add_service_ports(service, slice, all);
+    }
+  }
+  return all;
+}
+
+Result<SelectedPods> list_selected_pods(const Client& client,
+                                        const std::vector<PodSelector>& selectors) {
+  SelectedPods all;
+  for (const PodSelector& selector : selectors) {
+    ZQ_TRY(const auto pods, client.list(fmt::format("/api/v1{}/pods?labelSelector={}",
+                                                    namespace_path(selector.name_space),
+                                                    percent_encoded(selector.labels))));
+    all[selector] = parse_selected_pods(pods);
+  }
+  return all;
+}
+
+Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment,
+                                      const Site* site) {
+  std::vector<PodSelector> selectors;
+  std::vector<std::string> namespaces;
+  for (const Phase& phase : experiment.phases) {
+    for (const Fault& fault : phase.faults) {
+      ZQ_TRY(const SystemPart part, part_of(cluster, fault));
+      if (!part.pods.empty()) add_once(selectors, part.pods);
+      for (const std::string& one : service_namespaces(cluster, fault)) add_once(namespaces, one);
+    }
+  }
+  PodReading reading;
+  if (selectors.empty() && namespaces.empty()) return reading;
+  ZQ_TRY(const Client client, Client::connect(cluster, site));
+  ZQ_TRY(reading.pods, list_selected_pods(client, selectors));
+  for (const std::string& one : namespaces) {
+    ZQ_TRY(const auto services, client.list("/api/v1" + namespace_path(one) + "/services"));
+    ZQ_TRY(const auto slices,
+           client.list("/apis/discovery.k8s.io/v1" + namespace_path(one) + "/endpointslices"));
+    for (const ServicePort& port : parse_service_ports(services, slices))
+      reading.services.push_back(port);
+  }
+  return reading;
+}
+
+}  // namespace zq::kubernetes

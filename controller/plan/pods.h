@@ -1,0 +1,57 @@
+// Resolves the pods and Services that faults name, from what the Kubernetes API has reported.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "agent/base/error.h"
+#include "agent/base/ip.h"
+#include "experiments/format/experiment/experiment.h"
+
+namespace zq {
+
+// A pod that is assigned to a node.
+struct SelectedPod {
+  std::string name;  // "NAMESPACE/NAME"
+  std::string uid;   // as the node knows it, which for a static pod differs from the API's
+  std::string node;
+  std::vector<IpAddress> addresses = {};
+  bool runs = true;
+  bool ends = false;  // finished or being deleted, so its addresses may be another pod's by now
+  bool host_network = false;
+  bool control_plane = false;
+  bool is_ours = false;  // it runs an agent or this controller
+};
+using SelectedPods = std::map<PodSelector, std::vector<SelectedPod>>;
+
+struct ServicePort {
+  std::string name_space;
+  std::uint8_t protocol = 0;  // IPPROTO_*
+  std::uint16_t port = 0, target = 0;
+  bool operator==(const ServicePort&) const = default;
+};
+
+// Empty for an offline plan, which assumes that every node runs selected pods.
+struct PodReading {
+  SelectedPods pods = {};
+  std::vector<ServicePort> services = {};
+};
+
+// Returns the distinct pod selectors of the network faults. Scope::pod_set is 1 + an index into this list.
+[[nodiscard]] std::vector<PodSelector> pod_sets_of(const Experiment& experiment);
+
+// Returns the namespaces whose Services the fault's ports may name: its own, or else those of the cluster's apps.
+[[nodiscard]] std::vector<std::string> service_namespaces(const Cluster& cluster,
+                                                          const Fault& fault);
+
+// Returns the pod's node. Fails with kRefused if the gates cannot tell the pod's packets from others.
+Result<NodeId> node_of_filtered_pod(const Cluster& cluster, const SelectedPod& pod);
+
+// Returns a network fault's scope with its set of pods, and with the target ports of the Services whose ports it names.
+// Fails with kInput if it selects no pod, or like node_of_filtered_pod().
+Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment,
+                            const PodReading& reading, const Fault& fault);
+
+}  // namespace zq
