@@ -75,6 +75,8 @@ std::unique_ptr<Attempt> start_attempt(const zonequake::Probe& probe, HttpClient
       return start_exec(probe.exec(), http.names());
     case zonequake::Probe::kCanary:
       return start_canary(probe.canary(), http.names());
+    case zonequake::Probe::kInstances:
+      return start_instances(probe.instances(), http);
     default:
       return start_known(failed_result("this agent does not support this kind of probe"));
   }

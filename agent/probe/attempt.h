@@ -61,6 +61,7 @@ std::unique_ptr<Attempt> start_four_letter(const zonequake::FourLetterProbe& pro
 std::unique_ptr<Attempt> start_exec(const zonequake::ExecProbe& probe, const PinnedNames& names);
 std::unique_ptr<Attempt> start_canary(const zonequake::CanaryProbe& probe,
                                       const PinnedNames& names);
+std::unique_ptr<Attempt> start_instances(const zonequake::InstancesProbe& probe, HttpClient& http);
 // Returns an attempt with a fixed result, for probes that cannot run.
 std::unique_ptr<Attempt> start_known(ProbeResult result);
 

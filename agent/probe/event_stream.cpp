@@ -6,6 +6,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "agent/base/json.h"
+#include "agent/base/url.h"
+
 namespace zq {
 namespace {
 
@@ -14,22 +17,56 @@ using zonequake::StreamProbe;
 
 constexpr Nanos kDefaultSilence = std::chrono::seconds(60);
 constexpr const char* kServerSentType = "text/event-stream";
+// Objects of up to 40 KiB then fit the HTTP client's 8 MiB.
+constexpr const char* kPageQuery = "&limit=200&continue=";
+
+std::unique_ptr<Framing> framing_of(StreamProbe::Framing kind) {
+  if (kind == StreamProbe::LIST_AND_WATCH) return make_lines();
+  return kind == StreamProbe::SERVER_SENT ? make_server_sent() : make_record_io();
+}
 
 }  // namespace
 
 EventStream::EventStream(const StreamProbe& probe, Nanos answer_within, HttpClient& http)
-    : kind_(probe.framing()),
+    : http_(http),
+      request_(probe.request()),
+      kind_(probe.framing()),
       silence_(probe.silence_ms() == 0 ? kDefaultSilence
                                        : std::chrono::milliseconds(probe.silence_ms())),
       answer_within_(answer_within),
       opened_(mono_now()),
-      framing_(kind_ == StreamProbe::SERVER_SENT ? make_server_sent() : make_record_io()),
-      last_byte_(opened_) {
-  zonequake::HttpProbe request = probe.request();
-  if (kind_ == StreamProbe::SERVER_SENT && !has_header(request, "accept"))
-    (*request.mutable_headers())["Accept"] = kServerSentType;
-  transfer_ = http.start(request, answer_within,
-                         [this](std::string_view bytes) { return take_bytes(bytes); });
+      framing_(framing_of(kind_)),
+      lists_(kind_ == StreamProbe::LIST_AND_WATCH) {
+  if (kind_ == StreamProbe::SERVER_SENT && !has_header(request_, "accept"))
+    (*request_.mutable_headers())["Accept"] = kServerSentType;
+  request(lists_ ? kPageQuery : "");
+}
+
+void EventStream::request(const std::string& query) {
+  zonequake::HttpProbe next = request_;
+  next.mutable_url()->append(query);
+  last_byte_ = mono_now();
+  transfer_ = http_.start(next, answer_within_,
+                          lists_ ? BodySink() : std::bind_front(&EventStream::take_bytes, this));
+}
+
+void EventStream::take_page(std::string page) {
+  const nlohmann::json list = parse_json(page);
+  const auto field = [&](const char* path) {
+    const nlohmann::json::json_pointer at(path);
+    return list.contains(at) && list.at(at).is_string() ? percent_encoded(list.at(at)) : "";
+  };
+  const std::string version = field("/metadata/resourceVersion"),
+                    next = field("/metadata/continue");
+  if (version.empty()) {
+    trouble_ = "the response is not a list of Kubernetes objects";
+    return;
+  }
+  had_event_ = true;
+  events_.push_back({.at = mono_now(), .body = std::move(page)});
+  lists_ = !next.empty();
+  request(lists_ ? kPageQuery + next
+                 : "&watch=1&allowWatchBookmarks=true&resourceVersion=" + version);
 }
 
 bool EventStream::take_bytes(std::string_view bytes) {
@@ -55,8 +92,10 @@ bool EventStream::take_bytes(std::string_view bytes) {
 std::deque<StreamEvent> EventStream::take_events() { return std::exchange(events_, {}); }
 
 std::optional<ProbeResult> EventStream::end(MonoTime now) {
+  if (auto& page = transfer_->result(); lists_ && page && page->status == 200)
+    take_page(std::move(page->body));
   if (auto result = ended_by_itself()) return result;
-  if (!flows_ && transfer_->status() == 200) {
+  if (!flows_ && !lists_ && transfer_->status() == 200) {
     flows_ = true;
     last_byte_ = std::max(last_byte_, now);  // the response headers count as activity
   }
@@ -79,8 +118,6 @@ std::optional<ProbeResult> EventStream::ended_by_itself() {
                                   : "the server ended the stream"};
 }
 
-MonoTime EventStream::deadline() const {
-  return flows_ ? last_byte_ + silence_ : opened_ + answer_within_;
-}
+MonoTime EventStream::deadline() const { return last_byte_ + (flows_ ? silence_ : answer_within_); }
 
 }  // namespace zq

@@ -32,7 +32,9 @@ class EventStream {
   // Returns why the stream ended, or nullopt while it is open. Call take_events() first; an ended stream is unusable.
   [[nodiscard]] std::optional<ProbeResult> end(MonoTime now);
   // Returns the latest time at which end() must be called.
-  [[nodiscard]] MonoTime wake_at() const { return std::min(deadline(), transfer_->wake_at()); }
+  [[nodiscard]] MonoTime wake_at() const {
+    return events_.empty() ? std::min(deadline(), transfer_->wake_at()) : opened_;
+  }
   // Returns whether the stream has delivered at least one event.
   [[nodiscard]] bool lives() const { return had_event_; }
   // Returns whether the response was unusable: wrong content type, invalid framing or an oversized event.
@@ -43,16 +45,23 @@ class EventStream {
 
  private:
   [[nodiscard]] MonoTime deadline() const;
+  // Sends the request with `query` appended to its URL. The response to a list is not a stream, but one page.
+  void request(const std::string& query);
+  // Reports a page of the list, and requests the next page or the watch.
+  void take_page(std::string page);
   bool take_bytes(std::string_view bytes);
   [[nodiscard]] std::optional<ProbeResult> ended_by_itself();
 
+  HttpClient& http_;
+  zonequake::HttpProbe request_;
   const zonequake::StreamProbe::Framing kind_;
   const Nanos silence_;
   const Nanos answer_within_;
   const MonoTime opened_;
   std::unique_ptr<Framing> framing_;
   std::deque<StreamEvent> events_;
-  MonoTime last_byte_;
+  MonoTime last_byte_;  // or when the request was sent
+  bool lists_ = false;  // the request is for a page of the list
   bool flows_ = false;  // a response with status 200 has begun
   bool had_event_ = false;
   std::string trouble_;                     // why the response cannot be parsed

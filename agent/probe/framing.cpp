@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <utility>
 
 namespace zq {
 namespace {
@@ -61,6 +62,25 @@ class RecordIo : public Framing {
   int digits_ = 0;
   std::optional<std::size_t> length_;  // length of the current record
   std::string record_;
+};
+
+class Lines : public Framing {
+ public:
+  Status take(std::string_view bytes, const Sink& sink) override {
+    while (true) {
+      const std::size_t end = bytes.find('\n');
+      line_.append(bytes.substr(0, end));
+      if (line_.size() > kMaxEventBytes) return too_large(line_.size());
+      if (end == std::string_view::npos) return {};
+      sink(std::exchange(line_, {}));
+      bytes.remove_prefix(end + 1);
+    }
+  }
+
+  bool in_the_middle() const override { return !line_.empty(); }
+
+ private:
+  std::string line_;
 };
 
 class ServerSent : public Framing {
@@ -131,5 +151,6 @@ class ServerSent : public Framing {
 
 std::unique_ptr<Framing> make_record_io() { return std::make_unique<RecordIo>(); }
 std::unique_ptr<Framing> make_server_sent() { return std::make_unique<ServerSent>(); }
+std::unique_ptr<Framing> make_lines() { return std::make_unique<Lines>(); }
 
 }  // namespace zq

@@ -36,5 +36,7 @@ std::unique_ptr<Framing> make_record_io();
 // Returns a parser for server-sent events (HTML Living Standard, 9.2.6). It yields JSON: {"event":"...","data":"..."}.
 // It drops comments, `id`, `retry` and, as the standard requires, events without data.
 std::unique_ptr<Framing> make_server_sent();
+// Returns a parser for which each line is an event.
+std::unique_ptr<Framing> make_lines();
 
 }  // namespace zq

@@ -170,6 +170,19 @@ Status HttpTransfer::set_options(bool with_body) {
   set(CURLOPT_QUICK_EXIT, 1L);  // do not wait for a DNS lookup when cancelling
   set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set(CURLOPT_URL, request_.url().c_str());
+  if (const Url target = parse_url(request_.url());
+      !request_.server_name().empty() && target.scheme == "https") {
+    // libcurl verifies the URL's host, so the name goes there, and the connection is redirected.
+    const std::string& url = request_.url();
+    const std::string rest = url.substr(std::min(url.find('/', sizeof("https://")), url.size()));
+    const bool is_v6 = target.host.find(':') != std::string::npos;
+    const std::string route =
+        fmt::format(fmt::runtime(is_v6 ? "::[{}]:{}" : "::{}:{}"), target.host, target.port);
+    connect_to_.reset(curl_slist_append(nullptr, route.c_str()));
+    ok = ok && connect_to_ && is_token(request_.server_name());
+    set(CURLOPT_CONNECT_TO, connect_to_.get());
+    set(CURLOPT_URL, ("https://" + request_.server_name() + rest).c_str());
+  }
   if (!request_.unix_socket().empty())
     set(CURLOPT_UNIX_SOCKET_PATH, request_.unix_socket().c_str());
   if (rule_) {

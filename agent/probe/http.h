@@ -61,7 +61,7 @@ class HttpTransfer : public Attempt {
   static std::size_t take_body(char* data, std::size_t size, std::size_t count, void* self);
 
   CURLM* multi_ = nullptr;  // the multi handle that runs this transfer
-  std::unique_ptr<curl_slist, FreedBy<curl_slist_free_all>> headers_, resolved_;
+  std::unique_ptr<curl_slist, FreedBy<curl_slist_free_all>> headers_, resolved_, connect_to_;
   std::unique_ptr<CURL, FreedBy<curl_easy_cleanup>> easy_;
   const zonequake::HttpProbe request_;
   const BodySink on_body_;

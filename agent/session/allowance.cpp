@@ -22,6 +22,7 @@ std::size_t need_of(const zonequake::ProbeSet& probes) {
   for (const zonequake::Probe& probe : probes.probes()) {
     const zonequake::CanaryProbe& canary = probe.canary();  // needs one socket for each port
     need += kOfAProbe + canary.port_last() - std::min(canary.port_first(), canary.port_last());
+    need += static_cast<std::size_t>(probe.instances().instances_size());
   }
   return need;
 }

@@ -115,6 +115,9 @@ const zonequake::HttpProbe& request_of(const zonequake::Probe& probe) {
 std::string_view operator_only_action(const zonequake::Probe& probe) {
   if (probe.has_workload()) return "run a workload";
   if (probe.has_exec()) return "run a program";
+  for (const auto& instance : probe.instances().instances()) {
+    if (!instance.headers().empty()) return "send headers to an app's instances";
+  }
   const zonequake::HttpProbe& request = request_of(probe);
   if (is_reading(request)) return "";
   if (!request.unix_socket().empty())

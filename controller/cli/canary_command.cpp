@@ -8,6 +8,7 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/inspect/canaries.h"
+#include "controller/run/pod_canaries.h"
 #include "controller/systems/registry.h"
 
 namespace zq {
@@ -25,13 +26,19 @@ struct CanaryArguments {
 struct Opened {
   Cluster cluster;
   std::unique_ptr<Testbed> testbed;
-  std::unique_ptr<Canaries> canaries;
+  std::unique_ptr<Canaries> canaries;  // null on Kubernetes
 };
 
-Result<std::unique_ptr<Opened>> open(const CanaryArguments& arguments) {
+Result<std::unique_ptr<Opened>> open(const CanaryArguments& arguments, bool to_remove = false) {
   auto opened = std::make_unique<Opened>();
   ZQ_TRY(opened->cluster, find_cluster(arguments.cluster));
   ZQ_TRY(opened->testbed, running_testbed(opened->cluster));
+  if (kubernetes::pod_system(opened->cluster) != nullptr) {
+    if (to_remove) return opened;
+    return fail(
+        ErrorCode::kInput,
+        "on Kubernetes, `zonequake run` deploys the canaries itself and removes them afterwards");
+  }
   ZQ_TRY(opened->canaries,
          Canaries::make(opened->cluster, opened->testbed.get(), arguments.app, interrupt_token()));
   return opened;
@@ -137,7 +144,14 @@ Status tidy(Canaries& canaries) {
 }
 
 Result<int> remove(const CanaryArguments& arguments) {
-  ZQ_TRY(const auto opened, open(arguments));
+  ZQ_TRY(const auto opened, open(arguments, /*to_remove=*/true));
+  if (!opened->canaries) {
+    ZQ_TRY(const auto objects,
+           unused_run_objects(opened->cluster, opened->testbed.get(), interrupt_token()));
+    ZQ_CHECK(objects.remove());
+    fmt::print("{}\n", arguments.json ? R"({"apps": []})" : "all canaries are deleted");
+    return kExitPassed;
+  }
   for (const AppSpec& app : opened->canaries->apps()) {
     ZQ_TRY(const bool was_there, opened->canaries->scheduler(app).remove(app));
     if (!was_there && !arguments.json) fmt::print("{} was not deployed\n", app.name);

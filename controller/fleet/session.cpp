@@ -1,6 +1,7 @@
 #include "controller/fleet/session.h"
 
 #include <fmt/format.h>
+#include <google/protobuf/util/message_differencer.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -134,7 +135,9 @@ class FleetSession::Streams final : public AgentStreams {
 
   void update_probes(const std::vector<zonequake::ProbeSet>& probes) override {
     for (std::size_t i = 0; i < connections_.size(); ++i) {
-      if (!connections_[i].observe) continue;
+      if (!connections_[i].observe ||
+          google::protobuf::util::MessageDifferencer::Equals(connections_[i].probes, probes[i]))
+        continue;
       connections_[i].probes = probes[i];
       connections_[i].observe->send(probes[i]);
     }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "controller/fleet/session.h"
+#include "controller/kubernetes/client.h"
 #include "controller/kubernetes/fault_targets.h"
 #include "controller/plan/evaluate.h"
 #include "controller/plan/targets.h"
@@ -17,6 +18,7 @@
 namespace zq {
 namespace {
 
+constexpr std::uint32_t kFirstProtocolWithPods = 10;
 constexpr Nanos kAgentsTimeout = std::chrono::seconds(10);
 constexpr int kDescribeAttempts = 3;  // an agent may be slow to test its kernel's features
 constexpr Nanos kSystemsReadyTimeout = std::chrono::seconds(60);
@@ -75,6 +77,8 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
       problems.push_back(node.name + ": the cluster file has no address for its agent");
     const zonequake::DescribeReply& reply = described[i].reply;
     if (reply.version().empty()) continue;  // it did not answer
+    if (reply.protocol() < kFirstProtocolWithPods && kubernetes::pod_system(run.cluster) != nullptr)
+      problems.push_back(node.name + ": its agent is too old to observe Kubernetes; upgrade it");
     capabilities[i] = capability_names(reply);
     record.capabilities = capabilities_text(reply);
     record.kernel = reply.kernel();

@@ -26,26 +26,30 @@ std::optional<NodeId> own_node(const Inventories& inventories) {
 }
 
 OwnMachine::OwnMachine(const std::vector<zonequake::Probe>& probes, Take take)
-    : engine_([take = std::move(take)](zonequake::Observation seen, ProbeNews /*news*/) {
+    : engine_([take = std::move(take)](zonequake::Observation seen, ProbeNews news) {
+        if (news == ProbeNews::kAlive) return true;
         zonequake::ObservationBatch batch;
         *batch.add_observations() = std::move(seen);
         take(batch);
         return true;
       }) {
-  zonequake::ProbeSet set;
   std::vector<std::string> names;
   for (const zonequake::Probe& probe : probes) {
-    *set.add_probes() = probe;
     for (const std::string& name : names_used({.node = kController, .probe = probe}))
       add_once(names, name);
   }
   for (const FoundName& found : look_up_names(names, kLookUpTimeout)) {
     if (found.addresses.empty()) continue;
-    zonequake::HostName& name = *set.add_names();
+    zonequake::HostName& name = *set_.add_names();
     name.set_name(found.name);
     for (const IpAddress& address : found.addresses) name.add_addresses(address.to_string());
   }
-  engine_.set_probes(set);
+  update(probes);
+}
+
+void OwnMachine::update(const std::vector<zonequake::Probe>& probes) {
+  *set_.mutable_probes() = {probes.begin(), probes.end()};
+  engine_.set_probes(set_);
 }
 
 }  // namespace zq

@@ -22,8 +22,11 @@ class OwnMachine {
   // Starts the probes. It first resolves their host names, for 10 s at most, because a fault may make the DNS server
   // unreachable. Names that do not resolve are looked up again for each probe.
   OwnMachine(const std::vector<zonequake::Probe>& probes, Take take);
+  // Replaces the probes, and keeps the resolved names.
+  void update(const std::vector<zonequake::Probe>& probes);
 
  private:
+  zonequake::ProbeSet set_;
   ProbeEngine engine_;
 };
 

@@ -46,11 +46,6 @@ bool has_all(const RunContext& run, Watch& watch) {
   return run.hub.workloads_complete() && watch.disconnected().take_in();
 }
 
-void read_back(const RunContext& run) {
-  if (run.experiment.workloads.empty()) return;
-  run.fleet.streams().update_probes(run.hub.probe_sets(run.fleet.run(), true));
-}
-
 // Returns whether [steady] holds, and each coordinator (such as etcd) has exactly one leader: a deposed one may still
 // acknowledge writes that it is going to discard.
 bool is_steady(const RunContext& run, const Plan& plan) {
@@ -70,8 +65,9 @@ bool is_steady(const RunContext& run, const Plan& plan) {
 }
 
 // Returns a check that stops the writers when the cluster is steady again, or at `latest`.
-auto stopping_writers(const RunContext& run, const Plan& plan, MonoTime drained, MonoTime latest) {
-  return [&run, &plan, drained, latest, unsteady_at = drained,
+auto stopping_writers(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained,
+                      MonoTime latest) {
+  return [&run, &watch, &plan, drained, latest, unsteady_at = drained,
           stopped = run.hub.workloads_complete()](const Watch::Turn&) mutable -> Status {
     const MonoTime now = run.clock.now();
     if (stopped) return {};
@@ -79,7 +75,7 @@ auto stopping_writers(const RunContext& run, const Plan& plan, MonoTime drained,
     if (!steady) unsteady_at = now;
     if (now - unsteady_at < kSteadyAgain && now < latest) return {};
     stopped = true;
-    read_back(run);
+    watch.read_back();
     const std::string text = fmt::format(
         "the write workload stopped {} after the heal, {} the cluster was back in its steady state",
         format_duration(std::chrono::round<std::chrono::seconds>(now - drained)),
@@ -101,7 +97,7 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   const Watch::Progress progress{phase.name, from, phase.until - phase.from};
   const Watch::During monitors(
       watch, {{.check = [&](const Watch::Turn& turn) { return fault.steps->take_due(turn.now); }},
-              {.check = stopping_writers(run, preparation.plan, healed.drained, last_write),
+              {.check = stopping_writers(run, watch, preparation.plan, healed.drained, last_write),
                .every = kWritersCheckInterval}});
   // Packets that were delayed when the faults ended are in flight until `drained`.
   ZQ_CHECK(watch.wait(healed.drained + kSettle, progress));
@@ -267,7 +263,7 @@ void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const H
   const PlannedPhase& phase = plan.phases.back();
   run.listener.phase(phase.name, run.options.arm.lease + kReadBackAfter);
   run.log.event(EventKind::kPhase, phase.name);
-  read_back(run);
+  watch.read_back();
   watch.pause(healed.drained + kSettle);
   const PathSnapshot before = watch.begin_stage();
   watch.pause(healed.drained + kReadBackAfter);

@@ -9,6 +9,7 @@
 #include "controller/fleet/session.h"
 #include "controller/run/announcer.h"
 #include "controller/run/judging.h"
+#include "controller/run/pod_canaries.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
 #include "results/store/identity.h"
@@ -222,6 +223,8 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
 Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster,
                                   Testbed* testbed, Store& store, const RunOptions& options,
                                   RunListener& listener, const std::stop_token& stop) {
+  PodCanaries canaries(listener);
+  ZQ_CHECK(canaries.deploy(cluster, testbed, stop));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), cluster.name);
   Site real;
   const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real};

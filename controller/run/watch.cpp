@@ -40,6 +40,10 @@ Watch::Watch(const RunContext& run) : run_(run) {
   const auto check_findings = [this](const Turn&) {
     return run_.fleet.faults().may_be_faulty() ? run_.log.end_if_invalid() : Status();
   };
+  const auto follow_probes = [this](const Turn&) {
+    if (run_.hub.systems().probes_revision() != probes_revision_) update_probes();
+    return Status();
+  };
   const auto poll_if_due = [this](const Turn& turn) {
     if (run_.fleet.faults().may_be_armed() && turn.now >= next_poll_) poll_paths();
     return Status();
@@ -54,6 +58,7 @@ Watch::Watch(const RunContext& run) : run_(run) {
   monitors_ = {{.check = std::bind_front(&Watch::check_agents, this), .in_polls = true},
                {.check = follow, .in_polls = true},
                {.check = check_site, .in_polls = true},
+               {.check = follow_probes},
                {.check = check_findings},
                {.check = poll_if_due},
                {.check = record, .every = kRecordInterval, .in_pauses = true}};
@@ -65,6 +70,7 @@ void Watch::observe() {
   SignalHub& hub = run_.hub;
   streams.hold();
   hub.seed(run_.clock.now());
+  probes_revision_ = hub.systems().probes_revision();
   streams.start_observing(hub.probe_sets(run_.fleet.run(), false),
                           [&hub, &streams](std::size_t i, const auto& batch) {
                             hub.on_batch(static_cast<NodeId>(i), batch,
@@ -74,6 +80,17 @@ void Watch::observe() {
     own_machine_.emplace(probes,
                          [&hub](const auto& batch) { hub.on_batch(kController, batch, {}); });
   }
+}
+
+void Watch::read_back() {
+  reads_back_ = true;
+  if (!run_.experiment.workloads.empty()) update_probes();
+}
+
+void Watch::update_probes() {
+  probes_revision_ = run_.hub.systems().probes_revision();
+  run_.fleet.streams().update_probes(run_.hub.probe_sets(run_.fleet.run(), reads_back_));
+  if (own_machine_) own_machine_->update(run_.hub.own_probes());
 }
 
 Status Watch::take_turn(MonoTime now, const Progress& progress, bool Monitor::*only) {

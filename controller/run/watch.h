@@ -58,6 +58,8 @@ class Watch {
 
   // Starts the heartbeats and all probes. The controller's own probes run until this object is destroyed.
   void observe();
+  // Makes the write workloads stop, and read their writes back.
+  void read_back();
   // Waits until `until`. Fails early with kCancelled if the user stops or halts the run, or with a monitor's error.
   // Fails with kUnavailable if an agent is lost or reports a violation, or if the run becomes invalid during a fault.
   Status wait(MonoTime until, const Progress& progress);
@@ -97,6 +99,7 @@ class Watch {
  private:
   // Runs the periodic checks that are due, up to the first error. With `only`, it skips those that lack this flag.
   Status take_turn(MonoTime now, const Progress& progress, bool Monitor::*only = nullptr);
+  void update_probes();
   Status check_agents(const Turn& turn);
   // Records jumps of the nodes' and the controller's clocks, and fails if an armed run has stalled for too long.
   Status check_clocks(const std::vector<AgentHealth>& health);
@@ -117,6 +120,8 @@ class Watch {
   std::optional<Error> found_in_poll_;  // an error for the next wait() to return
   std::optional<AddressFollower> addresses_;
   Disconnected disconnected_{run_};
+  std::uint64_t probes_revision_ = 0;  // of the probes that the agents have
+  bool reads_back_ = false;
   std::optional<OwnMachine> own_machine_;
   ClockWatch own_clocks_;
   std::vector<ClockWatch> clocks_;  // by node

@@ -76,9 +76,33 @@ Verdict not_evaluated(std::string why) {
   return verdict;
 }
 
+// If the condition is only about coordinators, gives it their own bounds, which the variables have as "SYSTEM.NAME".
+// Other conditions keep the most cautious bound of all systems, because masters and apps wait for their coordinator.
+void use_own_bounds(const Expression& condition, std::span<const Series> series,
+                    JudgeContext& context) {
+  std::set<std::string> systems;
+  bool only_coordinators = true;
+  for_each_node(condition.root(), [&](const ExprNode& node) {
+    const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
+    if (aggregate == nullptr) return;
+    only_coordinators &=
+        aggregate->signal.starts_with("coordinator.") || aggregate->signal.starts_with("write.");
+    for (const std::size_t index : matching_series(*aggregate, context, series)) {
+      if (series[index].labels.contains("system"))
+        systems.insert(series[index].labels.at("system"));
+    }
+  });
+  if (!only_coordinators || systems.size() != 1) return;
+  for (auto& [name, value] : context.variables) {
+    const auto own = context.variables.find(*systems.begin() + "." + name);
+    if (own != context.variables.end()) value = own->second;
+  }
+}
+
 Verdict judge_statement(const Expectation& expectation, const JudgeContext& of_run,
                         std::span<const Series> series) {
-  const JudgeContext context = of_run.in_phase(expectation.during);
+  JudgeContext context = of_run.in_phase(expectation.during);
+  use_own_bounds(expectation.condition, series, context);
   const PhaseWindow* first = find_phase(context, expectation.during);
   if (first == nullptr || first->until <= first->from) {
     return not_evaluated(fmt::format("phase '{}' never ran", expectation.during));

@@ -40,6 +40,10 @@ class AccessReader {
   // `words` are the values of the setting `key`, which may refer to secrets.
   Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
     const AccessSpec& spec = spec_;
+    if (!spec.kubeconfig.empty()) {
+      ZQ_TRY(access_.kubeconfig_, kubernetes::load_context(spec.kubeconfig, spec.context)
+                                      .and_then(kubernetes::Credentials::make));
+    }
     if (Status read = access_.secrets_.read(words); !read)
       return wrong(key, std::move(read).error());
     ZQ_TRY(access_.cert_pem_, read_pem("cert", spec.cert, "-----BEGIN CERTIFICATE-----"));
@@ -157,6 +161,9 @@ void Access::attach(zonequake::HttpProbe& request) const {
   const bool has_one = std::any_of(headers.begin(), headers.end(), [](const auto& header) {
     return strcasecmp(header.first.c_str(), "authorization") == 0;
   });
+  if (kubeconfig_ && request.url().starts_with('/'))
+    request.mutable_url()->insert(0, kubeconfig_->context().server);
+  if (kubeconfig_ && request.url().starts_with("https:") && !has_one) kubeconfig_->attach(request);
   if (!authorization_.empty() && !has_one) headers["Authorization"] = authorization_;
   if (!ca_pem_.empty()) request.set_ca_pem(ca_pem_);
   if (!cert_pem_.empty()) request.set_cert_pem(cert_pem_);

@@ -8,6 +8,7 @@
 #include "agent.pb.h"
 #include "agent/base/error.h"
 #include "agent/probe/attempt.h"
+#include "controller/kubernetes/credentials.h"
 #include "controller/run/signals/secrets.h"
 #include "experiments/format/cluster/cluster.h"
 
@@ -20,8 +21,11 @@ class Access {
 
   // Adds the Authorization header and the TLS settings to a probe's HTTP requests, and fills in the secrets that its
   // command and headers refer to. An existing Authorization header is kept, and other probes are unchanged.
+  // With a kubeconfig, a URL that is only a path goes to its server, and only HTTPS requests get credentials.
   void attach(zonequake::Probe& probe) const;
   void attach(zonequake::HttpProbe& request) const;
+  // Returns a number that grows whenever the credentials have been renewed.
+  [[nodiscard]] std::uint64_t revision() const { return kubeconfig_ ? kubeconfig_->revision() : 0; }
 
  private:
   friend class AccessReader;
@@ -29,6 +33,7 @@ class Access {
   std::string ca_pem_, cert_pem_, key_pem_;
   bool insecure_ = false;
   Secrets secrets_;  // used in a probe's command or HTTP headers
+  std::shared_ptr<const kubernetes::Credentials> kubeconfig_;
 };
 
 // Sends a login request. Tests replace the HTTP implementation.

@@ -51,6 +51,8 @@ std::string trouble_in(const zonequake::Observation& observation) {
 }
 
 std::string user_of(const SystemSpec& system) {
+  if (system.endpoint.empty())
+    return fmt::format("{}: system '{}'", system.position.to_string(), system.name);
   return fmt::format("{}: system '{}' with endpoint '{}'", system.endpoint_position.to_string(),
                      system.name, system.endpoint);
 }

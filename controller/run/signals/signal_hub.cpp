@@ -16,6 +16,8 @@ namespace zq {
 
 SystemSpec with_dir(SystemSpec spec, const Site* testbed) {
   replace_all(spec.endpoint, "{dir}", testbed == nullptr ? "" : testbed->node_dir("{name}"));
+  if (testbed != nullptr)
+    replace_all(spec.access.kubeconfig, "{cluster_data}", testbed->cluster_data());
   return spec;
 }
 
@@ -35,12 +37,13 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(std::shared_ptr<Adapter> adapter, make_adapter(cluster, with_dir(spec, testbed)));
-    ZQ_TRY(const Access access, resolve_access(spec));
+    ZQ_TRY(const Access access, resolve_access(with_dir(spec, testbed)));
     hub->add_source(adapter, access, user_of(spec));
     hub->liveness_.follow(spec, adapter->probes());
     hub->systems_.push_back({spec.name, user_of(spec), std::move(adapter), access});
   }
   for (const AppSpec& app : cluster.apps) {
+    if (!app.name_space.empty()) continue;  // the system's adapter queries pods
     hub->add_source<Adapter>(make_canary_adapter(cluster, app), {}, "");
   }
   for (const SignalSpec& signal : cluster.signals) {
@@ -100,6 +103,7 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
 
 std::vector<zonequake::ProbeSet> SignalHub::probe_sets(const zonequake::RunRef& run,
                                                        bool read_back) const {
+  const std::lock_guard lock(mutex_);
   std::vector<zonequake::ProbeSet> sets(cluster_.nodes.size());
   for (zonequake::ProbeSet& set : sets) *set.mutable_run() = run;
   for (const Source& source : sources_) {
@@ -120,6 +124,7 @@ bool SignalHub::is_made_by_agent(const NodeProbe& probe) const {
 }
 
 std::vector<zonequake::Probe> SignalHub::own_probes() const {
+  const std::lock_guard lock(mutex_);
   std::vector<zonequake::Probe> probes;
   for (const Source& source : sources_) {
     for (const NodeProbe& probe : source.probes(false)) {
@@ -244,8 +249,9 @@ std::vector<SignalHub::Target> SignalHub::targets() const {
   const std::lock_guard lock(mutex_);
   std::vector<Target> all;
   for (const System& system : systems_) {
-    add_targets(system.adapter->probes(), pinned_, "the endpoint of system '" + system.name + "'",
-                all);
+    std::vector<NodeProbe> probes = system.adapter->probes();
+    for (NodeProbe& one : probes) system.access.attach(one.probe);  // completes relative URLs
+    add_targets(probes, pinned_, "the endpoint of system '" + system.name + "'", all);
   }
   for (std::size_t i = 0; i < own_.size(); ++i) {
     const SignalSpec& spec = cluster_.signals[i];

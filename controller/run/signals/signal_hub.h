@@ -31,7 +31,7 @@
 
 namespace zq {
 
-// Replaces "{dir}" in the endpoint by the node's directory in the testbed, which may be null.
+// Replaces "{dir}" in the endpoint and "{cluster_data}" in the kubeconfig by directories of the testbed, which may be null.
 [[nodiscard]] SystemSpec with_dir(SystemSpec spec, const Site* testbed);
 
 class SignalHub {

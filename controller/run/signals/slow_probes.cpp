@@ -42,7 +42,8 @@ std::set<std::string> spared_nodes(const Cluster& cluster, const Plan& plan) {
 }  // namespace
 
 std::optional<Labels> latency_labels(const Cluster& cluster, const NodeProbe& probe) {
-  if (!probe.probe.backs_off() || probe.probe.has_stream()) return std::nullopt;
+  if (!probe.probe.backs_off() || probe.probe.has_stream() || probe.node == kController)
+    return std::nullopt;
   const Node& node = cluster.nodes[probe.node];
   const std::string& id = probe.probe.id();
   const std::size_t slash = id.find('/');

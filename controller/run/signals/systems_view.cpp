@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "controller/check/rules.h"
+#include "controller/systems/common/bounds.h"
 #include "controller/systems/topology_labels.h"
 
 namespace zq {
@@ -11,16 +12,7 @@ namespace zq {
 std::map<std::string, Adapter::Bound> SystemsView::bounds() const {
   const std::lock_guard lock(mutex_);
   std::map<std::string, Adapter::Bound> result;
-  for (const System& system : systems_) {
-    for (const auto& [name, bound] : system.adapter->bounds()) {
-      const auto [entry, added] = result.emplace(name, bound);
-      // These two bounds are times before which no system reacts to a fault, so the smallest value applies.
-      const bool least = name == "safe_cut_max" || name == "unreachable_min";
-      const bool counts =
-          least ? bound.seconds < entry->second.seconds : bound.seconds > entry->second.seconds;
-      if (!added && counts) entry->second = bound;
-    }
-  }
+  for (const System& system : systems_) merge_cautiously(result, system.adapter->bounds());
   return result;
 }
 
@@ -93,6 +85,14 @@ std::map<std::string, std::vector<Contact>> SystemsView::contacts() const {
   std::map<std::string, std::vector<Contact>> all;
   for (const System& system : systems_) all[system.name] = system.adapter->contacts();
   return all;
+}
+
+std::uint64_t SystemsView::probes_revision() const {
+  const std::lock_guard lock(mutex_);
+  std::uint64_t sum = 0;
+  for (const System& system : systems_)
+    sum += system.adapter->probes_revision() + system.access.revision();
+  return sum;
 }
 
 Result<NodeId> SystemsView::leader(const std::string& system) const {

@@ -38,6 +38,8 @@ class SystemsView {
   // Returns, by system name, the times at which one member received a message from another (Adapter::contacts()).
   [[nodiscard]] std::map<std::string, std::vector<Contact>> contacts() const;
   [[nodiscard]] Result<NodeId> leader(const std::string& system) const;
+  // Returns a number that grows whenever the requests or the credentials of a system's probes have changed.
+  [[nodiscard]] std::uint64_t probes_revision() const;
 
  private:
   const Cluster& cluster_;

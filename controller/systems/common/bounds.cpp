@@ -22,4 +22,13 @@ Adapter::Bound operator+(const Adapter::Bound& first, const Adapter::Bound& seco
           fmt::format("{} + {}", first.derivation, second.derivation)};
 }
 
+void merge_cautiously(Bounds& bounds, const Bounds& more) {
+  for (const auto& [name, bound] : more) {
+    Adapter::Bound& kept = bounds.emplace(name, bound).first->second;
+    // These two bounds are times before which no system reacts to a fault, so the smallest value applies.
+    const bool least = name == "safe_cut_max" || name == "unreachable_min";
+    if (least ? bound.seconds < kept.seconds : bound.seconds > kept.seconds) kept = bound;
+  }
+}
+
 }  // namespace zq

@@ -34,6 +34,9 @@ inline constexpr double kTcpRtoMax = 120;
 
 using Bounds = std::map<std::string, Adapter::Bound>;
 
+// Adds `more` to `bounds`. If both have a name, it keeps the value with which an expectation is less likely to fail.
+void merge_cautiously(Bounds& bounds, const Bounds& more);
+
 // Returns a bound that is the sum of `parts`. `derivation` has one {} for each part: "token {} + consensus {}".
 template <std::same_as<double>... Parts>
 [[nodiscard]] Adapter::Bound sum_of(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agent/base/assert.h"
 #include "agent/base/list.h"
 #include "controller/systems/common/bounds.h"
 #include "controller/systems/common/text.h"
@@ -35,6 +36,15 @@ zonequake::Probe& SystemAdapter::add(NodeProbe probe, Handler take) {
   handlers_[{probe.node, probe.probe.id()}] = std::move(take);
   probe.probe.set_backs_off(true);
   return probes_.emplace_back(std::move(probe)).probe;
+}
+
+zonequake::Probe& SystemAdapter::change_probe(NodeId node, std::string_view name) {
+  const std::string id = fmt::format("{}/{}", system_, name);
+  const auto found = std::ranges::find_if(
+      probes_, [&](const NodeProbe& one) { return one.node == node && one.probe.id() == id; });
+  ZQ_ASSERT(found != probes_.end());
+  ++revision_;
+  return found->probe;
 }
 
 void SystemAdapter::note_contact(const Contact& contact) {

@@ -22,6 +22,7 @@ class SystemAdapter : public Adapter {
   SystemAdapter& operator=(const SystemAdapter&) = delete;
 
   std::vector<NodeProbe> probes() const override { return probes_; }
+  std::uint64_t probes_revision() const override { return revision_; }
   // Passes the answer to the handler of its probe.
   std::vector<Sample> interpret(const Answer& answer) override;
   // Returns all versions that the nodes have reported, separated by commas.
@@ -49,6 +50,8 @@ class SystemAdapter : public Adapter {
                });
   }
   zonequake::Probe& add(NodeProbe probe, Handler take);
+  // Returns the node's probe "SYSTEM/NAME" for the caller to change its request. The agent then restarts the probe.
+  zonequake::Probe& change_probe(NodeId node, std::string_view name);
   // Removes the probe "SYSTEM/NAME" from all nodes.
   void leave_out(std::string_view name);
 
@@ -100,6 +103,7 @@ class SystemAdapter : public Adapter {
 
   std::map<NodeId, ServerProcess> processes_;
   std::vector<NodeProbe> probes_;
+  std::uint64_t revision_ = 0;
   std::map<std::pair<NodeId, std::string>, Handler> handlers_;
   std::vector<Contact> contacts_;
   std::map<std::pair<NodeId, NodeId>, MonoTime> last_contact_;

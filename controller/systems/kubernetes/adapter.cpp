@@ -1,23 +1,584 @@
+// The adapter for Kubernetes. Each master's agent watches the API server on its node, because API servers disagree
+// during a partition. If no master has an agent, as with a managed control plane, the controller watches the
+// kubeconfig's server instead. Pitfalls:
+// - An isolated API server keeps answering with old data; see ApiView.
+// - The API cannot know whether the pods of a lost node run, and a partitioned kubelet refuses its own API after five
+//   minutes. So each agent queries the pods on its node.
+// - A lease says who should lead. Only a process's own metrics say whether it still believes that it leads.
+#include <algorithm>
+#include <deque>
+
+#include "agent/base/list.h"
+#include "controller/systems/common/member_nodes.h"
 #include "controller/systems/common/system_adapter.h"
+#include "controller/systems/common/zone_labels.h"
+#include "controller/systems/kubernetes/api_view.h"
+#include "controller/systems/kubernetes/bounds.h"
+#include "controller/systems/kubernetes/canary.h"
 #include "controller/systems/kubernetes/components.h"
+#include "controller/systems/kubernetes/pod_targets.h"
 #include "controller/systems/system_kind.h"
 
 namespace zq::kubernetes {
 namespace {
 
+using namespace std::chrono_literals;
+using Samples = std::vector<Sample>;
+
+constexpr auto kStateInterval = 500ms;
+constexpr auto kHealthInterval = 1s;
+constexpr auto kUpdateInterval = 2s;
+constexpr auto kConfigInterval = 5s;
+constexpr auto kTimeout = 2s;
+constexpr auto kReadyzTimeout = 3s;  // its check of etcd fails after 2 s
+constexpr auto kPodTimeout = 1s;     // as the kubelet's default
+constexpr auto kListTimeout = 10s;
+constexpr std::chrono::milliseconds kWatchSilence = 150s;  // a bookmark comes about once a minute
+constexpr int kConfigAttempts = 3;  // including the failure with which every probe starts
+
+constexpr const char* kMasterEndpoint = "https://{ip}:6443";
+constexpr const char* kKubeletHealth = "http://127.0.0.1:10248/healthz";
+constexpr const char* kCoordination = "coordination.k8s.io/v1";
+
+// A process on each master of which one instance leads. Its lease is named "kube-NAME".
+struct Elected {
+  std::string_view name, signal, url;
+};
+constexpr Elected kManager{"controller-manager", "master", "https://127.0.0.1:10257"};
+constexpr Elected kScheduler{"scheduler", "scheduler", "https://127.0.0.1:10259"};
+
+std::optional<double> value_if(bool known, bool value) {
+  return known ? std::optional<double>(value) : std::nullopt;
+}
+
+// An API server, and the other components on its node.
+struct Server {
+  SystemNode place;
+  ApiView view = {};
+  std::vector<std::string> streams = {};  // the names of its stream probes
+  // By Elected::name: the holder of the lease, and whether the local process was a standby when last seen.
+  std::map<std::string_view, const SystemNode*> holders = {};
+  std::map<std::string_view, bool> was_standby = {};
+  std::optional<ManagerSettings> manager = {};
+  std::optional<ElectionSettings> scheduler = {};
+  int config_attempts = 0;
+
+  bool is_remote() const { return place.id == kController; }
+};
+
 class KubernetesAdapter final : public SystemAdapter {
  public:
-  KubernetesAdapter(const Cluster& cluster, const SystemSpec& system)
-      : SystemAdapter(system.name, system_nodes(cluster, system)) {}
-  std::map<std::string, Bound> bounds() const override { return {}; }
-  bool ready() const override { return true; }
-  std::optional<NodeId> leader() const override { return std::nullopt; }
+  KubernetesAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
+                    const std::vector<SystemNode>& servers)
+      : SystemAdapter(system.name, system_nodes(cluster, system)),
+        options_(options),
+        members_(places_) {
+    for (const AppSpec& app : cluster.apps) {
+      if (app.system == system.name) apps_.push_back(app);
+    }
+    for (const SystemNode& place : servers) {
+      Server& server = servers_.emplace_back(Server{.place = place});
+      add_api_probes(server);
+      add_watches(server);
+      if (!server.is_remote()) add_component_probes(server);
+    }
+    for (const SystemNode& place : places_) {
+      zones_[place.zone] += 1;
+      if (cluster.nodes[place.id].has_agent()) add_node_probes(place);
+    }
+  }
+
+  std::map<std::string, Bound> bounds() const override {
+    if (versions_.empty()) return {};
+    // During an upgrade the masters' settings differ, and any of them may lead.
+    Bounds all;
+    Timeouts timeouts = timeouts_of_objects();
+    for (const Server& server : servers_) {
+      if (!server.manager) continue;
+      timeouts.manager = *server.manager;
+      timeouts.scheduler = server.scheduler.value_or(server.manager->election);
+      merge_cautiously(all, bounds_from(timeouts));
+    }
+    if (!all.empty()) return all;
+    timeouts.manager = default_manager_settings(*versions_.rbegin());
+    if (!options_.text("grace_period_ms").empty()) {
+      timeouts.manager.grace_period = options_.seconds("grace_period_ms");
+      timeouts.manager.source = "the option grace_period_ms, else " + timeouts.manager.source;
+    }
+    return bounds_from(timeouts);
+  }
+
+  bool ready() const override {
+    const auto has_settings = [](const Server& server) {
+      return server.is_remote() || (server.manager && server.scheduler) ||
+             server.config_attempts >= kConfigAttempts;
+    };
+    const auto has_objects = [](const Server& server) {
+      const ApiView& view = server.view;
+      return view.is_fresh(view.nodes) && view.is_fresh(view.node_leases) &&
+             std::ranges::all_of(view.apps,
+                                 [&](const auto& app) { return view.is_fresh(app.second.pods); });
+    };
+    return !versions_.empty() && std::ranges::all_of(servers_, has_settings) &&
+           std::ranges::any_of(servers_, has_objects);
+  }
+
+  std::optional<NodeId> leader() const override { return holder_of(kManager); }
+
+  std::vector<Member> members() const override {
+    std::vector<Member> all;
+    for (const auto& [name, node] : best_view().nodes.objects()) {
+      const bool is_master = node.labels.contains("node-role.kubernetes.io/control-plane");
+      all.push_back(members_.member(node.hosts, {is_master ? "master" : "agent"}));
+      ZoneLabels(options_, "label").read(node.labels, all.back());
+    }
+    return all;
+  }
+
+ private:
+  zonequake::Probe& poll(const SystemNode& place, std::string_view name, Nanos interval,
+                         Nanos timeout, Handler take) {
+    return add(new_probe(place, fmt::format("{}/{}", system_, name), interval, timeout),
+               std::move(take));
+  }
+
+  void add_api_probes(Server& server) {
+    const SystemNode& place = server.place;
+    const auto get = [&](const char* name, const std::string& path, Nanos interval, Nanos timeout,
+                         auto take) -> zonequake::Probe& {
+      auto& probe =
+          poll(place, name, interval, timeout, std::bind_front(take, this, std::ref(server)));
+      probe.mutable_http()->set_url(place.endpoint + path);
+      return probe;
+    };
+    const std::string leases = collection_path(kCoordination, "kube-system", "leases");
+    get("version", "/version", kConfigInterval, kTimeout, &KubernetesAdapter::take_version);
+    get("readyz", "/readyz", kHealthInterval, kReadyzTimeout, &KubernetesAdapter::take_readyz);
+    // Each result must be reported, because its samples also depend on the watches.
+    get("state", leases + "/kube-controller-manager", kStateInterval, kTimeout,
+        &KubernetesAdapter::take_state)
+        .set_timed(true);
+    get("scheduler-lease", leases + "/kube-scheduler", kHealthInterval, kTimeout,
+        &KubernetesAdapter::take_scheduler_lease);
+    zonequake::HttpProbe& update = *get("update", run_config_map_path(options_.text("namespace")),
+                                        kUpdateInterval, kTimeout, &KubernetesAdapter::take_update)
+                                        .mutable_http();
+    update.set_method("PATCH");
+    update.set_body(kSwapPatch);
+    (*update.mutable_headers())["Content-Type"] = "application/json-patch+json";
+  }
+
+  void add_watches(Server& server) {
+    const auto into = [](auto& collection) {
+      return [&collection](const Answer& answer) {
+        collection.take(answer.observation);
+        return Samples();
+      };
+    };
+    const auto watch = [&](const std::string& name, const std::string& path, const Handler& take,
+                           const std::string& filter = "") {
+      auto& stream =
+          *poll(server.place, name, kHealthInterval, kListTimeout, take).mutable_stream();
+      stream.mutable_request()->set_url(
+          fmt::format("{}{}?{}", server.place.endpoint, path, filter));
+      stream.set_framing(zonequake::StreamProbe::LIST_AND_WATCH);
+      stream.set_silence_ms(kWatchSilence.count());
+      server.streams.push_back(name);
+    };
+    watch("nodes", "/api/v1/nodes", into(server.view.nodes));
+    watch("node-leases", collection_path(kCoordination, "kube-node-lease", "leases"),
+          std::bind_front(&KubernetesAdapter::take_node_lease, this, std::ref(server)));
+    for (const AppSpec& app : apps_) {
+      AppView& view = server.view.apps[app.name];
+      const auto watch_app = [&](const char* api_version, const std::string& resource,
+                                 auto& collection, const std::string& filter) {
+        watch(resource + "/" + app.name, collection_path(api_version, app.name_space, resource),
+              into(collection), filter);
+      };
+      watch_app("v1", "pods", view.pods, pods_query(app));
+      watch_app("apps/v1", "replicasets", view.replica_sets, pods_query(app));
+      watch_app("discovery.k8s.io/v1", "endpointslices", view.slices, "");
+      watch_app("v1", "services", view.services, "");
+    }
+  }
+
+  void add_component_probes(Server& server) {
+    for (const Elected* const component : {&kManager, &kScheduler}) {
+      const auto get = [&](const char* suffix, const char* path, Nanos interval,
+                           auto take) -> zonequake::HttpProbe& {
+        auto& probe =
+            poll(server.place, fmt::format("{}{}", component->name, suffix), interval, kTimeout,
+                 std::bind_front(take, this, std::ref(server), std::cref(*component)));
+        probe.set_timed(true);
+        probe.mutable_http()->set_url(fmt::format("{}{}", component->url, path));
+        probe.mutable_http()->set_insecure(true);  // these components sign their own certificates
+        return *probe.mutable_http();
+      };
+      // Without credentials, a component answers without consulting an API server.
+      (*get("", "/healthz", kHealthInterval, &KubernetesAdapter::take_health)
+            .mutable_headers())["Authorization"] = "";
+      get("-leads", "/metrics", kHealthInterval, &KubernetesAdapter::take_belief)
+          .set_look_for(
+              fmt::format("leader_election_master_status{{name=\"kube-{}\"}} 1", component->name));
+      get("-config", "/configz", kConfigInterval, &KubernetesAdapter::take_config);
+    }
+  }
+
+  void add_node_probes(const SystemNode& place) {
+    targets_[place.id];
+    if (place.has_role("agent")) {
+      add_probe(place, "kubelet", kHealthInterval, kTimeout, &KubernetesAdapter::take_kubelet)
+          .mutable_http()
+          ->set_url(kKubeletHealth);
+    }
+    // One client in each zone keeps the load on the user's Service independent of the cluster's size.
+    const bool is_client = place.has_role("agent") && clients_.emplace(place.zone, place.id).second;
+    for (const AppSpec& app : apps_) {
+      const auto query = [&](const char* prefix, auto take) {
+        auto& probe = poll(place, prefix + app.name, kStateInterval, kPodTimeout,
+                           std::bind_front(take, this, std::cref(place), app.name));
+        probe.mutable_instances();
+        probe.set_timed(true);
+        probe.set_backs_off(false);  // waiting for a dead pod puts no load on the node
+      };
+      query("answers/", &KubernetesAdapter::take_answers);
+      if (is_client) query("service/", &KubernetesAdapter::take_service);
+    }
+  }
+
+  Samples take_version(Server& /*server*/, const Answer& answer) {
+    const auto text = json_string(parse_json(answer.observation.body()), {"gitVersion"});
+    if (text && text->starts_with('v')) versions_.insert(text->substr(1));
+    return {};
+  }
+
+  Samples take_readyz(Server& server, const Answer& answer) {
+    return make_samples(answer, server.place,
+                        {{"master.up", answers(answer.observation)},
+                         {"master.serves", is_served(answer.observation)}},
+                        process_series(server.place, listens(answer.observation)));
+  }
+
+  Samples take_update(Server& server, const Answer& answer) {
+    const std::optional<double> accepts = is_served(answer.observation);
+    return make_samples(answer, server.place,
+                        {{"master.accepts", accepts}, {"scheduler.accepts", accepts}});
+  }
+
+  Samples take_kubelet(const Answer& answer, const SystemNode& place) {
+    if (place.has_role("master")) return {};  // there, process.up is about the API server
+    return series_.settle(answer, process_series(place, listens(answer.observation)));
+  }
+
+  Samples take_health(Server& server, const Elected& component, const Answer& answer) {
+    if (&component != &kScheduler) return {};
+    return make_samples(answer, server.place, {{"scheduler.up", answers(answer.observation)}});
+  }
+
+  Samples take_config(Server& server, const Elected& component, const Answer& answer) {
+    if (&component == &kManager) {
+      ++server.config_attempts;
+      if (auto settings = read_answer(answer, parse_manager_settings)) server.manager = settings;
+    } else if (auto settings = read_answer(answer, parse_scheduler_settings)) {
+      server.scheduler = settings;
+    }
+    return {};
+  }
+
+  Samples take_belief(Server& server, const Elected& component, const Answer& answer) {
+    const zonequake::Observation& seen = answer.observation;
+    std::optional<double> leads = value_if(is_ok(seen) || listens(seen) == 0, !seen.body().empty());
+    // An isolated component cannot check credentials, so it refuses its metrics. But a standby does not start to lead
+    // while the lease names another node.
+    bool& was_standby = server.was_standby[component.name];
+    const std::optional<NodeId> holder = holder_of(component);
+    if (leads || holder == server.place.id) was_standby = leads == 0;
+    if (was_standby && holder) leads = 0;
+    return series_.settle(
+        answer,
+        {{node_series(fmt::format("{}.leads", component.signal), server.place, system_), leads}});
+  }
+
+  Samples take_scheduler_lease(Server& server, const Answer& answer) {
+    return series_.settle(answer, lease_series(server, kScheduler, answer));
+  }
+
+  // Reports all that the server's watches have delivered, if this answer proves that it is up to date.
+  Samples take_state(Server& server, const Answer& answer) {
+    if (server.view.take_quorum_read(answer.observation)) {
+      // An agent restarts a probe whose definition changes.
+      for (const std::string& name : server.streams) {
+        auto& request = *change_probe(server.place.id, name).mutable_stream()->mutable_request();
+        (*request.mutable_headers())["Zonequake-List"] = std::to_string(probes_revision());
+      }
+    }
+    SeriesValues values = lease_series(server, kManager, answer);
+    add_node_series(server, values);
+    for (const auto& [name, app] : server.view.apps) {
+      add_app_series(server, name, values);
+      if (server.view.is_fresh(app.pods)) update_targets(name, app);
+    }
+    return series_.settle(answer, values);
+  }
+
+  SeriesValues lease_series(Server& server, const Elected& component, const Answer& answer) {
+    const std::string name = LeaseState::parse(parse_json(answer.observation.body())).holder;
+    const SystemNode* const holder = server.holders[component.name] = place_of(name);
+    SeriesValues values;
+    for (const SystemNode& place : places_) {
+      if (!place.has_role("master")) continue;
+      values[member_series(fmt::format("{}.lease", component.signal), place, server.place)] =
+          value_if(holder != nullptr, holder == &place);
+    }
+    return values;
+  }
+
+  void add_node_series(const Server& server, SeriesValues& values) {
+    std::map<NodeId, const NodeState*> listed;
+    for (const auto& [name, node] : server.view.nodes.objects()) {
+      const std::optional<NodeId> id = members_.member(node.hosts, {}).node;
+      if (!id) continue;
+      for (const std::string& host : node.hosts) members_.learn(host, *find_node(places_, *id));
+      listed[*id] = &node;
+      registered_.insert(*id);
+    }
+    const bool known = server.view.is_fresh(server.view.nodes);
+    // A cloud controller deletes the Node of a machine that is gone.
+    const NodeState deleted{.hosts = {}, .labels = {}, .ready = "Unknown", .taint_effects = {}};
+    for (const SystemNode& place : places_) {
+      const bool was_listed = registered_.contains(place.id);
+      if (!was_listed && !place.has_role("agent")) continue;  // a master without a kubelet
+      const NodeState& node = listed.contains(place.id) ? *listed.at(place.id) : deleted;
+      values[member_series("member.state", place, server.place)] =
+          value_if(known, node.ready == "True");
+      values[member_series("member.unreachable", place, server.place)] =
+          value_if(known && was_listed, node.ready == "Unknown");
+      for (const char* const effect : {"NoSchedule", "NoExecute"}) {
+        SeriesId id = member_series("member.tainted", place, server.place);
+        id.second["effect"] = effect;
+        values[id] = value_if(known, node.taint_effects.contains(effect));
+      }
+    }
+  }
+
+  void add_app_series(const Server& server, const std::string& name, SeriesValues& values) const {
+    const ApiView& view = server.view;
+    const AppView& app = view.apps.at(name);
+    const bool known = view.is_fresh(app.pods) && view.is_fresh(view.nodes);
+    const SeriesId waiting = waiting_series(name, server.place);
+    const auto instances = [&](const std::string& zone, const std::string& state) -> auto& {
+      return values[instance_series(name, zone, state, "scheduler", server.place)];
+    };
+    const auto endpoints = [&](const std::string& zone) -> auto& {
+      Labels labels = waiting.second;
+      labels["zone"] = zone;
+      return values[{"app.endpoints", labels}];
+    };
+    for (const auto& [zone, size] : zones_) {
+      for (const char* const state : {"running", "unready", "pending", "terminating"})
+        instances(zone, state) = zero_if(known);
+      endpoints(zone) = zero_if(known && view.is_fresh(app.slices));
+    }
+    values[waiting] = zero_if(known);
+    values[{"app.blocked", waiting.second}] = value_if(
+        view.is_fresh(app.replica_sets) && !app.replica_sets.objects().empty(),
+        std::ranges::any_of(app.replica_sets.objects(),
+                            [](const auto& set) { return set.second.cannot_create_pods; }));
+    if (!known) return;
+    for (const auto& [pod_name, pod] : app.pods.objects()) {
+      if (pod.unschedulable) ++*values[waiting];
+      const SystemNode* const place = place_of(pod.node);
+      if (place == nullptr || pod.state == "ended") continue;
+      ++*instances(place->zone, pod.state);
+      if (endpoints(place->zone) && app.is_ready_endpoint(pod)) ++*endpoints(place->zone);
+    }
+  }
+
+  // Tells the agents about new pods, and about the app's Service.
+  void update_targets(const std::string& name, const AppView& app) {
+    hidden_apps_.erase(name);
+    for (const auto& [pod_name, pod] : app.pods.objects()) {
+      if (!pod.has_address) continue;
+      const SystemNode* const place = place_of(pod.node);
+      if (place == nullptr || !targets_.contains(place->id) || pod.query.url().empty()) {
+        hidden_apps_.insert(name);
+      } else if (targets_.at(place->id).learn(name, pod)) {
+        send_targets(place->id);
+      }
+    }
+    const std::string url = app.service_url();
+    if (url.empty() || !with_service_.insert(name).second) return;
+    for (const auto& [zone, client] : clients_)
+      change_probe(client, "service/" + name).mutable_instances()->add_instances()->set_url(url);
+  }
+
+  void send_targets(NodeId node) {
+    for (const AppSpec& app : apps_)
+      *change_probe(node, "answers/" + app.name).mutable_instances() =
+          targets_.at(node).probe(app.name);
+  }
+
+  // Returns whether the agents query all pods of the app. While no API server works, no pod can be created.
+  bool queries_all_pods(const std::string& app) const {
+    const auto lists_pods = [&](const Server& server) {
+      return server.view.is_fresh(server.view.apps.at(app).pods);
+    };
+    const auto is_down = [](const Server& server) {
+      return !server.is_remote() && server.view.quorum == ApiView::Quorum::kLost;
+    };
+    return !hidden_apps_.contains(app) &&
+           (std::ranges::any_of(servers_, lists_pods) || std::ranges::all_of(servers_, is_down));
+  }
+
+  Samples take_answers(const SystemNode& place, const std::string& app, const Answer& answer) {
+    const nlohmann::json statuses = parse_json(answer.observation.body());
+    const auto series = [&](const std::string& pod) {
+      return SeriesId{
+          "app.answers",
+          {{"app", app}, {"instance", pod}, {"node", place.name}, {"zone", place.zone}}};
+    };
+    // The series without an instance stands for the pods that are not queried, as that of a canary does.
+    SeriesValues values{{series(""), zero_if(statuses.is_object() && queries_all_pods(app))}};
+    std::optional<double>& running =
+        values[instance_series(app, place.zone, "running", "node", place)];
+    if (!statuses.is_object()) return series_.settle(answer, values);
+    if (queries_all_pods(app)) running = static_cast<double>(statuses.size());
+    for (const auto& [pod, status] : statuses.items()) {
+      if (status < 400) values[series(pod)] = 1;  // the kubelet's rule
+    }
+    const auto is_gone = [&](const std::string& pod) {
+      return !statuses.contains(pod) && std::ranges::none_of(servers_, [&](const Server& server) {
+        return server.view.apps.at(app).pods.objects().contains(pod);
+      });
+    };
+    if (targets_.at(place.id).forget(app, is_gone)) send_targets(place.id);
+    return series_.settle(answer, values, Unnamed::kGone);
+  }
+
+  Samples take_service(const SystemNode& place, const std::string& app, const Answer& answer) {
+    const nlohmann::json statuses = parse_json(answer.observation.body());
+    const SeriesId id{"app.reachable", {{"app", app}, {"node", place.name}, {"zone", place.zone}}};
+    return series_.settle(
+        answer,
+        {{id, value_if(statuses.is_object() && with_service_.contains(app), !statuses.empty())}});
+  }
+
+  // A kubelet that renews its lease reaches the control plane. A managed one is on no node, but it connects all
+  // nodes that reach it.
+  Samples take_node_lease(Server& server, const Answer& answer) {
+    const LeaseState* const renewed = server.view.node_leases.take(answer.observation);
+    const SystemNode* const place = renewed == nullptr ? nullptr : place_of(renewed->holder);
+    if (place == nullptr) return {};
+    if (!server.is_remote()) {
+      note_contact({place->id, server.place.id, answer.at, answer.at});
+      return {};
+    }
+    for (const auto& [zone, other] : last_renewals_)
+      note_contact({place->id, other.first, other.second, answer.at});
+    last_renewals_[place->zone] = {place->id, answer.at};
+    return {};
+  }
+
+  const SystemNode* place_of(const std::string& host) const {
+    const SystemNode* const known = members_.of(host);
+    return known != nullptr ? known : members_.find(host);
+  }
+
+  std::optional<NodeId> holder_of(const Elected& component) const {
+    std::map<NodeId, NodeId> beliefs;
+    for (const Server& server : servers_) {
+      const auto holder = server.holders.find(component.name);
+      if (holder != server.holders.end() && holder->second != nullptr)
+        beliefs[server.place.id] = holder->second->id;
+    }
+    return leader_of_most(beliefs, beliefs.size());  // each of these reads had etcd's quorum
+  }
+
+  const ApiView& best_view() const {
+    return std::ranges::max_element(
+               servers_, {},
+               [](const Server& server) { return server.view.is_fresh(server.view.nodes); })
+        ->view;
+  }
+
+  Timeouts timeouts_of_objects() const {
+    Timeouts timeouts;
+    std::optional<double> node_lease;
+    for (const Server& server : servers_) {
+      for (const auto& [name, lease] : server.view.node_leases.objects())
+        node_lease = std::max(node_lease, {lease.duration_s});
+      for (const auto& [name, app] : server.view.apps) {
+        for (const auto& [pod_name, pod] : app.pods.objects()) {
+          timeouts.toleration = std::max(timeouts.toleration, pod.toleration_s);
+          timeouts.stop_grace = std::max(timeouts.stop_grace, {pod.stop_grace_s});
+        }
+      }
+    }
+    if (node_lease) timeouts.node_lease_duration = *node_lease;
+    for (const auto& [zone, size] : zones_)
+      timeouts.largest_zone = std::max(timeouts.largest_zone, size);
+    return timeouts;
+  }
+
+  const Options options_;
+  MemberNodes members_;
+  std::vector<AppSpec> apps_;
+  std::deque<Server> servers_;             // the probes' handlers refer to its elements
+  std::map<std::string, double> zones_;    // the number of nodes in each
+  std::set<NodeId> registered_;            // nodes that have or had a Node object
+  std::map<NodeId, PodTargets> targets_;   // for each node with an agent
+  std::map<std::string, NodeId> clients_;  // by zone: the node that connects to Services
+  std::set<std::string> with_service_;     // apps whose Service has been found
+  std::set<std::string> hidden_apps_;      // apps with a pod that no agent can query
+  std::map<std::string, std::pair<NodeId, MonoTime>> last_renewals_;  // by zone
 };
 
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system,
-                                              const Options& /*options*/) {
-  return std::make_unique<KubernetesAdapter>(cluster, system);
+                                              const Options& options) {
+  for (const AppSpec& app : cluster.apps) {
+    if (app.system == system.name) ZQ_CHECK(canary_objects(app, {}, ""));
+  }
+  SystemSpec masters = system;
+  if (masters.endpoint.empty()) masters.endpoint = kMasterEndpoint;
+  ZQ_TRY(std::vector<SystemNode> servers, nodes_with_endpoints(cluster, masters));
+  std::erase_if(servers, [&](const SystemNode& place) {
+    return !place.has_role("master") || !cluster.nodes[place.id].has_agent();
+  });
+  for (SystemNode& server : servers) {
+    ZQ_TRY(const HttpEndpoint endpoint, parse_http_endpoint(masters, server.endpoint));
+    server.endpoint = endpoint.base;
+  }
+  // Without an endpoint the URLs are relative, and Access completes them with the kubeconfig's server.
+  if (servers.empty())
+    servers.push_back({.id = kController,
+                       .name = "api",
+                       .zone = "",
+                       .roles = {},
+                       .addresses = {},
+                       .endpoint = ""});
+  return std::make_unique<KubernetesAdapter>(cluster, system, options, servers);
 }
+
+constexpr std::array kOptions = join(
+    std::array{
+        Option{
+            "namespace", Option::Type::kText, kOwnNamespace,
+            "the namespace of zonequake's Helm release, and of the ConfigMap that each run updates"},
+        Option{"canary_image", Option::Type::kText, "",
+               "an image with zonequake-load on its PATH; default: that of the agents' DaemonSet"},
+        Option{
+            "grace_period_ms", Option::Type::kMilliseconds, "",
+            "the node monitor grace period of a managed control plane; default: that of its version"},
+        Option{"zone_label", Option::Type::kText, "topology.kubernetes.io/zone",
+               "the label that names a node's zone"},
+        Option{"region_label", Option::Type::kText, "topology.kubernetes.io/region",
+               "the label that names a node's region"},
+    },
+    kZoneNameOptions);
+
+constexpr std::array kPorts{PeerPort{"master", 6443}, PeerPort{"agent", 10250}};
+constexpr std::array<std::string_view, 4> kLivenessProbes{"readyz", kManager.name, kScheduler.name,
+                                                          "kubelet"};
 
 }  // namespace
 
@@ -29,7 +590,14 @@ extern const SystemKind kKind{
                .voters = Voters::kNone,
                .pods = true,
                .components = kubernetes::kComponents},
-    .endpoint = "the API server on each master",
+    .endpoint = "the API server on each master; default: \"https://{ip}:6443\"",
+    .notes =
+        "Nodes with the role master run the control plane, those with the role agent run apps. If no "
+        "master has an agent, the controller queries the kubeconfig's server",
+    .options = kOptions,
+    .ports = kPorts,
+    .all_answer_endpoint = false,
+    .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
 };
 

@@ -6,6 +6,7 @@
 #include <set>
 #include <tuple>
 
+#include "agent/base/list.h"
 #include "agent/toml/toml_reader.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/experiment/process_target.h"
@@ -59,6 +60,13 @@ class Checker {
                     cluster_.name, describe_systems());
       }
     }
+    if ((needs.masters_in || contains(needs.systems, "master")) && has_managed_control_plane()) {
+      return report_.add(
+          needs.position,
+          "the experiment needs to observe masters, but cluster '{}' has a managed control "
+          "plane: no master has an agent; `zonequake catalogue --cluster FILE` lists the experiments that fit",
+          cluster_.name);
+    }
     if (needs.zones && cluster_.zones.size() < *needs.zones) {
       report_.add(needs.position, "the experiment needs {} zones, but cluster '{}' has {}",
                   *needs.zones, cluster_.name, cluster_.zones.size());
@@ -69,6 +77,14 @@ class Checker {
     }
     if (needs.networks) check_networks(*needs.networks);
     if (needs.masters_in) check_masters(*needs.masters_in);
+  }
+
+  bool has_managed_control_plane() const {
+    return std::ranges::any_of(cluster_.systems,
+                               [](const SystemSpec& one) { return one.traits.pods; }) &&
+           std::ranges::none_of(cluster_.nodes, [](const Node& node) {
+             return node.has_role("master") && node.has_agent();
+           });
   }
 
   void check_networks(unsigned wanted) {

@@ -1,0 +1,234 @@
+#include "controller/kubernetes/run_objects.h"
+
+#include <absl/time/clock.h>
+
+#include <set>
+#include <thread>
+
+#include "agent/base/text.h"
+#include "controller/systems/common/canary_scheduler.h"
+#include "controller/systems/common/options.h"
+#include "controller/systems/kubernetes/canary.h"
+#include "controller/systems/kubernetes/objects.h"
+
+namespace zq::kubernetes {
+namespace {
+
+using nlohmann::json;
+
+constexpr Nanos kRetryInterval = std::chrono::milliseconds(500);
+constexpr Nanos kClearTimeout = std::chrono::seconds(60);
+constexpr Nanos kDeployTimeout = std::chrono::seconds(120);
+// A run holds the nodes at the latest this long after it has created the ConfigMap.
+constexpr Nanos kLongestStart = kClearTimeout + kDeployTimeout + std::chrono::seconds(120);
+
+Result<json> get_agents(const Client& client, const SystemSpec& system) {
+  return client.get(
+      collection_path("apps/v1", option_text(system, "namespace"), "daemonsets/zonequake-agent"));
+}
+
+Result<CanaryImage> find_canary_image(const Client& client, const SystemSpec& system) {
+  if (std::string name = option_text(system, "canary_image"); !name.empty())
+    return CanaryImage{name};
+  const auto agents = get_agents(client, system);
+  if (!agents) {
+    return fail(ErrorCode::kInput,
+                "cannot find an image for the canaries: {}; install zonequake's Helm chart, or set "
+                "the option canary_image of system '{}'",
+                agents.error().message, system.name);
+  }
+  const json& containers = json_list(*agents, {"spec", "template", "spec", "containers"});
+  return CanaryImage{
+      containers.empty() ? "" : json_string(containers.front(), {"image"}).value_or(""),
+      json_list(*agents, {"spec", "template", "spec", "imagePullSecrets"})};
+}
+
+// Returns the most specific of the messages with which Kubernetes explains the state of a pod or ReplicaSet.
+std::string explanation_of(const json& object) {
+  std::string message;
+  for (const json& condition : json_list(object, {"status", "conditions"}))
+    message = json_string(condition, {"message"}).value_or(message);
+  for (const json& container : json_list(object, {"status", "containerStatuses"}))
+    message = json_string(container, {"state", "waiting", "message"}).value_or(message);
+  return message;
+}
+
+Status delete_object(const Client& client, const std::string& path) {
+  const auto deleted = client.send("DELETE", path);
+  if (deleted || deleted.error().code == ErrorCode::kNotFound) return {};
+  return tl::unexpected(deleted.error());
+}
+
+}  // namespace
+
+RunObjects::RunObjects(Client client, const Cluster& cluster, std::stop_token stop)
+    : client_(std::move(client)),
+      cluster_(cluster),
+      system_(*pod_system(cluster)),
+      own_namespace_(option_text(system_, "namespace")),
+      stop_(std::move(stop)) {
+  for (const AppSpec& app : cluster.apps) {
+    if (app.system == system_.name && app.is_canary()) canaries_.push_back(app);
+  }
+}
+
+Status RunObjects::claim() const {
+  Status created = create(own_namespace_, run_config_map());
+  if (created || created.error().code != ErrorCode::kExists) return created;
+  ZQ_TRY(const json other, client_.get(run_config_map_path(own_namespace_)));
+  absl::Time since = absl::Now();
+  absl::ParseTime(absl::RFC3339_full,
+                  json_string(other, {"metadata", "creationTimestamp"}).value_or(""), &since,
+                  nullptr);
+  if (absl::ToChronoNanoseconds(absl::Now() - since) < kLongestStart) {
+    return fail(ErrorCode::kRefused,
+                "cannot start: another run has just created the ConfigMap {}/{}; if that run has "
+                "crashed, run `zonequake canary remove --cluster {}`",
+                own_namespace_, kRunConfigMap, cluster_.path);
+  }
+  // Of two runs that try this at once, one fails.
+  const json unchanged{
+      {"preconditions", {{"uid", json_string(other, {"metadata", "uid"}).value_or("")}}}};
+  ZQ_CHECK(client_.send("DELETE", run_config_map_path(own_namespace_), unchanged));
+  return create(own_namespace_, run_config_map());
+}
+
+Status RunObjects::deploy() const {
+  for (const AppSpec& app : cluster_.apps) {
+    if (!app.is_canary()) ZQ_CHECK(check_own_app(app));
+  }
+  if (canaries_.empty()) return {};
+  ZQ_TRY(const CanaryImage image, find_canary_image(client_, system_));
+  ZQ_CHECK(delete_canaries());
+  ZQ_CHECK(retry(kClearTimeout, [this] { return check_clear(); }));
+  for (const AppSpec& app : canaries_) {
+    ZQ_TRY(const auto objects, canary_objects(app, image, option_text(system_, "zone_label")));
+    for (const json& object : objects) ZQ_CHECK(create(app.name_space, object));
+  }
+  return retry(kDeployTimeout, [this]() -> Status {
+    for (const AppSpec& app : canaries_) ZQ_CHECK(check_ready(app));
+    return {};
+  });
+}
+
+Status RunObjects::remove() const {
+  // After a run that ended early, the control plane may still be starting.
+  return retry(kClearTimeout, [this]() -> Status {
+    ZQ_CHECK(delete_canaries());
+    return delete_object(client_, run_config_map_path(own_namespace_));
+  });
+}
+
+Status RunObjects::create(const std::string& name_space, json object) const {
+  // Uninstalling the chart then also deletes what a crashed controller has left.
+  if (auto agents = get_agents(client_, system_); agents && name_space == own_namespace_) {
+    json& owner = (*agents)["metadata"];
+    object["metadata"]["ownerReferences"] = {{{"apiVersion", "apps/v1"},
+                                              {"kind", "DaemonSet"},
+                                              {"name", owner["name"]},
+                                              {"uid", owner["uid"]}}};
+  }
+  const std::string path = collection_path(object.at("apiVersion"), name_space,
+                                           lower_case(object.at("kind").get<std::string>()) + "s");
+  auto created = client_.send("POST", path, object);
+  if (!created && created.error().code == ErrorCode::kNotFound) {
+    ZQ_CHECK(client_.send("POST", "/api/v1/namespaces", {{"metadata", {{"name", name_space}}}}));
+    created = client_.send("POST", path, object);
+  }
+  ZQ_CHECK(std::move(created));
+  return {};
+}
+
+Status RunObjects::delete_canaries() const {
+  std::set<std::string> paths;
+  for (const AppSpec& app : canaries_) {
+    paths.insert({collection_path("apps/v1", app.name_space, "deployments"),
+                  collection_path("apps/v1", app.name_space, "statefulsets"),
+                  collection_path("policy/v1", app.name_space, "poddisruptionbudgets"),
+                  collection_path("v1", app.name_space, "services")});
+  }
+  for (const std::string& path : paths) {
+    ZQ_TRY(const json objects, client_.list(fmt::format("{}?labelSelector={}%3D{}", path,
+                                                        kCanaryLabel, kCanaryLabelValue)));
+    for (const json& object : objects) {
+      if (const auto name = json_string(object, {"metadata", "name"}))
+        ZQ_CHECK(delete_object(client_, path + "/" + *name));
+    }
+  }
+  return {};
+}
+
+Result<json> RunObjects::pods_of(const AppSpec& app) const {
+  return client_.list(collection_path("v1", app.name_space, "pods?" + pods_query(app)));
+}
+
+Status RunObjects::check_own_app(const AppSpec& app) const {
+  ZQ_TRY(const json pods, pods_of(app));
+  if (pods.empty()) {
+    return fail(ErrorCode::kInput,
+                "{}: cannot observe app '{}': no pod in namespace {} matches '{}'",
+                app.position.to_string(), app.name, app.name_space, app.selector);
+  }
+  for (const json& object : pods) {
+    const PodState pod = PodState::parse(object);
+    if (!pod.has_address || !pod.query.url().empty()) continue;
+    return fail(ErrorCode::kInput,
+                "{}: cannot observe app '{}': pod {} has no address to query; give it an HTTP, TCP "
+                "or gRPC readiness probe, or declare a container port",
+                app.position.to_string(), app.name, pod.query.name());
+  }
+  return {};
+}
+
+// Old pods, and taints that the previous fault left, would keep the new pods from spreading evenly.
+Status RunObjects::check_clear() const {
+  for (const AppSpec& app : canaries_) {
+    ZQ_TRY(const json pods, pods_of(app));
+    if (pods.empty()) continue;
+    return fail(
+        ErrorCode::kUnavailable,
+        "cannot deploy canary '{}': its previous pod on node {} does not end; check that node",
+        app.name, PodState::parse(pods.front()).node);
+  }
+  ZQ_TRY(const json nodes, client_.list("/api/v1/nodes"));
+  for (const json& object : nodes) {
+    const NodeState node = NodeState::parse(object);
+    if (node.taint_effects.empty() || cluster_.find_node(node.hosts.front()) == nullptr) continue;
+    return fail(ErrorCode::kUnavailable,
+                "cannot spread the canaries: node {} is not ready or out of service; repair it, or "
+                "remove it from the cluster file",
+                node.hosts.front());
+  }
+  return {};
+}
+
+Status RunObjects::check_ready(const AppSpec& app) const {
+  ZQ_TRY(json objects, pods_of(app));
+  const auto ready = std::ranges::count_if(
+      objects, [](const json& pod) { return PodState::parse(pod).state == "running"; });
+  if (ready == app.replicas) return {};
+  if (objects.size() < app.replicas) {
+    ZQ_TRY(objects, client_.list(collection_path("apps/v1", app.name_space,
+                                                 "replicasets?" + pods_query(app))));
+  }
+  std::string why;
+  for (const json& object : objects) {
+    if (why.empty()) why = explanation_of(object);
+  }
+  return fail(
+      ErrorCode::kUnavailable,
+      "cannot deploy canary '{}': {} of {} pods are ready after {}{}{}; see `kubectl get events -n {}`",
+      app.name, ready, app.replicas, format_duration(kDeployTimeout), why.empty() ? "" : ": ", why,
+      app.name_space);
+}
+
+Status RunObjects::retry(Nanos limit, const std::function<Status()>& attempt) const {
+  for (const MonoTime deadline = mono_now() + limit;; std::this_thread::sleep_for(kRetryInterval)) {
+    Status status = attempt();
+    if (status || status.error().code != ErrorCode::kUnavailable || mono_now() > deadline)
+      return status;
+    if (stop_.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
+  }
+}
+
+}  // namespace zq::kubernetes

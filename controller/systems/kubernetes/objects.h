@@ -1,0 +1,116 @@
+// The parts of Kubernetes objects that the adapter uses, and a copy of a collection that a watch keeps up to date.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "controller/systems/common/json.h"
+#include "controller/systems/common/system_adapter.h"
+
+namespace zq::kubernetes {
+
+// Each parse() accepts any JSON, and leaves the members empty that it lacks.
+
+struct NodeState {
+  std::vector<std::string> hosts;  // its name, host name and internal addresses
+  std::map<std::string, std::string> labels;
+  std::string ready;  // the status of the condition Ready: "True", "False" or "Unknown"
+  // The effects of the taints that mark it as unreachable, not ready or out of service.
+  std::set<std::string> taint_effects;
+
+  static NodeState parse(const nlohmann::json& object);
+};
+
+struct LeaseState {
+  std::string holder;  // a host name, without the suffix that identifies the process
+  double duration_s = 0;
+
+  static LeaseState parse(const nlohmann::json& object);
+};
+
+struct PodState {
+  std::string uid, node;
+  // "running" (and ready), "unready", "pending", "terminating" or "ended". The phase alone says little: the pods of a
+  // lost node stay Running.
+  std::string state;
+  bool unschedulable = false;
+  bool has_address = false;
+  // The pod's name, and the request of its readiness probe. Without a probe that uses the network, this is that of its
+  // liveness probe, or else a connection to its first TCP port. The URL is empty if it has none of them.
+  zonequake::InstancesProbe::Instance query;
+  double restarts = 0;
+  // How long it may stay on an unreachable node; empty = for ever.
+  std::optional<double> toleration_s;
+  double stop_grace_s = 0;
+
+  static PodState parse(const nlohmann::json& object);
+};
+
+struct ReplicaSetState {
+  bool cannot_create_pods = false;
+
+  static ReplicaSetState parse(const nlohmann::json& object);
+};
+
+struct EndpointSliceState {
+  std::string service;
+  std::set<std::string> ready_pods;  // their UIDs
+
+  static EndpointSliceState parse(const nlohmann::json& object);
+};
+
+struct ServiceState {
+  std::string url;  // "tcp://CLUSTER-IP:PORT"; empty if it is headless or has no TCP port
+
+  static ServiceState parse(const nlohmann::json& object);
+};
+
+// The objects that a LIST_AND_WATCH stream has reported, by name.
+template <class Object>
+class Collection {
+ public:
+  // Applies a page of the list, an event of the watch or the end of the stream. Returns the object that a MODIFIED
+  // event has changed, and null for anything else.
+  const Object* take(const zonequake::Observation& seen) {
+    const nlohmann::json message = is_ok(seen) ? parse_json(seen.body()) : nlohmann::json();
+    const auto type = json_string(message, {"type"});
+    const auto name = json_string(message, {"object", "metadata", "name"});
+    if (json_array(message, {"items"}) != nullptr) {
+      take_page(message);
+    } else if (name && (type == "ADDED" || type == "MODIFIED")) {
+      const Object& changed = objects_[*name] = Object::parse(message.at("object"));
+      return type == "MODIFIED" ? &changed : nullptr;
+    } else if (name && type == "DELETED") {
+      objects_.erase(*name);
+    } else if (type != "BOOKMARK") {
+      invalidate();
+    }
+    return nullptr;
+  }
+  // Makes is_current() false until the next complete list.
+  void invalidate() { is_current_ = false; }
+
+  // Returns whether a complete list has arrived, and the watch after it has not ended.
+  [[nodiscard]] bool is_current() const { return is_current_; }
+  [[nodiscard]] const std::map<std::string, Object>& objects() const { return objects_; }
+
+ private:
+  void take_page(const nlohmann::json& page) {
+    // All pages of one list have the same version.
+    const auto version = json_string(page, {"metadata", "resourceVersion"});
+    if (std::exchange(list_version_, version) != version) pages_.clear();
+    for (const nlohmann::json& item : json_list(page, {"items"}))
+      pages_[json_string(item, {"metadata", "name"}).value_or("")] = Object::parse(item);
+    is_current_ = json_string(page, {"metadata", "continue"}).value_or("").empty();
+    if (is_current_) objects_ = std::exchange(pages_, {});
+  }
+
+  std::map<std::string, Object> objects_, pages_;
+  std::optional<std::string> list_version_;
+  bool is_current_ = false;
+};
+
+}  // namespace zq::kubernetes
