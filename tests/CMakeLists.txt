@@ -118,7 +118,7 @@ zq_test(gameday_test DIRS unit/controller/gameday LINK zq_gameday LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
 zq_test(testbed_unit_test DIRS unit/controller/testbed LINK zq_testbed zq_systems LABELS unit)
-foreach(script ctest_twice house_rules)
+foreach(script ctest_twice house_rules setup_kubernetes)
   add_test(NAME scripts.${script} COMMAND unit/scripts/${script}_test WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(scripts.${script} PROPERTIES LABELS unit)
 endforeach()
@@ -126,10 +126,10 @@ endforeach()
 set(agent integration/agent)
 zq_test(probe_test DIRS ${agent}/probe LINK zq_probe LABELS integration TIMED timed)
 zq_test(dataplane_test DIRS ${agent}/dataplane/gate ${agent}/dataplane/netlink LINK zq_dataplane LABELS integration TIMED timed)
-zq_test(delay_line_test DIRS ${agent}/dataplane/delay_line LINK zq_dataplane LABELS integration TIMED timed)
+zq_test(delay_line_test DIRS ${agent}/dataplane/delay_line LINK zq_dataplane LABELS integration TIMED vm)
 zq_test(shaper_test DIRS ${agent}/dataplane/queues LINK zq_dataplane LABELS integration TIMED timed)
 zq_test(agent_test DIRS ${agent}/load ${agent}/paths ${agent}/processes ${agent}/session LINK zq_agent zq_load zq_fleet
-        LABELS integration TIMED timed)
+        LABELS integration TIMED vm)
 add_dependencies(agent_test zonequake-agent zonequake-load)
 
 # Agents with the rights that systemd's unit gives them. Sanitizers need more.
@@ -189,6 +189,16 @@ if(NOT ZQ_SANITIZE)
   set_tests_properties(docs.tutorial PROPERTIES LABELS clusters TIMEOUT 900 RUN_SERIAL ON ENVIRONMENT "${audit}")
 endif()
 
+# The experiments about Kubernetes itself, each as EXPERIMENT:CLUSTER. They need `scripts/setup kubernetes`.
+foreach(run k1-eviction-rate:large-zone k2-partial-zone:large-zone k3-all-workers-lost:small k3-all-workers-lost:kubeadm
+            k4-statefulset:apps k4-out-of-service:apps k5-disruption-budget:apps k6-spread-constraint:apps
+            k7-dead-endpoints:small k8-api-server-loses-etcd:t2 k9-webhook-deadlock:webhook k10-dns:dns
+            k11-controller-killed:t2 k11-controller-paused:t2 k12-kubelet-restarts:small)
+  string(REPLACE ":" ";--cluster;kubernetes-" arguments kubernetes-${run})
+  add_test(NAME kubernetes.${run} COMMAND zonequake run ${arguments} --testbed --db kubernetes.db)
+  set_tests_properties(kubernetes.${run} PROPERTIES LABELS kubernetes TIMEOUT 900 RUN_SERIAL ON ENVIRONMENT "${audit}")
+endforeach()
+
 add_subdirectory(calibration)
 
 # One program per file of bench/, target bench_NAME, run by scripts/bench: numbers for people, not
@@ -222,14 +232,14 @@ zq_vm_test(rates vm_faults_test FILTER "*Rate*")
 zq_vm_test(wire vm_faults_test FILTER "*OnTheWire*:*Combination*")
 zq_vm_test(roots vm_faults_test FILTER "*RootQdisc*")
 zq_vm_test(races vm_faults_test FILTER "Race.*" REAL_TIME)
-# Networks of all kinds. Of the matrix every change needs a cell of each topology; the others take long.
+# Networks of all kinds. The first cells cover each topology once; the others take long.
 zq_test(vm_places_test DIRS vm/places LINK zq_plan zq_agent)
 if(NOT ZQ_SANITIZE)  # sanitizer builds leave the program out
   add_test(NAME matrix.document COMMAND vm_places_test --gtest_filter=MatrixDocument.*)
   set_tests_properties(matrix.document PROPERTIES LABELS unit)
 endif()
 set(first_cells "Cell/*_Delay_BothEnds")
-zq_vm_test(matrix_first vm_places_test FILTER ${first_cells} LABEL timed)
+zq_vm_test(matrix_first vm_places_test FILTER ${first_cells})
 zq_vm_test(matrix_others vm_places_test FILTER "-MatrixDocument.*:${first_cells}" TIMEOUT 3600)
 zq_vm_test(matrix_5.10 vm_places_test FILTER ${first_cells} KERNEL 5.10)
 zq_vm_test(matrix_6.12 vm_places_test FILTER "-MatrixDocument.*" TIMEOUT 3600 KERNEL 6.12)

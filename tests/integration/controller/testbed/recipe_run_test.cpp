@@ -77,6 +77,28 @@ TEST_F(TimedRecipeRun, KillsTheProcessesOfNodesSoon) {
   EXPECT_EQ(alive(*testbed, "server"), 1U);
 }
 
+TEST_F(RecipeRun, RestartsAProcessThatExitsButNotOneThatIsKilled) {
+  auto testbed = up(R"(
+env = { LOG = "{cluster_data}/log", WORD = "recipe" }
+[[before_start]]
+name = "prepare"
+on = "node:a1"
+command = ["/bin/sh", "-c", "echo $WORD >$LOG"]
+[[process]]
+name = "brief"
+on = "core"
+restart = true
+env = { WORD = "own" }
+command = ["/bin/sh", "-c", "echo $WORD >>$LOG"]
+ready = { command = ["/bin/cat", "{cluster_data}/log"], contains = "recipe\nown\nown" }
+)");
+  ASSERT_TRUE(testbed) << testbed.error().message;
+  EXPECT_EQ(output(*testbed, "core", "echo $WORD"), "recipe\n");
+  EXPECT_EQ(alive(*testbed, "brief"), 1U);
+  ASSERT_TRUE(testbed->kill({"core"}));
+  EXPECT_EQ(alive(*testbed, "brief"), 0U);
+}
+
 TEST_F(RecipeRun, KillsAndRestartsTheProcessesOfNodes) {
   auto testbed = up(kServer);
   ASSERT_TRUE(testbed) << testbed.error().message;

@@ -113,7 +113,8 @@ TEST_P(CatalogueTest, QuotesTheGuideUnlessItIsAControl) {
                       std::ranges::any_of(experiment->expectations, [](const Expectation& one) {
                         return !one.quote.empty();
                       });
-  EXPECT_EQ(quotes, faults);
+  // The guide does not cover what is special about Kubernetes.
+  EXPECT_EQ(quotes, faults && experiment->caveat != "kubernetes");
 }
 
 // Titles stand in one line with the measured value.

@@ -203,6 +203,55 @@ TEST_F(RecipeTest, ReportsTheSameNameTwice) {
   EXPECT_THAT(error("name = \"join\"", "name = \"token\""), HasSubstr("taken"));
 }
 
+constexpr const char* kWithParameters = R"([parameters]
+mode = "a"
+nodes = "all"
+[choices]
+mode = ["a", "b"]
+[[process]]
+name = "always"
+on = "{param:nodes}"
+command = ["{recipe_dir}/run", "{param:mode}"]
+[[process]]
+name = "sometimes"
+on = "core"
+when = { mode = "b" }
+command = ["/bin/true"]
+)";
+
+TEST(RecipeParameters, FillStringsAndSelectEntries) {
+  const auto usual = parse_recipe(kWithParameters, "/recipes/r.toml");
+  ASSERT_TRUE(usual) << usual.error().message;
+  ASSERT_EQ(usual->processes.size(), 1U);
+  EXPECT_EQ(usual->processes[0].command[0].value, "/recipes/run");
+  EXPECT_EQ(usual->processes[0].command[1].value, "a");
+
+  const auto given = parse_recipe(kWithParameters, "r.toml", {{"mode", "b"}, {"nodes", "zone:a"}});
+  ASSERT_TRUE(given) << given.error().message;
+  ASSERT_EQ(given->processes.size(), 2U);
+  EXPECT_EQ(given->processes[0].on.text(), "zone:a");
+  EXPECT_TRUE(given->processes[1].on_core);
+}
+
+TEST(RecipeParameters, MustBeDeclaredAndAllowed) {
+  EXPECT_FALSE(parse_recipe(kWithParameters, "r.toml", {{"mode", "c"}}));
+  EXPECT_FALSE(parse_recipe(kWithParameters, "r.toml", {{"mood", "b"}}));
+  EXPECT_FALSE(parse_recipe("choices = { mode = ['a'] }", "r.toml"));
+  EXPECT_FALSE(parse_recipe(
+      "step = [{ name = 's', on = 'all', command = ['/s'], when = { a = 1 } }]", "r.toml"));
+}
+
+TEST(RecipeInclude, ReadsEachFileOnceWithTheIncludersDefaults) {
+  const auto recipe =
+      parse_recipe("include = ['etcd.toml', './etcd.toml']\nparameters.heartbeat_ms = 77",
+                   ZQ_SOURCE_DIR "/experiments/recipes/mine.toml");
+  ASSERT_TRUE(recipe) << recipe.error().message;
+  ASSERT_EQ(recipe->processes.size(), 1U);
+  EXPECT_THAT(recipe->processes[0].command,
+              ::testing::Contains(::testing::Field(&TemplateText::value, "77")));
+  EXPECT_FALSE(parse_recipe("include = ['missing.toml']", "r.toml"));
+}
+
 // Stand-ins for the programs that no package brings.
 class StandIns {
  public:
@@ -233,7 +282,7 @@ bool recipe_fits(const std::string& path, const std::string& bin_dir) {
   context.cluster = &*cluster;
   context.agent_binary = "/usr/bin/zonequake-agent";
   context.bin_dir = bin_dir;
-  const auto recipe = load_recipe(cluster->testbed->recipe);
+  const auto recipe = load_recipe(cluster->testbed->recipe, cluster->testbed->parameters);
   EXPECT_TRUE(recipe) << recipe.error().message;
   if (!recipe) return false;
   const Status steps = check_steps(*recipe, context);

@@ -63,6 +63,7 @@ SyntheticRun::SyntheticRun(const Experiment& experiment, ClusterLayout layout)
   add_nodes();
   add_selections();
   add_sources();
+  if (contains(experiment.needs.systems, "kubernetes")) add_kubernetes_sources();
 }
 
 void SyntheticRun::add_phases() {
@@ -164,6 +165,22 @@ void SyntheticRun::add_sources() {
   }
   sources_["net.throughput_mbps"].push_back(
       {{{"from", "b1"}, {"to", "a1"}, {"from_zone", "b"}, {"to_zone", "a"}}});
+}
+
+void SyntheticRun::add_kubernetes_sources() {
+  for (Source& source : sources_["member.tainted"]) source.labels["effect"] = "NoExecute";
+  sources_["app.blocked"] = sources_["app.waiting"];
+  for (Source source : std::vector(sources_["app.instances"])) {
+    if (source.labels.at("source") != "scheduler") continue;
+    sources_["app.endpoints"].push_back(source);
+    source.labels["state"] = "terminating";
+    sources_["app.instances"].push_back(source);
+  }
+  for (const std::string& agent : groups_["agents"]) {
+    for (const char* signal : {"app.reachable", "dns.ok", "process.up"}) {
+      sources_[signal].push_back({{{"app", "web"}, {"node", agent}, {"zone", zone_of_.at(agent)}}});
+    }
+  }
 }
 
 void SyntheticRun::assign_roles(const Phase& phase) {
@@ -296,9 +313,10 @@ std::optional<double> SyntheticRun::healthy_value(const std::string& signal, con
   const Labels& labels = source.labels;
   if (signal == "write.attempted" || signal == "write.acknowledged") return 10;
   if (signal == "app.answers") return labels.at("instance") == "original";
-  if (signal == "app.instances") return count_instances(labels, time);
+  if (signal == "app.instances" && labels.at("state") != "running") return 0;
+  if (signal == "app.instances" || signal == "app.endpoints") return count_instances(labels, time);
   if (signal == "app.waiting" || signal == "member.unreachable" || signal == "launch.untracked" ||
-      signal == "process.restarts") {
+      signal == "process.restarts" || signal == "member.tainted" || signal == "app.blocked") {
     return 0;
   }
   if (signal == "net.throughput_mbps") return 60;

@@ -59,6 +59,7 @@ class SyntheticRun {
   void add_nodes();
   void add_selections();
   void add_sources();
+  void add_kubernetes_sources();
   void assign_roles(const Phase& phase);
 
   [[nodiscard]] std::set<std::string> nodes_named(const std::string& names) const;

@@ -130,7 +130,7 @@ TEST(Page, EveryExperimentButTheControlsTriesSomethingAndQuotesVerbatim) {
   }
   const std::string text = markdown();
   for (const auto& [name, quoted] : quotations()) {
-    if (!name.starts_with("control-")) {
+    if (!name.starts_with("control-") && !name.starts_with("kubernetes-")) {
       EXPECT_TRUE(named.contains(name)) << name;
     }
     for (const std::string& quote : quoted) {
