@@ -113,7 +113,7 @@ zq_test(fleet_test DIRS unit/controller/fleet LINK zq_fleet LABELS unit)
 zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controller/verify LINK zq_inspect LABELS unit
         APART unit/controller/verify/measure_test.cpp
               unit/controller/verify/path_request_test.cpp)  # their seconds() is not that of plan_builder.h
-zq_test(discover_test DIRS unit/controller/discover LINK zq_discover LABELS unit)
+zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes LINK zq_discover LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_gameday LABELS unit)
 zq_test(cli_test DIRS unit/controller/cli LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)

@@ -13,7 +13,8 @@ std::string to_base64(const std::string& bytes) {
 
 std::string from_base64(const std::string& encoded) {
   namespace base64 = boost::beast::detail::base64;
-  std::string bytes(base64::decoded_size(encoded.size()), '\0');
+  // Boost's decoded_size() is too small for input without padding.
+  std::string bytes(encoded.size(), '\0');
   bytes.resize(base64::decode(bytes.data(), encoded.data(), encoded.size()).first);
   return bytes;
 }

@@ -54,8 +54,8 @@ Result<nlohmann::json> run_plugin(const Context& context, const std::stop_token&
                 plugin.install_hint.empty() ? "install it" : trim(plugin.install_hint));
   }
   nlohmann::json reply = parse_json(output->text);
-  if (output->exit_code == 0 &&
-      (json_string(reply, {"status", "token"}) || json_string(reply, {"status", "clientKeyData"})))
+  auto status = json_texts(reply, {"status"});
+  if (output->exit_code == 0 && !(status["token"].empty() && status["clientKeyData"].empty()))
     return reply;
   return fail(
       ErrorCode::kInput,

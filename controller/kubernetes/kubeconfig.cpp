@@ -40,8 +40,12 @@ struct Section {
   }
   // Returns the value of KEY-data, or else the contents of the file that KEY names.
   Result<std::string> pem(const std::string& key) const {
-    if (has(key + "-data")) return from_base64(text(key + "-data"));
-    return path(key).empty() ? Result<std::string>() : read_file(path(key));
+    std::string encoded = text(key + "-data");
+    if (encoded.empty()) return path(key).empty() ? Result<std::string>() : read_file(path(key));
+    std::erase_if(encoded, [](char c) { return c == '\n' || c == '\r'; });
+    std::string decoded = from_base64(encoded);
+    if (to_base64(decoded) == encoded) return decoded;
+    return fail(ErrorCode::kInput, "'{}-data' is not base64", key);
   }
   // Ignoring these keys would make zonequake act as another user, or take another route, than kubectl.
   Status refuse(std::initializer_list<const char*> keys) const {
@@ -89,9 +93,7 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
     return fail(ErrorCode::kInput, "it has no current context; run `kubectl config use-context`");
   ZQ_TRY(const Section entry, find_entry(files, "context", name));
   ZQ_TRY(const Section cluster, find_entry(files, "cluster", entry.text("cluster")));
-  ZQ_TRY(const Section user, find_entry(files, "user", entry.text("user")));
   ZQ_CHECK(cluster.refuse({"proxy-url"}));
-  ZQ_CHECK(user.refuse({"as", "auth-provider", "username"}));
   Context context;
   context.name = name;
   context.name_space = entry.text("namespace").empty() ? "default" : entry.text("namespace");
@@ -102,11 +104,18 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
   context.server_name = cluster.text("tls-server-name");
   context.insecure = cluster.flag("insecure-skip-tls-verify");
   ZQ_TRY(context.ca_pem, cluster.pem("certificate-authority"));
+  // Like kubectl, send no credentials without TLS.
+  if (entry.text("user").empty() || parse_http_url(context.server).scheme != "https")
+    return context;
+  ZQ_TRY(const Section user, find_entry(files, "user", entry.text("user")));
+  ZQ_CHECK(user.refuse({"as", "auth-provider", "username"}));
   ZQ_TRY(context.identity.cert_pem, user.pem("client-certificate"));
   ZQ_TRY(context.identity.key_pem, user.pem("client-key"));
   context.identity.token = user.text("token");
   context.token_file = user.path("tokenFile");
   if (user.has("exec")) context.plugin = read_plugin({user.node["exec"], user.file});
+  if (context.plugin && context.plugin->argv.front().empty())
+    return fail(ErrorCode::kInput, "the exec plugin of context '{}' has no command", name);
   return context;
 }
 
@@ -174,6 +183,12 @@ Result<Context> load_context(const std::string& kubeconfig, const std::string& n
     if (!text)
       return fail(ErrorCode::kInput, "cannot read the kubeconfig: {}", text.error().message);
     files.push_back({path, std::move(*text)});
+  }
+  if (files.empty() && !name.empty()) {
+    return fail(
+        ErrorCode::kInput,
+        "cannot use context '{}': there is no kubeconfig; set KUBECONFIG, or name no context to use a pod's service account",
+        name);
   }
   return files.empty() ? service_account() : parse_context(files, name);
 }
