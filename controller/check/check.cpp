@@ -11,6 +11,7 @@
 #include "controller/check/rules.h"
 #include "controller/check/rules_network.h"
 #include "controller/check/rules_placement.h"
+#include "controller/check/rules_spread.h"
 #include "controller/check/rules_timeouts.h"
 #include "controller/systems/topology_labels.h"
 
@@ -27,6 +28,8 @@ struct Entry {
   // Runs the check. It records observations, failures and missing data in the result; these determine the status.
   void (*rule)(const CheckInput& input, CheckResult& result);
   const char* to_do;
+  // The remedy for Kubernetes. With one, the check applies to Kubernetes in every topology.
+  const char* to_do_for_pods = nullptr;
 };
 
 constexpr const char* kNotRecommended =
@@ -41,7 +44,8 @@ const std::vector<Entry> kEntries{
      {kT1},
      rules::zone_tags,
      "set the attribute or label `zone` on each worker node; if the workers have a fault "
-     "domain (a configured region and zone), give the masters one too"},
+     "domain (a configured region and zone), give the masters one too",
+     "give every Node its label topology.kubernetes.io/zone, and run `zonequake discover kubernetes` again"},
     {"P-02",
      "schedulers next to the masters",
      "Any DC/OS service schedulers should be scheduled to the same zone as masters (e.g., by "
@@ -57,13 +61,15 @@ const std::vector<Entry> kEntries{
      {kT1, kT2},
      rules::zone_level_resources,
      "loosen the constraints or move the volumes of the apps named above, or accept that they "
-     "are down while their zone is"},
+     "are down while their zone is",
+     "use storage that spans zones and loosen the node selectors, or make sure that the pods in the other zones suffice"},
     {"P-04",
      "spare capacity",
      "Also ensure there is enough spare capacity in each zone to handle failover workload.",
      {kT1, kT2},
      rules::spare_capacity,
-     "add agents, or lower the reservations, until all instances still fit after the loss of any zone"},
+     "add agents, or lower the reservations, until all instances still fit after the loss of any zone",
+     "add nodes, lower the requests or loosen the constraints; autoscaling and preemption are not counted"},
     {"P-05",
      "quorum of masters",
      "Quorum size and placement of masters should tolerate zone failure. For example, for a "
@@ -72,7 +78,8 @@ const std::vector<Entry> kEntries{
      {kT2},
      rules::quorum_placement,
      "place an odd number of voting members so that no zone holds a quorum of them, and set the quorum "
-     "to half their number plus one"},
+     "to half their number plus one",
+     "run three or five members, in at least three zones"},
     {"P-06",
      "quorum of schedulers",
      "Quorum size and placement of masters should tolerate zone failure for DC/OS service "
@@ -130,12 +137,41 @@ const std::vector<Entry> kEntries{
      rules::dedicated_links,
      "if dedicated links connect the regions, label the nodes of each region in the cluster file (labels = { link = \"dedicated\" }), and "
      "give all masters the same region in their fault domain, or none"},
+    {"P-13",
+     "spread over zones",
+     "",
+     {},
+     rules::spread,
+     nullptr,
+     "give these apps a topology spread constraint on topology.kubernetes.io/zone with nodeTaintsPolicy: Honor and no minDomains, or with whenUnsatisfiable: ScheduleAnyway"},
+    {"P-14",
+     "admission webhooks",
+     "",
+     {},
+     rules::webhooks,
+     nullptr,
+     "run each webhook in at least two zones, or set failurePolicy: Ignore; a lost webhook can block the pods that should replace it"},
+    {"P-15",
+     "cluster DNS",
+     "",
+     {},
+     rules::cluster_dns,
+     nullptr,
+     "run the DNS pods in at least two zones, with a topology spread constraint"},
 };
 
-void settle(const Entry& entry, CheckResult& result) {
+// Without masters in the cluster file, these checks would find nothing wrong.
+constexpr std::array kNeedMasters{rules::scheduler_place, rules::quorum_placement,
+                                  rules::scheduler_quorum, rules::masters_in_zones, rules::latency};
+
+bool hides_masters(const Cluster& cluster) {
+  return rules::runs_pods(cluster) && rules::master_nodes(cluster).empty();
+}
+
+void settle(const char* remedy, CheckResult& result) {
   if (!result.wrong.empty()) {
     result.status = CheckStatus::kFailed;
-    result.to_do = entry.to_do;
+    result.to_do = remedy;
   } else if (!result.unknown.empty()) {
     result.status = CheckStatus::kUnknown;
     result.to_do = "provide the missing data listed above, and run the check again";
@@ -179,6 +215,7 @@ Result<Topology> parse_topology(const std::string& text) {
 }
 
 Result<Topology> detect_topology(const Cluster& cluster) {
+  if (hides_masters(cluster)) return cluster.regions.size() > 1 ? kT3 : kT2;
   const std::vector<NodeId> masters = rules::master_nodes(cluster);
   if (masters.empty()) {
     return fail(ErrorCode::kInput,
@@ -218,18 +255,25 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
   CheckReport report;
   report.topology = input.topology;
   report.warnings = warnings_for(input.topology);
+  if (hides_masters(input.cluster))
+    report.warnings.emplace_back("the control plane is hidden, so the topology is an assumption");
   for (Misplaced& one : find_misplaced(input.cluster, input.facts.topology_labels)) {
     report.misplaced.push_back(std::move(one.text));
   }
   report.losses = predict_losses(input.cluster, input.facts);
   for (const Entry& entry : kEntries) {
     if (!only.empty() && !only.contains(entry.id)) continue;
+    const bool for_pods = entry.to_do_for_pods != nullptr && rules::runs_pods(input.cluster);
+    if (!for_pods && entry.topologies.empty()) {
+      if (only.empty()) continue;
+      return fail(ErrorCode::kInput, "check {} is only for Kubernetes clusters", entry.id);
+    }
     CheckResult& result = report.checks.emplace_back();
     result.id = entry.id;
     result.title = entry.title;
     result.recommendation = entry.recommendation;
-    result.topologies = entry.topologies;
-    if (!entry.topologies.contains(input.topology)) {
+    result.topologies = for_pods ? std::set{kT1, kT2, kT3, kT4} : entry.topologies;
+    if (!result.topologies.contains(input.topology)) {
       result.status = CheckStatus::kNotApplicable;
       std::vector<std::string> names;
       for (const Topology one : entry.topologies) names.push_back(to_string(one));
@@ -238,9 +282,16 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
                                         describe(input.topology)));
       continue;
     }
+    if (hides_masters(input.cluster) && contains(kNeedMasters, entry.rule)) {
+      result.status = CheckStatus::kUnknown;
+      result.unknown.emplace_back("the control plane runs on no node of the cluster file");
+      result.to_do = "make sure that your provider spreads the control plane over zones";
+      continue;
+    }
     entry.rule(input, result);
     // A check's function sets kNotApplicable itself if the cluster has nothing for it to check.
-    if (result.status != CheckStatus::kNotApplicable) settle(entry, result);
+    if (result.status != CheckStatus::kNotApplicable)
+      settle(for_pods ? entry.to_do_for_pods : entry.to_do, result);
   }
   return report;
 }

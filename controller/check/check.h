@@ -1,4 +1,5 @@
 // Implements the recommendations of the DC/OS guide "Hybrid Cloud and Multi-Datacenter" as the checks P-01 to P-12.
+// P-13 to P-15 apply them to what is special about Kubernetes.
 // The checks do no I/O: they evaluate the facts that cluster software and agents report (controller/systems/facts.h).
 #pragma once
 
@@ -22,7 +23,7 @@ enum class Topology { kT1, kT2, kT3, kT4 };
 Result<Topology> parse_topology(const std::string& text);  // accepts "T1" or "t1"
 
 // Derives the topology from the placement of the nodes with the role master, or coordinator if there are no masters.
-// Fails with kInput if there are neither.
+// Fails with kInput if there are neither, except for Kubernetes: a managed control plane is assumed to span zones.
 Result<Topology> detect_topology(const Cluster& cluster);
 
 enum class CheckStatus { kPassed, kFailed, kUnknown, kNotApplicable };
@@ -31,7 +32,7 @@ enum class CheckStatus { kPassed, kFailed, kUnknown, kNotApplicable };
 struct CheckResult {
   std::string id;              // "P-04"
   std::string title;           // "spare capacity"
-  std::string recommendation;  // quoted from the DC/OS guide
+  std::string recommendation;  // quoted from the DC/OS guide; empty if the check is not from there
   std::set<Topology> topologies;
   CheckStatus status = CheckStatus::kPassed;
   std::vector<std::string> seen;     // observations, one line each

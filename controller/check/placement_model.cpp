@@ -6,6 +6,7 @@
 #include <array>
 #include <charconv>
 #include <functional>
+#include <ranges>
 
 #include "agent/base/pattern.h"
 
@@ -28,7 +29,7 @@ bool matches(const std::string& text, const std::string& pattern) {
 }
 
 constexpr std::array kParts{&Resources::cpus, &Resources::memory_mib, &Resources::disk_mib,
-                            &Resources::gpus, &Resources::ports};
+                            &Resources::gpus, &Resources::ports,      &Resources::pods};
 
 bool fits(const Resources& want, const Resources& room) {
   return std::ranges::all_of(kParts, [&](auto part) { return want.*part <= room.*part + kSlack; });
@@ -169,6 +170,7 @@ class Packing {
         ++predicted.left;
         predicted.why =
             app.reschedules ? "its local volumes are on the failed nodes" : "it is not rescheduled";
+        if (!app.stays_because.empty()) predicted.why = app.stays_because;
         continue;
       }
       moving.push_back({&app, weight(app.each, all_)});
@@ -183,14 +185,37 @@ class Packing {
     return any == by_any_id_.end() ? Known{nullptr, false} : any->second;
   }
 
+  // Returns the members that may not get another instance, because of the app's spread limits or anyway.
+  std::set<std::string> closed_members(const AppFacts& app, const Placed& placed) const {
+    std::set<std::string> closed = app.excluded;
+    for (const SpreadLimit& rule : app.spread) {
+      std::map<std::string, unsigned> domains;
+      for (const std::string& id : rule.members) {
+        const Known known = find(app, id);
+        if (known.member == nullptr || (known.lost && !rule.counts_lost)) continue;
+        domains[attribute_of(*known.member, rule.field)] +=
+            static_cast<unsigned>(std::ranges::count(placed, known.member));
+      }
+      const bool has_enough = !domains.empty() && domains.size() >= rule.min_domains;
+      const unsigned fewest = has_enough ? std::ranges::min(std::views::values(domains)) : 0;
+      for (const auto& [member, room] : room_) {
+        const auto own = domains.find(attribute_of(*member, rule.field));
+        if (own == domains.end() || own->second >= fewest + rule.max_skew)
+          closed.insert(member->id);
+      }
+    }
+    return closed;
+  }
+
   void place(const AppFacts& app) {
     AppPrediction& predicted = prediction(app);
     Placed& placed = placed_[&app];
     const std::string home = home_region(facts_, app);
+    const std::set<std::string> closed = closed_members(app, placed);
     bool allowed = false;
     for (auto& [member, room] : room_) {
       if (!home.empty() && member->region.value_or(home) != home) continue;
-      if (!allows(cluster_, app, placed, *member)) continue;
+      if (closed.contains(member->id) || !allows(cluster_, app, placed, *member)) continue;
       allowed = true;
       if (!fits(app.each, room)) continue;
       take(room, app.each);
@@ -200,8 +225,9 @@ class Packing {
     }
     ++predicted.waiting;
     predicted.why =
-        allowed
-            ? "no node that the app's constraints allow has enough free resources"
+        allowed ? "no node that the app's constraints allow has enough free resources"
+        : home.empty()
+            ? "its constraints exclude all remaining nodes"
             : "its constraints, or its restriction to the masters' region, exclude all remaining nodes";
   }
 
@@ -254,35 +280,40 @@ Prediction predict_loss(const Cluster& cluster, const Facts& facts,
   return Packing(cluster, facts, zones).pack();
 }
 
+AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts, const AppFacts& app,
+                                const std::string& zone) {
+  Facts roomy;
+  roomy.members = facts.members;
+  roomy.voters = facts.voters;
+  roomy.apps = {app};
+  roomy.apps.front().each = {};
+  for (MemberFacts& member : roomy.members) member.unused = member.total = Resources{};
+  return predict_loss(cluster, roomy, {zone}).apps.at({app.system, app.id});
+}
+
 std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app,
                       const std::string& zone) {
+  if (!app.stays_because.empty()) return app.stays_because;
   if (!app.reschedules) return "the app's scheduler is configured not to replace lost instances";
   if (app.local_volumes) {
     return app.bound_to_volumes
                ? "its instances are bound to local volumes on the lost nodes"
                : "the app's volumes stay on the lost nodes: new instances start without them";
   }
-  // Give every node unlimited resources, so that only constraints can prevent a placement.
-  Facts roomy = facts;
-  std::erase_if(roomy.apps, [&](const AppFacts& other) {
-    return other.id != app.id || other.system != app.system;
-  });
-  for (MemberFacts& member : roomy.members) {
-    constexpr double kEndless = 1e12;
-    member.unused = member.total = Resources{kEndless, kEndless, kEndless, kEndless, kEndless};
-  }
-  const Prediction prediction = predict_loss(cluster, roomy, {zone});
-  const auto found = prediction.apps.find({app.system, app.id});
-  if (found == prediction.apps.end() || found->second.waiting == 0) return "";
-  std::string list;
+  AppFacts unspread = app;
+  unspread.spread.clear();
+  const AppPrediction predicted = predict_with_room(cluster, facts, unspread, zone);
+  if (predicted.waiting == 0) return "";
+  std::string list = app.excluded.empty() ? "" : "node selection or taints";
   for (const PlacementConstraint& one : app.constraints) {
     list += fmt::format("{}{} {}{}{}", list.empty() ? "" : ", ", one.field, one.op,
                         one.value.empty() ? "" : " ", one.value);
   }
+  if (list.empty() && !app.home_region_only) return "no other zone has an active node";
   if (list.empty())
     return "the app stays in its scheduler's own region: it has no constraint on @region";
   return fmt::format("its constraints prevent {} of {} instances from running in another zone ({})",
-                     found->second.waiting, found->second.lost, list);
+                     predicted.waiting, predicted.lost, list);
 }
 
 }  // namespace zq

@@ -1,5 +1,5 @@
 // Predicts where a scheduler could place app instances after the loss of zones, from the apps' constraints and the
-// members' free resources. It models Marathon and Swarm, and does no I/O.
+// members' free resources. It models Marathon, Swarm and Kubernetes, and does no I/O.
 #pragma once
 
 #include <map>
@@ -48,7 +48,12 @@ struct Prediction {
 [[nodiscard]] Prediction predict_loss(const Cluster& cluster, const Facts& facts,
                                       const std::set<std::string>& zones);
 
+// Like predict_loss(), for one app on members with unlimited resources, so that only its rules prevent a placement.
+[[nodiscard]] AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts,
+                                              const AppFacts& app, const std::string& zone);
+
 // Returns why the app's instances in `zone` could not move even with unlimited resources. Empty if they could.
+// It ignores spread limits, which have a check of their own.
 [[nodiscard]] std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app,
                                     const std::string& zone);
 

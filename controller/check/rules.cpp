@@ -60,6 +60,18 @@ bool is_unroutable(const IpAddress& address) {
                              [&](const IpPrefix& prefix) { return prefix.contains(address); });
 }
 
+bool is_external(const Cluster& cluster, const std::vector<IpAddress>& addresses) {
+  return std::ranges::any_of(cluster.externals, [&](const External& one) {
+    return std::ranges::find_first_of(one.addresses, addresses, &IpPrefix::contains) !=
+           one.addresses.end();
+  });
+}
+
+bool runs_pods(const Cluster& cluster) {
+  return std::ranges::any_of(cluster.systems,
+                             [](const SystemSpec& one) { return one.traits.pods; });
+}
+
 void blame(CheckResult& result, const std::string& line) { expect(result, false, line); }
 
 void expect(CheckResult& result, bool holds, const std::string& line) {

@@ -23,6 +23,10 @@ namespace zq::rules {
 [[nodiscard]] bool coordinates_others(const Node& node);
 // Returns whether the address is loopback, link-local, multicast or unspecified, so that other nodes cannot reach it.
 [[nodiscard]] bool is_unroutable(const IpAddress& address);
+// Returns whether one of the addresses belongs to an [[external]].
+[[nodiscard]] bool is_external(const Cluster& cluster, const std::vector<IpAddress>& addresses);
+// Returns whether the cluster has a system that runs pods.
+[[nodiscard]] bool runs_pods(const Cluster& cluster);
 // Adds `line` to the check's findings and marks the check as failed.
 void blame(CheckResult& result, const std::string& line);
 // Adds `line` to the check's findings, and marks the check as failed unless `holds` is true.

@@ -107,6 +107,7 @@ class AddressCheck {
       }
     }
     report_duplicates();
+    report_overlaps();
   }
 
  private:
@@ -130,6 +131,20 @@ class AddressCheck {
             fmt::format("{}: {} advertises {}, but is reached at {}: it seems to be behind "
                         "address translation",
                         system, name, address.to_string(), known.addresses.front().to_string()));
+    }
+  }
+
+  void report_overlaps() {
+    std::multimap<IpPrefix, std::string>
+        subnets;  // sorted, so a subnet directly precedes one that it contains
+    for (const MemberFacts& member : input_.facts.members) {
+      for (const IpPrefix& subnet : member.subnets) subnets.emplace(subnet, member.hostname);
+    }
+    for (auto one = subnets.begin(); one != subnets.end(); ++one) {
+      const auto next = std::next(one);
+      if (next == subnets.end() || !one->first.overlaps(next->first)) continue;
+      blame(result_, fmt::format("the subnet {} of {} overlaps {} of {}", one->first.to_string(),
+                                 one->second, next->first.to_string(), next->second));
     }
   }
 
@@ -163,6 +178,8 @@ class AddressCheck {
 };
 
 void ports(const CheckInput& input, CheckResult& result) {
+  if (input.facts.unchecked.size() == input.cluster.nodes.size())
+    return result.unknown.push_back("no connection was tried: no agent answers");
   std::size_t open = 0, answered = 0;
   std::set<std::pair<NodeId, NodeId>> reached;
   std::set<std::string> instances;
@@ -202,7 +219,7 @@ void ports(const CheckInput& input, CheckResult& result) {
   }
   if (input.facts.ports.empty() && !input.cluster.systems.empty()) {
     result.unknown.push_back(
-        "no connection was tried: no agent answered, or zonequake knows the ports of no [[system]] in the cluster file");
+        "no connection was tried: the cluster file has no masters, or zonequake knows the ports of no [[system]] in it");
   }
   for (const auto& [node, why] : input.facts.unchecked) {
     result.unknown.push_back(

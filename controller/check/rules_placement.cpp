@@ -21,18 +21,6 @@ bool runs_members(const CheckInput& input, CheckResult& result) {
   return false;
 }
 
-bool runs_apps_here(const CheckInput& input, CheckResult& result) {
-  if (!runs_members(input, result)) return false;
-  if (!input.facts.apps.empty()) return true;
-  if (input.facts.missing.empty()) {
-    result.seen.push_back("no app runs");
-  } else {
-    result.unknown.push_back("no scheduler reported its apps");
-    copy_missing(input, result);
-  }
-  return false;
-}
-
 std::string name_of(const CheckInput& input, const MemberFacts& member) {
   if (member.node) return input.cluster.nodes[*member.node].name;
   return member.hostname.empty() ? member.id : member.hostname;
@@ -105,6 +93,21 @@ bool none_reported(const CheckInput& input, CheckResult& result) {
 
 }  // namespace
 
+bool runs_apps_here(const CheckInput& input, CheckResult& result) {
+  if (!runs_members(input, result)) return false;
+  for (const AppFacts& app : input.facts.apps) {
+    for (const std::string& why : app.unknown) result.unknown.push_back(app.id + ": " + why);
+  }
+  if (!input.facts.apps.empty()) return true;
+  if (input.facts.missing.empty()) {
+    result.seen.push_back("no app runs");
+  } else {
+    result.unknown.push_back("no scheduler reported its apps");
+    copy_missing(input, result);
+  }
+  return false;
+}
+
 void zone_tags(const CheckInput& input, CheckResult& result) {
   if (!runs_members(input, result)) return;
   using NodeOfSystem = std::pair<std::string_view, NodeId>;
@@ -125,13 +128,16 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
   for (const MemberFacts& member : input.facts.members) {
     const std::string name = name_of(input, member);
     if (!member.node) {
-      blame(result, fmt::format("{}: its node {} is not in the cluster file", member.system, name));
+      if (!is_external(input.cluster, member.advertised))
+        blame(result,
+              fmt::format("{}: its node {} is not in the cluster file", member.system, name));
       continue;
     }
     reported.insert(*member.node);
     domains = domains || member.zone.has_value();
-    // Nodes that run no apps, such as drained managers, need no zone label.
-    if (!input.cluster.nodes[*member.node].has_role("agent")) continue;
+    // Nodes that run no apps, such as drained managers, need no zone label. But Kubernetes counts unlabelled Nodes as
+    // a zone of their own when it decides how fast to evict.
+    if (!input.cluster.nodes[*member.node].has_role("agent") && !runs_pods(input.cluster)) continue;
     const std::string& zone = input.cluster.nodes[*member.node].zone;
     const NodeOfSystem its{member.system, *member.node};
     const auto wrong = wrong_zones.find(its);
@@ -174,7 +180,7 @@ void zone_level_resources(const CheckInput& input, CheckResult& result) {
       const std::string why = why_bound(input.cluster, input.facts, app, zone);
       if (!why.empty()) bound[why].push_back(zone);
     }
-    if (bound.empty()) ++free;
+    if (bound.empty() && app.unknown.empty()) ++free;
     for (const auto& [why, where] : bound) {
       blame(result, fmt::format("{} does not move when zone {} is lost: {}", app.id,
                                 fmt::join(where, ", or zone "), why));
@@ -254,6 +260,11 @@ void scheduler_place(const CheckInput& input, CheckResult& result) {
 
 void quorum_placement(const CheckInput& input, CheckResult& result) {
   const auto systems = voters_by_system(input);
+  if (systems.empty() && runs_pods(input.cluster)) {
+    result.unknown.emplace_back(
+        "the members of the control plane's store are not visible as static pods; if you run them, add them as a [[system]]");
+    return;
+  }
   if (systems.empty()) {
     result.status = CheckStatus::kNotApplicable;
     result.seen.push_back("no [[system]] of the cluster file has a quorum");

@@ -5,6 +5,9 @@
 
 namespace zq::rules {
 
+// Returns whether there are apps to check. Adds what is unknown about them to the result.
+bool runs_apps_here(const CheckInput& input, CheckResult& result);
+
 void zone_tags(const CheckInput& input, CheckResult& result);             // P-01
 void zone_level_resources(const CheckInput& input, CheckResult& result);  // P-03
 void spare_capacity(const CheckInput& input, CheckResult& result);        // P-04

@@ -40,7 +40,7 @@ std::string details(const CheckResult& result, bool color) {
     for (const std::string& line : result.seen) text += fmt::format("      {}\n", line);
     return text;
   }
-  text += fmt::format("      \"{}\"\n", result.recommendation);
+  if (!result.recommendation.empty()) text += fmt::format("      \"{}\"\n", result.recommendation);
   for (const std::string& line : result.seen) {
     text += fmt::format("      {} {}\n", contains(result.wrong, line) ? "!" : "-", line);
   }
@@ -94,6 +94,9 @@ std::string render_checks(const CheckReport& report, const Cluster& cluster, con
   }
   for (const std::string& warning : report.warnings) text += fmt::format("warning: {}\n", warning);
   for (const CheckResult& result : report.checks) text += details(result, color);
+  if (facts.unchecked.size() == cluster.nodes.size())
+    return text + fmt::format("no agent answers: {}\n", facts.unchecked.begin()->second) +
+           summary(report);
   for (const auto& [node, why] : facts.unchecked) {
     text += fmt::format("not checked: {}: {}\n", cluster.nodes[node].name, why);
   }
@@ -192,7 +195,7 @@ void add_check_command(CLI::App& app, int& exit_code) {
       app.add_subcommand("check", "Check a cluster against the DC/OS multi-datacenter guide");
   check->footer(
       "Injects no fault. Queries the systems for their configuration, tests ports, and probes the network paths "
-      "for a few seconds.\n"
+      "for a few seconds. On Kubernetes, only the checks of the network and the timeouts need agents.\n"
       "Exit code: 0 all checks passed or do not apply, 1 a check failed or a system reports a different zone for "
       "a node than the cluster file, 2 a result is unknown, 64 bad input, 70 internal error.");
   check->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();

@@ -24,6 +24,7 @@
 #include "experiments/format/experiment/seed.h"
 #include "experiments/format/inline_secrets.h"
 #include "results/compare/selection.h"
+#include "results/report/table.h"
 #include "results/server/server.h"
 #include "results/store/undos.h"
 
@@ -83,7 +84,8 @@ Result<Experiment> read_experiment(const std::string& name, std::optional<std::u
 Result<Cluster> find_cluster(const std::string& name, HostNames names) {
   const auto warn = [](Cluster cluster) {
     for (const std::string& warning : cluster.warnings) {
-      fmt::print(stderr, "zonequake: warning: {}\n", warning);
+      fmt::print(stderr, "{}",
+                 fold("zonequake: warning: " + warning + "\n", terminal_width(STDERR_FILENO)));
     }
     return cluster;
   };

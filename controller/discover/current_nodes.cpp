@@ -90,8 +90,11 @@ Result<Cluster> with_current_nodes(const std::string& text, const std::string& p
 
 Result<Cluster> with_last_nodes(const std::string& text, const std::string& path) {
   ZQ_TRY(const NodeSource source, read_node_source(text, path));
-  const Result<Draft> draft = query_nodes(source, /*is_urgent=*/true);
-  if (draft) return parse_cluster(text + kListedHeading + topology_text(*draft), path);
+  Result<Cluster> current =
+      query_nodes(source, /*is_urgent=*/true).and_then([&](const Draft& draft) {
+        return parse_cluster(text + kListedHeading + topology_text(draft), path);
+      });
+  if (current) return current;
   const std::string saved_path = saved_nodes_path(path);
   const auto saved = read_text_file(saved_path);
   if (!saved) {
@@ -100,11 +103,11 @@ Result<Cluster> with_last_nodes(const std::string& text, const std::string& path
         "{}\nThis machine has no saved nodes of {}. To heal without the API, repeat the command as the user "
         "and on the machine that started the run, or end that run's zonequake process (in a pod: `crictl "
         "stop` on its node). Every node then heals itself.",
-        draft.error().message, path);
+        current.error().message, path);
   }
   ZQ_TRY(Cluster cluster, parse_cluster(*saved, path));
   cluster.warnings.push_back(
-      fmt::format("using the nodes saved in {}: {}", saved_path, draft.error().message));
+      fmt::format("using the nodes saved in {}: {}", saved_path, current.error().message));
   return cluster;
 }
 

@@ -48,13 +48,6 @@ class Comparer {
     return std::nullopt;
   }
 
-  [[nodiscard]] bool is_external(const Member& member) const {
-    return std::ranges::any_of(cluster_.externals, [&](const External& external) {
-      return std::ranges::find_first_of(external.addresses, member.addresses,
-                                        &IpPrefix::contains) != external.addresses.end();
-    });
-  }
-
   void take_members(const std::string& system, const std::vector<Member>& members) {
     std::set<NodeId> listed;
     for (const Member& member : members) {
@@ -63,7 +56,7 @@ class Comparer {
         compare_reached(system, member, *node);
         continue;
       }
-      if (is_external(member)) continue;
+      if (rules::is_external(cluster_, member.addresses)) continue;
       std::vector<std::string> names;
       if (!member.name.empty()) names.push_back(member.name);
       for (const IpAddress& address : member.addresses) names.push_back(address.to_string());
@@ -79,6 +72,7 @@ class Comparer {
       const Node& node = cluster_.nodes[id];
       // Some systems list a node only if its zonequake agent queries them, so skip nodes without one.
       if (listed.contains(id) || !node.has_agent()) continue;
+      if (spec->traits.pods && !node.has_role("agent")) continue;  // a master needs no kubelet
       found_.push_back({"removed", node.name,
                         fmt::format("{} does not list {}, but {} does", system, node.name,
                                     node.position.to_string())});

@@ -191,8 +191,8 @@ class Drafter {
           fmt::format("some nodes ({}) {}", join_first(names, kNamedNodes), what));
     if (!ports_.empty()) return;
     draft_.notes.push_back(fmt::format(
-        "cannot find the agents in namespace {0}: {1}; runs need them: `helm install zonequake CHART "
-        "--namespace {0} --create-namespace`, or name the namespace of your release",
+        "cannot find the agents in namespace {0}: {1}; runs need them: `helm install zonequake "
+        "zonequake-chart.tar.gz --namespace {0} --create-namespace`, or name the namespace of your release",
         listing_.name_space,
         listing_.agents ? "DaemonSet zonequake-agent has no pods there"
                         : listing_.agents.error().message));

@@ -12,9 +12,11 @@
 #include "controller/check/ports.h"
 #include "controller/check/rules.h"
 #include "controller/fleet/session.h"
+#include "controller/kubernetes/client.h"
 #include "controller/plan/plan.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/signals/names.h"
+#include "controller/systems/kubernetes/cluster_facts.h"
 
 namespace zq {
 namespace {
@@ -102,6 +104,40 @@ class Inspector {
   Result<Facts> inspect() {
     ZQ_TRY(hub_, SignalHub::make(cluster_, Experiment{}, fleet_.run().run(), testbed_));
     ZQ_CHECK(describe());
+    if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_CHECK(query_agents());
+    if (const SystemSpec* const system = kubernetes::pod_system(cluster_))
+      ZQ_CHECK(query_api(*system));
+    return std::move(facts_);
+  }
+
+ private:
+  Status query_api(const SystemSpec& system) {
+    ZQ_TRY(const auto client, kubernetes::Client::connect(cluster_, testbed_));
+    Status usable;  // after one timeout, the other requests need not wait for theirs
+    const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
+      if (usable) usable = check_stop();
+      ZQ_CHECK(usable);
+      auto items = client.list(path);
+      if (!items && items.error().code == ErrorCode::kUnavailable)
+        usable = tl::unexpected(items.error());
+      return items;
+    };
+    kubernetes::add_cluster_facts(cluster_, system, list, facts_);
+    return check_stop();
+  }
+
+  // Returns the systems that have yet to report. Only the agents of masters query Kubernetes.
+  [[nodiscard]] std::vector<std::string> awaited_systems() const {
+    std::vector<std::string> systems = hub_->not_ready();
+    const auto is_absent = [&](NodeId id) { return facts_.unchecked.contains(id); };
+    if (std::ranges::all_of(rules::master_nodes(cluster_), is_absent)) {
+      if (const SystemSpec* const system = kubernetes::pod_system(cluster_))
+        std::erase(systems, system->name);
+    }
+    return systems;
+  }
+
+  Status query_agents() {
     facts_.missing = pin_names(cluster_, fleet_, *hub_).problems;
     watch();
     ZQ_CHECK(wait_for_systems());
@@ -116,10 +152,9 @@ class Inspector {
     add_nodes();
     hub_->systems().add_facts(facts_);
     ports_.add_to(facts_, cluster_);
-    return std::move(facts_);
+    return {};
   }
 
- private:
   Status describe() {
     const auto nodes = fleet_.describe(kDescribe);
     for (NodeId id = 0; id < nodes.size(); ++id) {
@@ -134,7 +169,7 @@ class Inspector {
                     node.reply.holder());
       }
     }
-    if (facts_.unchecked.size() == cluster_.nodes.size()) {
+    if (facts_.unchecked.size() == cluster_.nodes.size() && !rules::runs_pods(cluster_)) {
       return fail(ErrorCode::kUnavailable, "no agent of the cluster answers: {}",
                   facts_.unchecked.begin()->second);
     }
@@ -145,6 +180,14 @@ class Inspector {
     fleet_.streams().hold();
     hub_->seed(mono_now());
     probes_ = hub_->probe_sets(fleet_.run(), false);
+    // Adapters test with this probe whether a system accepts writes, but a check must change nothing.
+    const auto writes = [](const zonequake::Probe& probe) {
+      return probe.id().ends_with("/update");
+    };
+    for (zonequake::ProbeSet& set : probes_) {
+      auto& all = *set.mutable_probes();
+      all.erase(std::remove_if(all.begin(), all.end(), writes), all.end());
+    }
     ports_.add(ports_to_try(cluster_), probes_);
     fleet_.streams().start_observing(probes_, [this](std::size_t index, const auto& batch) {
       for (const zonequake::Observation& seen : batch.observations()) ports_.take(seen);
@@ -169,11 +212,14 @@ class Inspector {
     }
   }
 
+  Status check_stop() const {
+    if (!options_.stop.stop_requested()) return {};
+    return fail(ErrorCode::kCancelled, "stopped; nothing was changed");
+  }
+
   Status pause(Nanos length) const {
     for (const MonoTime until = mono_now() + length; mono_now() < until;) {
-      if (options_.stop.stop_requested()) {
-        return fail(ErrorCode::kCancelled, "stopped; nothing was changed");
-      }
+      ZQ_CHECK(check_stop());
       std::this_thread::sleep_for(std::min(kInspectPollInterval, until - mono_now()));
     }
     return {};
@@ -198,9 +244,9 @@ class Inspector {
       ZQ_CHECK(check_observers());
       Facts reported;
       hub_->systems().add_facts(reported);
-      if (hub_->not_ready().empty() && reported.missing.empty() && ports_.complete(facts_)) break;
+      if (awaited_systems().empty() && reported.missing.empty() && ports_.complete(facts_)) break;
     }
-    for (const std::string& system : hub_->not_ready()) {
+    for (const std::string& system : awaited_systems()) {
       facts_.missing.push_back(
           fmt::format("{} did not report its version and timeouts; check that it is running and "
                       "that its endpoint is correct",

@@ -4,8 +4,10 @@
 #include <iterator>
 #include <memory>
 
+#include "controller/kubernetes/client.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/signal_hub.h"
+#include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/registry.h"
 #include "controller/systems/topology_labels.h"
 
@@ -18,6 +20,17 @@ std::string reason_in(const Result<zonequake::Observation>& answer) {
   if (answer->outcome() != zonequake::Observation::ANSWER) return answer->error();
   return fmt::format("the response (status {}) lists no members of the system under test",
                      answer->status());
+}
+
+Status list_kubernetes_nodes(const Cluster& cluster, const SystemSpec& system,
+                             const Testbed* testbed, RollCall& roll) {
+  ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
+  if (const auto nodes = client.list("/api/v1/nodes")) {
+    roll.members[system.name] = kubernetes::node_members(cluster, system, *nodes);
+  } else {
+    roll.silent[system.name] = nodes.error().message;
+  }
+  return {};
 }
 
 }  // namespace
@@ -42,6 +55,10 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed,
   RollCall roll;
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(const SystemKind* const kind, require_kind(spec.kind));
+    if (spec.traits.pods) {
+      ZQ_CHECK(list_kubernetes_nodes(cluster, spec, testbed, roll));
+      continue;
+    }
     if (kind->member_probes.empty()) {
       roll.unable[spec.name] =
           "zonequake cannot query this kind of system for the servers that belong to it";

@@ -135,6 +135,19 @@ class KubernetesAdapter final : public SystemAdapter {
     return all;
   }
 
+  // Adds only what the components themselves reported. Defaults are no facts, and it is etcd's members that vote.
+  void add_facts(Facts& facts) const override {
+    if (!std::ranges::all_of(servers_,
+                             [](const Server& one) { return one.manager && one.scheduler; }))
+      return;
+    for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
+    for (const Server& server : servers_) {
+      for (const char* const name : {"kube-controller-manager", "kube-scheduler"})
+        facts.schedulers.push_back(
+            {system_, name, server.place.name, server.place.id, true, {}, {}, {}, {}});
+    }
+  }
+
  private:
   zonequake::Probe& poll(const SystemNode& place, std::string_view name, Nanos interval,
                          Nanos timeout, Handler take) {

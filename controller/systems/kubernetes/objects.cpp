@@ -3,17 +3,15 @@
 #include <algorithm>
 
 #include "agent/base/text.h"
+#include "controller/kubernetes/fields.h"
 
 namespace zq::kubernetes {
 namespace {
 
+using fields::text_at;
 using nlohmann::json;
 
 constexpr std::string_view kUnreachableTaint = "node.kubernetes.io/unreachable";
-
-std::string text_at(const json& object, std::initializer_list<std::string_view> path) {
-  return json_string(object, path).value_or("");
-}
 
 std::string condition_of(const json& object, std::string_view type) {
   for (const json& condition : json_list(object, {"status", "conditions"})) {

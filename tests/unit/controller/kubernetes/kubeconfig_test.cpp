@@ -6,14 +6,13 @@
 
 #include <cstdlib>
 #include <filesystem>
-#include <thread>
 
 #include "agent/base/json.h"
 #include "agent/os/file.h"
 #include "controller/kubernetes/credentials.h"
 #include "controller/testbed/files.h"
 #include "experiments/format/cluster/cluster.h"
-#include "tests/support/harness.h"
+#include "tests/support/netns_fixture.h"
 
 namespace zq::kubernetes {
 namespace {
@@ -33,7 +32,7 @@ class Kubeconfig : public testing::Test {
            "clusters: [{name: c, cluster: {" +
            cluster + "}}]\nusers: [{name: u, user: {" + user + "}}]\n";
   }
-  std::string path(const std::string& name) const { return dir_.path() / name; }
+  std::string path(const std::string& name) const { return dir_.path() + "/" + name; }
   void write(const std::string& name, const std::string& text) const {
     ASSERT_TRUE(testbed::write_file(path(name), text));
     std::filesystem::permissions(path(name), std::filesystem::perms::owner_all);
@@ -58,13 +57,11 @@ class Kubeconfig : public testing::Test {
     return request(credentials).headers().at("Authorization");
   }
   static bool becomes_true(const std::function<bool()>& holds) {
-    for (const MonoTime end = mono_now() + std::chrono::seconds(60); !holds() && mono_now() < end;)
-      std::this_thread::sleep_for(std::chrono::milliseconds(20));
-    return holds();
+    return test::wait_until(holds, std::chrono::seconds(60));
   }
 
  private:
-  probe_test::TempDir dir_;
+  test::TempDir dir_;
 };
 
 TEST_F(Kubeconfig, MergesFilesAndTheFirstDefinitionWins) {

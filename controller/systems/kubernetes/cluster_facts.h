@@ -1,0 +1,25 @@
+// Derives the facts of `zonequake check` from lists of Kubernetes objects, without agents.
+#pragma once
+
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "controller/systems/adapter.h"
+
+namespace zq::kubernetes {
+
+// Returns the items of the collection at an API path, as Client::list() does.
+using ListObjects = std::function<Result<nlohmann::json>(const std::string& path)>;
+
+// Returns one member for each of the Node objects, in their order.
+[[nodiscard]] std::vector<Member> node_members(const Cluster& cluster, const SystemSpec& system,
+                                               const nlohmann::json& nodes);
+
+// Adds the nodes, workloads, control plane pods, webhooks and DNS of the whole cluster. What cannot be listed is recorded
+// as unknown, with the error's message.
+void add_cluster_facts(const Cluster& cluster, const SystemSpec& system, const ListObjects& list,
+                       Facts& facts);
+
+}  // namespace zq::kubernetes
