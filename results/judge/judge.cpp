@@ -223,9 +223,10 @@ Verdict judge_expectation(const Expectation& expectation, const JudgeContext& co
     if (instead.kind != VerdictKind::kConfirmed) continue;
     verdict.kind = VerdictKind::kKnownDeviation;
     verdict.deviation = deviation.id;
-    // Name the known bug (deviation) first, because summaries truncate the evidence text.
-    verdict.evidence = fmt::format("this is the known deviation {}: {}; {}", deviation.id,
-                                   verdict.evidence, instead.evidence);
+    // Say first what the system does instead, because summaries truncate the evidence text.
+    verdict.evidence =
+        fmt::format("{}; this is the known deviation {}: {}; {}", deviation.instead.title,
+                    deviation.id, verdict.evidence, instead.evidence);
     break;
   }
   return verdict;

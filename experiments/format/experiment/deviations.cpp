@@ -107,6 +107,7 @@ Deviation read_deviation(TomlTable& table, const KnownKinds& kinds, UniqueNames&
   if (auto instead = table.table("instead")) {
     deviation.instead.id = deviation.expectation;
     read_statement(*instead, deviation.instead);
+    deviation.instead.title = deviation.note;
     if (const auto during = instead->string("during")) deviation.instead.during = during->value;
     if (const auto last = instead->string("through")) deviation.instead.through = last->value;
     instead->finish();

@@ -339,13 +339,15 @@ TEST(KnownDeviation, IsWhatFailsExactlyAsRecorded) {
       {"BUG-8", "it", always("sum(app.answers) == 7")},
       {"BUG-9", "it", eventually("sum(app.answers) == 0", "30s")},
   };
+  around.known_deviations.back().instead.title = "all instances stop";
   const Verdict known =
       judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}, {30, 0}})}, around);
   EXPECT_EQ(known.kind, VerdictKind::kKnownDeviation);
   EXPECT_EQ(known.margin, -1);
   EXPECT_EQ(known.deviation, "BUG-9");
-  EXPECT_THAT(known.evidence, AllOf(HasSubstr("went from 1 to 0 at +20s"),
-                                    HasSubstr("this is the known deviation BUG-9: ")));
+  EXPECT_THAT(known.evidence,
+              AllOf(HasSubstr("went from 1 to 0 at +20s"),
+                    HasSubstr("all instances stop; this is the known deviation BUG-9: ")));
   EXPECT_EQ(
       judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}, {30, 2}})}, around).kind,
       VerdictKind::kRefuted);
