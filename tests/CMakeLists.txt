@@ -183,6 +183,8 @@ add_dependencies(e2e_test zonequake zonequake-agent zonequake-load zq-calibratio
                            zq-calibration-scheduler)
 
 if(NOT ZQ_SANITIZE)
+  add_test(NAME kubernetes.discover COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/discover_test ${CMAKE_BINARY_DIR})
+  set_tests_properties(kubernetes.discover PROPERTIES LABELS kubernetes TIMEOUT 1200 RUN_SERIAL ON)
   add_test(NAME docs.commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/commands_test ${CMAKE_BINARY_DIR})
   set_tests_properties(docs.commands PROPERTIES LABELS unit TIMEOUT 120)
   add_test(NAME docs.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial_test ${CMAKE_BINARY_DIR})
