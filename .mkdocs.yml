@@ -15,6 +15,7 @@ nav:
       - how-to/install.md
       - how-to/ci.md
       - how-to/game-day.md
+      - how-to/kubernetes-chart.md
       - how-to/compare-versions.md
       - how-to/troubleshooting.md
   - Reference:

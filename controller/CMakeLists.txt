@@ -5,7 +5,7 @@ zq_library(zq_kubernetes DIRS kubernetes LINK zq_plan zq_systems zq_probe zq_res
 zq_library(zq_systems DIRS systems LINK zq_base zq_codec zq_experiments zq_api nlohmann_json::nlohmann_json)
 zq_library(zq_testbed DIRS testbed LINK zq_base zq_experiments zq_probe PkgConfig::NL
            nlohmann_json::nlohmann_json)
-zq_library(zq_fleet DIRS fleet LINK zq_base zq_kubernetes zq_codec zq_verify)
+zq_library(zq_fleet DIRS fleet LINK zq_base zq_kubernetes zq_codec zq_verify OpenSSL::SSL)
 zq_library(zq_run DIRS run LINK zq_codec zq_probe zq_fleet zq_check zq_systems zq_judge zq_results zq_testbed
            zq_plan nlohmann_json::nlohmann_json)
 zq_library(zq_inspect DIRS inspect LINK zq_run)

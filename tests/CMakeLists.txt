@@ -137,6 +137,8 @@ if(NOT ZQ_SANITIZE)
   add_test(NAME package.capabilities COMMAND package/capabilities_test ${CMAKE_BINARY_DIR}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(package.capabilities PROPERTIES LABELS integration TIMEOUT 300)
+  add_test(NAME kubernetes.chart COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/chart_test ${CMAKE_BINARY_DIR})
+  set_tests_properties(kubernetes.chart PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON)
 endif()
 
 set(controller integration/controller)

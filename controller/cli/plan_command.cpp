@@ -155,6 +155,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     given.pods = reading.pods;
   }
   ZQ_TRY(const OfflinePlan offline, plan_offline(experiment, cluster, given));
+  ZQ_CHECK(check_control_path(cluster, offline.plan, reading.control));
   const auto undeclared =
       find_undeclared(cluster, offline.plan, reading.inventories, reading.far_ends);
   if (arguments.json) {

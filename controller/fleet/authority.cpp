@@ -56,8 +56,7 @@ struct Signer {
   std::vector<Cert> certificates;
 };
 
-Result<Signer> read_signer(const std::string& path) {
-  ZQ_TRY(const std::string pem, read_file(path));
+Result<Signer> read_signer(const std::string& pem) {
   const Memory text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   Signer signer;
   signer.key.reset(PEM_read_bio_PrivateKey(text.get(), nullptr, nullptr, nullptr));
@@ -66,8 +65,7 @@ Result<Signer> read_signer(const std::string& path) {
   }
   if (signer.key && !signer.certificates.empty()) return signer;
   return fail(ErrorCode::kInput,
-              "cannot read the certificate authority: {} does not contain a key and a certificate",
-              path);
+              "cannot read the certificate authority: it does not contain a key and a certificate");
 }
 
 Status add_extension(X509* certificate, X509* issuer, int nid, const std::string& value) {
@@ -171,7 +169,7 @@ Status Authority::rotate(Old old) {
   ZQ_TRY(const Cert own, sign_authority(name, key, nullptr, key));
   ZQ_TRY(std::string pem, to_pem(key));
   if (old == Old::kTrusted) {
-    ZQ_TRY(const Signer before, read_signer(path()));
+    ZQ_TRY(const Signer before, read_file(path()).and_then(read_signer));
     // The old key cross-signs the new one, so that peers that trust only the old key accept new certificates. The
     // cross-signed certificate comes first, because chain building takes the first match.
     X509* const issuer = before.certificates.back().get();
@@ -185,10 +183,10 @@ Status Authority::rotate(Old old) {
   return replace_file(path(), pem + newest);
 }
 
-Result<Authority::Issued> Authority::issue(const Identity& identity,
-                                           std::chrono::days valid) const {
+Result<std::string> issue_identity(const std::string& authority_pem, const Identity& identity,
+                                   std::chrono::days valid) {
   ZQ_CHECK(check_identity_name(identity.name));
-  ZQ_TRY(const Signer signer, read_signer(path()));
+  ZQ_TRY(const Signer signer, read_signer(authority_pem));
   const Key key(EVP_EC_gen(kCurve));
   ZQ_CHECK(done(key != nullptr, "generating a key"));
   const bool serves = identity.role == Role::kAgent;
@@ -209,6 +207,13 @@ Result<Authority::Issued> Authority::issue(const Identity& identity,
     ZQ_TRY(const std::string text, to_pem(trusted));
     pem += text;
   }
+  return pem;
+}
+
+Result<Authority::Issued> Authority::issue(const Identity& identity,
+                                           std::chrono::days valid) const {
+  ZQ_TRY(const std::string authority_pem, read_file(path()));
+  ZQ_TRY(const std::string pem, issue_identity(authority_pem, identity, valid));
   const std::string folder = folder_ + "/" + folder_of(identity.role);
   ZQ_CHECK(make_folder(folder));
   Issued issued{.certificate = {}, .path = fmt::format("{}/{}.pem", folder, identity.name)};

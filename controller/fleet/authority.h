@@ -14,6 +14,10 @@
 
 namespace zq {
 
+// Returns the text of a new identity file. `authority_pem` has a CA's key and then its certificates, the key's own last.
+Result<std::string> issue_identity(const std::string& authority_pem, const Identity& identity,
+                                   std::chrono::days valid);
+
 class Authority {
  public:
   // Creates the folder, accessible only to its owner, and a CA key in it. Fails with kExists if there is a CA already.

@@ -28,6 +28,7 @@ inline constexpr const char* kStopped = "stopped by the user";
 struct FleetSession::Connection {
   std::string node;
   std::string address;
+  const Connector* connector;
   std::string machine = {};           // the machine's boot ID, the same for every controller
   bool arming_drops_packets = false;  // true on kernels without the tcx BPF hook (before 6.6)
   bool may_be_armed = false;
@@ -101,7 +102,8 @@ struct FleetSession::Connection {
                                   "the agent of {} at {} did not answer within {}", node,
                                   agents[i].address, format_duration(timeout)));
       } else {
-        results.emplace_back(fail(code_of(status), "{}: {}", node, status.error_message()));
+        results.emplace_back(fail(code_of(status), "{}: {}{}", node, status.error_message(),
+                                  agents[i].connector->forwarding_failure(node)));
       }
     }
     return results;

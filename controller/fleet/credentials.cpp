@@ -4,21 +4,30 @@
 #include <grpcpp/security/tls_credentials_options.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <mutex>
+#include <set>
 
 #include "agent/api/tls.h"
+#include "agent/base/text.h"
+#include "agent/base/url.h"
 #include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "agent/os/unix_socket.h"
+#include "controller/fleet/release.h"
+#include "controller/fleet/tunnel/port_forward.h"
 
 namespace zq {
 namespace {
 
 constexpr const char* kSystemWide = "/etc/zonequake/identity.pem";
 constexpr int kMaxReplyBytes = 64 << 20;
+constexpr Nanos kDirectTimeout = std::chrono::seconds(2);
+constexpr Nanos kDirectPoll = std::chrono::milliseconds(10);
 
 using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterface>;
 
@@ -127,6 +136,14 @@ std::string user_at_host() {
   return fmt::format("{}@{}", user == nullptr ? "root" : user, own_host_name());
 }
 
+std::string own_identity_name() {
+  std::string name;
+  for (const char letter : lower_case(user_at_host())) {
+    if (check_identity_name("x" + std::string(1, letter))) name += letter;
+  }
+  return name.substr(0, 63);
+}
+
 std::string audit_path() {
   const char* const state = std::getenv("XDG_STATE_HOME");
   const char* const home = std::getenv("HOME");
@@ -136,6 +153,93 @@ std::string audit_path() {
   return folder + "/zonequake/audit.log";
 }
 
+struct Connector::Kubernetes {
+  Result<kubernetes::Client> client;
+  std::string name_space;
+  std::set<std::uint16_t> agent_ports;
+  Result<HelmRelease> release = client.and_then(
+      [this](const kubernetes::Client& api) { return read_release(api, name_space); });
+  std::unique_ptr<PortForwarder> forwarder = nullptr;
+
+  // Returns the node's agent pod, or why there is none.
+  [[nodiscard]] Result<AgentPod> pod_on(const std::string& node) const {
+    if (release && release->agents.contains(node)) return release->agents.at(node);
+    if (release) {
+      return fail(ErrorCode::kInput,
+                  "cannot connect to the agent of {}: no agent pod has started on that node; see "
+                  "`kubectl get pods -n {} -o wide`",
+                  node, name_space);
+    }
+    const ErrorCode code = release.error().code;
+    return fail(ErrorCode::kInput, "cannot get access to the agents in namespace {}: {}{}",
+                name_space, release.error().message,
+                code == ErrorCode::kNotFound  ? "; install zonequake's Helm chart there"
+                : code == ErrorCode::kRefused ? "; add your user to the chart's value 'operators'"
+                                              : "");
+  }
+};
+
+Connector::Connector(const Cluster& cluster, const std::vector<std::string>& addresses) {
+  const SystemSpec* const system = kubernetes::pod_system(cluster);
+  std::set<std::uint16_t> ports;
+  for (const std::string& address : addresses) {
+    if (const auto endpoint = split_host_port(address)) ports.insert(endpoint->port);
+  }
+  if (system == nullptr || ports.empty()) return;
+  const auto named = system->options.find("namespace");
+  kubernetes_.reset(new Kubernetes{kubernetes::Client::connect(cluster, nullptr),
+                                   named == system->options.end() ? kOwnNamespace : named->second,
+                                   std::move(ports)});
+  if (!kubernetes_->release || kubernetes_->release->agents.empty()) return;
+  const kubernetes::Credentials& credentials = kubernetes_->client->credentials();
+  const bool is_service_account = credentials.context().name.empty();
+  if (is_service_account || reaches_pods(cluster, addresses)) return;
+  kubernetes_->forwarder = std::make_unique<PortForwarder>(
+      credentials.context(), [&credentials] { return credentials.current(); });
+}
+
+Connector::~Connector() = default;
+
+bool Connector::reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses) {
+  std::vector<std::shared_ptr<grpc::Channel>> channels;
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    const std::string& node = cluster.nodes[i].name;
+    if (!split_host_port(addresses[i]) || !kubernetes_->pod_on(node)) continue;
+    if (auto channel = connect(node, addresses[i])) channels.push_back(std::move(*channel));
+  }
+  const auto is_ready = [](const auto& channel) {
+    return channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_READY;
+  };
+  const MonoTime deadline = mono_now() + kDirectTimeout;
+  while (!channels.empty() && std::ranges::none_of(channels, is_ready)) {
+    if (mono_now() > deadline) return false;
+    // A handshake makes progress only while a thread waits for its channel.
+    std::ranges::rotate(channels, channels.begin() + 1);
+    channels.front()->WaitForConnected(std::chrono::system_clock::now() + kDirectPoll);
+  }
+  return true;
+}
+
+std::string Connector::forwarding_failure(const std::string& node) const {
+  if (!kubernetes_ || !kubernetes_->forwarder) return "";
+  const auto pod = kubernetes_->pod_on(node);
+  const std::string why = pod ? kubernetes_->forwarder->failure(pod->path) : "";
+  return why.empty() ? "" : "; port forwarding through the API server failed: " + why;
+}
+
+Result<ControlPath> Connector::control_path() const {
+  if (!kubernetes_ || !kubernetes_->client) return ControlPath{};
+  const kubernetes::Client& client = *kubernetes_->client;
+  ZQ_TRY(ControlPath path, kubernetes_->forwarder ? read_api_path(client) : ControlPath{});
+  if (std::getenv("KUBERNETES_SERVICE_HOST") == nullptr) return path;
+  // A pod's host name is its name by default. A pod that cannot be read counts as one without tolerations.
+  const auto own = client.get(fmt::format(
+      "/api/v1/namespaces/{}/pods/{}", client.credentials().context().name_space, own_host_name()));
+  path.pod = own ? controller_pod(*own) : ControllerPod{};
+  path.ports.insert(kubernetes_->agent_ports.begin(), kubernetes_->agent_ports.end());
+  return path;
+}
+
 Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& node,
                                                           const std::string& address) {
   silence_grpc();
@@ -143,13 +247,26 @@ Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& nod
   if (unix_path(address)) {
     return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   }
+  // Agent certificates contain node names, not addresses.
+  arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, node);
+  // A node without an agent pod may have an agent that was installed from a package.
+  std::error_code hidden;
+  if (kubernetes_ &&
+      (kubernetes_->pod_on(node) || !std::filesystem::exists(identity_path(), hidden))) {
+    ZQ_TRY(const AgentPod pod, kubernetes_->pod_on(node));
+    std::string target = address;
+    if (const auto endpoint = split_host_port(address); endpoint && kubernetes_->forwarder) {
+      ZQ_TRY(target, kubernetes_->forwarder->forward(pod.path, endpoint->port));
+    }
+    const std::string& own = kubernetes_->release->identity_pem;
+    return grpc::CreateCustomChannel(target, grpc::SslCredentials({pod.trusted_pem, own, own}),
+                                     arguments);
+  }
   if (!tls_) {
     auto identity = own_identity();
     if (!identity) return tl::unexpected(std::move(identity).error().with_context(node));
     tls_ = make_credentials(*identity);
   }
-  // Agent certificates contain node names, not addresses.
-  arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, node);
   return grpc::CreateCustomChannel(address, tls_, arguments);
 }
 

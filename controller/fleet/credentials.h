@@ -1,5 +1,5 @@
 // The credentials that a controller presents to agents. A Unix socket needs none, because only root can be at either
-// end. TCP needs the controller's identity file, which `zonequake pki issue` writes.
+// end. TCP needs the controller's identity file, which `zonequake pki issue` writes, or access to the Helm release.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
@@ -11,6 +11,7 @@
 #include "agent/api/identity.h"
 #include "agent/base/error.h"
 #include "agent/base/time.h"
+#include "controller/plan/control_path.h"
 
 namespace zq {
 
@@ -22,18 +23,35 @@ Result<Certificate> own_certificate();
 
 // Returns the calling user and host for records, such as "alice@console1".
 std::string user_at_host();
+// Returns user_at_host(), reduced to a valid certificate name.
+std::string own_identity_name();
 // Returns the controller's audit log: $XDG_STATE_HOME/zonequake/audit.log, by default below ~/.local/state.
 std::string audit_path();
 
 // Creates the gRPC channels to agents.
 class Connector {
  public:
+  // If the cluster runs pods and has agents on TCP, this reads zonequake's Helm release (see release.h). If none of the
+  // release's agents answers at its address within 2 s, their channels go through the API server.
+  Connector(const Cluster& cluster, const std::vector<std::string>& addresses);
+  ~Connector();  // breaks the channels through the API server
+
   // Connects to the agent of `node` at "unix:/PATH" or "HOST:PORT". Over TCP, the agent's certificate must name the
   // node, and the call fails with kInput if the controller has no valid identity.
   Result<std::shared_ptr<grpc::Channel>> connect(const std::string& node,
                                                  const std::string& address);
 
+  // Returns why the API server did not forward the latest connection to the node, as "; CAUSE"; else an empty string.
+  [[nodiscard]] std::string forwarding_failure(const std::string& node) const;
+  // See Fleet::control_path().
+  [[nodiscard]] Result<ControlPath> control_path() const;
+
  private:
+  struct Kubernetes;
+  // Returns whether one of the release's agents completes a handshake at its address.
+  bool reaches_pods(const Cluster& cluster, const std::vector<std::string>& addresses);
+
+  std::unique_ptr<Kubernetes> kubernetes_;         // null for other clusters
   std::shared_ptr<grpc::ChannelCredentials> tls_;  // created for the first TCP channel
 };
 

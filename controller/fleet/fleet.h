@@ -19,6 +19,7 @@
 #include "agent/base/error.h"
 #include "agent/base/inventory.h"
 #include "agent/base/time.h"
+#include "controller/plan/control_path.h"
 #include "controller/verify/clock.h"
 #include "controller/verify/diagnosis.h"
 #include "controller/verify/path_matrix.h"
@@ -133,6 +134,8 @@ class Fleet {
   // Resolves host names on the nodes that use them. `names` is indexed by node. Takes `timeout` plus 3 s at most.
   virtual PerAgent<zonequake::LookUpReply> look_up(
       const std::vector<std::vector<std::string>>& names, Nanos timeout) = 0;
+  // Returns what the controller and its connections depend on. It may query the Kubernetes API, and fail like that.
+  [[nodiscard]] virtual Result<ControlPath> control_path() const { return ControlPath{}; }
   // Adds an action of this user in this run, and its result, to the controller's audit log.
   virtual void note(std::string_view what, std::string_view came_of_it) const = 0;
 

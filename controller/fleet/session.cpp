@@ -421,7 +421,7 @@ FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string
                            const std::string& name)
     : cluster_(cluster),
       audit_(audit_path()),
-      connector_(std::make_unique<Connector>()),
+      connector_(std::make_unique<Connector>(cluster, addresses)),
       streams_(std::make_unique<Streams>(*this)),
       faults_(std::make_unique<Faults>(*this)),
       meters_(std::make_unique<Meters>(*this)) {
@@ -430,8 +430,8 @@ FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string
   run_.set_run(fmt::format("{}-{}-{}", name, ::getpid(), now));
   run_.set_epoch(static_cast<std::uint64_t>(now));
   for (std::size_t i = 0; i < addresses.size(); ++i) {
-    Connection& agent = connections_.emplace_back(
-        Connection{.node = cluster.nodes[i].name, .address = addresses[i]});
+    Connection& agent = connections_.emplace_back(Connection{
+        .node = cluster.nodes[i].name, .address = addresses[i], .connector = connector_.get()});
     if (agent.address.empty()) continue;
     if (const auto channel = connector_->connect(agent.node, agent.address)) {
       agent.stub = zonequake::Agent::NewStub(*channel);
@@ -460,6 +460,8 @@ void FleetSession::note(std::string_view what, std::string_view came_of_it) cons
 }
 
 FleetSession::~FleetSession() { close(); }
+
+Result<ControlPath> FleetSession::control_path() const { return connector_->control_path(); }
 
 bool FleetSession::has_agent(std::size_t node) const { return connections_[node].stub != nullptr; }
 

@@ -37,6 +37,7 @@ class FleetSession final : public Fleet {
                                       std::chrono::milliseconds listen = {}) override;
   PerAgent<zonequake::LookUpReply> look_up(const std::vector<std::vector<std::string>>& names,
                                            Nanos timeout) override;
+  [[nodiscard]] Result<ControlPath> control_path() const override;
   void note(std::string_view what, std::string_view came_of_it) const override;
 
   // Sends all further requests as another session, whose controller has exited. Agents obey, as this session is newer.

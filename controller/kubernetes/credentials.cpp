@@ -111,6 +111,11 @@ void Credentials::keep_renewing(const std::stop_token& stop, Nanos first_wait) {
   }
 }
 
+ClientIdentity Credentials::current() const {
+  const std::lock_guard lock(mutex_);
+  return identity_;
+}
+
 void Credentials::attach(zonequake::HttpProbe& request) const {
   const std::lock_guard lock(mutex_);
   if (!identity_.token.empty())

@@ -21,6 +21,7 @@ class Credentials {
   static Result<std::shared_ptr<const Credentials>> make(Context context);
 
   [[nodiscard]] const Context& context() const { return context_; }
+  [[nodiscard]] ClientIdentity current() const;
   // Adds the current token or client certificate and the TLS settings to the request.
   void attach(zonequake::HttpProbe& request) const;
   // Returns a number that grows whenever attach() starts to add something else.

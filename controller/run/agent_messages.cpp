@@ -36,7 +36,8 @@ const FaultSegment* planned_segment(const Plan& plan, NodeId node,
 
 std::vector<zonequake::ArmRequest> arm_requests(const Cluster& cluster, const Plan& plan,
                                                 const zonequake::RunRef& run,
-                                                const ArmSettings& settings) {
+                                                const ArmSettings& settings,
+                                                const ControlPath& control) {
   // The part of the arm request that is the same for all nodes is serialised once and copied.
   ArmOrder common;
   common.run = run.run();
@@ -54,6 +55,11 @@ std::vector<zonequake::ArmRequest> arm_requests(const Cluster& cluster, const Pl
                              .any_address = !exemption.prefix,
                              .protocol = protocol_number(exemption.protocol),
                              .port = exemption.port});
+  }
+  for (const std::uint16_t port : control.ports) {
+    if (plan.cuts_control) break;
+    common.exempt.push_back(
+        {.prefix = {}, .any_address = true, .protocol = IPPROTO_TCP, .port = port});
   }
   zonequake::ArmRequest written = to_wire(common);
   written.set_control_is_cut(plan.cuts_control);

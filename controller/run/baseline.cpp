@@ -25,10 +25,10 @@ constexpr Nanos kLongestFirstLead = std::chrono::seconds(6);
 constexpr const char* kPredicted = "predicted_waiting";
 
 // Attaches the packet filter on all nodes. Returns the random seed that selects the connections a fault drops.
-Result<std::uint32_t> arm(const RunContext& run, const Plan& plan) {
+Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const ControlPath& control) {
   run.listener.step(
       fmt::format("arming {} nodes in {} groups", run.cluster.nodes.size(), plan.groups.size()));
-  const auto requests = arm_requests(run.cluster, plan, run.fleet.run(), run.options.arm);
+  const auto requests = arm_requests(run.cluster, plan, run.fleet.run(), run.options.arm, control);
   const auto replies = run.fleet.faults().arm(requests, /*needs_all=*/true, run.stop);
   std::vector<std::string> problems;
   std::optional<std::string> address_map_hash;
@@ -252,7 +252,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   };
   ZQ_CHECK(check_time(-preparation.plan.phases.front().from));
   const MonoTime arming = run.clock.now();
-  ZQ_TRY(const std::uint32_t flow_seed, arm(run, preparation.plan));
+  ZQ_TRY(const std::uint32_t flow_seed, arm(run, preparation.plan, preparation.control));
   // Machines that are slow to arm are also slow to load fault schedules.
   const Nanos lead =
       std::max(run.options.lead, std::min((run.clock.now() - arming) / 2, kLongestFirstLead));

@@ -10,6 +10,7 @@
 #include "controller/plan/evaluate.h"
 #include "controller/plan/targets.h"
 #include "controller/run/agent_messages.h"
+#include "controller/run/own_machine.h"
 #include "controller/run/signals/names.h"
 #include "controller/run/undeclared.h"
 #include "controller/run/watch.h"
@@ -146,6 +147,22 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
   return {};
 }
 
+Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& reading) {
+  ZQ_TRY(ControlPath path, run.fleet.control_path());
+  if (path.through_api) {
+    const std::string text = fmt::format(
+        "connected through the API server; faults exempt TCP port {}", fmt::join(path.ports, ", "));
+    run.log.event(EventKind::kAddress, text);
+    run.listener.step(text);
+  }
+  if (!path.pod) return path;
+  if (const auto node = own_node(reading.inventories))
+    path.pod->node = run.cluster.nodes[*node].name;
+  for (const auto& [selector, pods] : reading.pods.pods)
+    path.pod->is_selected |= std::ranges::any_of(pods, &SelectedPod::is_ours);
+  return path;
+}
+
 }  // namespace
 
 Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
@@ -176,6 +193,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
                               bound.derivation));
   }
   ZQ_CHECK(check_times(run.experiment, reading.variables));
+  ZQ_TRY(reading.control, read_control_path(run, reading));
   return reading;
 }
 

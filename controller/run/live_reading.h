@@ -9,6 +9,7 @@
 
 #include "agent/base/error.h"
 #include "controller/plan/address_map.h"
+#include "controller/plan/control_path.h"
 #include "controller/plan/pods.h"
 #include "controller/run/runner.h"
 #include "controller/testbed/testbed.h"
@@ -28,6 +29,7 @@ struct LiveReading {
   std::vector<std::set<std::string>> capabilities;  // by node, for PlanInput
   Inventories inventories;
   PodReading pods = {};
+  ControlPath control = {};
   // Set only for `plan --live`: the addresses that each node talks to, and those that probes connect to.
   std::vector<std::vector<IpAddress>> far_ends = {};
   std::map<IpAddress, std::string> targets = {};

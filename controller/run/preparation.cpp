@@ -71,6 +71,7 @@ Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation&
 
 // Sets or replaces the plan of a run and records it.
 Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) {
+  ZQ_CHECK(check_control_path(run.cluster, plan, preparation.control));
   ZQ_TRY(preparation.steps, schedule_steps(run, preparation, plan));
   preparation.plan = std::move(plan);
   run.records.update(
@@ -140,7 +141,8 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
                      .plan = {},
                      .steps = {},
                      .inventories = std::move(live.inventories),
-                     .pods = std::move(live.pods)};
+                     .pods = std::move(live.pods),
+                     .control = std::move(live.control)};
   const LiveCluster leaders = run.live_cluster();
   ZQ_TRY(result.plan, make_plan(plan_input(run, result, leaders, 0)));
   ZQ_CHECK(check_lengths(run.experiment, result.plan));

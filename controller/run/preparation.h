@@ -20,6 +20,7 @@ struct Preparation {
   ProcessSchedule steps;
   Inventories inventories;  // each node's addresses and containers, as used for the plan
   PodReading pods = {};
+  ControlPath control = {};
 };
 
 // Builds and records the plan. Fails with kInput if the experiment does not fit the live cluster.

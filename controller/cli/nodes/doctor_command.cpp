@@ -1,7 +1,6 @@
 #include <google/protobuf/util/json_util.h>
 
 #include "agent/os/subprocess.h"
-#include "agent/os/unix_socket.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
@@ -53,7 +52,7 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
     complete = complete && node.problems().empty();
     if (node.error.empty()) continue;
     // Without a client certificate no TCP agent was contacted, and the error already says so.
-    const bool was_queried = own || unix_path(node.address);
+    const bool was_queried = fleet.has_agent(static_cast<std::size_t>(&node - nodes.data()));
     fmt::print(stderr, "zonequake: {}{}\n", node.error,
                was_queried
                    ? fmt::format("; is its agent running, and is {} its address?", node.address)

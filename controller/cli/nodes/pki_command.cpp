@@ -28,15 +28,6 @@ struct PkiArguments {
   bool drop_old = false;
 };
 
-// Returns the caller's user@host, reduced to a valid certificate name.
-std::string own_name() {
-  std::string name;
-  for (const char letter : lower_case(user_at_host())) {
-    if (check_identity_name("x" + std::string(1, letter))) name += letter;
-  }
-  return name.substr(0, 63);
-}
-
 void print_issued(const std::vector<Authority::Issued>& all) {
   Table table;
   for (const auto& [certificate, path] : all) {
@@ -52,8 +43,8 @@ void print_issued(const std::vector<Authority::Issued>& all) {
 
 Result<int> init(const PkiArguments& arguments) {
   ZQ_TRY(const Authority authority, Authority::create(arguments.folder));
-  ZQ_TRY(const auto own,
-         authority.issue({Role::kOperator, own_name()}, std::chrono::days(arguments.days)));
+  ZQ_TRY(const auto own, authority.issue({Role::kOperator, own_identity_name()},
+                                         std::chrono::days(arguments.days)));
   fmt::print(
       "Created a certificate authority in {}. Back it up and keep it private: anyone who can read it controls "
       "every agent.\n",

@@ -1,0 +1,50 @@
+# See docs/how-to/kubernetes-chart.md. Installing or upgrading the chart injects no fault; only Jobs do.
+
+# Required: the name under which you pushed the image that scripts/package builds.
+image: ""
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# RBAC subjects that may inject faults, such as {kind: Group, name: sre}. Cluster administrators always may.
+operators: []
+# Other namespaces, in which operators and Jobs may read pods and Services: those of your own apps and of faults on pods.
+appNamespaces: []
+# By default, Helm creates the Secret zonequake-operator with a CA. To supply that Secret yourself, put its tls.crt here.
+operatorCertificate: ""
+
+agent:
+  port: 7667
+  # Allows killing, stopping and pausing pods. This makes the agents privileged, with the host's PIDs and cgroups.
+  processFaults: false
+  # Allows [[workload]] tables. This adds the capabilities to start zonequake-load as an unprivileged user.
+  workloads: false
+  # The agents' configuration file; see `zonequake help agent`.
+  config: |
+    [limits]
+    longest_fault = "1h"
+  nodeSelector: {kubernetes.io/os: linux}
+  priorityClassName: ""
+  resources:
+    requests: {cpu: 20m, memory: 64Mi}
+
+controller:
+  # Each entry becomes the CronJob zonequake-NAME, which runs `zonequake ARGS`. Without a schedule it is suspended, and
+  # `kubectl create job --from=cronjob/zonequake-NAME` starts it.
+  jobs:
+    detection:
+      args: [run, kubernetes-detection]
+      # schedule: "0 10 * * 2"
+      # timeZone: Europe/Berlin
+  # The files in the Jobs' working directory, by name. Without cluster.toml, each Job discovers the cluster first.
+  files: {}
+  results:
+    # The volume for the SQLite database, such as {persistentVolumeClaim: {claimName: results}}.
+    volume: {}
+    # postgresql://USER@HOST/DATABASE, to which each Job pushes its runs. Set PGPASSWORD in `env`.
+    postgresql: ""
+  env: []
+  nodeSelector: {kubernetes.io/os: linux}
+  tolerations: []
+  priorityClassName: ""
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}

@@ -1,0 +1,127 @@
+#include "controller/fleet/release.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include "agent/base/base64.h"
+#include "agent/base/text.h"
+#include "agent/os/file.h"
+#include "controller/fleet/authority.h"
+#include "controller/fleet/credentials.h"
+#include "controller/systems/common/json.h"
+
+namespace zq {
+namespace {
+
+using nlohmann::json;
+
+constexpr std::chrono::days kOperatorValid{7};
+// How long an emergency stop waits for the API before it uses the saved copy.
+constexpr Nanos kTimeoutWithCopy = std::chrono::seconds(3);
+
+Result<HelmRelease> fetch_release(const kubernetes::Client& client, const std::string& name_space) {
+  const std::string base = "/api/v1/namespaces/" + name_space;
+  ZQ_TRY(const json secret, client.get(base + "/secrets/zonequake-operator"));
+  ZQ_TRY(const json pods,
+         client.list(base + "/pods?labelSelector=app.kubernetes.io/name%3Dzonequake-agent"));
+  auto data = json_texts(secret, {"data"});
+  ZQ_TRY(std::string identity,
+         issue_identity(from_base64(data["tls.key"]) + "\n" + from_base64(data["tls.crt"]),
+                        {Role::kOperator, own_identity_name()}, kOperatorValid));
+  return HelmRelease{std::move(identity), agent_pods(pods)};
+}
+
+void save_release(const std::filesystem::path& file, const HelmRelease& release) {
+  json copy{{"identity", release.identity_pem}};
+  for (const auto& [node, pod] : release.agents)
+    copy["agents"].push_back({{"node", node}, {"path", pod.path}, {"trusted", pod.trusted_pem}});
+  std::error_code ignored;  // a read-only home directory must not prevent the command
+  std::filesystem::create_directories(file.parent_path(), ignored);
+  (void)replace_file(file, copy.dump(), Durable::kNo);
+}
+
+HelmRelease saved_release(const std::string& text) {
+  const json copy = parse_json(text);
+  HelmRelease release{json_string(copy, {"identity"}).value_or(""), {}};
+  for (const json& agent : json_list(copy, {"agents"})) {
+    auto fields = json_texts(agent, {});
+    release.agents[fields["node"]] = {fields["path"], fields["trusted"]};
+  }
+  return release;
+}
+
+// Kubernetes applies the first toleration that matches a taint.
+bool tolerates_forever(const json& pod, const std::string& taint) {
+  for (const json& toleration : json_list(pod, {"spec", "tolerations"})) {
+    auto fields = json_texts(toleration, {});
+    if ((fields["key"].empty() || fields["key"] == taint) && fields["value"].empty() &&
+        (fields["effect"].empty() || fields["effect"] == "NoExecute")) {
+      return !json_number(toleration, {"tolerationSeconds"});
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+std::map<std::string, AgentPod> agent_pods(const json& pods) {
+  std::map<std::string, AgentPod> agents;
+  for (const json& pod : pods) {
+    auto metadata = json_texts(pod, {"metadata"});
+    const auto node = json_string(pod, {"spec", "nodeName"});
+    if (!node || json_string(pod, {"status", "phase"}) == "Failed") continue;
+    if (metadata.contains("deletionTimestamp") && agents.contains(*node)) continue;
+    for (const json& status : json_list(pod, {"status", "initContainerStatuses"})) {
+      const auto message = json_string(status, {"state", "terminated", "message"});
+      if (!message || json_string(status, {"name"}) != "identity") continue;
+      agents[*node] = {
+          fmt::format("/api/v1/namespaces/{}/pods/{}", metadata["namespace"], metadata["name"]),
+          *message};
+    }
+  }
+  return agents;
+}
+
+ControllerPod controller_pod(const json& pod) {
+  return {.node = json_string(pod, {"spec", "nodeName"}).value_or(""),
+          .tolerates_node_loss = tolerates_forever(pod, "node.kubernetes.io/unreachable") &&
+                                 tolerates_forever(pod, "node.kubernetes.io/not-ready")};
+}
+
+Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space) {
+  const kubernetes::Context& context = client.credentials().context();
+  const auto file =
+      std::filesystem::path(audit_path())
+          .replace_filename(fmt::format("release-{:016x}.json",
+                                        short_hash(context.server + context.ca_pem + name_space)));
+  const auto saved = read_file(file).map(saved_release);
+  if (saved) client.set_timeout(kTimeoutWithCopy);
+  auto release = fetch_release(client, name_space);
+  if (release) {
+    save_release(file, *release);
+  } else if (saved && release.error().code == ErrorCode::kUnavailable) {
+    return saved;
+  }
+  return release;
+}
+
+Result<ControlPath> read_api_path(const kubernetes::Client& client) {
+  ControlPath path{.through_api = true};
+  ZQ_TRY(const json nodes, client.list("/api/v1/nodes"));
+  for (const json& node : nodes) {
+    const auto port = json_number(node, {"status", "daemonEndpoints", "kubeletEndpoint", "Port"});
+    // An exemption for port 0 would cover all ports.
+    if (port >= 1 && port <= UINT16_MAX) path.ports.insert(static_cast<std::uint16_t>(*port));
+  }
+  for (const char* const label : {"k8s-app", "app"}) {
+    ZQ_TRY(
+        const json pods,
+        client.list(fmt::format(
+            "/api/v1/namespaces/kube-system/pods?labelSelector={}%3Dkonnectivity-agent", label)));
+    for (const json& pod : pods)
+      path.relays.insert(json_string(pod, {"spec", "nodeName"}).value_or(""));
+  }
+  return path;
+}
+
+}  // namespace zq

@@ -1,0 +1,38 @@
+// Reads from the Kubernetes API what a controller needs to command the agents of zonequake's Helm release.
+//
+// Each agent pod generates its own key, and its kubelet publishes the certificate in the pod's status. The agents trust
+// the CA in the Secret zonequake-operator, with which a controller issues its own certificate.
+#pragma once
+
+#include <map>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "controller/kubernetes/client.h"
+#include "controller/plan/control_path.h"
+
+namespace zq {
+
+struct AgentPod {
+  std::string path;         // in the API: "/api/v1/namespaces/NAMESPACE/pods/NAME"
+  std::string trusted_pem;  // verifies this agent, and must not be trusted for any other
+};
+
+struct HelmRelease {
+  std::string identity_pem;                // the controller's key and certificate
+  std::map<std::string, AgentPod> agents;  // by node
+};
+
+// Reads the release and saves it in the user's state directory. While the API is unavailable, it returns the saved copy,
+// so that `zonequake halt` works during a fault. Fails like the client.
+Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space);
+
+// Returns the agents in an array of Pods, by node. It skips pods that have not published a certificate or have ended.
+[[nodiscard]] std::map<std::string, AgentPod> agent_pods(const nlohmann::json& pods);
+// Reads the controller's placement from its Pod.
+[[nodiscard]] ControllerPod controller_pod(const nlohmann::json& pod);
+
+// Returns what connections through the API server depend on. Fails like the client.
+Result<ControlPath> read_api_path(const kubernetes::Client& client);
+
+}  // namespace zq
