@@ -205,6 +205,9 @@ endforeach()
 
 add_subdirectory(calibration)
 
+add_test(NAME kubernetes.faults COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/faults_test ${CMAKE_BINARY_DIR})
+set_tests_properties(kubernetes.faults PROPERTIES LABELS kubernetes TIMEOUT 2400 RUN_SERIAL ON ENVIRONMENT "${audit}")
+
 # One program per file of bench/, target bench_NAME, run by scripts/bench: numbers for people, not
 # part of any test run.
 file(GLOB benches CONFIGURE_DEPENDS bench/*.cpp)

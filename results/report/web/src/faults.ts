@@ -30,7 +30,7 @@ export const isWhole = ({ kind, what, oneWay, partial, repeats }: Fault) =>
 const kProtocols: Record<number, string> = { 1: 'ICMP', 6: 'TCP', 17: 'UDP', 58: 'ICMPv6', 132: 'SCTP' };
 
 function scope(segment: Segment): string {
-  const { protocol, ports, source_ports, destination_ports, network, larger_than } = segment.scope as Record<string, any>;
+  const { protocol, ports, source_ports, destination_ports, network, larger_than, pods } = segment.scope as Record<string, any>;
   const ranges: number[][] = [ports, source_ports, destination_ports].flat().filter(Boolean);
   const name = protocol ? (kProtocols[protocol] ?? `protocol ${protocol}`) : '';
   const texts = ranges.map(([a, b]) => (a === b ? `${a}` : `${a} to ${b}`));
@@ -38,7 +38,9 @@ function scope(segment: Segment): string {
   const packets = texts.length
     ? `on ${name ? name + ' ' : ''}port${several ? 's' : ''} ${texts.join(', ')}`
     : name && `by ${name}`;
-  return [packets, larger_than && `over ${larger_than} bytes`, network && `in network ${network}`].filter(Boolean).join(' ');
+  return [pods && `for ${pods}`, packets, larger_than && `over ${larger_than} bytes`, network && `in network ${network}`]
+    .filter(Boolean)
+    .join(' ');
 }
 
 // Returns a function that converts planned times to actual seconds, because a phase may have ended earlier or later.
@@ -164,7 +166,7 @@ export function readFaults(document: Document, overNs: number): Fault[] {
   for (const step of plan.processes) {
     const from = actual(step.at_ns);
     if (from >= over) continue;
-    const what = step.hook ? `hook ${step.hook}` : [step.what, step.system].filter(Boolean).join(' ');
+    const what = step.hook ? `hook ${step.hook}` : [step.what, step.part ?? step.system].filter(Boolean).join(' ');
     faults.push({
       from,
       until: actual(Math.max(step.undo_at_ns, step.at_ns)),
@@ -186,8 +188,8 @@ export function readFaults(document: Document, overNs: number): Fault[] {
 export const kPast: Record<string, string> = { kill: 'killed', pause: 'paused', stop: 'stopped', restart: 'restarted' };
 // Describes a process fault, such as "every process killed", "etcd paused" or "hook drain".
 export function describeProcessFault(fault: Fault): string {
-  const [verb, system] = fault.what.split(' ');
-  return kPast[verb] ? `${system ?? 'every process'} ${kPast[verb]}` : fault.what;
+  const [verb, ...target] = fault.what.split(' ');
+  return kPast[verb] ? `${target.join(' ') || 'every process'} ${kPast[verb]}` : fault.what;
 }
 
 // Merges equal process faults of several nodes that begin together and end within `apart` seconds of each other.

@@ -373,5 +373,16 @@ TEST(Gates, AnIdleExternalLeavesOpenOnlyAFaultThatIsAboutNothingElse) {
   EXPECT_THAT(fixture.assess().codes(), IsEmpty());
 }
 
+TEST(Gates, AFaultOnPodsNeedsOneOfTheirPackets) {
+  Fixture run;
+  for (NodeSchedule& schedule : run.plan.schedules) {
+    for (ScheduleEntry& entry : schedule.entries) entry.segments.front().scope.pod_set = 1;
+  }
+  run.evidence[0].reported.set_dropped_packets(0);
+  EXPECT_THAT(run.assess().codes(), IsEmpty());
+  run.evidence[2].reported.set_dropped_packets(0);
+  EXPECT_THAT(run.assess().codes(), testing::Contains(FindingCode::kFaultNotHit));
+}
+
 }  // namespace
 }  // namespace zq

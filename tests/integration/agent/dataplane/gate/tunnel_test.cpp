@@ -223,5 +223,71 @@ TEST(Gateway, TakesNoContainerPortOfAContainerForAWayOut) {
               testing::ElementsAre(testing::Pair("pod0", false), testing::Pair("up0", true)));
 }
 
+FaultSchedule cut_pods(std::uint8_t set) {
+  FaultSchedule schedule = cut(1);
+  for (ScheduleEntry& entry : schedule.entries) entry.segments.front().scope.pod_set = set;
+  return schedule;
+}
+
+void put_pod(Gate& gate, const char* address, std::uint8_t set) {
+  check(gate.change_address_map(
+      {.put = {}, .gone = {}, .pods = {{prefix(address).address(), pod_set_bit(set)}}}));
+}
+
+TEST(PodSets, AFaultFollowsTheAddressesOfItsSetAtEitherEnd) {
+  const Overlay nodes;
+  Gate gate = nodes.attach();
+  ASSERT_TRUE(value_of(gate.renew_lease(60s)));
+  check(gate.load(cut_pods(2)));
+  for (const auto& [own, peer] : {std::pair<const char*, const char*>(kInnerA, kInnerB),
+                                  {TwoNodes::kA4, TwoNodes::kB4},
+                                  {TwoNodes::kA6, TwoNodes::kB6}}) {
+    const UdpSocket here(nodes.a, own, 7000), there(nodes.b, peer, 7000);
+    for (const auto& [pod, set, passes] :
+         {std::tuple<const char*, std::uint8_t, bool>(own, 1, true),
+          {own, 2, false},
+          {peer, 2, false},
+          {"10.67.0.9", 2, true}}) {
+      put_pod(gate, pod, set);
+      ASSERT_EQ(here.send(peer, 7000), 0);
+      ASSERT_EQ(there.send(own, 7000), 0);
+      EXPECT_EQ(bool{there.receive(passes ? 5000ms : 100ms)}, passes) << pod;
+      EXPECT_EQ(bool{here.receive(passes ? 5000ms : 100ms)}, passes) << pod;
+    }
+  }
+}
+
+TEST(PodSets, APodIsLateOnlyIfItsPacketsPassedBefore) {
+  const Overlay nodes;
+  Gate gate = nodes.attach();
+  ASSERT_TRUE(value_of(gate.renew_lease(60s)));
+  check(gate.load(cut_pods(1)));
+  const UdpSocket here(nodes.a, kInnerA, 7000), there(nodes.b, kInnerB, 7000);
+  put_pod(gate, kInnerA, 1);
+  ASSERT_EQ(here.send(kInnerB, 7000), 0);
+  ASSERT_TRUE(wait_until([&] { return counter(gate, kEgress, 1).dropped_packets > 0; }));
+  EXPECT_THAT(value_of(gate.late_pods()), testing::IsEmpty());
+  check(gate.change_address_map({}));
+  ASSERT_EQ(here.send(kInnerB, 7000), 0);
+  ASSERT_TRUE(there.receive());
+  EXPECT_THAT(value_of(gate.late_pods()), testing::IsEmpty());
+  put_pod(gate, kInnerA, 1);
+  EXPECT_THAT(value_of(gate.late_pods()), testing::ElementsAre(prefix(kInnerA).address()));
+}
+
+TEST(PodSets, EncryptedPacketsCountAsHidden) {
+  constexpr std::uint16_t kEspInUdp = 4500;
+  const TwoNodes nodes;
+  Gate gate = nodes.attach();
+  ASSERT_TRUE(value_of(gate.renew_lease(60s)));
+  check(gate.load(cut_pods(1)));
+  for (const std::uint16_t port : {std::uint16_t{7000}, kEspInUdp}) {
+    const UdpSocket there(nodes.b, TwoNodes::kB4, port);
+    ASSERT_EQ(UdpSocket(nodes.a, TwoNodes::kA4, port).send(TwoNodes::kB4, port), 0);
+    ASSERT_TRUE(there.receive());
+    EXPECT_EQ(value_of(gate.unattributed()).front().hidden_packets, port == kEspInUdp ? 1U : 0U);
+  }
+}
+
 }  // namespace
 }  // namespace zq::test
