@@ -9,6 +9,8 @@
 namespace zq::test {
 namespace {
 
+using namespace std::chrono_literals;
+
 class PodProcesses : public testing::Test {
  protected:
   Status act(ProcessVerb verb, Nanos time_limit = 20s) {
