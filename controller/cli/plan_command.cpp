@@ -19,6 +19,7 @@
 #include "controller/testbed/program.h"
 #include "controller/testbed/recipe.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "experiments/format/expression/leader_name.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -108,7 +109,7 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
                   "{}: node '{}' cannot be the leader of {}; possible leaders: {}", kOption, node,
                   (*system)->name, list_nodes(cluster, {able.begin(), able.end()}, kNodesShown));
     }
-    leaders[(*system)->name] = node;
+    leaders[leader_name(**system, name)] = node;
   }
   return leaders;
 }

@@ -63,8 +63,15 @@ void print_paragraph(const std::string& text) {
 }
 
 SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
+  // Listing a system's leading scheduler beside its leading master would look like a split brain.
+  std::vector<std::string> with_masters;
+  for (const Series& one : series) {
+    if (one.signal == "master.leads") add_once(with_masters, label_of(one, "system"));
+  }
   SignalCounts counts;
   for (const Series& one : series) {
+    if (one.signal == "scheduler.leads" && contains(with_masters, label_of(one, "system")))
+      continue;
     const auto value = one.at(now);
     if (one.signal == "app.answers") {
       SignalCounts::Count& count = counts.answers[label_of(one, "zone")];

@@ -156,7 +156,8 @@ std::vector<ResolvedFault> with_any_leader(const PlanInput& input,
   for (const PhaseTargets& of_phase : targets) {
     for (const auto& [system, leader] : of_phase.leaders) {
       if (candidates.contains(system)) continue;
-      const auto nodes = possible_leaders(input.cluster, *input.cluster.find_system(system));
+      const auto nodes =
+          possible_leaders(input.cluster, *find_system_by(input.cluster, system).value());
       if (!nodes || nodes->empty()) continue;
       candidates[system].assign(nodes->begin(), nodes->end());
       choices = std::min(choices * nodes->size(), kMaxChoices);

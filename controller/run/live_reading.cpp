@@ -15,6 +15,7 @@
 #include "controller/run/undeclared.h"
 #include "controller/run/watch.h"
 #include "controller/systems/topology_labels.h"
+#include "experiments/format/expression/leader_name.h"
 
 namespace zq {
 namespace {
@@ -179,8 +180,9 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
     reading.inventories.push_back(agent.inventory);
   }
   for (const SystemSpec& system : run.cluster.systems) {
-    if (const auto leader = run.hub.systems().leader(system.name))
-      reading.leaders[system.name] = *leader;
+    for (const std::string& name : {system.name, leader_name(system, kSchedulerLeader)}) {
+      if (const auto leader = run.hub.systems().leader(name)) reading.leaders[name] = *leader;
+    }
   }
   run.records.update([&](RunRecord& record) {
     for (const auto& [system, version] : reading.versions) record.versions[system] = version;

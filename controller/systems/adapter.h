@@ -80,6 +80,8 @@ class Adapter {
   [[nodiscard]] virtual std::string version() const = 0;  // empty = unknown yet
   // Returns the leader, if a majority of the answers agrees on exactly one.
   [[nodiscard]] virtual std::optional<NodeId> leader() const = 0;
+  // Returns the leader of the schedulers, which some systems elect apart from that of their masters.
+  [[nodiscard]] virtual std::optional<NodeId> scheduler_leader() const { return leader(); }
 
   // Returns each member once, according to the latest answers to SystemKind::member_probes. Empty if there are no
   // answers yet, or if this kind of system does not list its members.

@@ -316,11 +316,10 @@ class AnomalyFinder {
   }
 
   void leaders() {
-    std::set<std::string> systems;  // A set: one system may have several *.leads signals.
+    std::set<std::string> systems;  // each is reported once, whichever *.leads signals it has
     bool was_observed = false, may_overlap = false;
     for (const char* signal : {"master.leads", "scheduler.leads", "coordinator.leads"}) {
       for (const auto& [system, group] : by(signal, "system")) {
-        if (!systems.insert(system).second) continue;
         const TallyLine line(group, false);
         was_observed = was_observed || line.at(faulty_.from).known() > 0;
         Stretches two = line.where([](const Tally& now) { return now.positive > 1; },
@@ -329,7 +328,7 @@ class AnomalyFinder {
         for (const Stretch& one : std::exchange(two, {})) {
           if (seen_leading(group, one).size() > 1) two.push_back(one);
         }
-        if (two.empty()) continue;
+        if (two.empty() || !systems.insert(system).second) continue;
         const std::vector<std::string> names = seen_leading(group, two[0]);
         add(AnomalyCode::kTwoLeaders,
             fmt::format("{} both led {}{}", fmt::join(names, " and "), system, how_long(two)), two);

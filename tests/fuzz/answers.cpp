@@ -38,6 +38,7 @@ Cluster cluster_of_all_kinds() {
         "[[system]]\nname = \"{0}\"\nkind = \"{0}\"\nnodes = \"all\"\nendpoint = \"{1}\"\n",
         kind->name, endpoint_of(kind->name));
   }
+  text += "[[app]]\nname = \"web\"\nsystem = \"kubernetes\"\n";
   auto cluster = parse_cluster_offline(text, "c.toml");
   fuzz::require(cluster.has_value(), cluster ? "" : cluster.error().message);
   return std::move(*cluster);

@@ -28,7 +28,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   zq::fuzz::Input input(data, size);
   const std::size_t piece = input.byte() + std::size_t{1};
   const std::string stream = input.rest();
-  for (const auto& make : {zq::make_record_io, zq::make_server_sent}) {
+  for (const auto& make : {zq::make_record_io, zq::make_server_sent, zq::make_lines}) {
     const auto whole = zq::events(*make(), stream, stream.size() + 1);
     zq::fuzz::require(zq::events(*make(), stream, piece) == whole, "pieces change the events");
   }

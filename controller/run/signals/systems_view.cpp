@@ -6,6 +6,7 @@
 #include "controller/check/rules.h"
 #include "controller/systems/common/bounds.h"
 #include "controller/systems/topology_labels.h"
+#include "experiments/format/expression/leader_name.h"
 
 namespace zq {
 
@@ -100,7 +101,10 @@ Result<NodeId> SystemsView::leader(const std::string& system) const {
   ZQ_TRY(const SystemSpec* spec, find_system_by(cluster_, system));
   for (const System& candidate : systems_) {
     if (candidate.name != spec->name) continue;
-    if (const auto leader = candidate.adapter->leader()) return *leader;
+    const Adapter& adapter = *candidate.adapter;
+    if (const auto leader =
+            system == kSchedulerLeader ? adapter.scheduler_leader() : adapter.leader())
+      return *leader;
     return fail(ErrorCode::kUnavailable, "{} has no leader that a majority agrees on", system);
   }
   return fail(ErrorCode::kInput,

@@ -124,6 +124,7 @@ class KubernetesAdapter final : public SystemAdapter {
   }
 
   std::optional<NodeId> leader() const override { return holder_of(kManager); }
+  std::optional<NodeId> scheduler_leader() const override { return holder_of(kScheduler); }
 
   std::vector<Member> members() const override {
     std::vector<Member> all;

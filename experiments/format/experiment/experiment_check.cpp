@@ -22,7 +22,7 @@ class Checker {
       : experiment_(experiment), cluster_(cluster), report_(report) {
     // Any node can stand in for the leader: the check only validates the names in dynamic selectors.
     leader_.leader = [this](const std::string& system) -> Result<NodeId> {
-      const SystemSpec* spec = cluster_.find_system(system);
+      ZQ_TRY(const SystemSpec* spec, find_system_by(cluster_, system));
       ZQ_TRY(const NodeSet nodes, spec->nodes.resolve(cluster_, {}, nullptr));
       return nodes.empty() ? 0 : *nodes.begin();
     };

@@ -8,6 +8,7 @@
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "experiments/format/cluster/cluster.h"
+#include "experiments/format/expression/leader_name.h"
 #include "experiments/format/expression/selector_parse.h"
 
 namespace zq {
@@ -253,7 +254,7 @@ class Resolver {
       return problem(term, "the leader of '{}' is known only once its cluster is running",
                      term.name);
     }
-    ZQ_TRY(const NodeId leader, live_->leader(spec->name));
+    ZQ_TRY(const NodeId leader, live_->leader(leader_name(*spec, term.name)));
     if (leader >= cluster_.nodes.size()) {
       return fail(ErrorCode::kInternal, "the leader of '{}' is not a node of the cluster",
                   term.name);

@@ -60,6 +60,43 @@ TEST(StreamProbe, EveryRecordIsAnEventHoweverItIsCut) {
   EXPECT_EQ(server.accepted(), 1U);
 }
 
+zonequake::Probe list_and_watch(const Server& server) {
+  zonequake::Probe probe = stream_probe(server.url("/things?a=b"));
+  probe.mutable_stream()->set_framing(zonequake::StreamProbe::LIST_AND_WATCH);
+  return probe;
+}
+
+TEST(StreamProbe, ListsAllPagesAndThenWatchesFromTheirVersion) {
+  const std::string first = R"({"metadata": {"resourceVersion": "7", "continue": "x&y"}})";
+  const std::string last = R"({"metadata": {"resourceVersion": "7"}})";
+  const Server server = Server::tcp([&](int connection) {
+    const std::string head = read_head(connection);
+    if (head.find("watch=1") == std::string::npos) {
+      const bool continues = head.find("continue=x%26y ") != std::string::npos;
+      return write_all(connection, kChunked + chunk(continues ? last : first) + chunk(""));
+    }
+    write_all(connection,
+              kChunked + chunk(head.substr(0, head.find(" HTTP")) + "\nse") + chunk("cond\n"));
+    hang(connection);
+  });
+  Collector collector;
+  ProbeEngine engine(collector.sink());
+  engine.set_probes(make_set({list_and_watch(server)}));
+  ASSERT_TRUE(collector.wait_count("stream", 4));
+  EXPECT_THAT(
+      bodies(collector.all("stream")),
+      ElementsAre(first, last, "GET /things?a=b&watch=1&allowWatchBookmarks=true&resourceVersion=7",
+                  "second"));
+}
+
+TEST(StreamProbe, AListWithoutAVersionIsNoEvent) {
+  const Server server = Server::tcp([](int connection) {
+    read_head(connection);
+    write_all(connection, kChunked + chunk("<html>") + chunk(""));
+  });
+  EXPECT_EQ(first_result(list_and_watch(server)).outcome(), Observation::FAILED);
+}
+
 TEST(StreamProbe, SendsMethodBodyAndHeadersAlsoOverAUnixSocket) {
   const TempDir dir;
   const std::string path = dir.path() / "socket";

@@ -40,6 +40,17 @@ TEST_F(TlsProbe, AnswersWhenTheCertificateIsTrusted) {
   EXPECT_EQ(result.body(), "secret");
 }
 
+TEST_F(TlsProbe, VerifiesTheServerNameInsteadOfTheHost) {
+  const auto outcome = [&](const std::string& host, const std::string& name) {
+    zonequake::Probe named = probe(host);
+    named.mutable_http()->set_ca_pem(certificate_.pem());
+    named.mutable_http()->set_server_name(name);
+    return first_result(named).outcome();
+  };
+  EXPECT_EQ(outcome("localhost", "127.0.0.1"), Observation::ANSWER);
+  EXPECT_EQ(outcome("127.0.0.1", "other.invalid"), Observation::FAILED);
+}
+
 TEST_F(TlsProbe, RefusesAnUntrustedCertificate) {
   const Observation result = first_result(probe());
   EXPECT_EQ(result.outcome(), Observation::FAILED);

@@ -223,5 +223,20 @@ TEST(Once, IsNotConfirmedByAMomentThatOnlyTwoClocksMake) {
             VerdictKind::kInconclusive);
 }
 
+TEST(Eventually, ACoordinatorKeepsItsOwnBoundBesideASlowerSystem) {
+  JudgeContext both = context();
+  both.variables = {
+      {"election_max", 30}, {"etcd.election_max", 5}, {"kubernetes.election_max", 30}};
+  const std::vector<Series> after_ten_seconds{
+      series("coordinator.leads", {{"system", "etcd"}}, {{0, 0}, {20, 1}}),
+      series("master.leads", {{"system", "kubernetes"}}, {{0, 0}, {20, 1}})};
+  const auto verdict_on = [&](const char* text) {
+    return judge(eventually(text, "election_max"), after_ten_seconds, both).kind;
+  };
+  EXPECT_EQ(verdict_on("max(coordinator.leads) == 1"), VerdictKind::kRefuted);
+  EXPECT_EQ(verdict_on("max(master.leads) == 1"), VerdictKind::kConfirmed);
+  EXPECT_EQ(verdict_on("max(master.leads) + max(coordinator.leads) == 2"), VerdictKind::kConfirmed);
+}
+
 }  // namespace
 }  // namespace zq::test

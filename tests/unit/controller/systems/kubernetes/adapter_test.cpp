@@ -1,0 +1,325 @@
+// The answers are recorded from Kubernetes 1.34. In the files "*-cut", c1 has been partitioned for 37 s.
+#include <gmock/gmock.h>
+
+#include "controller/systems/kubernetes/canary.h"
+#include "controller/systems/kubernetes/objects.h"
+#include "tests/unit/controller/systems/support.h"
+
+namespace zq::test {
+namespace {
+
+using nlohmann::json;
+
+json recorded(const std::string& name) {
+  return parse_json(fixture("kubernetes-" + name + ".json"));
+}
+
+// Returns the first object of a recorded list whose name ends in `end`.
+json recorded_item(const std::string& list, const std::string& end) {
+  const json all = recorded(list);
+  for (const json& item : all["items"]) {
+    if (item["metadata"]["name"].get<std::string>().ends_with(end)) return item;
+  }
+  throw std::out_of_range(end);
+}
+
+class Kubernetes : public testing::Test {
+ protected:
+  static constexpr NodeId kM1 = 0, kM3 = 1, kA1 = 2, kC1 = 4;
+  static constexpr const char* kPodOnC1 = "zonequake-web-76d9664db9-w5794";
+
+  Kubernetes() {
+    cluster_.nodes[kM3] = make_node("m3", "c", {"master", "scheduler"}, "10.80.3.1");
+    cluster_.systems[0].name = cluster_.systems[0].kind = cluster_.apps[0].system = "kubernetes";
+    cluster_.systems[0].endpoint = "";
+    cluster_.apps[0].name_space = "zonequake";
+    adapter_ = adapter_of(cluster_);
+  }
+  void make_managed() {
+    cluster_.nodes[kM1].agent = cluster_.nodes[kM3].agent = kNoAgent;
+    adapter_ = adapter_of(cluster_);
+    server_ = kController;
+  }
+
+  std::vector<Sample> reply_on(NodeId node, const std::string& probe, const json& body,
+                               int status = 200) {
+    auto samples = adapter_->interpret(
+        answer(node, "kubernetes/" + probe, body.is_null() ? "" : body.dump(), status));
+    expect_known_names(samples);
+    return samples;
+  }
+  std::vector<Sample> reply(const std::string& probe, const json& body, int status = 200) {
+    return reply_on(server_, probe, body, status);
+  }
+  std::vector<Sample> no_reply(NodeId node, const std::string& probe,
+                               zonequake::Observation::Outcome outcome) {
+    return adapter_->interpret(silence(node, "kubernetes/" + probe, outcome));
+  }
+  void event(const std::string& probe, const char* type, const json& object) {
+    reply(probe, {{"type", type}, {"object", object}});
+  }
+  std::vector<Sample> state() {
+    return reply("state", recorded_item("leases", "kube-controller-manager"));
+  }
+  std::vector<Sample> list_all() {
+    reply("version", recorded("version"));
+    reply("nodes", recorded("nodes"));
+    reply("node-leases", {{"items", json::array({recorded_item("leases", "c1")})}});
+    for (const std::string resource : {"pods", "replicasets", "endpointslices", "services"})
+      reply(resource + "/web", recorded(resource));
+    return state();
+  }
+  zonequake::Probe probe_on(NodeId node, const std::string& name) const {
+    for (const NodeProbe& one : adapter_->probes()) {
+      if (one.node == node && one.probe.id() == "kubernetes/" + name) return one.probe;
+    }
+    throw std::out_of_range(name);
+  }
+  std::map<std::string, std::string> queried_on_c1() const {
+    std::map<std::string, std::string> urls;
+    const zonequake::Probe probe = probe_on(kC1, "answers/web");
+    for (const auto& one : probe.instances().instances()) urls[one.name()] = one.url();
+    return urls;
+  }
+  std::optional<double> unqueried_pods() {
+    return value_of(reply_on(kC1, "answers/web", json::object()), "app.answers",
+                    {{"instance", ""}});
+  }
+  std::optional<double> c1_is_ready() {
+    return value_of(state(), "member.state", {{"node", "c1"}});
+  }
+  double bound(const std::string& name) const { return adapter_->bounds().at(name).seconds; }
+
+  Cluster cluster_ = swarm_cluster();
+  std::unique_ptr<Adapter> adapter_;
+  NodeId server_ = kM1;
+};
+
+TEST_F(Kubernetes, AProbeThatCannotRunSaysNothing) {
+  for (const NodeProbe& one : adapter_->probes())
+    EXPECT_TRUE(all_unknown(adapter_->interpret(silence(one.node, one.probe.id(), kFailed))))
+        << one.probe.id();
+  EXPECT_FALSE(adapter_->ready());
+}
+
+TEST_F(Kubernetes, WorkersQueryNoApiServerAndNoNodeItsMetrics) {
+  for (const NodeProbe& one : adapter_->probes()) {
+    const std::string& url = one.probe.http().url();
+    EXPECT_FALSE(url.ends_with(":6443/metrics"));
+    EXPECT_TRUE(one.node <= kM3 || (!url.starts_with("https") && !one.probe.has_stream())) << url;
+  }
+}
+
+TEST_F(Kubernetes, ReportsAHealthyCluster) {
+  const auto samples = list_all();
+  EXPECT_EQ(value_of(samples, "member.state", {{"node", "c1"}, {"seen_by", "m1"}}), 1);
+  EXPECT_EQ(value_of(samples, "member.tainted", {{"node", "c1"}, {"effect", "NoExecute"}}), 0);
+  EXPECT_EQ(value_of(samples, "app.instances", {{"zone", "c"}, {"state", "running"}}), 1);
+  EXPECT_EQ(value_of(samples, "app.endpoints", {{"zone", "c"}}), 1);
+  EXPECT_EQ(value_of(samples, "app.blocked", {}), 0);
+  EXPECT_EQ(value_of(samples, "master.lease", {{"node", "m3"}}), 1);
+  EXPECT_EQ(value_of(samples, "master.lease", {{"node", "m1"}}), 0);
+  EXPECT_EQ(adapter_->version(), "1.34.3");
+  EXPECT_EQ(adapter_->members().back().where.at(0).zone, "c");
+  EXPECT_EQ(probe_on(kA1, "service/web").instances().instances(0).url(), "tcp://10.99.0.152:80");
+}
+
+TEST_F(Kubernetes, ThePodsOfALostNodeAreNotRunningAlthoughTheirPhaseIs) {
+  list_all();
+  event("nodes", "MODIFIED", recorded_item("nodes-cut", "c1"));
+  reply("pods/web", recorded("pods-cut"));
+  reply("endpointslices/web", recorded("endpointslices-cut"));
+  const auto samples = state();
+  EXPECT_EQ(value_of(samples, "member.unreachable", {{"node", "c1"}}), 1);
+  EXPECT_EQ(value_of(samples, "member.unreachable", {{"node", "b1"}}), 0);
+  EXPECT_EQ(value_of(samples, "member.tainted", {{"node", "c1"}, {"effect", "NoExecute"}}), 1);
+  EXPECT_EQ(value_of(samples, "app.instances", {{"zone", "c"}, {"state", "running"}}), 0);
+  EXPECT_EQ(value_of(samples, "app.instances", {{"zone", "c"}, {"state", "terminating"}}), 2);
+  EXPECT_EQ(value_of(samples, "app.endpoints", {{"zone", "c"}}), 0);
+  EXPECT_EQ(value_of(samples, "app.endpoints", {{"zone", "b"}}), 2);
+}
+
+TEST_F(Kubernetes, AnIsolatedServerIsUnknownUntilItHasListedAgain) {
+  for (const int status : {504, 429}) {
+    list_all();
+    const std::string watch = probe_on(kM1, "nodes").DebugString();
+    EXPECT_TRUE(all_unknown(reply("state", recorded(std::to_string(status)), status)));
+    EXPECT_EQ(adapter_->leader(), std::nullopt);
+    event("nodes", "MODIFIED", recorded_item("nodes", "c1"));
+    EXPECT_EQ(c1_is_ready(), std::nullopt);
+    EXPECT_NE(probe_on(kM1, "nodes").DebugString(), watch);
+    reply("nodes", recorded("nodes-cut"));
+    EXPECT_EQ(c1_is_ready(), 0);
+  }
+}
+
+TEST_F(Kubernetes, AHealthyServerIsListedOnlyOnce) {
+  const std::string watch = probe_on(kM1, "nodes").DebugString();
+  no_reply(kM1, "state", kFailed);
+  list_all();
+  const std::uint64_t revision = adapter_->probes_revision();
+  event("nodes", "BOOKMARK", json::object());
+  EXPECT_EQ(c1_is_ready(), 1);
+  EXPECT_EQ(adapter_->probes_revision(), revision);
+  EXPECT_EQ(probe_on(kM1, "nodes").DebugString(), watch);
+}
+
+TEST_F(Kubernetes, AnEndedWatchAndAPartOfAListAreUnknown) {
+  list_all();
+  event("nodes", "ERROR", recorded("429"));
+  EXPECT_EQ(c1_is_ready(), std::nullopt);
+  json page = recorded("nodes"), last = page;
+  page["metadata"]["continue"] = "more";
+  reply("nodes", page);
+  EXPECT_EQ(c1_is_ready(), std::nullopt);
+  last["items"].clear();
+  reply("nodes", last);
+  EXPECT_EQ(c1_is_ready(), 1);
+  no_reply(kM1, "nodes", kRefused);
+  EXPECT_EQ(c1_is_ready(), std::nullopt);
+}
+
+TEST_F(Kubernetes, ADeletedPodIsQueriedUntilItStopsAnswering) {
+  list_all();
+  EXPECT_EQ(queried_on_c1().at(kPodOnC1), "http://10.98.6.4:8080/healthz");
+  event("pods/web", "DELETED", recorded_item("pods", kPodOnC1));
+  const auto answers_with = [&](const json& statuses) {
+    state();
+    const auto samples = reply_on(kC1, "answers/web", statuses);
+    return std::pair(value_of(samples, "app.answers", {{"instance", kPodOnC1}}).value(),
+                     value_of(samples, "app.instances", {{"source", "node"}}).value());
+  };
+  EXPECT_EQ(answers_with({{kPodOnC1, 200}}), std::pair(1.0, 1.0));
+  EXPECT_EQ(answers_with({{kPodOnC1, 503}}), std::pair(0.0, 1.0));
+  EXPECT_EQ(queried_on_c1().size(), 1U);
+  EXPECT_EQ(answers_with(json::object()), std::pair(0.0, 0.0));
+  EXPECT_TRUE(queried_on_c1().empty());
+}
+
+TEST_F(Kubernetes, AReusedAddressAnswersOnlyForItsNewPod) {
+  list_all();
+  json heir = recorded_item("pods", kPodOnC1);
+  heir["metadata"] = {{"name", "heir"}, {"uid", "2"}};
+  event("pods/web", "ADDED", heir);
+  state();
+  state();
+  EXPECT_THAT(queried_on_c1(), testing::ElementsAre(testing::Key("heir")));
+}
+
+TEST_F(Kubernetes, TheNumberOfPodsIsUnknownWhileSomeMayBeUnseen) {
+  list_all();
+  EXPECT_EQ(unqueried_pods(), 0);
+  reply("state", nullptr, 401);
+  no_reply(kM3, "state", kRefused);
+  EXPECT_EQ(unqueried_pods(), std::nullopt);
+  no_reply(kM1, "state", kTimedOut);
+  EXPECT_EQ(unqueried_pods(), 0);  // no API server can create one
+
+  list_all();
+  json pod = recorded_item("pods", kPodOnC1);
+  pod["spec"]["nodeName"] = "added-by-the-autoscaler";
+  event("pods/web", "MODIFIED", pod);
+  state();
+  EXPECT_EQ(unqueried_pods(), std::nullopt);
+}
+
+TEST_F(Kubernetes, ALeaderThatCannotBeQueriedHasNotSteppedDown) {
+  const auto leads = [](const std::vector<Sample>& samples) {
+    return value_of(samples, "master.leads", {});
+  };
+  const std::string probe = "controller-manager-leads";
+  state();  // the lease names m3
+  EXPECT_EQ(leads(reply(probe, "the text that the probe looks for")), 1);
+  EXPECT_EQ(leads(reply(probe, nullptr, 500)), std::nullopt);
+  EXPECT_EQ(leads(no_reply(kM1, probe, kTimedOut)), std::nullopt);
+  EXPECT_EQ(leads(no_reply(kM1, probe, kRefused)), 0);
+  EXPECT_EQ(leads(reply(probe, nullptr, 500)), 0);
+  EXPECT_EQ(leads(reply_on(kM3, probe, nullptr)), 0);
+  EXPECT_EQ(leads(reply_on(kM3, probe, nullptr, 500)), std::nullopt);
+}
+
+TEST_F(Kubernetes, TheSchedulersHaveALeaderOfTheirOwn) {
+  state();
+  json lease = recorded_item("leases", "kube-scheduler");
+  lease["spec"]["holderIdentity"] = "m1_48715b1f";
+  reply("scheduler-lease", lease);
+  EXPECT_EQ(adapter_->leader(), kM3);
+  EXPECT_EQ(adapter_->scheduler_leader(), kM1);
+}
+
+TEST_F(Kubernetes, ARejectedWriteSaysNothingAboutTheQuorum) {
+  const auto accepts = [&](int status) {
+    return value_of(reply("update", nullptr, status), "scheduler.accepts", {});
+  };
+  EXPECT_EQ(accepts(200), 1);
+  EXPECT_EQ(accepts(500), 0);
+  for (const int status : {401, 403, 404, 429}) EXPECT_EQ(accepts(status), std::nullopt);
+  const json before = kubernetes::run_config_map();
+  EXPECT_NE(before.patch(parse_json(kubernetes::kSwapPatch)), before);
+}
+
+TEST_F(Kubernetes, BoundsComeFromConfigzAndThePods) {
+  list_all();
+  EXPECT_FALSE(adapter_->ready());
+  reply("controller-manager-config", recorded("configz-1.31"));
+  EXPECT_EQ(bound("unreachable_max"), 40 + 2 * 5 + 3);
+  EXPECT_EQ(bound("toleration"), 10);
+  reply_on(kM3, "controller-manager-config", recorded("configz-1.32"));
+  EXPECT_EQ(bound("unreachable_max"), 50 + 2 * 5 + 3);
+  EXPECT_DOUBLE_EQ(bound("unreachable_min"), 40 - 1.04);
+  for (const NodeId master : {kM1, kM3})
+    reply_on(master, "scheduler-config", recorded("configz-scheduler"));
+  EXPECT_TRUE(adapter_->ready());
+  for (const BoundInfo& common : kCommonBounds) EXPECT_GT(bound(std::string(common.name)), 0);
+}
+
+TEST_F(Kubernetes, AManagedControlPlaneHasTheDefaultsOfItsVersion) {
+  make_managed();
+  reply("version", {{"gitVersion", "v1.31.4-eks-2d5f260"}});
+  EXPECT_EQ(bound("grace_period"), 40);
+  EXPECT_EQ(value_of(list_all(), "member.state", {{"node", "c1"}, {"seen_by", "api"}}), 1);
+  EXPECT_TRUE(adapter_->ready());
+  EXPECT_EQ(bound("grace_period"), 50);
+  no_reply(kController, "state", kTimedOut);
+  EXPECT_EQ(unqueried_pods(), std::nullopt);  // the nodes may still reach it
+}
+
+TEST_F(Kubernetes, OnlyARenewedLeaseIsAContact) {
+  for (const NodeId peer : {kM1, kA1}) {
+    list_all();
+    EXPECT_TRUE(adapter_->contacts().empty());
+    for (const char* const node : {"a1", "c1"})
+      event("node-leases", "MODIFIED", recorded_item("leases", node));
+    ASSERT_FALSE(adapter_->contacts().empty());
+    EXPECT_EQ(adapter_->contacts().back().from, kC1);
+    EXPECT_EQ(adapter_->contacts().back().to, peer);
+    make_managed();
+  }
+}
+
+TEST_F(Kubernetes, RejectsWrongOptionsOfACanary) {
+  for (const char* const key : {"kind", "knd"}) {
+    cluster_.apps[0].options = {{key, "DaemonSet"}};
+    EXPECT_EQ(make_adapter(cluster_, cluster_.systems[0]).error().code, ErrorCode::kInput);
+  }
+}
+
+TEST(KubernetesPod, IsQueriedWhereItsProbesPoint) {
+  const auto url_with = [](const char* container) {
+    json pod = recorded("pods")["items"][0];
+    pod["status"]["podIP"] = "fd66::5";
+    pod["spec"]["containers"][0] = parse_json(container);
+    return kubernetes::PodState::parse(pod).query.url();
+  };
+  EXPECT_EQ(url_with(R"({"ports": [{"name": "web", "containerPort": 8443}], "readinessProbe":
+                {"httpGet": {"port": "web", "scheme": "HTTPS", "path": "@x/up", "host": "169.254.169.254"}}})"),
+            "https://[fd66::5]:8443/@x/up");
+  EXPECT_EQ(url_with(R"({"readinessProbe": {"exec": {}}, "livenessProbe": {"grpc": {"port": 9}}})"),
+            "tcp://[fd66::5]:9");
+  EXPECT_EQ(url_with(R"({"ports": [{"protocol": "TCP", "containerPort": 5432}]})"),
+            "tcp://[fd66::5]:5432");
+  EXPECT_EQ(url_with(R"({"ports": [{"protocol": "UDP", "containerPort": 53}]})"), "");
+}
+
+}  // namespace
+}  // namespace zq::test
