@@ -13,6 +13,7 @@ nav:
   - Tutorial: tutorial.md
   - How-to guides:
       - how-to/install.md
+      - how-to/kubernetes.md
       - how-to/ci.md
       - how-to/game-day.md
       - how-to/kubernetes-chart.md

@@ -9,8 +9,8 @@
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "controller/check/rules.h"
-#include "controller/kubernetes/fields.h"
 #include "controller/systems/common/json.h"
+#include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
 namespace {

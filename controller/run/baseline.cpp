@@ -5,9 +5,12 @@
 #include <algorithm>
 
 #include "controller/check/placement_model.h"
+#include "controller/kubernetes/client.h"
 #include "controller/plan/attribution.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/judging.h"
+#include "controller/systems/kubernetes/canary.h"
+#include "controller/systems/kubernetes/cluster_facts.h"
 #include "controller/systems/topology_labels.h"
 
 namespace zq {
@@ -180,9 +183,13 @@ bool uses_predicted_waiting(const Experiment& experiment) {
   });
 }
 
-// Returns whether `reported` is the app's name, such as "web", or a path that ends in it.
-bool is_app(const std::string& reported, const std::string& name) {
-  return reported == name || reported.ends_with("/" + name);
+// Returns whether `reported` is the app's name, such as "web", or a path that ends in it, or its Kubernetes workload:
+// "Deployment shop/web".
+bool is_app(const std::string& reported, const AppSpec& app) {
+  if (!app.name_space.empty())
+    return reported.ends_with(
+        fmt::format(" {}/{}", app.name_space, kubernetes::workload_name(app)));
+  return reported == app.name || reported.ends_with("/" + app.name);
 }
 
 // Sets the variable `predicted_waiting`, if an expectation uses it, to the number of instances that will find no
@@ -191,6 +198,16 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
   if (!uses_predicted_waiting(run.experiment)) return {};
   Facts facts;
   run.hub.systems().add_facts(facts);
+  if (const SystemSpec* const system = kubernetes::pod_system(run.cluster)) {
+    ZQ_TRY(const auto client, kubernetes::Client::connect(run.cluster, &run.site));
+    kubernetes::add_cluster_facts(
+        run.cluster, *system, [&](const std::string& path) { return client.list(path); }, facts);
+  }
+  for (const AppSpec& app : run.cluster.apps) {
+    if (std::ranges::none_of(facts.apps, [&](const AppFacts& one) { return is_app(one.id, app); }))
+      facts.missing.push_back(
+          fmt::format("{} reports no workload named '{}'", app.system, app.name));
+  }
   const std::set<std::string> zones(plan.blast.zones_cut.begin(), plan.blast.zones_cut.end());
   const Prediction prediction = predict_loss(run.cluster, facts, zones);
   std::vector<std::string> unknown = facts.missing;
@@ -205,7 +222,7 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
   unsigned waiting = 0;
   for (const auto& [key, app] : prediction.apps) {
     for (const AppSpec& watched : run.cluster.apps) {
-      if (watched.system == key.first && is_app(key.second, watched.name)) waiting += app.waiting;
+      if (watched.system == key.first && is_app(key.second, watched)) waiting += app.waiting;
     }
   }
   run.records.update([&](RunRecord& record) { record.variables[kPredicted] = waiting; });

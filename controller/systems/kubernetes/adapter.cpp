@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <deque>
 
-#include "agent/base/list.h"
 #include "controller/systems/common/member_nodes.h"
 #include "controller/systems/common/system_adapter.h"
 #include "controller/systems/common/zone_labels.h"

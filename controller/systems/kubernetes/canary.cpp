@@ -96,6 +96,10 @@ std::string collection_path(const std::string& api_version, const std::string& n
                      name_space, resource);
 }
 
+std::string workload_name(const AppSpec& app) {
+  return (app.is_canary() ? "zonequake-" : "") + app.name;
+}
+
 std::string pods_query(const AppSpec& app) {
   return "labelSelector=" + percent_encoded(app.is_canary()
                                                 ? fmt::format("{}={}", kAppLabel, app.name)
@@ -105,7 +109,7 @@ std::string pods_query(const AppSpec& app) {
 Result<std::vector<json>> canary_objects(const AppSpec& app, const CanaryImage& image,
                                          const std::string& zone_label) {
   ZQ_TRY(const CanaryOptions options, canary_options(app));
-  const std::string name = "zonequake-" + app.name;
+  const std::string name = workload_name(app);
   const json labels{{kCanaryLabel, kCanaryLabelValue}, {kAppLabel, app.name}};
   const json selector{{"matchLabels", labels}};
   json pod{{"containers", json::array({canary_container(app, image, options.at("cpu"))})},

@@ -23,6 +23,8 @@ inline constexpr const char* kSwapPatch =
 [[nodiscard]] std::string collection_path(const std::string& api_version,
                                           const std::string& name_space,
                                           const std::string& resource);
+// Returns the name of the app's Deployment or StatefulSet. That of the user's own app is assumed to be the app's name.
+[[nodiscard]] std::string workload_name(const AppSpec& app);
 // Returns the query parameter that selects the app's pods: "labelSelector=app%3Dshop".
 [[nodiscard]] std::string pods_query(const AppSpec& app);
 

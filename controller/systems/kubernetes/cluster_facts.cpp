@@ -5,9 +5,9 @@
 
 #include "agent/base/list.h"
 #include "agent/base/url.h"
-#include "controller/kubernetes/fields.h"
 #include "controller/systems/common/member_nodes.h"
 #include "controller/systems/common/zone_labels.h"
+#include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/scheduling.h"
 #include "controller/systems/topology_labels.h"
 

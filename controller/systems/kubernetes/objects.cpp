@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "agent/base/text.h"
-#include "controller/kubernetes/fields.h"
+#include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
 namespace {

@@ -5,7 +5,7 @@
 #include <cmath>
 
 #include "agent/base/list.h"
-#include "controller/kubernetes/fields.h"
+#include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
 namespace {

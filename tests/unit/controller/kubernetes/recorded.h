@@ -10,8 +10,8 @@
 #include "agent/os/file.h"
 #include "controller/discover/cluster_text.h"
 #include "controller/discover/kubernetes.h"
-#include "controller/kubernetes/fields.h"
 #include "controller/systems/files.h"
+#include "controller/systems/kubernetes/fields.h"
 
 namespace zq::kubernetes {
 
