@@ -29,8 +29,7 @@ constexpr auto kHealthInterval = 1s;
 constexpr auto kUpdateInterval = 2s;
 constexpr auto kConfigInterval = 5s;
 constexpr auto kTimeout = 2s;
-constexpr auto kReadyzTimeout = 3s;  // its check of etcd fails after 2 s
-constexpr auto kPodTimeout = 1s;     // as the kubelet's default
+constexpr auto kPodTimeout = 1s;  // as the kubelet's default
 constexpr auto kListTimeout = 10s;
 constexpr std::chrono::milliseconds kWatchSilence = 150s;  // a bookmark comes about once a minute
 constexpr int kConfigAttempts = 3;  // including the failure with which every probe starts
@@ -165,8 +164,8 @@ class KubernetesAdapter final : public SystemAdapter {
       return probe;
     };
     const std::string leases = collection_path(kCoordination, "kube-system", "leases");
-    get("version", "/version", kConfigInterval, kTimeout, &KubernetesAdapter::take_version);
-    get("readyz", "/readyz", kHealthInterval, kReadyzTimeout, &KubernetesAdapter::take_readyz);
+    get("version", "/version", kHealthInterval, kTimeout, &KubernetesAdapter::take_version);
+    get("readyz", "/readyz", kHealthInterval, kTimeout, &KubernetesAdapter::take_readyz);
     // Each result must be reported, because its samples also depend on the watches.
     get("state", leases + "/kube-controller-manager", kStateInterval, kTimeout,
         &KubernetesAdapter::take_state)
@@ -259,17 +258,16 @@ class KubernetesAdapter final : public SystemAdapter {
     }
   }
 
-  Samples take_version(Server& /*server*/, const Answer& answer) {
+  // Unlike /readyz and /livez, this request does not wait for etcd, so it shows whether the process runs.
+  Samples take_version(Server& server, const Answer& answer) {
     const auto text = json_string(parse_json(answer.observation.body()), {"gitVersion"});
     if (text && text->starts_with('v')) versions_.insert(text->substr(1));
-    return {};
+    return make_samples(answer, server.place, {{"master.up", answers(answer.observation)}},
+                        process_series(server.place, listens(answer.observation)));
   }
 
   Samples take_readyz(Server& server, const Answer& answer) {
-    return make_samples(answer, server.place,
-                        {{"master.up", answers(answer.observation)},
-                         {"master.serves", is_served(answer.observation)}},
-                        process_series(server.place, listens(answer.observation)));
+    return make_samples(answer, server.place, {{"master.serves", is_served(answer.observation)}});
   }
 
   Samples take_update(Server& server, const Answer& answer) {
@@ -590,7 +588,7 @@ constexpr std::array kOptions = join(
     kZoneNameOptions);
 
 constexpr std::array kPorts{PeerPort{"master", 6443}, PeerPort{"agent", 10250}};
-constexpr std::array<std::string_view, 4> kLivenessProbes{"readyz", kManager.name, kScheduler.name,
+constexpr std::array<std::string_view, 4> kLivenessProbes{"version", kManager.name, kScheduler.name,
                                                           "kubelet"};
 
 }  // namespace

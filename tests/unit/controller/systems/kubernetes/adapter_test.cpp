@@ -153,6 +153,14 @@ TEST_F(Kubernetes, AnIsolatedServerIsUnknownUntilItHasListedAgain) {
   }
 }
 
+TEST_F(Kubernetes, AServerThatWaitsForEtcdIsUpButDoesNotServe) {
+  const auto samples = no_reply(kM1, "readyz", kTimedOut);
+  EXPECT_EQ(samples.size(), 1U);
+  EXPECT_EQ(value_of(samples, "master.serves", {}), 0);
+  EXPECT_EQ(value_of(reply("version", recorded("version")), "master.up", {}), 1);
+  EXPECT_EQ(value_of(no_reply(kM1, "version", kRefused), "master.up", {}), 0);
+}
+
 TEST_F(Kubernetes, AHealthyServerIsListedOnlyOnce) {
   const std::string watch = probe_on(kM1, "nodes").DebugString();
   no_reply(kM1, "state", kFailed);
