@@ -116,13 +116,8 @@ std::string list_all(const Cluster& cluster, const NodeSet& nodes) {
 Result<NodeSet> possible_leaders(const Cluster& cluster, const SystemSpec& system) {
   ZQ_TRY(NodeSet voters, voters_of(cluster, system));
   if (!voters.empty()) return voters;
-  // A system without voters, such as a scheduler, still has a leader, which can be any of its nodes, or on Kubernetes
-  // any of its masters.
-  ZQ_TRY(NodeSet nodes, system.nodes.resolve(cluster, {}, nullptr));
-  std::erase_if(nodes, [&](NodeId id) {
-    return system.traits.pods && !cluster.nodes[id].has_role("master");
-  });
-  return nodes;
+  // A system without voters, such as a scheduler, still has a leader, which can be any of its nodes.
+  return system.nodes.resolve(cluster, {}, nullptr);
 }
 
 std::vector<const Selector*> selectors_of(const Fault& fault) {

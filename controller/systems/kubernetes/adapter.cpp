@@ -598,7 +598,7 @@ extern const SystemKind kKind{
     .software = "Kubernetes 1.29 to 1.34",
     .traits = {.scheduler = true,
                .masters = true,
-               .voters = Voters::kNone,
+               .voters = Voters::kMasters,
                .pods = true,
                .components = kubernetes::kComponents},
     .endpoint = "the API server on each master; default: \"https://{ip}:6443\"",

@@ -96,7 +96,8 @@ Result<NodeSet> voters_of(const Cluster& cluster, const SystemSpec& system) {
   if (system.traits.voters == Voters::kNone) return NodeSet{};
   NodeSet masters = nodes;
   std::erase_if(masters, [&](NodeId id) { return !cluster.nodes[id].has_role("master"); });
-  return masters.empty() ? nodes : masters;
+  // The voters of a managed Kubernetes control plane are on none of the nodes.
+  return masters.empty() && !system.traits.pods ? nodes : masters;
 }
 
 namespace {

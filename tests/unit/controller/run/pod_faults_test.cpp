@@ -4,7 +4,7 @@
 
 #include "controller/plan/pod_tracker.h"
 #include "controller/run/process_schedule.h"
-#include "controller/systems/kubernetes/components.h"
+#include "controller/systems/registry.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -18,8 +18,7 @@ class PodFaults : public testing::Test {
   PodFaults() {
     cluster_.testbed.reset();
     test::add_system(cluster_, "kubernetes", "all");
-    cluster_.systems[0].traits = {
-        .voters = Voters::kMasters, .pods = true, .components = kubernetes::kComponents};
+    cluster_.systems[0].traits = known_kinds().at("kubernetes");
     cut_.pods = kill_.pods = shop_;
     pods().push_back({.name = "shop/web", .uid = "u1", .node = "c2", .addresses = {address_}});
   }
@@ -79,6 +78,12 @@ TEST_F(PodFaults, APartitionOfPodsRisksNoQuorum) {
   EXPECT_EQ(planned({cut_}).value().segments().front()->scope.pod_set, 1);
   cut_.pods = {};
   EXPECT_EQ(refusal({cut_}), ErrorCode::kRefused);
+}
+
+TEST_F(PodFaults, OnlyMastersCountTowardsTheQuorum) {
+  EXPECT_EQ(refusal({stop_of("etcd", "all")}), ErrorCode::kRefused);
+  for (Node& node : cluster_.nodes) node.roles = {"agent"};
+  EXPECT_EQ(refusal({test::fault(ProcessVerb::kStop, "all")}), std::nullopt);
 }
 
 TEST_F(PodFaults, AServicePortMeansItsTargetPorts) {
