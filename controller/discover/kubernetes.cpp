@@ -256,7 +256,7 @@ Result<Draft> draft_of(const Listing& listing, DraftHints hints,
       listing.nodes.size());
 }
 
-std::string apps_text(const Draft& draft, const std::string& name_space) {
+std::string apps_text(const Draft& draft) {
   std::set<std::string> zones;
   for (const DraftNode& node : draft.nodes) {
     if (node.roles.contains("agent")) zones.insert(node.zone);
@@ -266,10 +266,9 @@ std::string apps_text(const Draft& draft, const std::string& name_space) {
 [[app]]
 name = "web"
 system = "kubernetes"
-namespace = "{}"
 replicas = {}
 
-# Your own workload. zonequake observes its pods at their readiness probe.
+# Or your own workload. zonequake observes its pods at their readiness probe.
 # [[app]]
 # name = "shop"
 # system = "kubernetes"
@@ -277,7 +276,7 @@ replicas = {}
 # selector = "app=shop"
 # replicas = 3
 )";
-  return zones.empty() ? "" : fmt::format(kApps, name_space, 2 * zones.size());
+  return zones.empty() ? "" : fmt::format(kApps, 2 * zones.size());
 }
 
 }  // namespace zq::kubernetes

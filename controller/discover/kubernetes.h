@@ -31,6 +31,6 @@ Result<Draft> draft_of(const Listing& listing, DraftHints hints,
                        const std::vector<IpPrefix>& declared = {});
 
 // Returns the [[app]] table of a canary with two pods in each zone, and an example for the user's own pods.
-[[nodiscard]] std::string apps_text(const Draft& draft, const std::string& name_space);
+[[nodiscard]] std::string apps_text(const Draft& draft);
 
 }  // namespace zq::kubernetes

@@ -2,7 +2,6 @@
 
 #include <absl/time/clock.h>
 
-#include <set>
 #include <thread>
 
 #include "agent/base/text.h"
@@ -73,7 +72,7 @@ RunObjects::RunObjects(Client client, const Cluster& cluster, std::stop_token st
 }
 
 Status RunObjects::claim() const {
-  Status created = create(own_namespace_, run_config_map());
+  Status created = create(run_config_map());
   if (created || created.error().code != ErrorCode::kExists) return created;
   ZQ_TRY(const json other, client_.get(run_config_map_path(own_namespace_)));
   absl::Time since = absl::Now();
@@ -90,7 +89,7 @@ Status RunObjects::claim() const {
   const json unchanged{
       {"preconditions", {{"uid", json_string(other, {"metadata", "uid"}).value_or("")}}}};
   ZQ_CHECK(client_.send("DELETE", run_config_map_path(own_namespace_), unchanged));
-  return create(own_namespace_, run_config_map());
+  return create(run_config_map());
 }
 
 Status RunObjects::deploy() const {
@@ -103,7 +102,7 @@ Status RunObjects::deploy() const {
   ZQ_CHECK(retry(kClearTimeout, [this] { return check_clear(); }));
   for (const AppSpec& app : canaries_) {
     ZQ_TRY(const auto objects, canary_objects(app, image, option_text(system_, "zone_label")));
-    for (const json& object : objects) ZQ_CHECK(create(app.name_space, object));
+    for (const json& object : objects) ZQ_CHECK(create(object));
   }
   return retry(kDeployTimeout, [this]() -> Status {
     for (const AppSpec& app : canaries_) ZQ_CHECK(check_ready(app));
@@ -119,20 +118,21 @@ Status RunObjects::remove() const {
   });
 }
 
-Status RunObjects::create(const std::string& name_space, json object) const {
+Status RunObjects::create(json object) const {
   // Uninstalling the chart then also deletes what a crashed controller has left.
-  if (auto agents = get_agents(client_, system_); agents && name_space == own_namespace_) {
+  if (auto agents = get_agents(client_, system_)) {
     json& owner = (*agents)["metadata"];
     object["metadata"]["ownerReferences"] = {{{"apiVersion", "apps/v1"},
                                               {"kind", "DaemonSet"},
                                               {"name", owner["name"]},
                                               {"uid", owner["uid"]}}};
   }
-  const std::string path = collection_path(object.at("apiVersion"), name_space,
+  const std::string path = collection_path(object.at("apiVersion"), own_namespace_,
                                            lower_case(object.at("kind").get<std::string>()) + "s");
   auto created = client_.send("POST", path, object);
   if (!created && created.error().code == ErrorCode::kNotFound) {
-    ZQ_CHECK(client_.send("POST", "/api/v1/namespaces", {{"metadata", {{"name", name_space}}}}));
+    ZQ_CHECK(
+        client_.send("POST", "/api/v1/namespaces", {{"metadata", {{"name", own_namespace_}}}}));
     created = client_.send("POST", path, object);
   }
   ZQ_CHECK(std::move(created));
@@ -140,14 +140,11 @@ Status RunObjects::create(const std::string& name_space, json object) const {
 }
 
 Status RunObjects::delete_canaries() const {
-  std::set<std::string> paths;
-  for (const AppSpec& app : canaries_) {
-    paths.insert({collection_path("apps/v1", app.name_space, "deployments"),
-                  collection_path("apps/v1", app.name_space, "statefulsets"),
-                  collection_path("policy/v1", app.name_space, "poddisruptionbudgets"),
-                  collection_path("v1", app.name_space, "services")});
-  }
-  for (const std::string& path : paths) {
+  for (const std::string& path :
+       {collection_path("apps/v1", own_namespace_, "deployments"),
+        collection_path("apps/v1", own_namespace_, "statefulsets"),
+        collection_path("policy/v1", own_namespace_, "poddisruptionbudgets"),
+        collection_path("v1", own_namespace_, "services")}) {
     ZQ_TRY(const json objects, client_.list(fmt::format("{}?labelSelector={}%3D{}", path,
                                                         kCanaryLabel, kCanaryLabelValue)));
     for (const json& object : objects) {
@@ -171,11 +168,11 @@ Status RunObjects::check_own_app(const AppSpec& app) const {
   }
   for (const json& object : pods) {
     const PodState pod = PodState::parse(object);
-    if (!pod.has_address || !pod.query.url().empty()) continue;
+    if (!pod.has_address || !pod.queries.empty()) continue;
     return fail(ErrorCode::kInput,
                 "{}: cannot observe app '{}': pod {} has no address to query; give it an HTTP, TCP "
                 "or gRPC readiness probe, or declare a container port",
-                app.position.to_string(), app.name, pod.query.name());
+                app.position.to_string(), app.name, pod.name);
   }
   return {};
 }

@@ -26,7 +26,7 @@ class RunObjects {
   Status remove() const;
 
  private:
-  Status create(const std::string& name_space, nlohmann::json object) const;
+  Status create(nlohmann::json object) const;
   Status delete_canaries() const;
   Result<nlohmann::json> pods_of(const AppSpec& app) const;
   Status check_own_app(const AppSpec& app) const;

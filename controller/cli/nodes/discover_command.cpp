@@ -94,8 +94,7 @@ Result<NewFile> query_kubernetes(const DiscoverArguments& arguments, const Draft
                      fmt::format("found {} in {} at {}", plural(draft.nodes.size(), "node"),
                                  plural(zones.size(), "zone"), context.server));
   for (std::string& note : draft.notes) note = to_plain_text(note);
-  return NewFile{cluster_text(draft, arguments.name, "Kubernetes") +
-                     kubernetes::apps_text(draft, arguments.name_space),
+  return NewFile{cluster_text(draft, arguments.name, "Kubernetes") + kubernetes::apps_text(draft),
                  draft.notes};
 }
 

@@ -29,7 +29,6 @@ constexpr auto kHealthInterval = 1s;
 constexpr auto kUpdateInterval = 2s;
 constexpr auto kConfigInterval = 5s;
 constexpr auto kTimeout = 2s;
-constexpr auto kPodTimeout = 1s;  // as the kubelet's default
 constexpr auto kListTimeout = 10s;
 constexpr std::chrono::milliseconds kWatchSilence = 150s;  // a bookmark comes about once a minute
 constexpr int kConfigAttempts = 3;  // including the failure with which every probe starts
@@ -247,7 +246,8 @@ class KubernetesAdapter final : public SystemAdapter {
     const bool is_client = place.has_role("agent") && clients_.emplace(place.zone, place.id).second;
     for (const AppSpec& app : apps_) {
       const auto query = [&](const char* prefix, auto take) {
-        auto& probe = poll(place, prefix + app.name, kStateInterval, kPodTimeout,
+        auto& probe = poll(place, prefix + app.name, kStateInterval,
+                           from_seconds(options_.seconds("pod_timeout_ms")),
                            std::bind_front(take, this, std::cref(place), app.name));
         probe.mutable_instances();
         probe.set_timed(true);
@@ -411,7 +411,7 @@ class KubernetesAdapter final : public SystemAdapter {
     for (const auto& [pod_name, pod] : app.pods.objects()) {
       if (!pod.has_address) continue;
       const SystemNode* const place = place_of(pod.node);
-      if (place == nullptr || !targets_.contains(place->id) || pod.query.url().empty()) {
+      if (place == nullptr || !targets_.contains(place->id) || pod.queries.empty()) {
         hidden_apps_.insert(name);
       } else if (targets_.at(place->id).learn(name, pod)) {
         send_targets(place->id);
@@ -453,12 +453,13 @@ class KubernetesAdapter final : public SystemAdapter {
     std::optional<double>& running =
         values[instance_series(app, place.zone, "running", "node", place)];
     if (!statuses.is_object()) return series_.settle(answer, values);
-    if (queries_all_pods(app)) running = static_cast<double>(statuses.size());
-    for (const auto& [pod, status] : statuses.items()) {
-      if (status < 400) values[series(pod)] = 1;  // the kubelet's rule
+    const std::map<std::string, bool> pods = targets_.at(place.id).read(app, statuses);
+    if (queries_all_pods(app)) running = static_cast<double>(pods.size());
+    for (const auto& [pod, is_healthy] : pods) {
+      if (is_healthy) values[series(pod)] = 1;
     }
     const auto is_gone = [&](const std::string& pod) {
-      return !statuses.contains(pod) && std::ranges::none_of(servers_, [&](const Server& server) {
+      return !pods.contains(pod) && std::ranges::none_of(servers_, [&](const Server& server) {
         return server.view.apps.at(app).pods.objects().contains(pod);
       });
     };
@@ -580,6 +581,8 @@ constexpr std::array kOptions = join(
         Option{
             "grace_period_ms", Option::Type::kMilliseconds, "",
             "the node monitor grace period of a managed control plane; default: that of its version"},
+        Option{"pod_timeout_ms", Option::Type::kMilliseconds, "1000",
+               "a pod or Service that responds more slowly counts as not answering"},
         Option{"zone_label", Option::Type::kText, "topology.kubernetes.io/zone",
                "the label that names a node's zone"},
         Option{"region_label", Option::Type::kText, "topology.kubernetes.io/region",

@@ -36,7 +36,7 @@ std::optional<double> port_of(const json& handler, const json& container) {
 
 // The probe's key `host` is ignored, because a pod's owner could aim the agent at any address with it.
 bool read_probe(const json& container, std::string_view probe, const IpAddress& address,
-                zonequake::InstancesProbe::Instance& query) {
+                PodQuery& query) {
   for (const std::string_view kind : {"httpGet", "tcpSocket", "grpc"}) {
     const json* const handler = json_at(container, {probe, kind});
     const auto port = handler == nullptr ? std::nullopt : port_of(*handler, container);
@@ -54,20 +54,29 @@ bool read_probe(const json& container, std::string_view probe, const IpAddress& 
   return false;
 }
 
-void read_query(const json& containers, const IpAddress& address,
-                zonequake::InstancesProbe::Instance& query) {
+std::optional<PodQuery> query_of(const json& container, const IpAddress& address) {
+  PodQuery query;
   for (const std::string_view probe : {"readinessProbe", "livenessProbe"}) {
-    for (const json& container : containers) {
-      if (read_probe(container, probe, address, query)) return;
-    }
+    if (read_probe(container, probe, address, query)) return query;
   }
-  for (const json& container : containers) {
-    for (const json& port : json_list(container, {"ports"})) {
-      if (text_at(port, {"protocol"}) != "TCP") continue;
-      return query.set_url(
-          url_of("tcp", address, json_number(port, {"containerPort"}).value_or(0)));
-    }
+  for (const json& port : json_list(container, {"ports"})) {
+    if (text_at(port, {"protocol"}) != "TCP") continue;
+    query.set_url(url_of("tcp", address, json_number(port, {"containerPort"}).value_or(0)));
+    return query;
   }
+  return std::nullopt;
+}
+
+std::vector<PodQuery> queries_of(const json& pod, const IpAddress& address) {
+  std::vector<PodQuery> probed, first;
+  for (const json& container : json_list(pod, {"spec", "containers"})) {
+    const std::optional<PodQuery> query = query_of(container, address);
+    if (!query) continue;
+    if (first.empty()) first = {*query};
+    if (container.contains("readinessProbe") || container.contains("livenessProbe"))
+      probed.push_back(*query);
+  }
+  return probed.empty() ? first : probed;
 }
 
 // The taint eviction controller uses the first toleration that matches the taint, and evicts at once if there is none.
@@ -121,11 +130,11 @@ PodState PodState::parse(const json& object) {
   pod.node = text_at(object, {"spec", "nodeName"});
   pod.state = state_of(object);
   pod.unschedulable = pod.state == "pending" && condition_of(object, "PodScheduled") == "False";
-  pod.query.set_name(text_at(object, {"metadata", "name"}));
+  pod.name = text_at(object, {"metadata", "name"});
   // An ended pod still lists its address, which may be another pod's by now.
   const auto address = IpAddress::parse(text_at(object, {"status", "podIP"}));
   pod.has_address = address && pod.state != "ended";
-  if (pod.has_address) read_query(json_list(object, {"spec", "containers"}), *address, pod.query);
+  if (pod.has_address) pod.queries = queries_of(object, *address);
   for (const json& status : json_list(object, {"status", "containerStatuses"}))
     pod.restarts += json_number(status, {"restartCount"}).value_or(0);
   pod.toleration_s = toleration_of(object);

@@ -31,16 +31,19 @@ struct LeaseState {
   static LeaseState parse(const nlohmann::json& object);
 };
 
+using PodQuery = zonequake::InstancesProbe::Instance;
+
 struct PodState {
-  std::string uid, node;
+  std::string name, uid, node;
   // "running" (and ready), "unready", "pending", "terminating" or "ended". The phase alone says little: the pods of a
   // lost node stay Running.
   std::string state;
   bool unschedulable = false;
   bool has_address = false;
-  // The pod's name, and the request of its readiness probe. Without a probe that uses the network, this is that of its
-  // liveness probe, or else a connection to its first TCP port. The URL is empty if it has none of them.
-  zonequake::InstancesProbe::Instance query;
+  // For each container, the request of its readiness probe. If that does not use the network, this is the request of its
+  // liveness probe, or else a connection to its first TCP port. Containers without any probe count only if no container
+  // has one, and then only the first.
+  std::vector<PodQuery> queries;
   double restarts = 0;
   // How long it may stay on an unreachable node; empty = for ever.
   std::optional<double> toleration_s;

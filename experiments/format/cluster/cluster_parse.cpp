@@ -296,7 +296,7 @@ class ClusterReader {
       app.replicas = table.integer("replicas", {1, kMostReplicas}).value_or(app.replicas);
       const SystemSpec* const system = cluster_.find_system(app.system);
       if (system != nullptr && system->traits.pods) {
-        read_pods_of_app(table, app);
+        read_pods_of_app(table, *system, app);
       } else if (const auto ports =
                      table.required_string("ports", "a range, like \"18080-18089\"")) {
         read_ports(*ports, app);

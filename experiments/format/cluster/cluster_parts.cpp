@@ -306,19 +306,23 @@ void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file
                           : (cluster_file.parent_path() / path->value).string();
 }
 
-void read_pods_of_app(TomlTable& table, AppSpec& app) {
-  if (const auto selector = table.string("selector")) {
+void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app) {
+  if (!table.has("selector") && !table.has("namespace")) {
+    app.options = table.scalars("options");
+    app.name_space =
+        system.options.contains("namespace") ? system.options.at("namespace") : kOwnNamespace;
+    return;
+  }
+  if (!table.has("replicas")) table.add_missing("replicas", "how many of the pods should run");
+  if (const auto selector =
+          table.required_string("selector", "the pods' labels, like \"app=shop\"")) {
     app.selector = selector->value;
     if (app.selector.empty())
-      table.report().add(selector->position,
-                         "'selector' is empty; expected labels, like \"app=shop\"");
-    if (!table.has("namespace")) table.add_missing("namespace", "the namespace of the pods");
-    if (!table.has("replicas")) table.add_missing("replicas", "how many of the pods should run");
-  } else {
-    app.options = table.scalars("options");
+      table.report().add(selector->position, "'selector' is empty; expected labels");
   }
-  const auto name_space = table.string("namespace");
-  app.name_space = name_space ? name_space->value : kOwnNamespace;
+  const auto name_space = table.required_string("namespace", "the namespace of the pods");
+  if (!name_space) return;
+  app.name_space = name_space->value;
   if (app.name_space.empty() || app.name_space.find_first_not_of(
                                     "abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
     table.report().add(name_space->position,

@@ -44,6 +44,6 @@ void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file
                      AccessSpec& access);
 
 // Reads the keys `namespace`, `selector` and `options` of an [[app]] whose instances are pods.
-void read_pods_of_app(TomlTable& table, AppSpec& app);
+void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app);
 
 }  // namespace zq

@@ -62,8 +62,7 @@ class RecordedCluster : public testing::Test {
   // Parses the file that `discover` would write.
   static Cluster discovered(const Listing& from, const DraftHints& hints = {}) {
     const Draft draft = draft_of(from, hints).value();
-    auto cluster = parse_cluster(
-        cluster_text(draft, "test", "test") + apps_text(draft, from.name_space), "file");
+    auto cluster = parse_cluster(cluster_text(draft, "test", "test") + apps_text(draft), "file");
     EXPECT_TRUE(cluster) << cluster.error().message;
     return cluster.value();
   }

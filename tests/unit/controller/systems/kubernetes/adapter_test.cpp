@@ -204,6 +204,25 @@ TEST_F(Kubernetes, ADeletedPodIsQueriedUntilItStopsAnswering) {
   EXPECT_TRUE(queried_on_c1().empty());
 }
 
+TEST_F(Kubernetes, AHealthySidecarDoesNotAnswerForItsPod) {
+  reply("nodes", recorded("nodes"));
+  json pod = recorded_item("pods", kPodOnC1);
+  pod["spec"]["containers"].push_back(json(pod["spec"]["containers"][0]));
+  reply("pods/web", {{"items", json::array({pod})}});
+  state();
+  json statuses;
+  for (const auto& [name, url] : queried_on_c1()) statuses[name] = 200;
+  const auto pod_answers = [&] {
+    return value_of(reply_on(kC1, "answers/web", statuses), "app.answers",
+                    {{"instance", kPodOnC1}});
+  };
+  EXPECT_EQ(pod_answers(), 1);
+  statuses.back() = 503;
+  EXPECT_EQ(pod_answers(), 0);
+  statuses = {{kPodOnC1, 200}};
+  EXPECT_EQ(pod_answers(), 0);
+}
+
 TEST_F(Kubernetes, AReusedAddressAnswersOnlyForItsNewPod) {
   list_all();
   json heir = recorded_item("pods", kPodOnC1);
@@ -312,12 +331,27 @@ TEST_F(Kubernetes, RejectsWrongOptionsOfACanary) {
   }
 }
 
+TEST(KubernetesApp, AForgottenSelectorDoesNotMakeItACanary) {
+  const std::string canary = R"(name = "c"
+region = [{name = "r", zone = [{name = "a", node = [{name = "a1", roles = ["agent"], addresses = ["10.66.1.1"], agent = "none"}]}]}]
+system = [{name = "k", kind = "kubernetes", nodes = "all", options = {namespace = "chaos"}}]
+[[app]]
+name = "shop"
+system = "k"
+replicas = 2
+)";
+  EXPECT_EQ(parse_cluster_offline(canary, "c.toml").value().apps[0].name_space, "chaos");
+  EXPECT_FALSE(parse_cluster_offline(canary + "namespace = 'shop'", "c.toml"));
+  EXPECT_TRUE(parse_cluster_offline(canary + "namespace = 'shop'\nselector = 'a=b'", "c.toml"));
+}
+
 TEST(KubernetesPod, IsQueriedWhereItsProbesPoint) {
   const auto url_with = [](const char* container) {
     json pod = recorded("pods")["items"][0];
     pod["status"]["podIP"] = "fd66::5";
     pod["spec"]["containers"][0] = parse_json(container);
-    return kubernetes::PodState::parse(pod).query.url();
+    const auto queries = kubernetes::PodState::parse(pod).queries;
+    return queries.empty() ? "" : queries.front().url();
   };
   EXPECT_EQ(url_with(R"({"ports": [{"name": "web", "containerPort": 8443}], "readinessProbe":
                 {"httpGet": {"port": "web", "scheme": "HTTPS", "path": "@x/up", "host": "169.254.169.254"}}})"),
