@@ -164,7 +164,9 @@ class KubernetesAdapter final : public SystemAdapter {
     };
     const std::string leases = collection_path(kCoordination, "kube-system", "leases");
     get("version", "/version", kHealthInterval, kTimeout, &KubernetesAdapter::take_version);
-    get("readyz", "/readyz", kHealthInterval, kTimeout, &KubernetesAdapter::take_readyz);
+    // It is slow because it waits for etcd, not because of its load, and a pause would delay the observed recovery.
+    get("readyz", "/readyz", kHealthInterval, kTimeout, &KubernetesAdapter::take_readyz)
+        .set_backs_off(false);
     // Each result must be reported, because its samples also depend on the watches.
     get("state", leases + "/kube-controller-manager", kStateInterval, kTimeout,
         &KubernetesAdapter::take_state)
@@ -202,14 +204,16 @@ class KubernetesAdapter final : public SystemAdapter {
     for (const AppSpec& app : apps_) {
       AppView& view = server.view.apps[app.name];
       const auto watch_app = [&](const char* api_version, const std::string& resource,
-                                 auto& collection, const std::string& filter) {
+                                 const Handler& take, const std::string& filter) {
         watch(resource + "/" + app.name, collection_path(api_version, app.name_space, resource),
-              into(collection), filter);
+              take, filter);
       };
-      watch_app("v1", "pods", view.pods, pods_query(app));
-      watch_app("apps/v1", "replicasets", view.replica_sets, pods_query(app));
-      watch_app("discovery.k8s.io/v1", "endpointslices", view.slices, "");
-      watch_app("v1", "services", view.services, "");
+      watch_app("v1", "pods",
+                std::bind_front(&KubernetesAdapter::take_pods, this, std::ref(server), app.name),
+                pods_query(app));
+      watch_app("apps/v1", "replicasets", into(view.replica_sets), pods_query(app));
+      watch_app("discovery.k8s.io/v1", "endpointslices", into(view.slices), "");
+      watch_app("v1", "services", into(view.services), "");
     }
   }
 
@@ -403,6 +407,14 @@ class KubernetesAdapter final : public SystemAdapter {
       ++*instances(place->zone, pod.state);
       if (endpoints(place->zone) && app.is_ready_endpoint(pod)) ++*endpoints(place->zone);
     }
+  }
+
+  // Waiting for the next take_state() would add to the observed time at which a new pod answers.
+  Samples take_pods(Server& server, const std::string& name, const Answer& answer) {
+    AppView& app = server.view.apps.at(name);
+    if (app.pods.take(answer.observation) != nullptr && server.view.is_fresh(app.pods))
+      update_targets(name, app);
+    return {};
   }
 
   // Tells the agents about new pods, and about the app's Service.
