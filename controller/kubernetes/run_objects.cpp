@@ -168,6 +168,16 @@ Status RunObjects::check_own_app(const AppSpec& app) const {
   }
   for (const json& object : pods) {
     const PodState pod = PodState::parse(object);
+    for (const json& container : json_list(object, {"spec", "containers"})) {
+      const double seconds =
+          json_number(container, {"readinessProbe", "timeoutSeconds"}).value_or(0);
+      if (seconds <= 1 || system_.options.contains("pod_timeout_ms")) continue;
+      return fail(
+          ErrorCode::kInput,
+          "{}: cannot observe app '{}': the readiness probe of pod {} may take {} s, but zonequake "
+          "waits 1 s; set options = {{ pod_timeout_ms = {} }} in system '{}'",
+          app.position.to_string(), app.name, pod.name, seconds, seconds * 1000, system_.name);
+    }
     if (!pod.has_address || !pod.queries.empty()) continue;
     return fail(ErrorCode::kInput,
                 "{}: cannot observe app '{}': pod {} has no address to query; give it an HTTP, TCP "

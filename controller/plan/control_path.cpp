@@ -102,13 +102,9 @@ std::string threat_to_pod(const Cluster& cluster, const Plan& plan, const Contro
   }
   const std::string lost = lost_control_plane(cluster, plan, node, pod.is_selected);
   if (lost.empty()) return "";
-  const bool agents_observe = std::ranges::any_of(
-      cluster.nodes, [](const Node& one) { return one.has_role("master") && one.has_agent(); });
-  if (agents_observe && pod.tolerates_node_loss) return "";
   return fmt::format("the faults partition that node from {}, so {}", lost,
-                     agents_observe ? "Kubernetes may evict the pod, which does not tolerate an "
-                                      "unreachable node without a time limit"
-                                    : "the controller could not observe the Kubernetes API");
+                     pod.tolerates_node_loss ? "deleting the pod could not stop the run"
+                                             : "Kubernetes may evict the pod");
 }
 
 }  // namespace

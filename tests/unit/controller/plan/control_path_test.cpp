@@ -42,10 +42,10 @@ TEST_F(ControlPathTest, TheApiServerCarriesOnlyFaultsThatSpareItsPath) {
   EXPECT_FALSE(allows(isolation("node:c2"), api));
 }
 
-TEST_F(ControlPathTest, ThePodMustNotBeEvictedOrKilled) {
+TEST_F(ControlPathTest, ThePodMustSurviveAndRemainStoppable) {
   EXPECT_TRUE(allows(isolation("zone:c"), pod_on("a2", false)));
   EXPECT_FALSE(allows(isolation("zone:c"), pod_on("c2", false)));
-  EXPECT_TRUE(allows(isolation("zone:c"), pod_on("c2", true)));
+  EXPECT_FALSE(allows(isolation("zone:c"), pod_on("c2", true)));
   EXPECT_TRUE(allows(test::fault(FaultKind::kZoneDown, "zone:c"), pod_on("a2", false)));
   EXPECT_FALSE(allows(test::fault(FaultKind::kZoneDown, "zone:c"), pod_on("c2", true)));
 }
