@@ -31,6 +31,7 @@ std::map<std::string, std::vector<NodeId>> voters_by_system(const CheckInput& in
   std::map<std::string, std::vector<NodeId>> systems;
   for (const VoterFacts& voter : input.facts.voters) systems[voter.system].push_back(voter.node);
   for (const SystemSpec& system : input.cluster.systems) {
+    if (system.traits.pods) continue;  // its store votes, which need not run on its masters
     const auto voters = voters_of(input.cluster, system);
     if (!voters || voters->empty()) continue;
     auto& known = systems[system.name];

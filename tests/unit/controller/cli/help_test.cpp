@@ -17,6 +17,7 @@
 #include "agent/os/file.h"
 #include "controller/cli/offline_plan.h"
 #include "controller/cli/reference_commands.h"
+#include "controller/discover/current_nodes.h"
 #include "controller/systems/registry.h"
 #include "controller/testbed/recipe.h"
 #include "experiments/format/cluster/cluster_parse.h"
@@ -83,7 +84,7 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
   for (const Snippet& snippet : snippets()) {
     EXPECT_THAT(
         snippet.kind,
-        testing::AnyOf("toml cluster", "toml cluster part", "toml experiment",
+        testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml experiment",
                        "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
                        "toml deviations", "toml agent", "toml defaults", "selectors", "conditions",
                        "times", "sh", "text presets", "text signals", "text grammar", "python"))
@@ -116,6 +117,10 @@ TEST(Help, WholeFilesFitEachOtherAndCanBePlanned) {
     ASSERT_TRUE(planned) << planned.error().message;
     EXPECT_FALSE(planned->plan.blast.zones_cut.empty());
   }
+}
+
+TEST(Help, AFileWithoutNodesTakesThemFromKubernetes) {
+  EXPECT_TRUE(has_nodes_from(snippets("toml nodes_from").at(0).text));
 }
 
 TEST(Help, PartsOfClusterFilesAreRead) {

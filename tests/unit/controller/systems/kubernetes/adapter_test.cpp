@@ -115,7 +115,7 @@ TEST_F(Kubernetes, ReportsAHealthyCluster) {
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "c1"}, {"seen_by", "m1"}}), 1);
   EXPECT_EQ(value_of(samples, "member.tainted", {{"node", "c1"}, {"effect", "NoExecute"}}), 0);
   EXPECT_EQ(value_of(samples, "app.instances", {{"zone", "c"}, {"state", "running"}}), 1);
-  EXPECT_EQ(value_of(samples, "app.endpoints", {{"zone", "c"}}), 1);
+  EXPECT_EQ(value_of(samples, "app.endpoints", {{"zone", "b"}}), 1);
   EXPECT_EQ(value_of(samples, "app.blocked", {}), 0);
   EXPECT_EQ(value_of(samples, "master.lease", {{"node", "m3"}}), 1);
   EXPECT_EQ(value_of(samples, "master.lease", {{"node", "m1"}}), 0);

@@ -255,7 +255,8 @@ TEST(ClusterFile, SaysWhatTheEndpointOfEachKindIs) {
         testing_files::read("example_cluster.toml") +
             fmt::format("\n[[system]]\nname = 'more'\nkind = '{}'\nnodes = 'all'\n", kind->name),
         "a.toml");
-    ASSERT_FALSE(lacks) << kind->name;
+    ASSERT_EQ(lacks.has_value(), kind->traits.pods) << kind->name;  // Kubernetes has a default
+    if (lacks) continue;
     EXPECT_THAT(lacks.error().message,
                 HasSubstr(fmt::format("has no 'endpoint'; expected {}", kind->endpoint)));
   }
