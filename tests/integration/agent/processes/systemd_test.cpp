@@ -372,8 +372,9 @@ TEST_F(UnitFaults, RefusesWhatIsNoUnitOfThisNode) {
 TEST_F(UnitFaults, TheGuardianStartsThemWhenTheAgentIsKilledAndTheAgentsOwnUnitIsRefused) {
   Fleet fleet(2);
   fleet.arm({.lease = 600ms, .orphan = 30s});
-  EXPECT_THAT(fleet[0].describe().reply.capabilities().rbegin()->text(),
-              testing::HasSubstr("systemd 2"));
+  EXPECT_THAT(fleet[0].describe().reply.capabilities(),
+              testing::Contains(testing::Property(&zonequake::Capability::text,
+                                                  testing::HasSubstr("systemd 2"))));
   zonequake::ProcessRequest request;
   *request.mutable_run() = fleet.run();
   auto* const action = request.add_actions();
