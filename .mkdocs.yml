@@ -14,6 +14,7 @@ nav:
   - How-to guides:
       - how-to/install.md
       - how-to/kubernetes.md
+      - how-to/describe-a-system.md
       - how-to/ci.md
       - how-to/game-day.md
       - how-to/kubernetes-chart.md
@@ -29,6 +30,7 @@ nav:
       - Codes: reference/codes.md
       - Results: reference/results.md
       - Game day file: reference/gameday.md
+      - System file: reference/system.md
       - Recipe file: reference/recipe.md
       - Deviations: reference/deviations.md
       - Configuration: reference/config.md

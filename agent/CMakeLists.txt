@@ -20,6 +20,7 @@ target_compile_options(zq_api PRIVATE -w)
 add_subdirectory(dataplane)
 
 zq_library(zq_probe DIRS probe LINK zq_base zq_codec nlohmann_json::nlohmann_json PkgConfig::CURL)
+zq_library(zq_jq DIRS jq LINK zq_base zq_api jq)
 zq_library(zq_codec DIRS api LINK zq_base zq_api)
 zq_library(zq_agent DIRS paths processes session LINK zq_base zq_codec zq_dataplane zq_probe zq_toml
            nlohmann_json::nlohmann_json OpenSSL::Crypto PkgConfig::SYSTEMD)
@@ -29,7 +30,7 @@ target_link_libraries(zonequake-agent PRIVATE zq_agent zq_usage)
 set_target_properties(zonequake-agent PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 # Only zonequake-load links database clients, so that none of their code runs with the agent's privileges.
-zq_library(zq_load DIRS load LINK zq_probe Boost::headers zookeeper_mt hiredis PkgConfig::PQ
+zq_library(zq_load DIRS load LINK zq_jq zq_probe Boost::headers zookeeper_mt hiredis PkgConfig::PQ
            APART load/bulk.cpp)  # linux/tcp.h conflicts with Asio's netinet/tcp.h
 add_executable(zonequake-load load/main.cpp)
 target_link_libraries(zonequake-load PRIVATE zq_load)

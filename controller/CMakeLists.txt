@@ -2,7 +2,8 @@ zq_library(zq_plan DIRS plan LINK zq_base zq_experiments nlohmann_json::nlohmann
 zq_library(zq_check DIRS check LINK zq_systems)
 zq_library(zq_verify DIRS verify LINK zq_codec zq_plan zq_records)
 zq_library(zq_kubernetes DIRS kubernetes LINK zq_plan zq_systems zq_probe zq_results yaml-cpp absl::time)
-zq_library(zq_systems DIRS systems LINK zq_base zq_codec zq_experiments zq_api nlohmann_json::nlohmann_json)
+zq_library(zq_systems DIRS systems LINK zq_codec zq_jq zq_plan)
+target_compile_definitions(zq_systems PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
 zq_library(zq_testbed DIRS testbed LINK zq_base zq_experiments zq_probe PkgConfig::NL
            nlohmann_json::nlohmann_json)
 zq_library(zq_fleet DIRS fleet LINK zq_base zq_kubernetes zq_codec zq_verify OpenSSL::SSL)
@@ -12,11 +13,10 @@ zq_library(zq_inspect DIRS inspect LINK zq_run)
 zq_library(zq_discover DIRS discover LINK zq_inspect)
 zq_library(zq_gameday DIRS gameday LINK zq_run absl::time PkgConfig::ICAL OpenSSL::Crypto)
 zq_library(zq_cli DIRS cli LINK zq_run zq_discover zq_gameday zq_server zq_usage OpenSSL::Crypto)
-target_compile_definitions(zq_cli PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster experiment faults expressions signals verdicts codes results gameday recipe deviations config agent
-              glossary)
+foreach(topic cluster experiment faults expressions signals verdicts codes results gameday system recipe deviations config
+              agent glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
   file(READ ${page} text)

@@ -93,7 +93,7 @@ function(zq_test name)
   endif()
 endfunction()
 
-zq_test(base_test DIRS unit/agent/base unit/agent/os LINK zq_base LABELS unit)
+zq_test(base_test DIRS unit/agent/base unit/agent/jq unit/agent/os LINK zq_jq LABELS unit)
 zq_test(codec_test DIRS unit/agent/api LINK zq_codec LABELS unit)
 zq_test(processes_test DIRS unit/agent/processes unit/agent/session LINK zq_agent LABELS unit)
 zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS unit)
@@ -162,7 +162,7 @@ add_dependencies(commands_test zonequake)
 string(JOIN ":" short_runs
        Outside.IsASideOfItsOwn Outside.AZoneWithoutPowerLosesItsCustomers Outside.AnUndeclaredTargetOfACheckPreventsAPass
        Witnesses.AKillOrPauseMustSilenceTheServer Crash.CtrlCHealsDisarmsAndRecordsAborted
-       Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain)
+       Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain OwnSystem.PassesOnlyWhileAllItsExpressionsEnd)
 set(swarm_cut "Catalogue/Systems.BehaveAsPredicted/SwarmAgentZonePartitioned")
 zq_test(e2e_test DIRS e2e LINK zq_results zq_dataplane)
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${swarm_cut}

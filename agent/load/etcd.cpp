@@ -14,7 +14,6 @@ namespace zq {
 namespace {
 
 using nlohmann::json;
-using zonequake::Observation;
 
 constexpr int kPage = 1000;
 
@@ -111,22 +110,12 @@ class EtcdTarget : public WriteTarget {
     return call(what, body, mono_now() + options_.timeout);
   }
   Result<json> call(const char* what, const json& body, MonoTime deadline) try {
-    zonequake::HttpProbe request = options_.access;
+    zonequake::HttpProbe request;
+    if (!options_.given.requests().empty()) request = options_.given.requests(0);
     request.set_url(fmt::format("{}/v3/{}", options_.endpoint, what));
     request.set_method("POST");
     request.set_body(body.dump());
-    const auto transfer = client_.start(request, deadline - mono_now());
-    client_.perform();
-    while (!transfer->result() && mono_now() < deadline) {
-      if (options_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
-      client_.wait({}, std::min(deadline, mono_now() + kStopCheck));
-      client_.perform();
-    }
-    const ProbeResult result =
-        transfer->result() ? std::move(*transfer->result()) : transfer->time_out();
-    if (result.outcome != Observation::ANSWER)
-      return fail(ErrorCode::kUnavailable, "{}: {}", Observation::Outcome_Name(result.outcome),
-                  result.error);
+    ZQ_TRY(const ProbeResult result, http_exchange(client_, request, deadline, options_.stop));
     json reply = parse_json(result.body);
     if (result.status < 200 || result.status > 299)
       return fail(ErrorCode::kUnavailable, "HTTP {}: {}", result.status,

@@ -54,8 +54,7 @@ Result<zonequake::WorkloadProbe> read_requests(std::size_t at_least, const char*
 
 Status run_writes(WriteOptions options, bool reads_access) {
   if (reads_access) {
-    ZQ_TRY(const auto given, read_requests(1, "with one request"));
-    options.access = given.requests(0);
+    ZQ_TRY(options.given, read_requests(0, "or with a \"client\""));
   }
   return run_workload([&] { return start_write(options); });
 }
@@ -80,8 +79,9 @@ void add_write(CLI::App& app, const PinnedNames& names, int& exit_code) {
   command->add_option("--timeout-ms", arguments->timeout_ms, "Timeout of one write")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  command->add_flag("--read-access", arguments->reads_access,
-                    "First read the headers and certificates for HTTPS from standard input");
+  command->add_flag(
+      "--read-access", arguments->reads_access,
+      "First read the certificates for HTTPS, or the client of a system file, from standard input");
   command->callback([arguments, &names, &exit_code] {
     arguments->options.names = names;
     arguments->options.interval = arguments->pace.interval();

@@ -14,6 +14,9 @@
 #include <thread>
 #include <vector>
 
+#include "agent/base/list.h"
+#include "agent/load/client.h"
+
 namespace zq {
 namespace {
 
@@ -23,6 +26,8 @@ constexpr const char* kNameStart = "w-";
 constexpr std::size_t kMaxLostKeys = 100;  // lost keys that a report names; it counts all of them
 constexpr Nanos kReadRetry = std::chrono::milliseconds(200);
 constexpr int kCleanTries = 3;
+// These keep a report below the agent's limit of 1 MiB.
+constexpr std::size_t kReportedBytes = 500'000, kLongestText = 700;
 // Time limit for the cleanup after a stop request. The agent waits 5 s for the process to exit.
 constexpr Nanos kLastCleaning = std::chrono::seconds(2);
 
@@ -40,9 +45,19 @@ json median_ms(std::vector<Nanos> times) {
   return std::round(to_seconds(*middle) * 1e4) / 10;
 }
 
+std::string json_line(const json& value) {
+  return value.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
 std::string random_word() {
   std::random_device device;
   return fmt::format("{:08x}", device());
+}
+
+OperationOutcome outcome_of(const Status& done) {
+  if (done) return OperationOutcome::kOk;
+  return done.error().code == ErrorCode::kRefused ? OperationOutcome::kFail
+                                                  : OperationOutcome::kUnknown;
 }
 
 Result<const WriteStore*> find_store(const WriteOptions& options);
@@ -56,7 +71,7 @@ Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options,
                       .prefix = prefix,
                       .timeout = options.timeout,
                       .stop = stop,
-                      .access = options.access});
+                      .given = options.given});
 }
 
 // Deletes the keys of all prefixes below `root`, except those for which `keep` returns true.
@@ -111,20 +126,32 @@ class Workload : public RunningWorkload {
                    {"first_ack_mono_ns", first_ack_ns_},
                    {"last_ack_mono_ns", last_ack_ns_},
                    {"read_back", read_back_done_}};
+    json& operations = report["operations"] = json::array();
+    for (std::size_t bytes = 0; !history_.empty() && bytes < kReportedBytes; history_.pop_front()) {
+      bytes += json_line(operations.emplace_back(report_operation(history_.front()))).size();
+      if (!history_.front().end_mono_ns) break;
+    }
+    if (!untested_.empty()) report["untested"] = untested_;
+    if (!broken_.empty()) report["broken"] = broken_;
     if (read_back_done_) {
       report["lost"] = lost_;
       report["lost_keys"] = lost_keys_;
       report["unexpected"] = unexpected_;
-      report["cleaned"] = cleaned_;
+      report["cleaned"] = cleaned_ && history_.empty();  // the controller then stops listening
     }
-    return report.dump(-1, ' ', false, json::error_handler_t::replace);
+    return json_line(report);
   }
 
  private:
   void run() {
+    for (unsigned round = 0; is_described() && !test_client(round); ++round) {
+      if (!wait_until(mono_now() + kReadRetry, true)) break;
+    }
     for (MonoTime next = mono_now(); wait_until(next, true);
          next = std::max(next + options_.interval, mono_now()))
       write_one();
+    // A new process cannot answer the reads from what it remembers of the writes.
+    if (is_described()) target_ = *open_target(options_, options_.prefix, stop_.get_token());
     while (!stop_.stop_requested() && !read_all()) wait_until(mono_now() + kReadRetry, false);
     if (!stop_.stop_requested()) sweep_earlier();
     bool clean_now = false;
@@ -179,7 +206,90 @@ class Workload : public RunningWorkload {
   [[nodiscard]] std::string name_of(std::size_t sequence) const {
     return fmt::format("{}{:010}", own_start_, sequence);
   }
-  static std::string value_of(const std::string& name) { return "zonequake " + name; }
+  static std::string value_of(const std::string& name) { return "zonequake-" + name; }
+  [[nodiscard]] std::string test_name() const { return own_start_ + "test"; }
+  [[nodiscard]] bool is_described() const { return options_.given.has_client(); }
+  [[nodiscard]] bool client_has(const char* operation) const {
+    return contains(options_.given.client().operations(), operation);
+  }
+
+  // Adds an operation on the key `name` to the history. It stays the last one until finish().
+  void begin(const std::string& name, Operation operation, MonoTime start = mono_now()) {
+    const std::lock_guard lock(mutex_);
+    operation.sequence = operations_++;
+    operation.key = options_.prefix.substr(is_described() ? 1 : 0) + name;
+    operation.start_mono_ns = to_ns(start);
+    history_.push_back(std::move(operation));
+  }
+
+  Status finish(Status done, const std::optional<std::string>& read = {}) {
+    const std::lock_guard lock(mutex_);
+    Operation& operation = history_.back();
+    operation.end_mono_ns = to_ns(mono_now());
+    operation.outcome = outcome_of(done);
+    if (read) operation.value = read->substr(0, kLongestText);
+    if (done) return done;
+    last_error_ = operation.error = done.error().message.substr(0, kLongestText);
+    if (is_described() && done.error().code == ErrorCode::kInternal) {
+      broken_ = last_error_;
+      stop_.request_stop();
+    }
+    return fail(done.error().code, "{}", last_error_);
+  }
+
+  Status put(const std::string& name, const std::string& value) {
+    begin(name, {.kind = OperationKind::kWrite, .value = value});
+    return finish(target_->put(name, value));
+  }
+
+  Status compare_and_set(const std::string& name, const std::string& old,
+                         const std::string& value) {
+    begin(name, {.kind = OperationKind::kCas, .value = value, .old = old});
+    return finish(target_->compare_and_set(name, old, value));
+  }
+
+  // Reads one key. A built-in client fetches all keys with the first call, and later reads count as begun then.
+  Result<std::optional<std::string>> get(const std::string& name) {
+    const bool fetches = is_described() || !fetched_;
+    if (fetches) fetched_at_ = mono_now();
+    begin(name, {.kind = OperationKind::kRead}, fetched_at_);
+    if (fetches) fetched_ = target_->read(is_described() ? name : own_start_);
+    std::optional<std::string> value;
+    if (fetched_ && fetched_->contains(name)) value = fetched_->at(name);
+    ZQ_CHECK(finish(fetched_.map([](const auto&) {}), value));
+    return value;
+  }
+
+  // Tests each operation, so that a mistake in a system file does not look like a store that is down or loses data.
+  bool test_client(unsigned round) {
+    const auto step = [&](const char* what, const Status& done) {
+      const std::lock_guard lock(mutex_);
+      if (!done) untested_ = fmt::format("{} failed: {}", what, done.error().message);
+      return done.has_value();
+    };
+    const auto expect = [&](const std::string& key,
+                            const std::optional<std::string>& wanted) -> Status {
+      ZQ_TRY(const auto found, get(key));
+      if (found == wanted) return {};
+      return fail(ErrorCode::kInput, "it returned {:.100}, not {}", found.value_or("null"),
+                  wanted.value_or("null"));
+    };
+    const std::string name = test_name(), first = fmt::format("{}-{}", value_of(name), round);
+    if (!step("write", put(name, first)) || !step("read after write", expect(name, first)) ||
+        !step("read of a missing key", expect(own_start_ + "missing", std::nullopt)))
+      return false;
+    if (client_has("cas")) {
+      if (outcome_of(compare_and_set(name, "wrong", first + "-a")) != OperationOutcome::kFail)
+        return step("cas",
+                    fail(ErrorCode::kInput, "with a wrong old value, its outcome must be 'fail'"));
+      if (!step("cas", compare_and_set(name, first, first + "-b")) ||
+          !step("read after cas", expect(name, first + "-b")))
+        return false;
+    }
+    const std::lock_guard lock(mutex_);
+    untested_.clear();
+    return true;
+  }
 
   void write_one() {
     std::size_t sequence = 0;
@@ -190,12 +300,11 @@ class Workload : public RunningWorkload {
     }
     const std::string name = name_of(sequence);
     const MonoTime begun = mono_now();
-    const Status written = target_->put(name, value_of(name));
+    const Status written = put(name, value_of(name));
     const MonoTime now = mono_now();
     const std::lock_guard lock(mutex_);
     if (!written) {
       ++failed_;
-      last_error_ = written.error().message;
       return;
     }
     acknowledged_[sequence] = true;
@@ -206,34 +315,42 @@ class Workload : public RunningWorkload {
     while (recent_.front().at < now - std::chrono::seconds(2)) recent_.pop_front();
   }
 
+  // Continues with the first key that has not been read back.
   bool read_all() {
-    const auto found = target_->read(own_start_);
-    const std::lock_guard lock(mutex_);
-    if (mono_now() > begun_ + kKeptFor) {
-      last_error_ =
-          "cannot read back: the workload ran so long that its oldest writes may have expired, which would look like data loss";
-      return false;
-    }
-    if (!found) {
-      last_error_ = "cannot read back: " + found.error().message;
-      return false;
-    }
-    for (std::size_t sequence = 0; sequence < acknowledged_.size(); ++sequence) {
-      const std::string name = name_of(sequence);
-      const auto entry = found->find(name);
-      const bool present = entry != found->end() && entry->second == value_of(name);
-      if (present && !acknowledged_[sequence]) ++unexpected_;
-      if (present || !acknowledged_[sequence]) continue;
+    for (; next_read_ < acknowledged_.size(); ++next_read_) {
+      const std::string name = name_of(next_read_);
+      const auto found = get(name);
+      const std::lock_guard lock(mutex_);
+      if (mono_now() > begun_ + kKeptFor) {
+        last_error_ =
+            "cannot read back: the workload ran so long that its oldest writes may have expired, which would look like data loss";
+        return false;
+      }
+      if (!found) {
+        last_error_ = "cannot read back: " + found.error().message;
+        return false;
+      }
+      const bool present = *found == value_of(name);
+      if (present && !acknowledged_[next_read_]) ++unexpected_;
+      if (present || !acknowledged_[next_read_]) continue;
       ++lost_;
       if (lost_keys_.size() < kMaxLostKeys) lost_keys_.push_back(name);
     }
+    const std::lock_guard lock(mutex_);
     read_back_done_ = true;
     return true;
   }
 
+  Status delete_each() {
+    for (; next_deleted_ < acknowledged_.size(); ++next_deleted_)
+      ZQ_CHECK(target_->clean(name_of(next_deleted_)));
+    return target_->clean(test_name());
+  }
+
   // Also deletes keys that an earlier workload left under this prefix when its agent died.
   bool clean() {
-    const Status cleaned = target_->clean(kNameStart);
+    const Status cleaned =
+        is_described() && !client_has("clean") ? delete_each() : target_->clean(kNameStart);
     const std::lock_guard lock(mutex_);
     cleaned_ = cleaned.has_value();
     if (!cleaned) last_error_ = "cannot delete the written keys: " + cleaned.error().message;
@@ -241,7 +358,10 @@ class Workload : public RunningWorkload {
   }
 
   const WriteOptions options_;
-  std::unique_ptr<WriteTarget> target_;  // used only by thread_
+  std::unique_ptr<WriteTarget> target_;  // used only by thread_, like the next three lines
+  Result<StoredValues> fetched_ = fail(ErrorCode::kNotFound, "not read yet");
+  MonoTime fetched_at_;
+  std::size_t next_read_ = 0, next_deleted_ = 0;
   const MonoTime begun_;
   const std::string own_start_;  // unique start of this workload's key names
   std::stop_source stop_;
@@ -249,6 +369,9 @@ class Workload : public RunningWorkload {
   mutable std::mutex mutex_;  // guards the members below
   std::condition_variable_any changed_;
   bool reading_ = false;
+  std::deque<Operation> history_;  // those whose end has not been reported
+  std::uint64_t operations_ = 0;
+  std::string untested_ = is_described() ? "it has not replied yet" : "", broken_;
   std::vector<bool> acknowledged_;  // one entry per attempted write, by sequence number
   std::uint64_t successes_ = 0;
   std::uint64_t failed_ = 0;
@@ -273,6 +396,8 @@ Result<const WriteStore*> find_store(const WriteOptions& options) {
     return fail(ErrorCode::kInput, "invalid --prefix '{}': expected a path like /A/B/",
                 options.prefix);
   }
+  static constexpr WriteStore kDescribed{"", "", open_client};
+  if (options.given.has_client()) return &kDescribed;
   const auto store =
       std::ranges::find(kStores, options.store, [](const WriteStore* each) { return each->name; });
   if (store != std::end(kStores)) return *store;
@@ -293,6 +418,21 @@ Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop
     if (ready > 0) return {};
     if (ready < 0 && errno != EINTR) return fail_errno(errno, "poll");
   }
+}
+
+Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request,
+                                  MonoTime deadline, const std::stop_token& stop) {
+  const auto transfer = client.start(request, deadline - mono_now());
+  client.perform();
+  while (!transfer->result() && mono_now() < deadline) {
+    if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
+    client.wait({}, std::min(deadline, mono_now() + kStopCheck));
+    client.perform();
+  }
+  ProbeResult result = transfer->result() ? std::move(*transfer->result()) : transfer->time_out();
+  if (result.outcome == zonequake::Observation::ANSWER) return result;
+  return fail(ErrorCode::kUnavailable, "{}: {}",
+              zonequake::Observation::Outcome_Name(result.outcome), result.error);
 }
 
 std::string prefix_below(const std::string& root, const std::string& name) {

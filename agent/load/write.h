@@ -2,6 +2,8 @@
 // acknowledged write that is missing then was lost. The report has "attempted", "acknowledged", "failed",
 // "acknowledged_in_last_s", "latency_ms" (the median of the last second, or null), "last_error", "first_ack_mono_ns",
 // "last_ack_mono_ns" and "read_back". After reading back it also has "lost", "lost_keys", "unexpected" and "cleaned".
+// "operations" lists those that have ended since the previous report, and then the one in progress. With the client of
+// a system file, "untested" is present until the client has passed its test, and "broken" once it cannot be trusted.
 #pragma once
 
 #include <poll.h>
@@ -18,11 +20,14 @@
 #include "agent/base/time.h"
 #include "agent/load/workload.h"
 #include "agent/os/names.h"
+#include "agent/probe/http.h"
 
 namespace zq {
 
+using StoredValues = std::unordered_map<std::string, std::string>;  // by name
+
 // A client of one store. Not thread-safe. Every call returns within the timeout given at opening, or soon after a stop
-// request.
+// request. kRefused means that an operation certainly had no effect, and kInternal that the client itself is broken.
 class WriteTarget {
  public:
   WriteTarget() = default;
@@ -33,8 +38,13 @@ class WriteTarget {
   // Writes `value` to the key prefix plus `name`. Succeeds only if the store acknowledged the write. After an error the
   // value may or may not be stored.
   virtual Status put(const std::string& name, const std::string& value) = 0;
+  // Like put(), but only if the key has the value `old`.
+  virtual Status compare_and_set(const std::string& /*name*/, const std::string& /*old*/,
+                                 const std::string& /*value*/) {
+    return fail(ErrorCode::kRefused, "this client has no compare-and-set");
+  }
   // Returns the names and values under the prefix whose name begins with `start`, as the store's quorum has them.
-  virtual Result<std::unordered_map<std::string, std::string>> read(const std::string& start) = 0;
+  virtual Result<StoredValues> read(const std::string& start) = 0;
   // Removes every value under the workload's key prefix whose name begins with `start`.
   virtual Status clean(const std::string& start) = 0;
   // Returns the key prefixes two levels below `root` that hold data, such as "/zonequake/RUN/NODE/" for "/zonequake/".
@@ -48,7 +58,7 @@ struct WriteTargetOptions {
   std::string prefix;
   Nanos timeout;  // of one operation
   std::stop_token stop;
-  zonequake::HttpProbe access = {};  // as in WriteOptions
+  zonequake::WorkloadProbe given = {};  // as in WriteOptions
 };
 
 // The time to live of written values, in stores that support expiry. A workload that runs longer than this does not
@@ -60,6 +70,9 @@ inline constexpr Nanos kStopCheck = std::chrono::milliseconds(100);
 // Returns when one of the sockets is ready; fails when the time is up or a stop was requested.
 Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop,
                 const char* store);
+// Sends an HTTP request and returns the response, whatever its status. Fails without a response.
+Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request,
+                                  MonoTime deadline, const std::stop_token& stop);
 
 // Returns "ROOT/A/B/" for the name "ROOT/A/B/C", or an empty string if the name has too few components.
 [[nodiscard]] std::string prefix_below(const std::string& root, const std::string& name);
@@ -79,8 +92,9 @@ struct WriteOptions {
   std::string prefix;      // "/zonequake/RUN/NODE/"; exclusive to this workload
   Nanos interval = std::chrono::seconds(1);
   Nanos timeout = std::chrono::seconds(1);  // of one write
-  // The headers and certificates of every request, for stores with an HTTP API.
-  zonequake::HttpProbe access = {};
+  // The client of a system file, which replaces `store`. Without one, a request gives the headers and certificates for
+  // a store with an HTTP API.
+  zonequake::WorkloadProbe given = {};
 };
 
 // Deletes the keys of all workloads below `prefix` ("/zonequake/"). Returns the prefixes that were cleaned.

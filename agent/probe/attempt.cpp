@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "agent/base/text.h"
 #include "agent/probe/client_attempt.h"
 #include "agent/probe/http.h"
 
@@ -55,6 +56,18 @@ ProbeResult result_of_errno(int error_number) {
 
 ProbeResult failed_result(std::string why) {
   return {.outcome = Observation::FAILED, .error = std::move(why)};
+}
+
+Observation observation_of(ProbeResult result) {
+  Observation observation;
+  observation.set_outcome(result.outcome);
+  observation.set_status(result.status);
+  observation.set_body(std::move(result.body));
+  observation.set_error(to_plain_text(result.error));
+  observation.mutable_addresses()->Add(result.addresses.begin(), result.addresses.end());
+  for (const auto& [name, value] : result.headers)
+    (*observation.mutable_headers())[name] = to_plain_text(value);
+  return observation;
 }
 
 std::unique_ptr<Attempt> start_known(ProbeResult result) {

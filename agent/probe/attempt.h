@@ -77,5 +77,7 @@ ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline,
 // Converts an errno of connect, send or recv to a result with the kernel's error text.
 ProbeResult result_of_errno(int error_number);
 ProbeResult failed_result(std::string why);
+// Converts a result to a message, without the probe's id and the times.
+zonequake::Observation observation_of(ProbeResult result);
 
 }  // namespace zq

@@ -314,18 +314,10 @@ class ProbeEngine::Impl {
   }
 
   bool emit(const Slot& slot, ProbeNews news, MonoTime started, MonoTime at, ProbeResult result) {
-    zonequake::Observation observation;
+    zonequake::Observation observation = observation_of(std::move(result));
     observation.set_probe(slot.probe.id());
     observation.set_at_mono_ns(to_ns(at));
-    observation.set_outcome(result.outcome);
-    observation.set_status(result.status);
-    observation.set_body(std::move(result.body));
-    observation.set_error(to_plain_text(result.error));
     observation.set_took_ns((at - started).count());
-    observation.mutable_addresses()->Add(result.addresses.begin(), result.addresses.end());
-    for (const auto& [name, value] : result.headers) {
-      (*observation.mutable_headers())[name] = to_plain_text(value);
-    }
     return sink_(std::move(observation), news);
   }
 

@@ -43,9 +43,10 @@ Result<UniqueFd> copy_secret(const std::string& path) {
 }
 
 Result<std::string> settings_of(const zonequake::WorkloadProbe& probe) {
-  if (probe.requests().empty()) return std::string();
+  if (probe.requests().empty() && !probe.has_client()) return std::string();
   zonequake::WorkloadProbe secret;
   *secret.mutable_requests() = probe.requests();
+  if (probe.has_client()) *secret.mutable_client() = probe.client();
   std::string line;
   if (!google::protobuf::util::MessageToJsonString(secret, &line).ok())
     return fail(ErrorCode::kInput, "the workload's requests are not valid UTF-8");
@@ -75,13 +76,17 @@ Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(
                             .death_signal = SIGTERM};
   for (const std::string& pin : names.texts()) options.argv.push_back("--pin=" + pin);
   options.argv.insert(options.argv.end(), probe.arguments().begin(), probe.arguments().end());
-  std::vector<UniqueFd> secrets;
+  std::map<std::string, UniqueFd> files;
   for (const auto& [variable, path] : probe.secret_files()) {
-    ZQ_TRY(UniqueFd copy, copy_secret(path));
-    if (!copy) continue;
-    options.env->push_back(fmt::format("{}=/proc/self/fd/{}", variable, copy.get()));
-    options.kept.push_back(copy.get());
-    secrets.push_back(std::move(copy));
+    ZQ_TRY(files[variable], copy_secret(path));
+  }
+  if (!probe.client().command().empty()) {
+    ZQ_TRY(files[kClientVariable], open_file(probe.client().command(0), O_PATH));
+  }
+  for (const auto& [variable, file] : files) {
+    if (!file) continue;
+    options.env->push_back(fmt::format("{}={}{}", variable, kDescriptorPath, file.get()));
+    options.kept.push_back(file.get());
   }
   ZQ_TRY(Pipe input, pipe_to_child());
   ZQ_TRY(Pipe output, pipe_from_child());

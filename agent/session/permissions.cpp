@@ -95,6 +95,8 @@ std::vector<std::string> commands_of(const zonequake::Probe& probe, Role role) {
         commands.push_back(command_of(request, role));
       }
       for (const auto& [variable, path] : probe.workload().secret_files()) commands.push_back(path);
+      if (const auto& program = probe.workload().client().command(); !program.empty())
+        commands.push_back(program[0]);
       break;
     case zonequake::Probe::kFourLetter:
       if (!is_harmless(probe.four_letter().word())) commands.push_back(probe.four_letter().word());

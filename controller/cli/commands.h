@@ -25,5 +25,6 @@ void add_run_command(CLI::App& app, int& exit_code);
 void add_shell_commands(CLI::App& app, int& exit_code);  // completion, man; in setup_commands.cpp
 void add_store_commands(CLI::App& app, int& exit_code);  // prune, backup, merge, push
 void add_testbed_command(CLI::App& app, int& exit_code);
+void add_try_command(CLI::App& systems, int& exit_code);
 
 }  // namespace zq

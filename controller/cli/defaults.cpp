@@ -15,6 +15,7 @@
 #include "agent/base/shell_word.h"
 #include "agent/toml/toml_reader.h"
 #include "controller/cli/inputs.h"
+#include "controller/systems/registry.h"
 #include "results/server/server.h"
 
 namespace zq {
@@ -49,6 +50,13 @@ fs::path find_defaults() {
   return fs::exists(fs::symlink_status(file, error)) ? file : fs::path();
 }
 
+Status add_trusted_systems(const fs::path& folder) {
+  std::error_code error;
+  for (const auto& entry : fs::directory_iterator(folder, error))
+    ZQ_CHECK(check_with_directory(entry));
+  return add_system_folder(folder);
+}
+
 Result<Defaults> read_defaults() {
   const fs::path file = find_defaults();
   if (file.empty()) return Defaults{};
@@ -60,8 +68,11 @@ Result<Defaults> read_defaults() {
   TomlTable root(document, "the file", report);
   found.cluster = root.optional_text("cluster", "a cluster file, or the name of a built-in one");
   found.db = root.optional_text("db", "an SQLite file, like \"zonequake.db\"");
+  const std::vector<TomlString> folders = root.strings("system_folders");
   root.finish();
   ZQ_CHECK(report.status());
+  for (const TomlString& folder : folders)
+    ZQ_CHECK(add_trusted_systems(file.parent_path() / folder.value));
   if (!found.db.empty() && !ResultsServer::is_address(found.db))
     found.db = file.parent_path() / found.db;
   // A built-in name becomes a path too, so that a file of that name in the current directory cannot replace it.
@@ -103,6 +114,7 @@ void relax_cluster(CLI::App& command, std::set<CLI::Option*>& relaxed) {
 Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) {
   if (const auto called = command.get_subcommands(); !called.empty())
     return apply_defaults(*called.front(), relaxed);
+  (void)defaults();  // adds its system files to the registry
   // default_db() ignores an invalid zonequake.toml, so fail here rather than silently use the wrong results file.
   const CLI::Option* const db = command.get_option_no_throw("--db");
   if (db != nullptr && db->empty() && std::getenv("ZONEQUAKE_DB") == nullptr && !defaults())

@@ -1,4 +1,4 @@
-// Reads zonequake.toml, which has the defaults of --cluster and --db.
+// Reads zonequake.toml, which has the defaults of --cluster and --db, and names folders of system files.
 #pragma once
 
 #include <CLI/CLI.hpp>

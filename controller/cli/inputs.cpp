@@ -32,24 +32,6 @@ namespace zq {
 
 namespace fs = std::filesystem;
 
-std::string data_dir() {
-  if (const char* configured = std::getenv("ZONEQUAKE_DATA")) return configured;
-  std::error_code error;
-  const fs::path installed =
-      fs::read_symlink("/proc/self/exe", error).parent_path().parent_path() / "share" / "zonequake";
-  return fs::is_directory(installed, error) ? installed.string() : ZQ_DATA_DIR;
-}
-
-std::map<std::string, std::string> shipped_files(const std::string& folder) {
-  std::map<std::string, std::string> files;
-  std::error_code error;
-  for (const auto& entry : fs::directory_iterator(fs::path(data_dir()) / folder, error)) {
-    const fs::path& path = entry.path();
-    if (path.extension() == ".toml") files.emplace(path.stem().string(), path.string());
-  }
-  return files;
-}
-
 Result<std::string> find_experiment(const std::string& name) {
   std::error_code error;
   if (fs::is_regular_file(name, error)) return name;

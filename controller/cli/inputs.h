@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "controller/systems/files.h"
 #include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/deviations.h"
@@ -37,11 +38,6 @@ inline constexpr const char* kClusterHelp =
 enum class HostNames { kLookUp, kLeaveOpen };
 // Loads a cluster file or a built-in cluster ("swarm-one-zone"). A file may refer to a built-in testbed recipe.
 Result<Cluster> find_cluster(const std::string& name, HostNames names = HostNames::kLookUp);
-// Returns the directory that contains catalogue/, clusters/ and recipes/: $ZONEQUAKE_DATA, else ../share/zonequake
-// relative to this binary, else the source tree that it was built from.
-std::string data_dir();
-// Returns the paths of the TOML files in data_dir()/`folder`, keyed by file name without the extension.
-std::map<std::string, std::string> shipped_files(const std::string& folder);
 
 // Opens the cluster's testbed, or returns null for a real cluster. If the testbed is not up, fails with kInput and a
 // message that has `advice` before the command that starts it.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 
+#include "controller/plan/evaluate.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/signal_hub.h"
@@ -19,6 +20,13 @@ using FindLeader = std::function<Result<NodeId>(const std::string& system)>;
 Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& cluster,
                               std::map<std::string, double> variables, FindLeader leader,
                               const Inventories& inventories = {}, const PodReading& pods = {}) {
+  for (const AppSpec& app : cluster.apps) {
+    const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
+    if (kind == nullptr || kind->file == nullptr || !uses_predicted_waiting(experiment)) continue;
+    return fail(ErrorCode::kInput,
+                "{}: {} needs the capacity of the nodes, which {} cannot report from a system file",
+                experiment.path, kPredictedWaiting, app.system);
+  }
   OfflinePlan result;
   // `replicas` is the total of all apps. Set it first, because the loop below sets unknown variables to kAssumedBound.
   for (const AppSpec& app : cluster.apps) variables["replicas"] += app.replicas;

@@ -130,8 +130,8 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 }
 
 Result<int> print_plan(const PlanArguments& arguments) {
-  ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
+  ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
   ZQ_CHECK(check_against(experiment, cluster));
   ZQ_CHECK(check_systems(cluster));
   ZQ_CHECK(check_nodes_of_recipe(cluster));

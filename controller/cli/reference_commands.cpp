@@ -10,8 +10,10 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
+#include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "controller/systems/described/system_file.h"
 #include "controller/systems/registry.h"
 #include "experiments/format/expression/signal.h"
 #include "results/report/table.h"
@@ -87,7 +89,7 @@ NameList needs_met(const SystemKind& kind) {
 }
 
 NameList workloads(const SystemKind& kind) {
-  const SystemTraits& traits = known_kinds().find(kind.name)->second;
+  const SystemTraits traits = known_kinds().find(kind.name)->second;
   NameList names;
   if (traits.writes) names.emplace_back("writes");
   if (traits.launches) names.emplace_back("launches");
@@ -239,6 +241,7 @@ std::string system_page(const SystemKind& kind, std::size_t width) {
   line("canaries",
        kind.make_scheduler != nullptr ? "can run canary apps; see `zonequake canary`" : "");
   line("ports", ports(kind));
+  if (kind.file != nullptr) line("file", kind.file->path);
   if (!kind.notes.empty()) page += "\n" + hanging("", fmt::format("{}.", kind.notes), width);
   if (!kind.options.empty()) page += "\noptions = { ... } of its [[system]]:\n";
   for (const Option& option : kind.options) {
@@ -277,10 +280,16 @@ void add_systems_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<SystemsArguments>();
   CLI::App* systems =
       app.add_subcommand("systems", "List the supported kinds of systems and their options");
-  systems->footer("Does not contact any cluster.\nExit code: 0, 64 for an unknown kind.");
+  systems->footer(
+      "To add a kind, see 'zonequake help system'.\nExit code: 0, 64 for an unknown kind.");
   systems->add_option("KIND", arguments->kind, "Show the details of this kind");
   systems->add_flag("--json", arguments->json, "Print as JSON: an array, or with KIND an object");
-  on_call(systems, arguments, exit_code, print_systems);
+  systems->require_subcommand(0, 1)->callback([systems, arguments, &exit_code] {
+    if (!systems->get_subcommands().empty()) return;
+    const Result<int> code = print_systems(*arguments);
+    exit_code = code ? *code : report_error(code.error());
+  });
+  add_try_command(*systems, exit_code);
 }
 
 }  // namespace zq

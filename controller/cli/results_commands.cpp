@@ -194,7 +194,8 @@ Result<int> judge_again(const ResultsArguments& arguments) {
   }
   Experiment experiment;
   if (arguments.experiment.empty()) {
-    ZQ_TRY(experiment, parse_experiment(record.experiment_text, record.experiment_path));
+    ZQ_TRY(experiment,
+           parse_experiment(record.experiment_text, record.experiment_path, record.cluster_text));
   } else {
     ZQ_TRY(experiment, read_experiment(arguments.experiment, std::nullopt));
     if (const auto place = find_action_difference(record.experiment_text, experiment)) {

@@ -62,7 +62,7 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
   } else if (!arguments.name.empty()) {
     names = {arguments.name};
   } else {
-    ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
+    ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster, HostNames::kLeaveOpen));
     names = {cluster.name};
   }
   ZQ_TRY(const std::vector<std::string> known, Testbed::names());

@@ -105,7 +105,7 @@ Result<Cluster> with_last_nodes(const std::string& text, const std::string& path
         "stop` on its node). Every node then heals itself.",
         current.error().message, path);
   }
-  ZQ_TRY(Cluster cluster, parse_cluster(*saved, path));
+  ZQ_TRY(Cluster cluster, parse_cluster_offline(*saved, path));
   cluster.warnings.push_back(
       fmt::format("using the nodes saved in {}: {}", saved_path, current.error().message));
   return cluster;

@@ -182,7 +182,7 @@ class Inspector {
     probes_ = hub_->probe_sets(fleet_.run(), false);
     // Adapters test with this probe whether a system accepts writes, but a check must change nothing.
     const auto writes = [](const zonequake::Probe& probe) {
-      return probe.id().ends_with("/update");
+      return probe.id().ends_with(std::string("/") + kUpdateProbe);
     };
     for (zonequake::ProbeSet& set : probes_) {
       auto& all = *set.mutable_probes();

@@ -54,12 +54,14 @@ Status check_names(const NodeProbe& probe, const NameErrors& errors) {
 
 }  // namespace
 
-std::vector<Result<zonequake::Observation>> probe_once(FleetSession& fleet, const Cluster& cluster,
-                                                       const std::vector<NodeProbe>& probes,
-                                                       const std::stop_token& stop) {
+std::vector<Result<zonequake::Observation>> probe_once(
+    FleetSession& fleet, const Cluster& cluster, const std::vector<NodeProbe>& probes,
+    const std::stop_token& stop,
+    const std::function<bool(const zonequake::Observation&)>& is_interim) {
   std::mutex mutex;
   std::condition_variable arrived;
   std::map<std::pair<std::size_t, std::string>, zonequake::Observation> answers;
+  std::set<std::pair<std::size_t, std::string>> settled;
 
   std::vector<zonequake::ProbeSet> sets(cluster.nodes.size());
   for (auto& set : sets) *set.mutable_run() = fleet.run();
@@ -76,14 +78,18 @@ std::vector<Result<zonequake::Observation>> probe_once(FleetSession& fleet, cons
   }
   const auto collect = [&](std::size_t node, const zonequake::ObservationBatch& batch) {
     const std::lock_guard lock(mutex);
-    for (const auto& one : batch.observations()) answers.try_emplace({node, one.probe()}, one);
+    for (const auto& one : batch.observations()) {
+      if (settled.contains({node, one.probe()})) continue;
+      answers[{node, one.probe()}] = one;
+      if (!is_interim || !is_interim(one)) settled.emplace(node, one.probe());
+    }
     arrived.notify_all();
   };
   fleet.streams().start_observing(std::move(sets), collect);
   {
     const MonoTime deadline = mono_now() + longest + kSlack;
     std::unique_lock lock(mutex);
-    while (answers.size() < requested && mono_now() < deadline && !stop.stop_requested())
+    while (settled.size() < requested && mono_now() < deadline && !stop.stop_requested())
       arrived.wait_for(lock, kStopPollInterval);
   }
   const std::vector<AgentHealth> health = fleet.streams().health();

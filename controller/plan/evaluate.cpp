@@ -105,6 +105,12 @@ std::set<std::string> bounds_of(const Experiment& experiment) {
   return names;
 }
 
+bool uses_predicted_waiting(const Experiment& experiment) {
+  return std::ranges::any_of(experiment.expectations, [](const Expectation& expectation) {
+    return std::ranges::count(expectation.condition.variables(), kPredictedWaiting) > 0;
+  });
+}
+
 Status check_times(const Experiment& experiment, const std::map<std::string, double>& variables) {
   std::string unknown;
   for (const Expression* const time : times_of(experiment)) {

@@ -17,6 +17,10 @@ Result<double> evaluate_number(const Expression& expression,
 
 // Returns the names of the time bounds (such as election_max) that `lasts` and `within` use in the experiment.
 [[nodiscard]] std::set<std::string> bounds_of(const Experiment& experiment);
+// The variable for the number of app instances that will find no capacity. A run computes it from the scheduler's facts.
+inline constexpr const char* kPredictedWaiting = "predicted_waiting";
+[[nodiscard]] bool uses_predicted_waiting(const Experiment& experiment);
+
 // Fails with kInput, and gives each file position, if `lasts` or `within` uses a name that is not in `variables`.
 Status check_times(const Experiment& experiment, const std::map<std::string, double>& variables);
 

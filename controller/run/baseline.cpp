@@ -7,6 +7,7 @@
 #include "controller/check/placement_model.h"
 #include "controller/kubernetes/client.h"
 #include "controller/plan/attribution.h"
+#include "controller/plan/evaluate.h"
 #include "controller/run/agent_messages.h"
 #include "controller/run/judging.h"
 #include "controller/systems/kubernetes/canary.h"
@@ -25,7 +26,6 @@ constexpr Nanos kSteadyEach = std::chrono::milliseconds(100);
 constexpr Nanos kAbortConditionGrace = std::chrono::seconds(5);
 constexpr Nanos kResultsTimeout = std::chrono::seconds(30);
 constexpr Nanos kLongestFirstLead = std::chrono::seconds(6);
-constexpr const char* kPredicted = "predicted_waiting";
 
 // Attaches the packet filter on all nodes. Returns the random seed that selects the connections a fault drops.
 Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const ControlPath& control) {
@@ -176,13 +176,6 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
   return baseline;
 }
 
-bool uses_predicted_waiting(const Experiment& experiment) {
-  return std::ranges::any_of(experiment.expectations, [](const Expectation& expectation) {
-    const auto names = expectation.condition.variables();
-    return std::ranges::find(names, kPredicted) != names.end();
-  });
-}
-
 // Returns whether `reported` is the app's name, such as "web", or a path that ends in it, or its Kubernetes workload:
 // "Deployment shop/web".
 bool is_app(const std::string& reported, const AppSpec& app) {
@@ -225,12 +218,12 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
       if (watched.system == key.first && is_app(key.second, watched)) waiting += app.waiting;
     }
   }
-  run.records.update([&](RunRecord& record) { record.variables[kPredicted] = waiting; });
+  run.records.update([&](RunRecord& record) { record.variables[kPredictedWaiting] = waiting; });
   run.log.event(
       EventKind::kBound,
       fmt::format("{} = {}: instances in {} that do not fit into the free capacity of the "
                   "other zones (first-fit decreasing)",
-                  kPredicted, waiting, fmt::join(zones, ", ")));
+                  kPredictedWaiting, waiting, fmt::join(zones, ", ")));
   return {};
 }
 

@@ -122,7 +122,15 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
         to_lead, [&](const std::string& system) { return !run.hub.systems().leader(system); });
   };
   const MonoTime deadline = run.clock.now() + kSystemsReadyTimeout;
-  while (!run.hub.not_ready().empty() || !knows_all_clocks(run) || leaderless() != to_lead.end()) {
+  while (!run.hub.not_ready().empty() || !run.hub.problems().empty() || !knows_all_clocks(run) ||
+         leaderless() != to_lead.end()) {
+    const std::vector<ObserverProblem> problems = run.hub.problems();
+    if (!problems.empty() && (problems.front().is_final || run.clock.now() > deadline)) {
+      return run.log.end_with(
+          {FindingCode::kSystemNotReady,
+           problems.front().text +
+               "; no fault was injected. 'zonequake systems try' shows the system's answers"});
+    }
     if (run.clock.now() <= deadline) {
       ZQ_CHECK(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
       continue;

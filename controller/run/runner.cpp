@@ -108,6 +108,10 @@ void record_end(const RunContext& run, const Conducted& conducted) {
     run.log.add({FindingCode::kObservationsLost,
                  fmt::format("{} observations were dropped because buffers were full", dropped)});
   }
+  for (const ObserverProblem& problem : run.hub.problems()) {
+    if (problem.is_final && conducted.has_signals)
+      run.log.add({FindingCode::kObserverBroken, problem.text});
+  }
   // The findings are stored as events, so that judging the run again finds them.
   Findings all = conducted.early ? conducted.early->causes : Findings{};
   all.merge(run.log.findings());
@@ -189,9 +193,12 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   std::optional<Recorder> recorder;
   Fleet& fleet = world.fleet;
   const absl::Cleanup release_nodes = [&fleet] { fleet.close(); };
+  // These two relate the clocks to each other, so nothing slow may come between the session's start and here.
+  RunRecord record;
+  record.started_wall_ns = static_cast<std::int64_t>(fleet.run().epoch());
+  record.started_mono_ns = to_ns(world.clock.now());
   ZQ_TRY(hub, SignalHub::make(cluster, experiment, fleet.run().run(), &world.site,
                               options.arm.probe_port));
-  RunRecord record;
   record.title = experiment.title;
   record.caveat = experiment.caveat;
   record.experiment_path = experiment.path;
@@ -201,8 +208,6 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   record.cluster_text = cluster.text;
   record.labels = options.labels;
   record.session = fleet.run().run();
-  record.started_wall_ns = static_cast<std::int64_t>(fleet.run().epoch());
-  record.started_mono_ns = to_ns(world.clock.now());
   record.controller_pid = self.pid;
   record.controller_start_ticks = self.start_ticks;
   record.boot_id = self.boot_id;

@@ -23,6 +23,9 @@ namespace zq {
 // The node id of probes that run on the controller's machine.
 inline constexpr NodeId kController = std::numeric_limits<NodeId>::max();
 
+// The name of the one probe of a system that may change it.
+inline constexpr const char* kUpdateProbe = "update";
+
 // A probe that runs on one node. Probe ids are unique per node and start with the system's name.
 struct NodeProbe {
   NodeId node = 0;
@@ -51,6 +54,12 @@ struct Member {
   std::vector<TopologyLabels> where;
 };
 
+// A reason not to trust the signals of an adapter or a workload. A run injects no fault while there is one.
+struct ObserverProblem {
+  std::string text;
+  bool is_final = false;  // more answers will not resolve it, and the run cannot pass
+};
+
 class Adapter {
  public:
   virtual ~Adapter() = default;
@@ -76,6 +85,7 @@ class Adapter {
   // Returns true once the probes have reported the inputs of timers() and version(). Also waits for the inputs of
   // members(), but only for kinds of systems that always report their members when healthy.
   [[nodiscard]] virtual bool ready() const = 0;
+  [[nodiscard]] virtual std::vector<ObserverProblem> problems() const { return {}; }
 
   [[nodiscard]] virtual std::string version() const = 0;  // empty = unknown yet
   // Returns the leader, if a majority of the answers agrees on exactly one.

@@ -1,21 +1,19 @@
 #include "controller/systems/registry.h"
 
-#include <algorithm>
-#include <array>
+#include <filesystem>
+#include <mutex>
 
 #include "agent/toml/hint.h"
+#include "controller/systems/described/system_file.h"
+#include "controller/systems/files.h"
 #include "controller/systems/topology_labels.h"
 
 // One line per system, sorted by name. Each names a folder in this directory that defines zq::FOLDER::kKind.
 #define ZQ_SYSTEMS(SYSTEM) \
-  SYSTEM(dcos)             \
-  SYSTEM(etcd)             \
   SYSTEM(kubernetes)       \
   SYSTEM(marathon)         \
   SYSTEM(mesos)            \
   SYSTEM(pacemaker)        \
-  SYSTEM(patroni)          \
-  SYSTEM(redis_sentinel)   \
   SYSTEM(slurm)            \
   SYSTEM(swarm)            \
   SYSTEM(zookeeper)
@@ -29,37 +27,85 @@ namespace zq {
 ZQ_SYSTEMS(ZQ_DECLARE)
 #undef ZQ_DECLARE
 
-std::span<const SystemKind* const> system_kinds() {
-#define ZQ_ADDRESS(folder) &folder::kKind,
-  static const std::array kKinds{ZQ_SYSTEMS(ZQ_ADDRESS)};
-#undef ZQ_ADDRESS
-  return kKinds;
+namespace {
+
+class Registry {
+ public:
+  using Kinds = std::map<std::string, Result<const SystemKind*>, std::less<>>;
+
+  Registry() {
+#define ZQ_ADD(folder) kinds_.emplace(folder::kKind.name, &folder::kKind);
+    ZQ_SYSTEMS(ZQ_ADD)
+#undef ZQ_ADD
+    for (const auto& [name, path] : shipped_files("systems")) (void)add(path);
+  }
+
+  Result<const SystemKind*> add(const std::string& path) {
+    const auto file = read_text_file(path).and_then(
+        [&](std::string text) { return described::parse_system_file(std::move(text), path); });
+    const std::lock_guard lock(mutex_);
+    if (file) files_.push_back(*file);
+    return kinds_[std::filesystem::path(path).stem()] =
+               file.map([](const auto& parsed) { return &parsed->kind; });
+  }
+
+  Kinds kinds() {
+    const std::lock_guard lock(mutex_);
+    return kinds_;
+  }
+
+ private:
+  std::mutex mutex_;
+  Kinds kinds_;
+  std::vector<std::shared_ptr<const described::SystemFile>> files_;  // also the replaced ones
+};
+
+Registry& registry() {
+  static Registry all;
+  return all;
 }
 
-const SystemKind* find_kind(std::string_view name) {
-  const auto kinds = system_kinds();
-  const auto found = std::ranges::find(kinds, name, &SystemKind::name);
-  return found == kinds.end() ? nullptr : *found;
+}  // namespace
+
+Result<const SystemKind*> add_system_file(const std::string& path) { return registry().add(path); }
+
+Status add_system_folder(const std::string& folder) {
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(folder, error)) {
+    if (entry.path().extension() == ".toml") (void)add_system_file(entry.path().lexically_normal());
+  }
+  if (!error) return {};
+  return fail(ErrorCode::kInput, "cannot read the folder of system files {}: {}", folder,
+              error.message());
 }
+
+std::vector<const SystemKind*> system_kinds() {
+  std::vector<const SystemKind*> all;
+  for (const auto& [name, kind] : registry().kinds()) {
+    if (kind) all.push_back(*kind);
+  }
+  return all;
+}
+
+const SystemKind* find_kind(std::string_view name) { return require_kind(name).value_or(nullptr); }
 
 Result<const SystemKind*> require_kind(std::string_view name) {
-  if (const SystemKind* const kind = find_kind(name)) return kind;
+  const Registry::Kinds kinds = registry().kinds();
+  if (const auto found = kinds.find(name); found != kinds.end()) return found->second;
   return fail(ErrorCode::kInput, "unknown kind of system '{}'{}", name,
               nearest_hint(name, names_of(known_kinds()), "known kinds"));
 }
 
-const KnownKinds& known_kinds() {
-  static const KnownKinds kKnown = [] {
-    KnownKinds known;
-    for (const SystemKind* const kind : system_kinds()) {
-      SystemTraits& traits = known[std::string(kind->name)] = kind->traits;
-      traits.writes = kind->write_servers != nullptr;
-      traits.launches = kind->make_launches != nullptr;
-      traits.endpoint = kind->endpoint;
-    }
-    return known;
-  }();
-  return kKnown;
+KnownKinds known_kinds() {
+  KnownKinds known;
+  for (const auto& [name, kind] : registry().kinds()) {
+    SystemTraits& traits = known[name] = kind ? (*kind)->traits : kAnyTraits;
+    if (!kind) continue;
+    traits.writes = (*kind)->write_clients != nullptr;
+    traits.launches = (*kind)->make_launches != nullptr;
+    traits.endpoint = (*kind)->endpoint;
+  }
+  return known;
 }
 
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system) {

@@ -1,4 +1,4 @@
-// Describes a kind of system. Each folder in this directory defines one SystemKind, and registry.cpp lists them.
+// Describes a kind of system. It comes from a system file, or from a folder in this directory that registry.cpp lists.
 // docs/development/add-a-system.md explains how to add one.
 #pragma once
 
@@ -16,6 +16,10 @@
 
 namespace zq {
 
+namespace described {
+struct SystemFile;
+}
+
 // A TCP port that a system's nodes use to communicate with each other.
 struct PeerPort {
   std::string_view role;  // role of the listening nodes; empty means all nodes
@@ -29,9 +33,14 @@ using MakeAdapter = Result<std::unique_ptr<Adapter>>(const Cluster& cluster,
 // Creates the client that deploys test apps. `places` is the system's node count. The cluster must outlive the client.
 using MakeScheduler = std::unique_ptr<Scheduler>(const Cluster& cluster, const SystemSpec& system,
                                                  std::size_t places, SendToScheduler send);
-// Returns the system's servers, each with the endpoint that the write workload on its node connects to.
-using FindWriteServers = Result<std::vector<SystemNode>>(const Cluster& cluster,
-                                                         const SystemSpec& system);
+// The write workload of one node.
+struct WriteClient {
+  SystemNode node;
+  std::string store, endpoint;             // the arguments of `zonequake-load write`
+  zonequake::WorkloadProbe settings = {};  // all but the arguments
+};
+using FindWriteClients = Result<std::vector<WriteClient>>(const Cluster& cluster,
+                                                          const SystemSpec& system);
 
 // Launches tasks through the system throughout a run, and reports launch.accepts, launch.started and launch.untracked
 // for each launching node. Its two methods work like the Adapter methods of the same names.
@@ -45,12 +54,6 @@ class LaunchWorkload {
 using MakeLaunches = Result<std::unique_ptr<LaunchWorkload>>(const Cluster& cluster,
                                                              const SystemSpec& system,
                                                              const NodeSet& from, Nanos every);
-
-// A password file for the workload's client. It belongs to the user that the agent runs as.
-struct SecretFile {
-  std::string_view variable;  // environment variable that passes the path to the client
-  std::string_view path;      // empty if no file is needed
-};
 
 struct SystemKind {
   std::string_view name;      // `kind` in cluster files
@@ -78,11 +81,11 @@ struct SystemKind {
   std::span<const std::string_view> liveness_probes{};
 
   MakeAdapter* make_adapter;
-  MakeScheduler* make_scheduler = nullptr;    // null if test apps are not supported
-  std::string_view canaries{};                // help text on deploying test apps
-  FindWriteServers* write_servers = nullptr;  // null if there is no write workload
-  SecretFile write_secret{};
-  MakeLaunches* make_launches = nullptr;  // null if there is no launch workload
+  MakeScheduler* make_scheduler = nullptr;      // null if test apps are not supported
+  std::string_view canaries{};                  // help text on deploying test apps
+  FindWriteClients* write_clients = nullptr;    // null if there is no write workload
+  MakeLaunches* make_launches = nullptr;        // null if there is no launch workload
+  const described::SystemFile* file = nullptr;  // null if the adapter is written in C++
 };
 
 }  // namespace zq

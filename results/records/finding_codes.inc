@@ -123,6 +123,9 @@ ZQ_FINDING(kStepsNotReported, "steps-not-reported", kInvalid, kProcesses,
 ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
   "Observations were dropped from a full buffer, or a disconnected agent did not deliver all of its own.",
   "Poll less often, and check the load on the controller and the nodes.")
+ZQ_FINDING(kObserverBroken, "observer-broken", kUnproven, kRun,
+  "An expression of a system file exceeded its limits, a client program broke the protocol, or the history of a workload has a gap.",
+  "Correct what the message names; `zonequake systems try --write` tests a system file and its client.")
 ZQ_FINDING(kSlowProbes, "slow-probes", kUnproven, kRun,
   "A system marked a node unreachable that no fault affected, while zonequake's own queries of that node were slow. The queries may have overloaded it, so the run does not blame the cluster.",
   "Read that node's log, and check the signal probe.latency_ms. Check whether the queried endpoint waits for a name server or a disk.")
@@ -163,7 +166,7 @@ ZQ_FINDING(kExperimentUnfit, "experiment-unfit", kInvalid, kRun,
   "The experiment could not be planned for the live cluster. No node was changed.",
   "Correct what the message names; `zonequake plan --live` checks it without a fault.")
 ZQ_FINDING(kSystemNotReady, "system-not-ready", kInvalid, kRun,
-  "A system of the cluster file did not report its version and timeouts, or had no leader, before the run. No node was changed.",
+  "A system of the cluster file did not report its version and timeouts, or had no leader, before the run; or an expression or the client of its system file did not work. No node was changed.",
   "Check that the system runs, and that its endpoint can be reached from its own nodes.")
 ZQ_FINDING(kRunError, "run-error", kInvalid, kFaults,
   "A step of the run failed, such as reaching the agents, querying a system or installing a node's packet filter.",

@@ -8,6 +8,7 @@
 #include "results/store/columns.h"
 #include "results/store/message_json.h"
 #include "results/store/migrations.h"
+#include "results/store/operations.h"
 
 namespace zq {
 
@@ -185,7 +186,9 @@ Result<json> run_document(const Store& store, RunId run, RunParts parts) {
 }
 
 Result<std::string> export_json(const Store& store, RunId run) {
-  ZQ_TRY(const json document, run_document(store, run, {.texts = true, .series = true}));
+  ZQ_TRY(json document, run_document(store, run, {.texts = true, .series = true}));
+  ZQ_TRY(const auto operations, recorded_operations(store, run));
+  document["operations"] = list(operations, record_json<Operation>);
   return dump_json(document);
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "agent/base/operation.h"
 #include "results/records/gate_records.h"
 #include "results/records/records.h"
 #include "results/store/store.h"
@@ -52,6 +53,23 @@ struct RecordTable<PhaseRecord> {
       Column{"name", &R::name}, Column{"planned_from_ns", &R::planned_from_ns},
       Column{"planned_until_ns", &R::planned_until_ns}, Column{"from_mono_ns", &R::from_mono_ns},
       Column{"until_mono_ns", &R::until_mono_ns}};
+};
+
+template <>
+struct RecordTable<Operation> {
+  using R = Operation;
+  static constexpr std::string_view kName = "operations", kOrder = "system, node, sequence";
+  static constexpr std::tuple kColumns{Column{"system", &R::system},
+                                       Column{"node", &R::node},
+                                       Column{"sequence", &R::sequence},
+                                       Column{"op", &R::kind},
+                                       Column{"key", &R::key},
+                                       Column{"value", &R::value},
+                                       Column{"old", &R::old},
+                                       Column{"outcome", &R::outcome},
+                                       Column{"error", &R::error},
+                                       Column{"start_mono_ns", &R::start_mono_ns},
+                                       Column{"end_mono_ns", &R::end_mono_ns}};
 };
 
 template <>

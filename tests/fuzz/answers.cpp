@@ -57,7 +57,11 @@ void answer_all(const std::string& body, int status, std::optional<std::uint8_t>
   static const Cluster kCluster = cluster_of_all_kinds();
   for (const SystemSpec& system : kCluster.systems) {
     if (choice && &system != &kCluster.systems[*choice % kCluster.systems.size()]) continue;
-    auto adapter = make_adapter(kCluster, system);
+    // The adapter of a system file is kept, because it starts a process.
+    static std::map<std::string, Result<std::unique_ptr<Adapter>>> adapters;
+    auto& adapter = adapters[system.name];
+    if (!*adapter || find_kind(system.kind)->file == nullptr)
+      adapter = make_adapter(kCluster, system);
     fuzz::require(adapter.has_value(), adapter ? "" : adapter.error().message);
     for (const NodeProbe& probe : (*adapter)->probes()) {
       Answer answer{.node = probe.node,

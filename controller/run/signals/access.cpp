@@ -172,9 +172,11 @@ void Access::attach(zonequake::HttpProbe& request) const {
 }
 
 Result<Access> resolve_access(const SystemSpec& system, const Login& login) {
+  std::vector<std::string> options;
+  for (const auto& [name, value] : system.options) options.push_back(value);
   return AccessReader(system.access, system.position, fmt::format("system '{}'", system.name),
                       login)
-      .read();
+      .read("options", options);
 }
 
 Result<Access> resolve_access(const SystemSpec& system) {

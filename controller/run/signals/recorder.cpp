@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "controller/run/clock.h"
+#include "results/store/operations.h"
 
 namespace zq {
 namespace {
@@ -48,6 +49,12 @@ void Recorder::add_samples(std::vector<TimedSample> samples) {
          samples.clear();
          return stored;
        }});
+}
+
+void Recorder::add_operations(std::vector<Operation> operations) {
+  if (operations.empty()) return;
+  put({"operations",
+       [this, kept = std::move(operations)] { return put_operations(*store_, run_, kept); }});
 }
 
 bool Recorder::wait_written(Nanos time_limit) {

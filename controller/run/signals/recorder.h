@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "results/records/records.h"
 #include "results/store/store.h"
@@ -51,6 +52,7 @@ class Recorder {
   void add_event(EventRecord event) { put("an event", &Store::add_event, std::move(event)); }
   void update_run(RunRecord record);
   void add_samples(std::vector<TimedSample> samples);
+  void add_operations(std::vector<Operation> operations);
 
   // Waits up to `time_limit` for all queued writes. Returns false on timeout, or if any write has failed.
   bool wait_written(Nanos time_limit);

@@ -307,6 +307,26 @@ bool SignalHub::workloads_complete() const {
   return std::ranges::all_of(workloads_, [](const auto& workload) { return workload->complete(); });
 }
 
+std::vector<Operation> SignalHub::take_operations() {
+  const std::lock_guard lock(mutex_);
+  std::vector<Operation> all;
+  for (const auto& workload : workloads_)
+    std::ranges::move(workload->take_operations(), std::back_inserter(all));
+  return all;
+}
+
+std::vector<ObserverProblem> SignalHub::problems() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<ObserverProblem> all;
+  for (const System& system : systems_)
+    std::ranges::move(system.adapter->problems(), std::back_inserter(all));
+  for (const auto& workload : workloads_)
+    std::ranges::move(workload->problems(), std::back_inserter(all));
+  for (ObserverProblem& problem : all) problem.text = redact_line(problem.text);
+  std::ranges::stable_partition(all, &ObserverProblem::is_final);
+  return all;
+}
+
 std::uint64_t SignalHub::dropped_observations() const {
   const std::lock_guard lock(mutex_);
   return dropped_;

@@ -89,6 +89,10 @@ class SignalHub {
   // Returns the querying node and the reason for each user-defined signal that reports the service as unhealthy.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> unhealthy_signals() const;
   [[nodiscard]] bool workloads_complete() const;
+  // Moves out the operations that the workloads have reported since the last call.
+  [[nodiscard]] std::vector<Operation> take_operations();
+  // Returns the problems of all adapters and workloads, the final ones first.
+  [[nodiscard]] std::vector<ObserverProblem> problems() const;
   [[nodiscard]] std::uint64_t dropped_observations() const;
   [[nodiscard]] const SystemsView& systems() const { return view_; }
   [[nodiscard]] SeriesCache& series() { return series_; }

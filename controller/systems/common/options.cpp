@@ -32,8 +32,9 @@ std::optional<NamePairs> parse_name_pairs(std::string_view text) {
 
 bool is_positive(std::string_view value) { return parse_whole_number(value).value_or(0) > 0; }
 
-// Returns a description of the valid values if `value` is invalid for the type, and an empty string otherwise.
-std::string_view expected(Option::Type type, std::string_view value) {
+}  // namespace
+
+std::string_view expected_value(Option::Type type, std::string_view value) {
   switch (type) {
     case Option::Type::kText:
       return "";
@@ -54,8 +55,6 @@ std::string_view expected(Option::Type type, std::string_view value) {
   }
   return "";
 }
-
-}  // namespace
 
 std::string_view to_string(Option::Type type) {
   switch (type) {
@@ -95,7 +94,7 @@ Result<Options> Options::of(const SystemSpec& system) {
   for (const Option& option : kind->options) {
     const auto given = system.options.find(std::string(option.key));
     if (given == system.options.end()) continue;
-    const std::string_view wanted = expected(option.type, given->second);
+    const std::string_view wanted = expected_value(option.type, given->second);
     if (wanted.empty()) continue;
     return fail(ErrorCode::kInput, "{}: option '{}' of system '{}' is '{}'; expected {}",
                 system.position.to_string(), option.key, system.name, given->second, wanted);

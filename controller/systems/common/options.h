@@ -32,6 +32,8 @@ struct Option {
 };
 
 [[nodiscard]] std::string_view to_string(Option::Type type);  // "milliseconds"
+// Returns a description of the valid values if `value` is invalid for the type, and an empty string otherwise.
+[[nodiscard]] std::string_view expected_value(Option::Type type, std::string_view value);
 
 // Concatenates two option tables.
 template <std::size_t A, std::size_t B>

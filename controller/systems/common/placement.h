@@ -15,8 +15,6 @@ struct SystemNode {
   std::vector<std::string> roles;
   std::vector<IpAddress> addresses;
   std::string endpoint;  // with placeholders expanded
-  // The hosts that the write workload connects to. Set only if host_of_address() cannot parse the endpoint.
-  std::vector<std::string> hosts = {};
 
   [[nodiscard]] bool has_role(std::string_view role) const;
 };

@@ -21,48 +21,46 @@ constexpr auto kWriteTimeout = 2s;
 
 class SystemWorkload final : public WriteWorkload {
  public:
-  SystemWorkload(const SystemSpec& system, const SystemKind& kind, std::vector<SystemNode> servers,
-                 std::string run, Nanos every)
-      : system_(system.name),
-        kind_(kind),
-        servers_(std::move(servers)),
-        run_(std::move(run)),
-        every_(every) {}
+  SystemWorkload(const SystemSpec& system, const std::vector<WriteClient>& clients, std::string run,
+                 Nanos every)
+      : system_(system.name), run_(std::move(run)), every_(every) {
+    for (const WriteClient& client : clients) writers_.emplace(client.node.id, Writer{client});
+  }
 
   std::vector<NodeProbe> probes(bool read_back) const override {
     std::vector<NodeProbe> probes;
-    for (const SystemNode& server : servers_) {
+    for (const auto& [id, writer] : writers_) {
+      const SystemNode& server = writer.client.node;
       NodeProbe probe = new_probe(server, system_ + "/write", every_, kWriteTimeout);
-      auto& write = *probe.probe.mutable_workload();
+      auto& write = *probe.probe.mutable_workload() = writer.client.settings;
       const std::vector<std::string> arguments{
           "write",
-          std::string(kind_.name),
-          server.endpoint,
+          writer.client.store,
+          writer.client.endpoint,
           fmt::format("--prefix=/zonequake/{}/{}/", run_, server.name),
           fmt::format("--interval-ms={}", probe.probe.interval_ms()),
           fmt::format("--timeout-ms={}", probe.probe.timeout_ms())};
       *write.mutable_arguments() = {arguments.begin(), arguments.end()};
-      if (const SecretFile& secret = kind_.write_secret; !secret.path.empty()) {
-        (*write.mutable_secret_files())[std::string(secret.variable)] = secret.path;
-      }
-      if (server.endpoint.starts_with("https://")) {
-        write.add_arguments("--read-access");
-        write.add_requests()->set_url(server.endpoint);
-      }
+      if (write.has_client() || !write.requests().empty()) write.add_arguments("--read-access");
       write.set_read_back(read_back);
-      probe.hosts = server.hosts;
-      if (probe.hosts.empty()) probe.hosts = {host_of_address(server.endpoint)};
+      if (!write.has_client()) probe.hosts = {host_of_address(server.endpoint)};
       probes.push_back(std::move(probe));
     }
     return probes;
   }
 
   std::vector<Sample> interpret(const Answer& answer) override {
-    const SystemNode* const place = find_node(servers_, answer.node);
-    if (place == nullptr || answer.probe != system_ + "/write") return {};
+    const auto writer = writers_.find(answer.node);
+    if (writer == writers_.end() || answer.probe != system_ + "/write") return {};
+    const SystemNode* const place = &writer->second.client.node;
+    const bool is_report = answer.observation.outcome() == zonequake::Observation::ANSWER;
+    const json root = is_report ? parse_json(answer.observation.body()) : json();
+    take_history(writer->second, root, answer);
+    check_client(writer->second, root, answer.observation);
     std::optional<double> attempted, acknowledged, latency, lost, read_back;
-    if (answer.observation.outcome() == zonequake::Observation::ANSWER) {
-      const json root = parse_json(answer.observation.body());
+    if (root.contains("broken")) {
+      done_.insert(place->id);
+    } else if (is_report) {
       attempted = json_number(root, {"attempted"});
       acknowledged = json_number(root, {"acknowledged"});
       latency = json_number(root, {"latency_ms"});
@@ -80,12 +78,61 @@ class SystemWorkload final : public WriteWorkload {
                            {node_series("write.lost", *place, system_), lost}});
   }
 
-  bool complete() const override { return done_.size() == servers_.size(); }
+  bool complete() const override { return done_.size() == writers_.size(); }
+  std::vector<Operation> take_operations() override { return std::exchange(operations_, {}); }
+
+  std::vector<ObserverProblem> problems() const override {
+    std::vector<ObserverProblem> all;
+    for (const auto& [id, writer] : writers_) {
+      if (writer.problem.text.empty()) continue;
+      all.push_back({fmt::format("the client of {} on {} {}", system_, writer.client.node.name,
+                                 writer.problem.text),
+                     writer.problem.is_final});
+    }
+    return all;
+  }
 
  private:
+  struct Writer {
+    WriteClient client;
+    std::uint64_t ended = 0;  // the number of operations whose end has arrived
+    ObserverProblem problem = {};
+  };
+
+  void take_history(Writer& writer, const json& report, const Answer& answer) {
+    const std::int64_t offset = to_ns(answer.at) - answer.observation.at_mono_ns();
+    for (const json& entry : json_list(report, {"operations"})) {
+      std::optional<Operation> operation = read_operation(entry);
+      if (!operation || operation->sequence > writer.ended)
+        writer.problem = {fmt::format("has a gap in its history at operation {}", writer.ended),
+                          true};
+      if (!operation) continue;
+      operation->system = system_;
+      operation->node = writer.client.node.name;
+      operation->start_mono_ns += offset;
+      if (operation->end_mono_ns) *operation->end_mono_ns += offset;
+      writer.ended = operation->sequence + (operation->end_mono_ns ? 1 : 0);
+      operations_.push_back(std::move(*operation));
+    }
+  }
+
+  static void check_client(Writer& writer, const json& report, const zonequake::Observation& seen) {
+    if (writer.problem.is_final || !writer.client.settings.has_client()) return;
+    if (const auto broken = json_string(report, {"broken"})) {
+      writer.problem = {"is broken: " + *broken, true};
+    } else if (const auto untested = json_string(report, {"untested"})) {
+      writer.problem = {"has not passed its test: " + *untested};
+    } else if (report.is_object()) {
+      writer.problem = {};
+    } else if (writer.ended == 0) {
+      // An agent never restarts a workload. The answer with which a run begins is not from an agent, and has no time.
+      writer.problem = {"has not started: " + seen.error(), seen.at_mono_ns() != 0};
+    }
+  }
+
   std::string system_;
-  const SystemKind& kind_;
-  std::vector<SystemNode> servers_;
+  std::map<NodeId, Writer> writers_;
+  std::vector<Operation> operations_;
   std::string run_;
   Nanos every_;
   SeriesTracker series_;
@@ -98,19 +145,18 @@ Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluste
                                                            const SystemSpec& system,
                                                            const std::string& run, Nanos every) {
   const SystemKind* const kind = find_kind(system.kind);
-  if (kind == nullptr || kind->write_servers == nullptr) {
+  if (kind == nullptr || kind->write_clients == nullptr) {
     std::vector<std::string> able;
     for (const SystemKind* const other : system_kinds()) {
-      if (other->write_servers != nullptr) able.emplace_back(other->name);
+      if (other->write_clients != nullptr) able.emplace_back(other->name);
     }
     return fail(
         ErrorCode::kInput,
         "{}: cannot run a write workload on system '{}' of kind {}; use a system of kind {}",
         system.position.to_string(), system.name, system.kind, join_or(able));
   }
-  ZQ_TRY(std::vector<SystemNode> servers, kind->write_servers(cluster, system));
-  return std::make_unique<SystemWorkload>(system, *kind, std::move(servers), run,
-                                          std::max(every, Nanos(1ms)));
+  ZQ_TRY(const std::vector<WriteClient> clients, kind->write_clients(cluster, system));
+  return std::make_unique<SystemWorkload>(system, clients, run, std::max(every, Nanos(1ms)));
 }
 
 }  // namespace zq

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/base/operation.h"
 #include "controller/systems/adapter.h"
 
 namespace zq {
@@ -19,6 +20,11 @@ class WriteWorkload {
   virtual std::vector<Sample> interpret(const Answer& answer) = 0;
   // Returns true once all nodes have read back and deleted their writes.
   [[nodiscard]] virtual bool complete() const = 0;
+  // Moves out the operations reported since the last call, with times on the controller's clock. One that was in
+  // progress comes again when it has ended.
+  [[nodiscard]] virtual std::vector<Operation> take_operations() = 0;
+  // Returns the clients that have yet to pass their test or are broken, and gaps in the history.
+  [[nodiscard]] virtual std::vector<ObserverProblem> problems() const = 0;
 };
 Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster,
                                                            const SystemSpec& system,

@@ -245,9 +245,12 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   return std::make_unique<ZooKeeperAdapter>(cluster, system, options, servers, exhibitors);
 }
 
-Result<std::vector<SystemNode>> write_servers(const Cluster& cluster, const SystemSpec& system) {
+Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const SystemSpec& system) {
   ZQ_CHECK(endpoints_of(cluster, system, system.endpoint, parse_host_port));
-  return nodes_with_endpoints(cluster, system);
+  ZQ_TRY(const std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, system));
+  std::vector<WriteClient> clients;
+  for (const SystemNode& node : nodes) clients.push_back({node, system.kind, node.endpoint});
+  return clients;
 }
 
 constexpr std::array kOptions{
@@ -275,7 +278,7 @@ extern const SystemKind kKind{
     .member_probes = kMemberProbes,
     .liveness_probes = kLivenessProbes,
     .make_adapter = make_adapter,
-    .write_servers = write_servers,
+    .write_clients = write_clients,
 };
 
 }  // namespace zq::zookeeper

@@ -50,7 +50,8 @@ class ClusterReader {
     auto testbed = root.table("testbed");
     has_testbed_ = root.has("testbed");
     if (testbed) read_testbed(*testbed);
-    root.ignore("nodes_from");  // controller/discover/current_nodes.h has appended the nodes
+    root.ignore("nodes_from");       // controller/discover/current_nodes.h has appended the nodes
+    root.strings("system_folders");  // controller/systems/files.h has added them to the kinds
     read_regions(root);
     cluster_.externals = externals_.read_externals(root, cluster_);
     if (testbed) {
@@ -238,7 +239,12 @@ class ClusterReader {
       const auto kind = table.required_string("kind", join_or(kinds));
       if (kind) {
         system.kind = kind->value;
-        if (check_choice(*kind, kinds, "kind of system", report_)) {
+        if (!kinds_.contains(kind->value)) {
+          report_.add(
+              kind->position, "unknown kind of system '{}'{}", kind->value,
+              nearest_hint(kind->value, kinds,
+                           "describe it in a file (see 'zonequake help system'), or use one of"));
+        } else {
           system.traits = kinds_.find(kind->value)->second;
         }
       }

@@ -7,6 +7,7 @@
 
 #include "results/records/gate_records.h"
 #include "results/store/database.h"
+#include "results/store/operations.h"
 #include "tests/unit/results/results_fixture.h"
 
 namespace zq::test {
@@ -47,6 +48,8 @@ class WholeRun : public ResultsTest {
                                         .within = "yes"};
     expect(store().add_measurements(run, {&measurement, 1}));
     expect(store().put_process(run, {.node = "a1", .step = "kill", .target = "web"}));
+    const Operation write{.system = "db", .node = "a1", .key = "k", .value = "v"};
+    expect(put_operations(store(), run, {&write, 1}));
     expect(store().add_event(
         run, {start + kOneSecond, EventKind::kNote, "a1", "steady, and \"quiet\""}));
     VerdictRecord verdict;

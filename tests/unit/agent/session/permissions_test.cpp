@@ -129,6 +129,14 @@ TEST(Permissions, MakeNoObserverRootByWhatTheNodeNames) {
   }
 }
 
+TEST(Permissions, AClientProgramMustBeListed) {
+  const auto client = [](zonequake::Probe& probe) {
+    probe.mutable_workload()->mutable_client()->add_command("/bin/client");
+  };
+  EXPECT_THAT(used(Role::kOperator, client), HasSubstr("/bin/client"));
+  EXPECT_EQ(used(Role::kOperator, client, {"/bin/client"}), "");
+}
+
 TEST(Permissions, LetNoCallerReadFilesThroughASocketThatIsNotForThat) {
   const std::string docker = "/run/docker.sock";
   for (const char* url :

@@ -18,6 +18,7 @@
 #include "controller/cli/offline_plan.h"
 #include "controller/cli/reference_commands.h"
 #include "controller/discover/current_nodes.h"
+#include "controller/systems/described/evaluator.h"
 #include "controller/systems/registry.h"
 #include "controller/testbed/recipe.h"
 #include "experiments/format/cluster/cluster_parse.h"
@@ -87,7 +88,8 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
         testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml experiment",
                        "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
                        "toml deviations", "toml agent", "toml defaults", "selectors", "conditions",
-                       "times", "sh", "text presets", "text signals", "text grammar", "python"))
+                       "times", "sh", "text presets", "text signals", "text grammar", "text keys",
+                       "toml system", "python"))
         << snippet.text;
   }
 }
@@ -167,6 +169,16 @@ TEST(Help, RecipesAndDeviationsAreRead) {
   for (const Snippet& snippet : snippets("toml deviations")) {
     const auto deviations = parse_deviations(snippet.text, snippet.path(), known_kinds());
     EXPECT_TRUE(deviations) << deviations.error().message;
+  }
+}
+
+TEST(Help, SystemFilesCompile) {
+  for (const Snippet& snippet : snippets("toml system")) {
+    const auto compiled =
+        described::parse_system_file(snippet.text, "acme.toml").and_then([](const auto& file) {
+          return compile(*file);
+        });
+    EXPECT_TRUE(compiled) << compiled.error().message;
   }
 }
 

@@ -222,7 +222,7 @@ TEST(Members, OfCoordinatorsAreThoseThatTheyAreConfiguredWith) {
   list["members"][0]["tags"] = {{"zone", "a"}};
   patroni->interpret(answer(0, "patroni/cluster", list.dump()));
   EXPECT_THAT(described(patroni->members()),
-              ElementsAre("p1 10.66.1.1 coordinator tag:/a", "p2 10.66.2.1 coordinator",
+              ElementsAre("p1 10.66.1.1 coordinator label:/a", "p2 10.66.2.1 coordinator",
                           "p3 10.66.3.1 coordinator"));
 }
 

@@ -104,9 +104,9 @@ TEST(InlineSecrets, AreInNoShippedFile) {
   std::size_t files = 0;
   for (const auto& entry :
        std::filesystem::recursive_directory_iterator(ZQ_SOURCE_DIR "/experiments")) {
-    // Recipes are not stored with results.
-    if (entry.path().extension() != ".toml" || entry.path().parent_path().filename() == "recipes")
-      continue;
+    // Recipes and system files are not stored with results.
+    const auto folder = entry.path().parent_path().filename();
+    if (entry.path().extension() != ".toml" || folder == "recipes" || folder == "systems") continue;
     const auto text = read_file_without_secrets(entry.path());
     EXPECT_TRUE(text) << text.error().message;
     ++files;

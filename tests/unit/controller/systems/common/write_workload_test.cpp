@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include <chrono>
+#include <nlohmann/json.hpp>
 
 #include "tests/unit/controller/systems/support.h"
 
@@ -44,6 +45,24 @@ TEST_F(WriteWorkloadTest, WritesThroughEveryNodesOwnServer) {
   const auto probes = make(zookeeper)->probes(false);
   EXPECT_EQ(probes[0].probe.workload().arguments(2), "10.66.1.1:2181");
   EXPECT_EQ(probes[2].probe.workload().arguments(2), "[fd66::3:1]:2181");
+}
+
+TEST_F(WriteWorkloadTest, TheHistoryIsOnTheControllersClockAndAGapIsNoticed) {
+  const auto report = [&](const Operation& operation) {
+    Answer seen =
+        answer(1, "etcd/write", R"({"operations":[)" + report_operation(operation).dump() + "]}");
+    seen.observation.set_at_mono_ns(to_ns(seen.at) - 100);
+    workload_->interpret(seen);
+    return workload_->take_operations().at(0);
+  };
+  EXPECT_EQ(report({.sequence = 0, .start_mono_ns = 1}).end_mono_ns, std::nullopt);
+  const Operation ended = report({.sequence = 0, .start_mono_ns = 1, .end_mono_ns = 2});
+  EXPECT_EQ(std::tuple(ended.node, ended.start_mono_ns, ended.end_mono_ns),
+            std::tuple("n2", 101, 102));
+  report({.sequence = 1});
+  EXPECT_TRUE(workload_->problems().empty());
+  report({.sequence = 2});
+  EXPECT_TRUE(workload_->problems().at(0).is_final) << "the end of operation 1 is missing";
 }
 
 TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {

@@ -154,7 +154,7 @@ TEST_F(EtcdTest, BoundsComeFromTheFlagsOfTheRunningMembers) {
   EXPECT_DOUBLE_EQ(bounds["election_timeout"].seconds, 1.5);
   EXPECT_DOUBLE_EQ(bounds["heartbeat_period"].seconds, 0.15);
   EXPECT_DOUBLE_EQ(bounds["leader_exit_max"].seconds, 3 + 0.15 + 3);
-  EXPECT_EQ(bounds["election_timeout"].derivation, "--election-timeout of the running members");
+  EXPECT_EQ(bounds["election_timeout"].derivation, "reported by etcd");
   EXPECT_DOUBLE_EQ(flags(1, R"("etcd","--election-timeout=900")")["election_timeout"].seconds, 1.5)
       << "the slowest member counts";
   for (const char* words : {"", "5", R"("--election-timeout")", R"("--election-timeout","soon")",

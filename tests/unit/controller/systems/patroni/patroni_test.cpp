@@ -92,20 +92,9 @@ TEST_F(PatroniTest, MembersAreAsTheStoreNamesThem) {
   EXPECT_TRUE(all_unknown(ask(0, "cluster", R"({"members":[{"host":"10.66.1.1"}]})")));
 }
 
-TEST_F(PatroniTest, TheLeaderHoldsTheLockAndTakesWrites) {
-  const std::string cluster = fixture("patroni-cluster.json");  // n1 has the lock
-  ask(0, "patroni", R"({"state":"running","role":"master"})");
-  ask(0, "cluster", cluster);
-  EXPECT_EQ(adapter_->leader(), std::nullopt);
-  ask(2, "cluster", cluster);
-  EXPECT_EQ(adapter_->leader(), NodeId{0});
-  ask(0, "patroni", fixture("patroni-standby.json"));
-  EXPECT_EQ(adapter_->leader(), std::nullopt) << "it is not promoted yet";
-}
-
 TEST_F(PatroniTest, BoundsAreMadeOfTheLiveConfiguration) {
   EXPECT_FALSE(adapter_->ready());
-  EXPECT_TRUE(adapter_->bounds().empty());
+  EXPECT_FALSE(adapter_->bounds().contains("election_max"));
   ask(0, "config", fixture("patroni-config.json"));
   ask(0, "patroni", fixture("patroni-standby.json"));
   ask(0, "tcp", "1000\n");

@@ -1,0 +1,213 @@
+#include "agent/load/client.h"
+
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdlib>
+
+#include "agent/base/json.h"
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/jq/expressions.h"
+#include "agent/probe/cloud_secrets.h"
+#include "agent/probe/workload.h"
+
+namespace zq {
+namespace {
+
+using nlohmann::json;
+
+// How late a program's reply may be. It covers the start of an interpreter on a busy node.
+constexpr Nanos kReplyGrace = std::chrono::seconds(8);
+constexpr std::size_t kQuotedReply = 120;  // bytes
+
+// Translates the workload's calls into requests of the protocol.
+class DescribedClient : public WriteTarget {
+ public:
+  explicit DescribedClient(WriteTargetOptions options) : options_(std::move(options)) {}
+
+  Status put(const std::string& name, const std::string& value) override {
+    return call(name, {{"op", "write"}, {"value", value}}).map([](const auto&) {});
+  }
+  Status compare_and_set(const std::string& name, const std::string& old,
+                         const std::string& value) override {
+    return call(name, {{"op", "cas"}, {"old", old}, {"value", value}}).map([](const auto&) {});
+  }
+  Result<StoredValues> read(const std::string& name) override {
+    ZQ_TRY(const ClientReply reply, call(name, {{"op", "read"}}));
+    return reply.value ? StoredValues{{name, *reply.value}} : StoredValues();
+  }
+  Status clean(const std::string& start) override {
+    for (const char* const op : {"clean", "delete"}) {
+      if (contains(spec().operations(), op))
+        return call(start, {{"op", op}}).map([](const auto&) {});
+    }
+    return {};
+  }
+  Result<std::set<std::string>> prefixes(const std::string& /*root*/) override { return {}; }
+
+ protected:
+  // Fails with kInternal if the client itself is broken.
+  virtual Result<ClientReply> send(json request) = 0;
+  [[nodiscard]] const zonequake::Client& spec() const { return options_.given.client(); }
+
+  const WriteTargetOptions options_;
+
+ private:
+  Result<ClientReply> call(const std::string& name, json request) {
+    request["key"] = options_.prefix.substr(1) + name;
+    ZQ_TRY(ClientReply reply, send(std::move(request)));
+    if (reply.outcome == OperationOutcome::kOk) return reply;
+    return fail(
+        reply.outcome == OperationOutcome::kFail ? ErrorCode::kRefused : ErrorCode::kUnavailable,
+        "{}", reply.error);
+  }
+};
+
+class ProgramClient final : public DescribedClient {
+ public:
+  using DescribedClient::DescribedClient;
+
+ private:
+  Result<ClientReply> send(json request) override {
+    return exchange(std::move(request)).map_error([&](Error error) {
+      if (error.code == ErrorCode::kCancelled) return error;
+      program_.reset();
+      return Error{ErrorCode::kInternal, spec().command(0) + " " + error.message};
+    });
+  }
+
+  Result<ClientReply> exchange(json request) {
+    if (!program_) {
+      ZQ_TRY(program_, start());
+    }
+    request["id"] = ++last_id_;
+    request["timeout_ms"] = options_.timeout / std::chrono::milliseconds(1);
+    ZQ_TRY(const std::string line,
+           program_->exchange(request.dump(), options_.timeout + kReplyGrace, options_.stop));
+    return parse_client_reply(line, last_id_, request["op"] == "read");
+  }
+
+  Result<Coprocess> start() const {
+    SubprocessOptions child{.argv = {spec().command().begin(), spec().command().end()},
+                            .death_signal = SIGKILL};
+    // The agent passes the secret files and the program as descriptors, and their paths in the environment.
+    for (char** variable = environ; *variable != nullptr; ++variable) {
+      const std::string_view path = split(*variable, '=').back();
+      if (path.starts_with(kDescriptorPath))
+        child.kept.push_back(parse_integer<int>(path.substr(kDescriptorPath.size())).value_or(0));
+    }
+    const char* const opened = std::getenv(kClientVariable);
+    if (opened != nullptr && ::access(child.argv[0].c_str(), X_OK) != 0) child.argv[0] = opened;
+    return Coprocess::start(std::move(child)).map_error([](Error error) {
+      return std::move(error).with_context("must be executable for the user nobody");
+    });
+  }
+
+  std::optional<Coprocess> program_;
+  std::uint64_t last_id_ = 0;
+};
+
+std::vector<std::string> expressions_of(const zonequake::Client& client) {
+  std::vector<std::string> all;
+  for (const auto& one : client.templates())
+    all.insert(all.end(), {one.json(), one.ok(), one.fail(), one.missing(), one.value()});
+  std::erase(all, "");
+  return all;
+}
+
+class TemplateClient final : public DescribedClient {
+ public:
+  explicit TemplateClient(WriteTargetOptions options)
+      : DescribedClient(std::move(options)), jq_(spec().functions(), expressions_of(spec())) {
+    http_.set_names(options_.names);
+  }
+
+ private:
+  Result<ClientReply> send(json request) override {
+    const std::string op = request["op"];
+    const auto index =
+        static_cast<int>(std::ranges::find(spec().operations(), op) - spec().operations().begin());
+    if (index >= std::min(spec().templates_size(), options_.given.requests_size()))
+      return fail(ErrorCode::kInternal, "there is no template for '{}'", op);
+    const zonequake::Client::Template& form = spec().templates(index);
+    zonequake::HttpProbe http = options_.given.requests(index);
+    for (const std::string name : {"key", "value", "old"}) {
+      const auto fill = [&](std::string& text) {
+        replace_all(text, "{" + name + "}", request.value(name, ""));
+      };
+      fill(*http.mutable_url());
+      fill(*http.mutable_body());
+      for (auto& [header, text] : *http.mutable_headers()) fill(text);
+    }
+    if (const json context = parse_json(spec().context()); context.is_object())
+      request.update(context);
+    if (!form.json().empty()) {
+      ZQ_TRY(const json body, evaluate(form.json(), request));
+      http.set_body(body.dump());
+    }
+    ZQ_TRY(ProbeResult response,
+           http_exchange(http_, http, mono_now() + options_.timeout, options_.stop));
+    ClientReply reply{.error = fmt::format("HTTP {}: {}", response.status, response.body)};
+    request.update(jq_input(observation_of(std::move(response))));
+    return read_response(form, request, std::move(reply));
+  }
+
+  Result<ClientReply> read_response(const zonequake::Client::Template& form, const json& input,
+                                    ClientReply reply) {
+    ZQ_TRY(const json missing, evaluate(form.missing(), input));
+    if (missing == true) return ClientReply{.outcome = OperationOutcome::kOk};
+    ZQ_TRY(const json failed, evaluate(form.fail(), input));
+    if (failed == true) reply.outcome = OperationOutcome::kFail;
+    ZQ_TRY(const json ok, failed == true ? json() : evaluate(form.ok(), input));
+    if (ok != true) return reply;
+    if (input["op"] != "read") return ClientReply{.outcome = OperationOutcome::kOk};
+    ZQ_TRY(const json value, evaluate(form.value(), input));
+    if (!value.is_string())
+      return fail(ErrorCode::kUnavailable, "'{}' is not a string in {}", form.value(), reply.error);
+    return ClientReply{.outcome = OperationOutcome::kOk, .value = value.get<std::string>()};
+  }
+
+  Result<json> evaluate(const std::string& expression, const json& input) {
+    if (expression.empty()) return json();
+    return jq_.evaluate(expression, input.dump()).map_error([&](Error error) {
+      error.code = error.code == ErrorCode::kInput ? ErrorCode::kUnavailable : ErrorCode::kInternal;
+      return std::move(error).with_context(fmt::format("cannot evaluate '{}'", expression));
+    });
+  }
+
+  Jq jq_;
+  HttpClient http_{refuse_cloud_secrets};
+};
+
+}  // namespace
+
+Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id, bool is_read) {
+  const auto expected = [&](const std::string& what) {
+    return fail(ErrorCode::kInput, "printed '{}'; expected {}",
+                to_plain_text(line.substr(0, kQuotedReply)), what);
+  };
+  json object = parse_json(line);
+  if (!object.is_object() || object["id"] != id)
+    return expected(fmt::format("a JSON object with \"id\": {}", id));
+  ClientReply reply;
+  try {
+    read_stored(object["outcome"], reply.outcome);
+  } catch (const std::exception&) {
+    return expected(R"(the "outcome" "ok", "fail" or "unknown")");
+  }
+  if (object["error"].is_string()) object["error"].get_to(reply.error);
+  if (!is_read || reply.outcome != OperationOutcome::kOk) return reply;
+  const json value = object.value("value", json(false));
+  if (!value.is_string() && !value.is_null()) return expected("a string or null as \"value\"");
+  if (value.is_string()) value.get_to(reply.value.emplace());
+  return reply;
+}
+
+Result<std::unique_ptr<WriteTarget>> open_client(WriteTargetOptions options) {
+  if (options.given.client().command().empty())
+    return std::make_unique<TemplateClient>(std::move(options));
+  return std::make_unique<ProgramClient>(std::move(options));
+}
+
+}  // namespace zq

@@ -1,0 +1,308 @@
+// `zonequake systems try`
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include "agent/base/json.h"
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "agent/os/file.h"
+#include "agent/toml/hint.h"
+#include "controller/cli/catalogue.h"
+#include "controller/cli/commands.h"
+#include "controller/cli/exit_code.h"
+#include "controller/cli/inputs.h"
+#include "controller/cli/interrupt.h"
+#include "controller/inspect/probe_once.h"
+#include "controller/plan/evaluate.h"
+#include "controller/run/runner.h"
+#include "controller/run/signals/signal_hub.h"
+#include "controller/systems/described/trial.h"
+#include "controller/systems/registry.h"
+#include "results/report/table.h"
+#include "results/store/redact.h"
+
+namespace zq {
+namespace {
+
+using described::DescribedAdapter;
+using nlohmann::json;
+
+constexpr std::uint32_t kClientTestMs = 12'000;  // longer than a client may be late
+
+struct TryArguments {
+  std::string file, cluster, testbed_name, answers, save;
+  bool write = false, full = false, json = false;
+};
+
+// What the command prints.
+struct Tried {
+  Cluster cluster;
+  described::Trial trial = {};
+  std::map<std::string, Adapter::Bound> bounds = {};
+  std::string client = {};  // the state of the client's test; empty without a client
+  std::vector<std::string> problems = {};
+  std::map<std::string, std::set<std::string>> lacking = {};  // by experiment; empty if it can run
+};
+
+Result<SystemSpec> system_of(const Cluster& cluster, const SystemKind& kind) {
+  const auto found = std::ranges::find(cluster.systems, kind.name, &SystemSpec::kind);
+  if (found != cluster.systems.end()) return *found;
+  return fail(ErrorCode::kInput,
+              "{} has no [[system]] with kind = \"{}\", the name of the system file", cluster.path,
+              kind.name);
+}
+
+Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* testbed,
+                                       const SystemSpec& system, std::vector<NodeProbe> probes) {
+  ZQ_TRY(const Access access, resolve_access(system));
+  std::erase_if(probes, [&](const NodeProbe& one) { return !cluster.nodes[one.node].has_agent(); });
+  for (NodeProbe& one : probes) access.attach(one.probe);
+  FleetSession fleet(cluster, agent_addresses(cluster, testbed), "try");
+  const auto is_testing = [](const zonequake::Observation& seen) {
+    const json report = seen.probe().ends_with("/write") ? parse_json(seen.body()) : json();
+    return report.contains("untested") && !report.contains("broken");
+  };
+  auto results = probe_once(fleet, cluster, probes, interrupt_token(), is_testing);
+  std::vector<Answer> answers;
+  for (std::size_t i = 0; i < probes.size(); ++i) {
+    ZQ_TRY(zonequake::Observation seen, std::move(results[i]));
+    answers.push_back({probes[i].node, probes[i].probe.id(), mono_now(), std::move(seen)});
+  }
+  std::ranges::stable_sort(answers, {}, &Answer::probe);
+  return answers;
+}
+
+Status test_client(Tried& tried, const Testbed* testbed, const SystemSpec& system) {
+  ZQ_TRY(const auto workload,
+         make_write_workload(tried.cluster, system, "try", std::chrono::seconds(1)));
+  std::vector<NodeProbe> probes = workload->probes(false);
+  for (NodeProbe& one : probes) one.probe.set_timeout_ms(kClientTestMs);
+  ZQ_TRY(std::vector<Answer> reports, query_once(tried.cluster, testbed, system, probes));
+  for (Answer& report : reports) {
+    // Only the last report was kept, so its operations would look like a history with a gap.
+    if (json body = parse_json(report.observation.body());
+        body.is_object() && body.erase("operations") > 0)
+      report.observation.set_body(body.dump());
+    workload->interpret(report);
+  }
+  for (const ObserverProblem& problem : workload->problems())
+    tried.problems.push_back(problem.text);
+  tried.client = workload->problems().empty()
+                     ? "passed its test on " + plural(reports.size(), "node")
+                     : "failed its test";
+  return {};
+}
+
+Result<Tried> try_live(const TryArguments& arguments, const std::string& path) {
+  ZQ_TRY(Cluster cluster, find_cluster(arguments.cluster));
+  ZQ_TRY(const SystemKind* const kind, add_system_file(path));  // the cluster may have replaced it
+  if (cluster.testbed) cluster.testbed->name = arguments.testbed_name;
+  Tried tried{std::move(cluster)};
+  ZQ_TRY(SystemSpec system, system_of(tried.cluster, *kind));
+  ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(tried.cluster));
+  system = with_dir(system, testbed.get());
+  ZQ_TRY(const auto adapter, DescribedAdapter::make(tried.cluster, system));
+  if (!arguments.write) adapter->skip(kUpdateProbe);
+  ZQ_TRY(const auto answers, query_once(tried.cluster, testbed.get(), system, adapter->probes()));
+  tried.trial = try_answers(*adapter, tried.cluster, answers);
+  tried.bounds = adapter->bounds();
+  for (const ObserverProblem& problem : adapter->problems()) tried.problems.push_back(problem.text);
+  if (kind->file->client.client.operations().empty()) return tried;
+  tried.client = "not tested; pass --write";
+  if (arguments.write) ZQ_CHECK(test_client(tried, testbed.get(), system));
+  return tried;
+}
+
+Result<Tried> try_recorded(const std::string& path, const SystemKind& kind) {
+  ZQ_TRY(const std::string text, read_text_file(path));
+  ZQ_TRY(const described::TestCase test, described::parse_test_case(text, path));
+  ZQ_TRY(const SystemSpec system, system_of(test.cluster, kind));
+  ZQ_TRY(const auto adapter, DescribedAdapter::make(test.cluster, with_dir(system, nullptr)));
+  Tried tried{test.cluster, try_answers(*adapter, test.cluster, test.answers)};
+  tried.bounds = adapter->bounds();
+  tried.problems = differences(test, tried.trial);
+  // Answers from during a fault may leave an expression without a value.
+  for (const ObserverProblem& problem : adapter->problems()) {
+    if (problem.is_final) tried.problems.push_back(problem.text);
+  }
+  return tried;
+}
+
+// Returns the signals, bounds and tables that the experiment needs and the file lacks.
+std::set<std::string> lacking_for(const Experiment& experiment, const described::SystemFile& file) {
+  std::set<std::string> names = bounds_of(experiment);
+  std::vector<Expression> conditions = experiment.steady.holds;
+  if (experiment.limits.abort_if) conditions.push_back(*experiment.limits.abort_if);
+  for (const Expectation& one : experiment.expectations) conditions.push_back(one.condition);
+  for (const Expression& condition : conditions) {
+    for (const std::string& signal : condition.signals()) {
+      if (contains(described::signals_of_probes(), signal)) names.insert(signal);
+      if (signal == "process.restarts") names.insert("process.up");
+    }
+  }
+  for (const Workload& workload : experiment.workloads) {
+    if (workload.kind == WorkloadKind::kWrites && file.kind.write_clients == nullptr)
+      names.insert("[client]");
+  }
+  for (const Phase& phase : experiment.phases) {
+    if (file.liveness_probes.empty() && std::ranges::any_of(phase.faults, &Fault::of_processes))
+      names.insert("a probe with liveness = true");
+  }
+  for (const described::BoundSpec& bound : file.bounds) names.erase(bound.name);
+  for (const described::ProbeSpec& probe : file.probes) {
+    for (const described::Reading& reading : probe.readings) names.erase(reading.name);
+  }
+  return names;
+}
+
+Status compare_with_catalogue(Tried& tried, const SystemKind& kind) {
+  ZQ_TRY(const auto catalogue, read_catalogue({}, nullptr));
+  for (const CatalogueEntry& entry : catalogue) {
+    const std::vector<std::string>& needs = entry.experiment.needs.systems;
+    const auto is_met = [&](const std::string& need) {
+      return meets_need(kind.name, kind.traits, need);
+    };
+    if (!needs.empty() && std::ranges::all_of(needs, is_met) &&
+        !uses_predicted_waiting(entry.experiment))
+      tried.lacking[entry.name] = lacking_for(entry.experiment, *kind.file);
+  }
+  return {};
+}
+
+// Shows a signal about other nodes or apps as the series that result, "a1=1 b1=unknown", and anything else as JSON.
+std::string result_text(const std::string& name, const json& result,
+                        const std::vector<Sample>& samples) {
+  std::vector<std::string> series;
+  for (const Sample& sample : samples) {
+    Labels labels = sample.labels;
+    if (sample.signal != name || labels.erase("seen_by") == 0) continue;
+    labels.erase("system");
+    labels.erase(labels.contains("node") ? "zone" : "source");
+    std::vector<std::string> values;
+    for (const auto& [label, value] : labels) values.push_back(value);
+    series.push_back(fmt::format("{}={}", fmt::join(values, "/"),
+                                 sample.value ? short_number(*sample.value) : "unknown"));
+  }
+  return series.empty() ? result.dump() : fmt::to_string(fmt::join(series, " "));
+}
+
+void print_answers(const Tried& tried, bool full) {
+  const std::size_t width = terminal_width();
+  const bool color = wants_color(STDOUT_FILENO);
+  const auto row = [&](const std::string& name, const std::string& text, bool is_whole) {
+    const std::size_t room = std::clamp<std::size_t>(width, 60, 160) - 27;
+    std::string shown = redact_line(text);
+    if (!is_whole && length(shown) > room + 3) shown = fmt::format("{:.{}}...", shown, room);
+    return hanging(fmt::format("  {:<20}  ", name), shown, width);
+  };
+  for (const auto& [answer, results, samples] : tried.trial.steps) {
+    if (answer.probe.ends_with("/tcp")) continue;  // not a probe of the file
+    const zonequake::Observation& seen = answer.observation;
+    const bool is_answer = seen.outcome() == zonequake::Observation::ANSWER;
+    fmt::print("{} on {}: {}\n", styled(answer.probe, Style::kStrong, color),
+               tried.cluster.nodes[answer.node].name,
+               is_answer ? fmt::format("status {}", seen.status()) : "no answer");
+    const json input = jq_input(seen);
+    for (const std::string key : {"headers", "body", "error"}) {
+      if ((key == "body" || !input[key].empty()) && input[key] != "")
+        fmt::print("{}", row("." + key, input[key].dump(), full));
+    }
+    for (const auto& [name, result] : results) {
+      fmt::print("{}", result ? row(name, result_text(name, *result, samples), full)
+                              : styled(row(name, "unknown: " + result.error().message, true),
+                                       Style::kWarning, color));
+    }
+  }
+}
+
+void print_summary(const Tried& tried) {
+  const auto row = [](const std::string& name, const std::string& text) {
+    fmt::print("{}", hanging(fmt::format("  {:<28}  ", name), text, terminal_width()));
+  };
+  const auto title = [](const char* text, Style style = Style::kStrong) {
+    fmt::print("\n{}\n", styled(text, style, wants_color(STDOUT_FILENO)));
+  };
+  title("System");
+  for (const char* const name : {"version", "leader", "members"}) {
+    const json& fact = tried.trial.facts[name];
+    row(name, fact.empty() ? "unknown"
+                           : fmt::to_string(fmt::join(
+                                 std::vector<std::string>(fact.begin(), fact.end()), ", ")));
+  }
+  if (!tried.client.empty()) row("client", tried.client);
+  if (!tried.bounds.empty()) title("Timeouts and bounds");
+  for (const auto& [name, bound] : tried.bounds) row(name, short_number(bound.seconds) + "s");
+  std::map<std::string, std::vector<std::string>> by_lack;
+  std::size_t complete = 0;
+  for (const auto& [experiment, lacks] : tried.lacking) {
+    if (lacks.empty()) ++complete;
+    for (const std::string& lack : lacks) by_lack[lack].push_back(experiment);
+  }
+  title("Catalogue");
+  fmt::print("  The file supports {} of the {} for what it 'meets'.{}\n", complete,
+             plural(tried.lacking.size(), "experiment"), by_lack.empty() ? "" : " It lacks:");
+  for (const auto& [lack, experiments] : by_lack) row(lack, "for " + join_first(experiments, 2));
+  if (!tried.problems.empty()) title("Problems", Style::kBad);
+  for (const std::string& problem : tried.problems)
+    fmt::print("{}", hanging("- ", problem, terminal_width()));
+}
+
+Result<int> try_system(const TryArguments& arguments) {
+  const SystemKind* const named = find_kind(arguments.file);
+  const std::string path =
+      named != nullptr && named->file != nullptr ? named->file->path : arguments.file;
+  ZQ_TRY(const SystemKind* const kind, add_system_file(path));
+  ZQ_CHECK(compile(*kind->file));
+  ZQ_TRY(Tried tried, arguments.answers.empty() ? try_live(arguments, path)
+                                                : try_recorded(arguments.answers, *kind));
+  ZQ_CHECK(compare_with_catalogue(tried, *kind));
+  for (std::string& problem : tried.problems) problem = redact_line(problem);
+  json document = test_case_json(tried.cluster, tried.trial);
+  if (!arguments.save.empty()) ZQ_CHECK(replace_file(arguments.save, document.dump(1) + "\n"));
+  if (arguments.json) {
+    const json output{{"answers", document["answers"]},
+                      {"facts", tried.trial.facts},
+                      {"lacking", tried.lacking},
+                      {"problems", tried.problems}};
+    fmt::print("{}\n", output.dump(2));
+  } else {
+    print_answers(tried, arguments.full);
+    print_summary(tried);
+  }
+  return tried.problems.empty() ? kExitPassed : kExitFailed;
+}
+
+}  // namespace
+
+void add_try_command(CLI::App& systems, int& exit_code) {
+  auto arguments = std::make_shared<TryArguments>();
+  CLI::App* command =
+      systems
+          .add_subcommand(
+              "try",
+              "Show what a system file reads from live or recorded answers, and what it still lacks")
+          ->group("Commands");
+  command->footer(
+      "Injects no fault. See 'zonequake help system' for the format.\n"
+      "Exit code: 0, 1 if it found problems, 64 for an invalid file.");
+  command->add_option("FILE", arguments->file, "System file, or the name of a built-in one")
+      ->required();
+  auto* const cluster =
+      command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  command->add_option("--testbed-name", arguments->testbed_name,
+                      "Name of the testbed (default: the cluster's name)");
+  auto* const write =
+      command->add_flag("--write", arguments->write,
+                        "Also test the client and the probe \"update\", which change the system");
+  command->add_option("--save", arguments->save,
+                      "Save the unmasked answers and their results in this file, as a test case");
+  command
+      ->add_option("--answers", arguments->answers,
+                   "Replay this test case, and compare the results")
+      ->excludes(cluster, write);
+  command->add_flag("--full", arguments->full, "Do not shorten answers and results");
+  command->add_flag("--json", arguments->json, "Print as JSON");
+  on_call(command, arguments, exit_code, try_system);
+}
+
+}  // namespace zq

@@ -1,0 +1,439 @@
+#include "controller/systems/described/adapter.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "controller/plan/evaluate.h"
+#include "controller/systems/common/bounds.h"
+#include "controller/systems/common/json.h"
+
+namespace zq::described {
+namespace {
+
+using nlohmann::json;
+using zonequake::Observation;
+using Use = Reading::Use;
+
+// A longer timeout is in the wrong unit, and would make a fault last for days.
+constexpr double kLongestTimeout = 24 * 3600;
+
+tl::unexpected<Error> wrong_form(const json& result, std::string_view expected) {
+  return fail(ErrorCode::kInput, "the result is {:.100}; expected {}", result.dump(), expected);
+}
+
+// Converts a result to the value of a signal. No signal is negative.
+Result<std::optional<double>> signal_value(const json& result, const SignalInfo& signal) {
+  if (result.is_null()) return std::nullopt;
+  if (result == true || result == 1) return 1;
+  if (result == false || result == 0) return 0;
+  if (signal.most == 1) return wrong_form(result, "true or false");
+  if (result.is_number() && result > 0) return result.get<double>();
+  return wrong_form(result, "a number, 0 or more");
+}
+
+// Returns the hosts in a name, an address, HOST:PORT or a URL, or in an array of them.
+std::vector<std::string> hosts_in(const json& entry, const char* key) {
+  std::vector<std::string> hosts;
+  for (const json& one :
+       entry.contains(key) ? entry[key] : json()) {  // a string iterates as itself
+    if (!one.is_string()) continue;
+    const auto text = one.get<std::string>();
+    hosts.push_back(IpAddress::parse(text) ? text : host_of_address(text));
+  }
+  return hosts;
+}
+
+std::string id_in(const json& entry) { return entry.contains("id") ? entry["id"].dump() : ""; }
+
+bool is_zero_in_silence(const Reading& reading) {
+  return reading.name.ends_with(".up") || reading.name.ends_with(".serves");
+}
+
+// An error's body lacks the fields that an expression compares, which would turn "unknown" into "false". Rejected
+// credentials say nothing about the system at all.
+bool reads_status(const Reading& reading, const ProbeSpec& probe, int status) {
+  if (probe.http.path.empty() ? status == 0 : status / 100 == 2) return true;
+  if (status == 401 || status == 403) return false;
+  return is_zero_in_silence(reading) || reading.name.ends_with(".accepts");
+}
+
+}  // namespace
+
+Result<std::unique_ptr<DescribedAdapter>> DescribedAdapter::make(const Cluster& cluster,
+                                                                 const SystemSpec& system) {
+  ZQ_TRY(Evaluator evaluator, Evaluator::make(cluster, system));
+  std::unique_ptr<DescribedAdapter> adapter(
+      new DescribedAdapter(std::move(evaluator), apps_of(cluster, system)));
+  for (const SystemNode& node : adapter->places_) ZQ_CHECK(adapter->add_probes_on(node));
+  return adapter;
+}
+
+DescribedAdapter::DescribedAdapter(Evaluator evaluator, std::vector<std::string> apps)
+    : SystemAdapter(evaluator.system.name, evaluator.nodes),
+      evaluator_(std::move(evaluator)),
+      apps_(std::move(apps)),
+      nodes_(places_) {
+  for (const BoundSpec& bound : evaluator_.file.bounds)
+    needs_rto_ |= contains(bound.time.variables(), kTcpRtoMaxName);
+  if (needs_rto_) add_tcp_rto_probes(places_);
+}
+
+Status DescribedAdapter::add_probes_on(const SystemNode& node) {
+  std::set<std::string> signals;
+  for (const ProbeSpec& spec : evaluator_.file.probes) {
+    if (!spec.role.empty() && !node.has_role(spec.role)) continue;
+    for (const Reading& reading : spec.readings) {
+      progress_[&reading].probe = &spec;
+      if (reading.use != Use::kSignal || signals.insert(reading.name).second) continue;
+      if (contains(find_signal(reading.name)->labels, "component")) continue;
+      return fail(ErrorCode::kInput,
+                  "{}: two probes on node {} give {}; combine their answers with 'keep'",
+                  reading.value.position.to_string(), node.name, reading.name);
+    }
+    zonequake::Probe& probe =
+        add(new_probe(node, system_ + "/" + spec.name, spec.every, spec.timeout),
+            [this, &spec, &node](const Answer& answer) {
+              return read({answer, spec, node});
+            });
+    probe.set_timed(spec.uses_kept);  // an unchanged answer may then have another meaning
+    const auto connect = [&](auto& message, const std::string& endpoint) -> Status {
+      ZQ_TRY(const HostPort target,
+             parse_host_port(evaluator_.system, evaluator_.expand(endpoint, node)));
+      message.set_host(target.host);
+      message.set_port(target.port);
+      return {};
+    };
+    if (!spec.tcp.empty()) {
+      ZQ_CHECK(connect(*probe.mutable_tcp(), spec.tcp));
+    } else if (spec.command.empty()) {
+      ZQ_TRY(*probe.mutable_http(), evaluator_.request(spec.http, node, evaluator_.context(node)));
+    } else {
+      for (const std::string& word : spec.command)
+        probe.mutable_exec()->add_argv(evaluator_.expand(word, node));
+      if (!spec.http.endpoint.empty()) ZQ_CHECK(connect(*probe.mutable_exec(), spec.http.endpoint));
+    }
+  }
+  return {};
+}
+
+void DescribedAdapter::skip(std::string_view probe) {
+  leave_out(probe);
+  std::erase_if(progress_, [&](const auto& one) { return one.second.probe->name == probe; });
+}
+
+std::vector<Sample> DescribedAdapter::read(Turn turn) {
+  const Observation& seen = turn.answer.observation;
+  const bool is_answer = seen.outcome() == Observation::ANSWER;
+  json context = evaluator_.context(turn.node);
+  if (is_answer) context.update(jq_input(seen));
+  if (turn.probe.uses_kept) context["kept"] = kept_;
+  const std::string input = context.dump();
+  const JqText& when = turn.probe.when;
+  Result<json> usable = is_answer && !when.value.empty() ? evaluate(when, input) : json(true);
+  if (usable && *usable != true)
+    usable = fail(ErrorCode::kInput, "'when' is {:.100}", usable->dump());
+  trace_.clear();
+  for (const Reading& reading : turn.probe.readings) {
+    Result<json> result = usable ? result_of(reading, turn, input) : usable;
+    if (const Status taken = take(reading, result.value_or(json()), turn); !taken) {
+      result = tl::unexpected(taken.error());
+      (void)take(reading, json(), turn);
+    }
+    if (result && result->is_null()) result = fail(ErrorCode::kInput, "the result is null");
+    Progress& progress = progress_.at(&reading);
+    progress.has_value |= is_answer && result;
+    progress.was_answered |= is_answer;
+    if (is_answer == progress.was_answered && !progress.has_value)
+      progress.why_not = turn.node.name + ": " + (result ? seen.error() : result.error().message);
+    trace_.emplace_back(reading.name, std::move(result));
+  }
+  requested_[{turn.node.id, &turn.probe}] = turn.answer.at - Nanos{seen.took_ns()};
+  return series_.settle(turn.answer, turn.values);
+}
+
+Result<json> DescribedAdapter::evaluate(const JqText& expression, const std::string& input) {
+  Result<json> result = evaluator_.evaluate(expression, input);
+  if (!result && result.error().code != ErrorCode::kInput) exceeded_.insert(result.error().message);
+  return result;
+}
+
+Result<json> DescribedAdapter::result_of(const Reading& reading, const Turn& turn,
+                                         const std::string& input) {
+  const Observation& seen = turn.answer.observation;
+  if (seen.outcome() == Observation::ANSWER) {
+    if (!turn.probe.when.value.empty() || reads_status(reading, turn.probe, seen.status()))
+      return evaluate(reading.value, input);
+    return fail(ErrorCode::kInput, "the status is {}, which only a probe with 'when' reads",
+                seen.status());
+  }
+  const bool refused = seen.outcome() == Observation::REFUSED;
+  if (refused || seen.outcome() == Observation::TIMED_OUT) {
+    const JqText& own = refused ? reading.refused : reading.timed_out;
+    if (!own.value.empty()) return evaluate(own, input);
+    // A process that hangs has not exited.
+    if (is_zero_in_silence(reading) && (refused || reading.name != "process.up"))
+      return json(false);
+  }
+  return fail(ErrorCode::kUnavailable, "no answer: {}", first_line(seen.error()));
+}
+
+Status DescribedAdapter::take(const Reading& reading, const json& result, Turn& turn) {
+  // The other facts change rarely, so they keep their last known value.
+  if (result.is_null() && reading.use != Use::kSignal && reading.use != Use::kKeep) return {};
+  switch (reading.use) {
+    case Use::kSignal:
+      return take_signal(*find_signal(reading.name), result, turn);
+    case Use::kMembers:
+      return take_members(result, turn);
+    case Use::kKeep:
+      kept_[turn.probe.name][turn.node.name] = result;
+      break;
+    case Use::kVersion:
+      if (!result.is_string()) return wrong_form(result, "a string");
+      versions_.insert(result.get<std::string>());
+      break;
+    case Use::kProcessId:
+      identify_process(turn.node, result.dump());
+      break;
+    case Use::kMemberId:
+      nodes_.learn(result.dump(), turn.node);
+      break;
+    case Use::kTimeout:
+      if (!result.is_number() || result < 0 || result > kLongestTimeout)
+        return wrong_form(result, "a number of seconds, up to one day");
+      timeouts_[reading.name][turn.node.id] = result.get<double>();
+      break;
+    case Use::kDataBytes:
+      if (!result.is_number()) return wrong_form(result, "a number");
+      data_bytes_ = result.get<double>();
+      break;
+    case Use::kContacts:
+      if (!result.is_array()) return wrong_form(result, "[{node, seconds_ago}, ...]");
+      take_contacts(result, turn);
+  }
+  return {};
+}
+
+Status DescribedAdapter::take_signal(const SignalInfo& signal, const json& result, Turn& turn) {
+  if (contains(signal.labels, "seen_by")) return take_list(signal, result, turn);
+  ZQ_TRY(const std::optional<double> value, signal_value(result, signal));
+  SeriesId id = node_series(std::string(signal.name), turn.node, system_);
+  if (contains(signal.labels, "component")) id.second["component"] = turn.probe.name;
+  turn.values[id] = value;
+  if (signal.name == "process.up") turn.values.merge(process_series(turn.node, value));
+  const SystemTraits& traits = evaluator_.file.kind.traits;
+  if (signal.name == (traits.masters     ? "master.leads"
+                      : traits.scheduler ? "scheduler.leads"
+                                         : "coordinator.leads"))
+    leads_[turn.node.id] = value;
+  return {};
+}
+
+Status DescribedAdapter::take_list(const SignalInfo& signal, const json& list, Turn& turn) {
+  const auto series = [&](const SystemNode& node, Labels labels) {
+    labels.merge(member_series("", node, turn.node).second);
+    SeriesId id{signal.name, Labels()};
+    for (const std::string_view label : signal.labels)
+      id.second.emplace(label, labels[std::string(label)]);
+    return id;
+  };
+  const bool is_count = signal.most > 1, of_apps = contains(signal.labels, "app");
+  SeriesValues& previous = lists_[{turn.node.id, signal.name}];
+  SeriesValues values = previous;
+  // These series always exist, so that an aggregate does not take missing data for zero.
+  for (const SystemNode& node : places_) {
+    for (const std::string& app : of_apps ? apps_ : std::vector<std::string>{""})
+      values[series(node, {{"app", app}, {"state", "running"}, {"source", "scheduler"}})];
+  }
+  for (auto& [id, value] : values) value = zero_if(is_count && list.is_array());
+  if (!list.is_null() && !list.is_array()) return wrong_form(list, "an array");
+  bool names_a_node = false;
+  for (const json& entry : list) {
+    if (!entry.contains("value")) return wrong_form(entry, "objects with labels and a 'value'");
+    ZQ_TRY(const std::optional<double> value, signal_value(entry["value"], signal));
+    Labels labels = json_texts(entry, {});
+    for (const char* const ours : {"node", "zone", "system", "seen_by"}) labels.erase(ours);
+    const SystemNode* const node = contains(signal.labels, "zone") ? node_in(entry) : &turn.node;
+    if (node == nullptr || (of_apps && !contains(apps_, labels["app"]))) continue;
+    names_a_node = true;
+    std::optional<double>& total = values.try_emplace(series(*node, labels), 0).first->second;
+    total = !is_count ? value : total && value ? std::optional(*total + *value) : std::nullopt;
+  }
+  if (list.is_array() && !of_apps && !names_a_node)
+    return wrong_form(list, "a 'node' that is in the cluster file");
+  previous = values;
+  turn.values.merge(values);
+  return {};
+}
+
+const SystemNode* DescribedAdapter::node_in(const json& entry) const {
+  if (const SystemNode* const node = nodes_.of(id_in(entry))) return node;
+  const std::optional<NodeId> id = nodes_.member(hosts_in(entry, "node"), {}).node;
+  return id ? find_node(places_, *id) : nullptr;
+}
+
+Status DescribedAdapter::take_members(const json& list, const Turn& turn) {
+  if (!list.is_array()) return wrong_form(list, "[{node, ...}, ...]");
+  std::vector<ListedMember> all;
+  for (const json& entry : list) {
+    const std::vector<std::string> hosts = hosts_in(entry, "node");
+    if (hosts.empty()) return wrong_form(entry, "objects with a 'node'");
+    Member member = nodes_.member(hosts, {});
+    for (const json& role : json_list(entry, {"roles"})) {
+      if (role.is_string()) member.roles.push_back(role);
+    }
+    if (member.roles.empty()) member.roles = {"coordinator"};
+    const TopologyLabels where{"label", json_string(entry, {"zone"}).value_or(""),
+                               json_string(entry, {"region"}).value_or("")};
+    if (!where.zone.empty() || !where.region.empty()) member.where = {where};
+    all.push_back({std::move(member), id_in(entry), json_bool(entry, {"votes"}).value_or(true),
+                   nodes_.member(hosts_in(entry, "advertises"), {}).addresses});
+  }
+  listed_[{turn.node.id, &turn.probe}] = std::move(all);
+  return {};
+}
+
+void DescribedAdapter::take_contacts(const json& list, const Turn& turn) {
+  const auto previous = requested_.find({turn.node.id, &turn.probe});
+  for (const json& entry : list) {
+    const SystemNode* const sender = node_in(entry);
+    if (sender == nullptr) continue;
+    if (const auto age = json_number(entry, {"seconds_ago"}); age >= 0 && age < kLongestTimeout) {
+      const MonoTime latest = turn.answer.at - from_seconds(*age);
+      note_contact(
+          {sender->id, turn.node.id, latest - Nanos{turn.answer.observation.took_ns()}, latest});
+    } else if (!entry.contains("seconds_ago") && previous != requested_.end()) {
+      note_contact({sender->id, turn.node.id, previous->second, turn.answer.at});
+    }
+  }
+}
+
+std::vector<DescribedAdapter::ListedMember> DescribedAdapter::listed_members() const {
+  std::vector<ListedMember> all;
+  for (const auto& [source, list] : listed_) all.insert(all.end(), list.begin(), list.end());
+  for (ListedMember& listed : all) {
+    if (const SystemNode* const node = nodes_.of(listed.id)) listed.member.node = node->id;
+  }
+  return all;
+}
+
+std::vector<Member> DescribedAdapter::members() const {
+  std::vector<Member> all;
+  for (const ListedMember& listed : listed_members()) {
+    const Member& member = listed.member;
+    const auto known = std::ranges::find_if(all, [&](const Member& other) {
+      return other.node == member.node &&
+             (member.node || (other.name == member.name && other.addresses == member.addresses));
+    });
+    Member& merged = known == all.end() ? all.emplace_back(member) : *known;
+    for (const std::string& role : member.roles) add_once(merged.roles, role);
+  }
+  return all;
+}
+
+std::vector<VoterFacts> DescribedAdapter::voters() const {
+  const Voters rule = evaluator_.file.kind.traits.voters;
+  const std::vector<ListedMember> entries = listed_members();
+  std::vector<VoterFacts> all;
+  for (const SystemNode& node : places_) {
+    bool votes = rule == Voters::kAll || (rule == Voters::kMasters && node.has_role("master"));
+    VoterFacts voter;
+    voter.system = system_;
+    voter.node = node.id;
+    for (const ListedMember& listed : entries) {
+      if (listed.member.node != node.id) continue;
+      votes &= listed.votes;
+      for (const IpAddress& address : listed.advertised) add_once(voter.advertised, address);
+    }
+    if (votes) all.push_back(std::move(voter));
+  }
+  return all;
+}
+
+std::optional<NodeId> DescribedAdapter::leader() const {
+  std::vector<NodeId> claims;
+  std::size_t known = 0;
+  for (const auto& [node, leads] : leads_) {
+    if (leads) ++known;
+    if (leads == 1) claims.push_back(node);
+  }
+  if (claims.size() != 1 || 2 * known <= voters().size()) return std::nullopt;
+  return claims.front();
+}
+
+Bounds DescribedAdapter::bounds() const {
+  Bounds all;
+  for (const Option& option : evaluator_.file.options) {
+    if (const std::string name = timeout_name(option); !name.empty())
+      all[name] = {evaluator_.options.seconds(option.key), fmt::format("option {}", option.key)};
+  }
+  for (const auto& [name, by_node] : timeouts_) {
+    Bound& longest = all[name] = {0, "reported by " + system_};
+    for (const auto& [node, seconds] : by_node)
+      longest.seconds = std::max(longest.seconds, seconds);
+  }
+  std::map<std::string, double> times{{kPollingDelay, kProbeDelay}};
+  if (const auto rto = rto_max()) times[kTcpRtoMaxName] = *rto;
+  for (const auto& [name, bound] : all) times[name] = bound.seconds;
+  for (const BoundSpec& spec : evaluator_.file.bounds) {
+    const auto seconds = evaluate_number(spec.time, times);
+    if (!seconds || *seconds < 0) continue;  // a timeout has not been reported yet
+    std::vector<std::string> parts{spec.time.text()};
+    for (const std::string& name : spec.time.variables())
+      add_once(parts, fmt::format("{} = {}", name, seconds_text(times.at(name))));
+    times[spec.name] = *seconds;
+    all[spec.name] = {*seconds, fmt::format("{}{}{}", spec.reason, spec.reason.empty() ? "" : ": ",
+                                            fmt::join(parts, "; "))};
+  }
+  return all;
+}
+
+bool DescribedAdapter::ready() const {
+  return (!needs_rto_ || rto_max()) && std::ranges::all_of(progress_, [](const auto& one) {
+           const auto& [reading, progress] = one;
+           const bool is_awaited = reading->use == Use::kVersion || reading->use == Use::kTimeout;
+           return !is_awaited || progress.has_value || (reading->optional && progress.was_answered);
+         });
+}
+
+std::vector<ObserverProblem> DescribedAdapter::problems() const {
+  std::vector<ObserverProblem> all;
+  for (const std::string& error : exceeded_) all.push_back({error, true});
+  for (const ProbeSpec& probe : evaluator_.file.probes) {
+    for (const Reading& reading : probe.readings) {
+      const auto found = progress_.find(&reading);
+      if (found == progress_.end() || found->second.has_value || reading.optional) continue;
+      const std::string position = reading.value.position.to_string() + ": ";
+      std::string why = found->second.why_not;
+      replace_all(why, position, "");
+      all.push_back(
+          {fmt::format("{}{} has no value on any node ({})", position, reading.name, why)});
+    }
+  }
+  return all;
+}
+
+void DescribedAdapter::add_facts(Facts& facts) const {
+  if (listed_.empty() && !evaluator_.file.kind.member_probes.empty())
+    facts.missing.push_back(system_ + ": no member returned the member list");
+  const Bounds all = bounds();
+  for (const auto& [name, bound] : all) facts.bounds[{system_, name}] = bound.seconds;
+  for (VoterFacts& voter : voters()) {
+    if (all.contains("heartbeat_period")) voter.heartbeat_s = all.at("heartbeat_period").seconds;
+    if (all.contains("election_timeout"))
+      voter.election_timeout_s = all.at("election_timeout").seconds;
+    facts.voters.push_back(std::move(voter));
+  }
+  if (data_bytes_) facts.snapshot_bytes[system_] = *data_bytes_;
+}
+
+Result<std::unique_ptr<Adapter>> make_described_adapter(const Cluster& cluster,
+                                                        const SystemSpec& system,
+                                                        const Options& /*options*/) {
+  return DescribedAdapter::make(cluster, system);
+}
+
+}  // namespace zq::described

@@ -1,0 +1,89 @@
+// The adapter for every kind of system that a system file describes.
+#pragma once
+
+#include "controller/systems/common/member_nodes.h"
+#include "controller/systems/common/system_adapter.h"
+#include "controller/systems/described/evaluator.h"
+
+namespace zq::described {
+
+class DescribedAdapter final : public SystemAdapter {
+ public:
+  // Fails like Evaluator::make(), or with kInput if a probe cannot be built for one of the nodes.
+  static Result<std::unique_ptr<DescribedAdapter>> make(const Cluster& cluster,
+                                                        const SystemSpec& system);
+
+  std::map<std::string, Bound> bounds() const override;
+  bool ready() const override;
+  std::vector<ObserverProblem> problems() const override;
+  std::optional<NodeId> leader() const override;
+  std::vector<Member> members() const override;
+  void add_facts(Facts& facts) const override;
+
+  // Removes a probe, whose expressions then need no value.
+  void skip(std::string_view probe);
+  // The result of each expression for the latest answer, by Reading::name. An error says why it is unknown.
+  using Trace = std::vector<std::pair<std::string, Result<nlohmann::json>>>;
+  [[nodiscard]] Trace take_trace() { return std::exchange(trace_, {}); }
+
+ private:
+  using Json = nlohmann::json;
+  // What all nodes' answers have shown about one expression.
+  struct Progress {
+    const ProbeSpec* probe = nullptr;
+    bool was_answered = false, has_value = false;
+    std::string why_not = "no node has answered";
+  };
+  struct ListedMember {
+    Member member;
+    std::string id;  // as JSON
+    bool votes = false;
+    std::vector<IpAddress> advertised;
+  };
+  // The answer that is being read, and the series that result.
+  struct Turn {
+    const Answer& answer;
+    const ProbeSpec& probe;
+    const SystemNode& node;
+    SeriesValues values = {};
+  };
+
+  DescribedAdapter(Evaluator evaluator, std::vector<std::string> apps);
+  Status add_probes_on(const SystemNode& node);
+  std::vector<Sample> read(Turn turn);
+  Result<Json> evaluate(const JqText& expression, const std::string& input);
+  Result<Json> result_of(const Reading& reading, const Turn& turn, const std::string& input);
+  // These get null for an unknown result. They fail if it has the wrong form.
+  Status take(const Reading& reading, const Json& result, Turn& turn);
+  Status take_signal(const SignalInfo& signal, const Json& result, Turn& turn);
+  Status take_list(const SignalInfo& signal, const Json& list, Turn& turn);
+  Status take_members(const Json& list, const Turn& turn);
+  void take_contacts(const Json& list, const Turn& turn);
+  [[nodiscard]] const SystemNode* node_in(const Json& entry) const;
+  // Returns the entries of all nodes' member lists.
+  [[nodiscard]] std::vector<ListedMember> listed_members() const;
+  [[nodiscard]] std::vector<VoterFacts> voters() const;
+
+  using NodeProbeKey = std::pair<NodeId, const ProbeSpec*>;
+  Evaluator evaluator_;
+  const std::vector<std::string> apps_;
+  MemberNodes nodes_;
+  bool needs_rto_ = false;
+  std::map<const Reading*, Progress> progress_;
+  std::set<std::string> exceeded_;  // the errors of expressions that exceeded a limit
+  Trace trace_;
+  Json kept_ = Json::object();
+  std::map<std::string, std::map<NodeId, double>> timeouts_;  // seconds
+  std::map<NodeId, std::optional<double>> leads_;
+  std::map<NodeProbeKey, std::vector<ListedMember>> listed_;
+  std::map<NodeProbeKey, MonoTime> requested_;  // when the previous answer was requested
+  std::map<std::pair<NodeId, std::string_view>, SeriesValues> lists_;  // the latest, by signal
+  std::optional<double> data_bytes_;
+};
+
+// This is SystemKind::make_adapter.
+Result<std::unique_ptr<Adapter>> make_described_adapter(const Cluster& cluster,
+                                                        const SystemSpec& system,
+                                                        const Options& options);
+
+}  // namespace zq::described

@@ -1,0 +1,135 @@
+#include "controller/systems/described/clients.h"
+
+#include "agent/base/text.h"
+#include "controller/systems/common/json.h"
+#include "controller/systems/described/evaluator.h"
+
+namespace zq::described {
+namespace {
+
+using nlohmann::json;
+
+class CanaryClient final : public Scheduler {
+ public:
+  CanaryClient(Result<Evaluator> evaluator, std::size_t places, SendToScheduler send)
+      : evaluator_(std::move(evaluator)), places_(places), send_(std::move(send)) {}
+
+  Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
+    ZQ_CHECK(count(app));
+    ZQ_TRY(const auto answer, call(&CanarySpec::deploy, app, options));
+    if (answer.status / 100 != 2) return unexpected_answer("cannot deploy " + app.name, answer);
+    return "";
+  }
+
+  Result<bool> remove(const AppSpec& app) override {
+    ZQ_TRY(const auto existing, count(app));
+    if (!existing) return false;
+    ZQ_TRY(const auto answer, call(&CanarySpec::remove, app));
+    if (answer.status / 100 != 2) return unexpected_answer("cannot remove " + app.name, answer);
+    return true;
+  }
+
+  Result<std::optional<SchedulerCount>> count(const AppSpec& app) override {
+    ZQ_TRY(const auto answer, call(&CanarySpec::status, app));
+    // An error must not read as "no such app", or deploy() could replace an app of the user.
+    const auto unexpected = unexpected_answer("cannot look up " + app.name, answer);
+    if (answer.status / 100 != 2 && answer.status != 404) return unexpected;
+    zonequake::Observation seen;
+    seen.set_status(answer.status);
+    seen.set_body(answer.body);
+    json input = input_for(app, {});
+    input.update(jq_input(seen));
+    ZQ_TRY(const json result, evaluator_->evaluate(evaluator_->file.canary.result, input.dump()));
+    if (result == false) return std::nullopt;
+    if (!result.is_object()) return unexpected;
+    if (json_bool(result, {"ours"}) != true) return not_ours(app, app.name);
+    const double running = std::clamp(json_number(result, {"running"}).value_or(0), 0.0, 1e9);
+    return SchedulerCount{.wanted = app.replicas, .running = static_cast<unsigned>(running)};
+  }
+
+ private:
+  [[nodiscard]] json input_for(const AppSpec& app, const DeployOptions& options) const {
+    const json command{options.load_program, "canary", "--app=" + app.name,
+                       fmt::format("--port-first={}", app.port_first),
+                       fmt::format("--port-last={}", app.port_last)};
+    json input = evaluator_->context(evaluator_->nodes.front());
+    input["app"] = {{"name", app.name},
+                    {"replicas", app.replicas},
+                    {"labels", app.labels},
+                    {"command", command}};
+    return input;
+  }
+
+  Result<SchedulerAnswer> call(HttpTemplate CanarySpec::*which, const AppSpec& app,
+                               const DeployOptions& options = {}) {
+    if (!evaluator_) return tl::unexpected(evaluator_.error());
+    HttpTemplate http = evaluator_->file.canary.*which;
+    replace_all(http.path, "{app}", app.name);
+    replace_all(http.body, "{app}", app.name);
+    for (auto& [name, value] : http.headers) replace_all(value, "{app}", app.name);
+    ZQ_TRY(const auto request,
+           evaluator_->relative_request(http, evaluator_->nodes.front(), input_for(app, options)));
+    return send_to_any(send_, places_, request);
+  }
+
+  Result<Evaluator> evaluator_;
+  const std::size_t places_;
+  const SendToScheduler send_;
+};
+
+Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
+  const ClientSpec& spec = evaluator.file.client;
+  WriteClient one{.node = node, .store = evaluator.system.kind, .endpoint = node.endpoint};
+  for (const auto& [variable, path] : spec.secret_files) {
+    if (const std::string file = evaluator.expand(path, node); !file.empty())
+      (*one.settings.mutable_secret_files())[variable] = file;
+  }
+  if (!spec.builtin.empty()) {
+    one.store = spec.builtin;
+    one.endpoint = evaluator.expand(spec.endpoint, node);
+    if (one.endpoint.starts_with("https://")) one.settings.add_requests()->set_url(one.endpoint);
+    if (!one.endpoint.starts_with("unix:")) return one;
+    return fail(ErrorCode::kInput,
+                "{}: cannot write to system '{}' through a Unix socket; use an http:// endpoint",
+                evaluator.system.position.to_string(), evaluator.system.name);
+  }
+  zonequake::Client& client = *one.settings.mutable_client() = spec.client;
+  for (std::string& word : *client.mutable_command()) word = evaluator.expand(word, node);
+  if (!client.command().empty() && !client.command(0).starts_with('/')) {
+    return fail(ErrorCode::kInput,
+                "{}: the client program '{}' needs its absolute path on the nodes",
+                evaluator.file.path, client.command(0));
+  }
+  client.set_functions(evaluator.file.functions.value);
+  client.set_context(evaluator.context(node).dump());
+  for (const HttpTemplate& http : spec.requests) {
+    ZQ_TRY(*one.settings.add_requests(), evaluator.request(http, node, nullptr));
+  }
+  return one;
+}
+
+}  // namespace
+
+Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const SystemSpec& system) {
+  ZQ_TRY(Evaluator evaluator, Evaluator::make(cluster, system));
+  const std::string& role = evaluator.file.client.role;
+  std::vector<WriteClient> clients;
+  for (const SystemNode& node : evaluator.nodes) {
+    if (!role.empty() && !node.has_role(role)) continue;
+    ZQ_TRY(clients.emplace_back(), client_on(node, evaluator));
+  }
+  if (!clients.empty()) return clients;
+  return fail(ErrorCode::kInput,
+              "{}: cannot write to system '{}': none of its nodes has the role {}",
+              system.position.to_string(), system.name, role);
+}
+
+std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system,
+                                              std::size_t places, SendToScheduler send) {
+  SystemSpec without_endpoint = system;  // `send` chooses it
+  without_endpoint.endpoint.clear();
+  return std::make_unique<CanaryClient>(Evaluator::make(cluster, without_endpoint), places,
+                                        std::move(send));
+}
+
+}  // namespace zq::described

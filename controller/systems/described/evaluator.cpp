@@ -1,0 +1,129 @@
+#include "controller/systems/described/evaluator.h"
+
+#include <fmt/ranges.h>
+
+#include <filesystem>
+
+#include "agent/base/list.h"
+#include "agent/base/text.h"
+#include "controller/systems/common/system_adapter.h"
+#include "controller/systems/registry.h"
+
+namespace zq::described {
+namespace {
+
+using nlohmann::json;
+
+json node_json(const SystemNode& node) {
+  json addresses = json::array();
+  for (const IpAddress& address : node.addresses) addresses.push_back(address.to_string());
+  return {
+      {"name", node.name}, {"zone", node.zone}, {"roles", node.roles}, {"addresses", addresses}};
+}
+
+// Prefers IPv4, like {ip} in cluster files.
+std::string ip_of(const SystemNode& node) {
+  if (node.addresses.empty()) return "";
+  const auto v4 = std::ranges::find_if(node.addresses, &IpAddress::is_v4);
+  return (v4 == node.addresses.end() ? node.addresses.front() : *v4).to_string();
+}
+
+std::string bracketed(const std::string& host) {
+  return contains(host, ':') ? "[" + host + "]" : host;
+}
+
+}  // namespace
+
+Result<Jq> compile(const SystemFile& file) {
+  std::vector<std::string> texts;
+  for (const JqText& expression : file.expressions) texts.push_back(expression.value);
+  Jq jq(file.functions.value, std::move(texts));
+  const auto checked = jq.check();
+  if (!checked)
+    return fail(ErrorCode::kInput, "cannot compile {}: {}", file.path, checked.error().message);
+  if (!*checked) return jq;
+  const auto& [index, offset, message] = **checked;
+  TomlReport report(file.text);
+  report.add_in(index ? file.expressions[*index] : file.functions, offset, "jq: {}", message);
+  return tl::unexpected(report.status().error());
+}
+
+Result<Evaluator> Evaluator::make(const Cluster& cluster, const SystemSpec& system) {
+  ZQ_TRY(Options options, Options::of(system));
+  const SystemFile& file = *find_kind(system.kind)->file;
+  ZQ_TRY(std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, system));
+  ZQ_TRY(Jq jq, compile(file));
+  return Evaluator{file, system, std::move(options), std::move(nodes), std::move(jq)};
+}
+
+json Evaluator::context(const SystemNode& node) const {
+  json input{{"node", node_json(node)}, {"options", json::object()}};
+  if (file.text.find(".nodes") != std::string::npos) {  // it is costly in a large cluster
+    for (const SystemNode& other : nodes) input["nodes"].push_back(node_json(other));
+  }
+  for (const Option& option : file.options) {
+    json& value = input["options"][std::string(option.key)] = options.text(option.key);
+    if (option.type == Option::Type::kBoolean) {
+      value = options.flag(option.key);
+    } else if (option.type != Option::Type::kText && option.type != Option::Type::kNamePairs) {
+      value = options.number(option.key);
+    }
+  }
+  return input;
+}
+
+Result<json> Evaluator::evaluate(const JqText& expression, const std::string& input) {
+  if (expression.value.empty()) return json();
+  return jq.evaluate(expression.value, input).map_error([&](Error error) {
+    return std::move(error).with_context(expression.position.to_string() + ": jq");
+  });
+}
+
+std::string Evaluator::expand(std::string text, const SystemNode& node) const {
+  for (const Option& option : file.options)
+    replace_all(text, fmt::format("{{option:{}}}", option.key), options.text(option.key));
+  if (text.find("{ips}") != std::string::npos) {
+    std::vector<std::string> all;
+    for (const SystemNode& other : nodes) all.push_back(ip_of(other));
+    replace_all(text, "{ips}", fmt::to_string(fmt::join(all, ",")));
+  }
+  const Url url = parse_url(node.endpoint);
+  const std::string endpoint = node.endpoint.substr(0, node.endpoint.find_last_not_of('/') + 1);
+  for (const auto& [placeholder, value] :
+       {std::pair{"{name}", node.name},
+        {"{zone}", node.zone},
+        {"{ip}", bracketed(ip_of(node))},
+        {"{endpoint}", endpoint},
+        {"{host}", bracketed(url.host)},
+        {"{port}", std::to_string(url.port)},
+        {"{file_dir}", std::filesystem::absolute(file.path).lexically_normal().parent_path()}})
+    replace_all(text, placeholder, value);
+  return text;
+}
+
+Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpTemplate& http,
+                                                         const SystemNode& node,
+                                                         const json& input) {
+  zonequake::HttpProbe built;
+  built.set_url(expand(http.path, node));
+  built.set_method(http.method);
+  built.set_body(expand(http.body, node));
+  for (const auto& [name, value] : http.headers)
+    (*built.mutable_headers())[name] = expand(value, node);
+  for (const std::string& name : file.response_headers) built.add_want_headers(name);
+  if (http.json.value.empty() || input.is_null()) return built;
+  ZQ_TRY(const json body, evaluate(http.json, input.dump()));
+  built.set_body(body.dump());
+  return built;
+}
+
+Result<zonequake::HttpProbe> Evaluator::request(const HttpTemplate& http, const SystemNode& node,
+                                                const json& input) {
+  ZQ_TRY(const HttpEndpoint endpoint,
+         parse_http_endpoint(system,
+                             http.endpoint.empty() ? node.endpoint : expand(http.endpoint, node)));
+  ZQ_TRY(zonequake::HttpProbe built, relative_request(http, node, input));
+  return address_to(built, endpoint, built.url());
+}
+
+}  // namespace zq::described

@@ -1,0 +1,38 @@
+// Applies the expressions and templates of a system file to one [[system]] of a cluster.
+#pragma once
+
+#include "agent/jq/expressions.h"
+#include "controller/systems/described/system_file.h"
+
+namespace zq::described {
+
+// Compiles the file's expressions. Fails with kInput, the position of the mistake and jq's message.
+Result<Jq> compile(const SystemFile& file);
+
+// Not thread-safe.
+class Evaluator {
+ public:
+  // The system's kind must come from a file. Fails with kInput if the [[system]] or an expression is invalid.
+  static Result<Evaluator> make(const Cluster& cluster, const SystemSpec& system);
+
+  const SystemFile& file;
+  SystemSpec system;
+  Options options;
+  std::vector<SystemNode> nodes;
+  Jq jq;
+
+  // Returns what every expression gets: {node, nodes, options}.
+  [[nodiscard]] nlohmann::json context(const SystemNode& node) const;
+  // Like Jq::evaluate(), with the expression's position in an error. An empty expression gives null.
+  Result<nlohmann::json> evaluate(const JqText& expression, const std::string& input);
+  // Replaces the placeholders that all texts may have.
+  [[nodiscard]] std::string expand(std::string text, const SystemNode& node) const;
+  // Builds a request whose URL is only the path. `input` is that of its `json`, which a null leaves out.
+  Result<zonequake::HttpProbe> relative_request(const HttpTemplate& http, const SystemNode& node,
+                                                const nlohmann::json& input);
+  // Like relative_request(), but addressed to the endpoint.
+  Result<zonequake::HttpProbe> request(const HttpTemplate& http, const SystemNode& node,
+                                       const nlohmann::json& input);
+};
+
+}  // namespace zq::described

@@ -1,0 +1,112 @@
+// Parses system files. docs/reference/system.md describes their keys.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "agent/toml/toml_reader.h"
+#include "controller/systems/system_kind.h"
+#include "experiments/format/expression/expression.h"
+
+namespace zq::described {
+
+// A jq expression and its position. Its value is empty if the file lacks the key.
+using JqText = TomlString;
+
+// One fact that a probe's answers provide.
+struct Reading {
+  // In the order of evaluation.
+  enum class Use {
+    kVersion,
+    kProcessId,
+    kMemberId,
+    kTimeout,
+    kDataBytes,
+    kMembers,
+    kContacts,
+    kSignal,
+    kKeep
+  };
+  Use use = Use::kSignal;
+  std::string name;  // of the signal or timeout, else the key
+  JqText value = {}, refused = {}, timed_out = {};
+  bool optional = false;
+};
+
+// An HTTP request. All texts may have placeholders.
+struct HttpTemplate {
+  std::string endpoint, path, method, body;
+  std::map<std::string, std::string> headers;
+  JqText json;
+};
+
+// Exactly one of `http.path`, `tcp` and `command` is set. A command may have `http.endpoint`.
+struct ProbeSpec {
+  std::string name, role;
+  Nanos every{}, timeout{};
+  HttpTemplate http;
+  std::string tcp;
+  std::vector<std::string> command;
+  JqText when;
+  std::vector<Reading> readings;
+  bool uses_kept = false;  // its results depend on other answers
+};
+
+struct BoundSpec {
+  std::string name;
+  Expression time;
+  std::string reason;
+};
+// Names that every bound may use.
+inline constexpr const char* kPollingDelay = "polling_delay";
+inline constexpr const char* kTcpRtoMaxName = "tcp_rto_max";
+
+struct ClientSpec {
+  std::string role, builtin, endpoint;
+  std::map<std::string, std::string> secret_files;
+  zonequake::Client client;            // with placeholders, and without a context
+  std::vector<HttpTemplate> requests;  // in the order of client.operations()
+};
+
+struct CanarySpec {
+  HttpTemplate deploy, remove, status;
+  JqText result;
+};
+
+struct SystemFile {
+  SystemFile() = default;
+  SystemFile(const SystemFile&) = delete;  // `kind` points into the object
+  SystemFile& operator=(const SystemFile&) = delete;
+
+  std::string path, text;
+  SystemKind kind{};
+  JqText functions;
+  std::vector<JqText> expressions;            // all others in the file
+  std::vector<std::string> response_headers;  // those that the expressions name
+  std::vector<ProbeSpec> probes;
+  std::vector<BoundSpec> bounds;
+  ClientSpec client;
+  CanarySpec canary;
+
+  // The storage of the views in `kind`.
+  std::deque<std::string> texts;
+  std::vector<Option> options;
+  std::vector<PeerPort> ports;
+  std::vector<std::string_view> member_probes, liveness_probes;
+};
+
+// Returns the signals that come from probes of a system, and not from zonequake's own measurements.
+[[nodiscard]] std::vector<std::string> signals_of_probes();
+// Returns the name under which bounds may use an option, or an empty string if it is not a time.
+[[nodiscard]] std::string timeout_name(const Option& option);
+
+// Parses the text, without compiling its jq expressions. The file name in `path` is the kind. Fails with kInput and one
+// line per mistake.
+Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text,
+                                                            const std::string& path);
+
+}  // namespace zq::described

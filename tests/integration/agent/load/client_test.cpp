@@ -1,0 +1,176 @@
+// Runs the clients of system files as an agent does.
+#include "agent/load/client.h"
+
+#include <gmock/gmock.h>
+
+#include <fstream>
+
+#include "tests/support/stores.h"
+#include "tests/support/workload.h"
+
+namespace zq::probe_test {
+namespace {
+
+// A client of a folder of files. The first argument is the folder, and the second is code to run before each reply.
+constexpr const char* kFolderClient = R"(#!/usr/bin/python3
+import json, os, pathlib, signal, sys
+assert os.getuid() != 0
+memory = {}
+for line in sys.stdin:
+    request = json.loads(line)
+    op, file = request["op"], pathlib.Path(sys.argv[1], request["key"].replace("/", "."))
+    reply = {"id": request["id"], "outcome": "ok", "value": file.read_text() if file.exists() else None}
+    if op == "cas" and reply["value"] != request["old"]:
+        reply["outcome"] = "fail"
+    elif op in ("write", "cas"):
+        file.write_text(request["value"])
+    elif op == "delete":
+        file.unlink(missing_ok=True)
+    third = op == "write" and file.name.endswith("0000000003")
+    exec(sys.argv[2])
+    print(json.dumps(reply), flush=True)
+)";
+
+class ClientTest : public testing::Test {
+ protected:
+  zonequake::Client& client() { return *probe_.mutable_workload()->mutable_client(); }
+
+  // The program is in a folder that only root can enter.
+  void start_program(const std::string& before_reply) {
+    namespace fs = std::filesystem;
+    const std::string program = programs_.path() / "client";
+    std::ofstream(program) << kFolderClient;
+    fs::permissions(program, fs::perms{0755});
+    fs::permissions(programs_.path(), fs::perms::owner_all);
+    fs::permissions(data_.path(), fs::perms::all);
+    for (const std::string& word : {program, data_.path().string(), before_reply})
+      client().add_command(word);
+    for (const char* const op : {"write", "read", "cas", "delete"}) client().add_operations(op);
+    engine_.set_probes(make_set({probe_}));
+  }
+
+  // Waits for a report whose `key` contains the text, and returns it.
+  nlohmann::json report_with(const char* key, const std::string& text) {
+    const auto seen = collector_.wait(
+        "write",
+        [&](const Observation& one) {
+          return body_of(one).contains(key) &&
+                 body_of(one)[key].dump().find(text) != std::string::npos;
+        },
+        40s);
+    if (!seen) throw std::runtime_error(collector_.wait("write")->DebugString());
+    return body_of(*seen);
+  }
+
+  void wait_for_writes() {
+    EXPECT_TRUE(collector_.wait(
+        "write", [](const Observation& one) { return body_of(one).at("attempted") > 5; }));
+  }
+
+  nlohmann::json read_back() {
+    wait_for_writes();
+    probe_.mutable_workload()->set_read_back(true);
+    engine_.set_probes(make_set({probe_}));
+    return report_with("cleaned", "true");
+  }
+
+  const TempDir programs_, data_;
+  zonequake::Probe probe_ = workload_probe(
+      "write",
+      {"write", "acme", "-", "--prefix=/zonequake/r/a1/", "--interval-ms=20", "--read-access"});
+  Collector collector_;
+  ProbeEngine engine_{collector_.sink(), kLoadProgram};
+};
+
+TEST_F(ClientTest, EveryOperationOfAProgramIsReportedInOrder) {
+  start_program("if third: reply['outcome'] = 'unknown'");
+  const auto last = read_back();
+  EXPECT_EQ(last["lost"], 0);
+  EXPECT_EQ(last["unexpected"], 1);
+  EXPECT_TRUE(std::filesystem::is_empty(data_.path()));
+  std::map<std::string, int> counts;
+  std::uint64_t next = 0;
+  std::int64_t time = 0;
+  for (const Observation& seen : collector_.all("write")) {
+    for (const auto report = body_of(seen); const auto& entry : report["operations"]) {
+      const Operation operation = read_operation(entry).value();
+      if (!operation.end_mono_ns) continue;
+      EXPECT_EQ(operation.sequence, next++);
+      EXPECT_LE(std::exchange(time, *operation.end_mono_ns), operation.start_mono_ns);
+      ++counts[fmt::format("{} {}", to_string(operation.kind), to_string(operation.outcome))];
+    }
+  }
+  const int writes = last["attempted"];  // the client's test adds one write and three reads
+  EXPECT_EQ(counts, (std::map<std::string, int>{{"write ok", writes},
+                                                {"write unknown", 1},
+                                                {"read ok", writes + 3},
+                                                {"cas ok", 1},
+                                                {"cas fail", 1}}));
+}
+
+TEST_F(ClientTest, ALostWriteIsFoundEvenIfTheProgramRemembersIt) {
+  start_program(
+      "if third: memory[file] = request['value']; file.unlink()\n"
+      "reply['value'] = memory.get(file, reply['value'])");
+  EXPECT_EQ(read_back()["lost"], 1);
+}
+
+struct Misbehaviour {
+  const char *code, *field, *message;
+  friend void PrintTo(const Misbehaviour& one, std::ostream* out) { *out << one.message; }
+};
+class BadClientTest : public ClientTest, public testing::WithParamInterface<Misbehaviour> {};
+
+TEST_P(BadClientTest, IsReported) {
+  start_program(GetParam().code);
+  EXPECT_LE(report_with(GetParam().field, GetParam().message)["acknowledged"], 3);
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Programs, BadClientTest,
+    testing::Values(Misbehaviour{"if third: signal.pause()", "broken", "did not reply within 9s"},
+                    Misbehaviour{"if third: 1 / 0", "broken", "ZeroDivisionError"},
+                    Misbehaviour{"if third: print('connecting')", "broken", "printed 'connecting'"},
+                    Misbehaviour{"while third: print(end='x' * 9999)", "broken",
+                                 "more than 16 MiB"},
+                    Misbehaviour{"if third: reply['id'] -= 1", "broken", "expected a JSON object"},
+                    Misbehaviour{"if third: reply['outcome'] = True", "broken", "expected the"},
+                    Misbehaviour{"del reply['value']", "broken", "a string or null"},
+                    Misbehaviour{"reply['value'] = None", "untested", "read after write failed"},
+                    Misbehaviour{"reply['value'] = reply['value'] or ''", "untested",
+                                 "read of a missing key failed"},
+                    Misbehaviour{"reply['outcome'] = 'ok'", "untested", "cas failed"}));
+
+TEST_F(ClientTest, TemplatesWriteToAStoreOverHttpAndFindALostWrite) {
+  const auto store = make_etcd();
+  store->start();
+  client().set_functions(
+      R"(def key: {key: ("/" + .key | @base64)}; def put: key + {value: (.value | @base64)};)");
+  const auto add = [&](const char* op, const char* path, const char* json) {
+    client().add_operations(op);
+    zonequake::HttpProbe& request = *probe_.mutable_workload()->add_requests();
+    request.set_url(store->endpoint() + "/v3/kv/" + path);
+    request.set_method("POST");
+    auto* const form = client().add_templates();
+    form->set_json(json);
+    form->set_ok(".status == 200");
+    return form;
+  };
+  add("write", "put", "put");
+  add("delete", "deleterange", "key");
+  add("cas", "txn",
+      R"({compare: [key + {target: "VALUE", value: (.old | @base64)}], success: [{requestPut: put}]})")
+      ->set_fail(".status == 200 and (.body.succeeded | not)");
+  auto* const read = add("read", "range", "key");
+  read->set_missing(".status == 200 and .body.kvs == null");
+  read->set_value(".body.kvs[0].value | @base64d");
+  engine_.set_probes(make_set({probe_}));
+  const std::string prefix = "/zonequake/r/a1/";
+  wait_for_writes();
+  ASSERT_TRUE(store->remove(prefix, store->names(prefix).front()));
+  EXPECT_EQ(read_back()["lost"], 1);
+  EXPECT_THAT(store->names(prefix), testing::IsEmpty());
+}
+
+}  // namespace
+}  // namespace zq::probe_test
