@@ -10,6 +10,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 
 extern "C" {
 #include <jq.h>
@@ -25,8 +26,9 @@ namespace {
 using nlohmann::json;
 
 constexpr std::string_view kChildName = "zonequake-jq";
-// The limit is on CPU time, so that a busy machine does not reach it.
-constexpr time_t kCpuSeconds = 1;
+// The budget of CPU time, which refills while the child is idle. The caller blocks during an evaluation, so many slow
+// expressions are as harmful as an endless one. Unlike a limit on wall time, a busy machine does not exhaust it.
+constexpr std::chrono::microseconds kCpuBudget = std::chrono::seconds(1);
 constexpr rlim_t kMemoryMib = 512;
 constexpr Nanos kWallTime = std::chrono::seconds(10);
 
@@ -89,15 +91,23 @@ int serve_expressions() {
   if (state == nullptr || !confine()) return 1;
   jv input = jv_array();
   char* line = nullptr;
-  for (std::size_t size = 0; ::getline(&line, &size, stdin) > 0;) {
-    const itimerval limit{.it_interval = {}, .it_value = {.tv_sec = kCpuSeconds, .tv_usec = 0}};
+  std::size_t size = 0;
+  std::chrono::microseconds budget = kCpuBudget;
+  for (MonoTime idle = mono_now(); ::getline(&line, &size, stdin) > 0; idle = mono_now()) {
+    budget += std::chrono::duration_cast<std::chrono::microseconds>(mono_now() - idle);
+    budget = line[0] == '"' ? kCpuBudget : std::min(budget, kCpuBudget);
+    const itimerval limit{.it_interval = {},
+                          .it_value = {budget.count() / 1'000'000, budget.count() % 1'000'000}};
     ::setitimer(ITIMER_PROF, &limit, nullptr);
+    const std::clock_t began = std::clock();  // in microseconds
     const jv request = jv_parse(line);
     const jv_kind kind = jv_get_kind(request);
     if (kind == JV_KIND_INVALID) return 1;
     if (kind == JV_KIND_ARRAY) jv_free(std::exchange(input, request));
     if (kind == JV_KIND_NUMBER) input = jv_array_set(input, 0, request);
     jv_dump(kind == JV_KIND_STRING ? compile_in(state, request) : run_in(state, jv_copy(input)), 0);
+    budget -= std::chrono::microseconds(std::clock() - began);
+    if (budget.count() <= 0) std::raise(SIGPROF);
     std::putchar('\n');
     std::fflush(stdout);
   }
@@ -151,7 +161,9 @@ Result<json> Jq::send(std::string request) {
     const bool too_slow = child_->killed_by() == SIGPROF;
     child_.reset();
     if (too_slow)
-      return fail(ErrorCode::kRefused, "it did not end within {}s of CPU time", kCpuSeconds);
+      return fail(ErrorCode::kRefused,
+                  "it is too slow: the expressions used up their {} of CPU time",
+                  format_duration(kCpuBudget));
     return fail(ErrorCode::kRefused, "jq, which may use {} MiB, {}", kMemoryMib,
                 line.error().message);
   }
@@ -169,7 +181,6 @@ Result<json> Jq::compile(const std::string& program) {
                                      .env = std::vector<std::string>(),
                                      .program = self.get(),
                                      .directory = "/"}));
-    input_.clear();
   }
   return send(json(to_plain_text(program)).dump());
 }
@@ -193,16 +204,17 @@ Result<std::optional<Jq::Mistake>> Jq::check() {
 }
 
 Result<json> Jq::evaluate(const std::string& expression, const std::string& input) {
-  if (abandoned_.contains(expression)) return tl::unexpected(abandoned_.at(expression));
+  if (is_stopped_)
+    return fail(ErrorCode::kInput, "stopped, because an expression exceeded a limit");
   if (const auto compiled = child_ ? Result<json>() : compile(whole_program()); !compiled) {
-    child_.reset();
+    is_stopped_ = true;
     return fail(ErrorCode::kRefused, "{}", compiled.error().message);
   }
   const auto index = std::ranges::find(expressions_, expression) - expressions_.begin();
   auto result =
       send(input == input_ ? std::to_string(index) : fmt::format("[{},{}]", index, input));
   input_ = input;
-  if (!child_) abandoned_.emplace(expression, result.error());
+  is_stopped_ = !child_;
   return result;
 }
 

@@ -2,7 +2,6 @@
 // environment, no privileges and no way to open a file.
 #pragma once
 
-#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
@@ -29,7 +28,7 @@ class Jq {
   Result<std::optional<Mistake>> check();
 
   // Returns the result of one of the expressions for the JSON text `input`, or null if it has none. Fails with kInput
-  // for an error of jq or several results. Fails with kRefused, and then always, if the expression exceeds a limit.
+  // for an error of jq or several results. Fails with kRefused if it exceeds a limit, and then evaluates no more.
   Result<nlohmann::json> evaluate(const std::string& expression, const std::string& input);
 
  private:
@@ -40,8 +39,8 @@ class Jq {
   std::string functions_;
   std::vector<std::string> expressions_;
   std::optional<Coprocess> child_;
-  std::string input_;                       // the input that the child has parsed
-  std::map<std::string, Error> abandoned_;  // by expression
+  std::string input_;  // the input that the child has parsed
+  bool is_stopped_ = false;
 };
 
 // Returns an answer as the input of expressions: {status, headers, body, error}.

@@ -9,6 +9,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/jq/expressions.h"
+#include "agent/os/file.h"
 #include "agent/probe/cloud_secrets.h"
 #include "agent/probe/workload.h"
 
@@ -70,11 +71,23 @@ class ProgramClient final : public DescribedClient {
 
  private:
   Result<ClientReply> send(json request) override {
-    return exchange(std::move(request)).map_error([&](Error error) {
-      if (error.code == ErrorCode::kCancelled) return error;
-      program_.reset();
-      return Error{ErrorCode::kInternal, spec().command(0) + " " + error.message};
-    });
+    Result<ClientReply> reply = exchange(std::move(request));
+    for (const std::string& secret : secrets_)
+      replace_all(reply ? reply->error : reply.error().message, secret, "[redacted]");
+    if (reply || reply.error().code == ErrorCode::kCancelled) return reply;
+    program_.reset();
+    return fail(ErrorCode::kInternal, "{} {}", spec().command(0), reply.error().message);
+  }
+
+  // The program's errors are stored with the run, and only the node knows what its secret files contain.
+  void learn_secrets(const std::string& path) {
+    constexpr std::size_t kShortest = 4;
+    std::string text = read_file(path).value_or("");
+    std::ranges::replace_if(
+        text, [](char letter) { return contains(":=\"' \t\r", letter); }, '\n');
+    for (const std::string_view word : lines_of(text)) {
+      if (word.size() >= kShortest) add_once(secrets_, std::string(word));
+    }
   }
 
   Result<ClientReply> exchange(json request) {
@@ -88,14 +101,16 @@ class ProgramClient final : public DescribedClient {
     return parse_client_reply(line, last_id_, request["op"] == "read");
   }
 
-  Result<Coprocess> start() const {
+  Result<Coprocess> start() {
     SubprocessOptions child{.argv = {spec().command().begin(), spec().command().end()},
                             .death_signal = SIGKILL};
     // The agent passes the secret files and the program as descriptors, and their paths in the environment.
     for (char** variable = environ; *variable != nullptr; ++variable) {
       const std::string_view path = split(*variable, '=').back();
-      if (path.starts_with(kDescriptorPath))
-        child.kept.push_back(parse_integer<int>(path.substr(kDescriptorPath.size())).value_or(0));
+      if (!path.starts_with(kDescriptorPath)) continue;
+      if (!std::string_view(*variable).starts_with(kClientVariable))
+        learn_secrets(std::string(path));
+      child.kept.push_back(parse_integer<int>(path.substr(kDescriptorPath.size())).value_or(0));
     }
     const char* const opened = std::getenv(kClientVariable);
     if (opened != nullptr && ::access(child.argv[0].c_str(), X_OK) != 0) child.argv[0] = opened;
@@ -105,6 +120,7 @@ class ProgramClient final : public DescribedClient {
   }
 
   std::optional<Coprocess> program_;
+  std::vector<std::string> secrets_;
   std::uint64_t last_id_ = 0;
 };
 

@@ -22,7 +22,7 @@ tl::unexpected<Error> failed(const std::string& path, int error) {
 
 // Syncs the parent directory, which makes a rename or removal durable.
 Status sync_directory_of(const std::string& path) {
-  const std::string directory = std::filesystem::path(path).parent_path();
+  const std::string directory = ("." / std::filesystem::path(path)).parent_path();
   const UniqueFd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd || ::fsync(fd.get()) != 0) return fail_errno(errno, "syncing directory " + directory);
   return {};

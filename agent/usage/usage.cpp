@@ -96,7 +96,8 @@ Usage usage_of(const CLI::App& command) {
     // A subcommand inherits its parent's CLI11 group (the heading in the help) unless it has its own.
     add_entry(usage, inner->get_group() == command.get_group() ? "Commands" : inner->get_group(),
               {inner->get_name(), inner->get_description()});
-    usage.synopsis = "COMMAND [OPTIONS]";
+    usage.synopsis =
+        command.get_require_subcommand_min() > 0 ? "COMMAND [OPTIONS]" : "[COMMAND] [OPTIONS]";
   }
   for (const CLI::Option* option : visible_options(command)) {
     if (!option->get_positional()) continue;

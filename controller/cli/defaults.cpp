@@ -114,7 +114,12 @@ void relax_cluster(CLI::App& command, std::set<CLI::Option*>& relaxed) {
 Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) {
   if (const auto called = command.get_subcommands(); !called.empty())
     return apply_defaults(*called.front(), relaxed);
-  (void)defaults();  // adds its system files to the registry
+  // Reading the defaults adds their system files, without which built-in ones of the same names would apply.
+  if (std::error_code error;
+      !defaults() && fs::is_regular_file(find_defaults(), error) &&
+      read_text_file(find_defaults()).value_or("").find("system_folder") != std::string::npos)
+    fmt::print(stderr, "zonequake: warning: ignoring system_folders: {}\n",
+               defaults().error().message);
   // default_db() ignores an invalid zonequake.toml, so fail here rather than silently use the wrong results file.
   const CLI::Option* const db = command.get_option_no_throw("--db");
   if (db != nullptr && db->empty() && std::getenv("ZONEQUAKE_DB") == nullptr && !defaults())

@@ -66,6 +66,7 @@ Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* te
   std::vector<Answer> answers;
   for (std::size_t i = 0; i < probes.size(); ++i) {
     ZQ_TRY(zonequake::Observation seen, std::move(results[i]));
+    seen.set_error(redact_line(seen.error()));  // a command may repeat its arguments
     answers.push_back({probes[i].node, probes[i].probe.id(), mono_now(), std::move(seen)});
   }
   std::ranges::stable_sort(answers, {}, &Answer::probe);

@@ -125,7 +125,7 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
   while (!run.hub.not_ready().empty() || !run.hub.problems().empty() || !knows_all_clocks(run) ||
          leaderless() != to_lead.end()) {
     const std::vector<ObserverProblem> problems = run.hub.problems();
-    if (!problems.empty() && (problems.front().is_final || run.clock.now() > deadline)) {
+    if (!problems.empty() && run.clock.now() > deadline) {
       return run.log.end_with(
           {FindingCode::kSystemNotReady,
            problems.front().text +

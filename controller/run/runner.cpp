@@ -108,10 +108,16 @@ void record_end(const RunContext& run, const Conducted& conducted) {
     run.log.add({FindingCode::kObservationsLost,
                  fmt::format("{} observations were dropped because buffers were full", dropped)});
   }
-  for (const ObserverProblem& problem : run.hub.problems()) {
-    if (problem.is_final && conducted.has_signals)
+  for (const ObserverProblem& problem : run.hub.problems()) {  // those since Watch's last turn
+    if (problem.is_final && !conducted.early)
       run.log.add({FindingCode::kObserverBroken, problem.text});
   }
+  // Until the read-back ends, "never write.read_back == 1 and write.lost > 0" holds whatever was lost.
+  const auto is_about_loss = [](const Expectation& one) {
+    return std::ranges::count(one.condition.signals(), "write.lost") > 0;
+  };
+  if (!conducted.early && std::ranges::any_of(run.experiment.expectations, is_about_loss))
+    run.log.merge(run.hub.unfinished_read_backs());
   // The findings are stored as events, so that judging the run again finds them.
   Findings all = conducted.early ? conducted.early->causes : Findings{};
   all.merge(run.log.findings());

@@ -40,6 +40,12 @@ Watch::Watch(const RunContext& run) : run_(run) {
   const auto check_findings = [this](const Turn&) {
     return run_.fleet.faults().may_be_faulty() ? run_.log.end_if_invalid() : Status();
   };
+  // Without its signals the run cannot pass, and its abort_if is blind.
+  const auto check_observers = [this](const Turn&) -> Status {
+    const std::vector<ObserverProblem> problems = run_.hub.problems();
+    if (problems.empty() || !problems.front().is_final) return {};
+    return run_.log.end_with({FindingCode::kObserverBroken, problems.front().text});
+  };
   const auto follow_probes = [this](const Turn&) {
     if (run_.hub.systems().probes_revision() != probes_revision_) update_probes();
     return Status();
@@ -59,6 +65,7 @@ Watch::Watch(const RunContext& run) : run_(run) {
                {.check = follow, .in_polls = true},
                {.check = check_site, .in_polls = true},
                {.check = follow_probes},
+               {.check = check_observers},
                {.check = check_findings},
                {.check = poll_if_due},
                {.check = record, .every = kRecordInterval, .in_pauses = true}};

@@ -121,10 +121,10 @@ ZQ_FINDING(kStepsNotReported, "steps-not-reported", kInvalid, kProcesses,
 
 // Signals and the observation of the cluster.
 ZQ_FINDING(kObservationsLost, "observations-lost", kInconclusive, kRun,
-  "Observations were dropped from a full buffer, or a disconnected agent did not deliver all of its own.",
+  "Observations were dropped from a full buffer, a disconnected agent did not deliver all of its own, or a workload could not read its writes back.",
   "Poll less often, and check the load on the controller and the nodes.")
-ZQ_FINDING(kObserverBroken, "observer-broken", kUnproven, kRun,
-  "An expression of a system file exceeded its limits, a client program broke the protocol, or the history of a workload has a gap.",
+ZQ_FINDING(kObserverBroken, "observer-broken", kInvalid, kRun,
+  "An expression of a system file exceeded its limits, a client broke the protocol or was too slow to read its writes back, or the history of a workload has a gap.",
   "Correct what the message names; `zonequake systems try --write` tests a system file and its client.")
 ZQ_FINDING(kSlowProbes, "slow-probes", kUnproven, kRun,
   "A system marked a node unreachable that no fault affected, while zonequake's own queries of that node were slow. The queries may have overloaded it, so the run does not blame the cluster.",

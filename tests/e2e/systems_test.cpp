@@ -103,5 +103,15 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"EtcdLeaderZone", "t2-c6-coordinator-leader-zone", "etcd-3.toml"}),
     [](const auto& one) { return std::string(one.param.name); });
 
+// These need `scripts/setup NAME`.
+INSTANTIATE_TEST_SUITE_P(
+    Files, Systems,
+    ::testing::Values(Case{"Consul", "t2-c6-coordinator-leader-zone", "consul-3.toml"},
+                      Case{"Mongodb", "t2-c6-coordinator-leader-zone", "mongodb-3.toml"},
+                      Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"},
+                      Case{"Nomad", "control-scheduler", "nomad-3.toml"},
+                      Case{"Rabbitmq", "t2-c6-coordinator-leader-zone", "rabbitmq-3.toml"}),
+    [](const auto& one) { return std::string(one.param.name); });
+
 }  // namespace
 }  // namespace zq::e2e

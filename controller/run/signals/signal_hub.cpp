@@ -307,6 +307,13 @@ bool SignalHub::workloads_complete() const {
   return std::ranges::all_of(workloads_, [](const auto& workload) { return workload->complete(); });
 }
 
+Findings SignalHub::unfinished_read_backs() const {
+  const std::lock_guard lock(mutex_);
+  Findings all;
+  for (const auto& workload : workloads_) all.merge(workload->unfinished_read_backs());
+  return all;
+}
+
 std::vector<Operation> SignalHub::take_operations() {
   const std::lock_guard lock(mutex_);
   std::vector<Operation> all;

@@ -89,6 +89,7 @@ class SignalHub {
   // Returns the querying node and the reason for each user-defined signal that reports the service as unhealthy.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> unhealthy_signals() const;
   [[nodiscard]] bool workloads_complete() const;
+  [[nodiscard]] Findings unfinished_read_backs() const;
   // Moves out the operations that the workloads have reported since the last call.
   [[nodiscard]] std::vector<Operation> take_operations();
   // Returns the problems of all adapters and workloads, the final ones first.

@@ -70,6 +70,7 @@ class SystemWorkload final : public WriteWorkload {
       // The workload deletes its keys after reading them back, and the run must wait for that.
       if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(place->id);
     }
+    writer->second.owes_read_back = read_back == 0;
     return series_.settle(answer,
                           {{node_series("write.attempted", *place, system_), attempted},
                            {node_series("write.acknowledged", *place, system_), acknowledged},
@@ -92,11 +93,29 @@ class SystemWorkload final : public WriteWorkload {
     return all;
   }
 
+  Findings unfinished_read_backs() const override {
+    Findings all;
+    for (const auto& [id, writer] : writers_) {
+      if (!writer.owes_read_back) continue;
+      const Operation& last = writer.last_ended;
+      const bool is_slow =
+          last.kind == OperationKind::kRead && last.outcome == OperationOutcome::kOk;
+      all.add({is_slow ? FindingCode::kObserverBroken : FindingCode::kObservationsLost,
+               fmt::format("the client of {} on {} did not read all its writes back: {}", system_,
+                           writer.client.node.name,
+                           last.error.empty() ? "it needs a longer recovery phase, or fewer writes"
+                                              : last.error)});
+    }
+    return all;
+  }
+
  private:
   struct Writer {
     WriteClient client;
     std::uint64_t ended = 0;  // the number of operations whose end has arrived
     ObserverProblem problem = {};
+    Operation last_ended = {};
+    bool owes_read_back = false;
   };
 
   void take_history(Writer& writer, const json& report, const Answer& answer) {
@@ -110,7 +129,10 @@ class SystemWorkload final : public WriteWorkload {
       operation->system = system_;
       operation->node = writer.client.node.name;
       operation->start_mono_ns += offset;
-      if (operation->end_mono_ns) *operation->end_mono_ns += offset;
+      if (operation->end_mono_ns) {
+        *operation->end_mono_ns += offset;
+        writer.last_ended = *operation;
+      }
       writer.ended = operation->sequence + (operation->end_mono_ns ? 1 : 0);
       operations_.push_back(std::move(*operation));
     }

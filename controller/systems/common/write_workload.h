@@ -8,6 +8,7 @@
 
 #include "agent/base/operation.h"
 #include "controller/systems/adapter.h"
+#include "results/records/findings.h"
 
 namespace zq {
 
@@ -25,6 +26,8 @@ class WriteWorkload {
   [[nodiscard]] virtual std::vector<Operation> take_operations() = 0;
   // Returns the clients that have yet to pass their test or are broken, and gaps in the history.
   [[nodiscard]] virtual std::vector<ObserverProblem> problems() const = 0;
+  // Describes each client that has yet to read its writes back. One whose reads succeed is itself to blame.
+  [[nodiscard]] virtual Findings unfinished_read_backs() const = 0;
 };
 Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster,
                                                            const SystemSpec& system,

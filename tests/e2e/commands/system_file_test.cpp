@@ -69,6 +69,7 @@ TEST(OwnSystem, PassesOnlyWhileAllItsExpressionsEnd) {
   EXPECT_FALSE(value_of(work.store().run(2)).fault_mono_ns);
   describe("keep = 'until(.status == 200; .)'");
   EXPECT_THAT(call(run, 2), HasSubstr("observer-broken"));
+  EXPECT_TRUE(value_of(work.store().run(3)).fault_mono_ns);
   for (const NodeRecord& node : value_of(work.store().nodes(3)))
     EXPECT_EQ(node.dump_before, node.dump_after) << node.name;
 

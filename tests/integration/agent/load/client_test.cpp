@@ -115,6 +115,14 @@ TEST_F(ClientTest, ALostWriteIsFoundEvenIfTheProgramRemembersIt) {
   EXPECT_EQ(read_back()["lost"], 1);
 }
 
+TEST_F(ClientTest, GetsItsSecretFilesAndDoesNotRevealThem) {
+  std::ofstream(programs_.path() / "login") << "me:swordfish\n";
+  (*probe_.mutable_workload()->mutable_secret_files())["LOGIN"] = programs_.path() / "login";
+  start_program("sys.exit(open(os.environ['LOGIN']).read())");
+  EXPECT_THAT(report_with("broken", "me:[redacted]").dump(),
+              testing::Not(testing::HasSubstr("swordfish")));
+}
+
 struct Misbehaviour {
   const char *code, *field, *message;
   friend void PrintTo(const Misbehaviour& one, std::ostream* out) { *out << one.message; }

@@ -35,19 +35,24 @@ TEST(Jq, HasNoEnvironmentAndCannotReadLaterRequests) {
   EXPECT_THAT(jq_result("input"), HasSubstr("error"));
 }
 
-TEST(Jq, AnExpressionThatExceedsALimitIsAbandonedAndTheOthersGoOn) {
+TEST(Jq, StopsWhenAnExpressionExceedsALimit) {
   for (const std::string greedy : {"until(false; .)", R"("x" | until(false; . + .))",
                                    "def f: 1 + f; f", R"("x" * 20000000)"}) {
-    const std::string expression = "if . then " + greedy + " else 0 end";
-    Jq jq("", {expression, "not"});
-    EXPECT_EQ(jq.evaluate(expression, "false").value(), 0);
-    for (const char* const input : {"true", "false"}) {
-      const auto result = jq.evaluate(expression, input);
-      ASSERT_FALSE(result) << greedy;
-      EXPECT_EQ(result.error().code, ErrorCode::kRefused) << greedy;
-    }
-    EXPECT_EQ(jq.evaluate("not", "true").value(), false) << greedy;
+    Jq jq("", {greedy, "not"});
+    EXPECT_EQ(jq.evaluate("not", "true").value(), false);
+    const auto result = jq.evaluate(greedy, "true");
+    ASSERT_FALSE(result) << greedy;
+    EXPECT_EQ(result.error().code, ErrorCode::kRefused) << greedy;
+    EXPECT_FALSE(jq.evaluate("not", "true")) << greedy;
   }
+}
+
+TEST(Jq, ManySlowEvaluationsExceedTheLimitTogether) {
+  const std::string slow = "last(range(500000))";
+  Jq jq("", {slow});
+  int done = 0;
+  while (done < 200 && jq.evaluate(slow, "null")) ++done;
+  EXPECT_THAT(done, testing::AllOf(testing::Gt(0), testing::Lt(200)));
 }
 
 TEST(Jq, LocatesAMistake) {

@@ -1,6 +1,7 @@
 #include "agent/os/file.h"
 
 #include <gmock/gmock.h>
+#include <unistd.h>
 
 namespace zq {
 namespace {
@@ -11,6 +12,12 @@ TEST(ReadFile, GivesAllOfIt) {
   const auto text = read_file("/proc/self/maps");  // has no size, and more than one read gives
   ASSERT_TRUE(text) << text.error().message;
   EXPECT_THAT(*text, HasSubstr("[stack]"));
+}
+
+TEST(ReplaceFile, AcceptsANameWithoutADirectory) {
+  const std::string name = fmt::format("replaced-{}", ::getpid());
+  EXPECT_TRUE(replace_file(name, "text"));
+  EXPECT_TRUE(remove_file(name));
 }
 
 TEST(ReadFile, DistinguishesAMissingOne) {

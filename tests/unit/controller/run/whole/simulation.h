@@ -48,6 +48,7 @@ struct Misbehaviour {
   bool gates_never_open = false;  // a flapping partition stays closed
   bool service_is_down = false;
   bool etcd_is_down = false;
+  std::size_t padding = 0;      // bytes that etcd appends to its version, once
   bool etcd_has_relay = false;  // its messages bypass the gates
   bool etcd_survives = false;   // process faults hit something else
   bool wan_is_dead = false;     // only in a testbed

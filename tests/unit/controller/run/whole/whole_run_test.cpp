@@ -333,6 +333,8 @@ const Case kCases[] = {
        s.fault = kPauseB;
        s.does.etcd_survives = true;
      }},
+    {"AnExpressionExceedsALimit", kObserverBroken, Ends::kInFault,
+     [](Scenario& s) { s.does.later = [&s] { s.does.padding = 17 << 20; }; }, 3700ms},
     {"FlapStaysClosed", kFlapNeverOpened, Ends::kAsPlanned,
      [](Scenario& s) {
        s.fault += "flap = { period = '4s', on = '3s' }";

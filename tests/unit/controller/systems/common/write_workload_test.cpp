@@ -65,6 +65,19 @@ TEST_F(WriteWorkloadTest, TheHistoryIsOnTheControllersClockAndAGapIsNoticed) {
   EXPECT_TRUE(workload_->problems().at(0).is_final) << "the end of operation 1 is missing";
 }
 
+TEST_F(WriteWorkloadTest, AnUnfinishedReadBackIsAFinding) {
+  const auto after = [&](OperationOutcome outcome, bool done) {
+    const Operation read{.kind = OperationKind::kRead, .outcome = outcome, .end_mono_ns = 1};
+    nlohmann::json report{{"attempted", 9}, {"read_back", done}, {"lost", 0}};
+    report["operations"].push_back(report_operation(read));
+    workload_->interpret(answer(0, "etcd/write", report.dump()));
+    return workload_->unfinished_read_backs();
+  };
+  EXPECT_TRUE(after(OperationOutcome::kFail, false).has(FindingEffect::kInconclusive));
+  EXPECT_TRUE(after(OperationOutcome::kOk, false).has(FindingEffect::kInvalid));
+  EXPECT_TRUE(after(OperationOutcome::kOk, true).all().empty());
+}
+
 TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {
   auto samples = workload_->interpret(silence(0, "etcd/write", kFailed));
   EXPECT_EQ(samples.size(), 5U);
