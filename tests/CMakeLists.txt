@@ -169,9 +169,9 @@ gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${swarm_cut}
                      PROPERTIES LABELS swarm TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${audit}")
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${short_runs}
                      PROPERTIES LABELS short TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "-${swarm_cut}:${short_runs}:Files/*:CrashDocument.*:Cell/Crashes.*:Seed/Deaths.*"
+gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "-${swarm_cut}:${short_runs}:Files/*:Nomad.*:CrashDocument.*:Cell/Crashes.*:Seed/Deaths.*"
                      PROPERTIES LABELS clusters TIMEOUT 600 ENVIRONMENT "${audit}")
-gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Files/*"
+gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER "Files/*:Nomad.*"
                      PROPERTIES LABELS systems TIMEOUT 600 ENVIRONMENT "${audit}")
 if(NOT ZQ_SANITIZE)  # sanitizer builds leave the program out
   add_test(NAME crashes.document COMMAND e2e_test --gtest_filter=CrashDocument.*)

@@ -109,9 +109,20 @@ INSTANTIATE_TEST_SUITE_P(
     ::testing::Values(Case{"Consul", "t2-c6-coordinator-leader-zone", "consul-3.toml"},
                       Case{"Mongodb", "t2-c6-coordinator-leader-zone", "mongodb-3.toml"},
                       Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"},
-                      Case{"Nomad", "control-scheduler", "nomad-3.toml"},
                       Case{"Rabbitmq", "t2-c6-coordinator-leader-zone", "rabbitmq-3.toml"}),
     [](const auto& one) { return std::string(one.param.name); });
+
+// The run's verdict varies, because Nomad also marks healthy clients down if they happen to use the isolated server.
+TEST(Nomad, ReschedulesTheCanariesOfAnIsolatedZone) {
+  Workspace work("nomad-3.toml");
+  const auto done = run_to_end(work.run_command("t2-c5-follower-zone"), seconds(420));
+  EXPECT_THAT(value_of(work.store().verdicts(1)),
+              testing::Contains(testing::AllOf(
+                  testing::Field(&VerdictRecord::expectation, "rescheduled-elsewhere"),
+                  testing::Field(&VerdictRecord::verdict, "confirmed"))))
+      << done.out << done.err;
+  EXPECT_THAT(work.leftovers(), IsEmpty());
+}
 
 }  // namespace
 }  // namespace zq::e2e
