@@ -33,7 +33,11 @@ workload = [{ system = "etcd", every = "100ms" }]
 phase = [{ name = "baseline", lasts = "3s" },
          { name = "apart", lasts = "6s", fault = [{ kind = "partition", between = ["zone:a", "!zone:a"] }] },
          { name = "recovery", lasts = "20s" }]
-expect = [{ id = "kept", during = "recovery", once = "sum(write.lost) == 0", within = "20s" }]
+[[expect]]
+id = "kept"
+during = "recovery"
+once = "min(write.read_back) == 1 and sum(write.lost) == 0"
+within = "20s"
 )";
 
 TEST(OwnSystem, PassesOnlyWhileAllItsExpressionsEnd) {
