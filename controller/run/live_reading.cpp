@@ -124,25 +124,22 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
   const MonoTime deadline = run.clock.now() + kSystemsReadyTimeout;
   while (!run.hub.not_ready().empty() || !run.hub.problems().empty() || !knows_all_clocks(run) ||
          leaderless() != to_lead.end()) {
-    const std::vector<ObserverProblem> problems = run.hub.problems();
-    if (!problems.empty() && run.clock.now() > deadline) {
-      return run.log.end_with(
-          {FindingCode::kSystemNotReady,
-           problems.front().text +
-               "; no fault was injected. 'zonequake systems try' shows the system's answers"});
-    }
     if (run.clock.now() <= deadline) {
       ZQ_CHECK(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
       continue;
     }
+    std::vector<std::string> causes;
     if (const auto missing = run.hub.not_ready(); !missing.empty()) {
-      return run.log.end_with(
-          {FindingCode::kSystemNotReady,
-           fmt::format(
-               "{} did not report its version and timeouts within {}; check that it is running "
-               "and that its endpoint is correct",
-               fmt::join(missing, ", "), format_duration(kSystemsReadyTimeout))});
+      causes.push_back(fmt::format(
+          "{} did not report its version and timeouts within {}; check that it is running "
+          "and that its endpoint is correct",
+          fmt::join(missing, ", "), format_duration(kSystemsReadyTimeout)));
     }
+    if (const auto problems = run.hub.problems(); !problems.empty())
+      causes.push_back(problems.front().text + "; 'zonequake systems try' shows the answers");
+    if (!causes.empty())
+      return run.log.end_with(
+          {FindingCode::kSystemNotReady, fmt::to_string(fmt::join(causes, ". "))});
     if (const auto system = leaderless(); system != to_lead.end()) {
       return run.log.end_with(
           {FindingCode::kSystemNotReady,

@@ -365,6 +365,14 @@ TEST_P(WholeRunWith, HasItsFindingAndVerdict) {
 INSTANTIATE_TEST_SUITE_P(Cause, WholeRunWith, testing::ValuesIn(kCases),
                          testing::PrintToStringParamName());
 
+TEST(WholeRun, NamesTheEndpointAndTheExpressionOfASystemThatIsDown) {
+  Scenario s;
+  s.does.etcd_is_down = true;
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_THAT(s.outcome.reason, testing::HasSubstr("with endpoint"));
+  EXPECT_THAT(s.outcome.reason, testing::HasSubstr("version has no value"));
+}
+
 // Findings with other effects cannot end a run, which RunLog::end_with() asserts.
 TEST(WholeRun, EveryCodeThatAbortsOrInvalidatesARunHasACase) {
   for (const FindingType& type : finding_types()) {
