@@ -27,6 +27,8 @@ nav:
       - Expressions: reference/expressions.md
       - Signals: reference/signals.md
       - Verdicts: reference/verdicts.md
+      - Invariants: reference/invariants.md
+      - Explore and limits: reference/explore.md
       - Codes: reference/codes.md
       - Results: reference/results.md
       - Game day file: reference/gameday.md

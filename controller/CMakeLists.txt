@@ -12,11 +12,12 @@ zq_library(zq_run DIRS run LINK zq_codec zq_probe zq_fleet zq_check zq_systems z
 zq_library(zq_inspect DIRS inspect LINK zq_run)
 zq_library(zq_discover DIRS discover LINK zq_inspect)
 zq_library(zq_gameday DIRS gameday LINK zq_run absl::time PkgConfig::ICAL OpenSSL::Crypto)
-zq_library(zq_cli DIRS cli LINK zq_run zq_discover zq_gameday zq_server zq_usage OpenSSL::Crypto)
+zq_library(zq_explore DIRS explore LINK zq_systems zq_results)
+zq_library(zq_cli DIRS cli LINK zq_run zq_discover zq_explore zq_gameday zq_server zq_usage OpenSSL::Crypto)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster experiment faults expressions signals verdicts codes results gameday system recipe deviations config
-              agent glossary)
+foreach(topic cluster experiment faults expressions signals verdicts invariants explore codes results gameday system
+              recipe deviations config agent glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
   file(READ ${page} text)

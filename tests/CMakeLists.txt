@@ -100,7 +100,7 @@ zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS u
 zq_test(experiments_test DIRS unit/experiments LINK zq_systems LABELS unit TIMED timed)
 zq_test(plan_test DIRS unit/controller/plan LINK zq_plan zq_systems LABELS unit TIMED timed
         APART unit/controller/plan/property_test.cpp)  # has Dice and World of its own
-zq_test(judge_test DIRS unit/results/judge LINK zq_judge zq_systems LABELS unit)
+zq_test(judge_test DIRS unit/results/history unit/results/judge LINK zq_judge zq_systems LABELS unit)
 # These process huge inputs, and the linker would give the product their unoptimised copies of shared templates.
 foreach(name experiments_test judge_test)
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
@@ -115,7 +115,7 @@ zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controlle
               unit/controller/verify/path_request_test.cpp)  # their seconds() is not that of plan_builder.h
 zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes LINK zq_discover LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_gameday LABELS unit)
-zq_test(cli_test DIRS unit/controller/cli LINK zq_cli LABELS unit)
+zq_test(cli_test DIRS unit/controller/cli unit/controller/explore LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
 zq_test(testbed_unit_test DIRS unit/controller/testbed LINK zq_testbed zq_systems LABELS unit)
 foreach(script ctest_twice house_rules setup_kubernetes)
@@ -162,7 +162,8 @@ add_dependencies(commands_test zonequake)
 string(JOIN ":" short_runs
        Outside.IsASideOfItsOwn Outside.AZoneWithoutPowerLosesItsCustomers Outside.AnUndeclaredTargetOfACheckPreventsAPass
        Witnesses.AKillOrPauseMustSilenceTheServer Crash.CtrlCHealsDisarmsAndRecordsAborted
-       Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain OwnSystem.PassesOnlyWhileAllItsExpressionsEnd)
+       Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain OwnSystem.PassesOnlyWhileAllItsExpressionsEnd
+       Exploration.*)
 set(swarm_cut "Catalogue/Systems.BehaveAsPredicted/SwarmAgentZonePartitioned")
 zq_test(e2e_test DIRS e2e LINK zq_results zq_dataplane)
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${swarm_cut}
@@ -192,7 +193,7 @@ if(NOT ZQ_SANITIZE)
   add_test(NAME docs.commands COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/commands_test ${CMAKE_BINARY_DIR})
   set_tests_properties(docs.commands PROPERTIES LABELS unit TIMEOUT 120)
   add_test(NAME docs.tutorial COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/tutorial_test ${CMAKE_BINARY_DIR})
-  set_tests_properties(docs.tutorial PROPERTIES LABELS clusters TIMEOUT 900 RUN_SERIAL ON ENVIRONMENT "${audit}")
+  set_tests_properties(docs.tutorial PROPERTIES LABELS clusters TIMEOUT 1500 RUN_SERIAL ON ENVIRONMENT "${audit}")
 endif()
 
 # The experiments about Kubernetes itself, each as EXPERIMENT:CLUSTER. They need `scripts/setup kubernetes`.
@@ -220,6 +221,7 @@ foreach(source IN LISTS benches)
   set_target_properties(bench_${name} PROPERTIES OUTPUT_NAME ${name}
                         RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 endforeach()
+target_link_libraries(bench_history PRIVATE zq_judge)
 
 add_executable(zq_clock_server vm/clock_server/main.cpp)
 target_link_libraries(zq_clock_server PRIVATE zq_base)

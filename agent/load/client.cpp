@@ -21,6 +21,7 @@ using nlohmann::json;
 // How late a program's reply may be. It covers the start of an interpreter on a busy node.
 constexpr Nanos kReplyGrace = std::chrono::seconds(8);
 constexpr std::size_t kQuotedReply = 120;  // bytes
+constexpr std::int64_t kNanosPerMilli = 1'000'000, kLongestLeaseMs = 86'400'000;
 
 // Translates the workload's calls into requests of the protocol.
 class DescribedClient : public WriteTarget {
@@ -30,10 +31,21 @@ class DescribedClient : public WriteTarget {
   Status put(const std::string& name, const std::string& value) override {
     return call(name, {{"op", "write"}, {"value", value}}).map([](const auto&) {});
   }
-  Status compare_and_set(const std::string& name, const std::string& old,
-                         const std::string& value) override {
-    return call(name, {{"op", "cas"}, {"old", old}, {"value", value}}).map([](const auto&) {});
+  Status perform(Operation& operation) override {
+    json request{{"op", to_string(operation.kind)}};
+    if (operation.value) request["value"] = *operation.value;
+    if (operation.old) request["old"] = *operation.old;
+    if (operation.lease_ns > 0) request["lease_ms"] = operation.lease_ns / kNanosPerMilli;
+    // Only the store can say that a lock expires.
+    operation.lease_ns = 0;
+    ZQ_TRY(const ClientReply reply, call(operation.key, std::move(request)));
+    if (!operation.value) operation.value = reply.value;
+    operation.revision = reply.revision;
+    operation.session = static_cast<std::uint64_t>(reply.session.value_or(0));
+    operation.lease_ns = std::min(reply.lease_ms.value_or(0), kLongestLeaseMs) * kNanosPerMilli;
+    return {};
   }
+  bool has_cas() const override { return contains(spec().operations(), "cas"); }
   Result<StoredValues> read(const std::string& name) override {
     ZQ_TRY(const ClientReply reply, call(name, {{"op", "read"}}));
     return reply.value ? StoredValues{{name, *reply.value}} : StoredValues();
@@ -98,7 +110,7 @@ class ProgramClient final : public DescribedClient {
     request["timeout_ms"] = options_.timeout / std::chrono::milliseconds(1);
     ZQ_TRY(const std::string line,
            program_->exchange(request.dump(), options_.timeout + kReplyGrace, options_.stop));
-    return parse_client_reply(line, last_id_, request["op"] == "read");
+    return parse_client_reply(line, last_id_, request["op"] == "read" || request["op"] == "event");
   }
 
   Result<Coprocess> start() {
@@ -213,6 +225,13 @@ Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id
     return expected(R"(the "outcome" "ok", "fail" or "unknown")");
   }
   if (object["error"].is_string()) object["error"].get_to(reply.error);
+  for (const auto& [key, number] : {std::pair{"revision", &reply.revision},
+                                    {"session", &reply.session},
+                                    {"lease_ms", &reply.lease_ms}}) {
+    if (object[key].is_null()) continue;
+    if (!object[key].is_number_unsigned() || object[key].get_to(number->emplace()) < 0)
+      return expected(fmt::format("a whole number as \"{}\"", key));
+  }
   if (!is_read || reply.outcome != OperationOutcome::kOk) return reply;
   const json value = object.value("value", json(false));
   if (!value.is_string() && !value.is_null()) return expected("a string or null as \"value\"");

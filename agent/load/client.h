@@ -11,6 +11,7 @@ struct ClientReply {
   OperationOutcome outcome = OperationOutcome::kUnknown;
   std::optional<std::string> value = {};  // of a read; unset if the key does not exist
   std::string error = {};
+  std::optional<std::int64_t> revision = {}, session = {}, lease_ms = {};
 };
 
 // Parses a program's reply to the request `id`. The error says what the line lacks.

@@ -1,10 +1,13 @@
-// Writes to etcd through its JSON gateway.
+// A client of etcd, through its JSON gateway.
 #include <fmt/format.h>
 
+#include <deque>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
+#include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/load/write.h"
 #include "agent/probe/cloud_secrets.h"
@@ -24,34 +27,68 @@ std::string range_end(std::string start) {
   return start;
 }
 
+// The gateway writes 64-bit numbers as strings, and omits zeros.
+std::int64_t number_at(const json& object, const char* path) {
+  return parse_integer<std::int64_t>(object.value(json::json_pointer(path), "0")).value_or(0);
+}
+
+// Removes and returns the complete messages of a stream. Before 3.4, etcd puts no newline between them.
+std::vector<json> take_messages(std::string& received) {
+  std::vector<json> messages;
+  std::istringstream stream(received);
+  std::size_t taken = 0;
+  try {
+    for (json message; !(stream >> std::ws).eof();
+         taken = static_cast<std::size_t>(stream.tellg())) {
+      stream >> message;
+      messages.push_back(std::move(message));
+    }
+  } catch (const json::parse_error&) {  // the rest of the message has yet to arrive
+  }
+  received.erase(0, taken);
+  return messages;
+}
+
+struct EtcdSettings {
+  std::string api = "v3";     // the first component of the gateway's paths
+  bool serializable = false;  // registers are read from the member's own copy
+};
+
 class EtcdTarget : public WriteTarget {
  public:
-  explicit EtcdTarget(WriteTargetOptions options) : options_(std::move(options)) {
+  EtcdTarget(WriteTargetOptions options, EtcdSettings settings)
+      : options_(std::move(options)), settings_(std::move(settings)) {
     client_.set_names(options_.names);
   }
 
   Status put(const std::string& name, const std::string& value) override {
-    const MonoTime deadline = mono_now() + options_.timeout;
-    if (lease_.empty()) {
-      const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(kKeptFor).count();
-      ZQ_TRY(const json lease, call("lease/grant", {{"TTL", std::to_string(seconds)}}, deadline));
-      lease_ = lease.value("ID", std::string());
-    }
-    const auto written = call("kv/put",
-                              {{"key", to_base64(options_.prefix + name)},
-                               {"value", to_base64(value)},
-                               {"lease", lease_}},
-                              deadline);
-    if (!written) {
-      if (written.error().message.find("lease not found") != std::string::npos) lease_.clear();
-      return tl::unexpected<Error>(written.error());
-    }
-    const json& reply = *written;
-    const auto header = reply.find("header");
-    if (header == reply.end() || !header->is_object() || !header->contains("revision"))
-      return fail(ErrorCode::kUnavailable, "etcd's response to a write has no revision");
-    return {};
+    Operation write{.kind = OperationKind::kWrite, .key = name, .value = value};
+    return perform(write);
   }
+
+  Status perform(Operation& operation) override try {
+    const std::string key = to_base64(options_.prefix + operation.key);
+    switch (operation.kind) {
+      case OperationKind::kWrite:
+      case OperationKind::kCas:
+        return write(key, operation);
+      case OperationKind::kRead:
+        return get(key, settings_.serializable).map([&](auto value) { operation.value = value; });
+      case OperationKind::kEvent:
+        return next_event(key, operation);
+      case OperationKind::kLock:
+        return lock(key, operation);
+      case OperationKind::kRenew:
+        return renew();
+      case OperationKind::kUnlock:
+        return commit(has_value(key, *operation.value), {{"request_delete_range", {{"key", key}}}},
+                      operation, mono_now() + options_.timeout);
+    }
+    return WriteTarget::perform(operation);
+  } catch (const json::exception& error) {
+    return fail(ErrorCode::kUnavailable, "cannot parse etcd's response: {}", error.what());
+  }
+  bool has_cas() const override { return true; }
 
   Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
     std::unordered_map<std::string, std::string> found;
@@ -80,7 +117,7 @@ class EtcdTarget : public WriteTarget {
     const std::string from = options_.prefix + start;
     ZQ_CHECK(call("kv/deleterange",
                   {{"key", to_base64(from)}, {"range_end", to_base64(range_end(from))}}));
-    if (!lease_.empty()) ZQ_CHECK(call("lease/revoke", {{"ID", lease_}}));
+    if (!lease_.empty()) ZQ_CHECK(call("kv/lease/revoke", {{"ID", lease_}}));
     lease_.clear();
     return {};
   }
@@ -106,16 +143,139 @@ class EtcdTarget : public WriteTarget {
   }
 
  private:
+  struct WatchStream {
+    std::string received;
+    std::unique_ptr<HttpTransfer> transfer;
+  };
+
+  static json has_value(const std::string& key, const std::string& value) {
+    return {{"key", key}, {"target", "VALUE"}, {"value", to_base64(value)}};
+  }
+
+  Result<std::optional<std::string>> get(const std::string& key, bool serializable) {
+    ZQ_TRY(const json reply, call("kv/range", {{"key", key}, {"serializable", serializable}}));
+    ZQ_CHECK(revision_of(reply));
+    if (!reply.contains("kvs")) return std::nullopt;
+    return from_base64(reply["kvs"].at(0).value("value", ""));
+  }
+
+  static Result<std::int64_t> revision_of(const json& reply) {
+    if (const std::int64_t revision = number_at(reply, "/header/revision")) return revision;
+    return fail(ErrorCode::kUnavailable, "etcd's response has no revision");
+  }
+
+  Result<std::string> grant(Nanos time, MonoTime deadline) {
+    const auto seconds = std::chrono::ceil<std::chrono::seconds>(time).count();
+    ZQ_TRY(const json lease, call("lease/grant", {{"TTL", std::to_string(seconds)}}, deadline));
+    return lease.value("ID", "");
+  }
+
+  // Runs a transaction, and fails with kRefused if its condition is false.
+  Status commit(const json& condition, const json& request, Operation& operation,
+                MonoTime deadline) {
+    ZQ_TRY(
+        const json reply,
+        call("kv/txn", {{"compare", json::array({condition})}, {"success", json::array({request})}},
+             deadline));
+    ZQ_TRY(const std::int64_t revision, revision_of(reply));
+    if (!reply.value("succeeded", false)) return fail(ErrorCode::kRefused, "the key has changed");
+    operation.revision = revision;
+    return {};
+  }
+
+  Status write(const std::string& key, Operation& operation) {
+    const MonoTime deadline = mono_now() + options_.timeout;
+    if (lease_.empty()) {
+      ZQ_TRY(lease_, grant(kKeptFor, deadline));
+    }
+    const json request{{"key", key}, {"value", to_base64(*operation.value)}, {"lease", lease_}};
+    if (operation.old)
+      return commit(has_value(key, *operation.old), {{"request_put", request}}, operation,
+                    deadline);
+    const auto written = call("kv/put", request, deadline);
+    if (!written && written.error().message.find("lease not found") != std::string::npos)
+      lease_.clear();
+    ZQ_TRY(operation.revision, written.and_then(revision_of));
+    return {};
+  }
+
+  Status lock(const std::string& key, Operation& operation) {
+    const MonoTime deadline = mono_now() + options_.timeout;
+    ZQ_TRY(const auto holder, get(key, true));  // saves a lease for each futile attempt
+    if (holder) return fail(ErrorCode::kRefused, "{} has the lock", *holder);
+    ZQ_TRY(lock_lease_, grant(Nanos{operation.lease_ns}, deadline));
+    const json request{
+        {"key", key}, {"value", to_base64(*operation.value)}, {"lease", lock_lease_}};
+    return commit({{"key", key}, {"target", "CREATE"}, {"create_revision", "0"}},
+                  {{"request_put", request}}, operation, deadline);
+  }
+
+  Status renew() {
+    ZQ_TRY(const json reply, call("lease/keepalive", {{"ID", lock_lease_}}));
+    if (number_at(reply.at("result"), "/TTL") > 0) return {};
+    return fail(ErrorCode::kRefused, "the lease has expired");
+  }
+
+  // A watch starts at the present, resumes in the past after a broken connection, or waits for a future revision. The
+  // second stream does the last, so any event on it is a duplicate.
+  Status next_event(const std::string& key, Operation& operation) {
+    constexpr std::int64_t kFarFuture = std::int64_t{1} << 50;
+    if (events_.empty()) {
+      receive(watches_[0], key, resume_at_);
+      receive(watches_[1], key, kFarFuture);
+    }
+    if (events_.empty()) return {};
+    operation.value = events_.front().value;
+    operation.revision = events_.front().revision;
+    operation.session = events_.front().session;
+    events_.pop_front();
+    return {};
+  }
+
+  void receive(WatchStream& stream, const std::string& key, std::int64_t revision) {
+    if (!stream.transfer) {
+      stream.received.clear();
+      const json body{
+          {"create_request", {{"key", key}, {"start_revision", std::to_string(revision)}}}};
+      stream.transfer = client_.start(request_for("watch", body), options_.timeout,
+                                      [&stream](std::string_view data) {
+                                        stream.received += data;
+                                        return true;
+                                      });
+    }
+    client_.perform();
+    if (stream.transfer->result()) stream.transfer.reset();
+    for (const json& message : take_messages(stream.received)) {
+      if (!message.contains("result")) continue;
+      const json& result = message["result"];
+      for (const json& event : result.value("events", json::array())) {
+        resume_at_ = number_at(event, "/kv/mod_revision") + 1;
+        events_.push_back({.value = from_base64(event.at("kv").value("value", "")),
+                           .session = watch_session_,
+                           .revision = resume_at_ - 1});
+      }
+      if (!result.value("canceled", false) && !result.contains("compact_revision")) continue;
+      stream.transfer.reset();  // etcd has said that events may be missing
+      resume_at_ = 0;
+      ++watch_session_;
+    }
+  }
+
+  [[nodiscard]] zonequake::HttpProbe request_for(const char* what, const json& body) const {
+    zonequake::HttpProbe request;
+    if (!options_.given.requests().empty()) request = options_.given.requests(0);
+    request.set_url(fmt::format("{}/{}/{}", options_.endpoint, settings_.api, what));
+    request.set_method("POST");
+    request.set_body(body.dump());
+    return request;
+  }
+
   Result<json> call(const char* what, const json& body) {
     return call(what, body, mono_now() + options_.timeout);
   }
   Result<json> call(const char* what, const json& body, MonoTime deadline) try {
-    zonequake::HttpProbe request;
-    if (!options_.given.requests().empty()) request = options_.given.requests(0);
-    request.set_url(fmt::format("{}/v3/{}", options_.endpoint, what));
-    request.set_method("POST");
-    request.set_body(body.dump());
-    ZQ_TRY(const ProbeResult result, http_exchange(client_, request, deadline, options_.stop));
+    ZQ_TRY(const ProbeResult result,
+           http_exchange(client_, request_for(what, body), deadline, options_.stop));
     json reply = parse_json(result.body);
     if (result.status < 200 || result.status > 299)
       return fail(ErrorCode::kUnavailable, "HTTP {}: {}", result.status,
@@ -128,21 +288,41 @@ class EtcdTarget : public WriteTarget {
   }
 
   const WriteTargetOptions options_;
+  const EtcdSettings settings_;
   std::string lease_;  // the etcd lease of the written keys; empty = none yet
   HttpClient client_{refuse_cloud_secrets};
+  std::string lock_lease_;
+  std::array<WatchStream, 2> watches_;
+  std::deque<Operation> events_;
+  std::int64_t resume_at_ = 0;  // a revision; 0 = the present
+  std::uint64_t watch_session_ = 0;
 };
 
 Result<std::unique_ptr<WriteTarget>> open_etcd(WriteTargetOptions options) {
+  const std::string given = options.endpoint;
+  const std::vector<std::string_view> words = split(given, ' ');
+  options.endpoint = words.front();
+  EtcdSettings settings;
+  for (const std::string_view word : std::span(words).subspan(1)) {
+    if (word.starts_with("api=")) {
+      settings.api = split(word, '=').back();
+    } else if (word == "serializable=true") {
+      settings.serializable = true;
+    } else if (word != "serializable=false") {
+      return fail(ErrorCode::kInput, "unknown setting '{}' in the endpoint of etcd", word);
+    }
+  }
   while (options.endpoint.ends_with('/')) options.endpoint.pop_back();
   if (parse_http_url(options.endpoint).host.empty())
     return fail(ErrorCode::kInput,
                 "the endpoint of etcd must begin with http:// or https://, not '{}'",
                 options.endpoint);
-  return std::make_unique<EtcdTarget>(std::move(options));
+  return std::make_unique<EtcdTarget>(std::move(options), std::move(settings));
 }
 
 }  // namespace
 
-const WriteStore kEtcdStore = {"etcd", "http://HOST:PORT", open_etcd};
+const WriteStore kEtcdStore = {"etcd", "http://HOST:PORT [api=v3beta] [serializable=true]",
+                               open_etcd};
 
 }  // namespace zq

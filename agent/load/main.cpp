@@ -79,6 +79,18 @@ void add_write(CLI::App& app, const PinnedNames& names, int& exit_code) {
   command->add_option("--timeout-ms", arguments->timeout_ms, "Timeout of one write")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
+  CLI::Option* shared = command->add_option("--shared-prefix", arguments->options.shared_prefix,
+                                            "Prefix of the keys that all nodes use");
+  command
+      ->add_option_function<std::vector<std::string>>(
+          "--client",
+          [arguments](const std::vector<std::string>& clients) {
+            for (const std::string& name : clients)
+              read_stored(name, arguments->options.clients.emplace_back());
+          },
+          "A further client, which uses the shared keys; may be repeated")
+      ->check(CLI::IsMember(std::vector<std::string>(kClientNames.begin() + 1, kClientNames.end())))
+      ->needs(shared);
   command->add_flag(
       "--read-access", arguments->reads_access,
       "First read the certificates for HTTPS, or the client of a system file, from standard input");

@@ -20,6 +20,7 @@ namespace {
 
 constexpr Nanos kReportEach = std::chrono::seconds(1);
 constexpr time_t kLongestEndS = 10;
+constexpr std::int64_t kCompletionCheckMs = 20;
 
 // Discards pending standard input. Returns false at the end of input.
 bool input_goes_on() {
@@ -56,7 +57,8 @@ Status run_workload(const std::function<Result<std::unique_ptr<RunningWorkload>>
       {{.fd = stop.get(), .events = POLLIN, .revents = 0}, {STDIN_FILENO, POLLIN, 0}}};
   MonoTime next = mono_now() + kReportEach;
   while (true) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(next - mono_now()).count();
+    auto left = std::chrono::ceil<std::chrono::milliseconds>(next - mono_now()).count();
+    if (polled[1].fd < 0) left = std::min(left, kCompletionCheckMs);
     (void)::poll(polled.data(), polled.size(), static_cast<int>(std::max<std::int64_t>(left, 0)));
     if (polled[0].revents != 0) {
       end_for_certain();
@@ -66,6 +68,7 @@ Status run_workload(const std::function<Result<std::unique_ptr<RunningWorkload>>
       polled[1].fd = -1;
       workload->read_back();
     }
+    if (workload->has_just_completed()) next = mono_now();
     if (mono_now() < next) continue;
     const std::string report = workload->report();
     const MonoTime now = mono_now();

@@ -20,6 +20,8 @@ class RunningWorkload {
   [[nodiscard]] virtual std::string report() = 0;
   // Makes a write workload stop writing and read the acknowledged values back, retrying until the read succeeds.
   virtual void read_back() {}
+  // Returns true once, when the work is complete. The run waits for that, so the report is sent without delay.
+  [[nodiscard]] virtual bool has_just_completed() { return false; }
 };
 
 // Runs a workload until SIGTERM or SIGINT, after which the process has 10 s to clean up. Prints a report every second:

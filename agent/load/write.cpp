@@ -8,6 +8,7 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
+#include <list>
 #include <mutex>
 #include <nlohmann/json.hpp>
 #include <random>
@@ -15,7 +16,9 @@
 #include <vector>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/load/client.h"
+#include "agent/load/shared_client.h"
 
 namespace zq {
 namespace {
@@ -26,8 +29,6 @@ constexpr const char* kNameStart = "w-";
 constexpr std::size_t kMaxLostKeys = 100;  // lost keys that a report names; it counts all of them
 constexpr Nanos kReadRetry = std::chrono::milliseconds(200);
 constexpr int kCleanTries = 3;
-// These keep a report below the agent's limit of 1 MiB.
-constexpr std::size_t kReportedBytes = 500'000, kLongestText = 700;
 // Time limit for the cleanup after a stop request. The agent waits 5 s for the process to exit.
 constexpr Nanos kLastCleaning = std::chrono::seconds(2);
 
@@ -52,12 +53,6 @@ std::string json_line(const json& value) {
 std::string random_word() {
   std::random_device device;
   return fmt::format("{:08x}", device());
-}
-
-OperationOutcome outcome_of(const Status& done) {
-  if (done) return OperationOutcome::kOk;
-  return done.error().code == ErrorCode::kRefused ? OperationOutcome::kFail
-                                                  : OperationOutcome::kUnknown;
 }
 
 Result<const WriteStore*> find_store(const WriteOptions& options);
@@ -110,6 +105,11 @@ class Workload : public RunningWorkload {
     changed_.notify_all();
   }
 
+  bool has_just_completed() override {
+    const std::lock_guard lock(mutex_);
+    return cleaned_ && !std::exchange(completion_reported_, true);
+  }
+
   [[nodiscard]] std::string report() override {
     const std::lock_guard lock(mutex_);
     const MonoTime second_ago = mono_now() - std::chrono::seconds(1);
@@ -126,11 +126,10 @@ class Workload : public RunningWorkload {
                    {"first_ack_mono_ns", first_ack_ns_},
                    {"last_ack_mono_ns", last_ack_ns_},
                    {"read_back", read_back_done_}};
-    json& operations = report["operations"] = json::array();
-    for (std::size_t bytes = 0; !history_.empty() && bytes < kReportedBytes; history_.pop_front()) {
-      bytes += json_line(operations.emplace_back(report_operation(history_.front()))).size();
-      if (!history_.front().end_mono_ns) break;
-    }
+    report["operations"] = history_.take_report();
+    if (!reading_ && (successes_ > 0 || failed_in_a_row_ > 1))
+      report["succeeds"] = failed_in_a_row_ <= 1;
+    report["flooded"] = flooded_.load();
     if (!untested_.empty()) report["untested"] = untested_;
     if (!broken_.empty()) report["broken"] = broken_;
     if (read_back_done_) {
@@ -147,12 +146,19 @@ class Workload : public RunningWorkload {
     for (unsigned round = 0; is_described() && !test_client(round); ++round) {
       if (!wait_until(mono_now() + kReadRetry, true)) break;
     }
+    std::list<SharedClient> shared = start_shared();
     for (MonoTime next = mono_now(); wait_until(next, true);
          next = std::max(next + options_.interval, mono_now()))
       write_one();
+    std::ranges::for_each(shared, &SharedClient::request_stop);
+    std::ranges::for_each(shared, &SharedClient::stop);
     // A new process cannot answer the reads from what it remembers of the writes.
     if (is_described()) target_ = *open_target(options_, options_.prefix, stop_.get_token());
     while (!stop_.stop_requested() && !read_all()) wait_until(mono_now() + kReadRetry, false);
+    // After a failure, the owner of the shared prefix deletes these keys, in this run or the next.
+    for (SharedClient& client : shared) {
+      if (!stop_.stop_requested()) (void)client.clean();
+    }
     if (!stop_.stop_requested()) sweep_earlier();
     bool clean_now = false;
     for (int i = 0; i < kCleanTries && !stop_.stop_requested() && !clean_now; ++i) {
@@ -161,6 +167,20 @@ class Workload : public RunningWorkload {
     }
     if (!clean_now && stop_.stop_requested()) clean_at_last();
     target_.reset();
+  }
+
+  std::list<SharedClient> start_shared() {
+    std::list<SharedClient> clients;
+    const std::vector<std::string_view> path = split(options_.prefix, '/');
+    const SharedClient::Shared shared{history_, flooded_,
+                                      std::bind_front(&Workload::note_error, this),
+                                      std::string(path[path.size() - 2]), options_.interval};
+    for (const ClientKind kind : options_.clients) {
+      for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i)
+        clients.emplace_back(
+            kind, *open_target(options_, options_.shared_prefix, stop_.get_token()), shared);
+    }
+    return clients;
   }
 
   // An agent serves one run at a time, so all other key prefixes of this node belong to finished runs and are deleted.
@@ -213,51 +233,52 @@ class Workload : public RunningWorkload {
     return contains(options_.given.client().operations(), operation);
   }
 
-  // Adds an operation on the key `name` to the history. It stays the last one until finish().
-  void begin(const std::string& name, Operation operation, MonoTime start = mono_now()) {
+  // Ends the workload if the error means that a client is broken.
+  void note_error(const Error& error) {
+    if (error.code != ErrorCode::kInternal) return;
     const std::lock_guard lock(mutex_);
-    operation.sequence = operations_++;
-    operation.key = options_.prefix.substr(is_described() ? 1 : 0) + name;
-    operation.start_mono_ns = to_ns(start);
-    history_.push_back(std::move(operation));
+    broken_ = error.message;
+    stop_.request_stop();
   }
 
-  Status finish(Status done, const std::optional<std::string>& read = {}) {
-    const std::lock_guard lock(mutex_);
-    Operation& operation = history_.back();
-    operation.end_mono_ns = to_ns(mono_now());
-    operation.outcome = outcome_of(done);
-    if (read) operation.value = read->substr(0, kLongestText);
+  // Records an operation on the key `name` as in progress.
+  Operation begin(const std::string& name, Operation operation) {
+    operation.key = options_.prefix.substr(is_described() ? 1 : 0) + name;
+    history_.begin(operation);
+    return operation;
+  }
+
+  Status finish(Operation& operation, const Status& done) {
+    history_.finish(operation, done);
     if (done) return done;
-    last_error_ = operation.error = done.error().message.substr(0, kLongestText);
-    if (is_described() && done.error().code == ErrorCode::kInternal) {
-      broken_ = last_error_;
-      stop_.request_stop();
-    }
+    note_error(done.error());
+    const std::lock_guard lock(mutex_);
+    last_error_ = operation.error;
     return fail(done.error().code, "{}", last_error_);
   }
 
   Status put(const std::string& name, const std::string& value) {
-    begin(name, {.kind = OperationKind::kWrite, .value = value});
-    return finish(target_->put(name, value));
+    Operation write = begin(name, {.kind = OperationKind::kWrite, .value = value});
+    return finish(write, target_->put(name, value));
   }
 
   Status compare_and_set(const std::string& name, const std::string& old,
                          const std::string& value) {
-    begin(name, {.kind = OperationKind::kCas, .value = value, .old = old});
-    return finish(target_->compare_and_set(name, old, value));
+    Operation request{.kind = OperationKind::kCas, .key = name, .value = value, .old = old};
+    Operation recorded = begin(name, request);
+    return finish(recorded, target_->perform(request));
   }
 
   // Reads one key. A built-in client fetches all keys with the first call, and later reads count as begun then.
   Result<std::optional<std::string>> get(const std::string& name) {
     const bool fetches = is_described() || !fetched_;
     if (fetches) fetched_at_ = mono_now();
-    begin(name, {.kind = OperationKind::kRead}, fetched_at_);
+    Operation read =
+        begin(name, {.kind = OperationKind::kRead, .start_mono_ns = to_ns(fetched_at_)});
     if (fetches) fetched_ = target_->read(is_described() ? name : own_start_);
-    std::optional<std::string> value;
-    if (fetched_ && fetched_->contains(name)) value = fetched_->at(name);
-    ZQ_CHECK(finish(fetched_.map([](const auto&) {}), value));
-    return value;
+    if (fetched_ && fetched_->contains(name)) read.value = fetched_->at(name);
+    ZQ_CHECK(finish(read, fetched_.map([](const auto&) {})));
+    return read.value;
   }
 
   // Tests each operation, so that a mistake in a system file does not look like a store that is down or loses data.
@@ -278,7 +299,7 @@ class Workload : public RunningWorkload {
     if (!step("write", put(name, first)) || !step("read after write", expect(name, first)) ||
         !step("read of a missing key", expect(own_start_ + "missing", std::nullopt)))
       return false;
-    if (client_has("cas")) {
+    if (target_->has_cas()) {
       if (outcome_of(compare_and_set(name, "wrong", first + "-a")) != OperationOutcome::kFail)
         return step("cas",
                     fail(ErrorCode::kInput, "with a wrong old value, its outcome must be 'fail'"));
@@ -303,6 +324,7 @@ class Workload : public RunningWorkload {
     const Status written = put(name, value_of(name));
     const MonoTime now = mono_now();
     const std::lock_guard lock(mutex_);
+    failed_in_a_row_ = written ? 0 : failed_in_a_row_ + 1;
     if (!written) {
       ++failed_;
       return;
@@ -365,16 +387,16 @@ class Workload : public RunningWorkload {
   const MonoTime begun_;
   const std::string own_start_;  // unique start of this workload's key names
   std::stop_source stop_;
+  HistoryLog history_;
+  std::atomic<std::uint64_t> flooded_ = 0;
 
   mutable std::mutex mutex_;  // guards the members below
   std::condition_variable_any changed_;
   bool reading_ = false;
-  std::deque<Operation> history_;  // those whose end has not been reported
-  std::uint64_t operations_ = 0;
   std::string untested_ = is_described() ? "it has not replied yet" : "", broken_;
   std::vector<bool> acknowledged_;  // one entry per attempted write, by sequence number
   std::uint64_t successes_ = 0;
-  std::uint64_t failed_ = 0;
+  std::uint64_t failed_ = 0, failed_in_a_row_ = 0;
   std::deque<Acknowledged> recent_;  // the writes acknowledged in the last two seconds
   std::string last_error_;
   std::int64_t first_ack_ns_ = 0;
@@ -383,7 +405,7 @@ class Workload : public RunningWorkload {
   std::uint64_t lost_ = 0;
   std::uint64_t unexpected_ = 0;  // writes that were stored but not acknowledged; not an error
   std::vector<std::string> lost_keys_;
-  bool cleaned_ = false;
+  bool cleaned_ = false, completion_reported_ = false;
 
   std::thread thread_;  // declared last, so that it starts after all members are initialised
 };
@@ -452,6 +474,7 @@ std::string write_stores() {
 Result<std::unique_ptr<RunningWorkload>> start_write(const WriteOptions& options) {
   std::stop_source stop;
   ZQ_TRY(auto target, open_target(options, options.prefix, stop.get_token()));
+  if (!options.clients.empty()) ZQ_CHECK(open_target(options, options.shared_prefix, {}));
   return std::make_unique<Workload>(options, std::move(target), std::move(stop));
 }
 

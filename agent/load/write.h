@@ -2,8 +2,9 @@
 // acknowledged write that is missing then was lost. The report has "attempted", "acknowledged", "failed",
 // "acknowledged_in_last_s", "latency_ms" (the median of the last second, or null), "last_error", "first_ack_mono_ns",
 // "last_ack_mono_ns" and "read_back". After reading back it also has "lost", "lost_keys", "unexpected" and "cleaned".
-// "operations" lists those that have ended since the previous report, and then the one in progress. With the client of
-// a system file, "untested" is present until the client has passed its test, and "broken" once it cannot be trusted.
+// "succeeds" says that one of the last two writes was acknowledged. "flooded" counts the writes of the flood.
+// "operations" is the result of HistoryLog::take_report(). With the client of a system file, "untested" is present until
+// the client has passed its test. "broken" is present once a client cannot be trusted.
 #pragma once
 
 #include <poll.h>
@@ -17,6 +18,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
+#include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "agent/load/workload.h"
 #include "agent/os/names.h"
@@ -38,11 +40,13 @@ class WriteTarget {
   // Writes `value` to the key prefix plus `name`. Succeeds only if the store acknowledged the write. After an error the
   // value may or may not be stored.
   virtual Status put(const std::string& name, const std::string& value) = 0;
-  // Like put(), but only if the key has the value `old`.
-  virtual Status compare_and_set(const std::string& /*name*/, const std::string& /*old*/,
-                                 const std::string& /*value*/) {
-    return fail(ErrorCode::kRefused, "this client has no compare-and-set");
+  // Performs an operation on the key prefix plus its key, which may exist, and fills in the results: the value of a read
+  // or an event, the revision, the session and the granted lease. A kEvent gets no revision if none is waiting.
+  virtual Status perform(Operation& operation) {
+    return fail(ErrorCode::kInternal, "it has no operation '{}' on shared keys",
+                to_string(operation.kind));
   }
+  [[nodiscard]] virtual bool has_cas() const { return false; }
   // Returns the names and values under the prefix whose name begins with `start`, as the store's quorum has them.
   virtual Result<StoredValues> read(const std::string& start) = 0;
   // Removes every value under the workload's key prefix whose name begins with `start`.
@@ -95,6 +99,8 @@ struct WriteOptions {
   // The client of a system file, which replaces `store`. Without one, a request gives the headers and certificates for
   // a store with an HTTP API.
   zonequake::WorkloadProbe given = {};
+  std::vector<ClientKind> clients = {};  // those in addition to kWrites
+  std::string shared_prefix = {};        // of their keys: the `prefix` of one of the run's nodes
 };
 
 // Deletes the keys of all workloads below `prefix` ("/zonequake/"). Returns the prefixes that were cleaned.

@@ -4,6 +4,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -26,6 +27,7 @@ struct ZookeeperReply {
   int code = ZSYSTEMERROR;
   std::string value{};
   std::vector<std::string> children{};
+  Stat stat{};
 };
 
 // A future reply. It is shared with the library, because it may arrive after the caller has timed out.
@@ -59,11 +61,12 @@ void complete(const void* data, ZookeeperReply reply) {
 }
 void on_void(int code, const void* data) { complete(data, {.code = code}); }
 void on_string(int code, const char*, const void* data) { complete(data, {.code = code}); }
-void on_data(int code, const char* value, int length, const Stat*, const void* data) {
-  ZookeeperReply reply{.code = code};
+void on_data(int code, const char* value, int length, const Stat* stat, const void* data) {
+  ZookeeperReply reply{.code = code, .stat = code == ZOK ? *stat : Stat{}};
   if (code == ZOK && length > 0) reply.value.assign(value, static_cast<std::size_t>(length));
   complete(data, std::move(reply));
 }
+void on_stat(int code, const Stat* stat, const void* data) { on_data(code, "", 0, stat, data); }
 void on_children(int code, const String_vector* names, const void* data) {
   ZookeeperReply reply{.code = code};
   if (code == ZOK) reply.children.assign(names->data, names->data + names->count);
@@ -75,11 +78,15 @@ struct Session {
   std::mutex mutex;
   std::condition_variable_any changed;
   bool connected = false;
+  std::atomic<bool> is_watching = false;  // a watch is set and has not fired
 };
 
 void on_session(zhandle_t*, int type, int state, const char*, void* context) {
-  if (type != ZOO_SESSION_EVENT) return;
   auto& session = *static_cast<Session*>(context);
+  if (type != ZOO_SESSION_EVENT) {
+    session.is_watching = false;
+    return;
+  }
   const std::lock_guard lock(session.mutex);
   session.connected = state == ZOO_CONNECTED_STATE;
   session.changed.notify_all();
@@ -103,10 +110,25 @@ class ZooKeeperTarget : public WriteTarget {
   Status put(const std::string& name, const std::string& value) override {
     const MonoTime deadline = mono_now() + options_.timeout;
     ZQ_CHECK(connect(deadline));
-    if (!parents_made_) ZQ_CHECK(make_parents(deadline));
-    Status created = create(path_of(name), value, deadline);
-    if (!created && created.error().code == ErrorCode::kNotFound) parents_made_ = false;
-    return created;
+    return create_key(path_of(name), value, deadline, ZOO_PERSISTENT);
+  }
+
+  Status perform(Operation& operation) override {
+    const MonoTime deadline = mono_now() + options_.timeout;
+    ZQ_CHECK(connect(deadline));
+    operation.session = sessions_;
+    const std::string path = path_of(operation.key);
+    if (operation.client == ClientKind::kLocks) return use_lock(path, operation, deadline);
+    if (operation.kind == OperationKind::kEvent) return next_event(path, operation);
+    if (operation.kind == OperationKind::kRead) {
+      ZQ_TRY(const ZookeeperReply reply, get(path, false));
+      if (reply.code == ZOK) operation.value = reply.value;
+      return {};
+    }
+    ZQ_TRY(const ZookeeperReply reply, set(path, *operation.value));
+    if (reply.code == ZNONODE) return create_key(path, *operation.value, deadline, ZOO_PERSISTENT);
+    operation.revision = reply.stat.mzxid;
+    return {};
   }
 
   Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
@@ -155,12 +177,80 @@ class ZooKeeperTarget : public WriteTarget {
     return options_.prefix + "/" + name;
   }
 
+  // Makes a call whose reply must be ZOK or ZNONODE.
+  template <class Start>
+  Result<ZookeeperReply> call_on_key(const Start& start) {
+    ZQ_TRY(ZookeeperReply reply, call(start));
+    if (reply.code != ZOK && reply.code != ZNONODE) return fail_code(reply.code);
+    return reply;
+  }
+
+  Result<ZookeeperReply> get(const std::string& path, bool watch) {
+    return call_on_key([&](PendingRef* ref) {
+      return zoo_aget(handle_.get(), path.c_str(), watch ? 1 : 0, on_data, ref);
+    });
+  }
+
+  Result<ZookeeperReply> set(const std::string& path, const std::string& value) {
+    return call_on_key([&](PendingRef* ref) {
+      return zoo_aset(handle_.get(), path.c_str(), value.data(), static_cast<int>(value.size()), -1,
+                      on_stat, ref);
+    });
+  }
+
+  // A watch fires once and carries no value, so the event is what the read that sets the next watch returns.
+  Status next_event(const std::string& path, Operation& operation) {
+    if (session_.is_watching.exchange(true)) return {};
+    const auto reply = get(path, true);
+    if (!reply || reply->code != ZOK) {
+      session_.is_watching = false;
+    } else if (std::exchange(watched_zxid_, reply->stat.mzxid) != reply->stat.mzxid) {
+      operation.value = reply->value;
+      operation.revision = reply->stat.mzxid;
+    }
+    return reply.map([](const auto&) {});
+  }
+
+  // The lock is an ephemeral znode. A follower reports a session's activity to the leader only with its next ping, so
+  // the client relies on half of the session timeout.
+  Status use_lock(const std::string& path, Operation& operation, MonoTime deadline) {
+    operation.lease_ns =
+        Nanos(std::chrono::milliseconds(zoo_recv_timeout(handle_.get()))).count() / 2;
+    if (operation.kind == OperationKind::kLock) {
+      Status created = create_key(path, *operation.value, deadline, ZOO_EPHEMERAL);
+      if (!created && created.error().code == ErrorCode::kExists)
+        created.error().code = ErrorCode::kRefused;
+      return created;
+    }
+    ZQ_TRY(ZookeeperReply reply, get(path, false));
+    if (reply.stat.ephemeralOwner == zoo_client_id(handle_.get())->client_id) {
+      const auto remove = [&](PendingRef* ref) {
+        return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref);
+      };
+      // Only a write proves that the leader still knows the session.
+      ZQ_TRY(reply, operation.kind == OperationKind::kRenew ? set(path, *operation.value)
+                                                            : call_on_key(remove));
+      if (reply.code == ZOK) return {};
+    }
+    return fail(ErrorCode::kRefused, "this session does not have the lock");
+  }
+
+  Status create_key(const std::string& path, const std::string& value, MonoTime deadline,
+                    int mode) {
+    if (!parents_made_) ZQ_CHECK(make_parents(deadline));
+    Status created = create(path, value, deadline, mode);
+    if (!created && created.error().code == ErrorCode::kNotFound) parents_made_ = false;
+    return created;
+  }
+
   // Waits for a session, and creates a new one if the old one has expired. Without a session no request is queued,
   // because the library would send it at an unknown time after reconnecting.
   Status connect(MonoTime deadline) {
     if (handle_ && is_unrecoverable(handle_.get()) == ZINVALIDSTATE) handle_.reset();
     if (!handle_) {
       session_.connected = false;  // needs no lock: without a handle there is no library thread
+      session_.is_watching = false;
+      ++sessions_;
       zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
       zoo_deterministic_conn_order(1);  // try the addresses in the given order
       handle_.reset(zookeeper_init2(servers_.c_str(), on_session, kSessionMs, nullptr, &session_, 0,
@@ -201,10 +291,10 @@ class ZooKeeperTarget : public WriteTarget {
     return end(*begin(start), mono_now() + options_.timeout);
   }
 
-  Status create(const std::string& path, const std::string& value, MonoTime deadline) {
+  Status create(const std::string& path, const std::string& value, MonoTime deadline, int mode) {
     const PendingRef pending = begin([&](PendingRef* ref) {
       return zoo_acreate(handle_.get(), path.c_str(), value.data(), static_cast<int>(value.size()),
-                         &ZOO_OPEN_ACL_UNSAFE, ZOO_PERSISTENT, on_string, ref);
+                         &ZOO_OPEN_ACL_UNSAFE, mode, on_string, ref);
     });
     ZQ_TRY(const ZookeeperReply reply, end(*pending, deadline));
     if (reply.code == ZNODEEXISTS) return fail(ErrorCode::kExists, "{} exists already", path);
@@ -215,7 +305,7 @@ class ZooKeeperTarget : public WriteTarget {
   Status make_parents(MonoTime deadline) {
     for (std::size_t slash = 0; slash != std::string::npos;) {
       slash = options_.prefix.find('/', slash + 1);
-      Status made = create(options_.prefix.substr(0, slash), "", deadline);
+      Status made = create(options_.prefix.substr(0, slash), "", deadline, ZOO_PERSISTENT);
       if (!made && made.error().code != ErrorCode::kExists) return made;
     }
     parents_made_ = true;
@@ -262,7 +352,9 @@ class ZooKeeperTarget : public WriteTarget {
   WriteTargetOptions options_;
   const std::string servers_;
   bool parents_made_ = false;
-  Session session_;  // must outlive the ZooKeeper handle, whose threads use it
+  std::uint64_t sessions_ = 0;
+  std::int64_t watched_zxid_ = 0;  // of the last event
+  Session session_;                // must outlive the ZooKeeper handle, whose threads use it
   std::unique_ptr<zhandle_t, FreedBy<zookeeper_close>> handle_;
 };
 

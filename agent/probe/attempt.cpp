@@ -51,7 +51,8 @@ ProbeResult result_of_errno(int error_number) {
                            error_number == ENOMEM || error_number == ENOBUFS;
   return {.outcome = outcome,
           .error = std::generic_category().message(error_number),
-          .clients_fail_too = outcome == Observation::FAILED && !is_shortage};
+          .clients_fail_too = outcome == Observation::FAILED && !is_shortage,
+          .was_accepted = error_number == ECONNRESET || error_number == EPIPE};
 }
 
 ProbeResult failed_result(std::string why) {
@@ -62,6 +63,7 @@ Observation observation_of(ProbeResult result) {
   Observation observation;
   observation.set_outcome(result.outcome);
   observation.set_status(result.status);
+  observation.set_was_accepted(result.was_accepted);
   observation.set_body(std::move(result.body));
   observation.set_error(to_plain_text(result.error));
   observation.mutable_addresses()->Add(result.addresses.begin(), result.addresses.end());

@@ -26,6 +26,7 @@ struct ProbeResult {
   // With FAILED: the cause is the server or the network, not the probe.
   bool clients_fail_too = false;
   std::set<std::string> addresses{};  // the final value of Attempt::addresses()
+  bool was_accepted = false;          // see Observation
 };
 
 // A file descriptor that an attempt waits for.

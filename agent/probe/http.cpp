@@ -40,7 +40,7 @@ const char* system_ca_bundle() {
 }
 
 ProbeResult closed_result(std::string why) {
-  return {.outcome = Observation::REFUSED, .error = std::move(why)};
+  return {.outcome = Observation::REFUSED, .error = std::move(why), .was_accepted = true};
 }
 
 // Returns whether the text is a token as defined in RFC 9110, section 5.6.2.

@@ -118,7 +118,8 @@ std::optional<ProbeResult> TcpExchange::receive() {
     } else if (got == 0) {
       if (received_.empty())
         return ProbeResult{.outcome = Observation::REFUSED,
-                           .error = "the connection was closed without an answer"};
+                           .error = "the connection was closed without an answer",
+                           .was_accepted = true};
       return ProbeResult{.outcome = Observation::ANSWER, .body = std::move(received_)};
     } else if (errno == EAGAIN) {
       return std::nullopt;

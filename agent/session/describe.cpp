@@ -3,6 +3,7 @@
 #include <sys/utsname.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <mutex>
 
@@ -78,17 +79,18 @@ Abilities try_all(const std::string& load_program) {
   return tried;
 }
 
+std::atomic<MonoTime> next_capability_test;
+
 // Caches the result, as testing capabilities starts a program and creates devices. Retests only while one is missing:
 // a kernel module or a package may have been added since.
 Abilities abilities(const std::string& load_program) {
   static std::mutex mutex;
   static Abilities known;
-  static MonoTime tried;
   const std::lock_guard lock(mutex);
   const bool complete = std::ranges::all_of(known.capabilities, &Capability::present);
-  if (known.capabilities.empty() || (!complete && mono_now() - tried > kTryAgainAfter)) {
+  if (known.capabilities.empty() || (!complete && mono_now() > next_capability_test.load())) {
     known = try_all(load_program);
-    tried = mono_now();
+    postpone_capability_tests();
   }
   return known;
 }
@@ -110,6 +112,8 @@ Status add_virtual_machines(const std::vector<Uplink>& uplinks, const std::vecto
 }
 
 }  // namespace
+
+void postpone_capability_tests() { next_capability_test = mono_now() + kTryAgainAfter; }
 
 Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& peers,
                                                const std::string& load_program, Nanos listen) {

@@ -17,4 +17,8 @@ namespace zq {
 Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& peers,
                                                const std::string& load_program, Nanos listen = {});
 
+// Delays the next test for missing capabilities, which takes about a second. Call it when a run ends: that run had all
+// that it needed, and the next of a series starts at once.
+void postpone_capability_tests();
+
 }  // namespace zq

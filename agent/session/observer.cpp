@@ -29,7 +29,9 @@ std::map<std::string, std::string> headers_of(const zonequake::Observation& obse
 }  // namespace
 
 bool says_the_same(const zonequake::Observation& a, const zonequake::Observation& b) {
-  if (a.outcome() != b.outcome() || !std::ranges::equal(a.addresses(), b.addresses())) return false;
+  if (a.outcome() != b.outcome() || a.was_accepted() != b.was_accepted() ||
+      !std::ranges::equal(a.addresses(), b.addresses()))
+    return false;
   switch (a.outcome()) {
     case zonequake::Observation::ANSWER:
       return a.status() == b.status() && a.body() == b.body() && headers_of(a) == headers_of(b);

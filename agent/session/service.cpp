@@ -199,7 +199,10 @@ class AgentService final : public zonequake::Agent::Service {
   }
   grpc::Status Disarm(grpc::ServerContext* context, const zonequake::DisarmRequest* request,
                       zonequake::DisarmReply* reply) override {
-    const auto disarm = [&](const Caller&) { return session_.disarm(*request); };
+    const auto disarm = [&](const Caller&) {
+      postpone_capability_tests();
+      return session_.disarm(*request);
+    };
     return command(*context, "disarm", request->run().run(), disarm, reply, Effect::kEndsRun);
   }
   grpc::Status MeasureThroughput(grpc::ServerContext* context,

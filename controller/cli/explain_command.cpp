@@ -15,7 +15,7 @@
 #include "controller/cli/inputs.h"
 #include "results/judge/judge.h"
 #include "results/records/findings.h"
-#include "results/report/anomalies.h"
+#include "results/report/invariants/invariants.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -38,8 +38,8 @@ std::vector<Explanation> explanations() {
   for (const VerdictCodeInfo& info : verdict_codes()) {
     all.push_back({info.name, "expectation", to_string(info.kind), info.cause, info.remedy});
   }
-  for (const AnomalyType& type : anomaly_types()) {
-    all.push_back({type.code, "anomaly", "note", type.cause, type.remedy});
+  for (const InvariantType& type : invariant_types()) {
+    all.push_back({type.name, "invariant", to_string(type.of), type.cause, type.remedy});
   }
   return all;
 }

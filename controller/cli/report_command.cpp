@@ -67,7 +67,7 @@ void add_report_command(CLI::App& app, int& exit_code) {
       app.add_subcommand("report", "Write a run or a comparison as a web page that opens offline");
   command->footer(
       "For one run, the report shows a summary, the evidence that the fault was in effect, a timeline, each "
-      "expectation with its bound, and anomalies. For two or more groups of runs, it shows each difference with "
+      "expectation with its bound, and violated invariants. For two or more groups of runs, it shows each difference with "
       "the runs behind it; see `zonequake compare --help` for how to select groups. The HTML file needs no "
       "network and contains no local paths.\n\n"
       "Examples:\n"

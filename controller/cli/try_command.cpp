@@ -75,7 +75,7 @@ Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* te
 
 Status test_client(Tried& tried, const Testbed* testbed, const SystemSpec& system) {
   ZQ_TRY(const auto workload,
-         make_write_workload(tried.cluster, system, "try", std::chrono::seconds(1)));
+         make_write_workload(tried.cluster, system, "try", {.every = std::chrono::seconds(1)}));
   std::vector<NodeProbe> probes = workload->probes(false);
   for (NodeProbe& one : probes) one.probe.set_timeout_ms(kClientTestMs);
   ZQ_TRY(std::vector<Answer> reports, query_once(tried.cluster, testbed, system, probes));

@@ -45,7 +45,9 @@ Result<std::vector<PlannedPhase>> plan_phases(const PlanInput& input) {
                   "less than a year",
                   phase.lasts.position().to_string(), phase.name, *seconds);
     }
-    const Nanos lasts = std::max(from_seconds(*seconds), Nanos{1});
+    const auto ended = input.lengths.find(phase.name);
+    const Nanos lasts =
+        ended != input.lengths.end() ? ended->second : std::max(from_seconds(*seconds), Nanos{1});
     if (phases.empty()) at = -lasts;
     phases.push_back({.name = phase.name, .from = at, .until = at + lasts});
     at += lasts;

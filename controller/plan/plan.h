@@ -74,6 +74,7 @@ struct PlannedFault {
   NodeSet nodes = {}, hit = {};
   std::vector<std::string> requests = {};  // the keys of its impairment, such as "delay"
   Window window = {};
+  std::vector<NodeSet> sides = {};
 };
 
 struct BlastRadius {
@@ -157,6 +158,7 @@ struct PlanInput {
   std::vector<std::map<std::string, NodeId>> leaders = {};
   std::optional<NodeId> controller = {};  // the node that runs the controller, if any
   PodReading pods = {};
+  std::map<std::string, Nanos> lengths = {};  // of the phases that Phase::until has ended, by name
 };
 
 // Computes the plan. Fails with kInput for an empty selection, an unknown variable, overlapping sides or addresses,

@@ -103,6 +103,8 @@ json processes_json(const Plan& plan, const Cluster& cluster) {
 json faults_json(const Plan& plan, const Cluster& cluster) {
   json list = json::array();
   for (const PlannedFault& fault : plan.faults) {
+    json sides = json::array();
+    for (const NodeSet& side : fault.sides) sides.push_back(names(cluster, side));
     list.push_back({{"kind", fault.kind},
                     {"phase", fault.phase},
                     {"index", fault.index},
@@ -110,9 +112,37 @@ json faults_json(const Plan& plan, const Cluster& cluster) {
                     {"processes", fault.processes},
                     {"nodes", names(cluster, fault.nodes)},
                     {"hit", names(cluster, fault.hit)},
+                    {"sides", std::move(sides)},
                     {"requests", fault.requests},
                     {"from_ns", fault.window.from.count()},
                     {"until_ns", fault.window.until.count()}});
+  }
+  return list;
+}
+
+// The invariants of a stored run must not depend on the system files of the machine that reads it.
+json systems_json(const Cluster& cluster) {
+  json list = json::array();
+  for (const SystemSpec& system : cluster.systems) {
+    const Promises& promises = system.traits.promises;
+    json documented = json::array();
+    for (const DocumentedWeakness& one : promises.documented) {
+      const auto option = system.options.find(one.option);
+      const bool enabled = option != system.options.end() && option->second == "true";
+      if (!one.option.empty() && enabled != one.enabled) continue;
+      json versions = json::array();
+      for (const VersionRange& range : one.versions.ranges)
+        versions.push_back({{"from", range.from}, {"until", range.until}});
+      documented.push_back(
+          {{"code", to_string(one.invariant)}, {"reason", one.reason}, {"versions", versions}});
+    }
+    list.push_back(
+        {{"name", system.name},
+         {"voters", names(cluster, voters_of(cluster, system).value_or(NodeSet()))},
+         {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},
+         {"watches", kWatchesNames[static_cast<std::size_t>(promises.watches)]},
+         {"exits_by_design", promises.exits_by_design},
+         {"documented", std::move(documented)}});
   }
   return list;
 }
@@ -196,6 +226,7 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
                    {"exempt", std::move(exempt)},
                    {"phases", phases_json(plan, cluster)},
                    {"faults", faults_json(plan, cluster)},
+                   {"systems", systems_json(cluster)},
                    {"processes", processes_json(plan, cluster)},
                    {"selections", selections_json(plan.selections, cluster)},
                    {"environment", std::move(environment)},

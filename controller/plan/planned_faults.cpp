@@ -31,6 +31,7 @@ std::vector<PlannedFault> describe_faults(const PlanInput& input,
     planned.processes = fault.of_processes();
     planned.packets = !planned.processes || fault.kind == FaultKind::kZoneDown;
     planned.window = resolved.window;
+    if (!fault.inside) planned.sides = resolved.sides;
     for (const NodeSet& side : resolved.sides) planned.nodes.insert(side.begin(), side.end());
     planned.hit = planned.nodes;
     const bool partitions = !planned.processes && fault.kind != FaultKind::kImpair;

@@ -18,8 +18,7 @@ namespace zq {
 namespace {
 
 constexpr Nanos kCountTimeout = std::chrono::seconds(30);
-constexpr Nanos kFirstProbes = std::chrono::seconds(1);     // longest wait for the first probes
-constexpr Nanos kMeasuredBefore = std::chrono::seconds(2);  // minimum time to probe the paths
+constexpr Nanos kFirstProbes = std::chrono::seconds(1);  // longest wait for the first probes
 constexpr Nanos kFirstProbesEach = std::chrono::milliseconds(50);
 constexpr Nanos kSteadyEach = std::chrono::milliseconds(100);
 // An abort condition may be true briefly when the baseline ends, so it gets this long to clear.
@@ -156,8 +155,9 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
   }
   PathSnapshot before = watch.begin_stage(baseline.from + kCountTimeout);
   // Measure for a minimum time from now, in case a stalled agent delayed the start of the measurement.
-  const MonoTime until = std::max(baseline.from + std::max(length - lead, kMeasuredBefore),
-                                  run.clock.now() + kMeasuredBefore - kFirstProbes);
+  const Nanos least = run.options.pace.paths_before;
+  const MonoTime until =
+      std::max(baseline.from + std::max(length - lead, least), run.clock.now() + least / 2);
   ZQ_CHECK(watch.wait(until, progress));
   ZQ_TRY(const PathSnapshot after, watch.end_stage(before, progress));
   baseline.reference = after.since(before);

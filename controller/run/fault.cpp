@@ -116,8 +116,8 @@ class Sustained {
                          {baseline.name, fault_.before.from, baseline.until - baseline.from}));
     run_.records.put_phase(baseline, fault_.before.from, fault_.at);
     run_.hub.series().keep(fault_.at - Nanos{1});  // the baseline's final end
-    for (std::size_t i = 1; i + 1 < plan_.phases.size(); ++i) {
-      ZQ_CHECK(run_phase(plan_.phases[i]));  // copied: the plan may be replaced
+    for (current_ = 1; current_ + 1 < plan_.phases.size(); ++current_) {
+      ZQ_CHECK(run_phase(plan_.phases[current_]));  // copied: the plan may be replaced
     }
     return {};
   }
@@ -205,7 +205,11 @@ class Sustained {
         throughput_time(boundaries.size(), window.until - window.from - kShortestMeasured);
     ZQ_CHECK(watch_.wait(t + window.from, progress(phase)));
     const PathSnapshot first = watch_.begin_stage(t + window.until - bulk - kMeasureSettle);
-    if (run_.options.until_decided) ZQ_CHECK(end_once_decided(phase, window));
+    if (const auto& condition = run_.experiment.find_phase(phase.name)->until) {
+      ZQ_CHECK(end_at_event(*condition, phase, window));
+    } else if (run_.options.until_decided) {
+      ZQ_CHECK(end_once_decided(phase, window));
+    }
     const MonoTime count_until = t + window.until - bulk;
     ZQ_CHECK(watch_.wait(count_until, progress(phase)));
     const PathSnapshot last = watch_.poll_paths(t + window.end - bulk - kMeasureSettle);
@@ -219,6 +223,35 @@ class Sustained {
       run_.take_stage(preparation_.plan, fault_.before.reference, stage, first, last);
     }
     return measure_throughput(phase, window, boundaries);
+  }
+
+  // Waits until the condition is true, then ends the phase as soon as the nodes can load new fault schedules.
+  Status end_at_event(const Expression& condition, PlannedPhase& phase, MeasureWindow& window) {
+    const Nanos until_end = run_.options.lead + kMeasureTail;
+    const JudgeContext context = run_.judge_context(plan_).in_phase(phase.name);
+    for (std::optional<bool> is_true; is_true != true;) {
+      if (run_.clock.now() + until_end + kLimitsEach >= fault_.at + window.until) return {};
+      ZQ_CHECK(watch_.wait(run_.clock.now() + kLimitsEach, progress(phase)));
+      const MonoTime now = run_.clock.now();
+      ZQ_TRY(is_true, evaluate_condition(condition, context, run_.hub.series().at(now), now));
+    }
+    const Nanos end = run_.clock.now() + until_end - fault_.at;
+    if (end >= window.until) return {};
+    ZQ_CHECK(plan_shorter_phase(run_, preparation_, current_, end));
+    run_.log.event(EventKind::kFault, fmt::format("phase '{}' ends because '{}' is true",
+                                                  phase.name, condition.text()));
+    return load_new_end(phase, window);
+  }
+
+  // Sends the plan in which the current phase ends earlier, and shortens `phase` and `window` to match.
+  Status load_new_end(PlannedPhase& phase, MeasureWindow& window) {
+    phase = plan_.phases[current_];
+    fault_.steps->replace(preparation_.steps.controller);
+    ZQ_CHECK(load(fault_.at + phase.until, fmt::format("phase '{}' ends", phase.name)));
+    window.until = phase.until - kMeasureTail;
+    window.end = phase.until;
+    run_.records.put_phase(phase, fault_.at + phase.from, fault_.at + phase.until);
+    return {};
   }
 
   // Waits until the rest of the last fault phase cannot change a verdict, then moves its end forward. Returns without a
@@ -266,12 +299,7 @@ class Sustained {
   Status end_early(PlannedPhase& phase, MeasureWindow& window, Nanos end) {
     const auto spared = std::chrono::round<std::chrono::seconds>(phase.until - end);
     ZQ_CHECK(plan_earlier_end(run_, preparation_, end));
-    fault_.steps->replace(preparation_.steps.controller);
-    ZQ_CHECK(load(fault_.at + end, fmt::format("phase '{}' ends", phase.name)));
-    phase = plan_.phases[plan_.phases.size() - 2];
-    window.until = end - kMeasureTail;
-    window.end = end;
-    run_.records.put_phase(phase, fault_.at + phase.from, fault_.at + phase.until);
+    ZQ_CHECK(load_new_end(phase, window));
     const std::string text = fmt::format(
         "phase '{}' lasted {} less than planned because the remaining time could not have changed any verdict",
         phase.name, format_duration(spared));
@@ -382,8 +410,9 @@ class Sustained {
   FaultInForce& fault_;
   const std::uint32_t first_stage_;  // number of the fault's first path measurement
   std::vector<LimitGuard> limits_;
-  std::size_t next_ = 0;    // next phase that may target a leader
-  bool looked_up_ = false;  // whether the leaders for phase `next_` were looked up
+  std::size_t current_ = 0;  // index of the phase
+  std::size_t next_ = 0;     // next phase that may target a leader
+  bool looked_up_ = false;   // whether the leaders for phase `next_` were looked up
   bool has_loaded_ = false;
 };
 

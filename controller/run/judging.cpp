@@ -9,6 +9,7 @@
 #include "agent/base/list.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal.h"
+#include "results/report/invariants/invariants.h"
 #include "results/report/proofs.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
@@ -110,10 +111,7 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record,
 }
 
 // Returns the run's findings, and adds one for each unproven fault that has no finding yet.
-Result<Findings> findings_with_proofs(const Store& store, RunId run) {
-  ZQ_TRY(RunReport report, RunReport::load(store, run));
-  // A run is judged before its end is stored. Mark it as ended, or its faults would be reported as not yet verified.
-  if (report.run.goes_on()) report.run.verdict = RunVerdict::kInconclusive;
+Findings findings_with_proofs(const RunReport& report) {
   Findings findings = findings_in(report.events);
   for (const FaultProof& proof : prove_faults(report)) {
     if (proof.status != ProofStatus::kUnproven || !proof.findings.all().empty()) continue;
@@ -152,6 +150,60 @@ VerdictRecord verdict_record(const Verdict& verdict, const Expectation& expectat
           .failed_in = verdict.failed_in,
           .deviation = verdict.deviation,
           .deciding_series = verdict.deciding_series};
+}
+
+// Returns the invariants that must hold for a pass: the expected ones, those that a workload's client tests and that are
+// undecided, and violated ones of safety, unless an expectation already fails the run.
+std::vector<Invariant> required_invariants(const Experiment& experiment, const Invariants& found,
+                                           bool has_failed) {
+  std::vector<Invariant> required = experiment.invariants;
+  const auto is_open = [&](Invariant code) {
+    return !found.held.contains(code) && found.find(code) == nullptr;
+  };
+  for (const Workload& workload : experiment.workloads) {
+    if (workload.kind == WorkloadKind::kWrites && is_open(Invariant::kWritesLost))
+      add_once(required, Invariant::kWritesLost);
+    for (const auto& [client, code] : {std::pair{ClientKind::kRegisters, Invariant::kSessionOrder},
+                                       {ClientKind::kWatches, Invariant::kWatchOrder},
+                                       {ClientKind::kLocks, Invariant::kLockBroken}}) {
+      if (client == ClientKind::kRegisters && !is_open(Invariant::kNotLinearizable)) continue;
+      if (contains(workload.clients, client) && is_open(code)) add_once(required, code);
+    }
+  }
+  for (const InvariantViolation& one : found.violations) {
+    if (one.fails_run() && !has_failed) add_once(required, one.code);
+  }
+  return required;
+}
+
+// A violation of safety is a fact whatever caused it. Others count only with a proven fault and enough CPU.
+Verdict judge_invariant(Invariant code, const Invariants& found, const RunReport& report,
+                        bool is_proven) {
+  Verdict verdict;
+  verdict.expectation = to_string(code);
+  verdict.code = found.held.contains(code) ? VerdictCode::kHeld : VerdictCode::kNoData;
+  verdict.evidence = found.held.contains(code) ? type_of(code).holds
+                                               : "the run did not observe enough to decide this";
+  if (const InvariantViolation* const violation = found.find(code)) {
+    verdict.code = VerdictCode::kViolated;
+    verdict.evidence = violation->text;
+    verdict.at = mono_from_ns(violation->from_mono_ns);
+    if (type_of(code).of != InvariantClass::kSafety) {
+      if (ran_short_of_cpu(report.run, report.phases, report.series))
+        verdict.code = VerdictCode::kShortOfCpu;
+      if (!is_proven) verdict.code = VerdictCode::kFaultUnproven;
+    }
+  }
+  verdict.kind = info_of(verdict.code).kind;
+  return verdict;
+}
+
+VerdictRecord invariant_record(const Verdict& verdict, Invariant code) {
+  VerdictRecord record = verdict_record(verdict, {});
+  record.title = type_of(code).holds;
+  record.temporal = kInvariantKey;
+  record.definition = fmt::format("{} {}", kInvariantKey, to_string(code));
+  return record;
 }
 
 Standing standing_of(const Expectation& expectation, const Verdict& verdict, bool phase_is_over) {
@@ -240,7 +292,10 @@ Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& e
   ZQ_TRY(const RunRecord record, store.run(run));
   ZQ_TRY(const JudgeContext context, context_of(store, record, experiment, deviations));
   ZQ_TRY(const std::vector<Series> series, store.series(run));
-  ZQ_TRY(const Findings findings, findings_with_proofs(store, run));
+  ZQ_TRY(RunReport report, RunReport::load(store, run));
+  // A run is judged before its end is stored. Mark it as ended, or its faults would be reported as not yet verified.
+  if (report.run.goes_on()) report.run.verdict = RunVerdict::kInconclusive;
+  const Findings findings = findings_with_proofs(report);
   const auto reason_of = [&](FindingEffect effect) {
     // Only the first finding of each code is used, so that repeats of one cause do not hide another.
     std::vector<FindingCode> codes;
@@ -266,17 +321,23 @@ Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& e
     verdict.code = VerdictCode::kFaultUnproven;
     verdict.evidence += "; but the run cannot attribute that to the fault";
   }
+  std::vector<VerdictRecord> records;
+  for (std::size_t i = 0; i < verdicts.size(); ++i)
+    records.push_back(verdict_record(verdicts[i], experiment.expectations[i]));
+  const Invariants found = check_invariants(report, prove_faults(report));
+  const bool has_failed = std::ranges::count(verdicts, VerdictKind::kRefuted, &Verdict::kind) > 0;
+  for (const Invariant code : required_invariants(experiment, found, has_failed)) {
+    verdicts.push_back(judge_invariant(code, found, report, unproven.empty()));
+    records.push_back(invariant_record(verdicts.back(), code));
+  }
   Judged judged = summarise(std::move(verdicts));
-  if (!unproven.empty()) {
+  judged.records = std::move(records);
+  if (!unproven.empty() && judged.verdict != RunVerdict::kFailed) {
     judged.verdict = RunVerdict::kInconclusive;
     judged.reason = unproven;
   } else if (!open.empty() && judged.verdict == RunVerdict::kPassed) {
     judged.verdict = RunVerdict::kInconclusive;
     judged.reason = open;
-  }
-
-  for (std::size_t i = 0; i < judged.verdicts.size(); ++i) {
-    judged.records.push_back(verdict_record(judged.verdicts[i], experiment.expectations[i]));
   }
   return judged;
 }
@@ -336,7 +397,7 @@ bool rest_is_decided(const Experiment& experiment, const JudgeContext& context,
   const std::string& phase = context.phases.back().name;
   const std::string& recovery = experiment.phases.back().name;
   const auto concerned = [&](const Expectation& one) { return is_about(one, phase); };
-  return std::ranges::any_of(experiment.expectations, concerned) &&
+  return experiment.invariants.empty() && std::ranges::any_of(experiment.expectations, concerned) &&
          std::ranges::all_of(experiment.expectations, [&](const Expectation& one) {
            if (one.during == recovery) return !counts_work(one);
            if (is_about(one, recovery)) return false;

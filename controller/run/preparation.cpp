@@ -42,7 +42,8 @@ PlanInput plan_input(const RunContext& run, const Preparation& preparation, cons
       .capabilities = reported ? preparation.capabilities : std::vector<std::set<std::string>>{},
       .inventories = preparation.inventories,
       .controller = own_node(preparation.inventories),
-      .pods = preparation.pods};
+      .pods = preparation.pods,
+      .lengths = preparation.lengths};
   for (std::size_t i = 0; i < phase; ++i) {
     input.leaders.push_back(preparation.plan.phases[i].leaders);
   }
@@ -127,6 +128,16 @@ Status confirm_leaders(const RunContext& run, const Preparation& preparation, st
                               run.cluster.nodes[leader].name, system, planned.name));
   }
   return {};
+}
+
+Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase,
+                          Nanos end) {
+  const std::vector<PlannedPhase>& phases = preparation.plan.phases;
+  preparation.lengths[phases[phase].name] = end - phases[phase].from;
+  const LiveCluster live = run.live_cluster();
+  ZQ_TRY(Plan plan, make_plan(plan_input(run, preparation, live, phases.size())));
+  ZQ_ASSERT(plan.groups == preparation.plan.groups);
+  return replace_plan(run, preparation, std::move(plan));
 }
 
 Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos end) {

@@ -21,6 +21,7 @@ struct Preparation {
   Inventories inventories;  // each node's addresses and containers, as used for the plan
   PodReading pods = {};
   ControlPath control = {};
+  std::map<std::string, Nanos> lengths = {};  // see PlanInput
 };
 
 // Builds and records the plan. Fails with kInput if the experiment does not fit the live cluster.
@@ -33,6 +34,9 @@ Result<bool> look_up_leaders(const RunContext& run, Preparation& preparation, st
 // so that the fault hits the wrong nodes.
 Status confirm_leaders(const RunContext& run, const Preparation& preparation, std::size_t phase);
 
+// Makes the phase end at `end`, relative to the fault's start, and moves the later phases forward.
+Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase,
+                          Nanos end);
 // Makes the last fault phase end at `end`, relative to the fault's start. See end_faults_at().
 Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos end);
 

@@ -17,15 +17,9 @@ constexpr Nanos kSettle = std::chrono::milliseconds(500);
 constexpr Nanos kPause = std::chrono::milliseconds(50);
 // The write workloads continue for at least this long after the heal.
 constexpr Nanos kReadBackAfter = std::chrono::seconds(2);
-// The write workloads stop when the cluster has been steady for this long.
-constexpr Nanos kSteadyAgain = std::chrono::seconds(2);
 // Writers stop at the latest when this much of the recovery phase is left, or a quarter of the phase if that is more.
 constexpr Nanos kTimeToReadBack = std::chrono::seconds(5);
 constexpr Nanos kReadBackTimeout = std::chrono::seconds(30);
-// The paths are measured for this long after the heal, even if all verdicts are decided earlier.
-constexpr Nanos kMeasuredAfter = std::chrono::seconds(5);
-constexpr Nanos kWritersCheckInterval = std::chrono::milliseconds(250);
-constexpr Nanos kRecheckInterval = std::chrono::seconds(1);
 // Timeout of one attempt to reconnect to the disconnected nodes. Each attempt uses a new connection.
 constexpr Nanos kCallTimeout = std::chrono::seconds(2);
 // A run that ends early waits at most this long for disconnected nodes, whose faults it cannot end.
@@ -48,11 +42,14 @@ bool has_all(const RunContext& run, Watch& watch) {
 
 // Returns whether [steady] holds, and each coordinator (such as etcd) has exactly one leader: a deposed one may still
 // acknowledge writes that it is going to discard.
-bool is_steady(const RunContext& run, const Plan& plan) {
+bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
   const MonoTime now = run.clock.now();
   const std::vector<Series> series = run.hub.series().at(now);
   std::map<std::string, double> leaders;
   for (const Series& one : series) {
+    // A short fault may not have shown in the signals yet.
+    if (one.signal.ends_with(".serves") && one.at(now) && one.segments.back().last < healed)
+      return false;
     // A node that does not answer may also be a leader.
     if (one.signal == "coordinator.leads")
       leaders[one.labels.at("system")] += one.at(now).value_or(2);
@@ -64,16 +61,18 @@ bool is_steady(const RunContext& run, const Plan& plan) {
          });
 }
 
-// Returns a check that stops the writers when the cluster is steady again, or at `latest`.
-auto stopping_writers(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained,
-                      MonoTime latest) {
-  return [&run, &watch, &plan, drained, latest, unsteady_at = drained,
+// Returns a check that stops the writers when the cluster is steady again, or at `latest`. It keeps `has_settled` true
+// while the cluster has been steady for long enough.
+auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained,
+                     MonoTime latest, bool& has_settled) {
+  return [&run, &watch, &plan, &has_settled, drained, latest, unsteady_at = drained,
           stopped = run.hub.workloads_complete()](const Watch::Turn&) mutable -> Status {
     const MonoTime now = run.clock.now();
-    if (stopped) return {};
-    const bool steady = is_steady(run, plan);
+    if (stopped && run.experiment.invariants.empty()) return {};
+    const bool steady = is_steady(run, plan, drained);
     if (!steady) unsteady_at = now;
-    if (now - unsteady_at < kSteadyAgain && now < latest) return {};
+    has_settled = now - unsteady_at >= run.options.pace.steady_again;
+    if (stopped || (!has_settled && now < latest)) return {};
     stopped = true;
     watch.read_back();
     const std::string text = fmt::format(
@@ -95,17 +94,27 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   const MonoTime last_write = std::max(healed.drained + kReadBackAfter,
                                        until - std::max(kTimeToReadBack, (until - from) / 4));
   const Watch::Progress progress{phase.name, from, phase.until - phase.from};
+  const RunPace& pace = run.options.pace;
+  bool has_settled = false;
   const Watch::During monitors(
       watch, {{.check = [&](const Watch::Turn& turn) { return fault.steps->take_due(turn.now); }},
-              {.check = stopping_writers(run, watch, preparation.plan, healed.drained, last_write),
-               .every = kWritersCheckInterval}});
+              {.check = awaiting_steady(run, watch, preparation.plan, healed.drained, last_write,
+                                        has_settled),
+               .every = pace.recheck / 4}});
   // Packets that were delayed when the faults ended are in flight until `drained`.
   ZQ_CHECK(watch.wait(healed.drained + kSettle, progress));
   PathSnapshot before = watch.begin_stage(healed.drained + kReadBackAfter);
-  ZQ_CHECK(watch.wait(healed.drained + kReadBackAfter, progress));
-  ZQ_CHECK(watch.wait(std::min(until - kSettle, run.clock.now() + kMeasuredAfter), progress));
-  while (run.clock.now() < until - kSettle && !is_decided(run, watch, preparation.plan)) {
-    ZQ_CHECK(watch.wait(std::min(until - kSettle, run.clock.now() + kRecheckInterval), progress));
+  const Nanos at_least = std::min(kReadBackAfter, pace.paths_after);
+  ZQ_CHECK(watch.wait(healed.drained + at_least, progress));
+  ZQ_CHECK(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least),
+                      progress));
+  // An expected invariant may be violated until the cluster is steady.
+  const auto may_end = [&] {
+    return (has_settled || run.experiment.invariants.empty()) &&
+           is_decided(run, watch, preparation.plan);
+  };
+  while (run.clock.now() < until - kSettle && !may_end()) {
+    ZQ_CHECK(watch.wait(std::min(until - kSettle, run.clock.now() + pace.recheck), progress));
   }
   ZQ_TRY(const PathSnapshot after, watch.end_stage(before, progress));
   const bool early = run.clock.now() < until - kSettle;

@@ -112,12 +112,8 @@ void record_end(const RunContext& run, const Conducted& conducted) {
     if (problem.is_final && !conducted.early)
       run.log.add({FindingCode::kObserverBroken, problem.text});
   }
-  // Until the read-back ends, "never write.read_back == 1 and write.lost > 0" holds whatever was lost.
-  const auto is_about_loss = [](const Expectation& one) {
-    return std::ranges::count(one.condition.signals(), "write.lost") > 0;
-  };
-  if (!conducted.early && std::ranges::any_of(run.experiment.expectations, is_about_loss))
-    run.log.merge(run.hub.unfinished_read_backs());
+  // Until the read-back ends, lost writes go unnoticed.
+  if (!conducted.early) run.log.merge(run.hub.unfinished_read_backs());
   // The findings are stored as events, so that judging the run again finds them.
   Findings all = conducted.early ? conducted.early->causes : Findings{};
   all.merge(run.log.findings());

@@ -40,6 +40,14 @@ struct ArmSettings {
   Nanos orphan = std::chrono::seconds(10);
 };
 
+// The least times for which a run observes the cluster around its faults.
+struct RunPace {
+  Nanos paths_before = std::chrono::seconds(2);
+  Nanos paths_after = std::chrono::seconds(7);   // even if all verdicts are decided earlier
+  Nanos steady_again = std::chrono::seconds(2);  // after the heal, before the workloads stop
+  Nanos recheck = std::chrono::seconds(1);       // between two checks whether the recovery may end
+};
+
 struct RunOptions {
   ArmSettings arm;
   std::map<std::string, std::string> labels;
@@ -54,6 +62,7 @@ struct RunOptions {
   Nanos lead = std::chrono::milliseconds(1500);
   // Ends the last fault phase as soon as the rest of it cannot change a verdict. See rest_is_decided().
   bool until_decided = false;
+  RunPace pace = {};
 };
 
 // Receives a run's progress, from one thread. It may block without prolonging a fault.

@@ -25,6 +25,7 @@ constexpr Nanos kSlowPoll = std::chrono::milliseconds(500);
 constexpr int kMostRepeats = 2;
 constexpr Nanos kRepeatedStage = std::chrono::seconds(2);
 constexpr Nanos kPathCountersTimeout = std::chrono::seconds(3);
+constexpr Nanos kUnknownClock = std::chrono::years(30);  // more than any uptime
 constexpr Nanos kStall = std::chrono::milliseconds(1500);
 
 }  // namespace
@@ -78,11 +79,12 @@ void Watch::observe() {
   streams.hold();
   hub.seed(run_.clock.now());
   probes_revision_ = hub.systems().probes_revision();
-  streams.start_observing(hub.probe_sets(run_.fleet.run(), false),
-                          [&hub, &streams](std::size_t i, const auto& batch) {
-                            hub.on_batch(static_cast<NodeId>(i), batch,
-                                         streams.clock(i).value_or(ClockEstimate{}).offset);
-                          });
+  streams.start_observing(
+      hub.probe_sets(run_.fleet.run(), false), [&hub, &streams](std::size_t i, const auto& batch) {
+        const ClockEstimate clock =
+            streams.clock(i).value_or(ClockEstimate{.uncertainty = kUnknownClock});
+        hub.on_batch(static_cast<NodeId>(i), batch, clock.offset, clock.uncertainty);
+      });
   if (const auto probes = hub.own_probes(); !probes.empty()) {
     own_machine_.emplace(probes,
                          [&hub](const auto& batch) { hub.on_batch(kController, batch, {}); });

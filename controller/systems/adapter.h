@@ -43,6 +43,7 @@ struct Answer {
   std::string probe;
   MonoTime at;
   zonequake::Observation observation;
+  Nanos clock_uncertainty{};  // of `at`
 };
 
 // A member of a system, as listed by the system itself.

@@ -171,23 +171,21 @@ Shift shift(std::span<const double> a, std::span<const double> b) {
           .level = rank.level};
 }
 
+Shift share_interval(Share share) {
+  const auto all = static_cast<double>(share.all);
+  const double p = static_cast<double>(share.some) / all;
+  const double z2 = kNormal95 * kNormal95;
+  const double middle = p + z2 / (2 * all);
+  const double wide = kNormal95 * std::sqrt(p * (1 - p) / all + z2 / (4 * all * all));
+  return {p, (middle - wide) / (1 + z2 / all), (middle + wide) / (1 + z2 / all), 0.95};
+}
+
 Shift share_difference(Share a, Share b) {
-  struct Limits {
-    double share, low, high;
-  };
-  const auto wilson = [](Share share) -> Limits {
-    const auto all = static_cast<double>(share.all);
-    const double p = static_cast<double>(share.some) / all;
-    const double z2 = kNormal95 * kNormal95;
-    const double middle = p + z2 / (2 * all);
-    const double wide = kNormal95 * std::sqrt(p * (1 - p) / all + z2 / (4 * all * all));
-    return {p, (middle - wide) / (1 + z2 / all), (middle + wide) / (1 + z2 / all)};
-  };
-  const Limits from = wilson(a), to = wilson(b);
-  const double difference = to.share - from.share;
+  const Shift from = share_interval(a), to = share_interval(b);
+  const double difference = to.median - from.median;
   return {.median = difference,
-          .low = difference - std::hypot(to.share - to.low, from.high - from.share),
-          .high = difference + std::hypot(to.high - to.share, from.share - from.low),
+          .low = difference - std::hypot(to.median - to.low, from.high - from.median),
+          .high = difference + std::hypot(to.high - to.median, from.median - from.low),
           .level = 0.95};
 }
 

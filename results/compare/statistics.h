@@ -45,6 +45,8 @@ struct Share {
   std::size_t all = 0;  // not 0
 };
 [[nodiscard]] Shift share_difference(Share a, Share b);
+// Returns a proportion with its 95 % interval (Wilson 1927).
+[[nodiscard]] Shift share_interval(Share share);
 
 // Returns the Benjamini-Hochberg adjusted p-values, in the order of `p`. Accepting those up to q gives a false
 // discovery rate of at most q.

@@ -128,7 +128,7 @@ Result<std::string> render_html(const Store& store, RunId run) {
   for (const char* key : {"queues", "measurements", "processes"}) document.erase(key);
   document["run"].erase("controller");
   if (json& plan = document["plan"]; plan.is_object()) {
-    for (const char* key : {"address_map", "faults", "path_targets", "environment"})
+    for (const char* key : {"address_map", "faults", "systems", "path_targets", "environment"})
       plan.erase(key);
   }
   hide_machine_paths(document);

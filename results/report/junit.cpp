@@ -111,8 +111,8 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
   for (const std::string& remark : model.remarks) property("remark", remark);
   for (const FaultProof& proof : model.proofs)
     property("proof " + proof.name(), to_string(proof.status));
-  for (const Anomaly& one : model.anomalies.found) {
-    property(fmt::format("anomaly {}", to_string(one.code)), one.text);
+  for (const InvariantViolation& one : model.invariants.violations) {
+    property(fmt::format("violation {}", to_string(one.code)), one.full_text());
   }
   property("caveat", run.caveat);
   property("title", run.title);

@@ -61,8 +61,8 @@ std::string render_markdown(const RunReport& report) {
     why += fmt::format("- {}: {}\n", plain(display.title), plain(verdict.evidence));
   }
   if (!open.empty()) text += fmt::format("{}{}\n{}\n", kHead, open, why);
-  for (const Anomaly& one : model.anomalies.found) {
-    text += fmt::format("⚠️ {} `{}`\n\n", plain(one.text), to_string(one.code));
+  for (const InvariantViolation& one : model.invariants.violations) {
+    text += fmt::format("⚠️ {} `{}`\n\n", plain(one.full_text()), to_string(one.code));
   }
   text +=
       fmt::format("{} On {}{}, run {}.\n", plain(model.fault_summary()), plain(run.cluster_name),

@@ -33,6 +33,7 @@ std::vector<FaultProof> planned_faults(const std::string& plan_json) {
       read("processes", fault.processes);
       read("nodes", fault.nodes);
       read("hit", fault.hit);
+      if (planned.contains("sides")) read("sides", fault.sides);
       read("requests", fault.requests);
       read("from_ns", fault.from_mono_ns);
       read("until_ns", fault.until_mono_ns);

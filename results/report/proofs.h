@@ -32,6 +32,7 @@ struct FaultProof {
   std::int64_t from_mono_ns = 0, until_mono_ns = 0;
   ProofStatus status = ProofStatus::kNotInjected;
   Findings findings = {};  // These count against it.
+  std::vector<std::vector<std::string>> sides = {};
 
   [[nodiscard]] bool began() const { return status != ProofStatus::kNotInjected; }
   // Returns "kill in phase 'crash'".

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "agent/base/text.h"
+#include "results/history/checkers.h"
 #include "results/report/evidence_sections.h"
 #include "results/report/fault_sections.h"
 #include "results/report/report_model.h"
@@ -120,10 +121,21 @@ std::string render_verdicts(const RunReport& report) {
                                 verdict.code.empty() ? "" : " [" + verdict.code + "]"),
                     report.width);
   }
-  const std::vector<Anomaly> anomalies = make_report_model(report).anomalies.found;
-  if (!anomalies.empty()) text += report.heading("Anomalies");
-  for (const Anomaly& one : anomalies) {
-    text += hanging("   !  ", fmt::format("{} [{}]", one.text, to_string(one.code)), report.width);
+  const std::vector<InvariantViolation> violations =
+      make_report_model(report).invariants.violations;
+  if (!violations.empty()) text += report.heading("Violated invariants");
+  for (const InvariantViolation& one : violations) {
+    text += hanging("   !  ", fmt::format("{} [{}]", one.full_text(), to_string(one.code)),
+                    report.width);
+    for (const Operation& operation : one.witness) {
+      text += hanging(
+          "        ",
+          fmt::format("{} to {} (±{}) on {}: {}, {}", report.instant(operation.start_mono_ns),
+                      report.instant_or_never(operation.end_mono_ns),
+                      format_duration(Nanos{operation.uncertainty_ns}), operation.node,
+                      history::describe(operation), to_string(operation.outcome)),
+          report.width);
+    }
   }
   return text;
 }

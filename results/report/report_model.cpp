@@ -98,8 +98,9 @@ ReportModel make_report_model(const RunReport& report) {
   model.proofs = prove_faults(report);
   model.injected = describe_injection(report, model.proofs);
   model.cleanup = describe_cleanup(report, model.restored);
-  // Anomalies of an invalid run may have the same cause that made it invalid.
-  if (run.verdict != RunVerdict::kInvalid) model.anomalies = find_anomalies(report, model.proofs);
+  // Violations of an invalid run may have the same cause that made it invalid.
+  if (run.verdict != RunVerdict::kInvalid)
+    model.invariants = check_invariants(report, model.proofs);
 
   const bool was_ended = run.verdict == RunVerdict::kAborted || run.is_cut_short();
   for (const VerdictRecord& verdict : report.verdicts) {
@@ -132,7 +133,7 @@ ReportModel make_report_model(const RunReport& report) {
 
 nlohmann::json model_json(const ReportModel& model) {
   using nlohmann::json;
-  json proofs = json::array(), expectations = json::array(), anomalies = json::array();
+  json proofs = json::array(), expectations = json::array(), violations = json::array();
   for (const FaultProof& proof : model.proofs) {
     proofs.push_back({{"name", proof.name()},
                       {"kind", proof.kind},
@@ -155,12 +156,11 @@ nlohmann::json model_json(const ReportModel& model) {
                             {"bound", display.bound},
                             {"used", display.used ? json(*display.used) : json()}});
   }
-  for (const Anomaly& anomaly : model.anomalies.found) {
-    anomalies.push_back({{"code", to_string(anomaly.code)},
-                         {"text", anomaly.text},
-                         {"from_mono_ns", anomaly.from_mono_ns},
-                         {"until_mono_ns", anomaly.until_mono_ns}});
+  for (const InvariantViolation& violation : model.invariants.violations) {
+    violations.push_back(violation_json(violation));
   }
+  json held = json::array();
+  for (const Invariant code : model.invariants.held) held.push_back(type_of(code).holds);
   return {{"score", model.score},
           {"reason", model.reason},
           {"codes", model.codes},
@@ -171,8 +171,8 @@ nlohmann::json model_json(const ReportModel& model) {
           {"cleanup", model.cleanup},
           {"restored", model.restored ? json(*model.restored) : json()},
           {"expectations", std::move(expectations)},
-          {"anomalies", std::move(anomalies)},
-          {"absent_anomalies", model.anomalies.absent}};
+          {"violations", std::move(violations)},
+          {"invariants_held", std::move(held)}};
 }
 
 }  // namespace zq

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "results/records/findings.h"
-#include "results/report/anomalies.h"
+#include "results/report/invariants/invariants.h"
 #include "results/report/proofs.h"
 #include "results/report/verdict_text.h"
 #include "results/store/store.h"
@@ -38,7 +38,7 @@ struct ReportModel {
   // The reportable expectations, in the experiment's order. A run that ended early has only those that had failed by
   // then, and an invalid run has none.
   std::vector<ExpectationResult> expectations;
-  Anomalies anomalies;
+  Invariants invariants;
 
   // Returns `injected` and `cleanup` as one paragraph.
   [[nodiscard]] std::string fault_summary() const;

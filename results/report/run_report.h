@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/base/operation.h"
 #include "results/records/gate_records.h"
 #include "results/records/records.h"
 #include "results/store/store.h"
@@ -29,6 +30,7 @@ struct RunReport {
   std::vector<QueueRecord> queues;
   std::vector<ProcessRecord> processes;
   std::vector<EventRecord> events;
+  std::vector<Operation> operations;
   std::vector<Series> series;  // Only the time series that make_report_model() needs.
   // When the recording of an unfinished run ends. Its phases are truncated here, as later times are only planned.
   std::int64_t recorded_until_mono_ns = std::numeric_limits<std::int64_t>::max();

@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::size_t kWidest = 100;   // longer lines are hard to read
 constexpr std::size_t kHeldShown = 6;  // list at most this many expectations that held
-constexpr std::size_t kAnomaliesShown = 2;
+constexpr std::size_t kViolationsShown = 2;
 constexpr std::size_t kObservation = 3;        // limit on evidence lines per expectation
 constexpr std::string_view kMarks = "      ";  // the width of a mark like "FAIL", plus a gap
 
@@ -275,15 +275,16 @@ std::string next_steps(const RunReport& report, const ReportModel& model,
                                               fmt::join(others.begin() + 1, others.end(), ", ")));
 }
 
-// Renders the most important anomalies. The section --expectations lists all of them.
-std::string render_anomalies(const RunReport& report, const std::vector<Anomaly>& anomalies) {
-  const std::size_t most = report.width == kWholeLines ? anomalies.size() : kAnomaliesShown;
+// Renders the most important violations. The section --expectations lists all of them.
+std::string render_violations(const RunReport& report,
+                              const std::vector<InvariantViolation>& violations) {
+  const std::size_t most = report.width == kWholeLines ? violations.size() : kViolationsShown;
   std::string text;
-  for (std::size_t i = 0; i < std::min(most, anomalies.size()); ++i) {
-    const std::size_t hidden = i + 1 == most ? anomalies.size() - most : 0;
+  for (std::size_t i = 0; i < std::min(most, violations.size()); ++i) {
+    const std::size_t hidden = i + 1 == most ? violations.size() - most : 0;
     text +=
         hanging("   !  ",
-                fmt::format("{} [{}]{}", anomalies[i].text, to_string(anomalies[i].code),
+                fmt::format("{} [{}]{}", violations[i].full_text(), to_string(violations[i].code),
                             hidden == 0 ? "" : fmt::format("; {} more in --expectations", hidden)),
                 text_width(report));
   }
@@ -296,7 +297,7 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
   const std::string head = headline(report) + "\n";
   const ReportModel model = make_report_model(report);
   const std::string tail =
-      render_anomalies(report, model.anomalies.found) + "\n" +
+      render_violations(report, model.invariants.violations) + "\n" +
       paragraph(report, model.fault_summary()) +
       (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
       next_steps(report, model, invocation);

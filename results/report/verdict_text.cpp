@@ -269,6 +269,10 @@ VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& ve
   display.title = verdict.title.empty() ? verdict.expectation : verdict.title;
   if (display.mark == "->") {
     display.measured = found(verdict);
+  } else if (verdict.temporal == kInvariantKey) {
+    display.measured = display.mark == "ok"  ? "held"
+                       : display.mark == "?" ? "undecided"
+                                             : "violated";
   } else if (verdict.unit == "s") {
     describe_timing(report, verdict, display);
   } else {

@@ -69,7 +69,12 @@ struct RecordTable<Operation> {
                                        Column{"outcome", &R::outcome},
                                        Column{"error", &R::error},
                                        Column{"start_mono_ns", &R::start_mono_ns},
-                                       Column{"end_mono_ns", &R::end_mono_ns}};
+                                       Column{"end_mono_ns", &R::end_mono_ns},
+                                       Column{"client", &R::client},
+                                       Column{"session", &R::session},
+                                       Column{"revision", &R::revision},
+                                       Column{"lease_ns", &R::lease_ns},
+                                       Column{"uncertainty_ns", &R::uncertainty_ns}};
 };
 
 template <>

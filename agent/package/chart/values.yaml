@@ -35,6 +35,12 @@ controller:
       args: [run, kubernetes-detection]
       # schedule: "0 10 * * 2"
       # timeZone: Europe/Berlin
+    # search:
+    #   args: [explore, --cluster, etcd-3, --for, 30m]
+    #   # Divides `explore` among the pods of an Indexed Job. On a real cluster, they run one after another.
+    #   shards: 8
+    #   # Gives each shard its own testbed in a privileged pod, one per node. The image must also contain the system.
+    #   testbed: {image: registry.example/zonequake-etcd:1, parallelism: 4}
   # The files in the Jobs' working directory, by name. Without cluster.toml, each Job discovers the cluster first.
   files: {}
   results:

@@ -71,7 +71,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
       continue;
     }
     ZQ_TRY(std::shared_ptr<WriteWorkload> writer,
-           make_write_workload(cluster, system, run, workload.every));
+           make_write_workload(cluster, system, run, workload));
     hub->add_source(writer, access, user_of(*spec));
     hub->workloads_.push_back(std::move(writer));
   }
@@ -159,7 +159,8 @@ void SignalHub::seed(MonoTime now) {
   }
 }
 
-void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset) {
+void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
+                         Nanos uncertainty) {
   liveness_.take_batch(node, batch, offset);
   const std::lock_guard lock(mutex_);
   dropped_ += batch.dropped();
@@ -169,7 +170,8 @@ void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, 
     answer_locked(found->second, {.node = node,
                                   .probe = observation.probe(),
                                   .at = mono_from_ns(observation.at_mono_ns()) - offset,
-                                  .observation = observation});
+                                  .observation = observation,
+                                  .clock_uncertainty = uncertainty});
   }
   for (const zonequake::Confirmation& confirmation : batch.confirmations()) {
     const auto found = probes_.find({node, confirmation.probe()});

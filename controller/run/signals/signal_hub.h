@@ -62,7 +62,8 @@ class SignalHub {
   // Starts every probe's series with an unknown value.
   void seed(MonoTime now);
   // Processes an agent's observations. `offset` is the agent's clock minus the controller's.
-  void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset);
+  void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
+                Nanos uncertainty = {});
   // Moves out the path probe counts that these nodes buffered while disconnected, on the controller's clock. Returns
   // nothing until all of them have sent their whole buffer.
   using KeptPaths = std::map<NodeId, std::vector<zonequake::PathsReply>>;

@@ -174,6 +174,7 @@ std::optional<double> answers(const zonequake::Observation& seen) {
 }
 
 std::optional<double> listens(const zonequake::Observation& seen) {
+  if (seen.was_accepted()) return std::nullopt;
   return seen.outcome() == Outcome::TIMED_OUT ? std::nullopt : answers(seen);
 }
 

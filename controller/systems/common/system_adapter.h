@@ -132,7 +132,8 @@ template <class Parse>
 }
 // Returns 1 for any response, 0 for a refused connection or a timeout, and nullopt (unknown) otherwise.
 [[nodiscard]] std::optional<double> answers(const zonequake::Observation& seen);
-// Returns 1 for any response, 0 for a refused connection, and nullopt otherwise: a hung server has not exited.
+// Returns 1 for any response, 0 for a refused connection, and nullopt otherwise: a server that hangs, or closes a
+// connection, has not exited.
 [[nodiscard]] std::optional<double> listens(const zonequake::Observation& seen);
 // Returns 1 if the probe's command succeeded, 0 if it failed or timed out, and nullopt if it could not run.
 [[nodiscard]] std::optional<double> succeeds(const zonequake::Observation& seen);

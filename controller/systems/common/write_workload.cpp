@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "controller/systems/common/endpoint.h"
 #include "controller/systems/common/json.h"
@@ -12,18 +13,13 @@
 namespace zq {
 namespace {
 
-using namespace std::chrono_literals;
 using nlohmann::json;
-
-// A write that is not acknowledged within this time counts as failed. It is long enough for a busy server, and short
-// enough to allow many attempts during a partition.
-constexpr auto kWriteTimeout = 2s;
 
 class SystemWorkload final : public WriteWorkload {
  public:
   SystemWorkload(const SystemSpec& system, const std::vector<WriteClient>& clients, std::string run,
-                 Nanos every)
-      : system_(system.name), run_(std::move(run)), every_(every) {
+                 Workload settings)
+      : system_(system.name), run_(std::move(run)), settings_(std::move(settings)) {
     for (const WriteClient& client : clients) writers_.emplace(client.node.id, Writer{client});
   }
 
@@ -31,7 +27,7 @@ class SystemWorkload final : public WriteWorkload {
     std::vector<NodeProbe> probes;
     for (const auto& [id, writer] : writers_) {
       const SystemNode& server = writer.client.node;
-      NodeProbe probe = new_probe(server, system_ + "/write", every_, kWriteTimeout);
+      NodeProbe probe = new_probe(server, system_ + "/write", settings_.every, settings_.timeout);
       auto& write = *probe.probe.mutable_workload() = writer.client.settings;
       const std::vector<std::string> arguments{
           "write",
@@ -41,6 +37,12 @@ class SystemWorkload final : public WriteWorkload {
           fmt::format("--interval-ms={}", probe.probe.interval_ms()),
           fmt::format("--timeout-ms={}", probe.probe.timeout_ms())};
       *write.mutable_arguments() = {arguments.begin(), arguments.end()};
+      for (const ClientKind client : settings_.clients)
+        write.add_arguments(fmt::format("--client={}", to_string(client)));
+      if (!settings_.clients.empty()) {
+        write.add_arguments(fmt::format("--shared-prefix=/zonequake/{}/{}/", run_,
+                                        writers_.begin()->second.client.node.name));
+      }
       if (write.has_client() || !write.requests().empty()) write.add_arguments("--read-access");
       write.set_read_back(read_back);
       if (!write.has_client()) probe.hosts = {host_of_address(server.endpoint)};
@@ -71,12 +73,16 @@ class SystemWorkload final : public WriteWorkload {
       if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(place->id);
     }
     writer->second.owes_read_back = read_back == 0;
-    return series_.settle(answer,
-                          {{node_series("write.attempted", *place, system_), attempted},
-                           {node_series("write.acknowledged", *place, system_), acknowledged},
-                           {node_series("write.latency_ms", *place, system_), latency},
-                           {node_series("write.read_back", *place, system_), read_back},
-                           {node_series("write.lost", *place, system_), lost}});
+    SeriesValues values{
+        {node_series("write.attempted", *place, system_), attempted},
+        {node_series("write.acknowledged", *place, system_), acknowledged},
+        {node_series("write.latency_ms", *place, system_), latency},
+        {node_series("write.succeeds", *place, system_), json_bool(root, {"succeeds"})},
+        {node_series("write.read_back", *place, system_), read_back},
+        {node_series("write.lost", *place, system_), lost}};
+    if (contains(settings_.clients, ClientKind::kFlood))
+      values[node_series("write.flooded", *place, system_)] = json_number(root, {"flooded"});
+    return series_.settle(answer, values);
   }
 
   bool complete() const override { return done_.size() == writers_.size(); }
@@ -112,7 +118,7 @@ class SystemWorkload final : public WriteWorkload {
  private:
   struct Writer {
     WriteClient client;
-    std::uint64_t ended = 0;  // the number of operations whose end has arrived
+    std::uint64_t begun = 0;  // the number of operations whose start has arrived
     ObserverProblem problem = {};
     Operation last_ended = {};
     bool owes_read_back = false;
@@ -122,31 +128,32 @@ class SystemWorkload final : public WriteWorkload {
     const std::int64_t offset = to_ns(answer.at) - answer.observation.at_mono_ns();
     for (const json& entry : json_list(report, {"operations"})) {
       std::optional<Operation> operation = read_operation(entry);
-      if (!operation || operation->sequence > writer.ended)
-        writer.problem = {fmt::format("has a gap in its history at operation {}", writer.ended),
+      if (!operation || operation->sequence > writer.begun)
+        writer.problem = {fmt::format("has a gap in its history at operation {}", writer.begun),
                           true};
       if (!operation) continue;
       operation->system = system_;
       operation->node = writer.client.node.name;
       operation->start_mono_ns += offset;
+      operation->uncertainty_ns = answer.clock_uncertainty.count();
       if (operation->end_mono_ns) {
         *operation->end_mono_ns += offset;
         writer.last_ended = *operation;
       }
-      writer.ended = operation->sequence + (operation->end_mono_ns ? 1 : 0);
+      writer.begun = std::max(writer.begun, operation->sequence + 1);
       operations_.push_back(std::move(*operation));
     }
   }
 
   static void check_client(Writer& writer, const json& report, const zonequake::Observation& seen) {
-    if (writer.problem.is_final || !writer.client.settings.has_client()) return;
+    if (writer.problem.is_final) return;
     if (const auto broken = json_string(report, {"broken"})) {
       writer.problem = {"is broken: " + *broken, true};
     } else if (const auto untested = json_string(report, {"untested"})) {
       writer.problem = {"has not passed its test: " + *untested};
     } else if (report.is_object()) {
       writer.problem = {};
-    } else if (writer.ended == 0) {
+    } else if (writer.begun == 0 && writer.client.settings.has_client()) {
       // An agent never restarts a workload. The answer with which a run begins is not from an agent, and has no time.
       writer.problem = {"has not started: " + seen.error(), seen.at_mono_ns() != 0};
     }
@@ -156,7 +163,7 @@ class SystemWorkload final : public WriteWorkload {
   std::map<NodeId, Writer> writers_;
   std::vector<Operation> operations_;
   std::string run_;
-  Nanos every_;
+  Workload settings_;
   SeriesTracker series_;
   std::set<NodeId> done_;
 };
@@ -165,7 +172,8 @@ class SystemWorkload final : public WriteWorkload {
 
 Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster,
                                                            const SystemSpec& system,
-                                                           const std::string& run, Nanos every) {
+                                                           const std::string& run,
+                                                           const Workload& settings) {
   const SystemKind* const kind = find_kind(system.kind);
   if (kind == nullptr || kind->write_clients == nullptr) {
     std::vector<std::string> able;
@@ -178,7 +186,7 @@ Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluste
         system.position.to_string(), system.name, system.kind, join_or(able));
   }
   ZQ_TRY(const std::vector<WriteClient> clients, kind->write_clients(cluster, system));
-  return std::make_unique<SystemWorkload>(system, clients, run, std::max(every, Nanos(1ms)));
+  return std::make_unique<SystemWorkload>(system, clients, run, settings);
 }
 
 }  // namespace zq

@@ -8,6 +8,7 @@
 
 #include "agent/base/operation.h"
 #include "controller/systems/adapter.h"
+#include "experiments/format/experiment/experiment.h"
 #include "results/records/findings.h"
 
 namespace zq {
@@ -31,6 +32,7 @@ class WriteWorkload {
 };
 Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster,
                                                            const SystemSpec& system,
-                                                           const std::string& run, Nanos every);
+                                                           const std::string& run,
+                                                           const Workload& settings);
 
 }  // namespace zq

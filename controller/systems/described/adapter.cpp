@@ -173,8 +173,7 @@ Result<json> DescribedAdapter::result_of(const Reading& reading, const Turn& tur
   if (refused || seen.outcome() == Observation::TIMED_OUT) {
     const JqText& own = refused ? reading.refused : reading.timed_out;
     if (!own.value.empty()) return evaluate(own, input);
-    // A process that hangs has not exited.
-    if (is_zero_in_silence(reading) && (refused || reading.name != "process.up"))
+    if (is_zero_in_silence(reading) && (listens(seen) == 0 || reading.name != "process.up"))
       return json(false);
   }
   return fail(ErrorCode::kUnavailable, "no answer: {}", first_line(seen.error()));

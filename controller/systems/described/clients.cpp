@@ -87,7 +87,8 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   if (!spec.builtin.empty()) {
     one.store = spec.builtin;
     one.endpoint = evaluator.expand(spec.endpoint, node);
-    if (one.endpoint.starts_with("https://")) one.settings.add_requests()->set_url(one.endpoint);
+    if (one.endpoint.starts_with("https://"))
+      one.settings.add_requests()->set_url(std::string(split(one.endpoint, ' ').front()));
     if (!one.endpoint.starts_with("unix:")) return one;
     return fail(ErrorCode::kInput,
                 "{}: cannot write to system '{}' through a Unix socket; use an http:// endpoint",

@@ -54,6 +54,9 @@ class SystemFileReader {
     for (const TomlEntry& entry : entries_of(root.raw("bounds"), report_)) read_bound(entry);
     if (auto table = root.table("client")) read_client(*table);
     if (auto table = root.table("canary")) read_canary(*table);
+    if (auto table = root.table("promises")) read_promises(*table);
+    for (TomlTable& table : root.tables("documented")) read_documented(table);
+    kind.traits.promises.documented = file_.documented;
     root.finish();
     if (lists_zones_) std::ranges::copy(kZoneNameOptions, std::back_inserter(file_.options));
     kind.options = file_.options;
@@ -86,6 +89,43 @@ class SystemFileReader {
     if (root.has("meets") && !root.has("voters"))
       root.add_missing("voters", "all, masters or none");
     traits.voters = static_cast<Voters>(choice(root, "voters", {"none", "masters", "all"}));
+  }
+
+  void read_promises(TomlTable& table) {
+    Promises& promises = file_.kind.traits.promises;
+    promises.consistency = static_cast<Consistency>(
+        choice(table, "consistency", {kConsistencyNames.begin(), kConsistencyNames.end()}));
+    promises.watches = static_cast<Watches>(
+        choice(table, "watches", {kWatchesNames.begin(), kWatchesNames.end()}));
+    promises.locks = table.boolean("locks").value_or(false);
+    promises.exits_by_design = table.boolean("exits_by_design").value_or(false);
+    promises.log_entries = table.integer("log_entries", {1, 1'000'000}).value_or(0);
+    Names needed = promises.locks ? Names{"lock", "renew", "unlock"} : Names{};
+    if (promises.watches != Watches::kNone) needed.emplace_back("event");
+    for (const std::string& name : needed) {
+      if (file_.client.builtin.empty() && !contains(file_.client.client.operations(), name))
+        report_.add(table.position(),
+                    "these promises need a client program with the operation '{}'", name);
+    }
+    table.finish();
+  }
+
+  void read_documented(TomlTable& table) {
+    if (!table.has("code")) table.add_missing("code", "an invariant, like \"writes-lost\"");
+    DocumentedWeakness& weakness = file_.documented.emplace_back();
+    weakness.invariant = static_cast<Invariant>(choice(table, "code", names_of(invariant_types())));
+    weakness.reason = table.required_text("reason", "what the system's manual says");
+    if (const auto versions = table.string("versions"))
+      weakness.versions = read_versions(*versions, report_);
+    weakness.enabled = !table.has("unless");
+    if (const auto name = table.string(weakness.enabled ? "if" : "unless")) {
+      weakness.option = name->value;
+      const auto option = std::ranges::find(file_.options, name->value, &Option::key);
+      if (option == file_.options.end() || option->standard != "false")
+        report_.add(name->position, "'{}' must be a boolean [[option]] whose default is false",
+                    name->value);
+    }
+    table.finish();
   }
 
   void read_option(TomlTable& table) {
@@ -290,6 +330,8 @@ class SystemFileReader {
 
   void read_client(TomlTable& table) {
     static const Names kOperations{"write", "read", "cas", "delete", "clean"};
+    Names of_programs = kOperations;
+    of_programs.insert(of_programs.end(), {"event", "lock", "renew", "unlock"});
     ClientSpec& spec = file_.client;
     zonequake::Client& client = spec.client;
     file_.kind.write_clients = write_clients;
@@ -307,7 +349,7 @@ class SystemFileReader {
       }
     } else if (table.has("operations")) {
       for (const TomlString& name : table.strings("operations")) {
-        if (check_choice(name, kOperations, "operation", report_))
+        if (check_choice(name, of_programs, "operation", report_))
           client.add_operations(name.value);
       }
     } else {

@@ -96,6 +96,7 @@ struct SystemFile {
   std::deque<std::string> texts;
   std::vector<Option> options;
   std::vector<PeerPort> ports;
+  std::vector<DocumentedWeakness> documented;
   std::vector<std::string_view> member_probes, liveness_probes;
 };
 

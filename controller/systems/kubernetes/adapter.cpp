@@ -302,7 +302,8 @@ class KubernetesAdapter final : public SystemAdapter {
 
   Samples take_belief(Server& server, const Elected& component, const Answer& answer) {
     const zonequake::Observation& seen = answer.observation;
-    std::optional<double> leads = value_if(is_ok(seen) || listens(seen) == 0, !seen.body().empty());
+    std::optional<double> leads = value_if(
+        is_ok(seen) || seen.outcome() == zonequake::Observation::REFUSED, !seen.body().empty());
     // An isolated component cannot check credentials, so it refuses its metrics. But a standby does not start to lead
     // while the lease names another node.
     bool& was_standby = server.was_standby[component.name];

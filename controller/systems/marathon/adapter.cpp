@@ -397,7 +397,7 @@ constexpr std::array<std::string_view, 1> kLivenessProbes{"leader"};
 extern const SystemKind kKind{
     .name = "marathon",
     .software = "Marathon (no version tested)",
-    .traits = {.scheduler = true},
+    .traits = {.scheduler = true, .promises = {.exits_by_design = true}},
     .endpoint =
         "its URL, \"http://{ip}:8080\" or with a path, \"https://{ip}/service/marathon\", "
         "on every node that runs one (role scheduler)",

@@ -35,7 +35,7 @@ constexpr std::array<std::string_view, 2> kLivenessProbes{"health", "state"};
 extern const SystemKind kKind{
     .name = "mesos",
     .software = "Apache Mesos 1.12",
-    .traits = {.masters = true, .voters = Voters::kMasters},
+    .traits = {.masters = true, .voters = Voters::kMasters, .promises = {.exits_by_design = true}},
     .endpoint =
         "the masters' URL, \"http://{ip}:5050\". It may have a path, as in \"https://{ip}/mesos\" "
         "for the DC/OS Admin Router; that forwards every request to the leading master, so only "

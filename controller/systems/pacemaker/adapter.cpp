@@ -213,7 +213,10 @@ constexpr std::array<std::string_view, 1> kLivenessProbes{"state"};
 extern const SystemKind kKind{
     .name = "pacemaker",
     .software = "Pacemaker 2.1 on Corosync 3",
-    .traits = {.scheduler = true, .masters = true, .voters = Voters::kMasters},
+    .traits = {.scheduler = true,
+               .masters = true,
+               .voters = Voters::kMasters,
+               .promises = {.exits_by_design = true}},
     .endpoint =
         "\"exec:\", or \"exec:PATH\" with a wrapper program that runs its arguments where the "
         "node's daemons run, such as in a container",

@@ -277,9 +277,8 @@ class SwarmAdapter final : public SystemAdapter {
 
   std::vector<Sample> containers(const Answer& answer, const SystemNode& place) {
     const auto list = read_answer(answer, parse_swarm_containers);
-    SeriesValues values =
-        process_series(place, list ? std::optional(1.0)
-                                   : zero_if(answer.observation.outcome() == Outcome::REFUSED));
+    SeriesValues values = process_series(
+        place, list ? std::optional(1.0) : zero_if(listens(answer.observation) == 0));
     for (const std::string& app : apps_) {
       values[instance_series(app, place.zone, "running", "node", place)] =
           zero_if(list.has_value());

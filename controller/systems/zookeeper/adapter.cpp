@@ -271,7 +271,14 @@ constexpr std::array<std::string_view, 2> kLivenessProbes{"srvr", "conf"};
 extern const SystemKind kKind{
     .name = "zookeeper",
     .software = "Apache ZooKeeper 3.8",
-    .traits = {.coordinator = true, .voters = Voters::kAll},
+    .traits =
+        {.coordinator = true,
+         .voters = Voters::kAll,
+         // Reads are served locally, and a one-time watch skips changes (ZooKeeper's programmer's guide).
+         .promises = {.consistency = Consistency::kSession,
+                      .watches = Watches::kOrdered,
+                      .locks = true,
+                      .log_entries = 500}},
     .endpoint = "the client port, \"{ip}:2181\"; srvr and conf must be on 4lw.commands.whitelist",
     .options = kOptions,
     .ports = kPorts,

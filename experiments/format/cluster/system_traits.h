@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "experiments/format/cluster/promises.h"
+
 namespace zq {
 
 // Selects which nodes of a system count towards its quorum.
@@ -33,6 +35,7 @@ struct SystemTraits {
   std::string_view endpoint = {};  // describes the key `endpoint` in messages and help
   bool pods = false;               // runs apps as pods, which have namespaces, labels and addresses
   std::span<const Component> components = {};
+  Promises promises = {};
 };
 
 // Maps the `kind` of a [[system]] to its traits.

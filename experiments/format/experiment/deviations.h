@@ -7,21 +7,10 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "experiments/format/cluster/versions.h"
 #include "experiments/format/experiment/experiment.h"
 
 namespace zq {
-
-struct VersionRange {
-  std::vector<unsigned> from;   // inclusive; empty = no lower limit
-  std::vector<unsigned> until;  // exclusive; empty = no upper limit
-};
-
-struct AffectedVersions {
-  std::vector<VersionRange> ranges;
-
-  // Compares the leading dotted numbers of a version like "20.10.24+dfsg1". Returns false if it has none.
-  [[nodiscard]] bool contains(std::string_view version) const;
-};
 
 struct Deviation {
   std::string id;

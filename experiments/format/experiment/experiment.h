@@ -89,12 +89,16 @@ struct Phase {
   Expression lasts;  // in seconds; may use time limits derived from the systems' timeouts
   std::vector<Fault> faults;
   Position position;
+  std::optional<Expression> until = {};  // ends the phase before `lasts` once it is true
 };
 
 enum class Temporal { kAlways, kNever, kEventually, kOnce };
 // The key of each Temporal in an [[expect]], in the order of the enumeration.
 inline constexpr std::array<std::string_view, 4> kTemporalKeys{"always", "never", "eventually",
                                                                "once"};
+
+// The key of an [[expect]] that names an invariant instead.
+inline constexpr std::string_view kInvariantKey = "invariant";
 
 // The key `tolerate`: for how long a condition may be violated in total. At most one member is set.
 struct ViolationBudget {
@@ -174,13 +178,16 @@ enum class WorkloadKind {
 
 struct Workload {
   WorkloadKind kind = WorkloadKind::kWrites;
-  std::string system;  // kWrites, kLaunches: name or kind of a system of the cluster
+  std::string system = {};  // kWrites, kLaunches: name or kind of a system of the cluster
   Nanos every = std::chrono::milliseconds(100);  // kWrites, kLaunches
-  Selector from, to;                             // kBulk; kLaunches has `from` only
+  Selector from = {}, to = {};                   // kBulk; kLaunches has `from` only
   unsigned streams = 1;                          // kBulk: per pair of nodes
   // kBulk: the rate limit per pair of nodes; 0 = unlimited. The default is safe for production networks.
   std::uint64_t rate_bps = 100'000'000;
-  Position position;
+  Position position = {};
+  std::vector<ClientKind> clients = {};  // kWrites: those beside the writer
+  // kWrites: the timeout of an operation. The default suits a busy server, and allows many attempts during a partition.
+  Nanos timeout = std::chrono::seconds(2);
 };
 
 struct Experiment {
@@ -203,7 +210,8 @@ struct Experiment {
   std::vector<Workload> workloads;
   std::vector<Phase> phases;  // "baseline" first; "recovery" last; faults only in between
   std::vector<Expectation> expectations;
-  std::vector<std::string> renamed = {};  // a warning per deprecated name in the file
+  std::vector<std::string> renamed = {};   // a warning per deprecated name in the file
+  std::vector<Invariant> invariants = {};  // those that an [[expect]] names
 
   [[nodiscard]] const Phase* find_phase(const std::string& phase) const {
     const auto found = std::ranges::find(phases, phase, &Phase::name);

@@ -37,6 +37,7 @@ class Checker {
     if (report_.empty()) check_bulk();
     for (const Phase& phase : experiment_.phases) {
       check_expression(phase.lasts);
+      if (phase.until) check_expression(*phase.until);
       for (const Fault& fault : phase.faults) check_fault(fault);
     }
     for (const Expression& condition : experiment_.steady.holds) check_expression(condition);
@@ -225,6 +226,13 @@ class Checker {
       report_.add(workload.position,
                   "[[workload]]: there is no {} workload for system '{}' of kind {}",
                   launches ? "launch" : "write", (*system)->name, (*system)->kind);
+    }
+    for (const ClientKind client : workload.clients) {
+      if ((*system)->traits.promises.supports(client)) continue;
+      report_.add(
+          workload.position,
+          "[[workload]]: cannot run the client '{}' on {}, which promises nothing that it tests; see [promises] in 'zonequake help system'",
+          to_string(client), (*system)->kind);
     }
     if (!launches) return;
     if (const auto from = workload_nodes(cluster_, experiment_, workload.from, "from"); !from)

@@ -230,6 +230,7 @@ class ExperimentReader {
         throughs_.push_back(
             {experiment_.phases.size(), {through, fault.value_position("through")}});
       }
+      read_until(table, phase);
       table.finish();
       experiment_.phases.push_back(std::move(phase));
     }
@@ -288,10 +289,43 @@ class ExperimentReader {
     }
   }
 
+  // Returns whether the [[expect]] names an invariant.
+  bool read_invariant(TomlTable& table, UniqueNames& ids) {
+    const auto name = table.string(kInvariantKey);
+    if (!name) return false;
+    std::vector<std::string> choices;
+    for (const InvariantType& type : invariant_types()) {
+      if (type.of != InvariantClass::kNote) choices.emplace_back(type.name);
+    }
+    ids.add(*name, report_);
+    if (check_choice(*name, choices, "invariant", report_))
+      experiment_.invariants.push_back(*find_invariant(name->value));
+    table.finish();
+    return true;
+  }
+
+  // Only a constant fault can be verified over a time whose length is not known in advance.
+  void read_until(TomlTable& table, Phase& phase) {
+    const auto text = table.string("until");
+    if (!text) return;
+    phase.until = read_condition(*text, report_);
+    const auto is_constant = [](const Fault& fault) {
+      return fault.kind != FaultKind::kImpair && fault.period == Nanos{} &&
+             fault.after == Nanos{} && !fault.lasts;
+    };
+    if (phase.faults.empty() || !std::ranges::all_of(phase.faults, is_constant) ||
+        !throughs_.empty() || experiment_.disconnects_agents) {
+      report_.add(
+          text->position,
+          "'until' needs a phase with partitions or process faults that last for all of it; it excludes 'through', 'flap' and control = \"disconnected\"");
+    }
+  }
+
   void read_expectations(TomlTable& root) {
     UniqueNames ids("expectation");
     const std::vector<std::string> phases = names_of(experiment_.phases);
     for (TomlTable& table : root.tables("expect")) {
+      if (read_invariant(table, ids)) continue;
       Expectation expectation;
       expectation.position = table.position();
       expectation.id = read_name(table, "id", NameRule::kWord, "expectation", ids);

@@ -38,6 +38,8 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
      "1 while node seen_by has marked the node unreachable, else 0; a member can be inactive "
      "(member.state 0) without being marked",
      1},
+    {"member.voters", kNodeLabels,
+     "number of voters that the node's server knows, in a system that removes failed ones by itself"},
     {"member.tainted", kTaintLabels,
      "1 while the node is tainted as unreachable, not ready or out of service with that effect "
      "(NoSchedule or NoExecute), as reported by node seen_by, else 0",
@@ -82,6 +84,10 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {"write.acknowledged", kNodeLabels, "number of those writes acknowledged so far"},
     {"write.latency_ms", kNodeLabels,
      "median time in milliseconds to acknowledge a write, over the last second"},
+    {"write.succeeds", kNodeLabels,
+     "1 while one of the node's last two writes was acknowledged, else 0", 1},
+    {"write.flooded", kNodeLabels,
+     "number of acknowledged writes of the node's client `flood` so far"},
     {"write.read_back", kNodeLabels, "1 once all acknowledged writes have been read back", 1},
     {"write.lost", kNodeLabels,
      "number of acknowledged writes that were missing when read back after the heal"},

@@ -49,6 +49,26 @@ export interface Expectation {
   used: number | null; // the share of its time bound that it took
 }
 
+export interface WitnessOperation {
+  node: string;
+  op: string;
+  text: string;
+  outcome: 'ok' | 'fail' | 'unknown';
+  start_mono_ns: number;
+  end_mono_ns: number | null;
+}
+
+export interface Violation {
+  code: string;
+  class: 'safety' | 'damage' | 'outage' | 'note';
+  text: string;
+  system: string;
+  documented: string; // why the system's manual admits it, if it does
+  from_mono_ns: number;
+  until_mono_ns: number;
+  witness: WitnessOperation[];
+}
+
 // The ReportModel of results/report/report_model.h. The HTML report displays it and decides nothing itself.
 export interface Report {
   score: string;
@@ -60,8 +80,8 @@ export interface Report {
   cleanup: string;
   restored: boolean | null;
   expectations: Expectation[];
-  anomalies: { code: string; text: string; from_mono_ns: number; until_mono_ns: number }[];
-  absent_anomalies: string[];
+  violations: Violation[];
+  invariants_held: string[];
 }
 
 export interface Node {
@@ -96,6 +116,7 @@ export interface Path {
 }
 
 export interface Document {
+  format?: 'zonequake-run';
   zonequake_version: string;
   run: {
     id: number;

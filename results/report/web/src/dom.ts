@@ -25,6 +25,18 @@ export function headedTable(style: string, heads: string[], rows: HTMLElement[],
   return h('table', { class: style }, h('thead', {}, h('tr', {}, ...heads.map(head))), h('tbody', {}, ...rows));
 }
 
+type Heading = { verdict: string; failed: boolean; title: string; meta: string[]; ended: string };
+// Renders the page of a search, which `ended` early for this reason unless that is empty.
+export function showPage(into: HTMLElement, { verdict, failed, title, meta, ended }: Heading, ...body: Child[]) {
+  document.title = `${verdict}: ${title}`;
+  const top = h('p', { class: 'meta' }, h('span', { class: 'verdict' }, verdict), h('span', {}, meta.filter(Boolean).join(' · ')));
+  fill(into, { class: failed && 'failed' }, [
+    h('header', {}, top, h('h1', {}, title), ended && h('p', { class: 'warning' }, `Ended: ${ended}`)),
+    ...body,
+    h('footer', {}, 'Made by zonequake. This file needs no network and sends nothing.'),
+  ]);
+}
+
 let zones: string[] = [];
 export const useZones = (names: string[]) => void (zones = names);
 // Returns the CSS class of a zone's colour.

@@ -1,4 +1,5 @@
-// Renders the report of one run: the summary, the fault proofs, anomalies, the timeline and the expectations.
+// Renders the report of one run: the summary, the fault proofs, invariant violations, the timeline and the expectations.
+import type { Violation } from './data';
 import { h, headedTable, rich, useZones } from './dom';
 import { done } from './done';
 import { unreachable, judges, leaders, leadersAt, nodesWhere } from './facts';
@@ -9,6 +10,7 @@ import { expectations } from './expectations';
 import { nodeTable, proof, reachability } from './proof';
 import { Story, type Sentence } from './story';
 import { Timeline } from './timeline';
+import { witness } from './witness';
 import { span } from './words';
 
 function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | string): HTMLElement {
@@ -66,25 +68,32 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
   );
 }
 
-function anomalies(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLElement | string {
-  const { anomalies: found, absent_anomalies: watched } = run.document.report;
-  if (!found.length) {
-    if (!watched.length) return '';
-    const nothing = `No anomalies${run.isOpen ? ' up to the end of the record' : ''}: `;
-    return h('p', { class: 'hint look' }, h('b', {}, nothing), `${watched.join(', ')}.`);
-  }
+function violations(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLElement | string {
+  const { violations: found, invariants_held: held } = run.document.report;
+  const lead = `${found.length ? 'Invariants that held' : 'No invariant violations'}${run.isOpen ? ' up to the end of the record' : ''}: `;
+  const rest = held.length ? h('p', { class: 'hint look' }, h('b', {}, lead), `${held.join(', ')}.`) : '';
+  if (!found.length) return rest;
+  const fails = (one: Violation) => one.class === 'safety' && !one.documented;
+  const item = (one: Violation) => {
+    const look = { from: run.seconds(one.from_mono_ns) - 3, until: run.seconds(one.until_mono_ns) + 3 };
+    return h(
+      'li',
+      {},
+      `${one.text}. `,
+      fails(one) && run.document.run.verdict === 'failed' && h('strong', {}, 'This fails the run. '),
+      h('span', { class: 'hint' }, one.system && `${one.system} · `, `${one.class} · `, h('code', {}, one.code), ' '),
+      show({ at: look.from, weight: 0, text: [one.text], look }),
+      one.documented && h('p', {}, h('b', {}, 'Documented: '), one.documented),
+      witness(one.witness, -run.seconds(0) * 1e9),
+    );
+  };
   return h(
     'section',
-    { class: 'look some', 'aria-labelledby': 'h-look' },
-    h('h2', { id: 'h-look' }, 'Anomalies (they do not affect the verdict)'),
-    h(
-      'ul',
-      {},
-      ...found.map(({ code, text, from_mono_ns, until_mono_ns }) => {
-        const look = { from: run.seconds(from_mono_ns) - 3, until: run.seconds(until_mono_ns) + 3 };
-        return h('li', {}, `${text}. `, h('code', {}, code), ' ', show({ at: look.from, weight: 0, text: [text], look }));
-      }),
-    ),
+    { class: `look some ${found.some(fails) ? '' : 'mild'}`, 'aria-labelledby': 'h-look' },
+    h('h2', { id: 'h-look' }, 'Invariant violations'),
+    h('p', { class: 'hint' }, 'Only undocumented safety violations fail a run without an expectation.'),
+    h('ul', {}, ...found.map(item)),
+    rest,
   );
 }
 
@@ -199,7 +208,7 @@ export function showRun(run: Run, into: HTMLElement) {
     beside = reach && !reach.classList.contains('broad');
   into.replaceChildren(
     header(run, story, show),
-    anomalies(run, show),
+    violations(run, show),
     timeline.element,
     beside ? h('div', { class: 'two' }, reach, expectations(run)) : expectations(run),
     ...(reach && !beside ? [reach] : []),

@@ -1,5 +1,5 @@
 // Summarises a run in three sentences and picks the moments that the timeline marks. It only describes the signals;
-// proofs, expectations and anomalies come from the report model.
+// proofs, expectations and violations come from the report model.
 import { label } from './done';
 import { accepting, unreachable, judges, leaders, longest, replicas, serving, type Role } from './facts';
 import { together } from './faults';
@@ -54,8 +54,8 @@ export class Story {
     network(this);
     ownService(this);
     this.refutations();
-    // An anomaly, such as missing data, would contradict the "no problem" sentence.
-    if (!this.sentences.length && !run.document.report.anomalies.length) this.quiet();
+    // A violation, such as missing data, would contradict the "no problem" sentence.
+    if (!this.sentences.length && !run.document.report.violations.length) this.quiet();
     this.moments.sort((a, b) => a.at - b.at);
   }
 

@@ -44,3 +44,5 @@ export const many = (n: number) => kSmall[n] ?? number(n);
 // Formats a count, such as "one instance" or "two instances".
 export const some = (n: number, what: string) => `${many(n)} ${what}${n === 1 ? '' : 's'}`;
 export const upper = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+export const count = (n: number, what: string) => `${number(n)} ${what}${n === 1 ? '' : 's'}`;
+export const sentence = (text: string) => text.replace(/\.?$/, '.');

@@ -7,8 +7,11 @@ import { after, before, test } from 'node:test';
 import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
 import type { Comparison } from '../src/comparison';
 import type { Document } from '../src/data';
+import type { Exploration } from '../src/exploration';
+import type { Limits } from '../src/limits';
 import { comparison, difference, quantity } from './comparison';
 import { instance, recorded, signal } from './run';
+import { exploration, finding, limits, violation } from './search';
 
 const pictures = 'build/pictures';
 let browser: Browser, folder: string;
@@ -25,7 +28,7 @@ after(async () => {
 });
 
 // Opens the run from a file, offline, and fails if the report logs an error or makes a request.
-async function open(document: Document | Comparison, options: BrowserContextOptions = {}): Promise<Page> {
+async function open(document: Document | Comparison | Exploration | Limits, options: BrowserContextOptions = {}): Promise<Page> {
   const file = join(folder, 'report.html');
   const data = JSON.stringify(document).replaceAll('<', '\\u003c');
   writeFileSync(
@@ -334,4 +337,77 @@ test('the live page shows what /runs returns, as text, and keeps it when zonequa
   await page.route('http://127.0.0.1/runs', route => route.abort());
   await page.getByRole('status').getByText('has exited').waitFor();
   assert.equal(await page.locator('details[open] td').count(), 3);
+});
+
+// Checks a page on a desktop, and on a phone in dark mode.
+async function onBothScreens(data: Parameters<typeof open>[0], name: string, check: (page: Page) => Promise<void>) {
+  for (const [width, colorScheme] of [[1280, 'light'], [360, 'dark']] as const) {
+    const page = await open(data, { viewport: { width, height: 600 }, colorScheme });
+    await picture(page, `${name}-${colorScheme}`);
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
+    assert.doesNotMatch(await page.locator('main').innerHTML(), /NaN|undefined|Infinity|\bsafe\b/);
+    await check(page);
+    await page.close();
+  }
+}
+const boxes = (page: Page, selector: string) =>
+  page.locator(selector).evaluateAll(all => all.map(one => one.getBoundingClientRect().toJSON() as DOMRect));
+
+test('a witness keeps short operations readable and in order', async () => {
+  const others = [violation({ documented: 'reads are local', witness: [] }), violation({ class: 'outage', witness: [] })];
+  const data = recorded(({ run, report }) => ((run.verdict = 'failed'), report.violations.push(violation(), ...others)));
+  await onBothScreens(data, 'witness', async page => {
+    const items = await page.locator('.look li').allInnerTexts();
+    assert.deepEqual(items.map(text => text.includes('fails the run')), [true, false, false]);
+    assert.match(items[0], /outcome unknown[^]*at 29\.000 s, took 0\.4 ms/);
+    assert.match(items[1], /Documented: reads are local/);
+    assert.deepEqual(await page.locator('.track > b').allInnerTexts(), ['m1', 'm2', 'm3']);
+    const [write, read, timedOut, stale] = await boxes(page, '.operation i');
+    assert.ok(write.right < timedOut.left && read.right < stale.left && stale.right < timedOut.right);
+    assert.ok(stale.width > 10);
+    for (const label of await boxes(page, '.operation p span')) assert.ok(label.right <= timedOut.right + 1);
+  });
+});
+
+test('an exploration shows findings, then coverage', async () => {
+  const data = exploration([
+    finding(),
+    finding({
+      signature: 'needless-election', class: 'outage', status: 'confirmed', text: 'The leader <img src=x> was deposed', witness: [],
+      confirmation: { k: 5, n: 5, control_k: 0, control_n: 5, p: 0.00397 },
+    }),
+    finding({ signature: 'writes-lost', documented: 'replication is asynchronous', witness: violation().witness.slice(1, 2), reproducer: null }),
+  ]);
+  await onBothScreens(data, 'exploration', async page => {
+    assert.equal(await page.title(), '3 findings, 1 documented: Exploration of etcd on etcd-3');
+    assert.match(await page.locator('main').innerText(), /9 of 10 runs.*56 to 100%[^]*<img[^]*5 of 5; without: 0 of 5[^]*Coverage[^]*Not covered\s+Faults of disks/);
+    assert.deepEqual(await page.locator('.coverage tr:last-child td').allInnerTexts(), ['1', '1', '1', 'not tried', 'not tried', '', '']);
+    await page.locator('.coverage a').last().click();
+    assert.match(await page.locator(':target').innerText(), /was deposed/);
+  });
+});
+
+test('an exploration claims no more than it has shown', async () => {
+  const empty = { ...exploration([]), coverage: { shapes: [], kinds: [], cells: [] }, ended: 'a guard failed' };
+  for (const [data, expected] of [
+    [exploration([]), /^nothing found[^]*still can/i],
+    [exploration([finding({ status: 'unconfirmed' })]), /^1 finding, 1 not confirmed/i],
+    [empty, /^no fault tried[^]*a guard failed/i],
+  ] as const)
+    assert.match(await (await open(data)).locator('main:not(.failed)').innerText(), expected);
+});
+
+test('limits are plotted on a log axis, with their intervals and the figures of the guide', async () => {
+  await onBothScreens(limits(), 'limits', async page => {
+    assert.match(await page.locator('main').innerText(), /between 436 and 476 ms[^]*100 ms\): unknown[^]*does not serve[^]*Serves again/);
+    const dots = await boxes(page, '.plot circle');
+    const middle = (box: DOMRect) => box.x + box.width / 2;
+    const near = (a: number, b: number) => assert.ok(Math.abs(a - b) < 1.5, `${a} is not ${b}`);
+    near(dots[3].x - dots[2].x, dots[11].x - dots[10].x);
+    near(middle((await boxes(page, '.plot .guide'))[0]), middle(dots[1]));
+    const [rising, falling] = await boxes(page, '.plot rect');
+    near(rising.left, middle(dots[7]));
+    near(falling.right, middle(dots[15]));
+    assert.ok(dots[7].y < dots[8].y && dots[8].y < dots[9].y && dots[9].y < dots[12].y);
+  });
 });

@@ -155,8 +155,8 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
         result('apps kept running in zone b', 'held for 30 s', '', null),
         result('masters marked zone b unreachable', 'after 3.5 s', 'at most 7.5 s', 3.5 / 7.5),
       ],
-      anomalies: [],
-      absent_anomalies: ['there were never two leaders'],
+      violations: [],
+      invariants_held: ['there were never two leaders'],
     },
     plan: plan(
       [

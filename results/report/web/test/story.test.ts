@@ -8,6 +8,7 @@ import { readOut, sections } from '../src/rows';
 import { Story } from '../src/story';
 import { number } from '../src/words';
 import { instance, phase, recorded, signal, steps } from './run';
+import { violation } from './search';
 
 const read = (...changes: Parameters<typeof steps>) => Line.read(JSON.parse(`[${steps(...changes)}]`), 1000);
 const story = (change?: Parameters<typeof recorded>[0]) => new Story(new Run(recorded(change)));
@@ -142,8 +143,8 @@ test('where nothing happened, only what was seen is called healthy', () => {
   assert.equal(described(), 'Only the network was observed.');
   assert.equal(described(checkout('a1', [-10, 1])), 'No problem was observed.');
   assert.equal(described(signal('checkout.latency_ms', { node: 'a1' }, [-10, 3])), 'No problem was observed.');
-  const anomaly = { code: 'check-silent', text: 'no data', from_mono_ns: 0, until_mono_ns: 0 };
-  assert.deepEqual(story(document => ((document.series = []), document.report.anomalies.push(anomaly))).best, []);
+  const silent = violation({ code: 'check-silent', class: 'note', text: 'no data', witness: [] });
+  assert.deepEqual(story(document => ((document.series = []), document.report.violations.push(silent))).best, []);
 });
 
 test('a refutation is always described', () => {

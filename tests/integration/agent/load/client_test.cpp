@@ -82,6 +82,19 @@ class ClientTest : public testing::Test {
   ProbeEngine engine_{collector_.sink(), kLoadProgram};
 };
 
+TEST_F(ClientTest, AProgramServesRegistersWatchesAndLocks) {
+  for (const char* argument : {"--shared-prefix=/zonequake/r/b1/", "--client=registers",
+                               "--client=watches", "--client=locks"})
+    probe_.mutable_workload()->add_arguments(argument);
+  start_program("if op in ('event', 'lock'): reply.update(revision=77, session=5, lease_ms=900)");
+  for (const char* text :
+       {R"("client":"registers")", R"("op":"event","outcome":"ok","revision":77)",
+        R"("lease":900000000,"op":"lock")", R"("session":5)", R"("op":"unlock")"})
+    report_with("operations", text);
+  read_back();
+  EXPECT_TRUE(std::filesystem::is_empty(data_.path()));
+}
+
 TEST_F(ClientTest, EveryOperationOfAProgramIsReportedInOrder) {
   start_program("if third: reply['outcome'] = 'unknown'");
   const auto last = read_back();

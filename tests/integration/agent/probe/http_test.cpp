@@ -126,6 +126,7 @@ TEST(HttpProbe, ClosedPortIsRefused) {
   const Observation result =
       first_result(http_probe(fmt::format("http://127.0.0.1:{}/", closed_port())));
   EXPECT_EQ(result.outcome(), Observation::REFUSED) << result.error();
+  EXPECT_FALSE(result.was_accepted());
   EXPECT_EQ(result.error(), "Connection refused");
 }
 
@@ -133,6 +134,7 @@ TEST(HttpProbe, ClosedWithoutAnAnswerIsRefused) {
   const Server server = Server::tcp([](int connection) { read_head(connection); });
   const Observation result = first_result(http_probe(server.url()));
   EXPECT_EQ(result.outcome(), Observation::REFUSED);
+  EXPECT_TRUE(result.was_accepted());
   EXPECT_EQ(result.error(), "the connection was closed without an answer");
 }
 

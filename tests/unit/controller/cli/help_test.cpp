@@ -227,7 +227,7 @@ TEST(Help, ListsEveryCodeAsExplainDoes) {
   const nlohmann::json codes = parse_json(explained.out);
   ASSERT_TRUE(codes.is_array() && !codes.empty()) << explained.err;
   const std::map<std::string, std::string> headings{
-      {"finding", "Findings"}, {"expectation", "Expectation results"}, {"anomaly", "Anomalies"}};
+      {"finding", "Findings"}, {"expectation", "Expectation results"}, {"invariant", "Invariants"}};
   std::string text, group;
   for (const nlohmann::json& code : codes) {
     const auto field = [&](const char* name) { return code.at(name).get<std::string>(); };

@@ -82,10 +82,10 @@ class ModelTest : public test::SummaryTest {
     run_.series.push_back(std::move(series));
   }
 
-  // Returns the anomalies of what was observed since the last call.
-  std::vector<std::string> anomalies() {
+  // Returns the violations of what was observed since the last call.
+  std::vector<std::string> violations() {
     std::vector<std::string> texts;
-    for (const Anomaly& one : make_report_model(run_).anomalies.found) texts.push_back(one.text);
+    for (const auto& one : make_report_model(run_).invariants.violations) texts.push_back(one.text);
     run_.series.clear();
     return texts;
   }
@@ -184,18 +184,18 @@ TEST_F(ModelTest, EveryNodeThatIsUnhealthyAfterTheHealIsNamedTheLongestFirst) {
   // This answer may be to a query from before the heal.
   observe("nats.ok", {{"node", "a2"}}, {{-10, 1}, {2, 0}, {60.5, 1}});
   observe("leads.value", {{"node", "a2"}}, {{-10, 0}});
-  EXPECT_THAT(anomalies(),
+  EXPECT_THAT(violations(),
               ElementsAre("Unhealthy while no fault was in force, first from the heal on: "
                           "nats on b1 for 11 s; nats on a1 for 9 s"));
   observe("shop.ok", {}, {{-10, 1}, {5, std::nullopt}, {12, 0}});
   run_.events.push_back({kFault, EventKind::kUnhealthyAtEnd, "", "shop: status 500"});
   EXPECT_THAT(
-      anomalies(),
+      violations(),
       ElementsAre(
           "Health checks had no data, first 5 s into the fault: shop for 7 s",
           "Still unhealthy at the end, first 12 s into the fault: shop for 1m18s (shop: status 500)"));
   run_.events.push_back({kFault, EventKind::kSilent, "", "errors: refused"});
-  EXPECT_THAT(anomalies(), ElementsAre("Signals had no data at the end: errors: refused"));
+  EXPECT_THAT(violations(), ElementsAre("Signals had no data at the end: errors: refused"));
 }
 
 TEST_F(ModelTest, LeadersAndMembersAreCheckedWithoutAnExpectation) {
@@ -205,24 +205,24 @@ TEST_F(ModelTest, LeadersAndMembersAreCheckedWithoutAnExpectation) {
   };
   leads("b1", 1, 15.4);
   leads("a1", 0, 15);
-  EXPECT_THAT(anomalies(),
+  EXPECT_THAT(violations(),
               ElementsAre("b1 and a1 both led etcd for 0.4 s, 15 s into the fault",
                           HasSubstr("No unaffected node of etcd was the leader for 15 s")));
   leads("b1", 1, 15.05);  // last seen leading before a1 was first seen leading
   leads("a1", 0, 15);
-  EXPECT_THAT(make_report_model(run_).anomalies.absent,
-              testing::Not(testing::Contains(HasSubstr("two leaders"))));
-  EXPECT_THAT(anomalies(), ElementsAre(HasSubstr("No unaffected node of etcd was the leader")));
+  EXPECT_THAT(make_report_model(run_).invariants.held,
+              testing::Not(testing::Contains(Invariant::kTwoLeaders)));
+  EXPECT_THAT(violations(), ElementsAre(HasSubstr("No unaffected node of etcd was the leader")));
   const auto member = [&](const char* name, double from) {
     observe("member.state", {{"node", name}, {"seen_by", "a1"}},
             {{-10, 1}, {3, 0}, {61, 1}, {from, 0}, {from + 2, 1}});
   };
   member("b1", 65);
-  EXPECT_THAT(anomalies(), IsEmpty()) << "it had not been seen for long after its partition";
+  EXPECT_THAT(violations(), IsEmpty()) << "it had not been seen for long after its partition";
   member("b1", 80);
   member("a2", 65);
   EXPECT_THAT(
-      anomalies(),
+      violations(),
       ElementsAre(
           "Marked unreachable without a fault, first 3 s into the fault: a2 for 1m00s; b1 for 2 s"));
 }
@@ -232,16 +232,16 @@ TEST_F(ModelTest, InstancesAreCountedOnlyWhereTheyWereObserved) {
   observe("app.answers", {{"node", "a1"}}, {{-10, 1}, {12, 0}, {15, 1}});
   observe("app.answers", {{"node", "b1"}}, {{-10, 1}, {20, 0}, {25, std::nullopt}});
   EXPECT_THAT(
-      anomalies(),
+      violations(),
       ElementsAre("No instance answered on the unaffected nodes for 3 s, 12 s into the fault",
                   "At the end 1 of 2 requested instances answered"));
   observe("app.answers", {{"node", "a1"}}, {{-10, 1}, {12, std::nullopt}});
   observe("master.leads", {{"node", "a1"}}, {{-10, std::nullopt}});
   observe("write.lost", {}, {{-10, std::nullopt}});
-  EXPECT_THAT(make_report_model(run_).anomalies.absent, IsEmpty());
-  EXPECT_THAT(anomalies(), IsEmpty());
+  EXPECT_THAT(make_report_model(run_).invariants.held, IsEmpty());
+  EXPECT_THAT(violations(), IsEmpty());
   observe("write.lost", {}, {{70, 0}});
-  EXPECT_THAT(make_report_model(run_).anomalies.absent, Contains("no write was lost"));
+  EXPECT_THAT(make_report_model(run_).invariants.held, Contains(Invariant::kWritesLost));
 }
 
 }  // namespace

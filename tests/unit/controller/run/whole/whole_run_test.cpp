@@ -456,6 +456,36 @@ TEST(WholeRun, EndsTheFaultOnceTheVerdictsAreDecided) {
   EXPECT_LT(s.healed_after(), 2min);
 }
 
+TEST(WholeRun, APhaseEndsAtItsEvent) {
+  Scenario s;
+  s.lasts = "5m\"\nuntil = \"min(shop.ok) == 0";
+  s.expects = "always = 'min(process.up) == 1'";
+  s.does.later = [&s] { s.does.service_is_down = true; };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kPassed) << s.outcome.reason;
+  EXPECT_GT(s.healed_after(), 3s);
+  EXPECT_LT(s.healed_after(), 8s);
+}
+
+TEST(WholeRun, FailsOnACrashWithoutAnExpectation) {
+  Scenario s;
+  s.does.later = [&s] { s.does.etcd_is_down = true; };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
+}
+
+TEST(WholeRun, AnOutageCountsOnlyIfItsInvariantIsExpected) {
+  for (const auto& [expected, verdict] : {std::pair{"process-crashed", RunVerdict::kPassed},
+                                          {"needless-election", RunVerdict::kFailed},
+                                          {"lock-broken", RunVerdict::kInconclusive}}) {
+    Scenario s;
+    s.expects += fmt::format("\n[[expect]]\ninvariant = '{}'", expected);
+    s.does.later = [&s] { s.does.leader = 2; };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, verdict) << expected << ": " << s.outcome.reason;
+  }
+}
+
 TEST(WholeRun, FailsIfTheServiceDoes) {
   Scenario s;
   s.does.later = [&s] { s.does.service_is_down = true; };

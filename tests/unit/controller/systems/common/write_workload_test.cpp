@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 class WriteWorkloadTest : public ::testing::Test {
  protected:
   static std::unique_ptr<WriteWorkload> make(const Cluster& cluster) {
-    auto workload = make_write_workload(cluster, cluster.systems[0], "run7", 100ms);
+    auto workload = make_write_workload(cluster, cluster.systems[0], "run7", {});
     EXPECT_TRUE(workload) << workload.error().message;
     return std::move(*workload);
   }
@@ -131,11 +131,11 @@ TEST_F(WriteWorkloadTest, NothingReadableIsUnknown) {
 
 TEST_F(WriteWorkloadTest, OnlyStoresTakeWrites) {
   const Cluster swarm = swarm_cluster();
-  const auto result = make_write_workload(swarm, swarm.systems[0], "run7", 100ms);
+  const auto result = make_write_workload(swarm, swarm.systems[0], "run7", {});
   ASSERT_FALSE(result);
   EXPECT_EQ(result.error().code, ErrorCode::kInput);
   cluster_.systems[0].endpoint = "unix:/run/etcd.sock";
-  EXPECT_FALSE(make_write_workload(cluster_, cluster_.systems[0], "run7", 100ms));
+  EXPECT_FALSE(make_write_workload(cluster_, cluster_.systems[0], "run7", {}));
 }
 
 }  // namespace

@@ -69,6 +69,9 @@ TEST_F(EtcdTest, CountsEachRestartOnceAlsoIfNoProbeWasRefused) {
   started("100");
   EXPECT_EQ(process(status(0, "leader")), State(1, 0));
   EXPECT_EQ(process(silence(0, "etcd/status", kTimedOut)), State()) << "it may only hang";
+  Answer closed = silence(0, "etcd/status", kRefused);
+  closed.observation.set_was_accepted(true);
+  EXPECT_EQ(process(closed), State()) << "a running server may close a connection";
   EXPECT_EQ(process(silence(0, "etcd/status", kRefused)), State(0, 0));
   started("200");
   EXPECT_EQ(process(status(0, "leader")), State(1, 1));

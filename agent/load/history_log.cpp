@@ -1,0 +1,53 @@
+#include "agent/load/history_log.h"
+
+#include <nlohmann/json.hpp>
+
+namespace zq {
+namespace {
+
+// These keep a report below the agent's limit of 1 MiB.
+constexpr std::size_t kReportedBytes = 500'000, kLongestText = 700;
+
+}  // namespace
+
+OperationOutcome outcome_of(const Status& done) {
+  if (done) return OperationOutcome::kOk;
+  return done.error().code == ErrorCode::kRefused ? OperationOutcome::kFail
+                                                  : OperationOutcome::kUnknown;
+}
+
+void HistoryLog::begin(Operation& operation) {
+  const std::lock_guard lock(mutex_);
+  operation.sequence = next_sequence_++;
+  if (operation.start_mono_ns == 0) operation.start_mono_ns = to_ns(mono_now());
+  unreported_[operation.sequence] = operation;
+}
+
+void HistoryLog::finish(Operation& operation, const Status& done) {
+  operation.end_mono_ns = to_ns(mono_now());
+  operation.outcome = outcome_of(done);
+  if (operation.value) operation.value = operation.value->substr(0, kLongestText);
+  if (!done) operation.error = done.error().message.substr(0, kLongestText);
+  const std::lock_guard lock(mutex_);
+  unreported_[operation.sequence] = operation;
+}
+
+nlohmann::json HistoryLog::take_report() {
+  using nlohmann::json;
+  const std::lock_guard lock(mutex_);
+  json report = json::array();
+  std::size_t bytes = 0;
+  for (auto next = unreported_.begin(); next != unreported_.end() && bytes < kReportedBytes;) {
+    report.push_back(report_operation(next->second));
+    bytes += report.back().dump(-1, ' ', false, json::error_handler_t::replace).size();
+    next = next->second.end_mono_ns ? unreported_.erase(next) : std::next(next);
+  }
+  return report;
+}
+
+bool HistoryLog::empty() const {
+  const std::lock_guard lock(mutex_);
+  return unreported_.empty();
+}
+
+}  // namespace zq

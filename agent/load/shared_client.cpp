@@ -1,0 +1,132 @@
+#include "agent/load/shared_client.h"
+
+#include <fmt/format.h>
+
+#include <condition_variable>
+
+namespace zq {
+namespace {
+
+using namespace std::chrono_literals;
+
+// They begin like the keys of the write workload, whose cleanup therefore also finds them.
+constexpr const char* kRegisterKey = "w-register";
+constexpr const char* kCasKey = "w-cas";
+constexpr const char* kLockKey = "w-lock";
+constexpr const char* kFloodKey = "w-flood";
+
+constexpr Nanos kRequestedLease = 3s;  // short enough to expire during most faults
+constexpr Nanos kRenewEach = 500ms;
+constexpr int kRenewals = 2;
+constexpr Nanos kFloodEach = 20ms;
+
+}  // namespace
+
+SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, Shared shared)
+    : kind_(kind), target_(std::move(target)), shared_(std::move(shared)), thread_([this] {
+        while (!stop_.stop_requested()) {
+          if (kind_ == ClientKind::kRegisters) use_register();
+          if (kind_ == ClientKind::kWatches) watch();
+          if (kind_ == ClientKind::kLocks) use_lock();
+          if (kind_ == ClientKind::kFlood) flood();
+        }
+      }) {}
+
+void SharedClient::stop() {
+  request_stop();
+  if (thread_.joinable()) thread_.join();
+}
+
+Status SharedClient::clean() {
+  if (kind_ == ClientKind::kWatches) return {};
+  if (kind_ != ClientKind::kRegisters)
+    return target_->clean(kind_ == ClientKind::kLocks ? kLockKey : kFloodKey);
+  if (target_->has_cas()) ZQ_CHECK(target_->clean(kCasKey));
+  return target_->clean(kRegisterKey);
+}
+
+// Compare-and-set has a key of its own, so that the other one can always be checked without a search.
+void SharedClient::use_register() {
+  const MonoTime next = mono_now() + shared_.interval;
+  const auto choice = random_() % 6;
+  if (choice == 0 && target_->has_cas()) {
+    const Operation read = perform({.kind = OperationKind::kRead, .key = kCasKey});
+    if (read.outcome == OperationOutcome::kOk) {
+      perform({.kind = read.value ? OperationKind::kCas : OperationKind::kWrite,
+               .key = kCasKey,
+               .value = new_value(),
+               .old = read.value});
+    }
+  } else if (choice <= 2) {
+    perform({.kind = OperationKind::kWrite, .key = kRegisterKey, .value = new_value()});
+  }
+  // Each round reads, because a node whose writes time out would otherwise rarely get to it.
+  if (!stop_.stop_requested()) perform({.kind = OperationKind::kRead, .key = kRegisterKey});
+  pause_until(next);
+}
+
+void SharedClient::watch() {
+  Operation event{.kind = OperationKind::kEvent, .key = kRegisterKey, .client = kind_};
+  const Status done = target_->perform(event);
+  if (!done) shared_.note_error(done.error());
+  if (!done || !event.revision) {
+    pause_until(mono_now() + shared_.interval);
+    return;
+  }
+  shared_.history.begin(event);
+  shared_.history.finish(event, done);
+}
+
+void SharedClient::use_lock() {
+  const std::string holder = new_value();
+  const auto request = [&](OperationKind kind) {
+    return perform(
+        {.kind = kind, .key = kLockKey, .value = holder, .lease_ns = kRequestedLease.count()});
+  };
+  Operation last = request(OperationKind::kLock);
+  Operation granted;
+  for (int i = 0; last.outcome == OperationOutcome::kOk; ++i) {
+    granted = last;
+    if (i == kRenewals || !pause_until(mono_now() + kRenewEach)) break;
+    last = request(OperationKind::kRenew);
+  }
+  // A holder that has lost contact uses all of its lease, which tests that the store does not end it early.
+  if (last.outcome == OperationOutcome::kUnknown &&
+      !pause_until(mono_from_ns(granted.start_mono_ns + granted.lease_ns)))
+    return;
+  if (last.outcome != OperationOutcome::kFail) {
+    while (request(OperationKind::kUnlock).outcome == OperationOutcome::kUnknown) {
+      if (!pause_until(mono_now() + kRenewEach)) return;
+    }
+  }
+  pause_until(mono_now() + kRenewEach + std::chrono::milliseconds(random_() % 500));
+}
+
+void SharedClient::flood() {
+  const MonoTime next = mono_now() + kFloodEach;
+  Operation write{.kind = OperationKind::kWrite, .key = kFloodKey, .value = new_value()};
+  const Status done = target_->perform(write);
+  if (done) ++shared_.flooded;
+  if (!done) shared_.note_error(done.error());
+  pause_until(done ? next : next + shared_.interval);
+}
+
+Operation SharedClient::perform(Operation operation) {
+  operation.client = kind_;
+  shared_.history.begin(operation);
+  const Status done = target_->perform(operation);
+  shared_.history.finish(operation, done);
+  if (!done) shared_.note_error(done.error());
+  return operation;
+}
+
+bool SharedClient::pause_until(MonoTime time) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_until(lock, stop_.get_token(), time, [] { return false; });
+  return !stop_.stop_requested();
+}
+
+std::string SharedClient::new_value() { return fmt::format("{}-{}", shared_.node, ++values_); }
+
+}  // namespace zq

@@ -1,0 +1,57 @@
+// The clients that use the same keys on all nodes, beside a write workload: registers, watches, locks and the flood.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <random>
+#include <thread>
+
+#include "agent/load/history_log.h"
+#include "agent/load/write.h"
+
+namespace zq {
+
+// The flood needs several clients, because each waits for the commit of its write.
+inline constexpr int kFloodClients = 4;
+
+// Runs one client on a thread of its own. It never repeats a write, and every value that it writes is unique.
+class SharedClient {
+ public:
+  struct Shared {
+    HistoryLog& history;
+    std::atomic<std::uint64_t>& flooded;           // acknowledged writes of the flood
+    std::function<void(const Error&)> note_error;  // called on the client's thread
+    std::string node;                              // begins each value
+    Nanos interval;
+  };
+  // `target` has the key prefix that all nodes share.
+  SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, Shared shared);
+
+  void request_stop() { stop_.request_stop(); }
+  // Waits for the operation in progress.
+  void stop();
+  // Deletes the shared keys. Stop all clients of this node first, so that their history ends before the deletion.
+  Status clean();
+  ~SharedClient() { stop(); }
+
+ private:
+  void use_register();
+  void watch();
+  void use_lock();
+  void flood();
+  // Performs and records an operation, and returns it with its result.
+  Operation perform(Operation operation);
+  // Returns false as soon as the client has to stop.
+  bool pause_until(MonoTime time);
+  std::string new_value();
+
+  const ClientKind kind_;
+  const std::unique_ptr<WriteTarget> target_;
+  const Shared shared_;
+  std::minstd_rand random_{std::random_device()()};
+  std::uint64_t values_ = 0;
+  std::stop_source stop_;
+  std::thread thread_;  // declared last, because it uses the other members
+};
+
+}  // namespace zq

@@ -1,0 +1,104 @@
+#include "controller/explore/lab.h"
+
+#include "agent/base/list.h"
+#include "results/report/report.h"
+#include "results/report/run_report.h"
+#include "results/store/recorded_context.h"
+
+namespace zq::explore {
+namespace {
+
+constexpr std::array<std::string_view, 7> kPurposes{"survey", "control", "search", "confirm",
+                                                    "shrink", "rate",    "rung"};
+
+std::string why_unusable(const RunReport& report, std::span<const FaultProof> proofs) {
+  if (!says_something(report.run.verdict))
+    return fmt::format("{}: {}", to_string(report.run.verdict), report.run.reason);
+  const auto doubts = findings_in(report.events).texts(FindingEffect::kUnproven);
+  if (!doubts.empty()) return doubts.front();
+  if (std::ranges::count(proofs, ProofStatus::kUnproven, &FaultProof::status) > 0)
+    return "a fault is unproven";
+  return ran_short_of_cpu(report.run, report.phases, report.series) ? "the testbed was short of CPU"
+                                                                    : "";
+}
+
+std::string find_damage(const RunReport& report, const Invariants& found) {
+  for (const InvariantViolation& one : found.violations) {
+    if (one.code == Invariant::kProcessCrashed || type_of(one.code).of == InvariantClass::kDamage)
+      return one.text;
+  }
+  constexpr std::array kSigns{FindingCode::kNotSteady,  FindingCode::kSystemNotReady,
+                              FindingCode::kHealFailed, FindingCode::kNotRestored,
+                              FindingCode::kAgentLost,  FindingCode::kWritersStoppedEarly};
+  const Findings findings = findings_in(report.events);
+  for (const RunFinding& one : findings.all()) {
+    if (contains(kSigns, one.code)) return one.text;
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string_view to_string(Purpose purpose) {
+  return kPurposes.at(static_cast<std::size_t>(purpose));
+}
+
+std::map<std::string, std::string> TrialKey::labels() const {
+  std::map<std::string, std::string> all{
+      {"purpose", std::string(to_string(purpose))}, {"trial", trial}, {"signature", signature}};
+  std::erase_if(all, [](const auto& label) { return label.second.empty(); });
+  return all;
+}
+
+Result<TrialRecord> read_trial(const Store& store, RunId run) {
+  ZQ_TRY(RunReport report, RunReport::load(store, run));
+  auto& labels = report.run.labels;
+  const auto purpose = std::ranges::find(kPurposes, labels["purpose"]);
+  if (purpose == kPurposes.end()) return fail(ErrorCode::kInput, "run {} is not a trial", run);
+  const std::vector<FaultProof> proofs = prove_faults(report);
+  const Invariants found = check_invariants(report, proofs);
+  const std::int64_t started = report.run.started_wall_ns;
+  TrialRecord record{.run = run,
+                     .key = {static_cast<Purpose>(purpose - kPurposes.begin()), labels["trial"],
+                             labels["signature"]},
+                     .took = Nanos{report.run.ended_wall_ns.value_or(started) - started},
+                     .unusable = why_unusable(report, proofs),
+                     .held = found.held,
+                     .damage = find_damage(report, found)};
+  // The history of a broken client may have gaps, and an interrupted run may not have stored all of it.
+  if (report.run.is_cut_short() ||
+      contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
+    return record;
+  for (const InvariantViolation& one : found.violations) {
+    const InvariantClass of = type_of(one.code).of;
+    if (of == InvariantClass::kNote || (of != InvariantClass::kSafety && !record.unusable.empty()))
+      continue;
+    const auto is_healed = [&](const FaultProof& fault) {
+      return fault.until_mono_ns <= one.from_mono_ns;
+    };
+    const bool after_heal =
+        of == InvariantClass::kOutage && !proofs.empty() && std::ranges::all_of(proofs, is_healed);
+    record.violations.emplace(fmt::format("{}{}{}{}", one.system, one.system.empty() ? "" : "-",
+                                          to_string(one.code), after_heal ? "-after-heal" : ""),
+                              one);
+  }
+  if (record.unusable.empty() && !report.verdicts.empty() &&
+      report.verdicts.front().verdict != to_string(VerdictKind::kInconclusive))
+    record.met = report.verdicts.front().verdict == to_string(VerdictKind::kConfirmed);
+  return record;
+}
+
+Rate rate_of(std::span<const TrialRecord> records, const TrialKey& key) {
+  Rate rate;
+  for (const TrialRecord& record : records) {
+    if (record.key != key) continue;
+    // A control has no heal, so the failure of the invariant that it expects counts at any time.
+    const bool shows = record.violations.contains(key.signature) ||
+                       (key.purpose == Purpose::kControl && record.met == false);
+    if (shows) ++rate.shown;
+    ++(shows || record.unusable.empty() ? rate.usable : rate.unusable);
+  }
+  return rate;
+}
+
+}  // namespace zq::explore

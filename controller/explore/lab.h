@@ -1,0 +1,62 @@
+// Runs trials and keeps their records. Each trial is a recorded run whose labels say what it was for, and a search has
+// no other state. It can therefore be resumed, and the results of several machines can be merged.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "results/judge/judge.h"
+#include "results/report/invariants/invariants.h"
+#include "results/store/store.h"
+
+namespace zq::explore {
+
+// kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake limits`.
+enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung };
+[[nodiscard]] std::string_view to_string(Purpose purpose);
+
+struct TrialKey {
+  Purpose purpose{};
+  std::string trial = {};      // its name; for the control of a trial, that trial's
+  std::string signature = {};  // the finding that it follows up
+  bool operator==(const TrialKey&) const = default;
+
+  [[nodiscard]] std::map<std::string, std::string> labels() const;
+};
+
+struct TrialRecord {
+  RunId run = 0;
+  TrialKey key = {};
+  Nanos took{};
+  std::string unusable = {};  // why it counts neither for nor against a finding
+  // By signature, such as "etcd-needless-election-after-heal". An unusable trial has only violations of safety.
+  std::map<std::string, InvariantViolation> violations = {};
+  std::set<Invariant> held = {};
+  std::optional<bool> met = {};  // its first expectation, if that was decided
+  std::string damage = {};       // why the cluster may not be as it was before the trial
+};
+// Reads a run that has the labels of a TrialKey.
+Result<TrialRecord> read_trial(const Store& store, RunId run);
+
+// How often the trials with one key showed its signature.
+struct Rate {
+  std::size_t shown = 0, usable = 0, unusable = 0;
+};
+[[nodiscard]] Rate rate_of(std::span<const TrialRecord> records, const TrialKey& key);
+
+class Lab {
+ public:
+  virtual ~Lab() = default;
+  // Runs an experiment file and appends its record. A `brisk` run measures the network only as long as a partition
+  // needs. An error ends the search: the user or a guard stopped it, or the cluster cannot be used any more.
+  virtual Status run(const TrialKey& key, const std::string& file, bool brisk) = 0;
+  // Fails if the experiment does not fit the cluster or exceeds its limits.
+  [[nodiscard]] virtual Status check(const std::string& file) const = 0;
+  // Returns all trials of this search, oldest first. run() invalidates the span.
+  [[nodiscard]] virtual std::span<const TrialRecord> records() const = 0;
+  [[nodiscard]] virtual MonoTime now() const = 0;
+};
+
+}  // namespace zq::explore

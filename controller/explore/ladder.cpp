@@ -1,0 +1,218 @@
+#include "controller/explore/ladder.h"
+
+#include <fmt/ranges.h>
+
+#include <cmath>
+#include <nlohmann/json.hpp>
+
+#include "results/report/table.h"
+
+namespace zq::explore {
+namespace {
+
+constexpr int kToleratedPercent = 30;
+constexpr std::size_t kMostUndecided = 2;  // runs of one point
+
+double geometric_middle(double one, double other) {
+  const double middle = std::sqrt(one * other);
+  const double scale = std::pow(10, 2 - std::floor(std::log10(middle)));  // for three digits
+  return std::round(middle * scale) / scale;
+}
+
+class Climber {
+ public:
+  Climber(const Subject& subject, const std::vector<std::string>& sides, Lab& lab, Ladder& ladder)
+      : subject_(subject), sides_(sides), lab_(lab), ladder_(ladder) {}
+
+  Status run() {
+    for (const double value : ladder_.dimension.rungs) ZQ_CHECK(measure(value, 1));
+    std::set<double> settled;
+    while (const auto value = next_value(settled)) {
+      ZQ_CHECK(measure(*value, 2));
+      settled.insert(*value);
+    }
+    return {};
+  }
+
+ private:
+  [[nodiscard]] std::optional<double> next_value(const std::set<double>& settled) const {
+    for (const auto& [from, to] : ladder_.changes()) {
+      std::vector<double> values{from.value, to.value};
+      if (std::max(from.value / to.value, to.value / from.value) > ladder_.dimension.resolution) {
+        // The middle may stay undecided, when it is right at the limit.
+        const double middle = geometric_middle(from.value, to.value);
+        values.insert(values.end(), {middle, geometric_middle(from.value, middle),
+                                     geometric_middle(middle, to.value)});
+      }
+      for (const double value : values) {
+        if (!settled.contains(value)) return value;
+      }
+    }
+    return std::nullopt;
+  }
+
+  Status measure(double value, std::size_t agreeing) {
+    const Dimension& dimension = ladder_.dimension;
+    const TrialKey key{Purpose::kRung,
+                       fmt::format("{}/{:g}{}", dimension.name, value, dimension.suffix)};
+    while (true) {
+      LadderPoint point{value};
+      for (const TrialRecord& record : lab_.records()) {
+        if (record.key != key) continue;
+        ++(!record.met ? point.undecided : *record.met ? point.served : point.failed);
+        point.runs.push_back(record.run);
+      }
+      std::erase_if(ladder_.points, [value](const LadderPoint& one) { return one.value == value; });
+      if (!point.runs.empty()) ladder_.points.push_back(point);
+      std::ranges::sort(ladder_.points, {}, [&](const LadderPoint& one) {
+        return std::abs(one.value - dimension.rungs.front());
+      });
+      if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided)
+        return {};
+      ZQ_CHECK(lab_.check(file(value)));
+      ZQ_CHECK(lab_.run(key, file(value), false));
+    }
+  }
+
+  [[nodiscard]] std::string file(double value) const {
+    const Dimension& dimension = ladder_.dimension;
+    const std::string phase =
+        fmt::format(R"([[phase]]
+name  = "impaired"
+lasts = "{}"
+[[phase.fault]]
+kind    = "impair"
+between = ["{}"]
+{:7} = "{:g}{}"
+
+)",
+                    format_duration(rung_length(subject_)), fmt::join(sides_, "\", \""),
+                    dimension.key, value, dimension.suffix);
+    const std::string expectations = fmt::format(R"([[expect]]
+id       = "clients-are-served"
+during   = "impaired"
+always   = {}
+tolerate = "{}%"
+
+[[expect]]
+invariant = "not-recovered"
+)",
+                                                 toml_string(subject_.serves), kToleratedPercent);
+    const std::string title = fmt::format("A {} of {:g} {} between {}", dimension.name, value,
+                                          dimension.unit, fmt::join(sides_, ", "));
+    return experiment_file(subject_, {title, "", phase, expectations});
+  }
+
+  const Subject& subject_;
+  const std::vector<std::string>& sides_;
+  Lab& lab_;
+  Ladder& ladder_;
+};
+
+}  // namespace
+
+const std::vector<Dimension>& dimensions() {
+  static const std::vector<Dimension> kAll{
+      {"latency",
+       "ms",
+       "rtt",
+       "ms",
+       {10, 30, 100, 250, 500, 1000, 2000},
+       1.1,
+       {{"zones", 10}, {"near regions", 100}, {"far regions", 500}}},
+      {"loss", "%", "loss", "%", {1, 3, 10, 20, 40}, 1.5},
+      {"bandwidth", "Mbit/s", "rate", "mbit", {100, 10, 3, 1, 0.3}, 1.5}};
+  return kAll;
+}
+
+Nanos rung_length(const Subject& subject) {
+  return std::chrono::ceil<std::chrono::seconds>(
+      std::max<Nanos>({std::chrono::seconds(10), 5 * subject.client_timeout,
+                       from_seconds(2 * subject.bounds.at("election_max"))}));
+}
+
+std::string criterion_of(const Subject& subject) {
+  const std::string what =
+      subject.traits.writes
+          ? fmt::format("on every node at least each second write succeeds within {},",
+                        format_duration(subject.client_timeout))
+          : fmt::format("'{}' holds", subject.serves);
+  return fmt::format("Clients count as served if {} for at least {}% of {}", what,
+                     100 - kToleratedPercent, format_duration(rung_length(subject)));
+}
+
+Status climb(const Subject& subject, const std::vector<std::string>& sides, Lab& lab,
+             Ladder& ladder) {
+  return Climber(subject, sides, lab, ladder).run();
+}
+
+std::vector<std::pair<LadderPoint, LadderPoint>> Ladder::changes() const {
+  std::vector<std::pair<LadderPoint, LadderPoint>> all;
+  const LadderPoint* last = nullptr;
+  for (const LadderPoint& point : points) {
+    if (!point.serves().has_value()) continue;
+    if (last != nullptr && last->serves() != point.serves()) all.emplace_back(*last, point);
+    last = &point;
+  }
+  return all;
+}
+
+std::string Ladder::sentence() const {
+  std::vector<std::string> parts;
+  for (const auto& [from, to] : changes())
+    parts.push_back(fmt::format("{} between {:g} and {:g} {}", *to.serves() ? "resumes" : "stops",
+                                from.value, to.value, dimension.unit));
+  if (!parts.empty()) return fmt::format("Service {}", fmt::join(parts, ", and "));
+  std::vector<LadderPoint> decided = points;
+  std::erase_if(decided, [](const LadderPoint& one) { return !one.serves().has_value(); });
+  if (decided.empty()) return "No run was decided";
+  return fmt::format("Clients were served at {} decided point from {:g} to {:g} {}",
+                     *decided.front().serves() ? "every" : "no", decided.front().value,
+                     decided.back().value, dimension.unit);
+}
+
+std::string Ladder::text(std::size_t width, bool color) const {
+  std::string text =
+      hanging(fmt::format("{} ({}): ", dimension.name, dimension.key), sentence() + ".", width);
+  for (const LadderPoint& point : points) {
+    const auto serves = point.serves();
+    text += fmt::format("  {:>6g} {}  {} {} of {} served", point.value, dimension.unit,
+                        styled(!serves   ? "?   "
+                               : *serves ? "ok  "
+                                         : "FAIL",
+                               !serves   ? Style::kWarning
+                               : *serves ? Style::kGood
+                                         : Style::kBad,
+                               color),
+                        point.served, point.served + point.failed);
+    if (point.undecided > 0) text += fmt::format(", {} undecided", point.undecided);
+    for (const auto& [label, value] : dimension.guide) {
+      if (value == point.value) text += "   DC/OS guide: " + label;
+    }
+    text += "\n";
+  }
+  return text;
+}
+
+nlohmann::json Ladder::json() const {
+  using Json = nlohmann::json;
+  Json all = Json::array(), changed = Json::array(), guide = Json::array();
+  for (const LadderPoint& point : points)
+    all.push_back({{"value", point.value},
+                   {"served", point.served},
+                   {"failed", point.failed},
+                   {"undecided", point.undecided},
+                   {"runs", point.runs}});
+  for (const auto& [from, to] : changes())
+    changed.push_back({{"from", from.value}, {"to", to.value}, {"recovers", *to.serves()}});
+  for (const auto& [label, value] : dimension.guide) {
+    const auto point = std::ranges::find(points, value, &LadderPoint::value);
+    const auto serves = point == points.end() ? std::nullopt : point->serves();
+    guide.push_back(
+        {{"label", label}, {"value", value}, {"serves", serves ? Json(*serves) : Json()}});
+  }
+  return {{"name", dimension.name}, {"unit", dimension.unit}, {"text", sentence()},
+          {"points", all},          {"changes", changed},     {"guide", guide}};
+}
+
+}  // namespace zq::explore

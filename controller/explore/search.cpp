@@ -1,0 +1,194 @@
+#include "controller/explore/search.h"
+
+#include <cmath>
+
+#include "agent/base/list.h"
+#include "controller/explore/findings.h"
+#include "controller/explore/space.h"
+
+namespace zq::explore {
+namespace {
+
+constexpr std::size_t kFirstControls = 3;
+constexpr std::size_t kMostUnusable = 2;  // of one key, beyond its usable runs
+constexpr std::size_t kMostTriggers = 3;  // trials with which a finding is tried to be confirmed
+constexpr std::size_t kRateRuns = 10;
+
+// Laplace's estimate, which is never 0 or 1.
+double estimate(const Rate& rate) {
+  return static_cast<double>(rate.shown + 1) / static_cast<double>(rate.usable + 2);
+}
+
+// Returns how many runs show a finding of this rate with a probability of 95 %.
+std::size_t runs_to_see(const Rate& rate) {
+  return static_cast<std::size_t>(std::ceil(std::log(0.05) / std::log(1 - estimate(rate))));
+}
+
+class Search {
+ public:
+  Search(const Subject& subject, const SearchOptions& options, Lab& lab)
+      : subject_(subject), options_(options), lab_(lab), end_(lab.now() + options.time) {}
+
+  Status run() {
+    const bool repeats = !options_.only.empty();
+    ZQ_CHECK(repeat({Purpose::kControl, {}}, end_,
+                    [&](const Rate& rate) { return !repeats && rate.usable < kFirstControls; }));
+    const std::vector<Trial> order =
+        repeats ? options_.only : search_order(subject_, options_.seed);
+    for (std::size_t i = options_.shard; (repeats || i < order.size()) && !is_done_;
+         i += options_.shards) {
+      const Trial& trial = order[i % order.size()];
+      if (!check_allowed(subject_, lab_, trial)) continue;
+      if (!fits(trial, end_)) break;
+      const Task task{trial.empty() ? Purpose::kControl : Purpose::kSearch, trial};
+      ZQ_CHECK(repeats ? run_once(task)
+                       : repeat(task, end_, [](const Rate& rate) { return rate.usable == 0; }));
+      if (options_.until || lab_.now() >= end_ - options_.time / 3) ZQ_CHECK(follow_up_all());
+    }
+    return is_done_ ? Status() : follow_up_all();
+  }
+
+ private:
+  struct Task {
+    Purpose purpose;
+    Trial trial;
+    const Discovery* finding = nullptr;
+
+    [[nodiscard]] TrialKey key() const {
+      return {purpose, name_of(trial), finding == nullptr ? "" : finding->signature};
+    }
+  };
+
+  [[nodiscard]] Rate rate(const Task& task) const { return rate_of(lab_.records(), task.key()); }
+  [[nodiscard]] bool fits(const Trial& trial, MonoTime deadline) const {
+    return lab_.now() < deadline && lab_.now() + length_of(subject_, trial) < end_;
+  }
+
+  Status run_once(const Task& task) {
+    const Invariant expected =
+        task.finding == nullptr ? Invariant::kNotRecovered : task.finding->violation.code;
+    // Haste may be why the previous trial was unusable.
+    const bool brisk =
+        !impairs(task.trial) && (lab_.records().empty() || lab_.records().back().unusable.empty());
+    return lab_.run(task.key(),
+                    trial_file(subject_, task.trial, expected, task.purpose != Purpose::kControl),
+                    brisk);
+  }
+
+  // Runs the task while its rate so far `needs_more` runs.
+  Status repeat(const Task& task, MonoTime deadline,
+                const std::function<bool(const Rate&)>& needs_more) {
+    for (Rate now = rate(task);
+         needs_more(now) && now.unusable < kMostUnusable + now.usable && fits(task.trial, deadline);
+         now = rate(task))
+      ZQ_CHECK(run_once(task));
+    return {};
+  }
+
+  // Confirms all findings before it shrinks any. Each gets an equal share of the remaining time for the latter.
+  Status follow_up_all() {
+    for (const Discovery& finding : open_findings()) {
+      if (finding.certainty == Certainty::kUnconfirmed) ZQ_CHECK(confirm(finding));
+    }
+    std::vector<Discovery> open = open_findings();
+    std::erase_if(open, [](const Discovery& one) { return one.certainty > Certainty::kConfirmed; });
+    auto left = std::ssize(open);
+    for (const Discovery& finding : open) {
+      ZQ_CHECK(shrink(finding, lab_.now() + (end_ - lab_.now()) / left--));
+      shrunk_.insert(finding.signature);
+      is_done_ = options_.until.has_value();
+    }
+    return {};
+  }
+
+  [[nodiscard]] std::vector<Discovery> open_findings() const {
+    std::vector<Discovery> all = findings_of(lab_.records());
+    std::erase_if(all, [this](const Discovery& one) {
+      const Invariant code = one.violation.code;
+      return one.seen_in.empty() || shrunk_.contains(one.signature) ||
+             options_.until.value_or(code) != code ||
+             (!options_.may_damage && type_of(code).of != InvariantClass::kOutage);
+    });
+    return all;
+  }
+
+  // The limits of a resumed search may be narrower than those under which a trial was recorded.
+  [[nodiscard]] std::optional<Trial> allowed_trial(const std::string& name) const {
+    const auto trial = parse_trial(subject_, name);
+    return trial && check_allowed(subject_, lab_, *trial) ? std::optional(*trial) : std::nullopt;
+  }
+
+  Status confirm(const Discovery& finding) {
+    for (const std::string& name :
+         std::span(finding.seen_in).first(std::min(finding.seen_in.size(), kMostTriggers))) {
+      for (const auto trial = allowed_trial(name); trial && fits(*trial, end_);) {
+        const Confirmation so_far = confirmation_of(lab_.records(), name, finding.signature);
+        if (so_far.has_succeeded()) return {};
+        if (so_far.has_failed()) break;
+        const bool needs_control =
+            so_far.control.usable < so_far.faulty.usable && so_far.faulty.shown > 0;
+        ZQ_CHECK(
+            run_once({needs_control ? Purpose::kControl : Purpose::kConfirm, *trial, &finding}));
+      }
+    }
+    return {};
+  }
+
+  Status shrink(const Discovery& finding, MonoTime deadline) {
+    const auto first = allowed_trial(finding.reproducer);
+    if (!first || rate({Purpose::kRate, *first, &finding}).usable >= kRateRuns) return {};
+    const MonoTime halfway = lab_.now() + (deadline - lab_.now()) / 2;
+    std::vector<Trial> path{*first};
+    for (std::size_t done = 0; done < path.size(); ++done) {
+      for (const Trial& smaller : smaller_than(subject_, path.back())) {
+        if (!check_allowed(subject_, lab_, smaller)) continue;
+        const Task task{Purpose::kShrink, smaller, &finding};
+        ZQ_CHECK(repeat(task, halfway, [&](const Rate& now) {
+          return now.shown == 0 && now.usable < runs_to_see(finding.rate);
+        }));
+        if (rate(task).shown == 0) continue;
+        path.push_back(smaller);
+        break;
+      }
+    }
+    // A smaller trial may have shown the finding by luck. Go back until the rate has not fallen by half.
+    for (; !path.empty(); path.pop_back()) {
+      const Task task{Purpose::kRate, path.back(), &finding};
+      ZQ_CHECK(repeat(task, deadline, [](const Rate& now) { return now.usable < kRateRuns; }));
+      if (2 * estimate(rate(task)) > estimate(finding.rate)) break;
+    }
+    return {};
+  }
+
+  const Subject& subject_;
+  const SearchOptions& options_;
+  Lab& lab_;
+  const MonoTime end_;
+  std::set<std::string> shrunk_;  // signatures
+  bool is_done_ = false;
+};
+
+}  // namespace
+
+Status check_allowed(const Subject& subject, const Lab& lab, const Trial& trial) {
+  const Allowance& allowed = subject.allowed;
+  for (const Step& step : trial) {
+    if (!allowed.kinds.empty() && !contains(allowed.kinds, step.kind))
+      return fail(ErrorCode::kRefused, "--kinds does not allow '{}'", step.kind);
+  }
+  if (const Nanos length = length_of(subject, trial); length > allowed.longest_fault)
+    return fail(ErrorCode::kRefused, "it lasts {}, more than --longest-fault",
+                format_duration(length));
+  return lab.check(trial_file(subject, trial, Invariant::kNotRecovered));
+}
+
+Status search(const Subject& subject, const SearchOptions& options, Lab& lab) {
+  for (const Trial& trial : options.only) {
+    if (const Status allowed = check_allowed(subject, lab, trial); !allowed)
+      return fail(ErrorCode::kInput, "cannot run the trial '{}': {}", name_of(trial),
+                  allowed.error().message);
+  }
+  return Search(subject, options, lab).run();
+}
+
+}  // namespace zq::explore

@@ -1,0 +1,60 @@
+// What a search knows about the system that it tests, and what it may do to the cluster.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "experiments/format/cluster/cluster.h"
+#include "experiments/format/expression/signal.h"
+
+namespace zq::explore {
+
+struct Allowance {
+  std::optional<unsigned> max_zones_cut = {};
+  bool quorum_loss = true;
+  Nanos longest_fault = Nanos::max();   // of all steps of a trial together
+  std::vector<std::string> kinds = {};  // all, if it is empty
+};
+
+struct Subject {
+  std::string system;
+  SystemTraits traits = {};
+  std::size_t voters = 0;
+  bool has_workers = false;       // some nodes do not vote
+  bool has_shared_zones = false;  // some zone has several nodes
+  std::uint16_t peer_port = 0;    // 0 if it is unknown
+  Allowance allowed = {};
+  Nanos client_timeout = std::chrono::seconds(1);
+  Nanos steady_for{};  // before each trial
+
+  // From the survey, a first run without a fault.
+  std::map<std::string, double> bounds = {};  // in seconds
+  std::vector<std::string> steady = {};       // the conditions of a healthy cluster
+  std::string serves = {};                    // the condition that all clients are served
+
+  // Returns the signal that says who leads, with `matcher` ("node!=lead") in addition to the system.
+  [[nodiscard]] std::string leads(const std::string& matcher = "") const;
+};
+
+// Chooses the system with this name or kind. The default is the first one with voters, a scheduler if possible. Fails
+// with kInput if it has fewer than two voters.
+Result<Subject> choose_subject(const Cluster& cluster, const std::string& system);
+// Completes the subject from the survey. It keeps conditions that are already in `steady`. Fails with kInput if the
+// system lacks a necessary bound.
+Status take_survey(Subject& subject, std::map<std::string, double> bounds,
+                   std::span<const Series> series);
+
+// The parts of a generated experiment file, as TOML.
+struct ExperimentParts {
+  std::string title, select, phases, expectations;
+  std::vector<ClientKind> clients = {};
+};
+// Returns an experiment file: the parts, with the limits, steady state, workload, baseline and recovery of the subject.
+[[nodiscard]] std::string experiment_file(const Subject& subject, const ExperimentParts& parts);
+[[nodiscard]] std::string survey_file();
+// Returns the text as a TOML string.
+[[nodiscard]] std::string toml_string(const std::string& text);
+
+}  // namespace zq::explore

@@ -1,0 +1,55 @@
+// A trial is a sequence of up to three faults, which name nodes by role and lengths by the system's timeouts. It is run
+// as an ordinary experiment.
+#pragma once
+
+#include "controller/explore/subject.h"
+
+namespace zq::explore {
+
+inline constexpr std::size_t kMostSteps = 3;
+inline constexpr double kShortestStep = 2;  // seconds; a run cannot verify a shorter fault
+
+// The links that a fault affects.
+struct Shape {
+  using Sides = std::vector<std::string>;  // selectors, as in the key `between`
+  std::string name, title;
+  std::vector<Sides> links;
+  bool one_way = false;
+  std::uint16_t port = 0;
+  std::vector<std::string> simpler = {};  // shapes with a part of these links
+
+  // Returns whether it separates the first side from all other nodes, so that process faults can use it.
+  [[nodiscard]] bool isolates() const {
+    return !one_way && port == 0 && links.size() == 1 && links[0][1] == "!" + links[0][0];
+  }
+};
+// Returns the shapes that the subject has enough nodes for, the likeliest causes of failures first.
+[[nodiscard]] std::vector<Shape> shapes_of(const Subject& subject);
+
+// The kind "flood" drops packets until the others have written more than the system's log keeps.
+inline constexpr std::array<std::string_view, 10> kKinds{
+    "drop", "reject", "flap", "delay", "loss", "rate", "gray", "pause", "kill", "flood"};
+[[nodiscard]] bool applies(const Subject& subject, const Shape& shape, std::string_view kind);
+
+// `length` is "brief", "election", "long", "failover" (until there is a new leader) or a duration.
+struct Step {
+  std::string shape, kind, length;
+  bool operator==(const Step&) const = default;
+};
+using Trial = std::vector<Step>;  // a control trial has no step
+
+// Returns a name such as "follower/drop/brief+star/drop/long", or "none".
+[[nodiscard]] std::string name_of(const Trial& trial);
+// Inverts name_of(). Fails with kInput, and lists the choices.
+Result<Trial> parse_trial(const Subject& subject, std::string_view name);
+[[nodiscard]] std::string title_of(const Subject& subject, const Trial& trial);
+// Returns the longest time for which its faults can last.
+[[nodiscard]] Nanos length_of(const Subject& subject, const Trial& trial);
+// Returns whether a step delays or limits packets, which needs longer measurements to verify.
+[[nodiscard]] bool impairs(const Trial& trial);
+
+// Returns the experiment file of a trial. Without `faults` it has only the trial's phases and load, as its control.
+[[nodiscard]] std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected,
+                                     bool faults = true);
+
+}  // namespace zq::explore

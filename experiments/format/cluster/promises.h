@@ -1,0 +1,84 @@
+// The invariants, which every run evaluates without an expectation, and what a kind of system promises about them.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "agent/base/operation.h"
+#include "experiments/format/cluster/versions.h"
+
+namespace zq {
+
+// Each invariant is named after its violation. The most important comes first.
+enum class Invariant {
+  kWritesLost,
+  kNotLinearizable,
+  kSessionOrder,
+  kWatchOrder,
+  kLockBroken,
+  kProcessCrashed,
+  kNotRecovered,
+  kNoInstance,
+  kCheckSilent,
+  kUnhealthyAtEnd,
+  kUnhealthyWithoutFault,
+  kInstancesAtEnd,
+  kHealthyNodeUnreachable,
+  kNeedlessOutage,
+  kMemberNotServed,
+  kNeedlessElection,
+  kTwoLeaders,
+  kNoService,
+  kFewerInstances,
+};
+
+// A violation of kSafety fails the run, unless it is documented. kDamage outlasts the heal, kOutage is one that the
+// faults did not force, and kNote is often normal.
+enum class InvariantClass { kSafety, kDamage, kOutage, kNote };
+[[nodiscard]] std::string_view to_string(InvariantClass of);
+
+struct InvariantType {
+  std::string_view name;  // must not change: files name it, and users search for it
+  InvariantClass of;
+  std::string_view holds;  // "no write was lost"
+  std::string_view cause, remedy;
+};
+// Returns a row for each Invariant, in the order of the enumeration.
+[[nodiscard]] std::span<const InvariantType> invariant_types();
+[[nodiscard]] const InvariantType& type_of(Invariant invariant);
+[[nodiscard]] std::string_view to_string(Invariant invariant);
+[[nodiscard]] std::optional<Invariant> find_invariant(std::string_view name);
+
+// Each level includes the ones before it. kDurable means that no acknowledged write is lost.
+enum class Consistency { kDurable, kSession, kLinearizable };
+inline constexpr std::array<std::string_view, 3> kConsistencyNames{"durable", "session",
+                                                                   "linearizable"};
+enum class Watches { kNone, kOrdered, kComplete };
+inline constexpr std::array<std::string_view, 3> kWatchesNames{"none", "ordered", "complete"};
+
+// A violation that the system's manual admits.
+struct DocumentedWeakness {
+  Invariant invariant{};
+  std::string reason = {};
+  AffectedVersions versions = {};  // all, if it has no range
+  std::string option = {};  // if set, this boolean option of the [[system]] must equal `enabled`
+  bool enabled = true;
+};
+
+struct Promises {
+  Consistency consistency = Consistency::kDurable;
+  Watches watches = Watches::kNone;
+  bool locks = false;
+  bool exits_by_design = false;  // a server may exit, as a scheduler does that loses the lead
+  unsigned log_entries =
+      0;  // writes that a member may miss before it needs a snapshot; 0 = unknown
+  std::span<const DocumentedWeakness> documented = {};
+
+  // Returns whether the system promises what this client of a workload would test.
+  [[nodiscard]] bool supports(ClientKind client) const;
+};
+
+}  // namespace zq

@@ -1,0 +1,135 @@
+// Renders the result of `zonequake explore`: the findings, the coverage map, and what was not covered.
+import type { Violation } from './data';
+import { h, headedTable, showPage } from './dom';
+import { witness } from './witness';
+import { count, number, sentence, span } from './words';
+
+const kStatuses = {
+  proven: 'One occurrence proves it.',
+  confirmed: 'It recurred in new runs, significantly more often than without the fault.',
+  unconfirmed: 'There were too few runs to confirm it.',
+  'not-reproduced': 'New runs did not confirm it.',
+  'without-fault': 'It occurred only in trials without a fault.',
+};
+
+export interface Finding extends Pick<Violation, 'code' | 'class' | 'documented' | 'text' | 'witness'> {
+  signature: string;
+  status: keyof typeof kStatuses;
+  first: { run: number; trial: string; number: number; seconds: number };
+  seen_in: string[];
+  confirmation: { k: number; n: number; control_k: number; control_n: number; p: number } | null;
+  // `low` and `high` bound the rate, from 0 to 1.
+  reproducer: { trial: string; title: string; steps: number; k: number; n: number; low: number; high: number; file: string; text: string } | null;
+}
+
+export interface Exploration {
+  format: 'zonequake-exploration';
+  name: string;
+  cluster: string;
+  system: string;
+  versions: Record<string, string>;
+  seconds: number;
+  trials: number;
+  controls: number;
+  unusable: number;
+  sequences: number;
+  ended: string;
+  findings: Finding[];
+  coverage: {
+    shapes: { name: string; title: string }[];
+    kinds: string[];
+    cells: { shape: string; kind: string; trials: number; signatures: string[] }[];
+  };
+  checked: string[];
+  not_covered: string[];
+}
+
+const isDefect = (one: Finding) => ['proven', 'confirmed', 'without-fault'].includes(one.status) && !one.documented;
+const codes = (names: string[]) => names.flatMap((name, i) => [i ? ', ' : '', h('code', {}, name)]);
+
+function reproducer({ trial, title, steps, k, n, low, high, file, text }: NonNullable<Finding['reproducer']>) {
+  const rate = `It occurred in ${k} of ${count(n, 'run')} (95% confidence interval: ${Math.round(low * 100)} to ${Math.round(high * 100)}%).`;
+  return h(
+    'div',
+    {},
+    h('p', {}, h('b', {}, `Reproducer, ${count(steps, 'step')}: `), `${title}. ${n ? rate : 'Its rate was not measured.'}`),
+    h('details', {}, h('summary', {}, h('code', {}, file || trial)), h('pre', { tabindex: 0 }, text)),
+  );
+}
+
+function finding(one: Finding, index: number): HTMLElement {
+  const { first, confirmation: runs } = one;
+  return h(
+    'article',
+    { class: `look some ${isDefect(one) ? '' : 'mild'}`, id: `finding-${index + 1}` },
+    h('h3', {}, `${index + 1}. ${one.text}`),
+    h('p', { class: 'hint' }, h('b', {}, one.status.replace('-', ' ')), ` · ${one.class} · `, h('code', {}, one.signature)),
+    one.documented && h('p', {}, h('b', {}, 'Documented: '), one.documented),
+    witness(one.witness),
+    h(
+      'p',
+      {},
+      kStatuses[one.status],
+      runs && ` With the fault: ${runs.k} of ${runs.n}; without: ${runs.control_k} of ${runs.control_n} (p = ${number(runs.p)}).`,
+    ),
+    one.reproducer && reproducer(one.reproducer),
+    h(
+      'details',
+      { class: 'hint' },
+      h('summary', {}, `First seen after ${span(first.seconds)}, in trial ${first.number} (run ${first.run}): `, ...codes([first.trial])),
+      h('p', {}, 'Seen in ', ...codes(one.seen_in), !one.seen_in.length && 'control trials'),
+    ),
+  );
+}
+
+function coverage({ coverage: { shapes, kinds, cells }, findings }: Exploration): HTMLElement {
+  const cell = (shape: string, kind: string) => {
+    const found = cells.find(one => one.shape === shape && one.kind === kind);
+    if (!found) return h('td', { 'aria-label': 'does not apply' });
+    if (!found.trials) return h('td', { class: 'untried' }, 'not tried');
+    const seen = findings.filter(one => found.signatures.includes(one.signature));
+    const links = seen.flatMap(one => {
+      const n = findings.indexOf(one) + 1;
+      return [' ', h('a', { href: `#finding-${n}`, title: one.signature }, `#${n}`)];
+    });
+    return h('td', { class: seen.some(isDefect) ? 'found' : 'tried' }, number(found.trials), ...links);
+  };
+  const rows = shapes.map(({ name, title }) =>
+    h('tr', {}, h('th', { scope: 'row' }, title, ' ', h('code', {}, name)), ...kinds.map(kind => cell(name, kind))),
+  );
+  return h(
+    'div',
+    { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Coverage map' },
+    headedTable('coverage', ['shape', ...kinds], rows),
+  );
+}
+
+export function showExploration(data: Exploration, into: HTMLElement) {
+  const { findings } = data;
+  const defects = findings.filter(isDefect).length;
+  const documented = findings.filter(one => one.documented).length;
+  const open = findings.length - defects - documented;
+  const counts = [findings.length && count(findings.length, 'finding'), documented && `${documented} documented`, open && `${open} not confirmed`];
+  const nothing = data.coverage.cells.some(cell => cell.trials) ? 'nothing found' : 'no fault tried';
+  const versions = Object.entries(data.versions).map(pair => pair.join(' '));
+  showPage(
+    into,
+    {
+      verdict: counts.filter(Boolean).join(', ') || nothing,
+      failed: defects > 0,
+      title: `Exploration of ${data.system} on ${data.cluster}`,
+      meta: [data.name, ...versions, `took ${span(data.seconds)}`],
+      ended: data.ended,
+    },
+    h('p', {}, `${count(data.trials, 'trial')}. Controls: ${data.controls}; sequences of faults: ${data.sequences}; unusable: ${data.unusable}.`),
+    h('h2', {}, 'Findings'),
+    ...findings.map(finding),
+    !findings.length && h('p', {}, 'No trial violated an invariant. Other faults, or the same ones with other timing, still can.'),
+    h('h2', {}, 'Coverage'),
+    h('p', { class: 'hint' }, 'A cell counts the trials that end with this fault, and links to their findings. An empty cell does not apply.'),
+    coverage(data),
+    h('p', { class: 'hint' }, 'Invariants checked: ', ...codes(data.checked), !data.checked.length && 'none'),
+    h('h2', {}, 'Not covered'),
+    h('ul', {}, ...data.not_covered.map(text => h('li', {}, sentence(text)))),
+  );
+}

@@ -1,0 +1,120 @@
+// Renders the result of `zonequake limits`: for each kind of impairment, the share of runs in which the cluster served.
+import { h, headedTable, s, showPage } from './dom';
+import { number, sentence, upper } from './words';
+
+export interface Ladder {
+  name: string;
+  unit: string;
+  text: string;
+  points: { value: number; served: number; failed: number; undecided: number; runs: number[] }[]; // from mild to severe
+  changes: { from: number; to: number; recovers: boolean }[];
+  guide: { label: string; value: number; serves: boolean | null }[];
+}
+
+export interface Limits {
+  format: 'zonequake-limits';
+  cluster: string;
+  system: string;
+  between: string;
+  criterion: string;
+  ended: string;
+  ladders: Ladder[];
+}
+
+// Returns a logarithmic axis in percent of the width. Zero, which has no logarithm, is left of all other values.
+function logAxis(values: number[]) {
+  const logs = values.filter(value => value > 0).map(Math.log10);
+  if (!logs.length) logs.push(0);
+  const hasZero = values.includes(0);
+  const low = Math.min(...logs) - (hasZero ? 0.6 : 0.1);
+  const high = Math.max(...logs) + 0.1;
+  const place = (value: number) => 2 + (value > 0 ? (94 * (Math.log10(value) - low)) / (high - low) : 0);
+  const ticks = [];
+  for (let power = Math.floor(low); power <= high; power++)
+    ticks.push(...(high - low > 3.2 ? [1] : high - low > 2 ? [1, 3] : [1, 2, 5]).map(digit => digit * 10 ** power));
+  const visible = ticks.filter(tick => place(tick) > (hasZero ? 12 : 2) && place(tick) < 96);
+  return { place, ticks: hasZero ? [0, ...visible] : visible };
+}
+
+const kAll = 36, kNone = 136, kUndecided = 162, kAxis = 178; // pixels from the top
+const letter = (index: number) => String.fromCharCode(65 + index);
+
+// Horizontal positions are percentages, so that the texts keep their size at any width.
+function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement {
+  const { place, ticks } = logAxis([...points, ...guide].map(one => one.value));
+  const x = (value: number) => `${place(value)}%`;
+  const y = ({ served, failed }: Ladder['points'][0]) =>
+    served + failed ? kNone + ((kAll - kNone) * served) / (served + failed) : kUndecided;
+  const upright = (value: number, style: string) => s('line', { class: style, x1: x(value), x2: x(value), y1: 20, y2: kAxis });
+  const levels = { 'all served': kAll, 'none served': kNone, undecided: kUndecided };
+  const picture = s(
+    'svg',
+    { role: 'img', 'aria-label': text, height: kAxis + 40 },
+    ...changes.map(({ from, to, recovers }) => {
+      const width = `${Math.abs(place(to) - place(from))}%`;
+      return s('rect', { class: recovers ? 'serves' : 'fails', x: x(Math.min(from, to)), width, y: 20, height: kAxis - 20 });
+    }),
+    ...Object.entries(levels).flatMap(([label, at]) => [
+      s('line', { x2: '100%', y1: at, y2: at }),
+      s('text', { class: 'level', x: -6, y: at + 4 }, label),
+    ]),
+    ...ticks.flatMap(tick => [upright(tick, ''), s('text', { x: x(tick), y: kAxis + 15 }, number(tick))]),
+    s('text', { x: '50%', y: kAxis + 35 }, `${unit === 'ms' ? 'RTT' : name} in ${unit} (log scale)`),
+    ...guide.flatMap(({ value }, i) => [upright(value, 'guide'), s('text', { x: x(value), y: 14 }, letter(i))]),
+    ...points.map(one =>
+      s(
+        'circle',
+        { class: one.failed ? 'fails' : one.served ? 'serves' : '', cx: x(one.value), cy: y(one), r: 5 },
+        s('title', {}, `${number(one.value)} ${unit}: ${one.served} served, ${one.failed} failed, ${one.undecided} undecided`),
+      ),
+    ),
+  );
+  return h('div', { class: 'plot' }, picture);
+}
+
+function ladder(one: Ladder): HTMLElement {
+  const amount = (value: number) => `${number(value)} ${one.unit}`;
+  const rows = one.points.map(({ value, served, failed, undecided, runs }) =>
+    h('tr', {}, ...[amount(value), served, failed, undecided, runs.join(', ')].map(cell => h('td', {}, String(cell)))),
+  );
+  return h(
+    'section',
+    { class: 'ladder' },
+    h('h2', {}, upper(one.name)),
+    h('p', {}, sentence(one.text)),
+    rows.length > 0 && plot(one),
+    h(
+      'ul',
+      {},
+      ...one.changes.map(({ from, to, recovers }) =>
+        h('li', {}, h('i', { class: recovers ? 'serves' : 'fails' }), `${recovers ? 'Serves again' : 'Stops serving'} between ${number(from)} and ${amount(to)}`),
+      ),
+      ...one.guide.map(({ label, value, serves }, i) =>
+        h(
+          'li',
+          {},
+          h('i', {}, letter(i)),
+          `DC/OS guide, ${label} (${amount(value)}): `,
+          h('b', { class: serves === false && 'bad' }, serves === null ? 'unknown' : serves ? 'serves' : 'does not serve'),
+        ),
+      ),
+    ),
+    h(
+      'details',
+      {},
+      h('summary', { class: 'hint' }, 'Show the runs as a table'),
+      h('div', { class: 'scroll' }, headedTable('rows', [one.name, 'served', 'failed', 'undecided', 'runs'], rows)),
+    ),
+  );
+}
+
+export function showLimits(data: Limits, into: HTMLElement) {
+  const title = `Network limits of ${data.system} between ${data.between}`;
+  showPage(
+    into,
+    { verdict: data.ended ? 'incomplete' : 'measured', failed: false, title, meta: [data.cluster], ended: data.ended },
+    h('p', {}, sentence(data.criterion)),
+    h('p', { class: 'hint' }, 'A dot is a tested value, and its height is the share of runs that served. Values between the dots were not tested.'),
+    ...data.ladders.map(ladder),
+  );
+}

@@ -1,0 +1,60 @@
+// The clients, the checkers and `explore` against real stores.
+#include <gmock/gmock.h>
+
+#include <filesystem>
+#include <nlohmann/json.hpp>
+
+#include "agent/base/text.h"
+#include "tests/support/zonequake.h"
+
+namespace zq::e2e {
+namespace {
+
+Finished call_on_testbed(const Workspace& work, std::vector<std::string> argv) {
+  argv.insert(argv.begin(), zonequake());
+  argv.insert(argv.end(), {"-c", work.cluster_file(), "--db", work.db(), "--testbed", "--json"});
+  return run_to_end(argv, std::chrono::seconds(400));
+}
+
+TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
+  const Workspace stale("etcd-3.toml", [](std::string& cluster) {
+    replace_all(cluster, "options = {", "options = { serializable = true,");
+  });
+  const std::string out = stale.db() + ".out";
+  const Finished found = call_on_testbed(
+      stale, {"explore", "--only", "leader/drop/10s", "--for", "12s", "--out", out});
+  const auto finding = nlohmann::json::parse(found.out).at("findings").at(0);
+  ASSERT_EQ(finding["signature"], "etcd-not-linearizable") << found.err;
+  EXPECT_NE(finding["documented"], "");
+  EXPECT_GE(finding["witness"].size(), 2U);
+  const std::vector<std::string> run{"run", out + "/etcd-not-linearizable.toml"};
+  const Finished failed = call_on_testbed(stale, run);
+  EXPECT_EQ(failed.exit_code, 1) << failed.err;
+  const Finished passed = call_on_testbed(Workspace("etcd-3.toml"), run);
+  EXPECT_EQ(passed.exit_code, 0) << passed.err;
+}
+
+TEST(Exploration, ZooKeeperKeepsThePromisesOfAllClientsThroughAFailover) {
+  const Workspace work("zookeeper-3.toml");
+  const Finished done = call_on_testbed(work, {"run", work.file("e.toml", R"toml(
+title = "Failover"
+select = { lead = "node_of(leader(coordinator))" }
+workload = [{ system = "coordinator", clients = ["watches", "locks"] }]
+expect = [{ invariant = "session-order" }, { invariant = "watch-order" }, { invariant = "lock-broken" }]
+[[phase]]
+name = "baseline"
+lasts = "5s"
+[[phase]]
+name = "apart"
+lasts = "10m"
+until = "count(coordinator.leads{node!=lead} == 1) == 1"
+fault = [{ kind = "partition", between = ["lead", "!lead"] }]
+[[phase]]
+name = "recovery"
+lasts = "1m"
+)toml")});
+  EXPECT_EQ(done.exit_code, 0) << done.err;
+}
+
+}  // namespace
+}  // namespace zq::e2e

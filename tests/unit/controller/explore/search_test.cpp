@@ -1,0 +1,208 @@
+// Searches on a simulated cluster, whose defects are functions of a trial.
+#include "controller/explore/search.h"
+
+#include <gmock/gmock.h>
+
+#include <nlohmann/json.hpp>
+
+#include "controller/cli/offline_plan.h"
+#include "controller/explore/ladder.h"
+#include "controller/explore/space.h"
+#include "controller/explore/summary.h"
+#include "controller/plan/evaluate.h"
+#include "controller/systems/files.h"
+#include "experiments/format/experiment/experiment_check.h"
+
+namespace zq::explore {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+class SimulatedLab : public Lab {
+ public:
+  explicit SimulatedLab(const std::string& name = "zookeeper-5")
+      : cluster(load_cluster(shipped_files("clusters").at(name)).value()),
+        subject(choose_subject(cluster, "").value()) {
+    EXPECT_TRUE(take_survey(subject, {{"election_max", 5}, {"reregister_max", 11}}, {}));
+  }
+
+  Status run(const TrialKey& key, const std::string& file, bool /*brisk*/) override {
+    if (all.size() == stops_after) return fail(ErrorCode::kCancelled, "stopped");
+    TrialRecord record{.run = std::ssize(all), .key = key, .took = 10s};
+    const bool is_control = key.purpose == Purpose::kControl;
+    EXPECT_EQ(file.find("[[phase.fault]]") == std::string::npos, is_control);
+    if (key.purpose == Purpose::kRung) {
+      record.met = serves(std::stod(key.trial.substr(key.trial.find('/') + 1)));
+    } else if (is_unusable) {
+      record.unusable = "invalid";
+    } else if (breaks(is_control ? Trial() : parse_trial(subject, key.trial).value())) {
+      record.violations["defect"] = {code, "It broke"};
+    }
+    all.push_back(record);
+    return {};
+  }
+  Status check(const std::string& /*file*/) const override { return {}; }
+  std::span<const TrialRecord> records() const override { return all; }
+  MonoTime now() const override { return MonoTime{} + std::ssize(all) * 10s; }
+
+  std::vector<Discovery> explore(SearchOptions options = {}) {
+    if (options.time == 0s) options.time = 40min;
+    EXPECT_TRUE(search(subject, options, *this));
+    return findings_of(all);
+  }
+  std::multiset<std::string> trials(Purpose purpose) const {
+    std::multiset<std::string> names;
+    for (const TrialRecord& one : all) {
+      if (one.key.purpose == purpose) names.insert(one.key.trial);
+    }
+    return names;
+  }
+
+  Cluster cluster;
+  Subject subject;
+  std::vector<TrialRecord> all;
+  Invariant code = Invariant::kNeedlessOutage;
+  std::function<bool(const Trial&)> breaks = [](const Trial&) { return false; };
+  std::function<std::optional<bool>(double)> serves;
+  bool is_unusable = false;
+  std::optional<std::size_t> stops_after;
+};
+
+bool has_shape(const Trial& trial, const char* shape) {
+  return std::ranges::count(trial, shape, &Step::shape) > 0;
+}
+
+TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
+  for (const char* name : {"etcd-3", "zookeeper-5", "swarm-cross-zone"}) {
+    const SimulatedLab lab(name);
+    const std::vector<Trial> order = search_order(lab.subject, 1);
+    for (const Trial& trial : std::span(order).first(200)) {
+      SCOPED_TRACE(name_of(trial));
+      ASSERT_EQ(parse_trial(lab.subject, name_of(trial)).value(), trial);
+      const auto experiment = parse_experiment(trial_file(lab.subject, trial, lab.code), "trial");
+      ASSERT_TRUE(experiment) << experiment.error().message;
+      const auto plan = check_against(*experiment, lab.cluster).and_then([&] {
+        return plan_for_any_leader(*experiment, lab.cluster, lab.subject.bounds);
+      });
+      ASSERT_TRUE(plan) << plan.error().message;
+      EXPECT_EQ(plan->plan.fault_end(), length_of(lab.subject, trial));
+    }
+  }
+}
+
+TEST(Explore, ConfirmsAndShrinksToTheStepsAndTheLengthThatMatter) {
+  SimulatedLab lab;
+  lab.breaks = [&](const Trial& trial) {
+    return trial.size() > 1 && trial[0].shape == "follower" && trial[1].shape.starts_with("star") &&
+           length_of(lab.subject, {trial[1]}) >= 9s;
+  };
+  const auto found = lab.explore();
+  ASSERT_EQ(found.size(), 1U);
+  EXPECT_EQ(found[0].certainty, Certainty::kConfirmed);
+  EXPECT_NEAR(found[0].confirmation->p(), 1.0 / 252, 1e-9);
+  EXPECT_EQ(found[0].reproducer, "follower/drop/brief+star/drop/10s");
+  const Summary summary = summarise(lab.subject, lab.all);
+  EXPECT_THAT(summary.reproducer_file(found[0]),
+              testing::AllOf(HasSubstr("10 of 10"), HasSubstr("invariant = \"needless-outage\"")));
+  EXPECT_LE(lab.now(), MonoTime{} + 40min);
+}
+
+TEST(Explore, ConfirmsNeitherAnAccidentNorWhatAlsoHappensWithoutAFault) {
+  SimulatedLab accident, unstable;
+  accident.breaks = [&](const Trial&) { return accident.all.size() == 5; };
+  EXPECT_EQ(accident.explore().at(0).certainty, Certainty::kNotReproduced);
+  unstable.breaks = [](const Trial&) { return true; };
+  EXPECT_EQ(unstable.explore().at(0).certainty, Certainty::kUnconfirmed);
+  EXPECT_THAT(unstable.trials(Purpose::kShrink), IsEmpty());
+}
+
+TEST(Explore, GoesBackIfASmallerTrialShowedItByLuck) {
+  SimulatedLab lab;
+  bool was_lucky = false;
+  lab.breaks = [&](const Trial& trial) {
+    return has_shape(trial, "bridge") &&
+           (length_of(lab.subject, trial) >= 8s || !std::exchange(was_lucky, true));
+  };
+  EXPECT_EQ(lab.explore({.until = lab.code}).at(0).reproducer, "bridge/drop/election");
+  EXPECT_TRUE(was_lucky);
+}
+
+TEST(Explore, OneViolationOfSafetyIsProofAndIsNotRepeatedOnARealCluster) {
+  SimulatedLab lab;
+  lab.code = Invariant::kWritesLost;
+  lab.breaks = [&](const Trial&) { return lab.all.size() == 3; };
+  EXPECT_EQ(lab.explore({.may_damage = false}).at(0).certainty, Certainty::kProven);
+  EXPECT_EQ(lab.trials(Purpose::kSearch).size() + 3, lab.all.size());
+  const Rate rate = lab.explore().at(0).rate;
+  EXPECT_EQ(std::pair(rate.shown, rate.usable), std::pair(1UL, 11UL));
+}
+
+TEST(Explore, ResumedSearchesAndShardsRepeatNoTrial) {
+  SimulatedLab first, second;
+  first.stops_after = 20;
+  EXPECT_FALSE(search(first.subject, {.time = 1h, .shards = 2}, first));
+  first.stops_after.reset();
+  first.explore({.time = 5min, .shards = 2});
+  second.explore({.time = 10min, .shard = 1, .shards = 2});
+  auto names = first.trials(Purpose::kSearch);
+  names.merge(second.trials(Purpose::kSearch));
+  const std::vector<Trial> order = search_order(first.subject, 1);
+  for (const Trial& trial : std::span(order).first(60))
+    EXPECT_EQ(names.count(name_of(trial)), 1U) << name_of(trial);
+}
+
+TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {
+  SimulatedLab lab;
+  lab.subject.allowed = {.longest_fault = 9s, .kinds = {"reject"}};
+  lab.breaks = [](const Trial& trial) { return !trial.empty(); };
+  EXPECT_EQ(lab.explore().at(0).certainty, Certainty::kConfirmed);
+  for (const TrialRecord& one : lab.all) {
+    const Trial trial = parse_trial(lab.subject, one.key.trial).value();
+    EXPECT_LE(length_of(lab.subject, trial), 9s);
+    for (const Step& step : trial) EXPECT_EQ(step.kind, "reject");
+  }
+  EXPECT_FALSE(search(lab.subject, {.time = 1h, .only = {{{"leader", "kill", "2s"}}}}, lab));
+}
+
+TEST(Explore, UnusableTrialsCoverNothing) {
+  SimulatedLab lab;
+  lab.is_unusable = true;
+  lab.explore({.time = 5min});
+  EXPECT_EQ(lab.trials(Purpose::kSearch).count("leader/drop/election"), 2U);
+  for (const CoverageCell& cell : summarise(lab.subject, lab.all).cells) EXPECT_EQ(cell.trials, 0U);
+}
+
+Ladder climb_latency(SimulatedLab& lab) {
+  Ladder ladder{dimensions().front()};
+  EXPECT_TRUE(climb(lab.subject, {"zone:a", "zone:b"}, lab, ladder));
+  return ladder;
+}
+
+TEST(Ladder, BisectsEveryChangeDespiteAWrongRunAndAnUndecidedPoint) {
+  SimulatedLab lab;
+  lab.serves = [&](double ms) -> std::optional<bool> {
+    if (ms == 707) return std::nullopt;
+    return !lab.all.empty() && (ms < 70 || (ms > 200 && ms < 710));
+  };
+  const auto changes = climb_latency(lab).changes();
+  ASSERT_EQ(changes.size(), 3U);
+  for (std::size_t i = 0; const double limit : {70, 200, 710}) {
+    const auto& [from, to] = changes[i++];
+    EXPECT_TRUE(from.value <= limit && limit <= to.value && to.value / from.value <= 1.1) << limit;
+  }
+  lab.stops_after = lab.all.size();
+  EXPECT_EQ(climb_latency(lab).changes().size(), 3U) << "it needs no further run";
+}
+
+TEST(Ladder, UndecidedRunsAreNotService) {
+  SimulatedLab lab;
+  lab.serves = [](double) { return std::nullopt; };
+  const Ladder ladder = climb_latency(lab);
+  EXPECT_EQ(ladder.sentence(), "No run was decided");
+  EXPECT_TRUE(ladder.json()["guide"][0]["serves"].is_null());
+}
+
+}  // namespace
+}  // namespace zq::explore
