@@ -32,17 +32,17 @@ SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target,
         }
       }) {}
 
-void SharedClient::stop() {
+SharedClient::~SharedClient() {
   request_stop();
-  if (thread_.joinable()) thread_.join();
+  thread_.join();
 }
 
-Status SharedClient::clean() {
-  if (kind_ == ClientKind::kWatches) return {};
-  if (kind_ != ClientKind::kRegisters)
-    return target_->clean(kind_ == ClientKind::kLocks ? kLockKey : kFloodKey);
-  if (target_->has_cas()) ZQ_CHECK(target_->clean(kCasKey));
-  return target_->clean(kRegisterKey);
+Status delete_shared_keys(ClientKind kind, WriteTarget& target) {
+  if (kind == ClientKind::kWatches) return {};
+  if (kind != ClientKind::kRegisters)
+    return target.clean(kind == ClientKind::kLocks ? kLockKey : kFloodKey);
+  if (target.has_cas()) ZQ_CHECK(target.clean(kCasKey));
+  return target.clean(kRegisterKey);
 }
 
 // Compare-and-set has a key of its own, so that the other one can always be checked without a search.

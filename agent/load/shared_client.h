@@ -29,10 +29,7 @@ class SharedClient {
 
   void request_stop() { stop_.request_stop(); }
   // Waits for the operation in progress.
-  void stop();
-  // Deletes the shared keys. Stop all clients of this node first, so that their history ends before the deletion.
-  Status clean();
-  ~SharedClient() { stop(); }
+  ~SharedClient();
 
  private:
   void use_register();
@@ -53,5 +50,9 @@ class SharedClient {
   std::stop_source stop_;
   std::thread thread_;  // declared last, because it uses the other members
 };
+
+// Deletes the keys that clients of this kind use. `target` has the shared prefix. Stop all clients of this node first,
+// so that their history ends before the deletion.
+Status delete_shared_keys(ClientKind kind, WriteTarget& target);
 
 }  // namespace zq

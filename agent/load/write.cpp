@@ -151,14 +151,11 @@ class Workload : public RunningWorkload {
          next = std::max(next + options_.interval, mono_now()))
       write_one();
     std::ranges::for_each(shared, &SharedClient::request_stop);
-    std::ranges::for_each(shared, &SharedClient::stop);
+    shared.clear();
     // A new process cannot answer the reads from what it remembers of the writes.
     if (is_described()) target_ = *open_target(options_, options_.prefix, stop_.get_token());
     while (!stop_.stop_requested() && !read_all()) wait_until(mono_now() + kReadRetry, false);
-    // After a failure, the owner of the shared prefix deletes these keys, in this run or the next.
-    for (SharedClient& client : shared) {
-      if (!stop_.stop_requested()) (void)client.clean();
-    }
+    if (!stop_.stop_requested() && !options_.clients.empty()) clean_shared();
     if (!stop_.stop_requested()) sweep_earlier();
     bool clean_now = false;
     for (int i = 0; i < kCleanTries && !stop_.stop_requested() && !clean_now; ++i) {
@@ -181,6 +178,12 @@ class Workload : public RunningWorkload {
             kind, *open_target(options_, options_.shared_prefix, stop_.get_token()), shared);
     }
     return clients;
+  }
+
+  // After a failure, the owner of the shared prefix deletes these keys, in this run or the next.
+  void clean_shared() {
+    const auto target = *open_target(options_, options_.shared_prefix, stop_.get_token());
+    for (const ClientKind kind : options_.clients) (void)delete_shared_keys(kind, *target);
   }
 
   // An agent serves one run at a time, so all other key prefixes of this node belong to finished runs and are deleted.

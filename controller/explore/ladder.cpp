@@ -172,8 +172,7 @@ std::string Ladder::sentence() const {
 }
 
 std::string Ladder::text(std::size_t width, bool color) const {
-  std::string text =
-      hanging(fmt::format("{} ({}): ", dimension.name, dimension.key), sentence() + ".", width);
+  std::string text = hanging(fmt::format("{}: ", dimension.name), sentence() + ".", width);
   for (const LadderPoint& point : points) {
     const auto serves = point.serves();
     text += fmt::format("  {:>6g} {}  {} {} of {} served", point.value, dimension.unit,

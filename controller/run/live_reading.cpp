@@ -16,11 +16,13 @@
 #include "controller/run/watch.h"
 #include "controller/systems/topology_labels.h"
 #include "experiments/format/expression/leader_name.h"
+#include "results/report/invariants/invariants.h"
 
 namespace zq {
 namespace {
 
 constexpr std::uint32_t kFirstProtocolWithPods = 10;
+constexpr std::uint32_t kFirstProtocolWithCrashes = 10;
 constexpr Nanos kAgentsTimeout = std::chrono::seconds(10);
 constexpr int kDescribeAttempts = 3;  // an agent may be slow to test its kernel's features
 constexpr Nanos kSystemsReadyTimeout = std::chrono::seconds(60);
@@ -87,6 +89,11 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
     record.agent_version = reply.version();
     record.boot_id = reply.boot_id();
     agent_versions.insert(reply.version());
+    if (reply.protocol() < kFirstProtocolWithCrashes) {
+      run.records.update([&](RunRecord& own) {
+        own.versions[kOldAgentProtocol] = std::to_string(reply.protocol());
+      });
+    }
   }
   run.records.update([&](RunRecord& record) {
     record.versions["agent"] = fmt::format("{}", fmt::join(agent_versions, " "));

@@ -1,5 +1,6 @@
 #include "controller/systems/described/clients.h"
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/described/evaluator.h"
@@ -87,6 +88,10 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   if (!spec.builtin.empty()) {
     one.store = spec.builtin;
     one.endpoint = evaluator.expand(spec.endpoint, node);
+    // Defaults are left out, because an older agent refuses an option that it does not know.
+    for (const auto& [name, value] : evaluator.system.options) {
+      if (contains(spec.options, name)) one.endpoint += fmt::format(" {}={}", name, value);
+    }
     if (one.endpoint.starts_with("https://"))
       one.settings.add_requests()->set_url(std::string(split(one.endpoint, ' ').front()));
     if (!one.endpoint.starts_with("unix:")) return one;

@@ -340,6 +340,7 @@ class SystemFileReader {
     spec.secret_files = table.scalars("secret_files");
     if (table.has("builtin")) {
       spec.endpoint = with_placeholders(table.required_string("endpoint", "its address"), {});
+      for (const TomlString& name : table.strings("options")) spec.options.push_back(name.value);
       return table.finish();
     }
     for (const std::string& word : read_command(table, {})) client.add_command(word);

@@ -275,7 +275,8 @@ class Availability {
 
 void check_availability(Evaluation& run, const RecordedSystem& system) {
   Availability availability(run, system);
-  if (!system.promises.exits_by_design) availability.check_crashes();
+  if (!system.promises.exits_by_design && !run.report.run.versions.contains(kOldAgentProtocol))
+    availability.check_crashes();
   const auto election = run.bound(system, "election_max");
   if (!election || system.voters.empty()) return;
   availability.check_outages(*election);

@@ -89,7 +89,7 @@ TEST(Help, EveryBlockIsOfAKindThatIsTried) {
                        "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
                        "toml deviations", "toml agent", "toml defaults", "selectors", "conditions",
                        "times", "sh", "text presets", "text signals", "text grammar", "text keys",
-                       "toml system", "python"))
+                       "toml system", "toml system part", "python"))
         << snippet.text;
   }
 }
@@ -173,9 +173,12 @@ TEST(Help, RecipesAndDeviationsAreRead) {
 }
 
 TEST(Help, SystemFilesCompile) {
-  for (const Snippet& snippet : snippets("toml system")) {
+  std::vector<std::string> files;
+  for (const Snippet& whole : snippets("toml system")) files.push_back(whole.text);
+  for (const Snippet& part : snippets("toml system part")) files.push_back(files.at(0) + part.text);
+  for (const std::string& text : files) {
     const auto compiled =
-        described::parse_system_file(snippet.text, "acme.toml").and_then([](const auto& file) {
+        described::parse_system_file(text, "acme.toml").and_then([](const auto& file) {
           return compile(*file);
         });
     EXPECT_TRUE(compiled) << compiled.error().message;

@@ -101,7 +101,7 @@ TEST(Explore, ConfirmsAndShrinksToTheStepsAndTheLengthThatMatter) {
   const auto found = lab.explore();
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].certainty, Certainty::kConfirmed);
-  EXPECT_NEAR(found[0].confirmation->p(), 1.0 / 252, 1e-9);
+  EXPECT_NEAR(found[0].confirmation->p(), 1.0 / 126, 1e-9) << "5 of 5 against 0 of 4";
   EXPECT_EQ(found[0].reproducer, "follower/drop/brief+star/drop/10s");
   const Summary summary = summarise(lab.subject, lab.all);
   EXPECT_THAT(summary.reproducer_file(found[0]),

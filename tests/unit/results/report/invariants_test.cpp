@@ -50,7 +50,7 @@ class InvariantsTest : public testing::Test {
     report.run.verdict = RunVerdict::kPassed;
     report.run.fault_mono_ns = ns(0);
     report.run.variables = {{"election_max", 5}, {"reregister_max", 10}, {"start_max", 10}};
-    report.run.versions["s"] = "4.2";
+    report.run.versions = versions_;
     report.run.plan_json = nlohmann::json{{"systems", nlohmann::json::array({system_})}}.dump();
     report.phases = {{"all", 0, 0, ns(-10), ns(100)}};
     report.operations = operations_;
@@ -63,6 +63,7 @@ class InvariantsTest : public testing::Test {
 
   static constexpr const char* kServes = "coordinator.serves";
   static constexpr const char* kLeads = "coordinator.leads";
+  std::map<std::string, std::string> versions_{{"s", "4.2"}};
   nlohmann::json system_ =
       R"({"name": "s", "voters": ["a", "b", "c"], "consistency": "durable", "watches": "none",
                                "exits_by_design": false, "documented": []})"_json;
@@ -145,6 +146,9 @@ TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
   set("process.up", "b", 1, {{5, 0}});
   EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  versions_[kOldAgentProtocol] = "9";
+  EXPECT_EQ(state_of(kProcessCrashed), "undecided");
+  versions_.erase(kOldAgentProtocol);
   system_["exits_by_design"] = true;
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
 }

@@ -133,6 +133,7 @@ void SimulatedFleet::take_steps(std::size_t node) {
     result.set_processes(1);
     const std::string& verb = result.action().verb();
     nodes_[node].server_is_up = verb == "resume" || verb == "start" || does_.etcd_survives;
+    nodes_[node].server_is_paused = verb == "pause" && !does_.etcd_survives;
   }
 }
 
@@ -144,7 +145,9 @@ void SimulatedFleet::observe(std::size_t node) {
     seen.set_probe(probe.id());
     seen.set_at_mono_ns(to_ns(time_on(node)));
     seen.set_took_ns(kOneWay.count());
-    if (probe.has_tcp() ? does_.service_is_down : does_.etcd_is_down || !here.server_is_up) {
+    if (probe.has_http() && here.server_is_paused) {
+      seen.set_outcome(zonequake::Observation::TIMED_OUT);
+    } else if (probe.has_tcp() ? does_.service_is_down : does_.etcd_is_down || !here.server_is_up) {
       seen.set_outcome(zonequake::Observation::REFUSED);
       seen.set_error("connection refused");
     } else if (probe.has_http()) {

@@ -71,6 +71,7 @@ struct SimulatedNode {
   Nanos offset{};  // its clock minus the controller's
   MonoTime last_reply{};
   bool is_armed = false, may_be_faulty = false, is_away = false, server_is_up = true;
+  bool server_is_paused = false;
   zonequake::ArmRequest arming = {};
   zonequake::LoadRequest loaded = {};
   FaultSchedule schedule = {};

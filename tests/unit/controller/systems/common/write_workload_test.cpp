@@ -41,6 +41,10 @@ TEST_F(WriteWorkloadTest, WritesThroughEveryNodesOwnServer) {
         << "only read_back may differ, or the agent starts anew";
   }
 
+  cluster_.systems[0].options = {{"serializable", "true"}, {"election_timeout_ms", "500"}};
+  EXPECT_EQ(make(cluster_)->probes(false)[0].probe.workload().arguments(2),
+            "http://10.66.1.1:2379 serializable=true");
+
   const Cluster zookeeper = coordinator_cluster("zookeeper", "{ip}:2181");
   const auto probes = make(zookeeper)->probes(false);
   EXPECT_EQ(probes[0].probe.workload().arguments(2), "10.66.1.1:2181");
@@ -60,9 +64,10 @@ TEST_F(WriteWorkloadTest, TheHistoryIsOnTheControllersClockAndAGapIsNoticed) {
   EXPECT_EQ(std::tuple(ended.node, ended.start_mono_ns, ended.end_mono_ns),
             std::tuple("n2", 101, 102));
   report({.sequence = 1});
-  EXPECT_TRUE(workload_->problems().empty());
   report({.sequence = 2});
-  EXPECT_TRUE(workload_->problems().at(0).is_final) << "the end of operation 1 is missing";
+  EXPECT_TRUE(workload_->problems().empty()) << "a node's clients run concurrently";
+  report({.sequence = 4});
+  EXPECT_TRUE(workload_->problems().at(0).is_final) << "operation 3 is missing";
 }
 
 TEST_F(WriteWorkloadTest, AnUnfinishedReadBackIsAFinding) {
@@ -80,7 +85,7 @@ TEST_F(WriteWorkloadTest, AnUnfinishedReadBackIsAFinding) {
 
 TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {
   auto samples = workload_->interpret(silence(0, "etcd/write", kFailed));
-  EXPECT_EQ(samples.size(), 5U);
+  EXPECT_EQ(samples.size(), 6U);
   EXPECT_TRUE(all_unknown(samples));
   expect_known_names(samples);
 
