@@ -130,20 +130,13 @@ class Availability {
     for (const Series* series : leaders) {
       const std::string node = label_of(*series, "node");
       for (const Stretch& led : where(*series, is_up, run_.whole)) {
-        // A leader that has only just been elected may still lose to a rival.
-        const MonoTime settled = led.from <= before_faults() ? led.from : led.from + election;
-        std::vector<MonoTime> ends;
-        if (const Series* terms = on_node("coordinator.term", node)) ends = rises(*terms);
-        if (series->at(led.until) == 0.0) ends.push_back(led.until);
-        for (const MonoTime at : ends) {
-          if (at <= settled || at > led.until || !has_quorum(node, {at - election, at})) continue;
-          run_.add(
-              Invariant::kNeedlessElection,
-              fmt::format("{} held an election {}, although its leader {} had kept its majority",
-                          system_.name, run_.when(at), node),
-              {{at, at}}, system_);
-          return;
-        }
+        const std::optional<MonoTime> at = needless_end(*series, led, election);
+        if (!at) continue;
+        run_.add(Invariant::kNeedlessElection,
+                 fmt::format("{} held an election {}, although its leader {} had kept its majority",
+                             system_.name, run_.when(*at), node),
+                 {{*at, *at}}, system_);
+        return;
       }
     }
   }
@@ -254,6 +247,33 @@ class Availability {
       });
     };
     return 2 * std::ranges::count_if(system_.voters, reaches) > std::ssize(system_.voters);
+  }
+
+  // Returns when a leader that had kept its majority was first seen to have lost its lead or its term.
+  std::optional<MonoTime> needless_end(const Series& leads, Stretch led, Nanos election) {
+    const std::string node = label_of(leads, "node");
+    // Some servers do not answer during an election, so its result shows only after a time without data.
+    const auto next = std::ranges::find_if(
+        leads.segments, [&](const Segment& one) { return one.from >= led.until && one.value; });
+    const MonoTime known =
+        std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
+    const auto kept_majority = [&](MonoTime at) {
+      return has_quorum(node, {std::min(at, led.until) - election, at});
+    };
+    const Series* terms = on_node("coordinator.term", node);
+    if (known > led.until && kept_majority(known)) {
+      run_.observed(
+          Invariant::kNeedlessElection,
+          terms != nullptr && terms->at(known) && terms->at(known) == terms->at(led.until - 1ms));
+    }
+    std::vector<MonoTime> ends = terms == nullptr ? std::vector<MonoTime>() : rises(*terms);
+    if (leads.at(known) == 0.0) ends.push_back(known);
+    // A leader that has only just been elected may still lose to a rival.
+    const MonoTime settled = led.from <= before_faults() ? led.from : led.from + election;
+    for (const MonoTime at : ends) {
+      if (std::min(at, led.until) > settled && at <= known && kept_majority(at)) return at;
+    }
+    return std::nullopt;
   }
 
   // Divides the run wherever a fault begins or ends, because each such change may justify one election.

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include <filesystem>
 #include <nlohmann/json.hpp>
 
 #include "controller/cli/offline_plan.h"
@@ -88,6 +89,20 @@ TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
       });
       ASSERT_TRUE(plan) << plan.error().message;
       EXPECT_EQ(plan->plan.fault_end(), length_of(lab.subject, trial));
+    }
+  }
+}
+
+TEST(Explore, TheExamplesOfFindingsFitTheirClusters) {
+  using std::filesystem::directory_iterator;
+  for (const auto& folder : directory_iterator(data_dir() + "/examples/found")) {
+    const SimulatedLab lab(folder.path().filename());
+    for (const auto& file : directory_iterator(folder)) {
+      const Experiment experiment = load_experiment(file.path()).value();
+      const auto plan = check_against(experiment, lab.cluster).and_then([&] {
+        return plan_for_any_leader(experiment, lab.cluster, {});
+      });
+      EXPECT_TRUE(plan) << plan.error().message;
     }
   }
 }

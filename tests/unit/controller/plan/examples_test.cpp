@@ -25,6 +25,7 @@ TEST(Examples, AreReadCheckedAndPlanned) {
   std::set<std::pair<FaultKind, ProcessVerb>> kinds;
   std::set<std::string> names;
   for (const auto& entry : fs::directory_iterator(ZQ_SOURCE_DIR "/experiments/examples")) {
+    if (entry.is_directory()) continue;  // the findings of `explore` have their own test
     SCOPED_TRACE(entry.path().string());
     const auto experiment = load_experiment(entry.path());
     ASSERT_TRUE(experiment) << experiment.error().message;

@@ -124,6 +124,22 @@ TEST_F(InvariantsTest, ALeaderWithAMajorityKeepsItsLeadAndItsTerm) {
   EXPECT_EQ(state_of(kNeedlessElection), "held");
 }
 
+TEST_F(InvariantsTest, ALeaderThatDoesNotAnswerForAWhileHidesNoElection) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kLeads, "a", 1, {{32, std::nullopt}, {42, 0}});
+  set(kLeads, "b", 0, {{43, 1}});
+  EXPECT_EQ(state_of(kNeedlessElection), "violated");
+  set(kLeads, "a", 1, {{32, std::nullopt}, {42, 1}});
+  set(kLeads, "b", 0);
+  EXPECT_EQ(state_of(kNeedlessElection), "undecided");
+  set("coordinator.term", "a", 2, {{32, std::nullopt}, {42, 2}});
+  EXPECT_EQ(state_of(kNeedlessElection), "held");
+  set("coordinator.term", "a", 2, {{32, std::nullopt}, {42, 3}});
+  EXPECT_EQ(state_of(kNeedlessElection), "violated");
+  fault("pause", {{"a"}}, 32, 33);
+  EXPECT_EQ(state_of(kNeedlessElection), "held");
+}
+
 TEST_F(InvariantsTest, DamageNeedsTheTimeToRejoinToHavePassed) {
   fault("partition", {{"c"}, {"a", "b"}});
   set(kServes, "abc", 1);
