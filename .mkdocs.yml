@@ -19,6 +19,7 @@ nav:
       - how-to/game-day.md
       - how-to/kubernetes-chart.md
       - how-to/compare-versions.md
+      - how-to/browse-results.md
       - how-to/troubleshooting.md
   - Reference:
       - Cluster file: reference/cluster.md
@@ -32,6 +33,7 @@ nav:
       - Codes: reference/codes.md
       - Results: reference/results.md
       - Game day file: reference/gameday.md
+      - Alerts and notifications: reference/alerts.md
       - System file: reference/system.md
       - Recipe file: reference/recipe.md
       - Deviations: reference/deviations.md

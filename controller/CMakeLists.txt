@@ -8,16 +8,17 @@ zq_library(zq_testbed DIRS testbed LINK zq_base zq_experiments zq_probe PkgConfi
            nlohmann_json::nlohmann_json)
 zq_library(zq_fleet DIRS fleet LINK zq_base zq_kubernetes zq_codec zq_verify OpenSSL::SSL)
 zq_library(zq_run DIRS run LINK zq_codec zq_probe zq_fleet zq_check zq_systems zq_judge zq_results zq_testbed
-           zq_plan nlohmann_json::nlohmann_json)
+           zq_plan nlohmann_json::nlohmann_json OpenSSL::Crypto)
 zq_library(zq_inspect DIRS inspect LINK zq_run)
 zq_library(zq_discover DIRS discover LINK zq_inspect)
-zq_library(zq_gameday DIRS gameday LINK zq_run absl::time PkgConfig::ICAL OpenSSL::Crypto)
+zq_library(zq_gameday DIRS gameday LINK zq_run absl::time PkgConfig::ICAL)
 zq_library(zq_explore DIRS explore LINK zq_systems zq_results)
-zq_library(zq_cli DIRS cli LINK zq_run zq_discover zq_explore zq_gameday zq_server zq_usage OpenSSL::Crypto)
+zq_library(zq_web DIRS web LINK zq_explore zq_gameday zq_server)
+zq_library(zq_cli DIRS cli LINK zq_run zq_discover zq_web zq_usage OpenSSL::Crypto)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.
 set(ZQ_HELP "")
-foreach(topic cluster experiment faults expressions signals verdicts invariants explore codes results gameday system
-              recipe deviations config agent glossary)
+foreach(topic cluster experiment faults expressions signals verdicts invariants explore codes results gameday alerts
+              system recipe deviations config agent glossary)
   set(page ${PROJECT_SOURCE_DIR}/docs/reference/${topic}.md)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
   file(READ ${page} text)

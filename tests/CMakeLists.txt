@@ -165,6 +165,8 @@ string(JOIN ":" short_runs
        Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain OwnSystem.PassesOnlyWhileAllItsExpressionsEnd
        Exploration.*)
 set(swarm_cut "Catalogue/Systems.BehaveAsPredicted/SwarmAgentZonePartitioned")
+zq_test(alerting_test FILES e2e/alerting_test.cpp LINK zq_run absl::time LABELS short TIMEOUT 600)
+add_dependencies(alerting_test zonequake zonequake-agent zonequake-load)
 zq_test(e2e_test DIRS e2e LINK zq_results zq_dataplane)
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${swarm_cut}
                      PROPERTIES LABELS swarm TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${audit}")

@@ -100,6 +100,7 @@ struct HttpServer::Impl {
       if (error) break;
       http::response<http::string_body> response = respond(request);
       keep_alive = response.keep_alive();
+      stream.expires_after(kIdle);  // the answer may have taken long
       co_await http::async_write(stream, response,
                                  asio::redirect_error(asio::use_awaitable, error));
       if (error) break;
@@ -110,14 +111,17 @@ struct HttpServer::Impl {
   http::response<http::string_body> respond(const http::request<http::string_body>& request) {
     HttpAnswer own{.status = 405};
     if (request.method() == http::verb::get) {
-      own = answer(
-          {.path = std::string(request.target()), .host = std::string(request[http::field::host])});
+      own = answer({.path = std::string(request.target()),
+                    .host = std::string(request[http::field::host]),
+                    .authorization = std::string(request[http::field::authorization])});
     }
     http::response<http::string_body> response{http::int_to_status(own.status), request.version()};
     response.keep_alive(request.keep_alive());
     response.set(http::field::content_type, own.type);
     response.set(http::field::cache_control, "no-store");
     response.set("X-Content-Type-Options", "nosniff");
+    if (response.result() == http::status::unauthorized)
+      response.set(http::field::www_authenticate, R"(Basic realm="zonequake")");
     response.body() = std::move(own.body);
     response.prepare_payload();
     return response;

@@ -12,8 +12,9 @@
 namespace zq {
 
 struct HttpQueried {
-  std::string path;  // including the query string
-  std::string host;  // the Host header, such as "localhost:9000"
+  std::string path;                // including the query string
+  std::string host;                // the Host header, such as "localhost:9000"
+  std::string authorization = {};  // that header
 };
 struct HttpAnswer {
   unsigned status = 200;

@@ -24,6 +24,7 @@ void add_plan_command(CLI::App& app, int& exit_code);
 void add_report_command(CLI::App& app, int& exit_code);
 void add_results_commands(CLI::App& app, int& exit_code);  // runs, show, export, judge
 void add_run_command(CLI::App& app, int& exit_code);
+void add_serve_command(CLI::App& app, int& exit_code);
 void add_shell_commands(CLI::App& app, int& exit_code);  // completion, man; in setup_commands.cpp
 void add_store_commands(CLI::App& app, int& exit_code);  // prune, backup, merge, push
 void add_testbed_command(CLI::App& app, int& exit_code);

@@ -10,8 +10,6 @@
 namespace zq {
 namespace {
 
-using comparison::Word;
-
 struct CompareArguments {
   std::string database = default_db();
   std::vector<std::string> sides;
@@ -28,9 +26,7 @@ Result<int> compare(const CompareArguments& arguments) {
                                   : comparison::render_comparison(found, terminal_width(),
                                                                   wants_color(STDOUT_FILENO)));
   if (arguments.fail_on.empty()) return kExitPassed;
-  if (found.has(Word::kRegression)) return kExitFailed;
-  // A CI pipeline must not mistake missing data for the absence of a regression.
-  return found.is_conclusive() ? kExitPassed : kExitUndecided;
+  return exit_code_of(found.verdict(arguments.fail_on == "failure"));
 }
 
 }  // namespace
@@ -47,13 +43,13 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       "2026-12-01..2026-12-07    by start date (UTC)\n\n"
       "Only runs of an identical experiment file are compared. Runs that were invalid, aborted, interrupted or "
       "short of CPU are counted but excluded. With 10 runs in each group, a 33 % slowdown is detected if "
-      "variance is low. Interleave the runs (A B B A); otherwise drift over time cannot be distinguished from a "
+      "variance is low. Interleave the runs, as `zonequake run --variant` does; otherwise drift over time cannot be distinguished from a "
       "version change.\n\n"
       "Examples:\n"
       "zonequake compare release=6 release=7\n"
       "zonequake compare release=6 last:10 --fail-on regression\n\n"
       "Exit code: 0, 64 bad input, 70 internal error or results unreachable. With --fail-on: 1 if there is a "
-      "regression, and 2 if one may have been missed. That is the case if there are too few usable runs, "
+      "regression or such a failure, and 2 if one may have been missed. That is the case if there are too few usable or conclusive runs, "
       "abort_if or a guard ended a run of a newer group, the newest group lacks an experiment or has a different "
       "version of it, or a quantity is no longer measured or is judged by a different expectation. The last "
       "lines of the output give the reason.");
@@ -64,8 +60,11 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       ->required()
       ->expected(-2)  // or more
       ->option_text("A B [C]...");
-  command->add_option("--fail-on", arguments->fail_on, "Exit with 1 on a regression")
-      ->check(CLI::IsMember({"regression"}));
+  command
+      ->add_option(
+          "--fail-on", arguments->fail_on,
+          "Exit with 1 on a regression; with 'failure', also if a run of the last group failed")
+      ->check(CLI::IsMember({"regression", "failure"}));
   command->add_flag(
       "--strict", arguments->strict,
       "Report only differences that are proven to exceed 10 %; needs twice as many runs");

@@ -1,10 +1,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <nlohmann/json.hpp>
+
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/result_files.h"
+#include "controller/web/results_site.h"
 #include "results/compare/comparison_json.h"
 #include "results/report/html.h"
 
@@ -14,7 +17,8 @@ namespace {
 
 struct ReportArguments {
   std::string database = default_db();
-  std::vector<std::string> runs{"last"};
+  std::vector<std::string> runs;
+  std::string site;  // output directory
   std::string file;  // output file; if empty, it is named after the reported runs
 };
 
@@ -42,13 +46,38 @@ Result<Page> page_of_runs(const Store& store, const std::vector<std::string>& si
               .name = series ? "zonequake-series" : "zonequake-comparison"};
 }
 
+Result<int> write_site(const ReportArguments& arguments) {
+  constexpr std::size_t kProgressEach = 100;  // pages
+  ZQ_CHECK(list_runs(arguments.database, {}));
+  ZQ_TRY(ResultsSite site, ResultsSite::open(arguments.database, arguments.runs));
+  std::vector<std::string> names = site.page_names();
+  const bool compares = arguments.runs.size() > 1;
+  if (compares) names.emplace_back("compare.html");
+  int code = kExitPassed;
+  for (std::size_t done = 0; const std::string& name : names) {
+    auto page = name == "compare.html" ? site.comparison(arguments.runs) : site.page(name);
+    // One damaged run must not cost a pipeline all other pages.
+    if (!page) {
+      code = report_results_error(Error(page.error()).with_context(name));
+      page = error_page(page.error());
+    }
+    (*page)["has_comparison"] = compares;
+    ZQ_CHECK(write_results(arguments.site + "/" + name,
+                           site_html(std::move(*page), /*is_served=*/false)));
+    if (++done % kProgressEach == 0) fmt::print(stderr, "  {} of {} pages\n", done, names.size());
+  }
+  fmt::print("wrote {} pages; open {}/index.html in a browser\n", names.size(), arguments.site);
+  return code;
+}
+
 Result<int> write_report(const ReportArguments& arguments) {
-  ZQ_TRY(const Store store, open_results(arguments.database, arguments.runs));
-  const std::string& first = arguments.runs.front();
-  const bool one_run = arguments.runs.size() == 1 &&
-                       (first == "last" || first.find_first_not_of("0123456789") == first.npos);
-  ZQ_TRY(const Page page,
-         one_run ? page_of_run(store, first) : page_of_runs(store, arguments.runs));
+  if (!arguments.site.empty()) return write_site(arguments);
+  const auto runs = arguments.runs.empty() ? std::vector<std::string>{"last"} : arguments.runs;
+  ZQ_TRY(const Store store, open_results(arguments.database, runs));
+  const std::string& first = runs.front();
+  const bool one_run =
+      runs.size() == 1 && (first == "last" || first.find_first_not_of("0123456789") == first.npos);
+  ZQ_TRY(const Page page, one_run ? page_of_run(store, first) : page_of_runs(store, runs));
   if (arguments.file == "-") {
     fmt::print("{}", page.html);
     return kExitPassed;
@@ -73,7 +102,8 @@ void add_report_command(CLI::App& app, int& exit_code) {
       "Examples:\n"
       "zonequake report last\n"
       "zonequake report last:10               a series: variation between runs\n"
-      "zonequake report release=6 release=7   a comparison");
+      "zonequake report release=6 release=7   a comparison\n"
+      "zonequake report --site public         all runs, as linked pages");
   command
       ->add_option("runs", arguments->runs,
                    "A run number or 'last'; or the groups of runs to compare, baseline first")
@@ -82,6 +112,12 @@ void add_report_command(CLI::App& app, int& exit_code) {
   command->add_option(
       "--html", arguments->file,
       "Output file, or - for stdout; default: zonequake-*.html in the current directory");
+  command
+      ->add_option(
+          "--site", arguments->site,
+          "Write the site of `zonequake serve` into this directory: all runs, or the given groups with their comparison")
+      ->excludes("--html")
+      ->option_text("DIR");
   command->add_option("--db", arguments->database, kResultsHelp);
   on_call(command, arguments, exit_code, write_report, report_results_error);
 }

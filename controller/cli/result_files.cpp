@@ -180,6 +180,13 @@ void ResultFiles::add(const Error& error) {
   sections_.push_back(render_markdown(published));
 }
 
+void ResultFiles::add_comparison(RunVerdict verdict, const std::string& text) {
+  suites_.push_back(junit_comparison(verdict, text));
+  // Unlike a fenced code block, an indented one cannot be ended by its content.
+  sections_.push_back(fmt::format("### Comparison: {}\n\n    {}\n", to_string(verdict),
+                                  fmt::join(lines_of(text), "\n    ")));
+}
+
 void ResultFiles::write_so_far() {
   ResultFiles unfinished = *this;
   if (!is_plain_file(junit_)) unfinished.junit_.clear();

@@ -29,6 +29,8 @@ class ResultFiles {
   [[nodiscard]] Status add(const Store& store, RunId run);
   // Adds the error that ended the command, so that a reader of the files does not assume that missing runs passed.
   void add(const Error& error);
+  // Adds a comparison of runs; `text` is its terminal output.
+  void add_comparison(RunVerdict verdict, const std::string& text);
   // Writes the results so far plus an error that marks them incomplete, in case the command is killed. Writes only to
   // regular files, where the next write can replace them. Errors are ignored; write() reports them.
   void write_so_far();

@@ -16,17 +16,20 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
-#include "controller/cli/live/page.h"
+#include "controller/cli/live/web_server.h"
 #include "controller/cli/offline_plan.h"
 #include "controller/cli/owned_testbed.h"
 #include "controller/cli/prefixed_output.h"
 #include "controller/cli/result_files.h"
 #include "controller/cli/run_series.h"
 #include "controller/cli/terminal.h"
+#include "controller/cli/variants/series.h"
+#include "controller/cli/variants/variant.h"
 #include "controller/discover/current_nodes.h"
 #include "controller/run/abandoned.h"
 #include "controller/run/runner.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "results/compare/comparison_json.h"
 #include "results/report/report.h"
 #include "results/report/run_json.h"
 
@@ -41,8 +44,9 @@ struct RunArguments {
   std::string testbed_name;
   std::string db = default_db();
   TestbedArguments testbed;
+  VariantArguments variants;
   std::vector<std::string> labels, select;
-  std::string listen;  // --listen: empty if absent, "true" without a value, or the address
+  ListenArguments listen;
   std::string lease = "3s", orphan = "10s";
   std::optional<double> probe_rate;
   std::optional<std::uint32_t> seed;
@@ -57,14 +61,16 @@ struct RunArguments {
   [[nodiscard]] std::FILE* out() const { return json ? stderr : stdout; }
 };
 
-// The experiment runs that this command performs on one cluster.
+// The experiment runs that this command performs on one cluster or variant.
 struct Part {
+  Variant variant;
   Cluster cluster;
   std::vector<Experiment> experiments;
   OwnedTestbed testbed;
   std::vector<const Experiment*> runs;  // still to run, in order
   // Requested runs that are already recorded (--resume).
   std::vector<std::pair<const Experiment*, RunRecord>> done;
+  RunOutcome last;  // of the latest run
 };
 
 // Fills part.runs with the whole experiment list once for each repetition, minus the runs that --resume finds.
@@ -137,9 +143,12 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
   std::set<std::string> taken;
   std::vector<const Experiment*> chosen;
   std::vector<CatalogueEntry> unfit;
-  for (const std::string& file : arguments.clusters) {
+  ZQ_TRY(const std::vector<Variant> variants,
+         parse_variants(arguments.variants.texts, arguments.clusters, arguments.testbed));
+  for (const Variant& variant : variants) {
     Part& part = parts.emplace_back();
-    ZQ_TRY(part.cluster, find_cluster(file));
+    part.variant = variant;
+    ZQ_TRY(part.cluster, find_cluster(variant.cluster));
     if (part.cluster.testbed) part.cluster.testbed->name = arguments.testbed_name;
     ZQ_TRY(part.experiments, arguments.from_catalogue()
                                  ? load_catalogue(arguments, part.cluster, taken, unfit)
@@ -150,7 +159,8 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
   ZQ_CHECK(check_all_selected_run(arguments.select, arguments.clusters, chosen, unfit));
   for (Part& part : parts) {
     if (!part.experiments.empty())
-      ZQ_CHECK(check_testbed(arguments.testbed, part.cluster, part.testbed));
+      ZQ_CHECK(check_testbed(part.variant.testbed, part.cluster, part.testbed));
+    ZQ_CHECK(check_variant(part.variant, part.cluster));
   }
   return parts;
 }
@@ -159,7 +169,7 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
 class ExperimentSeries {
  public:
   // `page` may be null. Runs are added to `files`.
-  ExperimentSeries(const RunArguments& arguments, const RunOptions& options, LivePage* page,
+  ExperimentSeries(const RunArguments& arguments, const RunOptions& options, WebServer* page,
                    std::size_t planned, ResultFiles& files)
       : arguments_(arguments), options_(options), page_(page), runs_(planned), files_(files) {}
 
@@ -167,6 +177,8 @@ class ExperimentSeries {
   Status take_over(const Store& store, const Part& part);
   // Runs the experiments of every cluster (one Part each). After an error, no further cluster starts.
   Status run(std::list<Part>& parts);
+  // Runs the variants (one Part each) in turns, prints their comparison, and returns its exit code.
+  Result<int> compare(std::list<Part>& parts, const Store& store);
 
   [[nodiscard]] std::string summary() const {
     const int fd = ::fileno(arguments_.out());
@@ -184,7 +196,7 @@ class ExperimentSeries {
 
   const RunArguments& arguments_;
   const RunOptions& options_;
-  LivePage* const page_;
+  WebServer* const page_;
   const MonoTime began_ = mono_now();
   std::mutex mutex_;  // guards the members below
   RunSeries runs_;
@@ -233,11 +245,39 @@ Status ExperimentSeries::run(std::list<Part>& parts) {
   return status;
 }
 
+Result<int> ExperimentSeries::compare(std::list<Part>& parts, const Store& store) {
+  const auto run_turn = [&](VariantOrder::Turn turn) -> Result<RunOutcome> {
+    Part& part = *std::next(parts.begin(), static_cast<std::ptrdiff_t>(turn.variant));
+    part.runs = {&part.experiments[turn.experiment]};
+    ZQ_CHECK(run_part(part, arguments_.out()));
+    return part.last;
+  };
+  VariantSeries series{.experiments = parts.front().experiments,
+                       .repeat = arguments_.repeat,
+                       .resume = arguments_.resume,
+                       .run = run_turn,
+                       .stop = interrupt_token(),
+                       .out = arguments_.out()};
+  for (const Part& part : parts)
+    series.sides.push_back({part.cluster, part.variant.labels_with(options_.labels)});
+  files_.write_so_far();
+  ZQ_TRY(const ComparedVariants compared, compare_variants(series, store));
+  if (arguments_.json) {
+    const nlohmann::json document{{"db", std::filesystem::absolute(arguments_.db).string()},
+                                  {"runs", results_},
+                                  {"comparison", parse_json(comparison_json(compared.comparison))}};
+    fmt::print("{}\n", document.dump(2));
+  }
+  const RunVerdict verdict = compared.comparison.verdict(arguments_.variants.fail_on == "failure");
+  report_variants(compared, verdict, own_invocation(arguments_.db), arguments_.out(), files_);
+  return exit_code_of(verdict);
+}
+
 Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
   const std::stop_token stop = interrupt_token();
   ZQ_TRY(Store store, open_store(arguments_.db));
   if (arguments_.testbed.make && !part.runs.empty() && !stop.stop_requested()) {
-    ZQ_CHECK(make_testbed(arguments_.testbed, part.cluster, part.testbed, printing_to(out)));
+    ZQ_CHECK(make_testbed(part.variant.testbed, part.cluster, part.testbed, printing_to(out)));
   }
   end_abandoned(store, part.cluster, part.testbed.get(), printing_to(out));
   for (const Experiment* experiment : part.runs) {
@@ -270,7 +310,9 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
   }
   const MonoTime began = mono_now();
   ZQ_TRY(const Cluster cluster, refresh_nodes(part.cluster));
-  RunOutcome outcome;
+  RunOptions options = options_;
+  options.labels = part.variant.labels_with(options.labels);
+  RunOutcome& outcome = part.last;
   {
     const std::string caveat = experiment.caveat.empty() ? "" : experiment.caveat + ": ";
     TerminalListener terminal(out, fmt::format("{}{}{}", place.empty() ? "" : "[" + place + "] ",
@@ -278,7 +320,7 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
     std::optional<LiveListener> live;
     if (page_ != nullptr) live.emplace(page_->runs(), experiment, cluster, terminal);
     RunListener& listener = live ? static_cast<RunListener&>(*live) : terminal;
-    ZQ_TRY(outcome, run_experiment(experiment, cluster, part.testbed.get(), store, options_,
+    ZQ_TRY(outcome, run_experiment(experiment, cluster, part.testbed.get(), store, options,
                                    listener, interrupt_token()));
     if (live) live->over(outcome);
   }
@@ -295,6 +337,7 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
   }
   const std::lock_guard lock(mutex_);
   if (arguments_.json) results_.push_back(std::move(document));
+  if (arguments_.variants.given()) return {};  // only their comparison passes or fails
   // Some catalogue experiments need other timeouts than this cluster has. Skipping them is not a failure.
   if (arguments_.from_catalogue() && outcome.unfit) {
     runs_.leave_out(experiment, part.cluster);
@@ -319,7 +362,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   ZQ_TRY(options.labels, parse_pairs(arguments.labels, "--label"));
   ZQ_TRY(options.arm.lease, duration_up_to(kLongestLease, arguments.lease, "--lease"));
   ZQ_TRY(options.arm.orphan, duration_up_to(kLongestOrphan, arguments.orphan, "--orphan"));
-  const auto at_once = std::min<std::size_t>(arguments.at_once, arguments.clusters.size());
+  const auto at_once = std::clamp<std::size_t>(arguments.clusters.size(), 1, arguments.at_once);
   options.arm.probe_rate = arguments.probe_rate.value_or(
       arguments.testbed.make ? kProbeRate / static_cast<double>(at_once) : kProbeRate);
   options.until_decided = arguments.until_decided;
@@ -328,6 +371,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   ZQ_TRY(Store store, open_store(arguments.db));
   std::size_t requested = 0, missing = 0;
   for (Part& part : parts) {
+    if (arguments.variants.given()) break;  // their runs are chosen one at a time
     ZQ_CHECK(divide_runs(arguments, store, options, part));
     requested += arguments.repeat * part.experiments.size();
     missing += part.runs.size();
@@ -337,15 +381,10 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
     fmt::print(arguments.out(), "{} of {} runs are already recorded\n", requested - missing,
                requested);
   }
-  std::unique_ptr<LivePage> page;  // must be destroyed before the experiments in `parts`
-  if (!arguments.listen.empty()) {
-    ZQ_TRY(const HttpServer::Place place,
-           parse_listen(arguments.listen == "true" ? "" : arguments.listen));
-    ZQ_TRY(page, LivePage::open(place, arguments.db, options.deviations));
-    fmt::print(arguments.out(), "live view: {}\n", page->url());
-    std::fflush(arguments.out());
-  }
+  // It must be destroyed before the experiments in `parts`.
+  ZQ_TRY(const auto page, WebServer::open_live(arguments.listen, arguments.db, arguments.out()));
   ExperimentSeries series(arguments, options, page.get(), requested, files);
+  if (arguments.variants.given()) return series.compare(parts, store);
   for (const Part& part : parts) ZQ_CHECK(series.take_over(store, part));
   files.write_so_far();
   const Status status = series.run(parts);
@@ -408,6 +447,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
   run->add_option("--repeat", arguments->repeat, "Run the whole list this many times")
       ->check(CLI::Range(1U, 10000U))
       ->capture_default_str();
+  arguments->variants.add_options(*run);
   run->add_flag(
       "--resume", arguments->resume,
       "Count recorded runs towards --repeat and run only the missing ones. A recorded run counts if it has "
@@ -433,10 +473,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
                   "Agents heal all faults when the controller has been silent for this long")
       ->option_text("DURATION")
       ->capture_default_str();
-  run->add_flag(
-      "--listen", arguments->listen,
-      "Serve a live web page and Prometheus /metrics on a free port of 127.0.0.1, which is printed, or on "
-      "--listen=HOST:PORT. The server is read-only and has no authentication");
+  arguments->listen.add_options(*run);
   run->add_flag("--json", arguments->json,
                 "Print the results as JSON on stdout, progress on stderr");
   arguments->files.add_options(*run);

@@ -17,20 +17,29 @@ std::string name_of(const Experiment& experiment) {
 
 }  // namespace
 
+Result<std::vector<RunRecord>> runs_alike(const Store& store, const Experiment& experiment,
+                                          const Cluster& cluster,
+                                          const std::map<std::string, std::string>& labels) {
+  const RunFilter filter{.labels = labels, .caveat = {}, .limit = RunFilter::kAll};
+  ZQ_TRY(const std::vector<RunRecord> runs, store.runs(filter));
+  std::vector<RunRecord> alike;
+  for (const RunRecord& listed : runs) {
+    if (listed.title != experiment.title || listed.cluster_name != cluster.name) continue;
+    ZQ_TRY(RunRecord run, store.run(listed.id));
+    if (run.experiment_text == experiment.text && run.cluster_text == cluster.text)
+      alike.push_back(std::move(run));
+  }
+  return alike;
+}
+
 Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& experiment,
                                          const Cluster& cluster,
                                          const std::map<std::string, std::string>& labels,
                                          std::size_t most) {
-  const RunFilter filter{.labels = labels, .caveat = {}, .limit = RunFilter::kAll};
-  ZQ_TRY(const std::vector<RunRecord> runs, store.runs(filter));
+  ZQ_TRY(std::vector<RunRecord> runs, runs_alike(store, experiment, cluster, labels));
   std::vector<RunRecord> done;
-  for (const RunRecord& listed : runs) {
+  for (RunRecord& run : runs) {
     if (done.size() == most) break;
-    if (listed.title != experiment.title || listed.cluster_name != cluster.name) {
-      continue;
-    }
-    ZQ_TRY(RunRecord run, store.run(listed.id));
-    if (run.experiment_text != experiment.text || run.cluster_text != cluster.text) continue;
     ZQ_TRY(const std::string left_out, comparison::why_left_out(store, run));
     if (left_out.empty()) done.push_back(std::move(run));
   }

@@ -13,8 +13,11 @@
 
 namespace zq {
 
-// Returns the newest `most` recorded runs, oldest first, that have identical experiment and cluster files and all of
-// `labels`. Omits the runs that `compare` would exclude.
+// Returns the recorded runs, newest first, that have identical experiment and cluster files and all of `labels`.
+Result<std::vector<RunRecord>> runs_alike(const Store& store, const Experiment& experiment,
+                                          const Cluster& cluster,
+                                          const std::map<std::string, std::string>& labels);
+// Returns the newest `most` of runs_alike() that `compare` would not exclude, oldest first.
 Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& experiment,
                                          const Cluster& cluster,
                                          const std::map<std::string, std::string>& labels,

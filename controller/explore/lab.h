@@ -13,6 +13,10 @@
 
 namespace zq::explore {
 
+// Labels of each trial: a hash of the cluster file, settings and versions, and the system that is tested.
+inline constexpr const char* kSetupLabel = "setup";
+inline constexpr const char* kSubjectLabel = "subject";
+
 // kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake limits`.
 enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung };
 [[nodiscard]] std::string_view to_string(Purpose purpose);

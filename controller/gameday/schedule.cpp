@@ -6,8 +6,8 @@
 
 #include "agent/base/text.h"
 #include "controller/gameday/local_clock.h"
-#include "controller/gameday/tool.h"
 #include "controller/gameday/windows.h"
+#include "controller/run/tool.h"
 #include "controller/testbed/spawn.h"
 
 namespace zq {

@@ -11,7 +11,7 @@
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "controller/gameday/schedule.h"
-#include "controller/gameday/tool.h"
+#include "controller/run/tool.h"
 #include "controller/testbed/files.h"
 
 namespace zq {

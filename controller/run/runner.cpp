@@ -6,9 +6,11 @@
 #include <optional>
 #include <utility>
 
+#include "agent/base/list.h"
 #include "controller/fleet/session.h"
 #include "controller/run/announcer.h"
 #include "controller/run/judging.h"
+#include "controller/run/notices/fault_notices.h"
 #include "controller/run/pod_canaries.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
@@ -59,13 +61,22 @@ auto guarded(const Phase& phase) -> decltype(phase()) {
   }
 }
 
+// Returns how the faults have ended, as far as the findings show so far.
+FaultUpdate::State state_after(const RunContext& run, const Healed& healed, bool ended_early) {
+  const std::vector<FindingCode> codes = run.log.findings().codes();
+  if (!healed.everywhere || contains(codes, FindingCode::kHealFailed) ||
+      contains(codes, FindingCode::kStepFailed))
+    return FaultUpdate::State::kHealFailed;
+  return ended_early ? FaultUpdate::State::kAborted : FaultUpdate::State::kEnded;
+}
+
 struct Conducted {
   bool has_signals = false;  // a fault was scheduled, so there are signals to evaluate
   std::optional<EarlyEnd> early;
 };
 
 // Runs all phases in order. Afterwards no node is armed.
-Conducted conduct(const RunContext& run) {
+Conducted conduct(const RunContext& run, FaultNotices& notices) {
   Watch watch(run);
   Result<Preparation> preparation = guarded([&]() -> Result<Preparation> {
     ZQ_TRY(LiveReading live, read_live(run, watch));
@@ -77,6 +88,11 @@ Conducted conduct(const RunContext& run) {
   const Status sustained = guarded([&]() -> Status {
     ZQ_TRY(Baseline baseline, measure_baseline(run, watch, *preparation));
     fault = set_fault(run, *preparation, std::move(baseline));
+    const auto notify = [&](const Watch::Turn& turn) -> Status {
+      notices.follow(preparation->plan, fault->at, turn.now);
+      return {};
+    };
+    const Watch::During monitors(watch, {{.check = notify, .in_polls = true}});
     return sustain_fault(run, watch, *preparation, *fault);
   });
   const FaultInForce* set = fault ? &*fault : nullptr;
@@ -84,6 +100,11 @@ Conducted conduct(const RunContext& run) {
   if (!sustained) early = end_early(run, sustained.error(), true, fault.has_value());
 
   const Healed healed = heal(run, watch, preparation->plan, set, !early);
+  const auto notify_end = [&] {
+    if (!fault) return;
+    notices.healed(preparation->plan, fault->at, healed.at, state_after(run, healed, !sustained));
+  };
+  notify_end();
   if (fault && early) {
     prove_healed(run, watch, preparation->plan, healed);
   } else if (fault) {
@@ -98,6 +119,7 @@ Conducted conduct(const RunContext& run) {
   if (set != nullptr)
     run.log.merge(run.hub.series().slow_probes(run.cluster, preparation->plan, set->at));
   settle(run, watch, *preparation, set, !early);
+  notify_end();  // only now is it known whether the agents could restart their processes
   return {.has_signals = fault.has_value(), .early = std::move(early)};
 }
 
@@ -189,6 +211,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
                                   const RunWorld& world, Store& store, const RunOptions& options,
                                   RunListener& listener, const std::stop_token& stop) {
   ZQ_TRY(const ProcessIdentity self, own_identity());
+  ZQ_TRY(const std::vector<NoticeSpec> receivers, fault_receivers(cluster, options));
   std::unique_ptr<SignalHub> hub;  // must outlive the agent streams that write to it
   // The announcer and recorder outlive the agent sessions, so a hung disk or terminal cannot delay releasing the nodes.
   Announcer announcer(listener);
@@ -221,8 +244,10 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   RunRecords records(*recorder, std::move(record));
   const RunContext run{world,     experiment, cluster, options, stop,
                        announcer, *recorder,  *hub,    log,     records};
-  const Conducted conducted = conduct(run);
+  FaultNotices notices(run, receivers);
+  const Conducted conducted = conduct(run, notices);
   fleet.close();
+  notices.finish();
   record_end(run, conducted);
   return conclude(run, conducted, store);
 }

@@ -63,6 +63,7 @@ struct RunOptions {
   // Ends the last fault phase as soon as the rest of it cannot change a verdict. See rest_is_decided().
   bool until_decided = false;
   RunPace pace = {};
+  std::vector<NoticeSpec> notices = {};  // a game day's receivers, besides the cluster's
 };
 
 // Receives a run's progress, from one thread. It may block without prolonging a fault.

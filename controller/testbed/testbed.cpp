@@ -230,6 +230,11 @@ Testbed::Testbed(Testbed&&) noexcept = default;
 Testbed& Testbed::operator=(Testbed&&) noexcept = default;
 Testbed::~Testbed() = default;
 
+Status Testbed::check(const Cluster& cluster, const TestbedOptions& options) {
+  ZQ_CHECK(plan_startup(cluster, context_of(cluster, options)));
+  return {};
+}
+
 Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& options) {
   const testbed::TemplateContext context = context_of(cluster, options);
   ZQ_TRY(Startup startup, plan_startup(cluster, context));

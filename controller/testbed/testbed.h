@@ -28,6 +28,8 @@ class Testbed final : public Site {
   // Creates the testbed and waits until every process is ready and the recipe's steps are done. Tears it down again on
   // error. Returns kExists if a testbed with this name is already up.
   static Result<Testbed> up(const Cluster& cluster, const TestbedOptions& options);
+  // Validates the cluster, its recipe and the options like up(), but changes nothing.
+  static Status check(const Cluster& cluster, const TestbedOptions& options);
   // Opens the cluster's running testbed. Returns kNotFound if there is none and kRefused if it is incomplete.
   static Result<Testbed> open(const Cluster& cluster);
   static Result<Testbed> open(const std::string& name);

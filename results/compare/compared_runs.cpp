@@ -13,6 +13,7 @@
 #include "results/compare/own_signals.h"
 #include "results/compare/selection.h"
 #include "results/report/report.h"
+#include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
 
 namespace zq::comparison {
@@ -88,20 +89,47 @@ std::set<std::string> zones_cut(const RunRecord& run) {
   return blast->at("zones_cut").get<std::set<std::string>>();
 }
 
-Result<MeasuredRun> measure(const Store& store, const RunRecord& run) {
+Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
+  const RunRecord& run = report.run;
   std::vector<std::string> signals = general_signals();
   ZQ_TRY(const std::vector<std::string> recorded, store.signals(run.id));
   std::ranges::copy_if(recorded, std::back_inserter(signals),
                        [](const std::string& name) { return own_signal(name).has_value(); });
-  ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(run.id));
   ZQ_TRY(const std::vector<Series> series, store.series(run.id, signals));
-  const JudgeContext context = recorded_context(run, phases);
-  ZQ_TRY(const std::vector<NodeRecord> nodes, store.nodes(run.id));
-  ZQ_TRY(const std::vector<MeasurementRecord> measurements, store.measurements(run.id));
-  MeasuredRun measured = measure_run(context, zones_cut(run), nodes, series, measurements);
+  MeasuredRun measured =
+      measure_run(recorded_context(run, report.phases), zones_cut(run), report.nodes, series);
   if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
-  ZQ_TRY(measured.verdicts, store.verdicts(run.id));
+  measured.id = run.id;
+  measured.invariants = check_invariants(report, prove_faults(report));
+  for (const VerdictRecord& verdict : report.verdicts) {
+    const auto invariant = find_invariant(verdict.expectation);
+    if (invariant && verdict.temporal == kInvariantKey) {
+      measured.expected_invariants.push_back(*invariant);
+    } else {
+      measured.verdicts.push_back(verdict);
+    }
+  }
   return measured;
+}
+
+// Returns the failures of a side, whose compared runs are `runs`. A violation of safety is a fact even in a run that
+// was aborted or short of CPU, so excluding that run must not hide it.
+Result<std::vector<Failure>> find_failures(const Store& store, const Side& side,
+                                           std::vector<MeasuredRun> runs) {
+  for (const LeftOut& left_out : side.left_out) {
+    for (const RunId id : left_out.runs) {
+      ZQ_TRY(const RunReport report, RunReport::load(store, id));
+      if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted)
+        continue;
+      ZQ_TRY(MeasuredRun run, measure(store, report));
+      run.verdicts.clear();
+      std::erase_if(run.invariants.violations, [](const InvariantViolation& one) {
+        return type_of(one.code).of != InvariantClass::kSafety;
+      });
+      if (!run.invariants.violations.empty()) runs.push_back(std::move(run));
+    }
+  }
+  return failures_of(runs);
 }
 
 void leave_out(Side& side, const std::string& why, RunId run) {
@@ -124,10 +152,10 @@ Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<Ru
       if (was_ended_by_limit(run)) ++side.ended_by_limit;
       continue;
     }
-    ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
-    ZQ_TRY(MeasuredRun one, measure(store, run));
-    if (has_event(events, EventKind::kJudged)) side.judged_again.push_back(run.id);
-    if (has_event(events, EventKind::kEarlyEnd)) {
+    ZQ_TRY(const RunReport report, RunReport::load(store, run.id));
+    ZQ_TRY(MeasuredRun one, measure(store, report));
+    if (has_event(report.events, EventKind::kJudged)) side.judged_again.push_back(run.id);
+    if (has_event(report.events, EventKind::kEarlyEnd)) {
       leave_out_totals(one);
       side.ended_early.push_back(run.id);
     }
@@ -228,6 +256,18 @@ void warn_of_drift(ComparedExperiment& experiment) {
   }
 }
 
+void add_warnings(ComparedExperiment& experiment) {
+  warn_of_clusters(experiment);
+  warn_of_order(experiment);
+  warn_of_drift(experiment);
+  warn_of_runs(
+      experiment, &Side::judged_again,
+      "judged again by `zonequake judge`. If it used another `for` duration in an expectation, that alone may explain different verdicts");
+  warn_of_runs(experiment, &Side::ended_early,
+               "ended early by --until-decided. Quantities that depend on the fault's duration are "
+               "unknown for them, and they recovered from a shorter fault");
+}
+
 Status refuse_shared_runs(std::span<const std::string> arguments,
                           const std::vector<std::vector<RunRecord>>& sides) {
   std::map<RunId, std::size_t> known;
@@ -258,7 +298,7 @@ bool has_enough_runs(const ComparedExperiment& experiment) {
   return std::ranges::any_of(experiment.quantities, [&](const ComparedQuantity& quantity) {
     return std::ranges::any_of(quantity.differences, [&](const Difference& difference) {
       return !difference.trend && difference.to + 1 >= experiment.sides.size() &&
-             difference.word != Word::kTooFewRuns;
+             difference.word != Word::kTooFewRuns && difference.more_runs == 0;
     });
   });
 }
@@ -270,6 +310,9 @@ std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
     // Only the last group of runs must include the experiment; an earlier group may predate it.
     const bool is_needed = i + 1 == experiment.sides.size() || !side.left_out.empty();
     if (side.runs.empty() && is_needed) doubts.push_back(letter(i) + " has no usable run");
+    const auto open = std::ranges::count(side.runs, RunVerdict::kInconclusive, &RunRecord::verdict);
+    if (i > 0 && 2 * open > std::ssize(side.runs))
+      doubts.push_back(fmt::format("most runs of {} are inconclusive", letter(i)));
     // Aborted runs of the first group (the baseline) need no warning: leaving them out cannot hide a regression.
     if (i > 0 && side.ended_by_limit > 0) {
       doubts.push_back(fmt::format(
@@ -326,6 +369,7 @@ bool Comparison::has(Word word) const {
 
 std::vector<std::string> Comparison::doubts() const {
   std::vector<std::string> all;
+  for (const std::string& why : incomplete) all.push_back(why + ".");
   for (const ComparedExperiment& experiment : experiments) {
     for (const std::string& doubt : doubts_about(experiment)) {
       all.push_back(fmt::format("{}: {}.", experiment.title, doubt));
@@ -335,6 +379,14 @@ std::vector<std::string> Comparison::doubts() const {
     if (!one.is_new) all.push_back(fmt::format("{}: {}.", one.title, one.why));
   }
   return all;
+}
+
+RunVerdict Comparison::verdict(bool with_failures) const {
+  const bool last_fails = std::ranges::any_of(failures, [&](const Failure& failure) {
+    return failure.fails_run && failure.side + 1 == arguments.size();
+  });
+  if (has(Word::kRegression) || (with_failures && last_fails)) return RunVerdict::kFailed;
+  return is_conclusive() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
 }
 
 Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
@@ -360,6 +412,12 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     for (const std::vector<RunRecord>& runs : candidates.sides) {
       ZQ_TRY(std::vector<MeasuredRun> side,
              measure_side(store, runs, experiment.sides.emplace_back()));
+      ZQ_TRY(std::vector<Failure> failures, find_failures(store, experiment.sides.back(), side));
+      for (Failure& failure : failures) {
+        failure.side = measured.size();
+        failure.experiment = experiment.title;
+        comparison.failures.push_back(std::move(failure));
+      }
       measured.push_back(std::move(side));
       comparison.ended_by_limit += experiment.sides.back().ended_by_limit;
     }
@@ -381,24 +439,14 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     comparison.experiments.push_back(std::move(experiment));
   }
   explain_texts(comparison);
+  std::ranges::stable_sort(comparison.failures, std::greater{}, &Failure::side);
 
   std::vector<ComparedQuantity*> report;
   for (ComparedExperiment& experiment : comparison.experiments) {
     for (ComparedQuantity& quantity : experiment.quantities) report.push_back(&quantity);
   }
   comparison.family = name_differences(report);
-  for (ComparedExperiment& experiment : comparison.experiments) {
-    warn_of_clusters(experiment);
-    warn_of_order(experiment);
-    warn_of_drift(experiment);
-    warn_of_runs(
-        experiment, &Side::judged_again,
-        "judged again by `zonequake judge`. If it used another `for` duration in an expectation, that alone may explain different verdicts");
-    warn_of_runs(
-        experiment, &Side::ended_early,
-        "ended early by --until-decided. Quantities that depend on the fault's duration are "
-        "unknown for them, and they recovered from a shorter fault");
-  }
+  for (ComparedExperiment& experiment : comparison.experiments) add_warnings(experiment);
   return comparison;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "results/compare/comparison.h"
+#include "results/compare/failures.h"
 #include "results/store/store.h"
 
 namespace zq::comparison {
@@ -55,11 +56,18 @@ struct Comparison {
   std::vector<NotCompared> not_compared = {};
   Family family = {};
   std::size_t ended_by_limit = 0;  // runs ended by abort_if or a guard, in all experiments
+  // The last group's failures come first. They include those of experiments that are not compared, and violations of
+  // safety in excluded runs.
+  std::vector<Failure> failures = {};
+  std::vector<std::string> incomplete = {};  // why requested runs are missing; each is a doubt
 
   [[nodiscard]] bool has(Word word) const;
   // Returns a sentence for each case in which a regression could not have been detected.
   [[nodiscard]] std::vector<std::string> doubts() const;
   [[nodiscard]] bool is_conclusive() const { return !experiments.empty() && doubts().empty(); }
+  // Returns kFailed for a regression and, if `with_failures`, for a failure that fails a run of the last group.
+  // Otherwise it returns kPassed, or kInconclusive if a regression may have been missed.
+  [[nodiscard]] RunVerdict verdict(bool with_failures) const;
 };
 
 // Returns why the run does not count in a comparison, such as "short of CPU"; empty if it counts.

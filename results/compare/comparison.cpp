@@ -155,6 +155,29 @@ Word direction(const Quantity& quantity, const Difference& difference) {
   return more == quantity.more_is_worse ? Word::kRegression : Word::kImprovement;
 }
 
+// Returns the bound within which two groups of runs are shown to be the same, if it is at most the smallest relevant
+// difference or half a second.
+std::optional<double> same_within(const ComparedQuantity& compared, const Difference& difference) {
+  constexpr double kSameSeconds = 0.5;
+  const Quantity& quantity = compared.quantity;
+  const Shift& shift = difference.shift;
+  if (quantity.yes_or_no || shift.level < 1 - kFalseShare) return std::nullopt;
+  const Summary& a = compared.summaries[difference.from];
+  const Summary& b = compared.summaries[difference.to];
+  for (const Summary& side : {a, b}) {
+    if (side.unknown + side.not_within + side.unended > 0) return std::nullopt;
+  }
+  const double relevant = smallest_relevant(quantity, {*a.median});
+  const double margin = std::max(relevant, quantity.unit == "s" ? kSameSeconds : 0);
+  // The interval describes the typical run, and would hide a few that are far off.
+  const double bound = std::max({std::abs(shift.low), std::abs(shift.high),
+                                 std::abs(*b.most - *a.most), std::abs(*b.least - *a.least)});
+  if (std::abs(shift.median) > relevant || bound > margin) return std::nullopt;
+  if (bound == 0) return 0;
+  const double digit = std::pow(10, std::floor(std::log10(bound)));
+  return std::ceil(bound / digit - 1e-9) * digit;
+}
+
 }  // namespace
 
 std::string_view to_string(Word word) {
@@ -163,6 +186,8 @@ std::string_view to_string(Word word) {
       return "regression";
     case Word::kImprovement:
       return "improvement";
+    case Word::kSame:
+      return "same";
     case Word::kNoEvidence:
       return "no evidence";
     case Word::kTooFewRuns:
@@ -174,7 +199,7 @@ std::string_view to_string(Word word) {
 bool ComparedQuantity::is_lost() const {
   const auto judged = [](const Summary& side) { return side.runs > 0; };
   const auto silent = [](const Summary& side) { return side.runs == 0 && side.unknown > 0; };
-  if (quantity.yes_or_no) {
+  if (quantity.yes_or_no && !quantity.is_invariant) {
     return std::ranges::any_of(summaries, judged) && std::ranges::any_of(summaries, silent);
   }
   // A group may lack a rarely measured value by chance, so report it only if most runs of an earlier group had it.
@@ -233,10 +258,15 @@ Family name_differences(std::span<ComparedQuantity* const> report) {
     if (difference->word != Word::kNoEvidence) continue;
     const bool too_few = least > kFalseShare ||
                          (family.tested > 0 && least > share / static_cast<double>(family.tested));
-    if (!too_few) continue;
-    difference->word = Word::kTooFewRuns;
-    difference->more_runs = more_runs(sizes_of(*compared, *difference),
-                                      share / static_cast<double>(family.comparisons));
+    if (too_few) {
+      difference->word = Word::kTooFewRuns;
+      difference->more_runs = more_runs(sizes_of(*compared, *difference),
+                                        share / static_cast<double>(family.comparisons));
+    }
+    if (const auto within = same_within(*compared, *difference)) {
+      difference->word = Word::kSame;
+      difference->within = *within;
+    }
   }
   return family;
 }

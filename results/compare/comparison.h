@@ -16,7 +16,8 @@
 
 namespace zq::comparison {
 
-enum class Word { kRegression, kImprovement, kNoEvidence, kTooFewRuns };
+// The class of a difference, the most important first. kSame is shown to be small; kNoEvidence may still be large.
+enum class Word { kRegression, kImprovement, kSame, kNoEvidence, kTooFewRuns };
 [[nodiscard]] std::string_view to_string(Word word);
 
 // Summary statistics of one measured quantity in one group of runs.
@@ -46,6 +47,7 @@ struct Difference {
   AtLeast at_least = {};
   Word word = Word::kNoEvidence;
   std::size_t more_runs = 0;  // further runs per compared group needed to reach significance
+  double within = 0;  // for kSame: bounds the confidence interval and the extremes' differences
 };
 
 struct ComparedQuantity {

@@ -49,6 +49,7 @@ json difference_json(const Difference& difference) {
            {{"shift", difference.at_least.median},
             {"low", difference.at_least.low},
             {"high", difference.at_least.high}}},
+          {"within", difference.word == Word::kSame ? json(difference.within) : json()},
           {"more_runs", difference.more_runs}};
 }
 
@@ -84,6 +85,7 @@ json quantity_json(const ComparedQuantity& compared, const std::vector<Side>& si
           {"unit", quantity.unit},
           {"definition", quantity.definition},
           {"expectation", quantity.yes_or_no},
+          {"invariant", quantity.is_invariant},
           {"worse", quantity.less_is_worse_too ? "either"
                     : quantity.more_is_worse   ? "more"
                                                : "less"},
@@ -118,10 +120,21 @@ std::string comparison_json(const Comparison& comparison) {
   for (const NotCompared& one : comparison.not_compared) {
     not_compared.push_back({{"title", one.title}, {"caveat", one.caveat}, {"why", one.why}});
   }
+  json failures = json::array();
+  for (const Failure& one : comparison.failures) {
+    failures.push_back({{"side", letter(one.side)},
+                        {"experiment", one.experiment},
+                        {"id", one.id},
+                        {"text", one.text},
+                        {"fails_run", one.fails_run},
+                        {"runs", one.runs},
+                        {"of", one.of}});
+  }
   const json document = {{"format", "zonequake-comparison"},
                          {"zonequake_version", ZQ_VERSION},
                          {"sides", std::move(sides)},
                          {"strict", comparison.strict},
+                         {"failures", std::move(failures)},
                          {"comparisons", comparison.family.comparisons},
                          {"tested", comparison.family.tested},
                          {"named", comparison.family.named},

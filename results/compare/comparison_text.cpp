@@ -7,6 +7,7 @@
 #include <cmath>
 #include <set>
 #include <span>
+#include <tuple>
 
 #include "agent/base/text.h"
 #include "results/report/table.h"
@@ -49,15 +50,21 @@ bool is_named(const Difference& difference) {
 
 Style style_of(Word word) {
   if (word == Word::kRegression) return Style::kBad;
+  if (word == Word::kSame) return Style::kPlain;
   return word == Word::kImprovement ? Style::kGood : Style::kFaint;
 }
 
-// Returns the row's most important difference. Regressions come first.
+// Returns the row's most important difference. Regressions come first, and a series is the same only if
+// all its steps are.
 const Difference& most_important(const ComparedQuantity& compared) {
-  return *std::ranges::min_element(compared.differences, {}, &Difference::word);
+  return *std::ranges::min_element(compared.differences, {}, [](const Difference& one) {
+    return std::tuple(one.word == Word::kSame, one.word, -one.within);
+  });
 }
 
-std::string shown_word(const Difference& difference) {
+std::string shown_word(const Difference& difference, const Quantity& quantity) {
+  if (difference.word == Word::kSame)
+    return "the same\nwithin " + with_unit(short_number(difference.within), quantity);
   std::string text(to_string(difference.word));
   if (difference.word == Word::kTooFewRuns) {
     text += fmt::format(",\n{} more per side", difference.more_runs);
@@ -67,7 +74,8 @@ std::string shown_word(const Difference& difference) {
 
 // Returns a table row's result, such as "regression". With more than two groups of runs, it also says which differ.
 std::string shown_words(const ComparedQuantity& compared) {
-  if (compared.differences.size() == 1) return shown_word(compared.differences.front());
+  if (compared.differences.size() == 1)
+    return shown_word(compared.differences.front(), compared.quantity);
   std::vector<std::string> lines;
   for (const Difference& difference : compared.differences) {
     if (!is_named(difference)) continue;
@@ -76,7 +84,7 @@ std::string shown_words(const ComparedQuantity& compared) {
                          : fmt::format("{} to {}", letter(difference.from), letter(difference.to));
     lines.push_back(fmt::format("{}: {}", where, to_string(difference.word)));
   }
-  if (lines.empty()) return shown_word(most_important(compared));
+  if (lines.empty()) return shown_word(most_important(compared), compared.quantity);
   return fmt::format("{}", fmt::join(lines, "\n"));
 }
 
@@ -206,7 +214,7 @@ std::string render_expectations(const ComparedExperiment& experiment, std::size_
       }
       sides.push_back(std::move(side));
     }
-    std::vector<Table::Cell> row = row_of(compared, "Expectations that held", sides);
+    std::vector<Table::Cell> row = row_of(compared, "Runs in which it held", sides);
     if (compared.differences.empty()) {
       row.emplace_back("Significance", "");
       row.emplace_back("", "cannot be compared", Style::kWarning);
@@ -219,9 +227,11 @@ std::string render_expectations(const ComparedExperiment& experiment, std::size_
   }
   std::string text = render_rows(rows, width, color);
   if (alike > 0) {
-    text += paragraph(fmt::format("{}{} had the same result in all runs.",
-                                  text.empty() ? "" : "... and ", plural(alike, "expectation")),
-                      width, Style::kFaint, color);
+    text += paragraph(
+        fmt::format("{}{} had the same result in all runs.", text.empty() ? "" : "... and ",
+                    alike == 1 ? "1 expectation or invariant"
+                               : fmt::format("{} expectations and invariants", alike)),
+        width, Style::kFaint, color);
   }
   return text.empty() ? text : "\n" + text;
 }
@@ -307,27 +317,66 @@ std::string heading(const std::string& title, const std::string& caveat, std::si
   return paragraph(text, width, Style::kStrong, color, "");
 }
 
-std::string summary_line(const Comparison& comparison, bool color) {
-  std::size_t regressions = 0, improvements = 0;
-  for (const ComparedExperiment& experiment : comparison.experiments) {
-    for (const ComparedQuantity& compared : experiment.quantities) {
-      for (const Difference& difference : compared.differences) {
-        regressions += difference.word == Word::kRegression ? 1 : 0;
-        improvements += difference.word == Word::kImprovement ? 1 : 0;
-      }
+// Lists what fails on each side, the last side first.
+std::string render_failures(const Comparison& comparison, std::size_t width, bool color) {
+  if (comparison.failures.empty()) return "";
+  const bool several = comparison.experiments.size() + comparison.not_compared.size() > 1;
+  std::string text;
+  for (std::size_t side = comparison.arguments.size(); side-- > 0;) {
+    const auto count =
+        static_cast<std::size_t>(std::ranges::count(comparison.failures, side, &Failure::side));
+    text += paragraph(fmt::format("{} ({}): {}", letter(side), comparison.arguments[side],
+                                  count == 0 ? "no failure found" : plural(count, "failure")),
+                      width, Style::kStrong, color, "");
+    std::string experiment;
+    for (const Failure& one : comparison.failures) {
+      if (one.side != side) continue;
+      if (several && std::exchange(experiment, one.experiment) != one.experiment)
+        text += hanging("  ", experiment, width);
+      text += paragraph(fmt::format("{} of {}, as in run {}: {}", one.runs.size(),
+                                    plural(one.of, "run"), one.runs.front(), one.text),
+                        width, one.fails_run ? Style::kBad : Style::kWarning, color,
+                        one.fails_run ? "  FAIL  " : "  !     ");
     }
   }
-  return fmt::format("{}, {}\n\n",
-                     styled(plural(regressions, "regression"),
-                            regressions > 0 ? Style::kBad : Style::kPlain, color),
-                     styled(plural(improvements, "improvement"),
-                            improvements > 0 ? Style::kGood : Style::kPlain, color));
+  return text + "\n";
+}
+
+// Counts the differences by class, and names the regressions.
+std::string render_summary(const Comparison& comparison, std::size_t width, bool color) {
+  std::map<Word, std::size_t> counts;
+  std::string worse;
+  for (const ComparedExperiment& experiment : comparison.experiments) {
+    for (const ComparedQuantity& compared : experiment.quantities) {
+      if (compared.differences.empty() || is_constant(compared)) continue;
+      const Difference& main = most_important(compared);
+      for (const Difference& difference : compared.differences) {
+        if (is_named(difference) || &difference == &main) ++counts[difference.word];
+      }
+      if (main.word != Word::kRegression) continue;
+      const std::string size =
+          compared.quantity.yes_or_no ? "held less often" : shown_difference(compared);
+      const std::string where =
+          comparison.experiments.size() > 1 ? " (" + experiment.title + ")" : "";
+      worse += paragraph(fmt::format("{}: {}{}", compared.quantity.title, first_line(size), where),
+                         width, Style::kBad, color, "  worse: ");
+    }
+  }
+  std::string line = fmt::format("{}, {}", plural(counts[Word::kRegression], "regression"),
+                                 plural(counts[Word::kImprovement], "improvement"));
+  for (const auto& [word, text] : {std::pair{Word::kSame, "the same"},
+                                   {Word::kNoEvidence, "without evidence"},
+                                   {Word::kTooFewRuns, "with too few runs"}}) {
+    if (counts[word] > 0) line += fmt::format(", {} {}", counts[word], text);
+  }
+  return paragraph(line, width, Style::kStrong, color, "") + worse + "\n";
 }
 
 }  // namespace
 
 std::string render_comparison(const Comparison& comparison, std::size_t width, bool color) {
-  std::string text = comparison.experiments.empty() ? "" : summary_line(comparison, color);
+  std::string text = render_failures(comparison, width, color);
+  if (!comparison.experiments.empty()) text += render_summary(comparison, width, color);
   for (const ComparedExperiment& experiment : comparison.experiments) {
     text += heading(experiment.title, experiment.caveat, width, color);
     for (std::size_t side = 0; side < experiment.sides.size(); ++side) {
@@ -351,7 +400,10 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
     for (const std::string& doubt : doubts) text += paragraph(doubt, width, Style::kPlain, color);
     text += "\n";
   }
-  return text + hanging("", promise(comparison.family), width);
+  const std::string legend =
+      "A side shows its median and range. A difference is the median over all pairs of runs, with "
+      "its 95 % confidence interval. ";
+  return text + hanging("", legend + promise(comparison.family), width);
 }
 
 }  // namespace zq::comparison

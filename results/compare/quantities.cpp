@@ -10,7 +10,6 @@
 
 #include "agent/base/list.h"
 #include "results/compare/own_signals.h"
-#include "results/compare/statistics.h"
 #include "results/report/verdict_text.h"
 
 namespace zq::comparison {
@@ -22,10 +21,9 @@ using Sides = std::span<const std::vector<MeasuredRun>>;
 constexpr double kTicksPerSecond = 1000;
 
 enum class How {
-  kUntil,       // seconds until the condition holds and stays true for kSettled
-  kFor,         // seconds for which the condition holds
-  kLost,        // acknowledged writes that are missing at the end
-  kThroughput,  // median throughput of the rate-limited paths
+  kUntil,  // seconds until the condition holds and stays true for kSettled
+  kFor,    // seconds for which the condition holds
+  kLost,   // acknowledged writes that are missing at the end
 };
 enum class During { kCut, kHealed, kBoth };  // measured from the heal (kHealed) or the fault
 
@@ -40,7 +38,7 @@ struct Recipe {
   const char* condition = "";
 };
 
-// A higher value is worse for all but throughput. Times count from the fault or the heal.
+// A higher value is worse for all. Times count from the fault or the heal.
 constexpr std::array kRecipes{
     Recipe{"members-unreachable", "the isolated zone was marked unreachable", How::kUntil,
            During::kCut, "max(known member.state{zone=isolated, seen_by!=isolated}) == 0"},
@@ -78,7 +76,6 @@ constexpr std::array kRecipes{
     Recipe{"duplicates", "too many replicas ran after the heal", How::kFor, During::kHealed,
            "sum(app.answers) > replicas"},
     Recipe{"lost-writes", "acknowledged writes were lost", How::kLost},
-    Recipe{"throughput", "throughput under a rate limit", How::kThroughput},
 };
 
 Quantity quantity_of(const Recipe& recipe) {
@@ -96,13 +93,6 @@ Quantity quantity_of(const Recipe& recipe) {
       quantity.unit = "";
       quantity.definition = "sum(write.lost) after all writes have been read back";
       return quantity;
-    case How::kThroughput:
-      quantity.unit = "Mbit/s";
-      quantity.definition = "median throughput measured on the paths with a rate limit";
-      quantity.more_is_worse = false;
-      quantity.relative = kRelative;
-      quantity.absolute = 0.1;
-      return quantity;
   }
   quantity.relative = kRelative;
   quantity.absolute = kLeastSeconds;
@@ -119,6 +109,12 @@ Expression condition_of(std::string_view text) {
 
 Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeContext& context,
                     std::span<const Series> series) {
+  if (recipe.during == During::kCut) {
+    // If the fault never broke the condition, an election after the heal must not look like a slow failover.
+    const MonoTime heal = context.phases.back().from;
+    const auto held = time_held(condition_of(recipe.condition), context, series, phase.from, heal);
+    if (held && heal > phase.from && held->surely >= heal - phase.from) return {.value = 0};
+  }
   const auto length =
       std::chrono::floor<std::chrono::milliseconds>(context.phases.back().until - phase.from);
   Expectation expectation;
@@ -153,19 +149,9 @@ Value lost_writes(std::span<const Series> series) {
   return requested ? Value{.value = lost} : Value{};
 }
 
-Value throughput(std::span<const MeasurementRecord> measurements) {
-  std::vector<double> rates;
-  for (const MeasurementRecord& one : measurements) {
-    if (one.quantity == "rate_mbps" && one.measured) rates.push_back(*one.measured);
-  }
-  return rates.empty() ? Value{} : Value{.value = median(rates)};
-}
-
 Value measure_recipe(const Recipe& recipe, const JudgeContext& context,
-                     std::span<const Series> series,
-                     std::span<const MeasurementRecord> measurements) {
+                     std::span<const Series> series) {
   if (recipe.how == How::kLost) return lost_writes(series);
-  if (recipe.how == How::kThroughput) return throughput(measurements);
   if (context.phases.size() < 2) return {};
   // The first phase is the baseline, the last one the recovery.
   const PhaseWindow& last = context.phases.back();
@@ -245,6 +231,31 @@ std::optional<QuantityValues> worst_values(const VerdictRecord& example, Sides s
   return worst;
 }
 
+// Returns whether the expectation only checks that zonequake's workloads, probes and faults worked.
+bool measures_zonequake(const VerdictRecord& verdict) {
+  const std::vector<std::string> signals = condition_of(verdict.condition).signals();
+  return !signals.empty() && std::ranges::all_of(signals, [](const std::string& signal) {
+    return signal == "write.attempted" || signal == "write.read_back" || signal == kCpuWait ||
+           signal == kProbeLatency || signal.starts_with("net.");
+  });
+}
+
+void add_invariant(Invariant code, Sides sides, std::vector<QuantityValues>& quantities) {
+  const InvariantType& type = type_of(code);
+  const Quantity quantity{.id = fmt::format("invariant.{}", type.name),
+                          .title = std::string(type.holds),
+                          .unit = "",
+                          .definition = fmt::format("invariant {}", type.name),
+                          .yes_or_no = true,
+                          .is_invariant = true};
+  QuantityValues values = collect_from_runs(quantity, sides, [&](const MeasuredRun& run) -> Value {
+    if (type.of == InvariantClass::kNote && !contains(run.expected_invariants, code)) return {};
+    if (run.invariants.find(code) != nullptr) return {.value = 1};
+    return run.invariants.held.contains(code) ? Value{.value = 0} : Value{};
+  });
+  if (!says_nothing(values)) quantities.push_back(std::move(values));
+}
+
 void add_expectation(const VerdictRecord& example, Sides sides,
                      std::vector<QuantityValues>& quantities) {
   if (example.verdict == "found") return;  // a search cannot fail
@@ -254,6 +265,7 @@ void add_expectation(const VerdictRecord& example, Sides sides,
                                 .definition = example.definition,
                                 .yes_or_no = true},
                                sides, example.expectation, came_true));
+  if (measures_zonequake(example)) return;
   if (example.unit == "s") {
     quantities.push_back(collect({.id = "time." + example.expectation,
                                   .title = example.title,
@@ -368,15 +380,14 @@ std::vector<std::string> general_signals() {
 }
 
 MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones_cut,
-                        std::span<const NodeRecord> nodes, std::span<const Series> series,
-                        std::span<const MeasurementRecord> measurements) {
+                        std::span<const NodeRecord> nodes, std::span<const Series> series) {
   MeasuredRun run;
   context.selected_zones["isolated"] = zones_cut;
   for (const NodeRecord& node : nodes) {
     if (zones_cut.contains(node.zone)) context.selected_nodes["isolated"].insert(node.name);
   }
   for (const Recipe& recipe : kRecipes) {
-    run.general.push_back(measure_recipe(recipe, context, series, measurements));
+    run.general.push_back(measure_recipe(recipe, context, series));
   }
   run.own = measure_own(context, series);
   return run;
@@ -410,11 +421,18 @@ std::vector<QuantityValues> quantities_of(Sides sides) {
   for (const VerdictRecord& example : one_of_each(sides)) {
     if (is_judged_alike(example, sides)) add_expectation(example, sides, quantities);
   }
+  for (std::size_t i = 0; i < invariant_types().size(); ++i)
+    add_invariant(static_cast<Invariant>(i), sides, quantities);
   for (std::size_t i = 0; i < kRecipes.size(); ++i) {
     QuantityValues general = collect_from_runs(
         general_quantities()[i], sides, [&](const MeasuredRun& run) { return run.general[i]; });
     if (says_nothing(general)) continue;
     if (kRecipes[i].how == How::kUntil && !says_more(general, quantities)) continue;
+    // An expectation about lost writes has their number as its worst value.
+    std::erase_if(quantities, [&](const QuantityValues& other) {
+      return kRecipes[i].how == How::kLost && other.quantity.id.starts_with("worst.") &&
+             other.sides == general.sides;
+    });
     quantities.push_back(std::move(general));
   }
   add_own_signals(sides, quantities);

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "results/judge/judge.h"
-#include "results/records/records.h"
+#include "results/report/invariants/invariants.h"
 #include "results/store/store.h"
 
 namespace zq::comparison {
@@ -24,14 +24,15 @@ inline constexpr double kLeastSeconds = 0.2;
 struct Quantity {
   std::string id;     // stable across comparisons
   std::string title;  // display text
-  std::string unit;   // "s", "ms", "Mbit/s"; empty: a number
+  std::string unit;   // "s", "ms"; empty: a number
   std::string definition;
-  bool yes_or_no = false;  // an expectation's result: 0 = held, 1 = did not hold
+  bool yes_or_no = false;  // an expectation or invariant: 0 = held, 1 = did not hold
   bool more_is_worse = true;
   bool less_is_worse_too = false;  // a change in either direction is a regression
   // The smallest relevant difference is the larger of `relative` times the baseline's median and `absolute`.
   double relative = 0;
   double absolute = 0;
+  bool is_invariant = false;
 };
 
 // One run's value of a compared measurement. It is unknown if both `value` and `not_within` are empty.
@@ -47,11 +48,14 @@ struct Value {
 
 // The measurements by which one run is compared. The run's raw samples are too large to keep in memory.
 struct MeasuredRun {
-  std::vector<VerdictRecord> verdicts;
-  std::vector<Value> general;  // in the order of general_quantities()
+  std::vector<VerdictRecord> verdicts;  // without those of invariants
+  std::vector<Value> general;           // in the order of general_quantities()
   // The measurements of each user-defined [[signal]], by its name, in the order of own_quantities().
   std::map<std::string, std::vector<Value>> own = {};
   std::map<std::string, bool> more_is_worse = {};  // the result of own_directions()
+  RunId id = 0;
+  Invariants invariants = {};
+  std::vector<Invariant> expected_invariants = {};  // those that have a verdict
 };
 
 // A compared measurement with its values, indexed by group of runs (side) and then by run.
@@ -67,8 +71,7 @@ struct QuantityValues {
 // Measures a run's quantities, but leaves its verdicts empty. `zones_cut` are the zones that the faults isolate.
 [[nodiscard]] MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones_cut,
                                       std::span<const NodeRecord> nodes,
-                                      std::span<const Series> series,
-                                      std::span<const MeasurementRecord> measurements);
+                                      std::span<const Series> series);
 
 // Measures how long a condition held between two instants. It is unknown if data gaps exceed 10 % of it and 0.2 s.
 [[nodiscard]] Value seconds_in_which(std::string_view condition, const JudgeContext& context,
@@ -82,8 +85,8 @@ void leave_out_totals(MeasuredRun& run);
 [[nodiscard]] std::vector<std::string> judged_differently(
     std::span<const std::vector<MeasuredRun>> sides);
 
-// Returns the comparable quantities of one experiment's runs. It omits expectations that were judged differently, and
-// general quantities that no run has or that duplicate an expectation's time.
+// Returns the comparable quantities of one experiment's runs. It omits expectations that were judged differently,
+// values that measure zonequake itself, and general quantities that no run has or that duplicate an expectation's time.
 [[nodiscard]] std::vector<QuantityValues> quantities_of(
     std::span<const std::vector<MeasuredRun>> sides);
 

@@ -132,6 +132,9 @@ ZQ_FINDING(kSlowProbes, "slow-probes", kUnproven, kRun,
 ZQ_FINDING(kWritersStoppedEarly, "writers-stopped-early", kNote, kRun,
   "The cluster was not steady again when the writers had to stop and read back, so later writes might have been lost too.",
   "Make the last phase longer, or find out why the cluster did not recover.")
+ZQ_FINDING(kNoticeFailed, "notice-failed", kNote, kRun,
+  "A receiver in a [[notice]] table did not accept a message, an annotation or a silence for a fault in time. The fault went on as planned.",
+  "Check the receiver's address and credentials, and that the fault does not separate it from the controller.")
 ZQ_FINDING(kNotSteady, "not-steady", kInvalid, kRun,
   "The cluster did not reach its steady state, or a guard did not hold, so no fault was injected.",
   "Repair the cluster, or correct the condition that the message names.")

@@ -42,12 +42,6 @@ void describe_dumps(json& nodes) {
   }
 }
 
-void hide_machine_paths(json& value) {
-  if (value.is_string()) value = without_machine_paths(value.get_ref<const std::string&>());
-  if (!value.is_structured()) return;
-  for (json& child : value) hide_machine_paths(child);
-}
-
 // Returns whether the report draws this signal. Omitting the others removes most of a run's samples.
 bool is_drawn(const std::string& signal, bool impaired) {
   if (signal == "app.instances" || signal == "net.reachable") return false;
@@ -97,6 +91,7 @@ std::string without_machine_prefix(std::string_view path) {
 }  // namespace
 
 std::string without_machine_paths(std::string_view text) {
+  if (text.find('/') == text.npos) return std::string(text);
   constexpr std::string_view kAround = " \t\r\n\"'`()[]{}<>,;=";
   std::string result;
   while (!text.empty()) {
@@ -110,13 +105,18 @@ std::string without_machine_paths(std::string_view text) {
   return result;
 }
 
-std::string html_page(std::string_view data) {
-  // In JSON, '<' occurs only inside strings. Escaping it keeps the data from closing the script element.
-  return fill_page(kReportHtml, "{{run}}",
-                   absl::StrReplaceAll(std::string(data), {{"<", "\\u003c"}}));
+void hide_machine_paths(json& value) {
+  if (value.is_string()) value = without_machine_paths(value.get_ref<const std::string&>());
+  if (!value.is_structured()) return;
+  for (json& child : value) hide_machine_paths(child);
 }
 
-Result<std::string> render_html(const Store& store, RunId run) {
+std::string html_page(std::string_view data, std::string_view page) {
+  // In JSON, '<' occurs only inside strings. Escaping it keeps the data from closing the script element.
+  return fill_page(page, "{{run}}", absl::StrReplaceAll(std::string(data), {{"<", "\\u003c"}}));
+}
+
+Result<json> report_document(const Store& store, RunId run) {
   ZQ_TRY(json document, run_document(store, run, {.texts = true}));
   ZQ_TRY(const std::vector<Series> series, store.series(run));
   ZQ_TRY(const std::vector<FaultEvidenceRecord> evidence, store.evidence(run));
@@ -142,7 +142,11 @@ Result<std::string> render_html(const Store& store, RunId run) {
     if (is_drawn(one.signal, impaired))
       drawn.push_back(series_for_page(one, zero.get<std::int64_t>()));
   }
+  return document;
+}
 
+Result<std::string> render_html(const Store& store, RunId run) {
+  ZQ_TRY(const json document, report_document(store, run));
   return html_page(document.dump(-1, ' ', false, json::error_handler_t::replace));
 }
 

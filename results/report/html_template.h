@@ -6,7 +6,7 @@
 
 namespace zq {
 
-extern const std::string_view kReportHtml, kLiveHtml, kHistoryHtml;
+extern const std::string_view kReportHtml, kSiteHtml, kHistoryHtml;
 
 // Returns the page with the first `placeholder`, which must exist, replaced by `markup`.
 [[nodiscard]] std::string fill_page(std::string_view page, std::string_view placeholder,

@@ -130,6 +130,19 @@ std::string junit_suite(const Error& error, std::set<std::string>* classes) {
                                      escape_markup(error.message))));
 }
 
+std::string junit_comparison(RunVerdict verdict, const std::string& text) {
+  Counts counts{.tests = 1};
+  std::string content;
+  if (verdict != RunVerdict::kPassed) {
+    const bool failed = verdict == RunVerdict::kFailed;
+    ++(failed ? counts.failures : counts.errors);
+    content = fmt::format(R"(<{0} type="{1}" message="comparison {1}">{2}</{0}>)",
+                          failed ? "failure" : "error", to_string(verdict), escape_markup(text));
+  }
+  return suite("comparison", counts, {}, wall_now_ns(), "",
+               test_case("comparison", "the variants were compared", content));
+}
+
 std::string junit_document(std::span<const std::string> suites) {
   return fmt::format(
       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"zonequake\">\n{}</testsuites>\n",

@@ -18,6 +18,8 @@ namespace zq {
                                       std::set<std::string>* classes = nullptr);
 // Returns a <testsuite> with an <error> for an error that ended a command.
 [[nodiscard]] std::string junit_suite(const Error& error, std::set<std::string>* classes = nullptr);
+// Returns a <testsuite> for a comparison. Unless it passed, `text` is in a <failure> or, if inconclusive, an <error>.
+[[nodiscard]] std::string junit_comparison(RunVerdict verdict, const std::string& text);
 // Wraps the suites in an XML document.
 [[nodiscard]] std::string junit_document(std::span<const std::string> suites);
 

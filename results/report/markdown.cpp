@@ -64,6 +64,7 @@ std::string render_markdown(const RunReport& report) {
   for (const InvariantViolation& one : model.invariants.violations) {
     text += fmt::format("⚠️ {} `{}`\n\n", plain(one.full_text()), to_string(one.code));
   }
+  if (!model.alerts.rules.empty()) text += plain(model.alerts.summary) + "\n\n";
   text +=
       fmt::format("{} On {}{}, run {}.\n", plain(model.fault_summary()), plain(run.cluster_name),
                   model.versions.empty() ? "" : " (" + plain(model.versions) + ")", run.id);

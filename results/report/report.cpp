@@ -1,12 +1,13 @@
 #include "results/report/report.h"
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 
 #include "agent/base/text.h"
 #include "results/history/checkers.h"
+#include "results/report/cluster_events.h"
 #include "results/report/evidence_sections.h"
 #include "results/report/fault_sections.h"
 #include "results/report/report_model.h"
@@ -188,10 +189,21 @@ std::string render_events(const RunReport& report) {
   return report.heading(title) + table.render(report.width, report.color);
 }
 
+std::string render_cluster_events(const RunReport& report) {
+  Table table;
+  for (const ClusterEvent& event : cluster_events(report)) {
+    table.add({{"Seen at", report.instant(to_ns(event.at))},
+               {"Nodes", fmt::to_string(fmt::join(event.nodes, " "))},
+               {"Change", to_plain_text(event.text)}});
+  }
+  const std::string rows = table.render(report.width, report.color);
+  return rows.empty() ? "" : report.heading("What the cluster did") + rows;
+}
+
 std::string render_section(const RunReport& report, Section section) {
   switch (section) {
     case Section::kTimeline:
-      return render_phases(report) + render_events(report);
+      return render_phases(report) + render_cluster_events(report) + render_events(report);
     case Section::kExpectations:
       return render_verdicts(report);
     case Section::kFaults:
@@ -226,7 +238,7 @@ std::string_view verdict_word(const RunRecord& run) {
 
 std::span<const SectionInfo> sections() {
   static constexpr std::array kSections = {
-      SectionInfo{Section::kTimeline, "timeline", "phases and events in time order"},
+      SectionInfo{Section::kTimeline, "timeline", "phases, what the cluster did, and events"},
       SectionInfo{Section::kExpectations, "expectations", "each expectation with its evidence"},
       SectionInfo{Section::kFaults, "faults", "packet counters, measurements and process steps"},
       SectionInfo{Section::kPaths, "paths", "probe results between the zones for each stage"},

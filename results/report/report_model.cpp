@@ -98,6 +98,7 @@ ReportModel make_report_model(const RunReport& report) {
   model.proofs = prove_faults(report);
   model.injected = describe_injection(report, model.proofs);
   model.cleanup = describe_cleanup(report, model.restored);
+  model.alerts = find_alerts(report, model.proofs);
   // Violations of an invalid run may have the same cause that made it invalid.
   if (run.verdict != RunVerdict::kInvalid)
     model.invariants = check_invariants(report, model.proofs);
@@ -171,6 +172,7 @@ nlohmann::json model_json(const ReportModel& model) {
           {"cleanup", model.cleanup},
           {"restored", model.restored ? json(*model.restored) : json()},
           {"expectations", std::move(expectations)},
+          {"alerts", alerts_json(model.alerts)},
           {"violations", std::move(violations)},
           {"invariants_held", std::move(held)}};
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "results/records/findings.h"
+#include "results/report/alerts.h"
 #include "results/report/invariants/invariants.h"
 #include "results/report/proofs.h"
 #include "results/report/verdict_text.h"
@@ -39,6 +40,7 @@ struct ReportModel {
   // then, and an invalid run has none.
   std::vector<ExpectationResult> expectations;
   Invariants invariants;
+  Alerts alerts;
 
   // Returns `injected` and `cleanup` as one paragraph.
   [[nodiscard]] std::string fault_summary() const;

@@ -10,6 +10,7 @@
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
+#include "results/report/alerts.h"
 #include "results/report/invariants/invariants.h"
 #include "results/report/table.h"
 #include "results/store/operations.h"
@@ -76,7 +77,9 @@ Result<RunReport> RunReport::load(const Store& store, RunId run) {
   ZQ_TRY(report.events, store.events(run));
   ZQ_TRY(report.operations, recorded_operations(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
-  std::erase_if(signals, [](const std::string& name) { return !is_used_by_invariants(name); });
+  std::erase_if(signals, [](const std::string& name) {
+    return !is_used_by_invariants(name) && !is_alert_signal(name);
+  });
   signals.emplace_back(kCpuWait);
   ZQ_TRY(report.series, store.series(run, signals));
   if (report.run.goes_on()) {

@@ -299,6 +299,7 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
   const std::string tail =
       render_violations(report, model.invariants.violations) + "\n" +
       paragraph(report, model.fault_summary()) +
+      (model.alerts.rules.empty() ? "" : paragraph(report, model.alerts.summary)) +
       (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
       next_steps(report, model, invocation);
   std::string middle;

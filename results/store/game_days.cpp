@@ -168,14 +168,17 @@ Status put_game_day(Store& store, const GameDayRecord& record) {
 }
 
 Result<std::vector<GameDayRecord>> game_days(const Store& store) {
+  ZQ_TRY(const std::vector<RunRecord> runs, store.runs({{}, {}, RunFilter::kAll}));
+  return game_days(store, runs);
+}
+
+Result<std::vector<GameDayRecord>> game_days(const Store& store, std::span<const RunRecord> runs) {
   ZQ_TRY(std::vector<GameDayRecord> days,
          guarded("cannot read the game days", [&]() -> Result<std::vector<GameDayRecord>> {
            return read_days(store.database());
          }));
-  // Read the runs last, because Store::runs() detects a concurrent write to the file.
-  RunFilter everything;
-  everything.limit = RunFilter::kAll;
-  ZQ_TRY(const std::vector<RunRecord> runs, store.runs(everything));
+  // Every read of a Store detects a concurrent write to the file.
+  ZQ_CHECK(store.runs({{}, {}, 0}));
   for (GameDayRecord& day : days) complete(day, runs);
   return days;
 }

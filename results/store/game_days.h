@@ -59,6 +59,8 @@ Status put_game_day(Store& store, const GameDayRecord& record);
 // Returns all game days, newest first. A running game day whose controller is gone is returned as interrupted, and so
 // is its current experiment. The verdicts are the runs' current ones.
 Result<std::vector<GameDayRecord>> game_days(const Store& store);
+// The same, for a caller that has already read all runs.
+Result<std::vector<GameDayRecord>> game_days(const Store& store, std::span<const RunRecord> runs);
 
 // Copies the game days that are missing or outdated in `into`, except running ones. Returns how many it copied.
 Result<std::size_t> merge_game_days(const Store& from, Store& into);

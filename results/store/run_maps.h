@@ -10,15 +10,20 @@
 
 namespace zq {
 
+// Fills this field of each run.
 template <class Map>
-void read_map(SQLite::Database& database, const char* table, RunId run, Map& map) {
+void read_maps(SQLite::Database& database, const char* table, std::span<RunRecord> runs,
+               Map RunRecord::*field) {
   SQLite::Statement statement(database,
                               fmt::format("SELECT name, value FROM {} WHERE run = ?", table));
-  bind_all(statement, run);
-  while (statement.executeStep()) {
-    Row row(statement);
-    const auto name = row.get<std::string>();
-    row.read(map[name]);
+  for (RunRecord& run : runs) {
+    statement.reset();
+    bind_all(statement, run.id);
+    while (statement.executeStep()) {
+      Row row(statement);
+      const auto name = row.get<std::string>();
+      row.read((run.*field)[name]);
+    }
   }
 }
 

@@ -20,8 +20,8 @@ constexpr std::string_view kHeaderColumns =
     "started_mono_ns, ended_wall_ns, fault_mono_ns, uncertainty_ns, verdict, reason, "
     "controller_pid, controller_start_ticks, boot_id, session, end_cause";
 
-// Reads the columns of kHeaderColumns, and the run's labels, variables and versions.
-RunRecord read_header(SQLite::Database& database, Row& row) {
+// Reads the columns of kHeaderColumns.
+RunRecord read_header_columns(SQLite::Database& database, Row& row) {
   RunRecord record;
   row.read(record.id);
   row.read(record.title);
@@ -48,9 +48,18 @@ RunRecord read_header(SQLite::Database& database, Row& row) {
         "when the controller's heartbeats time out",
         record.controller_pid);
   }
-  read_map(database, "run_labels", record.id, record.labels);
-  read_map(database, "run_variables", record.id, record.variables);
-  read_map(database, "run_versions", record.id, record.versions);
+  return record;
+}
+
+void add_maps(SQLite::Database& database, std::span<RunRecord> runs) {
+  read_maps(database, "run_labels", runs, &RunRecord::labels);
+  read_maps(database, "run_variables", runs, &RunRecord::variables);
+  read_maps(database, "run_versions", runs, &RunRecord::versions);
+}
+
+RunRecord read_header(SQLite::Database& database, Row& row) {
+  RunRecord record = read_header_columns(database, row);
+  add_maps(database, {&record, 1});
   return record;
 }
 
@@ -310,8 +319,9 @@ Result<std::vector<RunRecord>> Store::runs(const RunFilter& filter) const {
     std::vector<RunRecord> records;
     while (statement.executeStep()) {
       Row row(statement);
-      records.push_back(read_header(*impl_->database, row));
+      records.push_back(read_header_columns(*impl_->database, row));
     }
+    add_maps(*impl_->database, records);
     return records;
   });
 }

@@ -25,7 +25,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr const char* kSetupLabel = "setup";
+using explore::kSetupLabel;
+
 constexpr double kTrialProbeRate = 20;  // enough to verify a fault of two seconds
 constexpr std::size_t kMostUnusableInARow = 10;
 // Damage may show only some time after a cluster has first looked healthy again.
@@ -115,7 +116,7 @@ Status ClusterLab::prepare() {
   for (const std::string& text : arguments_.steady) ZQ_CHECK(parse_guard("--steady", text));
   subject_.steady = arguments_.steady;
   ZQ_TRY(options_.labels, parse_pairs(arguments_.labels, "--label"));
-  for (const char* own : {"purpose", "trial", "signature", kSetupLabel}) {
+  for (const char* own : {"purpose", "trial", "signature", kSetupLabel, explore::kSubjectLabel}) {
     if (options_.labels.contains(own))
       return fail(ErrorCode::kInput, "cannot use --label {}: zonequake sets it; choose another key",
                   own);
@@ -218,6 +219,7 @@ Result<RunOutcome> ClusterLab::run_file(const explore::TrialKey& key, const std:
   }
   RunOptions options = options_;
   options.labels.merge(key.labels());
+  options.labels[explore::kSubjectLabel] = subject_.system;
   options.pace = brisk ? kBriskPace : kCarefulPace;
   if (brisk && !is_real()) options.lead = kBriskLead;
   ZQ_TRY(const Cluster current, refresh_nodes(cluster_));

@@ -29,12 +29,14 @@ class SilentListener final : public RunListener {
 
 }  // namespace
 
-GameDayProgress::GameDayProgress(std::FILE* out, const PlannedGameDay& planned, std::string db,
-                                 std::vector<Deviation> deviations, std::stop_token stop)
+GameDayProgress::GameDayProgress(std::FILE* out, const PlannedGameDay& planned, LiveRuns& runs,
+                                 std::string db, std::vector<Deviation> deviations,
+                                 std::stop_token stop)
     : out_(out),
       planned_(planned),
       stop_(std::move(stop)),
       color_(wants_color(::fileno(out))),
+      runs_(runs),
       standings_(std::move(db), std::move(deviations)),
       screen_(can_paint(out) ? std::make_unique<LiveScreen>(out, [this] { return lines(); })
                              : nullptr) {}
@@ -75,14 +77,13 @@ void GameDayProgress::note(const std::string& text) {
 Result<RunOutcome> GameDayProgress::follow(
     std::size_t experiment, const std::function<Result<RunOutcome>(RunListener&)>& run) {
   const Experiment& its = planned_.experiments[experiment].experiment;
+  std::unique_ptr<RunListener> printer = std::make_unique<SilentListener>();
   if (!screen_) {
-    TerminalListener listener(
+    printer = std::make_unique<TerminalListener>(
         out_, fmt::format("[{} of {}] {}: {}", experiment + 1, planned_.experiments.size(),
                           its.caveat, its.title));
-    return run(listener);
   }
-  SilentListener silent;
-  LiveListener listener(runs_, its, planned_.cluster, silent);
+  LiveListener listener(runs_, its, planned_.cluster, *printer);
   Result<RunOutcome> outcome = run(listener);
   if (outcome) listener.over(*outcome);
   return outcome;

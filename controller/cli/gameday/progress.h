@@ -21,8 +21,8 @@ namespace zq {
 
 class GameDayProgress final : public GameDayListener {
  public:
-  // `out` and `planned` must outlive this object. `db` is the results file. `stop` signals the user's interrupt.
-  GameDayProgress(std::FILE* out, const PlannedGameDay& planned, std::string db,
+  // `out`, `planned` and `runs` must outlive this object. `db` is the results file. `stop` signals the user's interrupt.
+  GameDayProgress(std::FILE* out, const PlannedGameDay& planned, LiveRuns& runs, std::string db,
                   std::vector<Deviation> deviations, std::stop_token stop);
 
   void began(std::size_t experiment) override;
@@ -44,7 +44,7 @@ class GameDayProgress final : public GameDayListener {
   const PlannedGameDay& planned_;
   const std::stop_token stop_;
   const bool color_;
-  LiveRuns runs_;
+  LiveRuns& runs_;
   LiveStandings standings_;
   std::mutex mutex_;  // guards the members below
   std::size_t experiment_ = 0;

@@ -13,6 +13,7 @@
 #include "controller/cli/gameday/progress.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
+#include "controller/cli/live/web_server.h"
 #include "controller/cli/owned_testbed.h"
 #include "controller/cli/terminal.h"
 #include "controller/discover/current_nodes.h"
@@ -33,6 +34,7 @@ constexpr Nanos kDescribeAgentsTimeout = std::chrono::seconds(5);
 struct GameDayRunArguments {
   std::string file, db = default_db();
   TestbedArguments testbed;
+  ListenArguments listen;
   bool yes = false, waits = false, json = false;
 };
 
@@ -62,11 +64,12 @@ int exit_code_of(const GameDayRecord& day) {
 // Runs the game day. The caller holds the lock that keeps it from running twice at once.
 Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
                                   const PlannedGameDay& planned, OwnedTestbed& testbed,
-                                  Store& store, std::FILE* out) {
+                                  Store& store, LiveRuns& live, std::FILE* out) {
   const std::stop_token stop = interrupt_token();
   RunOptions options;
   ZQ_TRY(options.deviations, known_deviations());
   options.guards = planned.day.guards;
+  options.notices = planned.day.notices;
   options.may_impair = [&planned](Nanos lasts) -> Status {
     ZQ_TRY(const WindowAnswer window, may_run(planned.day, this_second(), lasts));
     if (window.open) return {};
@@ -75,7 +78,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
                 window.why);
   };
   options.labels["gameday"] = std::filesystem::path(planned.day.path).stem().string();
-  GameDayProgress progress(out, planned, arguments.db, options.deviations, stop);
+  GameDayProgress progress(out, planned, live, arguments.db, options.deviations, stop);
   const auto print = [&progress](const std::string& line) { progress.print("  " + line); };
 
   std::vector<ExpectedRun> runs;
@@ -153,6 +156,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   std::FILE* const out = arguments.json ? stderr : stdout;
   const std::size_t width = terminal_width(::fileno(out));
   print_now(out, fold(describe(planned, window), width) + "\n");
+  ZQ_TRY(const auto web, WebServer::open_live(arguments.listen, arguments.db, out));
   // If `begins` is false, no experiment starts and the game day's record gives the reason.
   const bool begins = (window.open || arguments.waits || day.missed == MissedStart::kRun) &&
                       !(matters && day.interrupted == AfterInterruption::kStop);
@@ -165,7 +169,9 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
     ZQ_CHECK(Testbed::down_by_name(planned.cluster.testbed_name()));  // left by the interruption
   }
 
-  ZQ_TRY(GameDayRecord record, run_planned(arguments, planned, testbed, store, out));
+  LiveRuns unserved;
+  ZQ_TRY(GameDayRecord record,
+         run_planned(arguments, planned, testbed, store, web ? web->runs() : unserved, out));
   const Status removed = testbed.take_down();
   const std::string text = render_game_day(store, record, width, wants_color(::fileno(out))) +
                            "\n" + next_steps(record, own_invocation(arguments.db), width);
@@ -201,6 +207,7 @@ void add_gameday_run(CLI::App& gameday, int& exit_code) {
       "Wait for the next [[allowed]] time window if none is open; by default the remaining experiments are skipped, unless the "
       "file has missed = \"run\"");
   arguments->testbed.add_options(*run);
+  arguments->listen.add_options(*run);
   run->add_option("--db", arguments->db, kDbHelp);
   run->add_flag("--json", arguments->json,
                 "Print the results as JSON on stdout, progress on stderr");

@@ -58,7 +58,9 @@ std::map<std::string, std::string> secret_variables(const GameDay& day, const Cl
     if (reference.starts_with(kInEnvironment))
       needed.emplace(reference.substr(kInEnvironment.size()), who);
   };
-  for (const GameDayNotice& notice : day.notices) {
+  std::vector<NoticeSpec> notices = day.notices;
+  notices.insert(notices.end(), cluster.notices.begin(), cluster.notices.end());
+  for (const NoticeSpec& notice : notices) {
     for (const std::string& word : secret_settings(notice)) add(word, notice.position.to_string());
   }
   for (const SystemSpec& system : cluster.systems)

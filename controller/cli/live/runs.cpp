@@ -11,7 +11,7 @@
 namespace zq {
 namespace {
 
-// Minimum interval between updates of the signal values (metrics) that the live page or screen shows.
+// Minimum interval between updates of the signal values in /metrics and on the live screen.
 constexpr Nanos kShowEach = std::chrono::seconds(1);
 constexpr std::size_t kTroublesKept = 20;
 

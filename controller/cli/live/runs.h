@@ -1,4 +1,4 @@
-// Snapshots of the runs in progress, shared between the runs and the live page or screen.
+// Snapshots of the runs in progress, shared between the runs and /metrics or the live screen.
 #pragma once
 
 #include <map>

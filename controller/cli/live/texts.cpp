@@ -3,67 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 
 #include "agent/base/text.h"
-#include "controller/cli/terminal.h"
 
 namespace zq {
 namespace {
 
-using nlohmann::json;
-
-// The web page lists at most this many time series of signals; /metrics has all of them.
-constexpr std::size_t kSignalsShown = 500;
-
 double elapsed(const LiveMoment& moment, MonoTime now) {
   return to_seconds(std::clamp(now - moment.phase_from, Nanos{0}, moment.phase_planned));
-}
-
-json expectations_json(const LiveView& view) {
-  json expectations = json::array();
-  for (std::size_t i = 0; i < view.standings.size(); ++i) {
-    const Expectation& expectation = view.moment->experiment->expectations[i];
-    expectations.push_back({{"title", expectation.title},
-                            {"during", expectation.during},
-                            {"standing", to_string(view.standings[i])}});
-  }
-  return expectations;
-}
-
-json moment_json(const LiveView& view, MonoTime now) {
-  const LiveMoment& moment = *view.moment;
-  const SignalCounts counts = count_signals(moment.series, moment.at);
-  json answers = json::object(), signals = json::array();
-  for (const auto& [zone, count] : counts.answers) {
-    answers[zone] = {{"sum", count.sum}, {"unknown", count.unknown}};
-  }
-  const std::size_t shown = std::min(moment.series.size(), kSignalsShown);
-  for (std::size_t i = 0; i < shown; ++i) {
-    const Series& series = moment.series[i];
-    const std::optional<double> value = series.at(moment.at);
-    signals.push_back({{"signal", series.signal},
-                       {"labels", series.labels},
-                       {"value", value ? json(*value) : json(nullptr)}});
-  }
-  const auto& outcome = moment.outcome;
-  return {{"run", moment.run},
-          {"title", moment.experiment->title},
-          {"caveat", moment.experiment->caveat},
-          {"cluster", moment.cluster},
-          {"step", moment.step},
-          {"phase", moment.phase},
-          {"elapsed", elapsed(moment, now)},
-          {"planned", to_seconds(moment.phase_planned)},
-          {"faults", moment.faults},
-          {"troubles", moment.troubles},
-          {"verdict", outcome ? json(to_string(outcome->verdict)) : json(nullptr)},
-          {"reason", outcome ? outcome->reason : ""},
-          {"leaders", counts.leaders},
-          {"answers", std::move(answers)},
-          {"expectations", expectations_json(view)},
-          {"signals", std::move(signals)},
-          {"more_signals", moment.series.size() - shown}};
 }
 
 std::string label_text(std::string value) {
@@ -96,12 +43,6 @@ class Metric {
 };
 
 }  // namespace
-
-std::string live_json(std::span<const LiveView> views, MonoTime now) {
-  json runs = json::array();
-  for (const LiveView& view : views) runs.push_back(moment_json(view, now));
-  return json{{"runs", std::move(runs)}}.dump(-1, ' ', false, json::error_handler_t::replace);
-}
 
 std::string live_metrics(std::span<const LiveView> views, MonoTime now) {
   Metric info("zonequake_run_info", "gauge",

@@ -193,4 +193,8 @@ Result<Access> resolve_access(const SignalSpec& signal) {
   return reader.read("headers", words);
 }
 
+Result<Access> resolve_access(const NoticeSpec& notice) {
+  return AccessReader(notice.access, notice.position, "[[notice]]", call_http).read();
+}
+
 }  // namespace zq

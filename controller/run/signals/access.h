@@ -48,5 +48,6 @@ using Login = std::function<Result<ProbeResult>(const zonequake::HttpProbe&)>;
 Result<Access> resolve_access(const SystemSpec& system, const Login& login);
 Result<Access> resolve_access(const SystemSpec& system);
 Result<Access> resolve_access(const SignalSpec& signal);
+Result<Access> resolve_access(const NoticeSpec& notice);
 
 }  // namespace zq

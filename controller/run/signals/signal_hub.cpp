@@ -159,6 +159,11 @@ void SignalHub::seed(MonoTime now) {
   }
 }
 
+void SignalHub::expect_fault(MonoTime at) {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [signal, access] : own_) signal->expect_fault(at);
+}
+
 void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
                          Nanos uncertainty) {
   liveness_.take_batch(node, batch, offset);

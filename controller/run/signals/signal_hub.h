@@ -61,6 +61,8 @@ class SignalHub {
   }
   // Starts every probe's series with an unknown value.
   void seed(MonoTime now);
+  // Passes the start of the first fault on to the [[signal]]s. Call it before that instant.
+  void expect_fault(MonoTime at);
   // Processes an agent's observations. `offset` is the agent's clock minus the controller's.
   void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
                 Nanos uncertainty = {});

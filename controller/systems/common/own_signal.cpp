@@ -89,12 +89,20 @@ zonequake::Probe OwnSignal::probe_of(NodeId node, const std::string& query) cons
   }
   std::string url = filled(spec_.prometheus);
   while (url.ends_with('/')) url.pop_back();
-  request.set_url(url + "/api/v1/query?query=" + percent_encoded(query));
+  request.set_url(url + (spec_.is_alerts ? AlertRules::kPath
+                                         : "/api/v1/query?query=" + percent_encoded(query)));
   return probe;
 }
 
 std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
   const Observation& seen = answer.observation;
+  if (spec_.is_alerts) {
+    std::vector<Sample> states = alerts_.interpret(spec_.name, answer);
+    const std::string& trouble = alerts_.trouble();
+    newest_[answer.node] =
+        trouble.empty() ? Reading{.ok = 1} : Reading{.trouble = printable_excerpt(trouble)};
+    return states;
+  }
   if (answer.probe.ends_with(kTargetsProbe)) {
     const auto series = read_query_data(seen);
     ScrapeTargets& targets = targets_[answer.node];

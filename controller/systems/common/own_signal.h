@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "controller/systems/adapter.h"
+#include "controller/systems/common/alert_rules.h"
 #include "controller/systems/common/prometheus.h"
 
 namespace zq {
@@ -19,6 +20,8 @@ class OwnSignal {
   [[nodiscard]] const std::string& name() const { return spec_.name; }
   // Returns the probes for the nodes in `from`, or for kController if `from` is empty.
   [[nodiscard]] std::vector<NodeProbe> probes() const;
+  // Sets the start of the first fault, which decides whether an alert predates it.
+  void expect_fault(MonoTime at) { alerts_.expect_fault(at); }
   // Converts an answer to samples. If the probe could not run, the result is unknown, not unhealthy.
   std::vector<Sample> interpret(const Answer& answer);
   // Returns, by probing node, why the check is unhealthy or unknown: "shop from b1: status 503".
@@ -46,6 +49,7 @@ class OwnSignal {
   const SignalSpec spec_;
   std::map<NodeId, Reading> newest_;
   std::map<NodeId, ScrapeTargets> targets_;
+  AlertRules alerts_;
 };
 
 }  // namespace zq

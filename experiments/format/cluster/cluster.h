@@ -156,11 +156,30 @@ struct SignalSpec {
 
   // If set, the check only records a number, as the signal NAME.value; it has no health signal NAME.ok.
   bool is_measurement = false;
+  // If set, the check records the state of the alerting rules of `prometheus`, and has no `query`.
+  bool is_alerts = false;
 
   static constexpr const char* kAllTargets = "up";  // the default of `targets`
 
   // Returns whether the check yields a number, and not only a response time.
   [[nodiscard]] bool has_value() const { return !prometheus.empty() || !command.empty(); }
+};
+
+// A receiver of notifications, from a cluster or game day file. Exactly one of the first six members is set.
+struct NoticeSpec {
+  std::string webhook, slack;                  // references to URLs; see secret_reference.h
+  std::vector<std::string> command;            // reads JSON on standard input
+  std::string mail;                            // an address; sent with this machine's sendmail
+  std::string grafana, alertmanager;           // base URLs
+  std::string secret;                          // reference to the webhook's signing key
+  AccessSpec access;                           // to Grafana or Alertmanager
+  std::map<std::string, std::string> silence;  // a regular expression for each label
+  Nanos grace{};                               // how long a silence outlasts its fault
+  bool faults = true;                          // if false, it gets only the results of game days
+  Position position;
+
+  // Returns whether the receiver gets messages, as opposed to annotations or silences.
+  [[nodiscard]] bool takes_messages() const { return grafana.empty() && alertmanager.empty(); }
 };
 
 // Traffic that no fault affects, in addition to the built-in exemptions (see docs/architecture.md).
@@ -203,6 +222,7 @@ struct Cluster {
   std::vector<Exemption> exempt;
   std::vector<HookSpec> hooks;
   std::vector<SignalSpec> signals;
+  std::vector<NoticeSpec> notices = {};
   std::optional<TestbedSpec> testbed;
   std::vector<std::string> warnings = {};  // one per deprecated name in the file
 

@@ -16,6 +16,7 @@
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/cluster/cluster_parts.h"
 #include "experiments/format/cluster/external_parse.h"
+#include "experiments/format/cluster/notice_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
 #include "experiments/format/expression/toml_language.h"
 #include "experiments/format/renames.h"
@@ -67,6 +68,7 @@ class ClusterReader {
     const std::filesystem::path folder = std::filesystem::path(cluster_.path).parent_path();
     cluster_.hooks = read_hooks(root, folder);
     cluster_.signals = read_signals(root, cluster_, folder, nodes_known);
+    cluster_.notices = read_notices(root, folder, /*of_game_day=*/false);
     root.finish();
   }
 

@@ -52,9 +52,14 @@ class SignalReader {
       report().add(table_.value_position("name"),
                    "'{}' is the prefix of built-in signals; choose another name", spec_.name);
     }
-    read_check();
-    read_kind();
-    read_from();
+    const auto kind = table_.string("kind");
+    if (kind && kind->value == "alerts") {
+      read_alerts();
+    } else {
+      read_check();
+      read_kind(kind);
+      read_from();
+    }
     read_time("every", kShortestPause, spec_.every);
     read_time("timeout", kShortestTimeout, spec_.timeout);
     table_.finish();
@@ -93,9 +98,18 @@ class SignalReader {
     }
   }
 
-  void read_kind() {
-    const auto kind = table_.string("kind");
-    if (!kind || !check_choice(*kind, {"health", "measurement"}, "kind of signal", report()))
+  // There is no `from`: an agent reports only changed responses, but their meaning changes when the fault starts.
+  void read_alerts() {
+    spec_.is_alerts = true;
+    spec_.prometheus = read_url("prometheus");
+    if (!table_.has("prometheus")) table_.add_missing("prometheus", "the URL of the server");
+    read_headers();
+    read_access(table_, spec_.access);
+  }
+
+  void read_kind(const std::optional<TomlString>& kind) {
+    if (!kind ||
+        !check_choice(*kind, {"health", "measurement", "alerts"}, "kind of signal", report()))
       return;
     spec_.is_measurement = kind->value == "measurement";
     if (spec_.is_measurement && (spec_.at_least || spec_.at_most)) {

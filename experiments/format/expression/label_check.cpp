@@ -99,6 +99,7 @@ class LabelChecker {
     std::vector<std::string> offered{
         fmt::format("{}.{}", name, found->is_measurement ? "value" : "ok")};
     add_once(offered, fmt::format("{}.{}", name, found->has_value() ? "value" : "latency_ms"));
+    if (found->is_alerts) offered = {found->name + kAlertFiring, found->name + kAlertPreexisting};
     if (contains(offered, fmt::format("{}{}", name, end))) return &*found;
     add(at, "the [[signal]] '{0}' of cluster '{1}' has no {0}{2}; it has {3}", name, cluster_.name,
         end, fmt::join(offered, " and "));

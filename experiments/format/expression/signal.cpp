@@ -18,6 +18,7 @@ constexpr std::array<std::string_view, 3> kServiceLabels{"app", "node", "zone"};
 constexpr std::array<std::string_view, 3> kAppWaitingLabels{"app", "system", "seen_by"};
 constexpr std::array<std::string_view, 4> kAnswerLabels{"app", "instance", "node", "zone"};
 constexpr std::array<std::string_view, 2> kRequestedLabels{"node", "zone"};
+constexpr std::array<std::string_view, 2> kAlertLabels{"alertname", "severity"};
 constexpr std::array<std::string_view, 4> kPathLabels{"from", "to", "from_zone", "to_zone"};
 constexpr std::array<std::string_view, 4> kProbeLabels{"node", "zone", "system", "probe"};
 
@@ -119,6 +120,12 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {"SIGNAL.value", kRequestedLabels,
      "result of the [[signal]]'s query or command; for an HTTP or TCP measurement, 1 while it "
      "succeeds, else 0"},
+    {"SIGNAL.firing", kAlertLabels,
+     "1 while the Prometheus of a [[signal]] of kind \"alerts\" fires the alert, else 0; unknown instead of 1 for an alert that predates the fault",
+     1},
+    {"SIGNAL.preexisting", kAlertLabels,
+     "1 while the alert is pending or firing, else 0; keeps its value once the first fault has started",
+     1},
 });
 
 }  // namespace

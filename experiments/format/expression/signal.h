@@ -65,6 +65,9 @@ inline constexpr std::string_view kCpuWait = "testbed.cpu_wait";
 inline constexpr std::string_view kProbeLatency = "probe.latency_ms";
 // The placeholder in known_signals() for the name of a [[signal]] from the cluster file.
 inline constexpr std::string_view kOwnSignal = "SIGNAL";
+// The suffixes of the signals of a [[signal]] with kind = "alerts".
+inline constexpr const char* kAlertFiring = ".firing";
+inline constexpr const char* kAlertPreexisting = ".preexisting";
 [[nodiscard]] std::span<const SignalInfo> known_signals();
 // Returns the signal's description, or null. For a user-defined "shop.ok" it returns that of "SIGNAL.ok".
 [[nodiscard]] const SignalInfo* find_signal(std::string_view name);

@@ -9,6 +9,7 @@
 
 #include "agent/base/time.h"
 #include "agent/toml/position.h"
+#include "experiments/format/cluster/cluster.h"
 #include "experiments/format/expression/expression.h"
 
 namespace zq {
@@ -43,15 +44,6 @@ struct GameDayExperiment {
   Position position;
 };
 
-// A recipient of the game day's result. Exactly one of `webhook`, `command` and `mail` is set.
-struct GameDayNotice {
-  std::string webhook;  // reference to the URL that receives the result as JSON
-  std::string secret;   // reference to the webhook's signing key; see secret_reference.h
-  std::vector<std::string> command;  // reads the result as JSON on standard input
-  std::string mail;                  // an address; sent with this machine's sendmail
-  Position position;
-};
-
 enum class AfterInterruption {
   kContinue,  // an interrupted game day resumes at its first unfinished experiment
   kStop,      // the game day's next start only records that it was interrupted
@@ -76,7 +68,7 @@ struct GameDay {
   std::vector<GameDayWindow> blocked;  // take precedence over `allowed`
   std::vector<GameDayGuard> guards;
   std::vector<GameDayExperiment> experiments;  // at least one
-  std::vector<GameDayNotice> notices;
+  std::vector<NoticeSpec> notices;
 };
 
 }  // namespace zq

@@ -11,8 +11,7 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/toml_reader.h"
-#include "experiments/format/cluster/cluster_parts.h"
-#include "experiments/format/cluster/secret_reference.h"
+#include "experiments/format/cluster/notice_parse.h"
 #include "experiments/format/expression/toml_language.h"
 #include "experiments/format/gameday/timezone.h"
 #include "experiments/format/inline_secrets.h"
@@ -63,7 +62,7 @@ class GameDayReader {
     if (root.lacks("experiment")) {
       report_.add(root.position(), "the game day has no [[experiment]]; expected at least one");
     }
-    for (TomlTable& table : root.tables("notice")) day_.notices.push_back(read_notice(table));
+    day_.notices = read_notices(root, folder_, /*of_game_day=*/true);
     root.finish();
   }
 
@@ -205,55 +204,6 @@ class GameDayReader {
     if (const auto pause = table.duration("pause")) experiment.pause = *pause;
     table.finish();
     return experiment;
-  }
-
-  GameDayNotice read_notice(TomlTable& table) {
-    GameDayNotice notice;
-    notice.position = table.position();
-    const auto webhook = table.string("webhook");
-    if (webhook) {
-      notice.webhook = webhook->value;
-      if (!is_secret_reference(webhook->value)) {
-        report_.add(webhook->position,
-                    "'webhook' must refer to the URL, like \"file:/etc/zonequake/hook.url\"");
-      }
-    }
-    read_secret(table, notice);
-    notice.command = read_command(table, "command", folder_, {});
-    if (const auto mail = table.string("mail")) {
-      notice.mail = mail->value;
-      // The address becomes an argument of sendmail and a mail header, so it must not inject others.
-      if (mail->value.empty() || mail->value.front() == '-' ||
-          mail->value.find_first_of(" \t\r\n,;<>") != std::string::npos) {
-        report_.add(mail->position, "'{}' is not a single mail address", mail->value);
-      }
-    }
-    std::vector<const char*> ways;
-    for (const char* const way : {"webhook", "command", "mail"}) {
-      if (table.has(way)) ways.push_back(way);
-    }
-    if (ways.empty()) {
-      report_.add(table.position(), "{} has no recipient; expected webhook, command or mail",
-                  table.title());
-    } else if (ways.size() > 1) {
-      report_.add(table.key_position(ways[1]), "'{}' and '{}' in one {}; expected one of them",
-                  ways[0], ways[1], table.title());
-    }
-    table.finish();
-    return notice;
-  }
-
-  void read_secret(TomlTable& table, GameDayNotice& notice) {
-    const auto secret = table.string("secret");
-    if (!secret) return;
-    notice.secret = secret->value;
-    if (!is_secret_reference(secret->value)) {
-      report_.add(secret->position,
-                  "'secret' must refer to the signing key, like \"file:/etc/zonequake/hook.key\" "
-                  "or \"env:HOOK_KEY\"; inline secrets are not allowed");
-    } else if (!table.has("webhook")) {
-      report_.add(secret->position, "'secret' requires a 'webhook', whose requests it signs");
-    }
   }
 
   // Resolves a path that is relative to the game day file.

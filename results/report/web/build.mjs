@@ -1,4 +1,4 @@
-// Builds the self-contained pages that results/report/html_template.h embeds: the report, the live page of a run, and the
+// Builds the self-contained pages that results/report/html_template.h embeds: the report, the site, and the
 // history of game days. `--test` builds the tests instead.
 import { build } from 'esbuild';
 import { createHash } from 'node:crypto';
@@ -8,9 +8,10 @@ process.chdir(import.meta.dirname);
 const options = { bundle: true, logLevel: 'warning', charset: 'utf8', legalComments: 'none' };
 // The parts of src/page.html that differ. The C++ code replaces the {{placeholders}}.
 const main = '<main><noscript>This page needs JavaScript. <code>zonequake show</code> prints the same in a terminal.</noscript></main>';
+const BODY = `${main}\n<script id="data" type="application/json">{{run}}</script>`;
 const pages = {
-  report: { entry: 'main.ts', BODY: `${main}\n<script id="data" type="application/json">{{run}}</script>` },
-  live: { entry: 'live.ts', BODY: main, ALLOWED: "connect-src 'self'; " },
+  report: { entry: 'main.ts', BODY },
+  site: { entry: 'site.ts', BODY, ALLOWED: "connect-src 'self'; ", FORMS: 'self' },
   history: { TITLE: '{{title}}', BODY: '<main>\n{{main}}</main>' },
 };
 
@@ -34,7 +35,7 @@ if (process.argv[2] === '--test') {
     sources.update(readFileSync(name));
   const SOURCES = sources.digest('hex');
   for (const [name, { entry, ...page }] of Object.entries(pages)) {
-    const parts = { SOURCES, TITLE: 'zonequake', ALLOWED: '', STYLE: await bundle(`${name}.css`), ...page };
+    const parts = { SOURCES, TITLE: 'zonequake', ALLOWED: '', FORMS: 'none', STYLE: await bundle(`${name}.css`), ...page };
     if (entry) {
       const script = await bundle(entry);
       if (/<\/script|<!--/i.test(script)) throw new Error('the script would end its own element');

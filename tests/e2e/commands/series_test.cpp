@@ -1,7 +1,8 @@
-// `run` with one experiment on several clusters.
+// `run` with one experiment on several clusters or variants.
 #include <gmock/gmock.h>
 #include <signal.h>
 
+#include "agent/os/file.h"
 #include "tests/e2e/bare_experiments.h"
 #include "tests/support/zonequake.h"
 
@@ -49,6 +50,23 @@ TEST_F(AtOnce, RunsOnBothClustersAndSaysWhichIsWhich) {
       EXPECT_LT(path.sent, 5 * 35U) << path.from << " to " << path.to;
     }
   }
+  expect_nothing_left();
+}
+
+using Variants = AtOnce;
+
+TEST_F(Variants, RunOnTheirOwnClustersAndEndWithTheComparison) {
+  const std::string junit = one_.file("junit.xml", "");
+  const Finished done =
+      run_to_end(one_.run_command(one_.file("e.toml", partition_experiment("3s")),
+                                  {"--variant", "old=" + one_.cluster_file(), "--variant",
+                                   "new=" + other_.cluster_file(), "--junit", junit}),
+                 seconds(240));
+  EXPECT_EQ(done.exit_code, 2) << "one run each is too few: " << done.out << done.err;
+  EXPECT_THAT(done.out, HasSubstr("report variant=old variant=new"));
+  EXPECT_THAT(value_of(read_file(junit)), HasSubstr("<error type=\"inconclusive\""));
+  for (const RunRecord& run : runs())
+    EXPECT_EQ(run.cluster_name, (run.labels.at("variant") == "old" ? one_ : other_).name());
   expect_nothing_left();
 }
 

@@ -7,11 +7,13 @@
 #include <csignal>
 #include <cstdlib>
 #include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
+#include "controller/web/results_site.h"
 #include "results/report/run_json.h"
 #include "tests/support/harness.h"
 #include "tests/unit/controller/cli/command_call.h"
@@ -154,6 +156,17 @@ TEST_F(Server, AnswersTheCommandsThatLookAtResults) {
             on_file(add_compare_command, {"compare", "1", "last"}));
   EXPECT_EQ(on_server(add_report_command, {"report", "1", "--html", "-"}).out,
             on_file(add_report_command, {"report", "1", "--html", "-"}));
+}
+
+TEST_F(Server, HasTheSameSiteAsTheFile) {
+  recorded();
+  recorded();
+  ASSERT_EQ(push().exit_code, kExitPassed);
+  ResultsSite server = ResultsSite::open(postgres_.address()).value();
+  ResultsSite file = ResultsSite::open(path()).value();
+  for (const char* name : {"index.html", "run-1.html", "run-2.html"})
+    EXPECT_EQ(server.page(name).value(), file.page(name).value());
+  EXPECT_EQ(server.comparison({"1", "2"}).value(), file.comparison({"1", "2"}).value());
 }
 
 TEST_F(Server, RefusesWhatItCannotDo) {

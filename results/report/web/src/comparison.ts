@@ -1,7 +1,7 @@
 // Renders a comparison: each difference between versions, next to the runs that it is based on. With only one side, it
 // renders a series of runs.
-import { h, s, tint, useZones } from './dom';
-import { list, number, upper } from './words';
+import { h, runLink, s, tint, useZones } from './dom';
+import { count, list, number, upper } from './words';
 
 export interface Difference {
   from: string;
@@ -13,6 +13,7 @@ export interface Difference {
   high: number;
   level: number;
   at_least: { shift: boolean; low: boolean; high: boolean };
+  within: number | null;
   more_runs: number;
 }
 interface OfSide {
@@ -30,6 +31,7 @@ export interface Quantity {
   unit: string;
   definition: string;
   expectation: boolean;
+  invariant?: boolean;
   limit: number | null;
   sides: OfSide[];
   differences: Difference[];
@@ -41,6 +43,14 @@ interface Experiment {
   quantities: Quantity[];
   warnings: string[];
 }
+interface Failure {
+  side: string;
+  experiment: string;
+  text: string;
+  fails_run: boolean;
+  runs: number[];
+  of: number;
+}
 // `zonequake compare --json` writes this.
 export interface Comparison {
   format: 'zonequake-comparison';
@@ -49,15 +59,17 @@ export interface Comparison {
   promise: string;
   doubts: string[];
   ended_by_limit: number;
+  failures: Failure[];
   experiments: Experiment[];
   not_compared: { title: string; caveat: string; why: string }[];
 }
 
-const kWords = ['regression', 'improvement', 'no evidence', 'too few runs'];
+const kWords = ['regression', 'improvement', 'same', 'no evidence', 'too few runs'];
 const rank = (one: { word: string }) => kWords.indexOf(one.word);
-// Returns a quantity's most important difference. A single side has none.
+const doubt = (one: Difference) => (one.word === 'same' ? kWords.length : rank(one));
+// Returns a quantity's most important difference. A series is the same only if all its steps are. A single side has none.
 const telling = ({ differences }: Quantity): Difference | undefined =>
-  [...differences].sort((a, b) => rank(a) - rank(b))[0];
+  [...differences].sort((a, b) => doubt(a) - doubt(b) || (b.within ?? 0) - (a.within ?? 0))[0];
 const unit = (value: number, { unit }: Quantity) => `${number(value)}${unit && `\u00a0${unit}`}`;
 const signed = (value: number) => (value > 0 ? '+' : value < 0 ? '−' : '') + number(Math.abs(value));
 
@@ -69,21 +81,35 @@ const isConstant = ({ sides, expectation }: Quantity) => {
   return seen.size <= 1;
 };
 
+// Returns two to five round values that enclose the range.
+function ticks(from: number, to: number): number[] {
+  const least = (to - from || Math.abs(to) || 1) / 3;
+  const step = [1, 2, 5, 10].map(n => n * 10 ** Math.floor(Math.log10(least))).find(one => one >= least)!;
+  const first = Math.floor(from / step);
+  const length = Math.max(2, Math.ceil(to / step) - first + 1);
+  return Array.from({ length }, (_, i) => Number(((first + i) * step).toPrecision(12)));
+}
+
 // Draws a dot for each run and a bar for each side's median. Runs without the event are at the right edge.
 function dots(quantity: Quantity): SVGElement {
   const width = 270,
     left = 14,
-    right = width - 16,
+    right = width - 24,
     row = 13;
   const values = quantity.sides.flatMap(side => side.values.flatMap(one => one.value ?? []));
   const most = Math.max(...values, ...quantity.sides.map(side => side.median ?? 0)),
     least = Math.min(...values, most);
-  const from = least < most / 3 ? Math.min(0, least) : least - (most - least) * 0.1;
-  const x = (value: number) => left + 4 + ((value - from) / (most - from || 1)) * (right - left - 8);
-  const height = quantity.sides.length * row + 2;
+  const axis = ticks(least < most / 3 ? Math.min(0, least) : least, most);
+  const x = (value: number) => left + 4 + ((value - axis[0]) / (axis.at(-1)! - axis[0])) * (right - left - 8);
+  const bottom = quantity.sides.length * row + 3,
+    height = bottom + 13;
   return s(
     'svg',
     { class: 'dots', viewBox: `0 0 ${width} ${height}`, width, height, 'aria-hidden': 'true' },
+    ...axis.flatMap((tick, i) => [
+      s('path', { d: `M${x(tick).toFixed(1)} 0V${bottom}`, class: 'ground' }),
+      s('text', { x: x(tick).toFixed(1), y: height - 2, class: 'scale' }, `${tick} ${i + 1 < axis.length ? '' : quantity.unit}`.trim()),
+    ]),
     ...quantity.sides.flatMap((side, i) => {
       const y = i * row + row / 2 + 1;
       const median = side.median === null || side.median > most ? null : x(side.median);
@@ -145,6 +171,7 @@ function judged(quantity: Quantity, main: Difference): HTMLElement[] {
     .filter(one => series && rank(one) < 2)
     .map(one => `${one.word === word ? '' : `${one.word} `}${one.from} to ${one.to}`);
   const more = word === 'too few runs' && main.more_runs ? `${main.more_runs} more runs per side needed` : '';
+  const within = main.within === null ? '' : `within ${unit(main.within, quantity)}`;
   const size =
     quantity.expectation || (series && rank(main) > 1)
       ? []
@@ -154,7 +181,7 @@ function judged(quantity: Quantity, main: Difference): HTMLElement[] {
         ];
   return [
     h('span', { class: 'shift' }, ...size),
-    h('span', { class: 'word' }, h('b', {}, word), h('small', {}, between.join(', ') || more)),
+    h('span', { class: 'word' }, h('b', {}, within ? 'the same' : word), h('small', {}, between.join(', ') || within || more)),
   ];
 }
 
@@ -175,7 +202,8 @@ function line(quantity: Quantity): HTMLElement {
 }
 
 // An expectation's result and its time have the same title, so the result gets a prefix.
-const titleOf = ({ title, expectation }: Quantity) => (expectation ? `Expectation: ${title}` : upper(title));
+const titleOf = ({ title, expectation, invariant }: Quantity) =>
+  expectation ? `${invariant ? 'Invariant' : 'Expectation'}: ${title}` : upper(title);
 
 // Renders the column headings, which are hidden on narrow screens.
 const heads = (compared: boolean) =>
@@ -187,14 +215,39 @@ const heads = (compared: boolean) =>
     ),
   );
 
-// Returns a text like "10 runs, 9 passed, 1 failed (run 7)".
-function verdicts(runs: { id: number; verdict: string }[]): string {
-  const parts = [...new Set(runs.map(run => run.verdict))].map(verdict => {
+// Renders " (runs 3, 7)".
+const which = (ids: number[]) => [
+  ids.length === 1 ? ' (run ' : ' (runs ',
+  ...ids.flatMap((id, i) => [i ? ', ' : '', runLink(id)]),
+  ')',
+];
+
+// Renders a text like "10 runs, 9 passed, 1 failed (run 7)".
+function verdicts(runs: { id: number; verdict: string }[]) {
+  const parts = [...new Set(runs.map(run => run.verdict))].flatMap(verdict => {
     const ids = runs.filter(run => run.verdict === verdict).map(run => run.id);
-    const which = verdict === 'passed' ? '' : ` (run${ids.length === 1 ? '' : 's'} ${ids.join(', ')})`;
-    return `${ids.length} ${verdict}${which}`;
+    return [`, ${ids.length} ${verdict}`, ...(verdict === 'passed' ? [] : which(ids))];
   });
-  return [`${runs.length} run${runs.length === 1 ? '' : 's'}`, ...parts].join(', ');
+  return [count(runs.length, 'run'), ...parts];
+}
+
+// Renders what fails on each side.
+function failures(comparison: Comparison): HTMLElement {
+  const several = comparison.experiments.length + comparison.not_compared.length > 1;
+  const item = (one: Failure) =>
+    h(
+      'li',
+      { class: one.fails_run && 'fails' },
+      h('strong', {}, `${one.fails_run ? 'Failed' : 'Reported'} in ${one.runs.length} of ${one.of}: `),
+      one.text,
+      h('small', {}, several && ` ${one.experiment}`, ...which(one.runs)),
+    );
+  const boxes = comparison.sides.map(({ side, argument }) => {
+    const own = comparison.failures.filter(one => one.side === side);
+    const head = own.length ? count(own.length, 'failure') : 'no failure found';
+    return h('div', {}, h('h2', {}, h('b', { class: tint(side) }, argument), `: ${head}`), h('ul', {}, ...own.map(item)));
+  });
+  return h('div', { class: 'failures' }, ...boxes.reverse());
 }
 
 const importance = (quantity: Quantity) => rank(telling(quantity) ?? { word: '' });
@@ -203,13 +256,15 @@ const best = (one: Experiment) => Math.min(...one.quantities.map(importance));
 function experiment(one: Experiment, comparison: Comparison): HTMLElement {
   const single = comparison.sides.length === 1;
   const sides = one.sides.map(side => {
-    const out = side.left_out.map(({ why, runs }) => `${runs.length} ${why}`);
+    const out = side.left_out.flatMap(({ why, runs }, i) => [i ? ', ' : '; excluded: ', `${runs.length} ${why}`, ...which(runs)]);
     const { argument } = comparison.sides.find(other => other.side === side.side)!;
     return h(
       'li',
       {},
       h('b', { class: tint(side.side) }, single ? argument : `${side.side} ${argument}`),
-      `: ${verdicts(side.runs)}${out.length ? `; excluded: ${out.join(', ')}` : ''}`,
+      ': ',
+      ...verdicts(side.runs),
+      ...out,
     );
   });
   const compared = one.quantities.filter(quantity => telling(quantity) || single);
@@ -237,12 +292,12 @@ const counted = (quantity: Quantity) => {
   return changed.length ? changed : [telling(quantity)];
 };
 
-// Lists the significant differences, such as "Worse: the old leader stepped down: 10.9 s instead of 1.5 s".
-function changes(comparison: Comparison): HTMLElement[] {
+// Lists the regressions or the improvements, such as "Worse: the old leader stepped down: 10.9 s instead of 1.5 s".
+function changes(comparison: Comparison, word: string): HTMLElement[] {
   return comparison.experiments.flatMap(({ title, quantities }) =>
     quantities.flatMap(quantity =>
       counted(quantity).flatMap(main => {
-        if (!main || rank(main) > 1) return [];
+        if (main?.word !== word) return [];
         const [from, to] = [main.from, main.to].map(name => {
           const side = quantity.sides.find(one => one.side === name)!;
           const text = quantity.expectation ? summary(side, quantity)[0] : usual(side, quantity) || 'not in time';
@@ -269,7 +324,8 @@ function changes(comparison: Comparison): HTMLElement[] {
 
 export function showComparison(comparison: Comparison, into: HTMLElement) {
   useZones(comparison.sides.map(side => side.side));
-  const all = comparison.experiments.flatMap(one => one.quantities.flatMap(counted));
+  const quantities = comparison.experiments.flatMap(one => one.quantities);
+  const all = quantities.filter(one => !isConstant(one)).flatMap(counted);
   const many = (word: string) => all.filter(one => one?.word === word).length;
   const regressions = many('regression'),
     improvements = many('improvement');
@@ -279,22 +335,22 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
   const passed = runs.filter(run => run.verdict === 'passed').length;
   // A run that abort_if or a guard ended is not measured, but counts as not passed.
   const tried = runs.length + comparison.ended_by_limit;
-  const verdict = single
-    ? `${passed} of ${tried} passed`
-    : !comparison.experiments.length
-      ? 'nothing to compare'
-      : regressions
-        ? `${regressions} regression${regressions === 1 ? '' : 's'}`
-        : !improvements && !many('no evidence')
-          ? 'too few runs'
-          : comparison.doubts.length
-            ? 'not all could be compared'
-            : improvements
-              ? 'better'
-              : 'no evidence of a change';
-  const bad = single ? tried > runs.length || runs.some(run => run.verdict === 'failed') : regressions > 0;
+  const last = comparison.failures.filter(one => one.side === comparison.sides.at(-1)!.side);
+  const problems = [last.length && count(last.length, 'failure'), regressions && count(regressions, 'regression')].filter(Boolean);
+  const answers: [unknown, string][] = [
+    [single, `${passed} of ${tried} passed`],
+    [problems.length, problems.join(', ')],
+    [!comparison.experiments.length, 'nothing to compare'],
+    [quantities.every(one => one.differences.every(({ more_runs }) => more_runs)), 'too few runs'],
+    [comparison.doubts.length, 'not all could be compared'],
+    [improvements, 'better'],
+    [many('same') === all.length, 'the same'],
+  ];
+  const verdict = answers.find(([applies]) => applies)?.[1] ?? 'no evidence of a change';
+  const bad = single ? tried > runs.length || runs.some(run => run.verdict === 'failed') : problems.length > 0;
   const counts = [
     [improvements, 'improved'],
+    [many('same'), 'the same'],
     [many('no evidence'), 'without evidence of a change'],
     [many('too few runs'), 'with too few runs'],
   ]
@@ -308,7 +364,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
       : sides.flatMap((side, i) => (i ? [' → ', side] : side));
   document.title = `${verdict}: ${title.map(part => (typeof part === 'string' ? part : part.textContent)).join('')}`;
   into.className = `comparison ${bad ? 'failed' : 'passed'}`;
-  const significant = changes(comparison);
+  const significant = [...changes(comparison, 'regression'), ...changes(comparison, 'improvement')];
   const order = [...comparison.experiments].sort((a, b) => best(a) - best(b));
   into.replaceChildren(
     h(
@@ -321,12 +377,14 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
         h('b', { class: 'score' }, list(counts).join('')),
       ),
       h('h1', {}, ...title),
+      comparison.failures.length > 0 && failures(comparison),
       significant.length > 0 && h('ul', { class: 'story' }, ...significant),
       ...comparison.doubts.map(doubt => h('p', { class: 'warning' }, doubt)),
       h(
         'p',
         { class: 'hint' },
-        `A dot is a run, and a bar is the median. An arrow at the right edge is a run in which the event did not happen in time. ${single ? '' : comparison.promise}`,
+        `A dot is a run, and a bar is the median. An arrow at the right edge is a run in which the event did not happen in time. `,
+        !single && `A difference is the median over all pairs of runs, with its 95 % confidence interval. ${comparison.promise}`,
       ),
     ),
     ...order.map(one => experiment(one, comparison)),

@@ -82,6 +82,7 @@ export interface Report {
   expectations: Expectation[];
   violations: Violation[];
   invariants_held: string[];
+  alerts: { summary: string; rules: { signal: string; alertname: string; severity: string; state: string }[] };
 }
 
 export interface Node {

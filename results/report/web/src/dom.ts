@@ -25,6 +25,16 @@ export function headedTable(style: string, heads: string[], rows: HTMLElement[],
   return h('table', { class: style }, h('thead', {}, h('tr', {}, ...heads.map(head))), h('tbody', {}, ...rows));
 }
 
+let isInSite = false;
+export const enterSite = () => void (isInSite = true);
+// Links to a run's page. A single report has no other pages, so there it is only text.
+export const runLink = (id: number, text = String(id)) => (isInSite ? h('a', { href: `run-${id}.html` }, text) : text);
+// Links to the site's list of the runs that match all filters.
+export const runsLink = (filters: [string, string][], ...children: Child[]) =>
+  h('a', { href: `index.html#runs?${new URLSearchParams(filters)}` }, ...children);
+
+export const badge = (verdict: string, text = verdict) => h('span', { class: 'badge', 'data-verdict': verdict }, text);
+
 type Heading = { verdict: string; failed: boolean; title: string; meta: string[]; ended: string };
 // Renders the page of a search, which `ended` early for this reason unless that is empty.
 export function showPage(into: HTMLElement, { verdict, failed, title, meta, ended }: Heading, ...body: Child[]) {

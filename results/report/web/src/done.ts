@@ -130,7 +130,7 @@ const when = (time: number) => (time < 0.05 ? 'at once' : `after ${span(time)}`)
 
 // Returns a fault's timeline label, such as "zone b partitioned from zones a and c" or "zone b: etcd killed".
 export const label = (run: Run, fault: Fault, brief = false) =>
-  named(run, fault, brief) + (isProven(run, fault) ? '' : ' (not proven)');
+  named(run, fault, brief) + (isProven(run, fault) ? '' : ` (not proven${run.verdict === 'running' ? ' yet' : ''})`);
 
 function named(run: Run, fault: Fault, brief: boolean): string {
   const place = plain(areApart(fault) ? parties(run, fault) : run.place(fault.hit)),

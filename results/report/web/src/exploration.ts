@@ -1,6 +1,6 @@
 // Renders the result of `zonequake explore`: the findings, the coverage map, and what was not covered.
 import type { Violation } from './data';
-import { h, headedTable, showPage } from './dom';
+import { h, headedTable, runLink, runsLink, showPage } from './dom';
 import { witness } from './witness';
 import { count, number, sentence, span } from './words';
 
@@ -47,17 +47,19 @@ export interface Exploration {
 const isDefect = (one: Finding) => ['proven', 'confirmed', 'without-fault'].includes(one.status) && !one.documented;
 const codes = (names: string[]) => names.flatMap((name, i) => [i ? ', ' : '', h('code', {}, name)]);
 
-function reproducer({ trial, title, steps, k, n, low, high, file, text }: NonNullable<Finding['reproducer']>) {
+function reproducer({ trial, title, steps, k, n, low, high, file, text }: NonNullable<Finding['reproducer']>, search: string) {
   const rate = `It occurred in ${k} of ${count(n, 'run')} (95% confidence interval: ${Math.round(low * 100)} to ${Math.round(high * 100)}%).`;
   return h(
     'div',
     {},
     h('p', {}, h('b', {}, `Reproducer, ${count(steps, 'step')}: `), `${title}. ${n ? rate : 'Its rate was not measured.'}`),
-    h('details', {}, h('summary', {}, h('code', {}, file || trial)), h('pre', { tabindex: 0 }, text)),
+    text
+      ? h('details', {}, h('summary', {}, h('code', {}, file || trial)), h('pre', { tabindex: 0 }, text))
+      : h('p', {}, runsLink([['label', `explore=${search}`], ['label', `trial=${trial}`]], 'Its runs, each with the experiment file')),
   );
 }
 
-function finding(one: Finding, index: number): HTMLElement {
+function finding(one: Finding, index: number, search: string): HTMLElement {
   const { first, confirmation: runs } = one;
   return h(
     'article',
@@ -72,11 +74,11 @@ function finding(one: Finding, index: number): HTMLElement {
       kStatuses[one.status],
       runs && ` With the fault: ${runs.k} of ${runs.n}; without: ${runs.control_k} of ${runs.control_n} (p = ${number(runs.p)}).`,
     ),
-    one.reproducer && reproducer(one.reproducer),
+    one.reproducer && reproducer(one.reproducer, search),
     h(
       'details',
       { class: 'hint' },
-      h('summary', {}, `First seen after ${span(first.seconds)}, in trial ${first.number} (run ${first.run}): `, ...codes([first.trial])),
+      h('summary', {}, `First seen after ${span(first.seconds)}, in trial ${first.number} (`, runLink(first.run, `run ${first.run}`), '): ', ...codes([first.trial])),
       h('p', {}, 'Seen in ', ...codes(one.seen_in), !one.seen_in.length && 'control trials'),
     ),
   );
@@ -123,7 +125,7 @@ export function showExploration(data: Exploration, into: HTMLElement) {
     },
     h('p', {}, `${count(data.trials, 'trial')}. Controls: ${data.controls}; sequences of faults: ${data.sequences}; unusable: ${data.unusable}.`),
     h('h2', {}, 'Findings'),
-    ...findings.map(finding),
+    ...findings.map((one, i) => finding(one, i, data.name)),
     !findings.length && h('p', {}, 'No trial violated an invariant. Other faults, or the same ones with other timing, still can.'),
     h('h2', {}, 'Coverage'),
     h('p', { class: 'hint' }, 'A cell counts the trials that end with this fault, and links to their findings. An empty cell does not apply.'),

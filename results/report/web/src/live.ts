@@ -1,71 +1,136 @@
-// The page of `run --listen`. It polls /runs once a second and renders the response.
-import { h } from './dom';
+// The live view: the run in progress with the report's own timeline, large enough for a room's screen.
+import type { Document } from './data';
+import { h, runLink, useZones } from './dom';
+import { label } from './done';
+import { ledBefore, nodesWhere, unreachable } from './facts';
+import { entry, type GameDay } from './gameday';
+import { sidesMap } from './map';
+import { Run } from './model';
+import { Story } from './story';
+import { Timeline } from './timeline';
+import { span, upper } from './words';
 
-// As live_json() in controller/cli/live/texts.cpp writes it. Times are in seconds.
-interface LiveRun {
-  run: number; title: string; caveat: string; cluster: string;
-  phase: string; elapsed: number; planned: number; step: string;
-  verdict: string | null; reason: string;
-  troubles: string[]; faults: string[];
-  leaders: Record<string, string[]>;
-  answers: Record<string, { sum: number; unknown: number }>;
-  expectations: { title: string; during: string; standing: string }[];
-  signals: { signal: string; labels: Record<string, string>; value: number | null }[];
-  more_signals: number;
+// As ResultsSite::live() writes it.
+export interface Live {
+  run?: Document;
+  day?: GameDay;
+  standings: { title: string; standing: string }[];
+  running: number[];
 }
 
-const main = document.querySelector('main')!;
-const state = document.body.appendChild(h('p', { class: 'hint', role: 'status' }));
-const time = (seconds: number) => {
-  const whole = Math.max(0, Math.round(seconds));
-  return whole < 60 ? `${whole} s` : `${Math.floor(whole / 60)} min ${whole % 60} s`;
-};
-const list = (title: string, items: Node[]) => (items.length ? h('div', {}, h('h2', {}, title), h('ul', {}, ...items)) : null);
-const fact = (name: string, value: string) => h('li', {}, h('span', { class: 'hint' }, `${name} `), value);
-const mark: Record<string, string> = { 'came true': '✓', 'holds so far': '✓', 'did not come true': '✗' };
+const kPollMs = 1000;
+const kSlowMs = 10_000; // a frozen view must not look like a calm cluster
 
-function show(run: LiveRun) {
-  const over = run.verdict !== null;
-  const expectations = run.expectations.map(({ title, during, standing }) =>
-    h('li', { class: standing === 'did not come true' ? 'bad' : '' }, `${mark[standing] ?? '·'} ${title} `,
-      h('span', { class: 'hint' }, standing === 'later' ? `later, in ${during}` : standing)));
-  const signals = run.signals.map(({ signal, labels, value }) =>
-    h('tr', {}, h('td', {}, signal), h('td', { class: 'long' }, Object.entries(labels).map(pair => pair.join('=')).join(', ')),
-      h('td', {}, value === null ? 'unknown' : String(value))));
-  const open = document.querySelector<HTMLDetailsElement>(`#signals-${run.run}`)?.open;
-  return h('section', {},
-    h('h1', {}, run.title),
-    h('p', { class: 'meta' }, [run.caveat, `run ${run.run}`, run.cluster].filter(Boolean).join(' · ')),
-    over
-      ? h('p', { class: run.verdict === 'passed' ? 'phase' : 'phase bad' }, run.verdict, h('span', { class: 'hint' }, ` ${run.reason}`))
-      : h('p', { class: 'phase' }, h('b', {}, run.phase || 'before the baseline'),
-          run.phase ? `: ${time(run.planned - run.elapsed)} left of ${time(run.planned)}` : ''),
-    over || !run.phase ? null
-      : h('progress', { max: run.planned, value: run.elapsed, 'aria-label': `progress of ${run.phase}` }),
-    run.step ? h('p', { class: 'meta' }, run.step) : null,
-    list('Problems', run.troubles.map(text => h('li', { class: 'bad' }, text))),
-    over ? null : list('Faults of this phase', run.faults.map(text => h('li', {}, text))),
-    list('Leaders', Object.entries(run.leaders).map(([system, nodes]) => fact(system, nodes.join(' and ')))),
-    list('Responding instances', Object.entries(run.answers).map(([zone, { sum, unknown }]) =>
-      fact(`zone ${zone}`, `${sum}${unknown ? ', perhaps more' : ''}`))),
-    list('Expectations', expectations),
-    signals.length
-      ? h('details', { id: `signals-${run.run}`, open },
-          h('summary', { class: 'hint' }, `All signals${run.more_signals ? `; ${run.more_signals} more are in /metrics` : ''}`),
-          h('table', { class: 'rows' }, ...signals))
-      : null);
+// Draws the zones as the faults divide them now.
+function zones(run: Run): HTMLElement {
+  const faults = run.faults.filter(fault => fault.until >= run.end - 0.001);
+  const packets = faults.find(fault => fault.kind !== 'process');
+  const marked = nodesWhere(unreachable(run), run.end - 0.01, value => value > 0);
+  const note = (node: string) =>
+    [
+      ledBefore(run, node, run.end) && 'leader',
+      marked.includes(node) && 'unreachable',
+      faults.find(fault => fault.kind === 'process' && fault.hit.includes(node))?.what,
+    ]
+      .filter(Boolean)
+      .join(', ');
+  const divided = new Set(packets?.sides.flat());
+  const rest = [...run.nodes.keys()].filter(node => !divided.has(node));
+  return h(
+    'div',
+    {},
+    ...faults.map(fault => h('p', { class: 'done' }, h('b', {}, upper(label(run, fault))))),
+    packets && sidesMap(run, packets.sides, note, packets.kind === 'impair' ? '≈' : '✕'),
+    rest.length > 0 && sidesMap(run, [rest], note),
+  );
 }
 
-async function poll() {
-  try {
-    const { runs }: { runs: LiveRun[] } = await (await fetch('runs')).json();
-    const going = runs.filter(run => run.verdict === null);
-    main.replaceChildren(...going.map(show), ...runs.filter(run => run.verdict !== null).reverse().map(show));
-    document.title = going.map(run => `${run.phase || 'starting'}: ${run.title}`).join(' · ') || 'zonequake';
-    state.textContent = runs.length ? 'The status of expectations is provisional until the run ends.' : 'Waiting for the run ...';
-  } catch {
-    state.textContent = 'zonequake has exited or is unreachable; this is the last known state. For the verdict, run: zonequake show last';
+function progress(run: Run): HTMLElement {
+  const phase = run.document.phases.findLast(one => one.from_mono_ns !== null);
+  if (!phase) return h('b', { class: 'score' }, 'preparing');
+  const max = (phase.planned_until_ns - phase.planned_from_ns) / 1e9;
+  const value = Math.min(max, Math.ceil(run.end - run.seconds(phase.from_mono_ns!)));
+  return h('b', { class: 'score' }, `${phase.name}: ${span(value)} of ${span(max)} `, h('progress', { max, value, 'aria-hidden': 'true' }));
+}
+
+function runView(run: Run, live: Live): HTMLElement {
+  const { run: record, report, events } = run.document;
+  const goesOn = run.verdict === 'running';
+  const standings = goesOn ? live.standings : report.expectations.map(({ title, verdict }) => ({ title, standing: verdict }));
+  const problems = goesOn ? events.filter(event => event.kind === 'violation').map(event => event.text) : [report.reason];
+  const item = ({ title, standing }: Live['standings'][0]) =>
+    h('li', { class: ['did not come true', 'refuted'].includes(standing) && 'bad' }, h('b', {}, `${standing}: `), title);
+  const others = live.running.filter(id => id !== record.id).flatMap(id => [' · ', runLink(id, `also run ${id}`)]);
+  return h(
+    'header',
+    { class: record.verdict },
+    h(
+      'p',
+      { class: 'meta' },
+      h('span', { class: 'verdict' }, run.verdict),
+      goesOn ? progress(run) : h('b', { class: 'score' }, report.score),
+      h('span', {}, `${record.cluster_name} · ${new Date(record.started_wall_ns / 1e6).toLocaleString('en-GB')} · `, runLink(record.id, `run ${record.id}`), ...others),
+    ),
+    h('h1', {}, record.title),
+    goesOn && zones(run),
+    ...[...problems.slice(-3), ...(goesOn ? [] : report.violations.map(one => one.text))].map(text => text && h('p', { class: 'warning' }, text)),
+    h('ul', { class: 'standings' }, ...standings.map(item)),
+  );
+}
+
+function render(live: Live, into: HTMLElement) {
+  const { day } = live;
+  const links = () => [...into.querySelectorAll('a')];
+  const focused = links().findIndex(link => link === document.activeElement);
+  const agenda = day && h('p', { class: 'tally' }, h('a', { href: day.page }, h('b', {}, `${day.title}: ${day.end}`)), ...day.experiments.map(one => h('span', {}, ...entry(day, one))));
+  // The timeline has no height until it is drawn, which would reset the scroll position.
+  into.style.minHeight = `${into.offsetHeight}px`;
+  into.replaceChildren(agenda ?? '', day?.reason ? h('p', { class: 'warning' }, day.reason) : '');
+  if (live.run) {
+    const run = new Run(live.run);
+    useZones(run.zones);
+    document.title = `${run.verdict}: ${live.run.run.title}`;
+    const timeline = new Timeline(run, new Story(run).moments);
+    timeline.element.inert = true; // each update would undo a zoom
+    into.append(h('div', { class: 'stage' }, runView(run, live), timeline.element));
+    timeline.start();
+  } else {
+    into.append(h('h1', {}, 'Waiting for a run'));
   }
-  setTimeout(poll, 1000);
+  into.style.minHeight = '';
+  links()[focused]?.focus({ preventScroll: true });
 }
-poll();
+
+export function showLive(into: HTMLElement) {
+  const status = h('span', { role: 'status' });
+  const pause = h('button', { type: 'button', 'aria-pressed': 'false' }, 'Pause to inspect');
+  const say = (text: string, style: string) => {
+    if (status.textContent !== text) status.textContent = text;
+    status.className = style;
+  };
+  let paused = false;
+  pause.onclick = () => {
+    pause.ariaPressed = String((paused = !paused));
+    into.querySelector('#time')?.toggleAttribute('inert', !paused);
+    say(paused ? 'The view is paused; the run is not.' : '', 'bad');
+  };
+  document.body.classList.add('live');
+  document.querySelector('nav')!.append(status, pause);
+  const poll = async () => {
+    const slow = setTimeout(say, kSlowMs, 'No update: this is the last known state.', 'bad');
+    try {
+      // A relative URL would inherit a password from the page's address, which fetch() refuses.
+      const url = new URL(`live.json${location.search}`, location.origin + location.pathname);
+      const live: Live = await (await fetch(url)).json();
+      if (!paused) {
+        render(live, into);
+        say(live.run?.run.verdict === 'running' ? 'Provisional until the run ends.' : '', 'hint');
+      }
+    } catch {
+      say('zonequake has exited or is unreachable: this is the last known state.', 'bad');
+    }
+    clearTimeout(slow);
+    setTimeout(poll, kPollMs);
+  };
+  poll();
+}

@@ -1,26 +1,38 @@
-// Draws the sides of the first partition, if it was complete. The sentence above the diagram has the same content.
+// Draws the zones on the sides of a fault. The sentence above the diagram has the same content.
 import { h, tint } from './dom';
 import { ledBefore } from './facts';
 import { isWhole } from './faults';
 import type { Run } from './model';
 import { isProven } from './proof';
 
+const kNamed = 8; // nodes of a zone
+
+// Draws the first partition, if it was complete.
 export function map(run: Run): HTMLElement | null {
   const cut = run.faults.find(fault => fault.kind === 'drop' || fault.kind === 'reject');
   if (!cut || !isWhole(cut) || !isProven(run, cut) || run.zones.length > 6 || run.nodes.size > 24) return null;
+  return sidesMap(run, cut.sides, node => (ledBefore(run, node, cut.from) ? 'leader' : ''));
+}
+
+export function sidesMap(run: Run, sides: string[][], note: (node: string) => string, sign = '✕'): HTMLElement {
+  const names = (nodes: string[]) => {
+    const shown = nodes.length > kNamed ? nodes.filter(note).slice(0, kNamed) : nodes;
+    const texts = shown.map(node => (note(node) ? `${node} (${note(node)})` : node));
+    return (shown === nodes ? texts : [`${nodes.length} nodes`, ...texts]).join(' ');
+  };
   const zone = (name: string, nodes: string[]) =>
     h(
       'span',
       { class: `zone ${tint(name)}` },
       h('b', { class: tint(name) }, name),
-      nodes.map(node => node + (ledBefore(run, node, cut.from) ? ' (leader)' : '')).join(' '),
+      names(nodes),
     );
   const side = (nodes: string[]) =>
     run.zones
       .map(name => [name, nodes.filter(node => run.zoneOf(node) === name)] as const)
       .filter(([, list]) => list.length);
-  const parts = cut.sides.map(side).flatMap((zones, i) => [
-    i ? h('span', { class: 'apart' }, '✕') : null,
+  const parts = sides.map(side).flatMap((zones, i) => [
+    i ? h('span', { class: 'apart' }, sign) : null,
     h('span', { class: 'side' }, ...zones.map(([name, nodes]) => zone(name, nodes))),
   ]);
   return h('div', { class: 'map', 'aria-hidden': 'true' }, ...parts);

@@ -55,6 +55,7 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
         'div',
         {},
         ...done(run).map(sentence => h('p', { class: 'done' }, ...rich(sentence))),
+        run.document.report.alerts.summary && h('p', { class: 'done' }, run.document.report.alerts.summary),
         map(run),
         story.best.length > 0 &&
           h(

@@ -348,6 +348,16 @@ function own(run: Run): Section {
   return { title: 'Your own service', hint: hints.join('; '), rows };
 }
 
+function alerts(run: Run): Section {
+  const fired = run.document.report.alerts.rules.filter(rule => rule.state === 'fired');
+  const rows = fired.slice(0, kMostRows).flatMap(({ signal, alertname, severity }) =>
+    run
+      .series(`${signal}.firing`, labels => labels.alertname === alertname && (labels.severity ?? '') === severity)
+      .map(({ line }) => state(run, alertname, undefined, line, v => v === 0, ['firing'], () => true)),
+  );
+  return { title: 'Alerts', hint: fired.length > kMostRows ? `${fired.length - kMostRows} more are not shown` : '', rows };
+}
+
 export function sections(run: Run): Section[] {
   const accept = accepting(run)[0];
   const serve = serving(run)[0];
@@ -363,6 +373,7 @@ export function sections(run: Run): Section[] {
     writes(run),
     network(run),
     own(run),
+    alerts(run),
   ].filter(section => section.rows.length || section.keepHint);
 }
 

@@ -84,7 +84,10 @@ export class Timeline {
     const linked = location.hash.slice(1).split(',').map(Number);
     if (linked.length === 2 && linked.every(Number.isFinite)) this.show({ from: linked[0], until: linked[1] });
     this.draw();
-    new ResizeObserver(() => Math.abs(this.svg.clientWidth - this.width) > 1 && this.draw()).observe(this.svg);
+    new ResizeObserver((_, observer) => {
+      if (!this.svg.isConnected) observer.disconnect();
+      else if (Math.abs(this.svg.clientWidth - this.width) > 1) this.draw();
+    }).observe(this.svg);
   }
 
   show(view: Span) {
@@ -253,7 +256,10 @@ export class Timeline {
 
   private listen() {
     const { svg } = this;
-    const x = (event: MouseEvent) => event.clientX - svg.getBoundingClientRect().left;
+    const x = (event: MouseEvent) => {
+      const box = svg.getBoundingClientRect(); // the live view magnifies the chart
+      return ((event.clientX - box.left) * this.width) / box.width;
+    };
     let drag: { x: number; view: Span; pan: boolean } | null = null;
     svg.onpointerdown = event => {
       if (event.button !== 0) return;

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
+import type { Index } from '../src/browse';
 import type { Comparison } from '../src/comparison';
 import type { Document } from '../src/data';
 import type { Exploration } from '../src/exploration';
@@ -274,6 +275,23 @@ test('a comparison names what changed, beside the runs', async () => {
   }
 });
 
+test('a comparison is the same only if that is shown and nothing fails', async () => {
+  const of = (word: string, within: number | null) =>
+    comparison(
+      [['v=1', verdicts(0)], ['v=2', verdicts(0)]],
+      [quantity('a leader was elected', [ten(3.1, 3.5), ten(3.2, 3.3)], { differences: [difference(word, 0, -0.3, 0.2, { within })] })],
+    );
+  const same = await open(of('same', 0.3));
+  assert.match(await same.title(), /^the same:/);
+  assert.match(await same.locator('.word').innerText(), /the same\swithin 0.3\ss/);
+  assert.deepEqual(await same.locator('.dots .scale').allTextContents(), ['3', '3.2', '3.4', '3.6 s']);
+  assert.match(await (await open(of('no evidence', null))).title(), /^no evidence/);
+  const lost = { experiment: '', text: '450 acknowledged writes were lost', fails_run: true, runs: [2, 4], of: 10 };
+  const both = await open({ ...of('same', 0.3), failures: ['B', 'A'].map(side => ({ ...lost, side })) });
+  assert.match(await both.title(), /^1 failure:/);
+  assert.match(await both.locator('.failures').innerText(), /^v=2[^]*2 of 10: 450 acknowledged.*runs 2, 4[^]*v=1[^]*450/);
+});
+
 test('a series over versions counts each change', async () => {
   const times = quantity('zone b was unreachable', [ten(3, 4, 5), ten(8, 9, 10), ten(3, 4, 5)], {
     differences: [
@@ -317,26 +335,116 @@ test('what zonequake writes of a comparison is what the report reads', async () 
     assert.ok(text.includes(part), `${part} is not in ${text}`);
 });
 
-test('the live page shows what /runs returns, as text, and keeps it when zonequake exits', async () => {
-  const run = {
-    run: 7, title: 'Partition of <b>zone b</b>', caveat: 'T1-C2', cluster: 'prod', phase: 'cut', elapsed: 20, planned: 90,
-    step: '', verdict: null, reason: '', troubles: ['b1 does not respond'], faults: ['partition: zone:b | !zone:b'],
-    leaders: { etcd: ['a1'] }, answers: { a: { sum: 2, unknown: 0 } }, more_signals: 0,
-    expectations: [{ title: 'a new leader is elected', during: 'cut', standing: 'came true' }],
-    signals: [{ signal: 'leader', labels: { node: 'a1' }, value: 1 }],
-  };
-  const page = await browser.newPage({ viewport: { width: 1280, height: 600 } });
+// Opens a page of the site. `pages` has each document by its name, and may change.
+async function openSite(pages: Record<string, object>, name: string, options: BrowserContextOptions = {}): Promise<Page> {
+  const page = await browser.newPage(options);
   page.setDefaultTimeout(120_000);
-  await page.route('http://127.0.0.1/', route => route.fulfill({ path: 'live.html' }));
-  await page.route('http://127.0.0.1/runs', route => route.fulfill({ json: { runs: [run] } }));
-  await page.goto('http://127.0.0.1/');
-  assert.equal(await page.locator('h1').textContent(), run.title);
-  assert.equal(await page.locator('.phase').textContent(), 'cut: 1 min 10 s left of 1 min 30 s');
-  await page.locator('summary').click();
-  await picture(page, 'live');
-  await page.route('http://127.0.0.1/runs', route => route.abort());
-  await page.getByRole('status').getByText('has exited').waitFor();
-  assert.equal(await page.locator('details[open] td').count(), 3);
+  page.on('pageerror', error => assert.fail(error));
+  await page.route('**', route => {
+    const wanted = new URL(route.request().url()).pathname.slice(1);
+    if (!pages[wanted]) return route.abort();
+    if (wanted.endsWith('.json')) return route.fulfill({ json: pages[wanted] });
+    const data = JSON.stringify({ served: true, ...pages[wanted] }).replaceAll('<', '\\u003c');
+    return route.fulfill({ contentType: 'text/html', body: readFileSync('site.html', 'utf8').replace('{{run}}', () => data) });
+  });
+  await page.goto(`http://127.0.0.1/${name}`);
+  await page.locator('h1').waitFor();
+  return page;
+}
+
+// Returns a site with 10,000 runs, of which only run 7 failed. `text` is in each title, name and label.
+function site(text: string) {
+  const linked = { page: 'gameday-1.html', title: text, cluster: text, started: '2026-12-01T10:00:00Z' };
+  const index: Index = {
+    format: 'zonequake-index',
+    descriptions: ['3.9', '3.10'].map(etcd => [text, 'T1-C2', text, { [text]: text }, { etcd, agent: '0.2.0' }]),
+    runs: Array.from({ length: 10_000 }, (_, i) => [i, 1795559431e3, i === 7 ? 'failed' : 'passed', i % 2]),
+    days: [{ ...linked, end: 'completed', verdicts: ['failed'] }],
+    explorations: [{ ...linked, trials: 3 }],
+  };
+  const experiment = { title: text, hypothesis: text, verdict: 'failed', reason: text, run: 7, refuted: [], known_deviations: [] };
+  const day = { ...linked, format: 'zonequake-gameday', end: 'running', reason: '', experiments: [experiment], events: [{ at_local: '10:00', text }] };
+  const run = { ...recorded(one => (one.run.title = text)), format: 'zonequake-run', part_of: linked };
+  const running = (seconds: number) =>
+    recorded(({ run, phases }) => {
+      Object.assign(run, { verdict: 'running', title: text });
+      phases[1].until_mono_ns = run.fault_mono_ns! + seconds * 1e9;
+      phases[2].from_mono_ns = phases[2].until_mono_ns = null;
+    });
+  const live = { run: running(10), day, running: [7], standings: [{ title: text, standing: 'did not come true' }] };
+  const pages: Record<string, object> = {
+    'index.html': index,
+    'gameday-1.html': day,
+    'run-7.html': run,
+    'live.html': { format: 'zonequake-live' },
+    'live.json': live,
+    'compare.html': { format: 'zonequake-error', message: text },
+  };
+  return { pages, live, running };
+}
+
+test('every page of the site fits its screen, and shows hostile text as text', async () => {
+  const hostile = '</script><img src=x onerror=alert(1)>"&?#=%';
+  const { pages } = site(hostile);
+  const views = ['runs', 'matrix', 'days', 'explorations'].map(view => `index.html#${view}`);
+  for (const [width, colorScheme] of [[1280, 'light'], [360, 'dark']] as const) {
+    for (const name of [...views, 'gameday-1.html', 'run-7.html', 'live.html', 'compare.html']) {
+      const page = await openSite(pages, name, { viewport: { width, height: 700 }, colorScheme });
+      await page.screenshot({ path: `${pictures}/site-${name.replace(/\W/g, '-')}-${colorScheme}.png` });
+      assert.ok((await page.locator('main').innerText()).includes(hostile), name);
+      assert.equal(await page.locator('img').count(), 0);
+      assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width, name);
+      await page.close();
+    }
+  }
+});
+
+test('the keyboard leads from the one failure in the matrix to its run, its game day and a comparison', async () => {
+  const page = await openSite(site('a&b?#').pages, 'index.html#matrix');
+  const tabTo = async (selector: string) => {
+    const target = page.locator(selector).first();
+    for (let tabs = 0; !(await target.evaluate(one => one === document.activeElement)); tabs++) {
+      assert.ok(tabs < 40, `the keyboard cannot reach ${selector}`);
+      await page.keyboard.press('Tab');
+    }
+  };
+  const follow = (selector: string) => tabTo(selector).then(() => page.keyboard.press('Enter'));
+  assert.deepEqual(await page.locator('thead th').allInnerTexts(), ['caveat or experiment', 'etcd 3.9', 'etcd 3.10']);
+  assert.deepEqual(await page.locator('td').allInnerTexts(), ['5,000 passed', '1 failed\n4,999 passed']);
+  await follow('.found a');
+  await page.getByText('5,000 runs').waitFor();
+  assert.equal(await page.locator('tbody tr').count(), 100);
+  await tabTo('#verdict');
+  await page.keyboard.press('ArrowDown');
+  await page.getByText('1 run', { exact: true }).waitFor();
+  assert.equal(await page.locator(':focus').getAttribute('id'), 'verdict');
+  await follow('tbody a');
+  await page.waitForURL('**/run-7.html');
+  await follow('.related a');
+  await page.waitForURL('**/gameday-1.html');
+  await follow('nav >> text=Compare');
+  await page.waitForURL('**/index.html#compare');
+  await tabTo('#a');
+  await page.keyboard.type('1');
+  await tabTo('#b');
+  await page.keyboard.type('2\n');
+  await page.waitForURL('**/compare.html?a=1&b=2');
+});
+
+test('the live view grows, ends with the verdict, and says when it is stale', async () => {
+  const { pages, live, running } = site('Zone b is partitioned');
+  const page = await openSite(pages, 'live.html', { viewport: { width: 1920, height: 1080 } });
+  await page.getByText('partition: 10 s of 30 s').waitFor();
+  assert.match(await page.locator('.map').innerText(), /m1 \(leader\)[^]*✕[^]*b1 \(unreachable\)/);
+  live.run = running(20);
+  await page.getByText('partition: 20 s of 30 s').waitFor();
+  await page.screenshot({ path: `${pictures}/live.png` });
+  live.run = recorded();
+  await page.locator('.verdict').getByText('passed').waitFor();
+  delete pages['live.json'];
+  await page.getByText('has exited').waitFor();
+  assert.equal(await page.locator('#chart').count(), 1);
+  await page.close();
 });
 
 // Checks a page on a desktop, and on a phone in dark mode.

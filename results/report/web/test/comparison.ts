@@ -45,6 +45,7 @@ export const difference = (word: string, shift: number, low: number, high: numbe
   high,
   level: 0.95,
   at_least: { shift: false, low: false, high: false },
+  within: null,
   more_runs: 0,
   ...more,
 });
@@ -56,6 +57,7 @@ export function comparison(sides: [string, string[]][], quantities: Quantity[]):
     zonequake_version: '0',
     promise:
       '12 comparisons; at most 5 % of the words "regression" and "improvement" are expected to be false.',
+    failures: [],
     doubts: [],
     ended_by_limit: 0,
     not_compared: [],

@@ -155,6 +155,7 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
         result('apps kept running in zone b', 'held for 30 s', '', null),
         result('masters marked zone b unreachable', 'after 3.5 s', 'at most 7.5 s', 3.5 / 7.5),
       ],
+      alerts: { summary: '', rules: [] },
       violations: [],
       invariants_held: ['there were never two leaders'],
     },

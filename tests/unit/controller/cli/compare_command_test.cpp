@@ -56,6 +56,9 @@ TEST_F(CompareCommand, RunsThatAreAllAlikeAreAnAnswer) {
   }
   const std::vector<std::string> gate{"release=1", "release=2", "--fail-on", "regression"};
   EXPECT_EQ(compare(gate).exit_code, kExitPassed);
+  record({.release = "2", .verdict = RunVerdict::kFailed, .unreachable_after = {}});
+  EXPECT_EQ(compare(gate).exit_code, kExitPassed) << "one failure is not significant";
+  EXPECT_EQ(compare({"release=1", "release=2", "--fail-on", "failure"}).exit_code, kExitFailed);
   // Of another experiment the new release has none that counts.
   record({.release = "1", .text = "y"});
   EXPECT_EQ(compare(gate).exit_code, kExitUndecided) << "it was not even tried";

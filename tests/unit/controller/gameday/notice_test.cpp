@@ -13,6 +13,7 @@
 #include "agent/base/json.h"
 #include "agent/os/file.h"
 #include "agent/os/proc.h"
+#include "controller/run/notices/fault_receiver.h"
 #include "tests/support/harness.h"
 #include "tests/support/zonequake.h"
 
@@ -56,8 +57,8 @@ std::string header(const Request& request, const std::string& name) {
 class Notices : public testing::Test {
  protected:
   // Answers with these statuses, one after the other and the last for ever.
-  Server receiver(std::vector<int> statuses) {
-    return Server::tcp([this, statuses = std::move(statuses)](int connection) {
+  Server receiver(std::vector<int> statuses, const std::string& body = "") {
+    return Server::tcp([this, body, statuses = std::move(statuses)](int connection) {
       const Request request = read_request(connection);
       std::size_t number = 0;
       {
@@ -68,7 +69,8 @@ class Notices : public testing::Test {
       const int status = statuses.at(std::min(number, statuses.size() - 1));
       probe_test::write_all(
           connection,
-          fmt::format("HTTP/1.1 {} X\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", status));
+          fmt::format("HTTP/1.1 {} X\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{}", status,
+                      body.size(), body));
     });
   }
   std::string file(const std::string& name, const std::string& text) const {
@@ -80,7 +82,10 @@ class Notices : public testing::Test {
   std::string text_of(const std::string& name) const {
     return read_file(folder_.path() / name).value_or("");
   }
-  GameDayNotice& add() { return day_.notices.emplace_back(); }
+  NoticeSpec& add() {
+    day_.notices.emplace_back().position.file = day_.path;
+    return day_.notices.back();
+  }
   std::vector<Request> requests() {
     const std::lock_guard lock(mutex_);
     return requests_;
@@ -106,7 +111,7 @@ class Notices : public testing::Test {
 
 TEST_F(Notices, WebhooksGetJsonThatTheySeeIsOurs) {
   const Server server = receiver({204});
-  GameDayNotice& notice = add();
+  NoticeSpec& notice = add();
   notice.webhook = server.url("/hook");
   notice.secret = "file:" + file("key", "the key\n");
   EXPECT_THAT(send_notices(day_, outcome_), IsEmpty());
@@ -124,7 +129,7 @@ TEST_F(Notices, WebhooksGetJsonThatTheySeeIsOurs) {
       message.at("text"),
       "Quarterly: 4 passed, 1 failed\ncompleted on prod\nRefuted: a new leader: 52 s\nzonequake show 7\n");
 
-  // docs/reference/gameday.md gives this script to receivers of webhooks.
+  // docs/reference/alerts.md gives this script to receivers of webhooks.
   const std::string check = file(
       "check.py",
       "import hashlib, hmac, sys\n"
@@ -146,6 +151,54 @@ TEST(NoticeSignature, IsAnHmacOfTimeAndBody) {
             "t=1798794000,v1=af042c41955cadef41f498ce86335cff33ecd5af68b1ccac1a42f8e65a0c2e53");
 }
 
+TEST_F(Notices, SlackGetsOnlyTextWithoutMarkup) {
+  const Server server = receiver({200}, "ok");
+  add().slack = "file:" + file("url", server.url("/services/T0"));
+  add().grafana = server.url("");  // gets no results
+  EXPECT_THAT(send_notices(day_, {"<!channel> & all", {"line"}, {}}), IsEmpty());
+  ASSERT_EQ(requests().size(), 1U);
+  EXPECT_EQ(requests()[0].body, R"({"text":"&lt;!channel&gt; &amp; all\nline\n"})");
+}
+
+// Debian has no Grafana. These are the requests of its "Annotations HTTP API".
+TEST_F(Notices, GrafanaGetsItsDocumentedRequests) {
+  const Server server = receiver({200}, R"({"message": "Annotation added", "id": 17})");
+  NoticeSpec& notice = add();
+  notice.grafana = server.url("");
+  notice.access.auth = "bearer";
+  notice.access.credentials = "file:" + file("token", "glsa_1234\n");
+  FaultReceiver grafana(notice);
+  FaultUpdate update{
+      .from = 1798794000s, .until = 1798794060s, .title = "kill", .tags = {"zonequake"}};
+  using enum FaultUpdate::State;
+  for (const auto state : {kStarted, kInForce, kAborted}) {
+    update.state = state;
+    EXPECT_TRUE(grafana.deliver(update, mono_now() + 60s));
+    update.until = 1798794012s;
+  }
+  const std::vector<Request> got = requests();
+  ASSERT_EQ(got.size(), 2U);
+  EXPECT_THAT(got[0].head, testing::StartsWith("POST /api/annotations "));
+  EXPECT_EQ(got[0].body,
+            R"({"tags":["zonequake"],"text":"kill","time":1798794000000,"timeEnd":1798794060000})");
+  EXPECT_THAT(got[1].head, testing::StartsWith("PATCH /api/annotations/17 "));
+  EXPECT_EQ(parse_json(got[1].body).at("timeEnd"), 1798794012000);
+  for (const Request& request : got) {
+    EXPECT_EQ(header(request, "Authorization"), "Bearer glsa_1234");
+    EXPECT_EQ(header(request, "Content-Type"), "application/json");
+  }
+}
+
+TEST_F(Notices, ALoginPageIsNoAnnotationAndNoSilence) {
+  const Server server = receiver({200}, "<html>");
+  add().grafana = server.url("");
+  add().alertmanager = server.url("");
+  for (const NoticeSpec& notice : day_.notices) {
+    EXPECT_FALSE(
+        FaultReceiver(notice).deliver({.until = Nanos{wall_now_ns()} + 1h}, mono_now() + 60s));
+  }
+}
+
 TEST_F(Notices, WebhooksAreTriedAgainWhereThatHelps) {
   const Server busy = receiver({503, 200});
   add().webhook = busy.url("/hook");
@@ -157,7 +210,7 @@ TEST_F(Notices, WebhooksAreTriedAgainWhereThatHelps) {
 
 TEST_F(Notices, WebhooksThatSayNoAreNotRequestedAgain) {
   const Server server = receiver({403});
-  GameDayNotice& notice = add();
+  NoticeSpec& notice = add();
   notice.webhook = "file:" + file("url", server.url("/T0/secret-path"));
   const auto problems = send_notices(day_, outcome_);
   ASSERT_EQ(problems.size(), 1U);
@@ -168,7 +221,7 @@ TEST_F(Notices, WebhooksThatSayNoAreNotRequestedAgain) {
 
 TEST_F(Notices, AreNotSentWithoutTheirKey) {
   const Server server = receiver({200});
-  GameDayNotice& notice = add();
+  NoticeSpec& notice = add();
   notice.webhook = server.url("/hook");
   notice.secret = "file:" + (folder_.path() / "missing").string();
   EXPECT_THAT(send_notices(day_, outcome_), ElementsAre(HasSubstr("missing")));
@@ -183,7 +236,7 @@ TEST_F(Notices, AreCheckedBeforehand) {
   add().webhook = "https://chat.example/hook";
   day_.notices[3].secret = "file:" + (folder_.path() / "key").string();
   for (std::uint32_t i = 0; i < day_.notices.size(); ++i)
-    day_.notices[i].position = {.file = "quarterly.toml", .line = 10 + i, .column = 1};
+    day_.notices[i].position = {.file = day_.path, .line = 10 + i, .column = 1};
   std::ofstream(folder_.path() / "letter") << "no program";
   for (const bool now : {false, true}) {
     const Status missing = check_notices(day_, now);

@@ -54,6 +54,38 @@ TEST_F(ComparedRuns, ASlowerVersionIsNamed) {
   EXPECT_EQ(document["experiments"][0]["quantities"][0]["sides"][1]["values"].size(), 7U);
 }
 
+TEST_F(ComparedRuns, GoldenLossOnBothSides) {
+  record_versions({"3.4", "3.5"}, 7, [](std::size_t, double noise) {
+    return RunAs{.verdict = RunVerdict::kFailed, .unreachable_after = 3 + noise, .lost = 450};
+  });
+  const Comparison comparison = compare({"etcd=3.4", "etcd=3.5"});
+  EXPECT_EQ(comparison.verdict(true), RunVerdict::kFailed);
+  EXPECT_EQ(comparison.verdict(false), RunVerdict::kPassed);
+  test::expect_golden("compare-failures.txt", render_comparison(comparison, 80, false));
+}
+
+TEST_F(ComparedRuns, AnInvariantCanRegressWithoutAnExpectation) {
+  record_versions({"3.4", "3.5"}, 5,
+                  [](std::size_t version, double) { return RunAs{.lost = version == 0 ? 7 : 0}; });
+  EXPECT_EQ(compare({"etcd=3.4", "etcd=3.5"}).verdict(true), RunVerdict::kPassed);
+  EXPECT_TRUE(compare({"etcd=3.5", "etcd=3.4"}).has(Word::kRegression));
+}
+
+TEST_F(ComparedRuns, ExcludingARunHidesItsLatenessButNotItsLostWrites) {
+  record({.release = "1"});
+  record({.release = "2", .unreachable_after = {}, .cpu_wait = 0.6, .lost = 3});
+  const Comparison comparison = compare({"release=1", "release=2"});
+  ASSERT_THAT(comparison.failures, SizeIs(1));
+  EXPECT_EQ(comparison.failures[0].id, "invariant.writes-lost");
+  EXPECT_EQ(comparison.verdict(true), RunVerdict::kFailed);
+}
+
+TEST_F(ComparedRuns, InconclusiveRunsDoNotPassByBeingAlike) {
+  record_versions({"3.4", "3.5"}, 5,
+                  [](std::size_t, double) { return RunAs{.verdict = RunVerdict::kInconclusive}; });
+  EXPECT_EQ(compare({"etcd=3.4", "etcd=3.5"}).verdict(true), RunVerdict::kInconclusive);
+}
+
 TEST_F(ComparedRuns, TheUsersOwnSignalsAreComparedWithoutAnExpectationOfThem) {
   for (const double gone : {2.5, 12.0}) {
     record({.release = gone < 5 ? "1" : "2", .shop_gone = gone});
@@ -224,7 +256,8 @@ TEST_F(Doubts, AreAboutVerdictsOfAnotherExpectationUnderTheSameId) {
 
 TEST_F(Doubts, AreAboutWhatIsNoLongerMeasured) {
   record_alike(2, 0);
-  EXPECT_THAT(doubts(), ElementsAre(HasSubstr("in no run of another: \"shop was unhealthy")));
+  EXPECT_THAT(doubts(),
+              ElementsAre(testing::ContainsRegex("in no run of another: .*\"shop was unhealthy")));
   EXPECT_THAT(doubts({"release=2", "release=1"}), IsEmpty()) << "a new signal";
 }
 

@@ -105,7 +105,10 @@ TEST(Comparison, WholeReportsGetTheirWords) {
       const json& expected = report.at("quantities")[i];
       SCOPED_TRACE(expected.at("name"));
       const Difference& difference = all[i].differences.at(0);
-      EXPECT_EQ(to_string(difference.word), expected.at("word").get<std::string>());
+      // The reference only tests for differences.
+      const Word open = difference.more_runs > 0 ? Word::kTooFewRuns : Word::kNoEvidence;
+      EXPECT_EQ(to_string(difference.word == Word::kSame ? open : difference.word),
+                expected.at("word").get<std::string>());
       EXPECT_EQ(difference.more_runs, expected.at("more_on_each_side"));
       EXPECT_EQ(difference.adjusted.has_value(), !expected.at("adjusted").is_null());
       if (difference.adjusted) {
@@ -172,6 +175,23 @@ TEST(Comparison, ASeriesIsComparedByNeighboursAndAsAWhole) {
   EXPECT_TRUE(rising.differences[2].trend);
   for (const Difference& difference : rising.differences) {
     EXPECT_EQ(difference.word, Word::kRegression);
+  }
+}
+
+TEST(Comparison, TheSameMustBeShown) {
+  const Values usual = plain({3, 3.05, 3.1, 3.15, 3.2, 3.25, 3.3, 3.35});
+  const auto against = [&](const Values& other) {
+    return difference_of(compare_sides({time(), {usual, other}}, false));
+  };
+  EXPECT_EQ(against(usual).word, Word::kSame);
+  EXPECT_DOUBLE_EQ(against(usual).within, 0.2);
+  EXPECT_EQ(against(plain({3.2})).word, Word::kTooFewRuns);
+  EXPECT_EQ(against(plain({1, 2, 3, 4, 5, 6})).word, Word::kNoEvidence);
+  for (const Value& odd : {Value{.value = 30}, Value{.not_within = 3.4}, Value{},
+                           Value{.value = 3, .record_ended = true}}) {
+    Values other = usual;
+    other.push_back(odd);
+    EXPECT_EQ(against(other).word, Word::kNoEvidence);
   }
 }
 

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include "results/compare/failures.h"
+
 namespace zq::comparison {
 namespace {
 
@@ -48,11 +50,10 @@ class GeneralQuantities : public testing::Test {
     nodes[0].zone = "a";
     nodes[1].name = "c1";
     nodes[1].zone = "c";
-    return measure_run(context, {"c"}, nodes, series_, measurements_);
+    return measure_run(context, {"c"}, nodes, series_);
   }
 
   std::vector<Series> series_;
-  std::vector<MeasurementRecord> measurements_;
 };
 
 TEST_F(GeneralQuantities, WhatWasNotObservedHasNoValue) {
@@ -107,6 +108,12 @@ TEST_F(GeneralQuantities, TimesCountFromTheFaultAndFromTheHeal) {
   EXPECT_EQ(value("apps-missing"), 0);
 }
 
+TEST_F(GeneralQuantities, AnElectionAfterTheHealIsNoFailover) {
+  series_ = {signal("master.leads", {{"node", "a1"}, {"zone", "a"}}, {{0, 1}, {71, 0}, {73, 1}})};
+  EXPECT_EQ(value("master-elected"), 0);
+  EXPECT_EQ(value("master-leaderless"), 2);
+}
+
 TEST_F(GeneralQuantities, WhatNeverHappenedIsNotWithinTheRecord) {
   series_ = {signal("member.state", {{"node", "c1"}, {"zone", "c"}, {"seen_by", "a1"}}, {{0, 1}})};
   EXPECT_EQ(measured("members-unreachable"), (Value{.not_within = 90}));
@@ -131,17 +138,6 @@ TEST_F(GeneralQuantities, LostWritesAreThoseAtTheEnd) {
   EXPECT_EQ(value("lost-writes"), 3);
   series_.back().segments.pop_back();  // not everything was read back
   EXPECT_EQ(value("lost-writes"), std::nullopt);
-}
-
-TEST_F(GeneralQuantities, ThroughputIsThatOfPathsWithACap) {
-  const auto measure = [&](const char* quantity, double measured) {
-    MeasurementRecord& one = measurements_.emplace_back();
-    one.quantity = quantity;
-    one.measured = measured;
-  };
-  for (const double rate : {9.5, 9.1, 9.3}) measure("rate_mbps", rate);
-  measure("delay_ms", 100);
-  EXPECT_EQ(value("throughput"), 9.3);
 }
 
 // Each node and the controller, which is in no zone, asks the service.
@@ -225,6 +221,35 @@ TEST(Quantities, AnExpectationIsComparedByItsOutcomeAndItsTime) {
       (std::vector<Value>{{.not_within = 10}, {.not_within = 7, .record_ended = true}, {}, {}}));
 }
 
+TEST(Quantities, TimesOfZonequakeItselfAreLeftOut) {
+  const auto is_timed = [](const std::string& condition) {
+    VerdictRecord record = verdict("it", "confirmed", 1, 10);
+    record.condition = condition;
+    const std::vector<std::vector<MeasuredRun>> sides{{run_with({record})}};
+    return find(quantities_of(sides), "time.it") != nullptr;
+  };
+  EXPECT_FALSE(is_timed("min(increase(write.attempted{zone=cut})) >= 2"));
+  EXPECT_FALSE(is_timed("min(net.reachable) == 1"));
+  EXPECT_TRUE(is_timed("min(increase(write.acknowledged)) >= 2"));
+  EXPECT_TRUE(is_timed("min(net.reachable) == 1 and min(master.serves) == 1"));
+}
+
+TEST(Failures, IncludeViolationsThatFailNoRunButNoNotes) {
+  std::vector runs{run_with({verdict("up", "known-deviation", {}, 10)})};
+  runs[0].invariants.violations = {
+      {.code = Invariant::kWritesLost, .text = "lost", .documented = "w=1"},
+      {.code = Invariant::kNeedlessElection, .text = "deposed"},
+      {.code = Invariant::kTwoLeaders, .text = "two"}};
+  const std::vector<Failure> failures = failures_of(runs);
+  ASSERT_EQ(failures.size(), 3U);
+  EXPECT_EQ(failures[0].id, "invariant.writes-lost");
+  EXPECT_EQ(failures[1].id, "invariant.needless-election");
+  EXPECT_EQ(failures[2].id, "expectation.up");
+  EXPECT_TRUE(std::ranges::none_of(failures, &Failure::fails_run));
+  runs[0].expected_invariants = {Invariant::kNeedlessElection};
+  EXPECT_TRUE(failures_of(runs).at(1).fails_run);
+}
+
 TEST(Quantities, WorstValuesAreComparedWhereTheBoundIsTheSame) {
   const auto side = [](double measured, double bound) {
     return std::vector{run_with({verdict("few", "refuted", measured, bound, std::nullopt)})};
@@ -249,7 +274,7 @@ TEST(Quantities, WorstValuesAreInTheUnitOfTheirExpectation) {
     return quantities_of(sides).back().quantity.unit;
   };
   EXPECT_EQ(unit_of("always", "max(shop.latency_ms) < 5"), "ms");
-  EXPECT_EQ(unit_of("never", "min(net.throughput_mbps) < 5"), "Mbit/s");
+  EXPECT_EQ(unit_of("never", "min(write.latency_ms) > 5"), "ms");
   EXPECT_EQ(unit_of("always", "sum(app.answers) <= 5"), "");
 }
 

@@ -32,6 +32,8 @@ class RecordedSeries : public ResultsTest {
     std::string judged_by = {};         // another definition than the experiment's
     std::optional<double> orders = {};  // orders.value, all the time
     std::string cluster_text = {};
+    std::optional<double> lost = {};  // write.lost
+    std::map<std::string, std::string> labels = {};
   };
 
   // Runs begin a minute after one another.
@@ -42,7 +44,8 @@ class RecordedSeries : public ResultsTest {
     run.experiment_path = as.path;
     run.cluster_name = as.cluster;
     if (!as.cluster_text.empty()) run.cluster_text = as.cluster_text;
-    run.labels = {{"release", as.release}};
+    run.labels = as.labels;
+    run.labels["release"] = as.release;
     run.versions = {{"etcd", as.etcd}};
     run.started_wall_ns += 60'000'000'000 * ++recorded_;
     const auto id = store().begin_run(run);
@@ -66,6 +69,9 @@ class RecordedSeries : public ResultsTest {
     }
     if (as.orders) {
       ASSERT_TRUE(add(*id, {"orders.value", {}, MonoTime{}, as.orders}, std::chrono::hours(1)));
+    }
+    if (as.lost) {
+      ASSERT_TRUE(add(*id, {"write.lost", {}, MonoTime{}, as.lost}, std::chrono::hours(1)));
     }
     VerdictRecord verdict;
     verdict.expectation = "zone-is-given-up";

@@ -204,7 +204,7 @@ TEST_F(PipelinesTest, TheXmlIsGreenOnlyWhereTheExitCodeIs) {
 TEST_F(PipelinesTest, AVerdictThatWasReplacedSaysSo) {
   const RunId run = recorded();
   ASSERT_TRUE(
-      store().add_event(run, {kFault + kSecond, EventKind::kJudged, "",
+      store().add_event(run, {test::kFault + test::kSecond, EventKind::kJudged, "",
                               "judged again under mine.toml: failed -> passed", "sha256 12ab"}));
   finish(run, RunVerdict::kPassed, "");
   constexpr const char* kSaid = "judged again under mine.toml: failed -&gt; passed";

@@ -3,9 +3,13 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <fstream>
 #include <memory>
 #include <set>
 
+#include "agent/base/json.h"
+#include "agent/base/text.h"
+#include "agent/os/file.h"
 #include "controller/run/runner.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
@@ -82,11 +86,15 @@ class PhaseNames final : public RunListener {
   void run_started(RunId) override {}
   void step(const std::string&) override {}
   void planned(const Plan&) override {}
-  void phase(const std::string& name, Nanos) override { names.push_back(name); }
+  void phase(const std::string& name, Nanos) override {
+    names.push_back(name);
+    if (name == "recovery") on_recovery();
+  }
   void tick(const std::string&, Nanos, Nanos, const std::vector<Series>&) override {}
   void trouble(const std::string&) override {}
 
   std::vector<std::string> names;
+  std::function<void()> on_recovery = [] {};
 };
 
 // Creating the schema takes longer than a run, so it is done once.
@@ -541,6 +549,72 @@ TEST(Watch, AClockThatHasMovedSinceTWidensTheUncertaintyOfTheRun) {
   s.does.later = [&s] { s.does.clock_moved = -700ms; };
   ASSERT_NO_FATAL_FAILURE(s.run());
   EXPECT_GE(s.record.uncertainty_ns, Nanos{700ms}.count());
+}
+
+// Runs the scenario with a receiver that first runs `script` in the scenario's directory. Returns its messages.
+std::vector<nlohmann::json> notices_of(Scenario& s, const std::string& script = "true") {
+  const std::string log = s.directory.emplace().file("log");
+  s.options.notices.emplace_back().command = {
+      "sh", "-c", "cd \"$0\"; " + script + "; (cat; echo) >>log", s.directory->file(".")};
+  s.run();
+  const std::string text = read_file(log).value_or("");
+  std::vector<nlohmann::json> messages;
+  for (const std::string_view line : lines_of(text)) messages.push_back(parse_json(line));
+  return messages;
+}
+
+TEST(RunNotices, FollowEachFault) {
+  Scenario s;
+  s.lasts = "30s";
+  s.fault = fmt::format("{}[[phase.fault]]\n{}\nafter = '5s'\nlasts = '6s'", kCutB, kPauseB);
+  const auto got = notices_of(s);
+  ASSERT_EQ(got.size(), 4U) << s.outcome.reason;
+  EXPECT_EQ(got[0]["headline"], "Fault started: partition on b1 in zone b of cluster simulated");
+  EXPECT_EQ(got[1]["headline"], "Fault started: pause on b1 in zone b of cluster simulated");
+  EXPECT_EQ(got[2]["lines"][1], "It lasted 6s.");
+  EXPECT_EQ(got[3]["lines"][1], "It lasted 30s.");
+  EXPECT_EQ(got[3]["details"]["healed"], true);
+}
+
+TEST(RunNotices, AReceiverThatHangsDoesNotDelayTheHeal) {
+  Scenario s;
+  s.does.later = [&] { s.stop.request_stop(); };
+  s.phases.on_recovery = [&] { std::ofstream(s.directory->file("healed")).put('\n'); };
+  // A run that waited for this receiver would lose the first message to the timeout.
+  const auto got = notices_of(s, "until [ -e healed ]; do sleep 0.05; done");
+  EXPECT_LE(s.healed_after(), 3100ms);
+  ASSERT_EQ(got.size(), 2U);
+  EXPECT_EQ(got[0]["event"], "fault-started");
+  EXPECT_EQ(got[1]["headline"],
+            "Fault ended early: partition on b1 in zone b of cluster simulated");
+}
+
+TEST(RunNotices, DoNotClaimAHealThatFailed) {
+  Scenario network, process;
+  network.does.fails["heal"] = ErrorCode::kKernel;
+  process.fault = kPauseB;
+  process.does.edit_step = [](auto& step) { step.set_error("no such unit"); };
+  for (Scenario* const s : {&network, &process}) {
+    const auto got = notices_of(*s);
+    ASSERT_GE(got.size(), 2U);
+    EXPECT_EQ(got.back()["details"]["healed"], false);
+  }
+}
+
+TEST(RunNotices, AreNotSentWithoutAFault) {
+  Scenario s;
+  s.does.fails["load"] = ErrorCode::kKernel;
+  EXPECT_THAT(notices_of(s), IsEmpty());
+}
+
+TEST(RunNotices, ThatFailAreANote) {
+  Scenario s;
+  NoticeSpec& results_only = s.options.notices.emplace_back();
+  results_only.command = {"false"};
+  results_only.faults = false;
+  notices_of(s, "exit 1");
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kPassed);
+  EXPECT_THAT(s.findings, testing::ElementsAre(kNoticeFailed));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Runs the local programs that game days need, such as systemctl and sendmail.
+// Runs the local programs that notifications and game days need, such as systemctl and sendmail.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-#include "controller/cli/live/page.h"
+#include "controller/cli/live/web_server.h"
 
 #include <gmock/gmock.h>
 #include <netinet/in.h>
@@ -44,7 +44,7 @@ struct Silent final : RunListener {
 };
 
 // Zone b is cut off, 30 s ago, for a minute.
-class LivePageTest : public test::ResultsTest {
+class WebServerTest : public test::ResultsTest {
  protected:
   void SetUp() override {
     ResultsTest::SetUp();
@@ -52,7 +52,7 @@ class LivePageTest : public test::ResultsTest {
     ASSERT_TRUE(read) << read.error().message;
     experiment_ = std::move(*read);
     cluster_.name = "three \"zones\"";
-    auto opened = LivePage::open(parse_listen("").value(), path(), {});
+    auto opened = WebServer::open({}, path());
     ASSERT_TRUE(opened) << opened.error().message;
     page_ = std::move(*opened);
     listener_.emplace(page_->runs(), experiment_, cluster_, silent_);
@@ -61,7 +61,9 @@ class LivePageTest : public test::ResultsTest {
 
   void record_run() {
     const std::int64_t second = 1'000'000'000, now = to_ns(mono_now());
-    run_ = begin();
+    RunRecord header = record();
+    header.experiment_text = kExperiment;
+    run_ = store().begin_run(header).value();
     ASSERT_TRUE(store().put_phases(
         run_, std::vector<PhaseRecord>{
                   {"baseline", -10 * second, 0, now - 40 * second, now - 30 * second},
@@ -84,7 +86,9 @@ class LivePageTest : public test::ResultsTest {
   [[nodiscard]] std::string get(const std::string& path, const std::string& more = "") const {
     return shell("curl -s -m 20 " + more + " " + page_->url() + path).first;
   }
-  [[nodiscard]] json run() const { return json::parse(get("runs")).at("runs").at(0); }
+  [[nodiscard]] std::string status(const std::string& path, const std::string& more = "") const {
+    return get(path, "--path-as-is -o /dev/null -w '%{http_code}' " + more);
+  }
 
   static constexpr const char* kExperiment = R"(title = "Zone b is cut off"
 caveat = "T1-C2"
@@ -119,27 +123,24 @@ within = "5s"
   Experiment experiment_;
   Cluster cluster_;
   Silent silent_;
-  std::unique_ptr<LivePage> page_;
+  std::unique_ptr<WebServer> page_;
   std::optional<LiveListener> listener_;
   std::vector<Series> series_;
   RunId run_ = 0;
 };
 
-TEST_F(LivePageTest, ServesTheProgressOfTheRun) {
-  EXPECT_THAT(get(""), HasSubstr("fetch(\"runs\")"));
-  const json seen = run();
-  EXPECT_EQ(seen["phase"], "cut");
-  EXPECT_NEAR(seen["elapsed"].get<double>(), 30, 5);
-  EXPECT_EQ(seen["planned"], 60);
-  EXPECT_EQ(seen["faults"], json::array({"partition: zone:b | !zone:b"}));
-  EXPECT_EQ(seen["answers"]["a"]["sum"], 2);
+TEST_F(WebServerTest, ServesTheProgressOfTheRun) {
+  const json seen = json::parse(get("live.json"));
+  EXPECT_EQ(seen["run"]["run"]["verdict"], "running");
+  EXPECT_LE(seen["run"]["phases"][1]["until_mono_ns"], to_ns(mono_now()));
+  EXPECT_EQ(seen["run"]["series"][0]["signal"], "app.answers");
   std::vector<std::string> standings;
-  for (const json& one : seen["expectations"]) standings.push_back(one["standing"]);
+  for (const json& one : seen["standings"]) standings.push_back(one["standing"]);
   EXPECT_THAT(standings, ElementsAre("came true", "holds so far", "later"));
   EXPECT_EQ(silent_.ticks, 1);  // the terminal still gets every tick
 }
 
-TEST_F(LivePageTest, MetricsAreWhatPrometheusReads) {
+TEST_F(WebServerTest, MetricsAreWhatPrometheusReads) {
   const std::string text = get("metrics");
   EXPECT_THAT(text, AllOf(HasSubstr(R"(cluster="three \"zones\"")"),
                           HasSubstr(R"(signal="app.answers",zone="a"} 2)")));
@@ -150,15 +151,47 @@ TEST_F(LivePageTest, MetricsAreWhatPrometheusReads) {
   listener_->over({.id = run_, .verdict = RunVerdict::kPassed, .reason = ""});
   EXPECT_THAT(get("metrics"), AllOf(HasSubstr("zonequake_runs_ended_total{verdict=\"passed\"} 1\n"),
                                     Not(HasSubstr("app.answers"))));
-  EXPECT_EQ(run()["verdict"], "passed");
 }
 
-TEST_F(LivePageTest, RefusesForeignNamesAndChanges) {
-  const std::string code = "-o /dev/null -w '%{http_code}'";
-  EXPECT_EQ(get("runs", code + " -H 'Host: attacker.example'"), "421");
-  EXPECT_EQ(get("runs", code + " -H 'Host: localhost:80'"), "200");
-  EXPECT_EQ(get("runs", code + " -X POST"), "405");
-  EXPECT_EQ(get("nothing", code), "404");
+TEST_F(WebServerTest, RefusesForeignNamesAndChanges) {
+  EXPECT_EQ(status("", "-H 'Host: attacker.example'"), "421");
+  EXPECT_EQ(status("", "-H 'Host: localhost:80'"), "200");
+  for (const std::string method : {"POST", "PUT", "DELETE"})
+    EXPECT_EQ(status("run-1.html", "-X " + method), "405");
+}
+
+TEST_F(WebServerTest, NoRequestChangesTheStoreOrNamesAFile) {
+  RunRecord dead = record();  // a writer would record this run as interrupted
+  ++dead.controller_start_ticks;
+  ASSERT_TRUE(store().begin_run(dead));
+  const std::string checksum = fmt::format("cat {0} {0}-wal | sha256sum", path());
+  const auto before = shell(checksum);
+  for (const char* page : {"", "run-1.html", "run-2.html", "live.html"})
+    EXPECT_EQ(status(page), "200") << page;
+  for (const char* page : {"../../../etc/passwd", "/etc/passwd", "%2e%2e/results.db", "results.db",
+                           "run-3.html", "run-1.html/../results.db"})
+    EXPECT_EQ(status(page), "404") << page;
+  for (const std::string side : {"", "/etc/passwd", "a%3D%27%3BDROP+TABLE+runs", "%", "%00%ff"})
+    EXPECT_EQ(status("compare.html?b=1\\&a=" + side), "400") << side;
+  EXPECT_THAT(get("compare.html?a=x%3Dy+z"), HasSubstr("x=y z"));
+  EXPECT_EQ(shell(checksum), before);
+}
+
+TEST_F(WebServerTest, NeedsATokenBeyondLoopbackAndThenDemandsItEverywhere) {
+  for (const char* address : {"0.0.0.0", "::", "10.66.0.1:1", "::ffff:0.0.0.0"})
+    EXPECT_THAT(WebServer::open({address}, path()).error().message, HasSubstr("without a token"));
+  const std::string token = "0123456789:abcdef";
+  EXPECT_FALSE(WebServer::open({"", token}, path()));
+  ::setenv("ZQ_SITE_TOKEN", "too-short", 1);
+  EXPECT_FALSE(WebServer::open({"", "env:ZQ_SITE_TOKEN"}, path()));
+  ::setenv("ZQ_SITE_TOKEN", token.c_str(), 1);
+  page_ = WebServer::open({"", "env:ZQ_SITE_TOKEN"}, path()).value();
+  for (const char* page : {"", "metrics", "live.json", "run-1.html"}) {
+    for (const char* wrong : {"", "-u me:", "-u me:0123456789:abcdeF", "--oauth2-bearer 0123"})
+      EXPECT_EQ(status(page, wrong), "401") << page << wrong;
+    EXPECT_EQ(status(page, "--anyauth -u me:" + token), "200");
+    EXPECT_EQ(status(page, "-H 'Host: proxy.example' --oauth2-bearer " + token), "200");
+  }
 }
 
 // A client that has connected and sends no request.
@@ -185,7 +218,7 @@ class IdleClient {
   UniqueFd fd_;
 };
 
-TEST_F(LivePageTest, EndsWithTheCommandDespiteOpenConnections) {
+TEST_F(WebServerTest, EndsWithTheCommandDespiteOpenConnections) {
   const std::string url = page_->url();
   const IdleClient idle(url);
   page_.reset();
@@ -194,7 +227,7 @@ TEST_F(LivePageTest, EndsWithTheCommandDespiteOpenConnections) {
 }
 
 // They would keep the port, and its clients waiting.
-TEST_F(LivePageTest, KeepsItsSocketsFromProgramsThatTheCommandStarts) {
+TEST_F(WebServerTest, KeepsItsSocketsFromProgramsThatTheCommandStarts) {
   const IdleClient idle(page_->url());
   EXPECT_THAT(shell("ls -l /proc/self/fd").first,
               AllOf(HasSubstr("-> "), Not(HasSubstr("socket:"))));

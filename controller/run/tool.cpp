@@ -1,4 +1,4 @@
-#include "controller/gameday/tool.h"
+#include "controller/run/tool.h"
 
 #include <unistd.h>
 
@@ -6,6 +6,7 @@
 #include "agent/os/file.h"
 #include "agent/os/unique_fd.h"
 #include "agent/probe/attempt.h"
+#include "controller/run/clock.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -21,7 +22,7 @@ Result<std::string> run_tool(std::vector<std::string> argv, Nanos time_limit,
   }
   zonequake::Probe probe;
   for (const std::string& word : argv) probe.mutable_exec()->add_argv(word);
-  const ProbeResult result = attempt_until(probe, mono_now() + time_limit);
+  const ProbeResult result = attempt_until(probe, real_clock.now() + time_limit);
   const bool ended = result.outcome == zonequake::Observation::ANSWER;
   if (ended && result.status == 0) return result.body;
   const std::vector<std::string_view> complaint = lines_of(result.error);

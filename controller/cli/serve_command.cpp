@@ -1,0 +1,46 @@
+#include <condition_variable>
+
+#include "controller/cli/commands.h"
+#include "controller/cli/exit_code.h"
+#include "controller/cli/inputs.h"
+#include "controller/cli/interrupt.h"
+#include "controller/cli/live/web_server.h"
+#include "controller/cli/terminal.h"
+
+namespace zq {
+namespace {
+
+struct ServeArguments {
+  std::string db = default_db();
+  ListenArguments listen{.address = "127.0.0.1:5780"};
+};
+
+Result<int> serve_results(const ServeArguments& arguments) {
+  const std::stop_token stop = interrupt_token();
+  ZQ_CHECK(list_runs(arguments.db, {}));
+  ZQ_TRY(const auto server, WebServer::open(arguments.listen, arguments.db));
+  print_now(stdout, fmt::format("serving the results at {} until Ctrl-C\n", server->url()));
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait(lock, stop, [] { return false; });
+  return kExitPassed;
+}
+
+}  // namespace
+
+void add_serve_command(CLI::App& app, int& exit_code) {
+  const auto arguments = std::make_shared<ServeArguments>();
+  CLI::App* command = app.add_subcommand("serve", "Browse, compare and watch runs in a browser");
+  command->footer(
+      "The site is read-only. It lists runs, game days and explorations, shows the verdicts by version, compares groups of runs, and follows the run in progress. `zonequake report --site DIR` writes it as files. See `zonequake help results`.");
+  command->add_option("--db", arguments->db, kResultsHelp);
+  command
+      ->add_option("--listen", arguments->listen.address,
+                   "Where to listen; an address other than loopback needs --token")
+      ->option_text("HOST:PORT")
+      ->capture_default_str();
+  arguments->listen.add_token_option(*command);
+  on_call(command, arguments, exit_code, serve_results, report_results_error);
+}
+
+}  // namespace zq

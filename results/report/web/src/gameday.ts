@@ -1,0 +1,56 @@
+// Renders one game day, as game_day_json() in controller/gameday/summary.h writes it.
+import { badge, h, runLink, showPage } from './dom';
+
+export interface GameDay {
+  format: 'zonequake-gameday';
+  page: string;
+  title: string;
+  cluster: string;
+  started_local: string;
+  end: string;
+  reason: string;
+  experiments: {
+    title: string;
+    hypothesis: string;
+    verdict: string | null;
+    reason: string;
+    run: number | null;
+    refuted: string[];
+    known_deviations: string[];
+  }[];
+  events: { at_local: string; text: string }[];
+}
+
+// Returns an experiment's verdict and a link to its run.
+export const entry = (day: GameDay, { verdict, run, title }: GameDay['experiments'][0]) => [
+  badge(verdict ?? (day.end === 'running' ? 'waiting' : 'not run')),
+  ' ',
+  run === null ? title : runLink(run, title),
+];
+
+export function showGameDay(day: GameDay, into: HTMLElement) {
+  const failed = day.experiments.filter(one => one.verdict === 'failed').length;
+  const experiments = day.experiments.map(one =>
+    h(
+      'li',
+      {},
+      ...entry(day, one),
+      one.hypothesis && h('p', { class: 'hint' }, `Expected: ${one.hypothesis}`),
+      ...(one.refuted.length ? one.refuted : [one.reason]).map(text => text && h('p', {}, text)),
+      ...one.known_deviations.map(text => h('p', {}, `Known deviation: ${text}`)),
+    ),
+  );
+  showPage(
+    into,
+    {
+      verdict: failed ? `${day.end}, ${failed} failed` : day.end,
+      failed: failed > 0,
+      title: day.title,
+      meta: ['game day', day.cluster, day.started_local],
+      ended: day.reason,
+    },
+    h('ol', { class: 'story' }, ...experiments),
+    day.events.length > 0 && h('h2', {}, 'Events'),
+    ...day.events.map(event => h('p', {}, h('span', { class: 'hint' }, `${event.at_local} `), event.text)),
+  );
+}
