@@ -44,7 +44,7 @@ void measure_reproducer(Discovery& finding, std::span<const TrialRecord> records
   finding.rate = {};
   for (const TrialRecord& one : records) {
     if (one.key.trial != finding.reproducer || one.key.purpose == Purpose::kControl) continue;
-    const bool shows = one.violations.contains(finding.signature);
+    const bool shows = one.violations.contains(finding.signature) && !one.crashed_before;
     if (shows) ++finding.rate.shown;
     if (shows || one.unusable.empty()) ++finding.rate.usable;
   }
@@ -89,7 +89,8 @@ std::vector<Discovery> findings_of(std::span<const TrialRecord> records) {
       auto known = std::ranges::find(findings, signature, &Discovery::signature);
       if (known == findings.end())
         known = findings.insert(known, {signature, violation, record.run, i + 1, elapsed});
-      if (record.key.purpose != Purpose::kControl) add_once(known->seen_in, record.key.trial);
+      if (record.key.purpose != Purpose::kControl && !record.crashed_before)
+        add_once(known->seen_in, record.key.trial);
     }
   }
   for (Discovery& finding : findings) {

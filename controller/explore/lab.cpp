@@ -69,6 +69,11 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   if (report.run.is_cut_short() ||
       contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
     return record;
+  record.crashed_before = std::ranges::any_of(found.violations, [&](const InvariantViolation& one) {
+    const auto& fault = report.run.fault_mono_ns;
+    return one.code == Invariant::kProcessCrashed && (!fault || one.from_mono_ns < *fault);
+  });
+  if (record.crashed_before) record.unusable = "a server had exited before the fault";
   for (const InvariantViolation& one : found.violations) {
     const InvariantClass of = type_of(one.code).of;
     if (of == InvariantClass::kNote || (of != InvariantClass::kSafety && !record.unusable.empty()))
@@ -93,7 +98,7 @@ Rate rate_of(std::span<const TrialRecord> records, const TrialKey& key) {
   for (const TrialRecord& record : records) {
     if (record.key != key) continue;
     // A control has no heal, so the failure of the invariant that it expects counts at any time.
-    const bool shows = record.violations.contains(key.signature) ||
+    const bool shows = (record.violations.contains(key.signature) && !record.crashed_before) ||
                        (key.purpose == Purpose::kControl && record.met == false);
     if (shows) ++rate.shown;
     ++(shows || record.unusable.empty() ? rate.usable : rate.unusable);

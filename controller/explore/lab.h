@@ -40,6 +40,7 @@ struct TrialRecord {
   std::set<Invariant> held = {};
   std::optional<bool> met = {};  // its first expectation, if that was decided
   std::string damage = {};       // why the cluster may not be as it was before the trial
+  bool crashed_before = false;   // a server exited before the faults, so they explain nothing
 };
 // Reads a run that has the labels of a TrialKey.
 Result<TrialRecord> read_trial(const Store& store, RunId run);

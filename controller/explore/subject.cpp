@@ -72,6 +72,7 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds,
     if (own_signal(signal) && signal.ends_with(".ok"))
       steady.push_back(fmt::format("min({}) == 1", signal));
   }
+  subject.sees_crashes = signals.contains("process.up") && !subject.traits.promises.exits_by_design;
   if (subject.steady.empty()) subject.steady = std::move(steady);
   return {};
 }
@@ -92,6 +93,11 @@ std::string experiment_file(const Subject& subject, const ExperimentParts& parts
   text += fmt::format("[limits]\nquorum_loss = {}\n", subject.allowed.quorum_loss);
   if (const auto most = subject.allowed.max_zones_cut)
     text += fmt::format("max_zones_cut = {}\n", *most);
+  // The planner's check of the quorum assumes that no server is down, other than by the fault.
+  if (!subject.allowed.quorum_loss && subject.sees_crashes) {
+    text += fmt::format("abort_if = \"count(known process.up{{system={}}} == 0) > {}\"\n",
+                        subject.system, parts.kills ? (subject.voters - 1) / 2 : 0);
+  }
   text += "\n[steady]\nholds = [\n";
   for (const std::string& condition : subject.steady)
     text += fmt::format("  {},\n", toml_string(condition));

@@ -33,6 +33,7 @@ struct Subject {
   std::map<std::string, double> bounds = {};  // in seconds
   std::vector<std::string> steady = {};       // the conditions of a healthy cluster
   std::string serves = {};                    // the condition that all clients are served
+  bool sees_crashes = false;
 
   // Returns the signal that says who leads, with `matcher` ("node!=lead") in addition to the system.
   [[nodiscard]] std::string leads(const std::string& matcher = "") const;
@@ -50,6 +51,7 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds,
 struct ExperimentParts {
   std::string title, select, phases, expectations;
   std::vector<ClientKind> clients = {};
+  bool kills = false;  // the phases kill servers
 };
 // Returns an experiment file: the parts, with the limits, steady state, workload, baseline and recovery of the subject.
 [[nodiscard]] std::string experiment_file(const Subject& subject, const ExperimentParts& parts);

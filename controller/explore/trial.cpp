@@ -289,6 +289,7 @@ std::string trial_file(const Subject& subject, const Trial& trial, Invariant exp
   }
   if (std::ranges::count(trial, "flood", &Step::kind) > 0)
     parts.clients.push_back(ClientKind::kFlood);
+  parts.kills = faults && std::ranges::count(trial, "kill", &Step::kind) > 0;
   return experiment_file(subject, parts);
 }
 

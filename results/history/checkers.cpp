@@ -54,6 +54,8 @@ Checked held_if(bool was_observed) { return {was_observed ? Holds::kYes : Holds:
 // Checks a register, or a lock as a register that holds the name of its holder.
 Checked linearize(const OperationList& operations) {
   absl::flat_hash_map<std::string, ValueId> ids;  // cache misses here dominate a long history
+  ids.reserve(static_cast<std::size_t>(
+      std::ranges::count(operations, OperationKind::kWrite, &Operation::kind)));
   const auto id_of = [&ids](const std::optional<std::string>& value) {
     return value ? ids.try_emplace(*value, ids.size() + 1).first->second : kInitial;
   };
@@ -61,7 +63,11 @@ Checked linearize(const OperationList& operations) {
   std::vector<RegisterAccess> accesses;
   used.reserve(operations.size());
   accesses.reserve(operations.size());
-  for (const Operation* one : operations) {
+  constexpr std::size_t kAhead = 8;  // operations; enough to hide a cache miss
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    const Operation* one = operations[i];
+    if (i + kAhead < operations.size() && operations[i + kAhead]->value)
+      ids.prefetch(*operations[i + kAhead]->value);
     if (!is_read(*one) && !may_write(*one)) continue;
     RegisterAccess access{one->kind, id_of(one->value), id_of(one->old), earliest(*one),
                           latest(*one)};

@@ -233,9 +233,11 @@ Status ClusterLab::run(const explore::TrialKey& key, const std::string& file, bo
   ZQ_TRY(explore::TrialRecord record, explore::read_trial(*store_, outcome.id));
   records_.push_back(std::move(record));
   print_progress();
-  if (outcome.verdict == RunVerdict::kAborted || !outcome.guard.empty())
-    return fail(ErrorCode::kCancelled, "{}", outcome.reason);
-  return check_cluster();
+  if (outcome.verdict != RunVerdict::kAborted && outcome.guard.empty()) return check_cluster();
+  const std::string& damage = records_.back().damage;
+  if (damage.empty()) return fail(ErrorCode::kCancelled, "{}", outcome.reason);
+  return fail(ErrorCode::kCancelled, "{}. {}; check the cluster before you resume", outcome.reason,
+              damage);
 }
 
 void ClusterLab::print_progress() const {

@@ -241,6 +241,8 @@ class Availability {
 
   [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
     const auto reaches = [&](const std::string& voter) {
+      const Series* up = on_node("process.up", voter);
+      if (up != nullptr && !where(*up, is_down, time).empty()) return false;
       return std::ranges::none_of(run_.faults, [&](const FaultProof& fault) {
         return lingering(fault).from < time.until && time.from < lingering(fault).until &&
                separates(fault, node, voter);

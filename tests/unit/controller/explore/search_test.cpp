@@ -44,7 +44,11 @@ class SimulatedLab : public Lab {
     all.push_back(record);
     return {};
   }
-  Status check(const std::string& /*file*/) const override { return {}; }
+  Status check(const std::string& file) const override {
+    if (subject.allowed.quorum_loss) return {};
+    ZQ_TRY(const Experiment experiment, parse_experiment(file, "trial"));
+    return plan_for_any_leader(experiment, cluster, subject.bounds).map([](const auto&) {});
+  }
   std::span<const TrialRecord> records() const override { return all; }
   MonoTime now() const override { return MonoTime{} + std::ssize(all) * 10s; }
 
@@ -179,6 +183,27 @@ TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {
     for (const Step& step : trial) EXPECT_EQ(step.kind, "reject");
   }
   EXPECT_FALSE(search(lab.subject, {.time = 1h, .only = {{{"leader", "kill", "2s"}}}}, lab));
+}
+
+TEST(Explore, NoKindOfFaultAndNoCrashMayCostAProtectedQuorum) {
+  SimulatedLab lab;
+  lab.subject.allowed.quorum_loss = false;
+  lab.subject.sees_crashes = true;
+  for (const char* kind : {"drop", "reject", "flap", "delay", "loss", "rate", "gray"}) {
+    EXPECT_FALSE(check_allowed(lab.subject, lab, {{"all", kind, "long"}})) << kind;
+    const Trial mild{{"follower", kind, "long"}};
+    const Status allowed = check_allowed(lab.subject, lab, mild);
+    EXPECT_TRUE(allowed) << allowed.error().message;
+    EXPECT_THAT(trial_file(lab.subject, mild, lab.code), HasSubstr("== 0) > 0"));
+  }
+}
+
+TEST(Explore, ACrashBeforeTheFaultHasNoReproducer) {
+  TrialRecord record{.run = 1, .key = {Purpose::kSearch, "leader/drop/2s"}};
+  record.violations["crash"] = {Invariant::kProcessCrashed, "It exited"};
+  EXPECT_EQ(findings_of({&record, 1}).at(0).reproducer, "leader/drop/2s");
+  record.crashed_before = true;
+  EXPECT_EQ(findings_of({&record, 1}).at(0).reproducer, "");
 }
 
 TEST(Explore, UnusableTrialsCoverNothing) {

@@ -140,6 +140,14 @@ TEST_F(InvariantsTest, ALeaderThatDoesNotAnswerForAWhileHidesNoElection) {
   EXPECT_EQ(state_of(kNeedlessElection), "held");
 }
 
+TEST_F(InvariantsTest, ACrashedServerIsNoPartOfAMajority) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kServes, "abc", 1, {{1, 0}, {30, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "violated");
+  set("process.up", "b", 1, {{1, 0}, {30, 1}});
+  EXPECT_NE(state_of(kNeedlessOutage), "violated");
+}
+
 TEST_F(InvariantsTest, DamageNeedsTheTimeToRejoinToHavePassed) {
   fault("partition", {{"c"}, {"a", "b"}});
   set(kServes, "abc", 1);
