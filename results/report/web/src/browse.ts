@@ -86,7 +86,7 @@ function runList(runs: Listed[]): HTMLElement {
     time(run.started),
   ];
   const heads = ['run', 'verdict', 'experiment', 'cluster', 'versions', 'labels', 'started (UTC)'];
-  return longTable('rows cards', heads, runs, row, 'No run matches.');
+  return longTable('rows listing', heads, runs, row, 'No run matches.');
 }
 
 // `by` is the label whose values are the columns. By default they are the systems' versions.
@@ -162,7 +162,7 @@ function linkList<T extends Linked>(items: T[], head: string, cell: (item: T) =>
     h('td', { class: 'long pairs' }, ...cell(one)),
     time(one.started),
   ];
-  return longTable('rows cards', ['name', 'cluster', head, 'started (UTC)'], items.sort((a, b) => order(b.started, a.started)), row, none);
+  return longTable('rows listing', ['name', 'cluster', head, 'started (UTC)'], items.sort((a, b) => order(b.started, a.started)), row, none);
 }
 
 export function showIndex(index: Index, served: boolean, into: HTMLElement) {

@@ -89,7 +89,7 @@ export interface OwnSignal {
 }
 // Returns the user-defined signals: SIGNAL.ok, SIGNAL.latency_ms and SIGNAL.value.
 export const ownSignals = once((run): OwnSignal[] => {
-  const known = /^(master|member|app|scheduler|coordinator|component|write|launch|net|testbed)\./;
+  const known = /^(master|member|app|scheduler|coordinator|component|write|launch|net|probe|process|testbed)\./;
   const own = run.signals.filter(name => !known.test(name) && !/\.(firing|preexisting)$/.test(name));
   return own.flatMap(signal =>
     run.series(signal).map(({ labels, line, stale }) => ({
