@@ -98,7 +98,7 @@ void add_report_command(CLI::App& app, int& exit_code) {
       "For one run, the report shows a summary, the evidence that the fault was in effect, a timeline, each "
       "expectation with its bound, and violated invariants. For two or more groups of runs, it shows each difference with "
       "the runs behind it; see `zonequake compare --help` for how to select groups. The HTML file needs no "
-      "network and contains no local paths.\n\n"
+      "network and hides home directories.\n\n"
       "Examples:\n"
       "zonequake report last\n"
       "zonequake report last:10               a series: variation between runs\n"

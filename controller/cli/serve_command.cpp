@@ -1,9 +1,7 @@
-#include <condition_variable>
+#include <unistd.h>
 
 #include "controller/cli/commands.h"
-#include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
-#include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
 #include "controller/cli/terminal.h"
 
@@ -16,14 +14,10 @@ struct ServeArguments {
 };
 
 Result<int> serve_results(const ServeArguments& arguments) {
-  const std::stop_token stop = interrupt_token();
   ZQ_CHECK(list_runs(arguments.db, {}));
   ZQ_TRY(const auto server, WebServer::open(arguments.listen, arguments.db));
   print_now(stdout, fmt::format("serving the results at {} until Ctrl-C\n", server->url()));
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any().wait(lock, stop, [] { return false; });
-  return kExitPassed;
+  while (true) ::pause();  // there is nothing to clean up, so a signal may simply end the process
 }
 
 }  // namespace

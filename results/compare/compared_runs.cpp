@@ -293,18 +293,40 @@ void explain_texts(Comparison& comparison) {
   }
 }
 
-// Returns whether the last two groups of runs (sides) are large enough for any difference to be significant.
+// Returns whether the last two groups of runs (sides) are large enough for differences to be significant. A quantity
+// that most runs lack does not count, because it would keep every comparison undecided.
 bool has_enough_runs(const ComparedExperiment& experiment) {
-  return std::ranges::any_of(experiment.quantities, [&](const ComparedQuantity& quantity) {
-    return std::ranges::any_of(quantity.differences, [&](const Difference& difference) {
-      return !difference.trend && difference.to + 1 >= experiment.sides.size() &&
-             difference.word != Word::kTooFewRuns && difference.more_runs == 0;
-    });
-  });
+  bool any = false;
+  for (const ComparedQuantity& quantity : experiment.quantities) {
+    for (const Difference& difference : quantity.differences) {
+      if (difference.trend || difference.to + 1 < experiment.sides.size()) continue;
+      const auto is_common = [&](std::size_t side) {
+        return 2 * quantity.summaries[side].runs > experiment.sides[side].runs.size();
+      };
+      if (difference.word != Word::kTooFewRuns) {
+        any = any || difference.more_runs == 0;
+      } else if (is_common(difference.from) || is_common(difference.to)) {
+        return false;
+      }
+    }
+  }
+  return any;
+}
+
+// Returns whether an expectation or invariant fails more often than before, though not yet significantly.
+bool may_fail_more(const ComparedQuantity& compared) {
+  constexpr double kSuspicious = 0.125;  // the p-value of three failures that are all on one side
+  return compared.quantity.yes_or_no &&
+         std::ranges::any_of(compared.differences, [](const Difference& difference) {
+           return difference.word == Word::kNoEvidence &&
+                  difference.probability.above < kSuspicious;
+         });
 }
 
 std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
   std::vector<std::string> doubts;
+  if (std::ranges::any_of(experiment.quantities, may_fail_more))
+    doubts.emplace_back("failures became more frequent, but it takes more runs to rule out chance");
   for (std::size_t i = 0; i < experiment.sides.size(); ++i) {
     const Side& side = experiment.sides[i];
     // Only the last group of runs must include the experiment; an earlier group may predate it.

@@ -66,20 +66,26 @@ TEST_F(CompareCommand, RunsThatAreAllAlikeAreAnAnswer) {
   EXPECT_EQ(compare(gate).exit_code, kExitUndecided);
 }
 
-TEST(Comparison, CannotTellWhereAllRowsHaveTooFewRuns) {
+TEST(Comparison, IsUndecidedIfAUsualQuantityHasTooFewRuns) {
   using comparison::Word;
-  const auto is_conclusive = [](const std::vector<Word>& words) {
+  const auto is_conclusive = [](const std::vector<Word>& words, std::size_t measured = 1) {
     comparison::Comparison found;
     found.family.tested = 2;
     comparison::ComparedExperiment& experiment = found.experiments.emplace_back();
+    experiment.sides.resize(2);
+    for (comparison::Side& side : experiment.sides) side.runs.resize(4);
     for (const Word word : words) {
-      experiment.quantities.emplace_back().differences.emplace_back().word = word;
+      comparison::ComparedQuantity& quantity = experiment.quantities.emplace_back();
+      quantity.summaries.resize(2);
+      quantity.summaries[1].runs = measured;
+      quantity.differences.push_back({.from = 0, .to = 1, .word = word});
     }
     return found.is_conclusive();
   };
   EXPECT_FALSE(is_conclusive({}));
   EXPECT_FALSE(is_conclusive({Word::kTooFewRuns, Word::kTooFewRuns}));
   EXPECT_TRUE(is_conclusive({Word::kTooFewRuns, Word::kNoEvidence}));
+  EXPECT_FALSE(is_conclusive({Word::kTooFewRuns, Word::kNoEvidence}, 3));
 }
 
 TEST_F(CompareCommand, RefusesWhatNoRunIs) {

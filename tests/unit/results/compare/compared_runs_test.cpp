@@ -215,6 +215,18 @@ TEST_F(Doubts, AreAboutAnExperimentThatTheNewerSideLacks) {
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("B has no run of it")));
 }
 
+TEST_F(Doubts, AreAboutNewFailuresThatAreNotSignificantYet) {
+  record_alike();
+  record_alike();
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_THAT(doubts(), IsEmpty());
+    record({.release = "1"});
+    record({.release = "2", .verdict = RunVerdict::kFailed, .unreachable_after = {}});
+  }
+  EXPECT_THAT(doubts(), ElementsAre(HasSubstr("more frequent")));
+  EXPECT_THAT(doubts({"release=2", "release=1"}), IsEmpty());
+}
+
 TEST_F(Doubts, AreAboutTheNewestOfASeries) {
   record_alike();
   const std::vector<std::string> series{"release=1", "release=2", "release=3"};
