@@ -278,11 +278,15 @@ class Availability {
     return std::nullopt;
   }
 
-  // Divides the run wherever a fault begins or ends, because each such change may justify one election.
+  // Divides the run wherever a fault or a server's downtime begins or ends, because each may justify one election.
   [[nodiscard]] Stretches periods() const {
     std::set<MonoTime> edges{before_faults(), run_.whole.until};
     for (const FaultProof& fault : run_.faults)
       edges.insert({in_force(fault).from, in_force(fault).until, lingering(fault).until});
+    for (const Series* up : own({"process.up"})) {
+      for (const Stretch& down : where(*up, is_down, {before_faults(), run_.whole.until}))
+        edges.insert({down.from, down.until});
+    }
     Stretches all;
     for (auto edge = edges.begin(); *edge < run_.whole.until; ++edge)
       all.push_back({*edge, *std::next(edge)});

@@ -146,6 +146,8 @@ TEST_F(InvariantsTest, ACrashedServerIsNoPartOfAMajority) {
   EXPECT_EQ(state_of(kNeedlessOutage), "violated");
   set("process.up", "b", 1, {{1, 0}, {30, 1}});
   EXPECT_NE(state_of(kNeedlessOutage), "violated");
+  set("process.up", "b", 1, {{1, 0}, {2, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "violated") << "it excuses nothing once it is back";
 }
 
 TEST_F(InvariantsTest, DamageNeedsTheTimeToRejoinToHavePassed) {
