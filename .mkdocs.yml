@@ -44,6 +44,9 @@ nav:
       - explanation/proof.md
       - explanation/unknown.md
       - Safety: explanation/safety.md
+      - explanation/churn.md
+      - explanation/scale.md
+      - Other fault mechanisms: explanation/rivals.md
       - What has been tested: explanation/tested.md
   - Development:
       - CONTRIBUTING.md

@@ -163,10 +163,12 @@ string(JOIN ":" short_runs
        Outside.IsASideOfItsOwn Outside.AZoneWithoutPowerLosesItsCustomers Outside.AnUndeclaredTargetOfACheckPreventsAPass
        Witnesses.AKillOrPauseMustSilenceTheServer Crash.CtrlCHealsDisarmsAndRecordsAborted
        Cli.WhatARunLeavesCanBeShownExportedAndJudgedAgain OwnSystem.PassesOnlyWhileAllItsExpressionsEnd
-       Exploration.*)
+       Exploration.* Churn.*)
 set(swarm_cut "Catalogue/Systems.BehaveAsPredicted/SwarmAgentZonePartitioned")
 zq_test(alerting_test FILES e2e/alerting_test.cpp LINK zq_run absl::time LABELS short TIMEOUT 600)
 add_dependencies(alerting_test zonequake zonequake-agent zonequake-load)
+zq_test(large_fleet_test FILES e2e/large_fleet_test.cpp LINK zq_simulated_agents LABELS short TIMEOUT 600)
+add_dependencies(large_fleet_test zonequake)
 zq_test(e2e_test DIRS e2e LINK zq_results zq_dataplane)
 gtest_discover_tests(e2e_test DISCOVERY_TIMEOUT 60 TEST_FILTER ${swarm_cut}
                      PROPERTIES LABELS swarm TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${audit}")
@@ -224,6 +226,20 @@ foreach(source IN LISTS benches)
                         RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 endforeach()
 target_link_libraries(bench_history PRIVATE zq_judge)
+target_link_libraries(bench_judge PRIVATE zq_results)
+target_link_libraries(bench_rivals PRIVATE zq_codec)
+target_compile_options(bench_rivals PRIVATE -include ${PROJECT_BINARY_DIR}/tests/paths.h)
+# Their baselines are their own code, so it is optimised like the product.
+foreach(name address_map delay_line history judge)
+  target_compile_options(bench_${name} PRIVATE $<$<CONFIG:Release>:-O1>)
+endforeach()
+zq_library(zq_simulated_agents DIRS bench/simulated LINK zq_fleet)
+target_compile_options(zq_simulated_agents PRIVATE $<$<CONFIG:Release>:-O1> -include ${PROJECT_BINARY_DIR}/tests/paths.h)
+target_link_libraries(bench_fleet PRIVATE zq_simulated_agents)
+add_executable(bench_kubernetes bench/kubernetes/follower.cpp)
+target_link_libraries(bench_kubernetes PRIVATE zq_run)
+set_target_properties(bench_kubernetes PROPERTIES OUTPUT_NAME kubernetes
+                      RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 
 add_executable(zq_clock_server vm/clock_server/main.cpp)
 target_link_libraries(zq_clock_server PRIVATE zq_base)

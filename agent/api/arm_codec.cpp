@@ -1,5 +1,8 @@
 #include "agent/api/arm_codec.h"
 
+#include <google/protobuf/io/gzip_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
 #include "agent/api/address_codec.h"
 #include "agent/api/address_map_codec.h"
 #include "agent/api/protocol.h"
@@ -12,6 +15,7 @@ constexpr int kMaxTargets = 1024;
 constexpr double kMaxProbeRate = 20'000;       // probes per second to each probed address
 constexpr double kMaxNodeProbeRate = 200'000;  // all targets together
 constexpr std::size_t kMaxName = 128;
+constexpr int kMaxAddressMapBytes = 64 << 20;
 constexpr Nanos kDefaultLease = std::chrono::seconds(3);
 constexpr Nanos kDefaultOrphan = std::chrono::seconds(10);
 
@@ -111,7 +115,28 @@ std::uint32_t to_ms(Nanos duration) {
       std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
+Result<std::vector<MappedPrefix>> read_either_address_map(const zonequake::ArmRequest& request) {
+  const std::string& bytes = request.compressed_address_map();
+  if (bytes.empty()) return read_address_map(request.address_map(), request.groups());
+  google::protobuf::io::ArrayInputStream compressed(bytes.data(), static_cast<int>(bytes.size()));
+  google::protobuf::io::GzipInputStream plain(&compressed);
+  google::protobuf::io::LimitingInputStream limited(&plain, kMaxAddressMapBytes);
+  zonequake::ArmRequest part;
+  // Damage may look like the end of the data, and then only the hash reveals it.
+  if (request.address_map_hash().empty() || !part.ParseFromZeroCopyStream(&limited))
+    return fail(ErrorCode::kInput, "compressed_address_map is damaged, or has no address_map_hash");
+  return read_address_map(part.address_map(), request.groups());
+}
+
 }  // namespace
+
+void compress_address_map(zonequake::ArmRequest& request) {
+  zonequake::ArmRequest part;
+  part.mutable_address_map()->Swap(request.mutable_address_map());
+  google::protobuf::io::StringOutputStream compressed(request.mutable_compressed_address_map());
+  google::protobuf::io::GzipOutputStream plain(&compressed);
+  part.SerializeToZeroCopyStream(&plain);
+}
 
 zonequake::ArmRequest to_wire(const ArmOrder& order) {
   zonequake::ArmRequest request;
@@ -178,7 +203,7 @@ Result<ArmOrder> read_arm(const zonequake::ArmRequest& request) {
                 order.external.first, order.groups - 1);
   }
   order.flow_seed = request.flow_seed();
-  ZQ_TRY(order.address_map, read_address_map(request.address_map(), request.groups()));
+  ZQ_TRY(order.address_map, read_either_address_map(request));
   ZQ_TRY(order.exempt, read_exemptions(request));
   ZQ_CHECK(read_probes(request, order));
   ZQ_TRY(order.lease, read_duration(request.lease_ms(), kDefaultLease, kLongestLease, "lease_ms"));

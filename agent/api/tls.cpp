@@ -1,5 +1,6 @@
 #include "agent/api/tls.h"
 
+#include <absl/synchronization/mutex.h>
 #include <grpc/support/log.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -57,7 +58,8 @@ Status verify_certificate(std::string_view shown, std::string_view identity) {
               X509_verify_cert_error_string(X509_STORE_CTX_get_error(context.get())));
 }
 
-void silence_grpc() {
+void configure_grpc() {
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function([](gpr_log_func_args*) {});
 }
 

@@ -20,8 +20,8 @@ std::shared_ptr<grpc::experimental::CertificateProviderInterface> identity_provi
 // would now. Returns kRefused with OpenSSL's reason.
 Status verify_certificate(std::string_view shown, std::string_view identity);
 
-// Disables gRPC's own log lines, such as one per failed handshake, because statuses carry the same information. Does
-// nothing if $GRPC_VERBOSITY is set.
-void silence_grpc();
+// Disables gRPC's own log lines, such as one per failed handshake, because statuses carry the same information, unless
+// $GRPC_VERBOSITY is set. Also disables the deadlock detector that Debian's Abseil runs for every mutex of gRPC.
+void configure_grpc();
 
 }  // namespace zq

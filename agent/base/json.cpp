@@ -24,6 +24,15 @@ bool is_too_deep(std::string_view text) {
   return false;
 }
 
+// JSON can hold a control character only as an escape, as DEL, or as two bytes of UTF-8 that begin with C2.
+bool may_have_controls(std::string_view text) {
+  constexpr std::size_t kNone = std::string_view::npos;
+  for (std::size_t at = text.find('\\'); at != kNone; at = text.find('\\', at + 1)) {
+    if (text.substr(at + 1, 1) != "\"") return true;  // every Kubernetes pod has escaped quotes
+  }
+  return text.find('\x7F') != kNone || text.find('\xC2') != kNone;
+}
+
 // Sanitises all strings and keys. The recursion is safe because the nesting depth was checked before.
 void make_plain(nlohmann::json& value) {
   if (value.is_string()) {
@@ -49,8 +58,7 @@ nlohmann::json parse_exact_json(std::string_view text) {
 
 nlohmann::json parse_json(std::string_view text) {
   nlohmann::json value = parse_exact_json(text);
-  // JSON can hold a control character only as an escape, as DEL, or as two bytes of UTF-8 that begin with C2.
-  if (text.find_first_of("\\\x7F\xC2") != std::string_view::npos) make_plain(value);
+  if (may_have_controls(text)) make_plain(value);
   return value;
 }
 

@@ -42,6 +42,8 @@ bool is_command(std::string_view text) {
 }  // namespace
 
 std::string to_plain_text(std::string_view text) {
+  if (std::ranges::all_of(text, [](char letter) { return letter >= ' ' && letter <= '~'; }))
+    return std::string(text);
   std::string plain;
   plain.reserve(text.size());
   while (!text.empty()) {

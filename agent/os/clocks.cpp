@@ -1,5 +1,8 @@
 #include "agent/os/clocks.h"
 
+#include <condition_variable>
+#include <mutex>
+
 namespace zq {
 namespace {
 
@@ -32,5 +35,12 @@ ClockReading read_clocks() {
 }
 
 Nanos thread_cpu_time() { return read_clock(CLOCK_THREAD_CPUTIME_ID); }
+
+bool sleep_unless_stopped(Nanos time, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, stop, time, [] { return false; });
+  return !stop.stop_requested();
+}
 
 }  // namespace zq

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <ctime>
+#include <stop_token>
 
 #include "agent/base/clock_reading.h"
 #include "agent/base/time.h"
@@ -15,5 +16,8 @@ namespace zq {
 
 // Returns the CPU time that the calling thread has used.
 [[nodiscard]] Nanos thread_cpu_time();
+
+// Sleeps for `time`. Returns false, and at once, if a stop is requested.
+bool sleep_unless_stopped(Nanos time, const std::stop_token& stop);
 
 }  // namespace zq

@@ -1,8 +1,10 @@
 #include "agent/os/shortage.h"
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <string_view>
 
 #include "agent/os/file.h"
@@ -24,6 +26,14 @@ bool survive_shortages() { return set_score("-1000"); }
 
 void share_shortages() {
   if (read_file(kScore) == "-1000\n") (void)set_score("0");
+}
+
+void allow_many_descriptors() {
+  constexpr rlim_t kWanted = 65'536;
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= kWanted) return;
+  files.rlim_cur = std::min(kWanted, files.rlim_max);
+  (void)::setrlimit(RLIMIT_NOFILE, &files);
 }
 
 }  // namespace zq

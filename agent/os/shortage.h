@@ -9,4 +9,8 @@ bool survive_shortages();
 // Removes the OOM protection of this process and its future children. Each of them may enable it again.
 void share_shortages();
 
+// Raises the limit on open files to that of the agent's systemd unit, as far as the hard limit allows. A process that
+// is started from a shell gets only 1,024.
+void allow_many_descriptors();
+
 }  // namespace zq

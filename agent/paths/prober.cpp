@@ -1,7 +1,11 @@
 #include "agent/paths/prober.h"
 
-#include <algorithm>
+#include <sys/prctl.h>
 
+#include <algorithm>
+#include <functional>
+
+#include "agent/os/clocks.h"
 #include "agent/paths/receiver.h"
 #include "agent/paths/sender.h"
 
@@ -34,13 +38,23 @@ Result<std::unique_ptr<PathProber>> PathProber::start(const ArmOrder& order,
       prober->sockets_.push_back(std::move(socket));
     }
   }
-  ZQ_TRY(prober->sender_, PathSender::start(order, node, prober->sockets_));
-  ZQ_TRY(prober->receiver_, PathReceiver::start(order, prober->sockets_, *prober->sender_));
+  ZQ_TRY(prober->sender_, PathSender::make(order, node, prober->sockets_));
+  prober->receiver_ = std::make_unique<PathReceiver>(order, prober->sockets_, *prober->sender_);
+  prober->thread_ = std::jthread(std::bind_front(&PathProber::run, prober.get()));
   return prober;
 }
 
 PathProber::PathProber() = default;
 PathProber::~PathProber() = default;
+
+// A wake-up costs more than a packet, so arriving packets wait in the socket until the next probes are due.
+void PathProber::run(const std::stop_token& stop) {
+  (void)::prctl(PR_SET_TIMERSLACK, 10'000UL, 0UL, 0UL, 0UL);
+  for (MonoTime next = mono_now(); sleep_unless_stopped(next - mono_now(), stop);) {
+    next = sender_->send_due();
+    receiver_->catch_up();
+  }
+}
 
 void PathProber::set_schedule(const FaultSchedule& schedule) { sender_->set_schedule(schedule); }
 

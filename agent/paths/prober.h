@@ -17,6 +17,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "agent.pb.h"
@@ -35,7 +36,7 @@ class PathSender;
 
 inline constexpr Nanos kWindowMargin = std::chrono::milliseconds(250);
 
-// Sends and receives path probes on two background threads until it is destroyed. Thread-safe.
+// Sends and receives path probes on one background thread until it is destroyed. Thread-safe.
 class PathProber {
  public:
   // Starts probing the order's targets; `node` is this node's name. Probes leave from the node's first address of the
@@ -62,12 +63,14 @@ class PathProber {
 
  private:
   PathProber();
+  void run(const std::stop_token& stop);
 
   std::vector<PathSocket> sockets_;
   std::unique_ptr<PathSender> sender_;
   std::unique_ptr<PathReceiver> receiver_;  // calls sender_, so it must be destroyed first
   std::mutex stage_mutex_;
   std::uint32_t stage_ = 0;
+  std::jthread thread_;
 };
 
 }  // namespace zq

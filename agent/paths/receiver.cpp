@@ -1,14 +1,10 @@
 #include "agent/paths/receiver.h"
 
-#include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/uio.h>
 
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cerrno>
-#include <ctime>
 #include <memory>
 
 #include "agent/api/address_codec.h"
@@ -20,9 +16,6 @@ namespace {
 constexpr std::size_t kBatch = 64;
 // Enough batches of packets to empty a socket buffer. The limit keeps a flood from blocking catch_up() forever.
 constexpr int kMostBatches = 64;
-// The receiver sleeps this long between batches to save wake-ups. Latencies are not affected, because the kernel
-// timestamps each packet and echoes report how long they were held.
-constexpr timespec kGathering{0, 4'000'000};
 // Limits the table of senders, because their names come from the network and can be forged.
 constexpr std::size_t kMaxSenders = 4'096;
 
@@ -37,32 +30,19 @@ struct PathReceiver::Buffers {
   std::array<mmsghdr, kBatch> messages{};
 };
 
-Result<std::unique_ptr<PathReceiver>> PathReceiver::start(const ArmOrder& order,
-                                                          const std::vector<PathSocket>& sockets,
-                                                          PathSender& sender) {
-  UniqueFd wake(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-  if (!wake) return fail_errno(errno, "creating an eventfd for path probes");
-  return std::unique_ptr<PathReceiver>(new PathReceiver(order, sockets, sender, std::move(wake)));
-}
-
 PathReceiver::PathReceiver(const ArmOrder& order, const std::vector<PathSocket>& sockets,
-                           PathSender& sender, UniqueFd wake)
+                           PathSender& sender)
     : run_(short_hash(order.run)),
       sockets_(sockets),
       sender_(sender),
-      wake_(std::move(wake)),
       buffers_(std::make_unique<Buffers>()),
       senders_(sockets.size()) {
   for (const PathTarget& target : order.targets) {
     if (!target.agentless) traffic_[target.address] = {};
   }
-  thread_ = std::jthread([this](const std::stop_token& stop) { this->run(stop); });
 }
 
-PathReceiver::~PathReceiver() {
-  thread_.request_stop();
-  (void)::eventfd_write(wake_.get(), 1);
-}
+PathReceiver::~PathReceiver() = default;
 
 void PathReceiver::begin_stage(std::uint32_t number) {
   const std::lock_guard lock(mutex_);
@@ -102,20 +82,6 @@ void PathReceiver::note(const IpAddress& peer, std::uint64_t ProbeTraffic::*whic
   const std::lock_guard lock(mutex_);
   const auto known = traffic_.find(peer);
   if (known != traffic_.end()) ++(known->second.*which);
-}
-
-void PathReceiver::run(const std::stop_token& stop) {
-  std::vector<pollfd> polled;
-  for (const auto& socket : sockets_) polled.push_back({socket.fd.get(), POLLIN, 0});
-  polled.push_back({wake_.get(), POLLIN, 0});
-  while (!stop.stop_requested()) {
-    if (::poll(polled.data(), polled.size(), -1) < 0) continue;
-    bool more = false;
-    for (std::size_t i = 0; i < sockets_.size(); ++i) {
-      if (polled[i].revents != 0) more = drain(i) == kBatch || more;
-    }
-    if (!more) (void)::nanosleep(&kGathering, nullptr);
-  }
 }
 
 std::size_t PathReceiver::drain(std::size_t socket) {

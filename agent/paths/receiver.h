@@ -1,12 +1,11 @@
-// The receiving half of the path prober: one thread that counts probes, echoes them on request, and passes the echoes
-// of this node's probes to the PathSender.
+// The receiving half of the path prober. It counts probes, echoes them on request, and passes the echoes of this node's
+// probes to the PathSender.
 #pragma once
 
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent/paths/latency.h"
@@ -20,17 +19,14 @@ namespace zq {
 
 class PathReceiver {
  public:
-  // Starts the thread. `sockets` and `sender`, which gets the echoes, must outlive the receiver.
-  static Result<std::unique_ptr<PathReceiver>> start(const ArmOrder& order,
-                                                     const std::vector<PathSocket>& sockets,
-                                                     PathSender& sender);
+  // `sockets` and `sender`, which gets the echoes, must outlive the receiver.
+  PathReceiver(const ArmOrder& order, const std::vector<PathSocket>& sockets, PathSender& sender);
   ~PathReceiver();
   PathReceiver(const PathReceiver&) = delete;
   PathReceiver& operator=(const PathReceiver&) = delete;
 
   void begin_stage(std::uint32_t number);
-  // Reads all pending packets on the calling thread. On a busy machine the receiver's thread can lag by most of a
-  // second.
+  // Reads all pending packets. Their wait does not affect latencies; see prober.h.
   void catch_up();
   void measure(zonequake::PathsReply& counts);  // appends the receive counters
   // Returns the number of datagrams received from each agent, and of echoes sent to it.
@@ -52,9 +48,6 @@ class PathReceiver {
   };
   struct Buffers;
 
-  PathReceiver(const ArmOrder& order, const std::vector<PathSocket>& sockets, PathSender& sender,
-               UniqueFd wake);
-  void run(const std::stop_token& stop);
   std::size_t drain(std::size_t socket);  // reads one batch; returns the number of packets
   void take(std::size_t socket, std::span<std::uint8_t> bytes, const msghdr& header);
   void take_echo_reply(const PathSocket& socket, std::span<std::uint8_t> message,
@@ -66,15 +59,13 @@ class PathReceiver {
   const std::uint64_t run_;
   const std::vector<PathSocket>& sockets_;
   PathSender& sender_;
-  const UniqueFd wake_;  // eventfd that wakes the thread to stop it
-  std::mutex reading_;   // taken before mutex_
+  std::mutex reading_;  // taken before mutex_
   const std::unique_ptr<Buffers> buffers_;
   ReceiveClock clock_;  // guarded by reading_
   std::mutex mutex_;
   std::uint32_t stage_ = 0;
   std::vector<Senders> senders_;  // by socket
   std::map<IpAddress, ProbeTraffic> traffic_;
-  std::jthread thread_;
 };
 
 }  // namespace zq

@@ -1,12 +1,9 @@
 #include "agent/paths/sender.h"
 
-#include <sys/prctl.h>
-
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cmath>
-#include <ctime>
 
 #include "agent/api/address_codec.h"
 #include "agent/base/text.h"
@@ -22,7 +19,8 @@ constexpr std::uint64_t kLongestBurst = 1024;  // probes sent in a row with mute
 constexpr Nanos kShortestTick = std::chrono::milliseconds(1);
 // A wake-up costs more than a send, so each wake-up sends this many probes, to different targets.
 constexpr std::size_t kAtOnce = 4;
-constexpr Nanos kLongestTick = std::chrono::milliseconds(50);
+constexpr Nanos kLongestTick = std::chrono::milliseconds(500);
+constexpr Nanos kListeningTick = std::chrono::milliseconds(4);  // if the peers' rate is unknown
 // After a longer stall the thread skips the missed probes, because a late burst says nothing about the missed time.
 constexpr double kBacklogSeconds = 0.1;
 // The interval between TCP connection attempts to one target. It is long enough not to look like a SYN flood.
@@ -53,11 +51,13 @@ bool in_window(const std::vector<FaultSegment>& segments, Nanos now) {
   return false;
 }
 
-void sleep_until(MonoTime time) {
-  const std::int64_t ns = to_ns(time);
-  const timespec at{ns / 1'000'000'000, ns % 1'000'000'000};
-  while (::clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &at, nullptr) == EINTR) {
-  }
+// A node without targets keeps the pace of those that probe it.
+Nanos tick_of(const ArmOrder& order) {
+  if (order.probe_rate <= 0) return kListeningTick;
+  const auto targets = static_cast<double>(std::max(order.targets.size(), kAtOnce));
+  const double per_second = order.probe_rate * targets / kAtOnce;
+  if (per_second * to_seconds(kLongestTick) <= 1) return kLongestTick;
+  return std::max(from_seconds(1 / per_second), kShortestTick);
 }
 
 std::uint64_t echo_each(const ArmOrder& order) {
@@ -73,9 +73,8 @@ PathSocket::Kind socket_kind(const PathTarget& target) {
   return target.tcp_port == 0 ? PathSocket::Kind::kPings : PathSocket::Kind::kConnects;
 }
 
-Result<std::unique_ptr<PathSender>> PathSender::start(const ArmOrder& order,
-                                                      const std::string& node,
-                                                      const std::vector<PathSocket>& sockets) {
+Result<std::unique_ptr<PathSender>> PathSender::make(const ArmOrder& order, const std::string& node,
+                                                     const std::vector<PathSocket>& sockets) {
   std::vector<Target> targets;
   for (const auto& where : order.targets) {
     const auto socket = std::find_if(sockets.begin(), sockets.end(), [&](const PathSocket& s) {
@@ -106,13 +105,11 @@ PathSender::PathSender(const ArmOrder& order, std::string node, std::vector<Targ
       probe_port_(order.probe_port),
       rate_(order.probe_rate * static_cast<double>(targets.size())),
       echo_each_(echo_each(order)),
+      tick_(tick_of(order)),
       sockets_(sockets),
       targets_(std::move(targets)) {
   // Different initial sequence numbers spread the echoes of the targets over time.
   for (std::size_t i = 0; i < targets_.size(); ++i) targets_[i].sequence = i;
-  if (rate_ > 0) {
-    thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
-  }
 }
 
 PathSender::~PathSender() = default;
@@ -200,28 +197,19 @@ void PathSender::add_sent(std::map<IpAddress, ProbeTraffic>& traffic) {
   }
 }
 
-void PathSender::run(const std::stop_token& stop) {
-  (void)::prctl(PR_SET_TIMERSLACK, 10'000UL, 0UL, 0UL, 0UL);
-  const auto at_once = static_cast<double>(std::min(targets_.size(), kAtOnce));
-  const Nanos tick = std::clamp(from_seconds(at_once / rate_), kShortestTick, kLongestTick);
-  const auto backlog = static_cast<std::uint64_t>(std::max(1.0, rate_ * kBacklogSeconds));
-  const MonoTime start = mono_now();
-  std::uint64_t accounted = 0;
-  for (MonoTime next = start + tick; !stop.stop_requested(); next += tick) {
-    sleep_until(next);
-    const MonoTime now = mono_now();
-    if (now - next > tick) next = now;
-    const auto wanted = static_cast<std::uint64_t>(to_seconds(now - start) * rate_);
-    if (wanted <= accounted) continue;
-    std::uint64_t due = std::min(wanted - accounted, backlog);
-    accounted = wanted;
-    while (due > 0 && !stop.stop_requested()) {
-      const std::uint64_t burst = std::min(due, kLongestBurst);
-      due -= burst;
-      const auto lock = enter();
-      for (std::uint64_t i = 0; i < burst; ++i) send_next();
-    }
+MonoTime PathSender::send_due() {
+  const Nanos elapsed = mono_now() - start_;
+  const double backlog = std::ceil(rate_ * std::max(kBacklogSeconds, 2 * to_seconds(tick_)));
+  const auto wanted = static_cast<std::uint64_t>(to_seconds(elapsed) * rate_);
+  std::uint64_t due = std::min(wanted - accounted_, static_cast<std::uint64_t>(backlog));
+  accounted_ = wanted;
+  while (due > 0) {
+    const std::uint64_t burst = std::min(due, kLongestBurst);
+    due -= burst;
+    const auto lock = enter();
+    for (std::uint64_t i = 0; i < burst; ++i) send_next();
   }
+  return start_ + (elapsed / tick_ + 1) * tick_;
 }
 
 // Sends each probe with its own system call. In a batch, the timestamp of the last probe would be too early.

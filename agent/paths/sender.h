@@ -1,11 +1,10 @@
-// The sending half of the path prober: one thread that paces probes by the clock.
+// The sending half of the path prober: it paces probes by the clock.
 #pragma once
 
 #include <array>
 #include <memory>
 #include <mutex>
 #include <span>
-#include <thread>
 #include <vector>
 
 #include "agent/paths/latency.h"
@@ -21,13 +20,15 @@ namespace zq {
 
 class PathSender {
  public:
-  // Starts the thread. `sockets` must outlive the sender. Returns kRefused if no socket has a target's IP family.
-  static Result<std::unique_ptr<PathSender>> start(const ArmOrder& order, const std::string& node,
-                                                   const std::vector<PathSocket>& sockets);
+  // `sockets` must outlive the sender. Returns kRefused if no socket has a target's IP family.
+  static Result<std::unique_ptr<PathSender>> make(const ArmOrder& order, const std::string& node,
+                                                  const std::vector<PathSocket>& sockets);
   ~PathSender();
   PathSender(const PathSender&) = delete;
   PathSender& operator=(const PathSender&) = delete;
 
+  // Sends the probes that are due, and returns when to call it again. Only one thread may call it.
+  MonoTime send_due();
   void set_schedule(const FaultSchedule& schedule);
   // Counts an echo. Ignores echoes that belong to none of the targets.
   void take_echo(const PathPacket& echo, const IpAddress& from, std::int64_t at_ns);
@@ -55,7 +56,6 @@ class PathSender {
 
   PathSender(const ArmOrder& order, std::string node, std::vector<Target> targets,
              const std::vector<PathSocket>& sockets);
-  void run(const std::stop_token& stop);
   // Locks mutex_ fairly, so that a busy sending thread cannot starve other callers.
   [[nodiscard]] std::unique_lock<std::mutex> enter();
   // The following functions require mutex_.
@@ -72,6 +72,7 @@ class PathSender {
   const std::uint16_t probe_port_;
   const double rate_;              // probes per second to all targets together
   const std::uint64_t echo_each_;  // every n-th probe to a target requests an echo
+  const Nanos tick_;               // between two calls of send_due()
   const std::vector<PathSocket>& sockets_;
   std::mutex entry_;  // held while waiting for mutex_, see enter()
   std::mutex mutex_;  // held for a whole burst of probes; see PathProber::set_schedule
@@ -80,7 +81,8 @@ class PathSender {
   std::size_t next_target_ = 0;
   std::uint32_t stage_ = 0;
   std::array<std::uint8_t, kEchoHeaderSize + kPathPacketMax> buffer_{};
-  std::jthread thread_;
+  const MonoTime start_ = mono_now();
+  std::uint64_t accounted_ = 0;  // probes sent or skipped since start_
 };
 
 }  // namespace zq

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <signal.h>
 
+#include <algorithm>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -30,6 +31,9 @@ constexpr Nanos kMinAliveInterval = std::chrono::milliseconds(500);  // of strea
 // The maximum back-off for reopening a stream that could not be processed. Each opening sends the server's whole state,
 // which is many megabytes for a large Mesos cluster.
 constexpr Nanos kMaxStreamPause = std::chrono::seconds(60);
+// Watches are busy if their events keep coming more often than this.
+constexpr Nanos kBusyEventGap = std::chrono::milliseconds(20);
+constexpr Nanos kGatherTime = std::chrono::milliseconds(100);
 constexpr const char* kTooFast =
     "a watched server sent events faster than the agent could forward them; reopening its event stream";
 
@@ -135,11 +139,26 @@ class ProbeEngine::Impl {
         workload->collect(waits);
         wake_at = std::min(wake_at, workload->stop_deadline());
       }
+      const MonoTime idle_from = mono_now();
       http_.wait(waits, wake_at);
+      gather_events(idle_from, wake_at);
     }
     for (auto& [id, slot] : slots_) retire(slot);
     slots_.clear();
     retired_.clear();  // waits for the workloads to exit
+  }
+
+  // Lets the events of busy Kubernetes watches accumulate, because a wake-up costs more than an event. It delays
+  // neither a backlog, nor a result whose time is measured.
+  void gather_events(MonoTime idle_from, MonoTime wake_at) {
+    using namespace std::chrono_literals;
+    const MonoTime now = mono_now();
+    busy_until_ = std::clamp(busy_until_, now, now + 2s);
+    if (busy_until_ < now + 1s || now - idle_from < 1ms) return;
+    for (const auto& [id, slot] : slots_) {
+      if (slot.attempt || slot.workload || (slot.stream && !slot.stream->watches())) return;
+    }
+    std::this_thread::sleep_for(std::min(kGatherTime, wake_at - now));
   }
 
   // Applies the changes that other threads have requested. Returns false if the engine must stop.
@@ -293,6 +312,7 @@ class ProbeEngine::Impl {
       slot.next = now + slot.pause;
     };
     for (StreamEvent& event : slot.stream->take_events()) {
+      busy_until_ += kBusyEventGap;
       ProbeResult result{
           .outcome = zonequake::Observation::ANSWER, .status = 200, .body = std::move(event.body)};
       if (emit(slot, ProbeNews::kEvent, opened, event.at, std::move(result))) continue;
@@ -335,6 +355,7 @@ class ProbeEngine::Impl {
   // Only the probe engine's thread uses the following members.
   std::map<std::string, Slot> slots_;
   std::vector<std::unique_ptr<WorkloadProcess>> retired_;
+  MonoTime busy_until_;  // each stream event moves it ahead
 
   std::mutex stop_mutex_;
   std::thread thread_;  // declared last, so that all other members exist when it starts

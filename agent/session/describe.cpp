@@ -44,7 +44,11 @@ struct Abilities {
 };
 
 Abilities try_all(const std::string& load_program) {
-  Abilities tried{capability_report(), missing_capabilities()};
+  // Most nodes lack some capability for good, such as systemd. That is no reason to create test devices again.
+  static std::vector<Capability> of_kernel;  // guarded by the mutex of abilities()
+  if (of_kernel.empty() || !std::ranges::all_of(of_kernel, &Capability::present))
+    of_kernel = capability_report();
+  Abilities tried{of_kernel, missing_capabilities()};
   std::vector<Capability>& all = tried.capabilities;
   all.push_back(capability_of(
       capability::kLoadProgram, try_load_program(load_program).map([&] {

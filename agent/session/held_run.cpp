@@ -379,13 +379,15 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
   if (is_over && !at_once) return found;
   using Violations = Result<std::vector<std::string>>;
   const auto none = [] { return std::vector<std::string>(); };
+  bool is_notified = false;
   bool inspects = false;
   // These checks for deviations from the requested fault run in order. A check that cannot run counts as a deviation.
   const std::function<Violations()> monitors[] = {
       [&] { return follow_devices().map(none); },
       [&] {
         const MonoTime now = mono_now();
-        inspects = monitor_->relevant_change().value_or(true) || at_once || now >= inspect_at_;
+        is_notified = monitor_->relevant_change().value_or(true);
+        inspects = is_notified || at_once || now >= inspect_at_;
         if (inspects) inspect_at_ = now + kInspectEach;
         return inspects ? gate.violations() : Violations();
       },
@@ -404,7 +406,9 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
   }
   if (inspects || !found.empty()) {
     // If the network namespace is gone, that explains all other violations. Check last: it may have gone meanwhile.
-    if (const Status here = network_.check(); !here) return {here.error().message};
+    const Status here =
+        is_notified || at_once || !found.empty() ? network_.check() : network_.check_name();
+    if (!here) return {here.error().message};
   }
   return found;
 }

@@ -20,7 +20,6 @@ namespace zq {
 namespace {
 
 constexpr int kMaxRequestBytes = 64 << 20;  // fits a run with a million IP prefixes
-constexpr int kStopPollMs = 100;
 constexpr std::int64_t kLastAnswersMs = 500;
 
 Status check_tcp(const std::string& address) {
@@ -84,7 +83,7 @@ Status Listener::check(const std::vector<std::string>& addresses, const std::str
 Result<std::unique_ptr<Listener>> Listener::open(const std::vector<std::string>& addresses,
                                                  const std::string& identity) {
   ZQ_CHECK(check(addresses, identity));
-  silence_grpc();
+  configure_grpc();
   std::unique_ptr<Listener> listener(new Listener);
   for (const std::string& address : addresses) {
     if (const auto path = unix_path(address)) {
@@ -102,6 +101,7 @@ Status Listener::serve(grpc::Service& service, int& port) {
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(kMaxRequestBytes);
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);  // it adds a ping to most heartbeats
   if (!tcp_.empty()) builder.AddListeningPort(tcp_, credentials_, &port);
   if (!unix_sockets_.empty()) {
     acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -136,8 +136,11 @@ void Listener::accept_connections(const std::stop_token& stop) {
   std::vector<pollfd> polled;
   for (const UnixSocket& unix_socket : unix_sockets_)
     polled.push_back({unix_socket.socket.get(), POLLIN, 0});
+  // Shutting a listening socket down ends poll().
+  const std::stop_callback wake(
+      stop, [this] { (void)::shutdown(unix_sockets_.front().socket.get(), SHUT_RDWR); });
   while (!stop.stop_requested()) {
-    if (::poll(polled.data(), polled.size(), kStopPollMs) < 1) continue;
+    if (::poll(polled.data(), polled.size(), -1) < 1) continue;
     for (const pollfd& socket : polled) {
       if (socket.revents == 0) continue;
       UniqueFd connection(::accept4(socket.fd, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));

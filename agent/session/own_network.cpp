@@ -41,11 +41,16 @@ Status refuse(const std::string& why) {
 
 }  // namespace
 
-Status OwnNetwork::check() const {
+Status OwnNetwork::check_name() const {
   const std::string path = path_of(name_);
   if (!name_.empty() && !names_a_process(path) && is_anothers(path)) {
     return refuse("--netns " + name_ + " was replaced or deleted");
   }
+  return {};
+}
+
+Status OwnNetwork::check() const {
+  ZQ_CHECK(check_name());
   ZQ_TRY(auto socket, NetlinkSocket::open());
   ZQ_TRY(const auto links, list_links(socket));
   const auto is_device = [](const Link& link) {

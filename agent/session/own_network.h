@@ -16,6 +16,8 @@ class OwnNetwork {
 
   // Returns kRefused if the namespace is no longer in use. Call it in the agent's network namespace.
   [[nodiscard]] Status check() const;
+  // The part of check() whose result can change without a notification about a device.
+  [[nodiscard]] Status check_name() const;
 
  private:
   std::string name_;

@@ -3,6 +3,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -65,9 +66,14 @@ class Permissions {
   [[nodiscard]] std::optional<Nanos> longest_fault() const;
   // Returns the node's current safety limits. The pointer changes with each replace().
   [[nodiscard]] std::shared_ptr<const NodeLimits> limits() const;
+  // Returns limits() once they are no longer `known`, after `timeout`, or upon `stop`.
+  [[nodiscard]] std::shared_ptr<const NodeLimits> await_limits(
+      const std::shared_ptr<const NodeLimits>& known, Nanos timeout,
+      const std::stop_token& stop) const;
 
  private:
   mutable std::mutex mutex_;
+  mutable std::condition_variable_any replaced_;
   std::shared_ptr<const NodeLimits> limits_;
 };
 

@@ -20,11 +20,11 @@ Result<RouteWatch> RouteWatch::open(const std::vector<Uplink>& uplinks, const Ar
 }
 
 Result<std::vector<std::string>> RouteWatch::poll(bool at_once) {
-  ZQ_TRY(const bool reported, notices_.any());
-  changed_ = changed_ || reported;
   const MonoTime now = mono_now();
   if (!at_once && now - looked_at_ < kCheckInterval) return std::vector<std::string>{};
   looked_at_ = now;
+  ZQ_TRY(const bool reported, notices_.any());
+  changed_ = changed_ || reported;
   ZQ_TRY(auto found, wireguard_.poll());
   if (!changed_) return found;
   changed_ = false;

@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <spdlog/spdlog.h>
 #include <sys/file.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -43,15 +42,6 @@ void read_limits_again(const std::string& path, Permissions& permissions) {
   }
   permissions.replace(std::move(configuration->limits));
   spdlog::info("{}: reloaded limits and controllers", path);
-}
-
-// Raises the descriptor limit to that of the systemd unit. An agent started from a shell gets only 1,024.
-void allow_many_descriptors() {
-  constexpr rlim_t kWanted = 65'536;
-  rlimit files{};
-  if (::getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= kWanted) return;
-  files.rlim_cur = std::min(kWanted, files.rlim_max);
-  (void)::setrlimit(RLIMIT_NOFILE, &files);  // on failure, read-only clients get fewer sockets
 }
 
 // Returns upon SIGTERM or SIGINT.

@@ -15,20 +15,21 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/names.h"
 #include "agent/probe/engine.h"
 #include "agent/session/allowance.h"
 #include "agent/session/describe.h"
 #include "agent/session/observer.h"
+#include "agent/session/path_counter.h"
 
 namespace zq {
 namespace {
 
 constexpr Nanos kBatchEach = std::chrono::milliseconds(50);
-constexpr Nanos kVerifyEach = std::chrono::seconds(5);         // recheck of a client's certificate
-constexpr Nanos kLimitsEach = std::chrono::milliseconds(100);  // check for reloaded limits
-constexpr int kMostNames = 1'000;                              // per LookUp request
+constexpr Nanos kVerifyEach = std::chrono::seconds(5);  // recheck of a client's certificate
+constexpr int kMostNames = 1'000;                       // per LookUp request
 constexpr std::uint32_t kLongestLookUpMs = 60'000;
 
 grpc::StatusCode status_code(ErrorCode code) {
@@ -71,14 +72,6 @@ zonequake::LookUpReply look_up(const zonequake::LookUpRequest& request) {
     for (const IpAddress& address : found.addresses) name.add_addresses(address.to_string());
   }
   return reply;
-}
-
-// Sleeps for `time`. Returns false if a stop was requested.
-bool rest(Nanos time, const std::stop_token& stop) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any().wait_for(lock, stop, time, [] { return false; });
-  return !stop.stop_requested();
 }
 
 // Converts user input to one line without terminal control sequences.
@@ -242,6 +235,7 @@ class AgentService final : public zonequake::Agent::Service {
     if (const auto caller = admit_to_read(*context, share); !caller)
       return to_status(caller.error());
     zonequake::Beat beat;
+    PathCounter paths(std::bind_front(&Session::measure_paths, &session_));
     while (stream->Read(&beat)) {
       // Authorise every heartbeat, so that a controller that loses its authorisation cannot keep its run alive.
       const auto caller = admit_to_read(*context, share);
@@ -249,6 +243,7 @@ class AgentService final : public zonequake::Agent::Service {
       const bool may_hold = caller->is_operator() && check_owner(*caller, beat.run().run());
       auto reply = session_.beat(beat, mono_now(), may_hold);
       if (!reply) return to_status(reply.error());
+      if (may_hold) paths.answer(beat, *reply);
       reply->set_sent_mono_ns(to_ns(mono_now()));
       if (!stream->Write(*reply)) break;
     }
@@ -309,7 +304,7 @@ class AgentService final : public zonequake::Agent::Service {
       const auto batch = observer.take(ended.get_token());
       // Always send probe results once they are dequeued: a disconnecting controller reads until the stream ends.
       if (batch.ByteSizeLong() == 0 || !stream->Write(batch)) break;
-      if (!observer.keeps_all()) rest(kBatchEach, ended.get_token());
+      if (!observer.keeps_all()) sleep_unless_stopped(kBatchEach, ended.get_token());
     }
     // A controller that no longer reads may still keep its side of the stream open.
     if (!ended.stop_requested()) context->TryCancel();
@@ -346,10 +341,9 @@ class AgentService final : public zonequake::Agent::Service {
   // Cancels the call when its certificate becomes invalid, or when reloaded limits no longer allow it.
   void watch_rights(grpc::ServerContext& context, std::shared_ptr<const NodeLimits> limits,
                     const std::stop_token& ended, const auto& is_allowed) const {
-    for (MonoTime verify_at = mono_now() + kVerifyEach; rest(kLimitsEach, ended);) {
-      const auto before = std::exchange(limits, settings_.permissions->limits());
-      if (before == limits && mono_now() < verify_at) continue;
-      verify_at = mono_now() + kVerifyEach;
+    while (true) {
+      limits = settings_.permissions->await_limits(limits, kVerifyEach, ended);
+      if (ended.stop_requested()) return;
       const auto caller = settings_.permissions->admit(context, Role::kObserver);
       if (!caller || !check_trust(context) || !is_allowed(*caller)) return context.TryCancel();
     }

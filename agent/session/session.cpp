@@ -19,7 +19,8 @@ namespace {
 
 // The controller polls for process faults that take longer than this, such as a unit that is slow to stop.
 constexpr Nanos kProcessTimeout = std::chrono::seconds(8);
-constexpr Nanos kTick = std::chrono::milliseconds(100);
+// This does not divide the heartbeat interval. Checks that delayed every heartbeat would skew the clock estimate.
+constexpr Nanos kTick = std::chrono::milliseconds(97);
 constexpr Nanos kReleaseRetry = std::chrono::seconds(5);
 
 }  // namespace
@@ -191,6 +192,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   ZQ_CHECK(write_last_run(state_dir_, held, Durable::kYes));
   const std::lock_guard lock(mutex_);
   run_ = std::move(run);
+  wake_.notify_all();
   release_at_ = {};
   last_remains_ = {};
   last_ = std::move(held);
@@ -430,8 +432,16 @@ void Session::watch(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
   MonoTime last = mono_now();
   while (true) {
-    const MonoTime tick = mono_now() + kTick;
-    wake_.wait_until(lock, stop, run_ ? std::min(tick, run_->next_when_disconnected()) : tick,
+    if (!run_) {
+      lock.unlock();
+      inventory_->set_seen({});
+      lock.lock();
+      if (!wake_.wait(lock, stop, [this] { return run_ != nullptr; })) return;
+      last = mono_now();
+    }
+    // Leaving the idle state costs a CPU more than the checks do, so agents that share a machine wake together.
+    const MonoTime tick{(mono_now().time_since_epoch() / kTick + 1) * kTick};
+    wake_.wait_until(lock, stop, std::min(tick, run_->next_when_disconnected()),
                      [] { return false; });
     if (stop.stop_requested()) return;
     const MonoTime now = mono_now();

@@ -9,6 +9,7 @@
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/inspect/inspector.h"
+#include "results/records/digest.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -34,17 +35,19 @@ std::string status_line(const CheckResult& result, bool color) {
                      result.title);
 }
 
-std::string details(const CheckResult& result, bool color) {
+std::string details(const CheckResult& result, const Digest& digest, bool color) {
   std::string text = status_line(result, color);
   if (result.status == CheckStatus::kNotApplicable) {
     for (const std::string& line : result.seen) text += fmt::format("      {}\n", line);
     return text;
   }
   if (!result.recommendation.empty()) text += fmt::format("      \"{}\"\n", result.recommendation);
-  for (const std::string& line : result.seen) {
-    text += fmt::format("      {} {}\n", contains(result.wrong, line) ? "!" : "-", line);
-  }
-  for (const std::string& line : result.unknown) text += fmt::format("      ? {}\n", line);
+  const std::set<std::string_view> wrong(result.wrong.begin(), result.wrong.end());
+  std::vector<NodeMessage> lines;
+  for (const std::string& line : result.seen)
+    lines.push_back({(wrong.contains(line) ? "! " : "- ") + line});
+  for (const std::string& line : result.unknown) lines.push_back({"? " + line});
+  for (const std::string& line : digest.texts(lines)) text += fmt::format("      {}\n", line);
   if (!result.to_do.empty()) text += fmt::format("      fix: {}\n", result.to_do);
   return text;
 }
@@ -89,17 +92,22 @@ std::string render_checks(const CheckReport& report, const Cluster& cluster, con
     for (const CheckResult& result : report.checks) text += "  " + status_line(result, color);
     text += "\n";
   }
-  for (const std::string& wrong : report.misplaced) {
+  const Digest digest(cluster.nodes);
+  std::vector<NodeMessage> misplaced, unchecked;
+  for (const std::string& wrong : report.misplaced) misplaced.push_back({wrong});
+  for (const std::string& wrong : digest.texts(misplaced)) {
     text += fmt::format("{}: {}\n", styled("wrong location", Style::kBad, color), wrong);
   }
   for (const std::string& warning : report.warnings) text += fmt::format("warning: {}\n", warning);
-  for (const CheckResult& result : report.checks) text += details(result, color);
+  for (const CheckResult& result : report.checks) text += details(result, digest, color);
   if (facts.unchecked.size() == cluster.nodes.size())
     return text + fmt::format("no agent answers: {}\n", facts.unchecked.begin()->second) +
            summary(report);
   for (const auto& [node, why] : facts.unchecked) {
-    text += fmt::format("not checked: {}: {}\n", cluster.nodes[node].name, why);
+    const std::string& name = cluster.nodes[node].name;
+    unchecked.push_back({fmt::format("not checked: {}: {}", name, why), name});
   }
+  for (const std::string& line : digest.texts(unchecked)) text += line + "\n";
   return text + summary(report);
 }
 

@@ -36,8 +36,6 @@
 namespace zq {
 namespace {
 
-constexpr double kProbeRate = 50;
-
 struct RunArguments {
   std::vector<std::string> experiments;
   std::vector<std::string> clusters;
@@ -363,8 +361,9 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   ZQ_TRY(options.arm.lease, duration_up_to(kLongestLease, arguments.lease, "--lease"));
   ZQ_TRY(options.arm.orphan, duration_up_to(kLongestOrphan, arguments.orphan, "--orphan"));
   const auto at_once = std::clamp<std::size_t>(arguments.clusters.size(), 1, arguments.at_once);
-  options.arm.probe_rate = arguments.probe_rate.value_or(
-      arguments.testbed.make ? kProbeRate / static_cast<double>(at_once) : kProbeRate);
+  options.arm.probe_rate = arguments.probe_rate;
+  if (!arguments.probe_rate && arguments.testbed.make && at_once > 1)
+    options.arm.probe_rate = kProbeRate / static_cast<double>(at_once);
   options.until_decided = arguments.until_decided;
   ZQ_TRY(options.deviations, known_deviations());
   ZQ_TRY(std::list<Part> parts, plan_parts(arguments));
@@ -460,10 +459,12 @@ void add_run_command(CLI::App& app, int& exit_code) {
       "from the controller, or if its writes are counted later. Recovery is then tested after a shorter fault, "
       "and `compare` omits quantities that depend on the fault's duration");
   run->add_option("--seed", arguments->seed, kSeedHelp);
-  run->add_option("--probe-rate", arguments->probe_rate,
-                  fmt::format("Path probes per second from each node to each of its targets "
-                              "(default: {0}, divided by the number of testbeds that run at once)",
-                              kProbeRate))
+  run->add_option(
+         "--probe-rate", arguments->probe_rate,
+         fmt::format(
+             "Path probes per second from each node to each of its targets "
+             "(default: {0}, divided by the number of testbeds that run at once; fewer for partitions of large clusters)",
+             kProbeRate))
       ->check(CLI::Range(1.0, 5000.0));
   run->add_option("--lease", arguments->lease,
                   "Faults expire this long after the agent stops renewing them")

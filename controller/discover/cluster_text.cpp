@@ -45,6 +45,7 @@ std::string node_line(const DraftNode& node) {
   std::vector<std::string> addresses;
   for (const IpAddress& address : node.addresses) addresses.push_back(address.to_string());
   if (addresses.empty()) addresses.emplace_back(kToFillIn);
+  for (const IpPrefix& prefix : node.pod_prefixes) addresses.push_back(prefix.to_string());
   std::string choice;
   for (const IpAddress& address : node.candidates) {
     choice += (choice.empty() ? "  # its own address is " : " or ") + address.to_string();

@@ -21,6 +21,7 @@ struct NodeSource {
   AccessSpec access;
   std::string name_space = kOwnNamespace;
   std::vector<IpPrefix> externals;
+  DraftHints hints;
 };
 
 Result<NodeSource> read_node_source(const std::string& text, const std::string& path) {
@@ -31,6 +32,7 @@ Result<NodeSource> read_node_source(const std::string& text, const std::string& 
     root.refuse(key, "'{}' cannot be combined with 'nodes_from'; remove one of them", key);
   const std::string name = root.optional_text("nodes_from", "the name of a [[system]]");
   NodeSource source;
+  source.hints.pod_cidrs = root.boolean("pod_cidrs").value_or(false);
   for (TomlTable& system : root.tables("system")) {
     if (system.optional_text("name", "a name") != name ||
         system.optional_text("kind", "a kind") != "kubernetes")
@@ -56,7 +58,7 @@ Result<Draft> query_nodes(const NodeSource& source, bool is_urgent) {
   if (is_urgent) client.set_timeout(kUrgentTimeout);
   ZQ_TRY(kubernetes::Listing listing, kubernetes::list_nodes(client, source.name_space));
   if (!is_urgent) kubernetes::find_api(client, listing);
-  return kubernetes::draft_of(listing, {}, source.externals);
+  return kubernetes::draft_of(listing, source.hints, source.externals);
 }
 
 std::string saved_nodes_path(const std::string& path) {

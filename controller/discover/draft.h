@@ -44,6 +44,7 @@ struct DraftNode {
   std::set<std::string> roles;
   std::string zone, region;                // empty if unknown
   std::vector<IpAddress> candidates = {};  // possible addresses, if `addresses` is empty
+  std::vector<IpPrefix> pod_prefixes = {};
 };
 
 struct DraftSystem {
@@ -65,6 +66,7 @@ struct Draft {
 struct DraftHints {
   std::vector<std::pair<IpPrefix, std::string>> zones;  // address prefix and its zone
   std::string region;                                   // default region
+  bool pod_cidrs = false;  // pods get addresses from their Node's spec.podCIDRs
 };
 
 struct ListedSystem {

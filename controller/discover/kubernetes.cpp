@@ -85,6 +85,7 @@ class Drafter {
     for (const json& node : listing_.nodes) add_node(node);
     draft_ = make_draft(agents_, {system_}, hints);
     move_unfit_nodes();
+    if (hints.pod_cidrs) add_pod_prefixes();
     add_api(hints);
     add_notes();
     return std::move(draft_);
@@ -116,6 +117,17 @@ class Drafter {
                                .roles = node_roles(node, serves_api),
                                .where = {node_topology(node)}});
     agents_.push_back({.name = name, .agent = agent, .addresses = {}});
+  }
+
+  void add_pod_prefixes() {
+    std::map<std::string, std::vector<IpPrefix>> prefixes;
+    for (const json& node : listing_.nodes) {
+      for (const json& text : json_list(node, {"spec", "podCIDRs"})) {
+        if (const auto prefix = IpPrefix::parse(text_at(text, {})))
+          prefixes[object_name(node)].push_back(*prefix);
+      }
+    }
+    for (DraftNode& node : draft_.nodes) node.pod_prefixes = prefixes[node.name];
   }
 
   // Nodes that can never have an agent become external addresses. As nodes, two of them would prevent every partition.

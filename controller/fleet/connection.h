@@ -1,6 +1,7 @@
 // The connection of a FleetSession to one agent, and parallel RPCs to many agents. Private to controller/fleet.
 #pragma once
 
+#include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
 
 #include <functional>
@@ -9,6 +10,7 @@
 #include <span>
 #include <stop_token>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "agent.grpc.pb.h"
@@ -18,10 +20,18 @@
 
 namespace zq {
 
-using Stub = zonequake::Agent::StubInterface::async_interface;
-template <class Request, class Reply>
-using Call = void (Stub::*)(grpc::ClientContext*, const Request*, Reply*,
-                            std::function<void(grpc::Status)>);
+// A unary RPC of agent.proto. Calls take serialised requests, so that many of them can share the same bytes.
+template <class Reply>
+struct Rpc {
+  std::string_view name;
+};
+using RequestFor = std::function<grpc::ByteBuffer(std::size_t node)>;
+
+struct CallOptions {
+  Nanos timeout;                // see also fan_out_time()
+  bool wait_for_ready = false;  // wait for an agent that is still starting, instead of failing
+  std::stop_token stop = {};
+};
 
 inline constexpr const char* kStopped = "stopped by the user";
 
@@ -32,89 +42,122 @@ struct FleetSession::Connection {
   std::string machine = {};           // the machine's boot ID, the same for every controller
   bool arming_drops_packets = false;  // true on kernels without the tcx BPF hook (before 6.6)
   bool may_be_armed = false;
+  std::shared_ptr<grpc::Channel> channel = nullptr;
   std::unique_ptr<zonequake::Agent::Stub> stub = nullptr;  // null without a usable agent
   std::string unusable = {};                               // why the agent cannot be contacted
   std::unique_ptr<HeartbeatStream> heartbeat = nullptr;
   std::unique_ptr<ObserveStream> observe = nullptr;
   zonequake::ProbeSet probes = {};  // the latest probe set
   bool away = false;                // disconnected; see AgentStreams::hang_up()
+  bool dropped = false;             // see AgentStreams::drop()
+  std::jthread disarming = {};      // of an agent that was dropped
 
-  // Calls an RPC on all agents in parallel and waits for the results. `request_for` returns a node's request, or null
-  // to skip the node. With `patient`, a call waits up to the timeout for an agent that is still starting, instead of
-  // failing at once. `answered` is called from gRPC's threads as each reply arrives.
-  template <class Request, class Reply>
-  static PerAgent<Reply> call_all(std::span<const Connection> agents, Call<Request, Reply> call,
-                                  const auto& request_for, Nanos timeout,
-                                  bool wait_for_ready = false, const std::stop_token& stop = {},
-                                  const Answered<Reply>& answered = nullptr) {
-    struct Slot {
-      grpc::ClientContext context;
-      const Request* request = nullptr;
-      Reply reply;
-      grpc::Status status;
-    };
-    std::vector<Slot> slots(agents.size());
-    std::latch open(static_cast<std::ptrdiff_t>(agents.size()));
-    const gpr_timespec deadline = gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                               gpr_time_from_nanos(timeout.count(), GPR_TIMESPAN));
-    for (std::size_t i = 0; i < agents.size(); ++i) {
-      Slot& slot = slots[i];
-      if (agents[i].stub && !agents[i].away) slot.request = request_for(i);
-      if (slot.request == nullptr) {
-        open.count_down();
-        continue;
-      }
-      slot.context.set_deadline(deadline);
-      slot.context.set_wait_for_ready(wait_for_ready);
-      (agents[i].stub->async()->*call)(&slot.context, slot.request, &slot.reply,
-                                       [&, i](const grpc::Status& status) {
-                                         slots[i].status = status;
-                                         if (status.ok() && answered) answered(i, slots[i].reply);
-                                         open.count_down();
-                                       });
+  void use(std::shared_ptr<grpc::Channel> opened) {
+    stub = zonequake::Agent::NewStub(opened);
+    channel = std::move(opened);
+  }
+
+  // Returns why the agent gets no calls.
+  [[nodiscard]] Status check_callable() const {
+    if (!unusable.empty()) return fail(ErrorCode::kInput, "{}", unusable);
+    if (!stub) return fail(ErrorCode::kNotFound, "{} has no agent", node);
+    if (dropped) return fail(ErrorCode::kUnavailable, "the agent of {} is lost", node);
+    if (away) {
+      return fail(ErrorCode::kUnavailable,
+                  "{} is disconnected from the controller by the run's faults", node);
     }
-    {
-      const std::stop_callback give_up(stop, [&slots] {
-        for (Slot& slot : slots) slot.context.TryCancel();
-      });
-      open.wait();
+    return {};
+  }
+
+  [[nodiscard]] tl::unexpected<Error> failure(const grpc::Status& status,
+                                              const CallOptions& options) const {
+    if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "{}: {}", node, kStopped);
+    if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
+      return fail(ErrorCode::kTimeout, "the agent of {} at {} did not answer within {}", node,
+                  address, format_duration(options.timeout));
     }
+    return fail(code_of(status), "{}: {}{}", node, status.error_message(),
+                connector->forwarding_failure(node));
+  }
+
+  // Returns the results of agents that have not been called, for call_some() to fill in.
+  template <class Reply>
+  static PerAgent<Reply> not_called(std::span<const Connection> agents) {
     PerAgent<Reply> results;
-    results.reserve(agents.size());
-    for (std::size_t i = 0; i < agents.size(); ++i) {
-      const std::string& node = agents[i].node;
-      const grpc::Status& status = slots[i].status;
-      if (!agents[i].unusable.empty()) {
-        results.emplace_back(fail(ErrorCode::kInput, "{}", agents[i].unusable));
-      } else if (agents[i].away) {
-        results.emplace_back(fail(ErrorCode::kUnavailable,
-                                  "{} is disconnected from the controller by the run's faults",
-                                  node));
-      } else if (slots[i].request == nullptr) {
-        results.emplace_back(
-            fail(ErrorCode::kNotFound, "{} has no agent, or its agent was not queried", node));
-      } else if (status.ok()) {
-        results.emplace_back(std::move(slots[i].reply));
-      } else if (stop.stop_requested()) {
-        results.emplace_back(fail(ErrorCode::kCancelled, "{}: {}", node, kStopped));
-      } else if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
-        results.emplace_back(fail(ErrorCode::kTimeout,
-                                  "the agent of {} at {} did not answer within {}", node,
-                                  agents[i].address, format_duration(timeout)));
-      } else {
-        results.emplace_back(fail(code_of(status), "{}: {}{}", node, status.error_message(),
-                                  agents[i].connector->forwarding_failure(node)));
-      }
+    for (const Connection& agent : agents) {
+      const Status callable = agent.check_callable();
+      results.emplace_back(
+          callable ? fail(ErrorCode::kNotFound, "the agent of {} was not queried", agent.node)
+                   : tl::unexpected(callable.error()));
     }
     return results;
   }
 
-  template <class Request, class Reply>
-  Result<Reply> call_one(Call<Request, Reply> call, const Request& request, Nanos timeout,
-                         const std::stop_token& stop = {}) const {
-    const auto to_it = [&request](std::size_t) { return &request; };
-    return std::move(
-        call_all(std::span(this, 1), call, to_it, timeout, /*patient=*/false, stop).front());
+  // Calls an RPC on the agents of `nodes` in parallel, waits for them and replaces their `results`. `answered` is
+  // called from gRPC's threads as each reply arrives.
+  template <class Reply>
+  static void call_some(std::span<const Connection> agents, std::span<const std::size_t> nodes,
+                        Rpc<Reply> rpc, const RequestFor& request_for, CallOptions options,
+                        PerAgent<Reply>& results, const Answered<Reply>& answered = nullptr) {
+    struct Slot {
+      grpc::ClientContext context;
+      grpc::ByteBuffer request;
+      Reply reply;
+      grpc::Status status = grpc::Status::CANCELLED;
+    };
+    std::vector<Slot> slots(nodes.size());
+    std::latch open(std::ssize(nodes));
+    const std::string path = fmt::format("/{}/{}", zonequake::Agent::service_full_name(), rpc.name);
+    options.timeout += fan_out_time(nodes.size());
+    const gpr_timespec deadline = gpr_time_add(
+        gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(options.timeout.count(), GPR_TIMESPAN));
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      const Connection& agent = agents[nodes[i]];
+      if (!agent.check_callable() || options.stop.stop_requested()) {
+        open.count_down();
+        continue;
+      }
+      Slot& slot = slots[i];
+      slot.request = request_for(nodes[i]);
+      slot.context.set_deadline(deadline);
+      slot.context.set_wait_for_ready(options.wait_for_ready);
+      const auto done = [&, i](const grpc::Status& status) {
+        slots[i].status = status;
+        if (status.ok() && answered) answered(nodes[i], slots[i].reply);
+        open.count_down();
+      };
+      grpc::TemplatedGenericStub<grpc::ByteBuffer, Reply>(agent.channel)
+          .UnaryCall(&slot.context, path, {}, &slot.request, &slot.reply, done);
+    }
+    {
+      const std::stop_callback give_up(options.stop, [&slots] {
+        for (Slot& slot : slots) slot.context.TryCancel();
+      });
+      open.wait();
+    }
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      const Connection& agent = agents[nodes[i]];
+      if (slots[i].status.ok()) {
+        results[nodes[i]] = std::move(slots[i].reply);
+      } else if (agent.check_callable()) {
+        results[nodes[i]] = agent.failure(slots[i].status, options);
+      }
+    }
+  }
+
+  // Like call_some(), for all agents or for those that `is_called` selects.
+  template <class Reply>
+  static PerAgent<Reply> call_all(std::span<const Connection> agents, Rpc<Reply> rpc,
+                                  const RequestFor& request_for, const CallOptions& options,
+                                  const std::function<bool(std::size_t)>& is_called = nullptr,
+                                  const Answered<Reply>& answered = nullptr) {
+    std::vector<std::size_t> nodes;
+    for (std::size_t i = 0; i < agents.size(); ++i) {
+      if (!is_called || is_called(i)) nodes.push_back(i);
+    }
+    PerAgent<Reply> results = not_called<Reply>(agents);
+    call_some(agents, nodes, rpc, request_for, options, results, answered);
+    return results;
   }
 
   // Ends one kind of stream on all agents. It cancels all streams before it waits for any.

@@ -2,6 +2,7 @@
 
 #include <grpcpp/security/tls_certificate_provider.h>
 #include <grpcpp/security/tls_credentials_options.h>
+#include <openssl/ssl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -26,6 +27,7 @@ namespace {
 
 constexpr const char* kSystemWide = "/etc/zonequake/identity.pem";
 constexpr int kMaxReplyBytes = 64 << 20;
+constexpr int kBufferBytes = 2048;
 constexpr Nanos kDirectTimeout = std::chrono::seconds(2);
 constexpr Nanos kDirectPoll = std::chrono::milliseconds(10);
 
@@ -33,7 +35,15 @@ using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterfac
 
 Result<Provider> own_identity() {
   ZQ_CHECK(own_certificate());
-  return identity_provider(identity_path());
+  ZQ_TRY(const std::string pem, read_file(identity_path()));
+  // gRPC parses and keeps these for every connection. So our own certificate, the first, is not among the trusted ones,
+  // and a single CA is not in the chain, to which OpenSSL adds it.
+  constexpr const char* kBegin = "-----BEGIN CERTIFICATE";
+  const std::size_t second = std::min(pem.find(kBegin, pem.find(kBegin) + 1), pem.size());
+  const std::string chain = pem.rfind(kBegin) == second ? pem.substr(0, second) : pem;
+  return std::make_shared<grpc::experimental::StaticDataCertificateProvider>(
+      second < pem.size() ? pem.substr(second) : pem,
+      std::vector<grpc::experimental::IdentityKeyCertPair>{{pem, chain}});
 }
 
 // Without a `verifier`, the agent's certificate must match the channel's target name.
@@ -49,6 +59,12 @@ std::shared_ptr<grpc::ChannelCredentials> make_credentials(
 }
 
 grpc::ChannelArguments channel_arguments() {
+  // An idle connection need not keep 34 KiB of TLS buffers. gRPC has no option for that, but OpenSSL has a hook.
+  const auto on_new = [](void* connection, void*, CRYPTO_EX_DATA*, int, long, void*) {
+    SSL_set_mode(static_cast<SSL*>(connection), SSL_MODE_RELEASE_BUFFERS);
+  };
+  [[maybe_unused]] static const int kHook =
+      SSL_get_ex_new_index(0, nullptr, on_new, nullptr, nullptr);
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxReplyBytes);
   // Channels to different agents must not share a connection, which gRPC would do if their arguments are equal.
@@ -56,6 +72,14 @@ grpc::ChannelArguments channel_arguments() {
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  // With thousands of channels, every filter, ping and buffer counts.
+  arguments.SetInt(GRPC_ARG_MINIMAL_STACK, 1);
+  arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 1);
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
+  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  arguments.SetInt(GRPC_ARG_TSI_MAX_FRAME_SIZE, kBufferBytes);
+  arguments.SetInt(GRPC_ARG_TCP_READ_CHUNK_SIZE, kBufferBytes);
   return arguments;
 }
 
@@ -242,9 +266,10 @@ Result<ControlPath> Connector::control_path() const {
 
 Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& node,
                                                           const std::string& address) {
-  silence_grpc();
+  configure_grpc();
   grpc::ChannelArguments arguments = channel_arguments();
   if (unix_path(address)) {
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, node);  // as with TLS
     return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
   }
   // Agent certificates contain node names, not addresses.
@@ -271,7 +296,7 @@ Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& nod
 }
 
 std::vector<std::string> names_of_agents(const std::vector<std::string>& addresses, Nanos timeout) {
-  silence_grpc();
+  configure_grpc();
   std::vector<std::string> names(addresses.size());
   std::vector<std::shared_ptr<grpc::Channel>> channels(addresses.size());
   std::vector<std::shared_ptr<ShownName>> shown(addresses.size());

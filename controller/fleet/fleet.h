@@ -26,6 +26,26 @@
 
 namespace zq {
 
+// From this many nodes on, heartbeats are fewer and spread evenly over time, and they carry the path counters.
+inline constexpr std::size_t kLargeFleet = 100;
+// Returns the time between two heartbeats to one agent.
+constexpr Nanos beat_interval(std::size_t nodes) {
+  constexpr std::size_t kMostPerSecond = 2500;  // about a quarter of a core
+  if (nodes < kLargeFleet) return std::chrono::milliseconds(250);
+  return std::chrono::seconds(nodes <= kMostPerSecond ? 1 : 2);
+}
+// Returns the time to allow for the controller's own work on one call to every node. It is about twice what
+// `scripts/bench fleet` measures. The timeouts of all calls are longer by this much.
+constexpr Nanos fan_out_time(std::size_t nodes) {
+  return std::chrono::microseconds(nodes < kLargeFleet ? 0 : 400 * nodes);
+}
+
+// A node's request is `common` merged with its own part. `common` has the address map, and is serialised only once.
+struct ArmRequests {
+  zonequake::ArmRequest common;
+  std::vector<zonequake::ArmRequest> own;  // by node
+};
+
 struct AgentHealth {
   std::optional<MonoTime> last_reply;          // on the controller's clock
   std::optional<ClockEstimate> clock;          // unset before the first heartbeat
@@ -53,6 +73,9 @@ class AgentStreams {
   virtual void release() = 0;
   // Stops the heartbeats to one agent, which heals its node after ArmRequest::orphan_ms without a heartbeat.
   virtual void let_go(std::size_t node) = 0;
+  // Like let_go(), and also ends the agent's observations and tries to disarm it in the background.
+  // All later calls to it fail at once with kUnavailable.
+  virtual void drop(std::size_t node) = 0;
   [[nodiscard]] virtual std::vector<AgentHealth> health() const = 0;
   // Returns the estimate of one agent's clock. Sinks may call it.
   [[nodiscard]] virtual std::optional<ClockEstimate> clock(std::size_t node) const = 0;
@@ -61,8 +84,8 @@ class AgentStreams {
   using ObservationSink = std::function<void(std::size_t, const zonequake::ObservationBatch&)>;
   virtual void start_observing(std::vector<zonequake::ProbeSet> probes,
                                const ObservationSink& sink) = 0;
-  // Replaces the probe sets of running streams.
-  virtual void update_probes(const std::vector<zonequake::ProbeSet>& probes) = 0;
+  // Replaces a node's probe set after start_observing().
+  virtual void update_probes(std::size_t node, const zonequake::ProbeSet& probes) = 0;
   virtual void stop_observing() = 0;
 
   // Ends the streams to a node that the run's faults are about to disconnect from the controller (see Disconnection).
@@ -81,10 +104,10 @@ class AgentStreams {
 class FaultControl {
  public:
   virtual ~FaultControl() = default;
-  // Arms the nodes, one at a time where arming drops packets. With `needs_all`, the first failure skips the remaining
-  // nodes, as does a `stop` request. Skipped nodes get kCancelled.
-  virtual PerAgent<zonequake::ArmReply> arm(const std::vector<zonequake::ArmRequest>& requests,
-                                            bool needs_all, const std::stop_token& stop) = 0;
+  // Arms the nodes in batches, which are small where arming drops packets. With `needs_all`, a failure skips the
+  // remaining batches, as does a `stop` request. Skipped nodes get kCancelled.
+  virtual PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool needs_all,
+                                            const std::stop_token& stop) = 0;
   // Sends every agent the changes since arming to the address map, which assigns IP addresses to node groups.
   virtual PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
                                                                   const std::string& hash,
@@ -93,7 +116,7 @@ class FaultControl {
                                               Nanos timeout) = 0;
   virtual PerAgent<zonequake::HealReply> heal() = 0;
   // Disarms all nodes; an unreachable agent disarms itself. Faults end on all nodes at once, but nodes where disarming
-  // drops packets are disarmed one at a time.
+  // drops packets are disarmed in small batches.
   virtual PerAgent<zonequake::DisarmReply> disarm(Nanos timeout = kDisarmTimeout) = 0;
   static constexpr Nanos kDisarmTimeout = std::chrono::seconds(10);
   // Returns whether some node may have an active or scheduled fault.
@@ -102,17 +125,23 @@ class FaultControl {
   [[nodiscard]] virtual bool may_be_armed() const = 0;
 };
 
-// The queries to the agents whose results show whether the injected faults took effect.
+// The queries to the agents whose results show whether the injected faults took effect. A `stop` request cancels
+// them, so that they cannot delay a heal.
 class FaultMeters {
  public:
   virtual ~FaultMeters() = default;
   // Reads the counters of the probes between nodes. `begins_stage` restarts latency statistics for that fault stage.
-  virtual PathSnapshot measure_paths(Nanos timeout,
-                                     std::optional<std::uint32_t> begins_stage = {}) = 0;
-  // Measures TCP throughput in bit/s from each node in `targets` to its address, in parallel. `stop` cancels it.
+  virtual PathSnapshot measure_paths(Nanos timeout, std::optional<std::uint32_t> begins_stage = {},
+                                     const std::stop_token& stop = {}) = 0;
+  // Returns whether the agents read these counters every second and push them, as those of a large fleet do.
+  [[nodiscard]] virtual bool pushes_paths() const { return false; }
+  // Returns the pushed counters since the last call, by the instant at which the agents read them. It never waits.
+  virtual std::map<MonoTime, PathSnapshot> take_pushed_paths() { return {}; }
+  // Measures TCP throughput in bit/s from each node in `targets` to its address, in parallel.
   virtual PerAgent<double> measure_throughput(const std::map<std::size_t, IpAddress>& targets,
                                               Nanos length, const std::stop_token& stop = {}) = 0;
-  virtual PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout) = 0;
+  virtual PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout,
+                                                           const std::stop_token& stop = {}) = 0;
   virtual PerAgent<zonequake::ProcessReply> read_process_results(Nanos timeout) = 0;
 };
 

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 #include <google/protobuf/util/message_differencer.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <condition_variable>
 #include <filesystem>
 #include <mutex>
 #include <set>
@@ -15,22 +15,62 @@
 
 #include "agent/api/address_codec.h"
 #include "agent/api/address_map_codec.h"
+#include "agent/api/arm_codec.h"
 #include "agent/api/protocol.h"
 #include "agent/base/capability.h"
+#include "agent/os/clocks.h"
+#include "agent/os/shortage.h"
 #include "agent/os/unix_socket.h"
+#include "controller/fleet/batches.h"
 #include "controller/fleet/connection.h"
 #include "controller/fleet/credentials.h"
 
 namespace zq {
 namespace {
 
-constexpr Nanos kBeatInterval = std::chrono::milliseconds(250);
+constexpr Rpc<zonequake::DescribeReply> kDescribe{"Describe"};
+constexpr Rpc<zonequake::LookUpReply> kLookUp{"LookUp"};
+constexpr Rpc<zonequake::ArmReply> kArm{"Arm"};
+constexpr Rpc<zonequake::AddressMapReply> kChangeAddressMap{"ChangeAddressMap"};
+constexpr Rpc<zonequake::LoadReply> kLoad{"Load"};
+constexpr Rpc<zonequake::PathsReply> kMeasurePaths{"MeasurePaths"};
+constexpr Rpc<zonequake::ThroughputReply> kMeasureThroughput{"MeasureThroughput"};
+constexpr Rpc<zonequake::EvidenceReply> kReadEvidence{"ReadEvidence"};
+constexpr Rpc<zonequake::HealReply> kHeal{"Heal"};
+constexpr Rpc<zonequake::DisarmReply> kDisarm{"Disarm"};
+constexpr Rpc<zonequake::ProcessReply> kControlProcesses{"ControlProcesses"};
+constexpr Rpc<zonequake::HaltReply> kHalt{"Halt"};
+constexpr Rpc<zonequake::ResumeReply> kResume{"Resume"};
+
+constexpr std::uint32_t kFirstProtocolThatPushes = 10;
+// A large fleet's heartbeats go out in this many steps. In one burst they would queue, which spoils the clock estimates.
+constexpr std::size_t kBeatSteps = 200;
+// A round of heartbeats starts this long after the agents have read the path counters that it fetches.
+constexpr Nanos kCountingTime = std::chrono::milliseconds(50);
+// The first heartbeats are sent back to back: at most this many to one agent, and to all together.
+constexpr std::size_t kFirstExchanges = 8;
+constexpr std::size_t kAllFirstExchanges = 4000;
+constexpr std::size_t kMostPeers = 250;
+// TLS copies the address map for each request, so this bounds the memory that arming needs.
+constexpr std::size_t kArmBatch = 1000;
+// The controller's CPU time for a TLS connection is about half of this.
+constexpr Nanos kConnectTime = std::chrono::milliseconds(8);
 // The kernel's BPF verifier needs 0.1 s for our packet filter, and far longer on an emulated or busy machine.
 constexpr Nanos kArmTimeout = std::chrono::seconds(60);
 constexpr Nanos kAnswerTime = std::chrono::seconds(3);
 constexpr Nanos kHealTimeout = std::chrono::seconds(3);
 // Extra time for a throughput measurement, to connect and to drain the queues.
 constexpr Nanos kThroughputAnswer = std::chrono::seconds(20);
+// A testbed's agents share this machine's CPUs and its kernel's lock for network devices, so they take turns to test
+// their capabilities and to attach or detach the gate. The usual timeouts suffice for this many.
+constexpr std::ptrdiff_t kLocalAtOnce = 16;
+constexpr Nanos kLocalTurn = std::chrono::milliseconds(500);
+
+// Returns the extra time that a testbed's agents need for such a call to all of them.
+Nanos local_queueing(const Cluster& cluster) {
+  if (!cluster.testbed) return {};
+  return std::max<std::ptrdiff_t>(0, std::ssize(cluster.nodes) - kLocalAtOnce) * kLocalTurn;
+}
 
 template <class Request>
 Request request_of(const zonequake::RunRef& run) {
@@ -39,14 +79,18 @@ Request request_of(const zonequake::RunRef& run) {
   return request;
 }
 
-// Request selectors for Connection::call_all(): the same request for all nodes, or one for each node.
-template <class Request>
-auto to_all(Request request) {
-  return [request = std::move(request)](std::size_t) { return &request; };
+// Joins serialised messages without copying them. The receiver reads them as one merged message.
+grpc::ByteBuffer buffer_of(std::initializer_list<grpc::Slice> parts) {
+  return {parts.begin(), parts.size()};
 }
-template <class Request>
-auto to_each(const std::vector<Request>& requests) {
-  return [&requests](std::size_t node) { return &requests[node]; };
+
+// The same request for all nodes, or one for each node.
+RequestFor to_all(const google::protobuf::Message& request) {
+  return [bytes = buffer_of({request.SerializeAsString()})](std::size_t) { return bytes; };
+}
+RequestFor to_each(const auto& requests) {
+  return
+      [&requests](std::size_t node) { return buffer_of({requests.at(node).SerializeAsString()}); };
 }
 
 // Returns whether the address is a Unix socket that does not exist.
@@ -64,24 +108,14 @@ class FleetSession::Streams final : public AgentStreams {
   explicit Streams(FleetSession& session) : session_(session), connections_(session.connections_) {}
 
   void hold() override {
-    for (Connection& agent : connections_) {
+    for (std::size_t i = 0; i < connections_.size(); ++i) {
+      Connection& agent = connections_[i];
       if (!agent.stub) continue;
-      agent.heartbeat = start_beating(agent, std::make_unique<HeartbeatStream>(session_.run_));
+      agent.heartbeat = start_beating(agent, std::make_unique<HeartbeatStream>(settings_of(i)));
+      // Planning needs a reply of every agent, and should not wait for a slow round.
+      if (settings_of(i).first_exchanges == 0) agent.heartbeat->beat();
     }
-    beater_ = std::jthread([this](const std::stop_token& stop) {
-      std::mutex mutex;
-      std::condition_variable_any wake;
-      while (!stop.stop_requested()) {
-        {
-          const std::lock_guard calling(calling_back_);
-          for (Connection& agent : connections_) {
-            if (agent.heartbeat && session_.decider_.are_fresh()) agent.heartbeat->beat();
-          }
-        }
-        std::unique_lock lock(mutex);
-        wake.wait_for(lock, stop, kBeatInterval, [] { return false; });
-      }
-    });
+    beater_ = std::jthread([this](const std::stop_token& stop) { send_heartbeats(stop); });
   }
 
   void release() override {
@@ -89,12 +123,36 @@ class FleetSession::Streams final : public AgentStreams {
       beater_.request_stop();
       beater_.join();
     }
-    Connection::end(connections_, &Connection::heartbeat);
+    if (connections_.size() < kLargeFleet)
+      return Connection::end(connections_, &Connection::heartbeat);
+    // Closing thousands of connections takes seconds, in which the run can be judged.
+    closer_ = std::jthread([open = std::exchange(connections_, {})]() mutable {
+      Connection::end(open, &Connection::heartbeat);
+      open.clear();
+    });
   }
 
   void let_go(std::size_t node) override {
     if (connections_[node].heartbeat) connections_[node].heartbeat->cancel();
     session_.decider_.end_fault(node);
+  }
+
+  void drop(std::size_t node) override {
+    let_go(node);
+    Connection& agent = connections_[node];
+    agent.dropped = true;
+    if (agent.observe) agent.observe->cancel();
+    // If only the connection broke, the agent would keep its faults until its orphan timeout.
+    agent.disarming =
+        std::jthread([channel = agent.channel, run = session_.run_](const std::stop_token& stop) {
+          grpc::ClientContext context;
+          context.set_wait_for_ready(true);
+          context.set_deadline(std::chrono::system_clock::now() + FaultControl::kDisarmTimeout);
+          const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
+          zonequake::DisarmReply reply;
+          (void)zonequake::Agent::NewStub(channel)->Disarm(
+              &context, request_of<zonequake::DisarmRequest>(run), &reply);
+        });
   }
 
   std::vector<AgentHealth> health() const override {
@@ -129,23 +187,31 @@ class FleetSession::Streams final : public AgentStreams {
       Connection& agent = connections_[i];
       if (!agent.stub) continue;
       agent.probes = std::move(probes[i]);
-      open_observations(i, /*resumes=*/false);
+      if (connections_.size() < kLargeFleet || !agent.probes.probes().empty())
+        open_observations(i, /*resumes=*/false);
     }
   }
 
-  void update_probes(const std::vector<zonequake::ProbeSet>& probes) override {
-    for (std::size_t i = 0; i < connections_.size(); ++i) {
-      if (!connections_[i].observe ||
-          google::protobuf::util::MessageDifferencer::Equals(connections_[i].probes, probes[i]))
-        continue;
-      connections_[i].probes = probes[i];
-      connections_[i].observe->send(probes[i]);
+  void update_probes(std::size_t node, const zonequake::ProbeSet& probes) override {
+    Connection& agent = connections_[node];
+    if (!sink_ || !agent.stub || agent.dropped ||
+        google::protobuf::util::MessageDifferencer::Equals(agent.probes, probes))
+      return;
+    agent.probes = probes;
+    if (agent.observe) {
+      agent.observe->send(agent.probes);
+    } else {
+      open_observations(node, /*resumes=*/false);
     }
   }
 
-  void stop_observing() override { Connection::end(connections_, &Connection::observe); }
+  void stop_observing() override {
+    Connection::end(connections_, &Connection::observe);
+    sink_ = nullptr;
+  }
 
   void hang_up(std::size_t node) override {
+    if (!connections_[node].observe) open_observations(node, /*resumes=*/false);
     auto goodbye = request_of<zonequake::ProbeSet>(session_.run_);
     goodbye.set_hangs_up(true);
     connections_[node].observe->send_last(std::move(goodbye));
@@ -171,15 +237,14 @@ class FleetSession::Streams final : public AgentStreams {
       // The old channel may have lost packets to the fault, and TCP would retransmit them only much later.
       const auto channel = session_.connector_->connect(agent.node, agent.address);
       if (!channel) continue;
-      agent.stub = zonequake::Agent::NewStub(*channel);
+      agent.use(*channel);
       agent.away = false;
       called.insert(i);
     }
-    const auto request = request_of<zonequake::HealRequest>(session_.run_);
-    auto replies = Connection::call_all(
-        connections_, &Stub::Heal,
-        [&](std::size_t node) { return called.contains(node) ? &request : nullptr; }, timeout,
-        /*patient=*/true);
+    auto replies = Connection::call_all(connections_, kHeal,
+                                        to_all(request_of<zonequake::HealRequest>(session_.run_)),
+                                        {.timeout = timeout, .wait_for_ready = true},
+                                        [&](std::size_t node) { return called.contains(node); });
     for (const std::size_t node : called) {
       Connection& agent = connections_[node];
       const ErrorCode code = replies[node] ? ErrorCode::kRefused : replies[node].error().code;
@@ -189,8 +254,8 @@ class FleetSession::Streams final : public AgentStreams {
       }
       session_.decider_.end_fault(node);
       agent.heartbeat->wait_done();
-      auto next =
-          start_beating(agent, std::make_unique<HeartbeatStream>(session_.run_, *agent.heartbeat));
+      auto next = start_beating(
+          agent, std::make_unique<HeartbeatStream>(settings_of(node), *agent.heartbeat));
       {
         const std::lock_guard lock(calling_back_);
         std::swap(next, agent.heartbeat);
@@ -202,6 +267,31 @@ class FleetSession::Streams final : public AgentStreams {
   }
 
  private:
+  void send_heartbeats(const std::stop_token& stop) {
+    const std::size_t nodes = connections_.size();
+    const std::size_t steps = nodes < kLargeFleet ? 1 : kBeatSteps;
+    const Nanos interval = beat_interval(nodes);
+    const Nanos each = (interval - 2 * kCountingTime) / int{kBeatSteps};
+    MonoTime round = session_.pushed_ ? session_.pushed_->origin() + kCountingTime : mono_now();
+    for (;; round += interval) {
+      round += (mono_now() - round) / interval * interval;  // skips the rounds of a stall
+      for (std::size_t step = 0; step < steps; ++step) {
+        if (!sleep_unless_stopped(round + static_cast<int>(step) * each - mono_now(), stop)) return;
+        for (std::size_t i = step; i < nodes && session_.decider_.are_fresh(); i += steps) {
+          const std::lock_guard calling(calling_back_);
+          if (connections_[i].heartbeat) connections_[i].heartbeat->beat();
+        }
+      }
+    }
+  }
+
+  [[nodiscard]] HeartbeatStream::Settings settings_of(std::size_t node) const {
+    return {.run = session_.run_,
+            .first_exchanges = std::min(kFirstExchanges, kAllFirstExchanges / connections_.size()),
+            .node = static_cast<NodeId>(node),
+            .paths = session_.pushed_.get()};
+  }
+
   static std::unique_ptr<HeartbeatStream> start_beating(const Connection& agent,
                                                         std::unique_ptr<HeartbeatStream> stream) {
     agent.stub->async()->Heartbeat(&stream->context(), stream.get());
@@ -223,34 +313,105 @@ class FleetSession::Streams final : public AgentStreams {
   std::vector<Connection>& connections_;
   mutable std::mutex calling_back_;  // held while a heartbeat stream is replaced
   ObservationSink sink_;
-  std::jthread beater_;
+  std::jthread beater_, closer_;
 };
 
 class FleetSession::Faults final : public FaultControl {
  public:
   explicit Faults(FleetSession& session) : session_(session), connections_(session.connections_) {}
 
-  PerAgent<zonequake::ArmReply> arm(const std::vector<zonequake::ArmRequest>& requests,
-                                    bool needs_all, const std::stop_token& stop) override {
+  PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool needs_all,
+                                    const std::stop_token& stop) override {
     armed_ = true;
-    PerAgent<zonequake::ArmReply> replies;
-    for (const Connection& agent : connections_) {
-      replies.emplace_back(fail(ErrorCode::kNotFound, "{} has no agent", agent.node));
-    }
+    zonequake::ArmRequest shared = requests.common;
+    if (session_.pushed_) compress_address_map(shared);  // all agents have protocol 10
+    const auto request_for = [&,
+                              common = grpc::Slice(shared.SerializeAsString())](std::size_t node) {
+      return buffer_of({common, requests.own[node].SerializeAsString()});
+    };
+    auto replies = Connection::not_called<zonequake::ArmReply>(connections_);
     const char* why_not = nullptr;
-    const auto arm_one = [&](std::size_t node) {
-      Connection& agent = connections_[node];
+    for (const std::vector<std::size_t>& batch : arming_order(needs_all)) {
       if (stop.stop_requested()) why_not = kStopped;
       if (why_not != nullptr) {
-        replies[node] = fail(ErrorCode::kCancelled, "{} was not armed: {}", agent.node, why_not);
-        return;
+        for (const std::size_t node : batch) {
+          replies[node] =
+              fail(ErrorCode::kCancelled, "{} was not armed: {}", connections_[node].node, why_not);
+        }
+        continue;
       }
-      agent.may_be_armed = true;
-      replies[node] = agent.call_one(&Stub::Arm, requests[node], kArmTimeout, stop);
-      if (needs_all && !replies[node])
-        why_not = "skipped, because another node could not be prepared for the run";
-    };
+      Connection::call_some(connections_, batch, kArm, request_for,
+                            {.timeout = kArmTimeout, .stop = stop}, replies);
+      for (const std::size_t node : batch) {
+        connections_[node].may_be_armed = true;
+        if (needs_all && !replies[node])
+          why_not = "skipped, because another node could not be prepared for the run";
+      }
+    }
+    ::malloc_trim(0);  // handshakes and address maps leave much freed memory behind
+    return session_.noted("arm", std::move(replies));
+  }
 
+  PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
+                                                          const std::string& hash,
+                                                          Nanos timeout) override {
+    zonequake::AddressMapRequest request = to_wire(change);
+    *request.mutable_run() = session_.run_;
+    request.set_address_map_hash(hash);
+    return Connection::call_all(connections_, kChangeAddressMap, to_all(request), {timeout});
+  }
+
+  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests,
+                                      Nanos timeout) override {
+    session_.decider_.give(timeout);
+    for (std::size_t i = 0; i < requests.size(); ++i) {
+      if (!connections_[i].dropped) session_.decider_.begin_fault(i);
+    }
+    return session_.noted("load faults",
+                          Connection::call_all(connections_, kLoad, to_each(requests), {timeout}));
+  }
+
+  PerAgent<zonequake::HealReply> heal() override {
+    session_.decider_.give(kHealTimeout);
+    auto replies = Connection::call_all(connections_, kHeal,
+                                        to_all(request_of<zonequake::HealRequest>(session_.run_)),
+                                        {kHealTimeout});
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+      if (replies[i] || !session_.has_agent(i)) session_.decider_.end_fault(i);
+    }
+    return session_.noted("heal", std::move(replies));
+  }
+
+  PerAgent<zonequake::DisarmReply> disarm(Nanos timeout) override {
+    const RequestFor request = to_all(request_of<zonequake::DisarmRequest>(session_.run_));
+    std::vector<std::size_t> in_turn;
+    const auto drops_packets = [](const Connection& agent) {
+      return agent.arming_drops_packets && agent.may_be_armed;
+    };
+    if (std::ranges::any_of(connections_, drops_packets)) {
+      // An agent that does not answer the heal is disarmed in the parallel call, so that it does not delay the others.
+      const auto healed = heal();
+      for (std::size_t i = 0; i < healed.size(); ++i) {
+        if (drops_packets(connections_[i]) && healed[i]) in_turn.push_back(i);
+      }
+    }
+    auto replies = Connection::call_all(
+        connections_, kDisarm, request, {timeout + local_queueing(session_.cluster_)},
+        [&](std::size_t node) { return !std::ranges::binary_search(in_turn, node); });
+    Batches batches;
+    add_disturbing_batches(session_.cluster_, in_turn, batches);
+    for (const std::vector<std::size_t>& batch : batches)
+      Connection::call_some(connections_, batch, kDisarm, request, {timeout}, replies);
+    for (Connection& agent : connections_) agent.may_be_armed = false;
+    armed_ = false;
+    return session_.noted("disarm", std::move(replies));
+  }
+
+  bool may_be_faulty() const override { return session_.decider_.are_needed(); }
+  bool may_be_armed() const override { return armed_; }
+
+ private:
+  [[nodiscard]] Batches arming_order(bool needs_all) const {
     // When several controllers compete for the same nodes, the one that arms the first node gets all of them. Sorting
     // makes that node independent of the order in their cluster files.
     std::map<std::pair<std::string, std::string>, std::size_t> ordered;
@@ -261,89 +422,18 @@ class FleetSession::Faults final : public FaultControl {
     for (const auto& [key, node] : ordered) {
       (connections_[node].arming_drops_packets ? in_turn : at_once).push_back(node);
     }
-    if (needs_all && at_once.size() > 1) {
-      arm_one(at_once.front());
-      at_once.erase(at_once.begin());
+    Batches batches;
+    if (auto& first = at_once.empty() ? in_turn : at_once; needs_all && !first.empty()) {
+      batches.push_back({first.front()});
+      first.erase(first.begin());
     }
-    if (why_not != nullptr || stop.stop_requested()) {
-      for (const std::size_t node : at_once) arm_one(node);  // sends nothing; sets kCancelled
-    } else {
-      const std::set<std::size_t> requested(at_once.begin(), at_once.end());
-      for (const std::size_t node : at_once) connections_[node].may_be_armed = true;
-      auto together = Connection::call_all(
-          connections_, &Stub::Arm,
-          [&](std::size_t node) { return requested.contains(node) ? &requests[node] : nullptr; },
-          kArmTimeout, false, stop);
-      for (const std::size_t node : at_once) {
-        replies[node] = std::move(together[node]);
-        if (needs_all && !replies[node])
-          why_not = "skipped, because another node could not be prepared for the run";
-      }
-    }
-    // These nodes are armed one at a time, so that no two lose packets at the same time.
-    for (const std::size_t node : in_turn) arm_one(node);
-    return session_.noted("arm", std::move(replies));
+    // Armed agents need the kernel's device lock too, and must not miss their heartbeats behind a long queue.
+    const bool is_crowded = local_queueing(session_.cluster_) > Nanos{0};
+    add_batches(at_once, is_crowded ? std::size_t{kLocalAtOnce} : kArmBatch, batches);
+    add_disturbing_batches(session_.cluster_, in_turn, batches);
+    return batches;
   }
 
-  PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
-                                                          const std::string& hash,
-                                                          Nanos timeout) override {
-    zonequake::AddressMapRequest request = to_wire(change);
-    *request.mutable_run() = session_.run_;
-    request.set_address_map_hash(hash);
-    return Connection::call_all(connections_, &Stub::ChangeAddressMap, to_all(std::move(request)),
-                                timeout);
-  }
-
-  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests,
-                                      Nanos timeout) override {
-    session_.decider_.give(timeout);
-    for (std::size_t i = 0; i < requests.size(); ++i) session_.decider_.begin_fault(i);
-    return session_.noted(
-        "load faults", Connection::call_all(connections_, &Stub::Load, to_each(requests), timeout));
-  }
-
-  PerAgent<zonequake::HealReply> heal() override {
-    session_.decider_.give(kHealTimeout);
-    auto replies = Connection::call_all(connections_, &Stub::Heal,
-                                        to_all(request_of<zonequake::HealRequest>(session_.run_)),
-                                        kHealTimeout);
-    for (std::size_t i = 0; i < replies.size(); ++i) {
-      if (replies[i] || !session_.has_agent(i)) session_.decider_.end_fault(i);
-    }
-    return session_.noted("heal", std::move(replies));
-  }
-
-  PerAgent<zonequake::DisarmReply> disarm(Nanos timeout) override {
-    const auto request = request_of<zonequake::DisarmRequest>(session_.run_);
-    std::vector<bool> in_turn(connections_.size());
-    const auto drops_packets = [](const Connection& agent) {
-      return agent.arming_drops_packets && agent.may_be_armed;
-    };
-    if (std::ranges::any_of(connections_, drops_packets)) {
-      // An agent that does not answer the heal is disarmed in the parallel call, so that it does not delay the others.
-      const auto healed = heal();
-      for (std::size_t i = 0; i < healed.size(); ++i) {
-        in_turn[i] = drops_packets(connections_[i]) && healed[i].has_value();
-      }
-    }
-    auto replies = Connection::call_all(
-        connections_, &Stub::Disarm,
-        [&](std::size_t node) { return in_turn[node] ? nullptr : &request; }, timeout);
-    for (std::size_t i = 0; i < connections_.size(); ++i) {
-      if (in_turn[i]) {
-        replies[i] = connections_[i].call_one(&Stub::Disarm, request, timeout);
-      }
-      connections_[i].may_be_armed = false;
-    }
-    armed_ = false;
-    return session_.noted("disarm", std::move(replies));
-  }
-
-  bool may_be_faulty() const override { return session_.decider_.are_needed(); }
-  bool may_be_armed() const override { return armed_; }
-
- private:
   FleetSession& session_;
   std::vector<Connection>& connections_;
   bool armed_ = false;
@@ -354,12 +444,13 @@ class FleetSession::Meters final : public FaultMeters {
   explicit Meters(FleetSession& session)
       : session_(session), connections_(session.connections_), nodes_(session.cluster_) {}
 
-  PathSnapshot measure_paths(Nanos timeout, std::optional<std::uint32_t> begins_stage) override {
+  PathSnapshot measure_paths(Nanos timeout, std::optional<std::uint32_t> begins_stage,
+                             const std::stop_token& stop) override {
     auto request = request_of<zonequake::PathsRequest>(session_.run_);
     request.set_begin_stage(begins_stage.has_value());
     request.set_stage(begins_stage.value_or(0));
-    const auto replies =
-        Connection::call_all(connections_, &Stub::MeasurePaths, to_all(request), timeout);
+    const auto replies = Connection::call_all(connections_, kMeasurePaths, to_all(request),
+                                              {.timeout = timeout, .stop = stop});
     PathSnapshot snapshot;
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (!replies[i]) continue;
@@ -368,6 +459,14 @@ class FleetSession::Meters final : public FaultMeters {
                    mono_from_ns(replies[i]->at_mono_ns()) - known.offset, known);
     }
     return snapshot;
+  }
+
+  bool pushes_paths() const override { return session_.pushed_ != nullptr; }
+
+  std::map<MonoTime, PathSnapshot> take_pushed_paths() override {
+    const auto agents = std::ranges::count_if(
+        connections_, [](const Connection& agent) { return agent.stub && agent.check_callable(); });
+    return session_.pushed_->take(mono_now(), static_cast<std::size_t>(agents));
   }
 
   PerAgent<double> measure_throughput(const std::map<std::size_t, IpAddress>& targets, Nanos length,
@@ -379,14 +478,12 @@ class FleetSession::Meters final : public FaultMeters {
       request.set_milliseconds(static_cast<std::uint32_t>(
           std::chrono::duration_cast<std::chrono::milliseconds>(length).count()));
     }
-    const auto to_chosen = [&](std::size_t node) {
-      const auto found = requests.find(node);
-      return found == requests.end() ? nullptr : &found->second;
-    };
+    const auto replies =
+        Connection::call_all(connections_, kMeasureThroughput, to_each(requests),
+                             {.timeout = length + kThroughputAnswer, .stop = stop},
+                             [&](std::size_t node) { return requests.contains(node); });
     PerAgent<double> results;
-    for (const auto& reply :
-         Connection::call_all(connections_, &Stub::MeasureThroughput, to_chosen,
-                              length + kThroughputAnswer, /*patient=*/false, stop)) {
+    for (const auto& reply : replies) {
       if (!reply) {
         results.emplace_back(tl::unexpected(reply.error()));
       } else if (reply->took_ns() <= 0) {
@@ -399,16 +496,17 @@ class FleetSession::Meters final : public FaultMeters {
     return results;
   }
 
-  PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout) override {
-    return Connection::call_all(connections_, &Stub::ReadEvidence,
+  PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout,
+                                                   const std::stop_token& stop) override {
+    return Connection::call_all(connections_, kReadEvidence,
                                 to_all(request_of<zonequake::EvidenceRequest>(session_.run_)),
-                                timeout);
+                                {.timeout = timeout, .stop = stop});
   }
 
   PerAgent<zonequake::ProcessReply> read_process_results(Nanos timeout) override {
-    return Connection::call_all(connections_, &Stub::ControlProcesses,
+    return Connection::call_all(connections_, kControlProcesses,
                                 to_all(request_of<zonequake::ProcessRequest>(session_.run_)),
-                                timeout);
+                                {timeout});
   }
 
  private:
@@ -425,6 +523,7 @@ FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string
       streams_(std::make_unique<Streams>(*this)),
       faults_(std::make_unique<Faults>(*this)),
       meters_(std::make_unique<Meters>(*this)) {
+  allow_many_descriptors();
   // The session name is unique across controllers and restarts, so that an agent can distinguish sessions.
   const std::int64_t now = wall_now_ns();
   run_.set_run(fmt::format("{}-{}-{}", name, ::getpid(), now));
@@ -434,7 +533,7 @@ FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string
         .node = cluster.nodes[i].name, .address = addresses[i], .connector = connector_.get()});
     if (agent.address.empty()) continue;
     if (const auto channel = connector_->connect(agent.node, agent.address)) {
-      agent.stub = zonequake::Agent::NewStub(*channel);
+      agent.use(*channel);
     } else {
       agent.unusable = channel.error().message;
     }
@@ -469,7 +568,11 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
   zonequake::DescribeRequest request;
   request.set_listen_ms(static_cast<std::uint32_t>(listen.count()));
   request.set_protocol(kProtocol);
+  // A large cluster sends a sample from every zone. Arming checks the routes to all addresses.
+  const std::size_t stride = 1 + cluster_.nodes.size() / kMostPeers;
+  std::map<std::string, std::size_t> in_zone;
   for (const Node& node : cluster_.nodes) {
+    if (in_zone[node.zone]++ % stride != 0) continue;
     for (const bool v4 : {true, false}) {
       if (const auto address = node.host(v4)) request.add_peers(to_wire(*address));
     }
@@ -480,9 +583,13 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
     addresses.push_back(agent.address);
     absent.push_back(lacks_socket(agent.address));
   }
-  const auto to_present = [&](std::size_t node) { return absent[node] ? nullptr : &request; };
-  auto replies =
-      Connection::call_all(connections_, &Stub::Describe, to_present, timeout, /*patient=*/true);
+  const bool is_large = connections_.size() >= kLargeFleet;
+  if (is_large) timeout += std::ssize(connections_) * kConnectTime;
+  if (!faults().may_be_armed()) timeout += local_queueing(cluster_);
+  auto replies = Connection::call_all(connections_, kDescribe, to_all(request),
+                                      {.timeout = timeout, .wait_for_ready = true},
+                                      [&](std::size_t node) { return !absent[node]; });
+  std::vector<std::size_t> timed_out;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     if (absent[i]) {
       replies[i] =
@@ -493,10 +600,19 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
         replies[i] = tl::unexpected(std::move(trusted).error());
       }
     } else if (replies[i].error().code == ErrorCode::kTimeout && !unix_path(addresses[i])) {
-      // A call without wait-for-ready reports why the connection fails, such as a rejected certificate.
-      replies[i] = connections_[i].call_one(&Stub::Describe, request, kAnswerTime);
+      timed_out.push_back(i);
     }
   }
+  // A call without wait-for-ready reports why the connection fails, such as a rejected certificate.
+  Connection::call_some(connections_, timed_out, kDescribe, to_all(request), {kAnswerTime},
+                        replies);
+  const bool can_push = std::ranges::all_of(replies, [](const auto& reply) {
+    return reply ? reply->protocol() >= kFirstProtocolThatPushes
+                 : reply.error().code == ErrorCode::kNotFound;
+  });
+  if (is_large && can_push && !pushed_)
+    pushed_ =
+        std::make_unique<PushedPaths>(cluster_, mono_now(), beat_interval(connections_.size()));
   auto nodes = diagnose(cluster_, addresses, std::move(replies));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     connections_[i].machine = nodes[i].reply.boot_id();
@@ -515,27 +631,24 @@ PerAgent<zonequake::LookUpReply> FleetSession::look_up(
     requests[i].set_timeout_ms(static_cast<std::uint32_t>(
         std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count()));
   }
-  const auto to_users = [&](std::size_t node) {
-    return names[node].empty() ? nullptr : &requests[node];
-  };
-  return Connection::call_all(connections_, &Stub::LookUp, to_users, timeout + kAnswerTime);
+  return Connection::call_all(connections_, kLookUp, to_each(requests), {timeout + kAnswerTime},
+                              [&](std::size_t node) { return !names[node].empty(); });
 }
 
 PerAgent<zonequake::HaltReply> FleetSession::halt(const std::string& why,
                                                   const Answered<zonequake::HaltReply>& answered) {
   zonequake::HaltRequest request;
   request.set_why(why);
-  return noted(
-      "halt: " + why,
-      Connection::call_all(connections_, &Stub::Halt, to_all(std::move(request)),
-                           FaultControl::kDisarmTimeout, /*patient=*/false, /*stop=*/{}, answered));
+  return noted("halt: " + why, Connection::call_all(connections_, kHalt, to_all(request),
+                                                    {FaultControl::kDisarmTimeout},
+                                                    /*is_called=*/nullptr, answered));
 }
 
 PerAgent<zonequake::ResumeReply> FleetSession::resume(const std::string& why) {
   zonequake::ResumeRequest request;
   request.set_why(why);
-  return noted("resume: " + why, Connection::call_all(connections_, &Stub::Resume,
-                                                      to_all(std::move(request)), kHealTimeout));
+  return noted("resume: " + why,
+               Connection::call_all(connections_, kResume, to_all(request), {kHealTimeout}));
 }
 
 }  // namespace zq

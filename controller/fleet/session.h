@@ -15,6 +15,7 @@
 namespace zq {
 
 class Connector;
+class PushedPaths;
 
 // A callback that receives each node's reply as it arrives. Several threads may call it.
 template <class Reply>
@@ -63,6 +64,7 @@ class FleetSession final : public Fleet {
   const std::unique_ptr<Connector> connector_;
   std::vector<Connection> connections_;  // by node
   LifeSigns decider_;
+  std::unique_ptr<PushedPaths> pushed_;  // null unless the agents push their path counters
   const std::unique_ptr<AgentStreams> streams_;
   const std::unique_ptr<FaultControl> faults_;
   const std::unique_ptr<FaultMeters> meters_;

@@ -15,6 +15,7 @@
 #include "agent.grpc.pb.h"
 #include "agent/api/address_map_codec.h"
 #include "controller/fleet/fleet.h"
+#include "controller/fleet/pushed_paths.h"
 #include "controller/verify/clock.h"
 
 namespace zq {
@@ -158,9 +159,16 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
 
 class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::BeatReply> {
  public:
-  explicit HeartbeatStream(zonequake::RunRef run) : run_(std::move(run)) {}
+  struct Settings {
+    zonequake::RunRef run;
+    std::uint64_t first_exchanges = 0;  // heartbeats that are sent back to back, for the clocks
+    NodeId node = 0;
+    PushedPaths* paths = nullptr;  // if set, receives the agent's path counters
+  };
+  explicit HeartbeatStream(Settings settings) : settings_(std::move(settings)) {}
   // Continues an ended stream to the same agent, keeping its clock estimate and inventory.
-  HeartbeatStream(zonequake::RunRef run, const HeartbeatStream& before) : run_(std::move(run)) {
+  HeartbeatStream(Settings settings, const HeartbeatStream& before)
+      : settings_(std::move(settings)) {
     const std::lock_guard lock(before.state_mutex_);
     clock_ = before.clock_;
     health_.inventory = before.health_.inventory;
@@ -171,11 +179,13 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
     // Skips the heartbeat if the last one is unsent, so that old ones do not pile up for a stalled agent.
     if (!idle()) return;
     zonequake::Beat beat;
-    *beat.mutable_run() = run_;
+    *beat.mutable_run() = settings_.run;
     {
       const std::lock_guard lock(state_mutex_);
       beat.set_sequence(++sequence_);
       if (health_.inventory) beat.set_inventory(health_.inventory->revision);
+      if (const auto clock = clock_.estimate(mono_now()); clock && settings_.paths != nullptr)
+        beat.set_count_from_mono_ns(to_ns(settings_.paths->origin() + clock->offset));
     }
     beat.set_controller_mono_ns(to_ns(mono_now()));
     send(std::move(beat));
@@ -202,8 +212,11 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
       health_.clocks = {.wall = Nanos{reply.wall_ns()}, .suspended = Nanos{reply.suspended_ns()}};
       health_.violations.assign(reply.violations().begin(), reply.violations().end());
       if (reply.has_inventory()) take_inventory(reply.inventory());
+      if (const auto clock = clock_.estimate(now); clock && settings_.paths != nullptr) {
+        for (const auto& paths : reply.paths()) settings_.paths->add(settings_.node, paths, *clock);
+      }
     }
-    if (reply.sequence() < kFirstExchanges) beat();
+    if (reply.sequence() < settings_.first_exchanges) beat();
   }
 
   void ended(const grpc::Status& status) override {
@@ -213,8 +226,6 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
   }
 
  private:
-  static constexpr std::uint64_t kFirstExchanges = 8;
-
   void take_inventory(const zonequake::Inventory& message) {  // requires state_mutex_
     if (health_.inventory && health_.inventory->revision == message.revision()) return;
     if (auto inventory = read_inventory(message)) {
@@ -224,7 +235,7 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
     }
   }
 
-  const zonequake::RunRef run_;
+  const Settings settings_;
   mutable std::mutex state_mutex_;
   std::uint64_t sequence_ = 0;
   ClockFilter clock_;

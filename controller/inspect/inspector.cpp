@@ -263,7 +263,7 @@ class Inspector {
     const std::vector<PortFacts> instances = instances_to_try(cluster_, reported);
     if (instances.empty()) return {};
     ports_.add(instances, probes_);
-    fleet_.streams().update_probes(probes_);
+    for (std::size_t i = 0; i < probes_.size(); ++i) fleet_.streams().update_probes(i, probes_[i]);
     for (const MonoTime until = mono_now() + options_.time_limit;
          !ports_.complete(facts_) && mono_now() < until;) {
       ZQ_CHECK(pause(kInspectPollInterval));

@@ -8,10 +8,13 @@
 #include <set>
 #include <utility>
 
+#include "agent/base/list.h"
 #include "controller/plan/prefix_set.h"
 
 namespace zq {
 namespace {
+
+constexpr std::size_t kNodesForPrefixes = 100;
 
 struct InnerNetwork {
   std::map<NodeId, bool> nodes;  // nodes with this network; true if a container uses it
@@ -152,7 +155,34 @@ bool is_settled(const Inventory& inventory) {
   return inventory.containers.empty() && inventory.inner.empty() && inventory.seen.empty();
 }
 
+// Returns the node's listed prefix that can stand for the address of one of its containers, or null.
+const IpPrefix* find_standing_prefix(const Cluster& cluster, NodeId node, const Inventory& reported,
+                                     const LocalAddress& local) {
+  if (cluster.nodes.size() < kNodesForPrefixes) return nullptr;
+  const std::vector<IpPrefix>& listed = cluster.nodes[node].addresses;
+  // On the interface of a listed host address, a container is on that address's network, and a prefix is on none.
+  for (const LocalAddress& own : reported.addresses) {
+    if (own.device == local.device && contains(listed, IpPrefix::host(own.address))) return nullptr;
+  }
+  const IpPrefix* const home = find_home(listed, local.address);
+  return home == nullptr || home->is_host() ? nullptr : home;
+}
+
 }  // namespace
+
+bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory one, Inventory other) {
+  for (Inventory* const inventory : {&one, &other}) {
+    inventory->revision = 0;
+    inventory->as_before = {};
+    const auto has_prefix = [&](const LocalAddress& local) {
+      return find_standing_prefix(cluster, node, *inventory, local) != nullptr;
+    };
+    std::erase_if(inventory->containers, [&](const Container& container) {
+      return container.ungated.empty() && std::ranges::all_of(container.addresses, has_prefix);
+    });
+  }
+  return one == other;
+}
 
 Attribution attribute_containers(const Cluster& cluster, const Inventories& reported) {
   Attribution result{.nodes = reported, .left_out = {}};
@@ -167,11 +197,16 @@ Attribution attribute_containers(const Cluster& cluster, const Inventories& repo
     if (!reported[node] || is_settled(*reported[node])) continue;
     Inventory all = *reported[node];
     const std::set<std::uint64_t> others = hosts.not_of(node);
+    std::set<const IpPrefix*> represented;
     for (const Container& container : std::exchange(all.containers, {})) {
       if (others.contains(container.netns)) continue;
       for (const LocalAddress& local : container.addresses) {
         if (silent.find(local.address) != nullptr) continue;
         if (container.netns == 0 && hosts.is_others(node, local.address)) continue;
+        const IpPrefix* const prefix = find_standing_prefix(cluster, node, *reported[node], local);
+        if (prefix != nullptr && !hosts.is_elsewhere(node, local.address) &&
+            !represented.insert(prefix).second)
+          continue;
         all.addresses.push_back(local);
       }
       for (const LocalAddress& local : container.ungated) {

@@ -98,8 +98,12 @@ std::vector<std::vector<NodeId>> choose_path_targets(
   }
   std::vector<std::vector<NodeId>> targets(cluster.nodes.size());
   for (std::size_t group = 0; group < groups.size(); ++group) {
+    std::array<std::size_t, 4> members{};  // by address families
+    std::array<std::size_t, 4> visited{};
+    for (const NodeId node : groups[group]) ++members[family_of[node]];
     for (std::size_t index = 0; index < groups[group].size(); ++index) {
       const NodeId node = groups[group][index];
+      const std::size_t rank = visited[family_of[node]]++;
       if (!cluster.nodes[node].has_agent()) continue;
       for (std::size_t other = 0; other < groups.size(); ++other) {
         const std::vector<NodeId>& peers = reachable[other][family_of[node]];
@@ -109,6 +113,14 @@ std::vector<std::vector<NodeId>> choose_path_targets(
           const auto self = std::lower_bound(peers.begin(), peers.end(), node);
           const auto next = std::next(self) == peers.end() ? peers.begin() : std::next(self);
           if (*next != node) targets[node].push_back(*next);
+          continue;
+        }
+        // Only one end enforces a fault towards a node without an agent, so those paths are not thinned out.
+        if (cluster.nodes.size() >= kSparseProbesFrom && cluster.nodes[peers.front()].has_agent()) {
+          const std::size_t stride =
+              (members[family_of[node]] - 1) / (kMostProbers * peers.size()) + 1;
+          if ((rank + other) % stride == 0)
+            targets[node].push_back(peers[rank / stride % peers.size()]);
           continue;
         }
         const std::size_t first = index % peers.size();

@@ -17,8 +17,14 @@ namespace zq {
                                                    const std::vector<ResolvedFault>& faults,
                                                    const Inventories& inventories);
 
+// From this many nodes on, the path probes are a smaller sample.
+inline constexpr std::size_t kSparseProbesFrom = 100;
+// In such a cluster, at most this many members of one group with the same address families probe one agent.
+inline constexpr std::size_t kMostProbers = 16;
+
 // Returns the nodes that each node probes: two of every other node group and one of its own, evenly. A target must
 // share an address family with the node. Nodes without an agent can be targets, but send no probes.
+// In a large cluster, a node probes at most one agent of every other group.
 [[nodiscard]] std::vector<std::vector<NodeId>> choose_path_targets(
     const Cluster& cluster, const std::vector<std::vector<NodeId>>& groups);
 

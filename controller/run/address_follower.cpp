@@ -33,9 +33,9 @@ AddressFollower::AddressFollower(const RunContext& run, const Plan& plan,
   known_.resize(group_of_.size());
 }
 
-Status AddressFollower::follow(const std::vector<AgentHealth>& health) {
+Status AddressFollower::follow(const std::vector<AgentHealth>& health, const Churn& churn) {
   ZQ_CHECK(take(health));
-  if (wanted_ != reported_) ZQ_CHECK(update_gates());
+  if (wanted_ != reported_) ZQ_CHECK(update_gates(churn));
   if (wanted_ != reported_) return {};  // the next call retries
   for (const std::string& text : std::exchange(news_, {})) {
     const Nanos late = std::chrono::ceil<std::chrono::milliseconds>(run_.clock.now() - as_before_);
@@ -49,16 +49,20 @@ Status AddressFollower::follow(const std::vector<AgentHealth>& health) {
 
 Status AddressFollower::take(const std::vector<AgentHealth>& health) {
   bool changed = wanted_hash_.empty();  // the first call rebuilds the address map
+  bool has_reports = false;
   for (std::size_t i = 0; i < health.size(); ++i) {
     const auto& inventory = health[i].inventory;
     if (!inventory || inventory == known_[i]) continue;
-    known_[i] = inventory;
+    const auto before = std::exchange(known_[i], inventory);
+    has_reports = true;
+    if (before && differ_within_prefixes(run_.cluster, static_cast<NodeId>(i), *before, *inventory))
+      continue;
     changed = true;
     const Nanos offset = health[i].clock.value_or(ClockEstimate{}).offset;
     as_before_ = std::min(as_before_, inventory->as_before - offset);
   }
   ZQ_TRY(const bool listed, poll_pods());
-  if (listed || changed) {
+  if (listed || has_reports || changed) {
     ZQ_TRY(wanted_.pods, pods_.addresses(known_));
   }
   if (!changed) return {};
@@ -104,15 +108,17 @@ Result<bool> AddressFollower::poll_pods() {
   return true;
 }
 
-Status AddressFollower::update_gates() {
+Status AddressFollower::update_gates(const Churn& churn) {
   const MonoTime now = run_.clock.now();
   if (!updating_since_) updating_since_ = now;
   const auto replies =
       run_.fleet.faults().change_address_map(wanted_, wanted_hash_, kUpdateTimeout);
   bool all = true;
   for (std::size_t i = 0; i < replies.size(); ++i) {
-    // While a node is disconnected, its address map cannot be updated, but the other nodes filter its traffic.
-    if (replies[i] || !run_.fleet.has_agent(i) || run_.fleet.streams().is_away(i)) continue;
+    // While a node is disconnected or lost, its address map cannot be updated, but the other nodes filter its traffic.
+    if (replies[i] || !run_.fleet.has_agent(i) || run_.fleet.streams().is_away(i) ||
+        churn.has_excused(i))
+      continue;
     all = false;
     const Error& error = replies[i].error();
     const bool may_come =

@@ -11,6 +11,7 @@
 #include "controller/kubernetes/client.h"
 #include "controller/plan/address_moves.h"
 #include "controller/plan/pod_tracker.h"
+#include "controller/run/churn.h"
 #include "controller/run/context.h"
 
 namespace zq {
@@ -23,7 +24,7 @@ class AddressFollower {
 
   // Updates all packet filters if a node's addresses or containers have changed since the last call. Fails with
   // kUnavailable if a filter cannot be updated, because faults would then hit the wrong node.
-  Status follow(const std::vector<AgentHealth>& health);
+  Status follow(const std::vector<AgentHealth>& health, const Churn& churn);
 
   // Returns every container network that the address map has omitted as ambiguous (Attribution::left_out) since arming.
   [[nodiscard]] const std::set<IpPrefix>& left_out() const { return left_out_; }
@@ -35,7 +36,7 @@ class AddressFollower {
 
  private:
   Status take(const std::vector<AgentHealth>& health);
-  Status update_gates();
+  Status update_gates(const Churn& churn);
   // Lists the pods that network faults select, in the background. Returns whether a new listing has arrived.
   Result<bool> poll_pods();
 

@@ -34,17 +34,14 @@ const FaultSegment* planned_segment(const Plan& plan, NodeId node,
 
 }  // namespace
 
-std::vector<zonequake::ArmRequest> arm_requests(const Cluster& cluster, const Plan& plan,
-                                                const zonequake::RunRef& run,
-                                                const ArmSettings& settings,
-                                                const ControlPath& control) {
-  // The part of the arm request that is the same for all nodes is serialised once and copied.
+ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequake::RunRef& run,
+                         const ArmSettings& settings, const ControlPath& control) {
   ArmOrder common;
   common.run = run.run();
   common.epoch = run.epoch();
   common.groups = plan.group_count();
   common.external = plan.external_ids;
-  common.probe_rate = settings.probe_rate;
+  common.probe_rate = settings.probe_rate.value_or(kProbeRate);
   common.probe_port = settings.probe_port;
   common.flow_seed = choose_flow_seed(cluster, plan, run.run(), settings.probe_port);
   common.lease = settings.lease;
@@ -61,10 +58,8 @@ std::vector<zonequake::ArmRequest> arm_requests(const Cluster& cluster, const Pl
     common.exempt.push_back(
         {.prefix = {}, .any_address = true, .protocol = IPPROTO_TCP, .port = port});
   }
-  zonequake::ArmRequest written = to_wire(common);
-  written.set_control_is_cut(plan.cuts_control);
-  std::vector<zonequake::ArmRequest> requests;
-  requests.reserve(plan.schedules.size());
+  ArmRequests requests{.common = to_wire(common), .own = {}};
+  requests.common.set_control_is_cut(plan.cuts_control);
   for (const NodeSchedule& schedule : plan.schedules) {
     ArmOrder own;
     own.group = schedule.group;
@@ -83,7 +78,7 @@ std::vector<zonequake::ArmRequest> arm_requests(const Cluster& cluster, const Pl
         }
       }
     }
-    requests.emplace_back(written).MergeFrom(to_wire(own));
+    requests.own.push_back(to_wire(own));
   }
   return requests;
 }

@@ -8,6 +8,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/time.h"
+#include "controller/fleet/fleet.h"
 #include "controller/plan/control_path.h"
 #include "controller/plan/plan.h"
 #include "controller/run/process_schedule.h"
@@ -19,12 +20,10 @@
 
 namespace zq {
 
-// Returns the requests that arm the nodes (attach their packet filters), one per node in the cluster's order.
-[[nodiscard]] std::vector<zonequake::ArmRequest> arm_requests(const Cluster& cluster,
-                                                              const Plan& plan,
-                                                              const zonequake::RunRef& run,
-                                                              const ArmSettings& settings,
-                                                              const ControlPath& control = {});
+// Returns the requests that arm the nodes (attach their packet filters).
+[[nodiscard]] ArmRequests arm_requests(const Cluster& cluster, const Plan& plan,
+                                       const zonequake::RunRef& run, const ArmSettings& settings,
+                                       const ControlPath& control = {});
 
 // Returns the nodes that the plan disconnects from the controller, and when they must save their path counters.
 // load_requests() adds the end time. `stage` is the number of the first path measurement stage during the fault.

@@ -32,7 +32,7 @@ Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const Control
       fmt::format("arming {} nodes in {} groups", run.cluster.nodes.size(), plan.groups.size()));
   const auto requests = arm_requests(run.cluster, plan, run.fleet.run(), run.options.arm, control);
   const auto replies = run.fleet.faults().arm(requests, /*needs_all=*/true, run.stop);
-  std::vector<std::string> problems;
+  std::vector<NodeMessage> problems;
   std::optional<std::string> address_map_hash;
   std::vector<NodeRecord> nodes = run.records.nodes();
   for (std::size_t i = 0; i < replies.size(); ++i) {
@@ -41,27 +41,28 @@ Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const Control
     if (!replies[i]) {
       // Nodes whose arm request was cancelled did not cause the failure to arm.
       const Error& error = replies[i].error();
-      if (error.code != ErrorCode::kCancelled) problems.push_back(error.message);
+      if (error.code != ErrorCode::kCancelled) problems.push_back({error.message, node});
       continue;
     }
     nodes[i].dump_before = replies[i]->dump();
     if (address_map_hash.value_or(replies[i]->address_map_hash()) !=
         replies[i]->address_map_hash()) {
       problems.push_back(
-          node +
-          ": its packet filter has a different address map (which IP addresses belong to which nodes) than the other nodes");
+          {node +
+               ": its packet filter has a different address map (which IP addresses belong to which nodes) than the other nodes",
+           node});
     }
     address_map_hash = replies[i]->address_map_hash();
   }
   run.records.put_nodes(std::move(nodes));
   if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
   if (!problems.empty()) {
-    return fail(ErrorCode::kUnavailable, "{}", fmt::join(problems, "; "));
+    return fail(ErrorCode::kUnavailable, "{}", fmt::join(run.log.digest().texts(problems), "; "));
   }
   run.log.event(EventKind::kFault,
                 fmt::format("all nodes armed (packet filter attached) by run {}; address map {}",
                             run.fleet.run().run(), address_map_hash.value_or("empty")));
-  return requests.front().flow_seed();
+  return requests.common.flow_seed();
 }
 
 struct Condition {
@@ -87,7 +88,7 @@ Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan,
   std::optional<MonoTime> since;
   while (true) {
     const MonoTime now = run.clock.now();
-    const std::vector<Series> series = run.hub.series().at(now);
+    const std::vector<Series>& series = run.hub.series().recent();
     const JudgeContext context = run.judge_context(plan);
     std::string missing, guard;
     for (const Condition& one : conditions) {
@@ -149,7 +150,10 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
   Baseline baseline{.from = run.clock.now(), .reference = {}, .lead = lead};
   const Watch::Progress progress{.phase = phase.name, .from = baseline.from, .planned = length};
   const std::vector<PlannedPath> paths = planned_paths(run.cluster, preparation.plan);
-  while (!all_flow(paths, watch.poll_paths()) && run.clock.now() < baseline.from + kFirstProbes) {
+  // Polling a large fleet would take longer than it saves.
+  if (run.cluster.nodes.size() >= kLargeFleet)
+    ZQ_CHECK(watch.wait(baseline.from + kFirstProbes, progress));
+  while (run.clock.now() < baseline.from + kFirstProbes && !all_flow(paths, watch.poll_paths())) {
     watch.forget_last_poll();  // a first probe in flight is not packet loss
     ZQ_CHECK(watch.wait(run.clock.now() + kFirstProbesEach, progress));
   }
@@ -165,7 +169,7 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
   const MonoTime end = run.clock.now();
   run.records.put_phase(phase, baseline.from, end);
   run.hub.series().keep(end - Nanos{1});  // conditions refer to the values at the baseline's end
-  for (const auto& [node, why] : run.hub.unhealthy_signals()) {
+  for (const auto& [node, why] : run.hub.own_signals(&OwnSignal::unhealthy)) {
     run.log.event(EventKind::kUnhealthyBefore, why, node);
   }
   if (Status whole = run.log.end_if_invalid(); !whole) {
@@ -264,9 +268,11 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   const MonoTime arming = run.clock.now();
   ZQ_TRY(const std::uint32_t flow_seed, arm(run, preparation.plan, preparation.control));
   // Machines that are slow to arm are also slow to load fault schedules.
-  const Nanos lead =
-      std::max(run.options.lead, std::min((run.clock.now() - arming) / 2, kLongestFirstLead));
+  const Nanos lead = std::max(run.options.lead + 2 * fan_out_time(run.cluster.nodes.size()),
+                              std::min((run.clock.now() - arming) / 2, kLongestFirstLead));
+  watch.prefer_pushed_paths(preparation.plan);
   watch.follow_addresses(preparation.plan, preparation.inventories, preparation.pods.pods);
+  ZQ_CHECK(watch.churn().begin(preparation.plan));
   ZQ_CHECK(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   baseline.flow_seed = flow_seed;

@@ -22,8 +22,9 @@ PathStage RunContext::path_stage(const std::string& name) const {
   return {.name = name,
           .window = {},
           .port = options.arm.probe_port,
-          .probe_rate = options.arm.probe_rate,
-          .with_bulk = has_bulk(experiment)};
+          .probe_rate = options.arm.probe_rate.value_or(kProbeRate),
+          .with_bulk = has_bulk(experiment),
+          .lost_nodes = log.findings().nodes(FindingCode::kNodeLost)};
 }
 
 void RunContext::take_stage(const Plan& plan, const PathSnapshot& reference, const PathStage& stage,
@@ -40,7 +41,7 @@ void RunContext::take_stage(const Plan& plan, const PathSnapshot& reference, con
 }
 
 LiveCluster RunContext::live_cluster() const {
-  return {.leader = [this](const std::string& system) { return hub.systems().leader(system); }};
+  return {.leader = [this](const std::string& system) { return hub.leader(system); }};
 }
 
 JudgeContext selections_of(const Cluster& cluster, const Plan& plan) {
@@ -68,6 +69,7 @@ JudgeContext RunContext::judge_context(const Plan& plan) const {
   JudgeContext context = selections_of(cluster, plan);
   context.phases = records.phases();
   context.variables = records.run().variables;
+  context.lost_nodes = log.findings().nodes(FindingCode::kNodeLost);
   return context;
 }
 

@@ -114,7 +114,7 @@ void Disconnected::add_samples(const std::map<Nanos, PathSnapshot>& counted) {
     for (NodeId node = 0; node < cluster_.nodes.size(); ++node) {
       if (!earlier->answered(node) || !after.answered(node)) elsewhere.insert(node);
     }
-    hub_.add(path_samples(cluster_, *earlier, after, fault_at_ + due, elsewhere), kPathsStale);
+    paths_.add(path_values(*earlier, after, elsewhere), fault_at_ + due, Nanos{});
   }
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "controller/run/context.h"
+#include "controller/run/signals/path_signals.h"
 
 namespace zq {
 
@@ -15,7 +16,11 @@ class Disconnected {
  public:
   // `run` must outlive this object.
   explicit Disconnected(const RunContext& run)
-      : cluster_(run.cluster), clock_(run.clock), streams_(run.fleet.streams()), hub_(run.hub) {}
+      : cluster_(run.cluster),
+        clock_(run.clock),
+        streams_(run.fleet.streams()),
+        hub_(run.hub),
+        paths_(run) {}
 
   // Closes the streams of agents whose faults are about to start, and returns the names of the newly disconnected
   // nodes. Fails with kUnavailable if an agent had not sent all its observations when its faults started.
@@ -49,6 +54,7 @@ class Disconnected {
   Clock& clock_;
   AgentStreams& streams_;
   SignalHub& hub_;
+  PathSignals paths_;
   MonoTime fault_at_{};
   std::set<NodeId> leaving_;  // agents that are closing their streams
   std::set<NodeId> silent_;   // agents that are disconnected or still catching up

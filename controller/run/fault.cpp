@@ -29,7 +29,7 @@ constexpr Nanos kThroughputStale = std::chrono::seconds(5);
 // The verdicts must stay decided for at least this long before the faults end early.
 constexpr Nanos kStaysDecided = std::chrono::seconds(5);
 constexpr Nanos kDecidedCheckInterval = std::chrono::seconds(1);
-// The pause between two evaluations of the expectations is this many times their duration, to limit their CPU cost.
+// The pause between two costly checks is this many times their duration, to limit their share of the CPU.
 constexpr int kCheckPauseFactor = 50;
 // The packet counters are recorded at this interval during a fault, first soon after its start. The timeout is short,
 // because the fault continues on the other nodes while one is slow.
@@ -60,23 +60,25 @@ class Sustained {
         plan_.schedules, [](const auto& schedule) { return !schedule.entries.empty(); });
     if (!impairs && preparation_.steps.agents.empty() && !has_loaded_) return {};
     ZQ_ASSERT(run_.fleet.faults().may_be_armed() && fault_.clocks.size() == plan_.schedules.size());
-    has_loaded_ = true;
+    const bool replaces = std::exchange(has_loaded_, true);
     run_.listener.step(
         fmt::format("{} in {}", instant, format_duration(needed - run_.clock.now())));
     // Keep a third of the time until `needed`: if one agent is slow, the fault must be postponed on all others.
-    const Nanos timeout = std::max<Nanos>(
-        kLoadTimeout,
-        std::chrono::round<std::chrono::milliseconds>((needed - run_.clock.now()) * 2 / 3));
+    const Nanos timeout =
+        std::max<Nanos>(kLoadTimeout, std::chrono::round<std::chrono::milliseconds>(
+                                          (needed - run_.clock.now() - 2 * fan_out_) * 2 / 3));
     auto requests =
         load_requests(plan_, run_.fleet.run(), fault_.at, fault_.clocks, preparation_.steps.agents,
                       disconnection_of(run_.cluster, plan_, first_stage_));
     for (std::size_t i = 0; i < requests.size(); ++i)
-      requests[i].set_deadline_mono_ns(to_ns(run_.clock.now() + timeout + fault_.clocks[i].offset));
+      requests[i].set_deadline_mono_ns(
+          to_ns(run_.clock.now() + timeout + fan_out_ + fault_.clocks[i].offset));
     const auto replies = run_.fleet.faults().load(requests, timeout);
     Status slow;
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (!run_.fleet.has_agent(i)) continue;
       if (!replies[i]) {
+        if (watch_.churn().excuse(i, replies[i].error())) continue;
         const bool is_slow = replies[i].error().code == ErrorCode::kTimeout;
         slow = fail(is_slow ? ErrorCode::kTimeout : ErrorCode::kUnavailable,
                     "cannot load the fault schedule: {}", replies[i].error().message);
@@ -92,6 +94,11 @@ class Sustained {
             run_.cluster.nodes[i].name, format_duration(loaded - needed), instant);
       }
     }
+    if (replaces && watch_.churn().may_enforce()) {
+      return run_.log.end_with(
+          {FindingCode::kChurnRefused,
+           "the fault schedule changed, but an agent that was just lost may still enforce the old one"});
+    }
     ZQ_CHECK(std::move(slow));
     run_.log.event(EventKind::kFault,
                    fmt::format("all nodes loaded their fault schedules {} before {}",
@@ -105,8 +112,8 @@ class Sustained {
         watch_,
         {{.check = [this](const Watch::Turn& turn) { return fault_.steps->take_due(turn.now); }},
          {.check = [this](const Watch::Turn&) { return record_counters(); },
-          .every = kCountersEach,
-          .due = fault_.at + kFirstCounters},
+          .every = kCountersEach + kCheckPauseFactor * fan_out_,
+          .due = fault_.at + kFirstCounters + kCheckPauseFactor * fan_out_},
          {.check = [this](const Watch::Turn&) { return follow_leaders(); }},
          {.check = [this](const Watch::Turn&) { return leave_disconnected(); }},
          {.check = [this](const Watch::Turn& turn) { return check_limits(turn.progress.phase); },
@@ -140,7 +147,7 @@ class Sustained {
 
   // Stores the packet counters so far, in case the controller is killed. settle() replaces them with the final ones.
   Status record_counters() {
-    const auto replies = run_.fleet.meters().read_evidence(kCountersTimeout);
+    const auto replies = run_.fleet.meters().read_evidence(kCountersTimeout, run_.stop);
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (replies[i]) fault_.counters[static_cast<NodeId>(i)] = *replies[i];
     }
@@ -164,9 +171,9 @@ class Sustained {
     const MonoTime instant = fault_.at + plan_.phases[next_].led_at;
     const MonoTime now = run_.clock.now();
     // For the first fault, the leaders were already looked up at the end of the baseline.
-    if (!looked_up_ && instant > fault_.at && now >= instant - run_.options.lead) {
+    if (!looked_up_ && instant > fault_.at && now >= instant - run_.options.lead - fan_out_) {
       const auto is_new = look_up_leaders(run_, preparation_, next_);
-      if (!is_new && now < instant - kLastLookUp) return {};  // an election may end soon
+      if (!is_new && now < instant - kLastLookUp - fan_out_) return {};  // an election may end soon
       if (!is_new) return tl::unexpected(is_new.error());
       looked_up_ = true;
       if (*is_new) {
@@ -183,7 +190,7 @@ class Sustained {
     if (limits_.empty()) return {};
     const MonoTime now = run_.clock.now();
     const JudgeContext context = run_.judge_context(plan_).in_phase(phase);
-    const std::vector<Series> series = run_.hub.series().at(now);
+    const std::vector<Series>& series = run_.hub.series().recent();
     for (LimitGuard& limit : limits_) {
       Status status = limit.check(context, series, now);
       if (status) continue;
@@ -210,9 +217,10 @@ class Sustained {
     } else if (run_.options.until_decided) {
       ZQ_CHECK(end_once_decided(phase, window));
     }
-    const MonoTime count_until = t + window.until - bulk;
+    const MonoTime count_until = t + window.until - bulk - fan_out_;
     ZQ_CHECK(watch_.wait(count_until, progress(phase)));
     const PathSnapshot last = watch_.poll_paths(t + window.end - bulk - kMeasureSettle);
+    if (run_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
     PathStage stage = run_.path_stage(window.stage);
     stage.window = PathStage::Inside{.from = t + window.begin,
                                      .until = t + window.end,
@@ -227,15 +235,14 @@ class Sustained {
 
   // Waits until the condition is true, then ends the phase as soon as the nodes can load new fault schedules.
   Status end_at_event(const Expression& condition, PlannedPhase& phase, MeasureWindow& window) {
-    const Nanos until_end = run_.options.lead + kMeasureTail;
     const JudgeContext context = run_.judge_context(plan_).in_phase(phase.name);
     for (std::optional<bool> is_true; is_true != true;) {
-      if (run_.clock.now() + until_end + kLimitsEach >= fault_.at + window.until) return {};
+      if (run_.clock.now() + until_end_ + kLimitsEach >= fault_.at + window.until) return {};
       ZQ_CHECK(watch_.wait(run_.clock.now() + kLimitsEach, progress(phase)));
       const MonoTime now = run_.clock.now();
-      ZQ_TRY(is_true, evaluate_condition(condition, context, run_.hub.series().at(now), now));
+      ZQ_TRY(is_true, evaluate_condition(condition, context, run_.hub.series().recent(), now));
     }
-    const Nanos end = run_.clock.now() + until_end - fault_.at;
+    const Nanos end = run_.clock.now() + until_end_ - fault_.at;
     if (end >= window.until) return {};
     ZQ_CHECK(plan_shorter_phase(run_, preparation_, current_, end));
     run_.log.event(EventKind::kFault, fmt::format("phase '{}' ends because '{}' is true",
@@ -258,8 +265,7 @@ class Sustained {
   // change when the planned end is near.
   Status end_once_decided(PlannedPhase& phase, MeasureWindow& window) {
     if (phase.name != plan_.phases[plan_.phases.size() - 2].name) return {};
-    const Nanos until_end = run_.options.lead + kMeasureTail;
-    const MonoTime latest = fault_.at + window.until - 2 * until_end;
+    const MonoTime latest = fault_.at + window.until - 2 * until_end_;
     std::optional<MonoTime> decided_since;
     for (MonoTime now = run_.clock.now(); now < latest; now = run_.clock.now()) {
       const std::optional<Nanos> news = latest_news_if_decided(phase);
@@ -269,7 +275,7 @@ class Sustained {
         decided_since = now;
       } else if (now - *decided_since >= std::max(kStaysDecided, *news)) {
         // Evaluating the expectations may have been slow, so the clock is read again.
-        const Nanos end = run_.clock.now() + until_end - fault_.at;
+        const Nanos end = run_.clock.now() + until_end_ - fault_.at;
         return end < window.until ? end_early(phase, window, end) : Status{};
       }
       const Nanos pause =
@@ -282,8 +288,9 @@ class Sustained {
   // Returns nothing while the rest of the phase may change a verdict. Otherwise returns how long a contradicting
   // observation may still take to arrive, which is the longest staleness timeout of any series.
   [[nodiscard]] std::optional<Nanos> latest_news_if_decided(const PlannedPhase& phase) const {
+    if (watch_.churn().may_enforce()) return std::nullopt;
     if (!can_end_early(plan_, run_.clock.now() - fault_.at)) return std::nullopt;
-    const auto history = run_.hub.series().history();
+    const auto* const history = run_.hub.series().history();
     if (!history ||
         !rest_is_decided(run_.experiment, run_.judge_context_so_far(plan_, phase.name), *history)) {
       return std::nullopt;
@@ -409,6 +416,9 @@ class Sustained {
   const Plan& plan_;  // preparation_.plan, which is replaced when a leader changes
   FaultInForce& fault_;
   const std::uint32_t first_stage_;  // number of the fault's first path measurement
+  const Nanos fan_out_ = fan_out_time(run_.cluster.nodes.size());
+  // The least time in which a phase can be ended: for loading new schedules and for the last measurement.
+  const Nanos until_end_ = run_.options.lead + kMeasureTail + 2 * fan_out_;
   std::vector<LimitGuard> limits_;
   std::size_t current_ = 0;  // index of the phase
   std::size_t next_ = 0;     // next phase that may target a leader

@@ -106,8 +106,29 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record,
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(record.id));
   JudgeContext context = recorded_context(record, phases);
   ZQ_CHECK(read_selections(record, nodes, context));
+  ZQ_TRY(const auto events, store.events(record.id));
+  context.lost_nodes = findings_in(events).nodes(FindingCode::kNodeLost);
   ZQ_TRY(context.known_deviations, deviations_of(record, experiment, deviations));
   return context;
+}
+
+// Reads only the series that can affect the expectations' verdicts, which are few of those of a large cluster.
+Result<std::vector<Series>> series_to_judge(const Store& store, RunId run,
+                                            const Experiment& experiment,
+                                            const JudgeContext& context) {
+  std::vector<std::string> signals{std::string(kCpuWait)};
+  const auto add = [&](const Expectation& expectation) {
+    for (const std::string& signal : expectation.condition.signals()) {
+      signals.push_back(signal);
+      // find_unhealthy_checks() needs the check's own result.
+      if (const auto check = own_signal(signal)) signals.push_back(fmt::format("{}.ok", *check));
+    }
+    if (expectation.within)
+      std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
+  };
+  for (const Expectation& expectation : experiment.expectations) add(expectation);
+  for (const KnownDeviation& deviation : context.known_deviations) add(deviation.instead);
+  return store.series(run, signals);
 }
 
 // Returns the run's findings, and adds one for each unproven fault that has no finding yet.
@@ -291,7 +312,7 @@ Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& e
                               std::span<const Deviation> deviations) {
   ZQ_TRY(const RunRecord record, store.run(run));
   ZQ_TRY(const JudgeContext context, context_of(store, record, experiment, deviations));
-  ZQ_TRY(const std::vector<Series> series, store.series(run));
+  ZQ_TRY(const std::vector<Series> series, series_to_judge(store, run, experiment, context));
   ZQ_TRY(RunReport report, RunReport::load(store, run));
   // A run is judged before its end is stored. Mark it as ended, or its faults would be reported as not yet verified.
   if (report.run.goes_on()) report.run.verdict = RunVerdict::kInconclusive;
@@ -353,7 +374,7 @@ Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run,
                                            std::span<const Deviation> deviations, MonoTime now) {
   ZQ_TRY(const RunRecord record, store.run(run));
   ZQ_TRY(JudgeContext context, context_of(store, record, experiment, deviations));
-  ZQ_TRY(const std::vector<Series> series, store.series(run));
+  ZQ_TRY(const std::vector<Series> series, series_to_judge(store, run, experiment, context));
   std::set<std::string> over;
   for (PhaseWindow& phase : context.phases) {  // truncate the current phase to `now`
     if (phase.until <= now) over.insert(phase.name);

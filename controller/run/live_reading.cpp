@@ -67,7 +67,7 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
       break;
   }
   std::vector<std::set<std::string>> capabilities(described.size());
-  std::vector<std::string> problems;
+  std::vector<NodeMessage> unfit;
   std::set<std::string> agent_versions;
   std::vector<NodeRecord> nodes;
   for (std::size_t i = 0; i < described.size(); ++i) {
@@ -78,11 +78,12 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
       continue;
     }
     if (!run.fleet.has_agent(i))
-      problems.push_back(node.name + ": the cluster file has no address for its agent");
+      unfit.push_back({node.name + ": the cluster file has no address for its agent", node.name});
     const zonequake::DescribeReply& reply = described[i].reply;
     if (reply.version().empty()) continue;  // it did not answer
     if (reply.protocol() < kFirstProtocolWithPods && kubernetes::pod_system(run.cluster) != nullptr)
-      problems.push_back(node.name + ": its agent is too old to observe Kubernetes; upgrade it");
+      unfit.push_back(
+          {node.name + ": its agent is too old to observe Kubernetes; upgrade it", node.name});
     capabilities[i] = capability_names(reply);
     record.capabilities = capabilities_text(reply);
     record.kernel = reply.kernel();
@@ -99,6 +100,7 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
     record.versions["agent"] = fmt::format("{}", fmt::join(agent_versions, " "));
   });
   run.records.put_nodes(std::move(nodes));
+  std::vector<std::string> problems = run.log.digest().texts(unfit);
   std::ranges::move(common_obstacles(described), std::back_inserter(problems));
   if (!problems.empty()) {
     return fail(ErrorCode::kUnavailable, "{}", fmt::join(problems, "; "));
@@ -125,12 +127,12 @@ bool knows_all_clocks(const RunContext& run) {
 Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std::string>& to_lead) {
   if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
   const auto leaderless = [&] {
-    return std::ranges::find_if(
-        to_lead, [&](const std::string& system) { return !run.hub.systems().leader(system); });
+    return std::ranges::find_if(to_lead,
+                                [&](const std::string& system) { return !run.hub.leader(system); });
   };
   const MonoTime deadline = run.clock.now() + kSystemsReadyTimeout;
-  while (!run.hub.not_ready().empty() || !run.hub.problems().empty() || !knows_all_clocks(run) ||
-         leaderless() != to_lead.end()) {
+  while (!run.hub.not_ready().empty() || !run.hub.summary().problems.empty() ||
+         !knows_all_clocks(run) || leaderless() != to_lead.end()) {
     if (run.clock.now() <= deadline) {
       ZQ_CHECK(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
       continue;
@@ -142,7 +144,7 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
           "and that its endpoint is correct",
           fmt::join(missing, ", "), format_duration(kSystemsReadyTimeout)));
     }
-    if (const auto problems = run.hub.problems(); !problems.empty())
+    if (const auto problems = run.hub.summary().problems; !problems.empty())
       causes.push_back(problems.front().text + "; 'zonequake systems try' shows the answers");
     if (!causes.empty())
       return run.log.end_with(
@@ -193,7 +195,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   }
   for (const SystemSpec& system : run.cluster.systems) {
     for (const std::string& name : {system.name, leader_name(system, kSchedulerLeader)}) {
-      if (const auto leader = run.hub.systems().leader(name)) reading.leaders[name] = *leader;
+      if (const auto leader = run.hub.leader(name)) reading.leaders[name] = *leader;
     }
   }
   run.records.update([&](RunRecord& record) {
@@ -223,7 +225,7 @@ Result<LiveReading> read_live(const Experiment& experiment, const Cluster& clust
   ZQ_TRY(hub, SignalHub::make(cluster, idle, fleet.run().run(), testbed));
   Site real;
   const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real};
-  RunLog log(world.clock, recorder, listener);
+  RunLog log(world.clock, recorder, listener, cluster);
   RunRecords records(recorder, {});
   const RunContext run{world, idle, cluster, options, stop, listener, recorder, *hub, log, records};
   Watch watch(run);

@@ -28,23 +28,24 @@ constexpr Nanos kLongestWait = std::chrono::minutes(1);
 // Returns whether the rest of the recovery cannot change a verdict.
 bool is_decided(const RunContext& run, Watch& watch, const Plan& plan) {
   const JudgeContext context = run.judge_context_so_far(plan, plan.phases.back().name);
-  const auto history = run.hub.series().history();
   // No verdict is decided until the disconnected agents have delivered their buffered observations.
   if (!watch.disconnected().take_in()) return false;
+  const auto* const history = run.hub.series().history();
   // In a very long run the signal history in memory is incomplete, and the recovery phase then lasts as planned.
-  return history && all_is_decided(run.experiment, context, *history, run.hub.workloads_complete());
+  return history &&
+         all_is_decided(run.experiment, context, *history, run.hub.summary().workloads_complete);
 }
 
 // Returns whether all writes are read back and all buffered observations have arrived.
 bool has_all(const RunContext& run, Watch& watch) {
-  return run.hub.workloads_complete() && watch.disconnected().take_in();
+  return run.hub.summary().workloads_complete && watch.disconnected().take_in();
 }
 
 // Returns whether [steady] holds, and each coordinator (such as etcd) has exactly one leader: a deposed one may still
 // acknowledge writes that it is going to discard.
 bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
   const MonoTime now = run.clock.now();
-  const std::vector<Series> series = run.hub.series().at(now);
+  const std::vector<Series>& series = run.hub.series().recent();
   std::map<std::string, double> leaders;
   for (const Series& one : series) {
     // A short fault may not have shown in the signals yet.
@@ -66,7 +67,7 @@ bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
 auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained,
                      MonoTime latest, bool& has_settled) {
   return [&run, &watch, &plan, &has_settled, drained, latest, unsteady_at = drained,
-          stopped = run.hub.workloads_complete()](const Watch::Turn&) mutable -> Status {
+          stopped = run.hub.summary().workloads_complete](const Watch::Turn&) mutable -> Status {
     const MonoTime now = run.clock.now();
     if (stopped && run.experiment.invariants.empty()) return {};
     const bool steady = is_steady(run, plan, drained);
@@ -170,7 +171,7 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
       late = disconnected_nodes;
       const std::string text =
           fmt::format("cannot reach these nodes to heal them: {}; their faults expire at {}",
-                      fmt::join(disconnected_nodes, ", "), describe_deadline(run.clock, end));
+                      run.log.digest().list(disconnected_nodes), describe_deadline(run.clock, end));
       run.log.event(EventKind::kFault, text);
       run.listener.step(text);
     }
@@ -179,20 +180,21 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
   const std::vector<std::string> lost = watch.disconnected().give_up();
   for (const std::string& node : lost) watch.give_up(node);
   if (!lost.empty() && run.clock.now() < end) {
-    run.log.invalidate({FindingCode::kHealFailed,
-                        fmt::format("nodes are still disconnected: {}; their faults expire at {}",
-                                    fmt::join(lost, ", "), describe_deadline(run.clock, end))});
+    run.log.invalidate(
+        {FindingCode::kHealFailed,
+         fmt::format("nodes are still disconnected: {}; their faults expire at {}",
+                     run.log.digest().list(lost), describe_deadline(run.clock, end))});
   } else if (!lost.empty()) {
     run.log.invalidate(
         {FindingCode::kHealFailed,
          fmt::format("disconnected nodes did not reconnect: {}; their faults have expired",
-                     fmt::join(lost, ", "))});
+                     run.log.digest().list(lost))});
   } else if (!late.empty() && !completed) {
     run.log.invalidate(
         {FindingCode::kHealFailed,
          fmt::format("disconnected nodes were healed {} after the others: {}",
                      format_duration(std::chrono::ceil<std::chrono::seconds>(healed.at - began)),
-                     fmt::join(late, ", "))});
+                     run.log.digest().list(late))});
   }
 }
 
@@ -200,6 +202,8 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
 
 Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault,
             bool completed) {
+  Churn& churn = watch.churn();
+  const MonoTime began = run.clock.now();
   std::optional<MonoTime> healed_at, drained_at;
   std::vector<std::string> unhealed(run.cluster.nodes.size(), "no heal request was sent");
   for (int attempt = 0; attempt < kHealAttempts; ++attempt) {
@@ -218,9 +222,12 @@ Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultIn
         drained_at = std::max(drained_at.value_or(drained), drained);
       } else if (!run.fleet.has_agent(i) || run.fleet.streams().is_away(i)) {
         unhealed[i].clear();
+      } else if (completed ? churn.excuse(i, replies[i].error())
+                           : churn.has_excused(i) && !churn.may_enforce(i)) {
+        unhealed[i].clear();  // its fault schedule or its lease has ended
       } else {
         unhealed[i] = replies[i].error().message;
-        again = again || !watch.has_lost(run.cluster.nodes[i].name);
+        again = again || (!watch.has_lost(run.cluster.nodes[i].name) && !churn.has_excused(i));
       }
     }
     if (!again) break;
@@ -247,10 +254,12 @@ Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultIn
       run.log.invalidate({FindingCode::kStepFailed, problem});
     call_disconnected(run, watch, fault->at + plan.phases.back().from, completed, healed);
   }
+  // While the heal spreads, the faults are no longer whole, so that time is not part of their phase.
+  const MonoTime end = healed.at - std::max(Nanos{0}, at - began);
   for (const PlannedPhase& phase : plan.phases) {
     const auto window = std::ranges::find(run.records.phases(), phase.name, &PhaseWindow::name);
-    if (completed || window == run.records.phases().end() || window->until <= healed.at) continue;
-    run.records.put_phase(phase, window->from, std::max(window->from, healed.at));
+    if (completed || window == run.records.phases().end() || window->until <= end) continue;
+    run.records.put_phase(phase, window->from, std::max(window->from, end));
   }
   return healed;
 }
@@ -275,7 +284,7 @@ void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const H
   watch.read_back();
   watch.pause(healed.drained + kSettle);
   const PathSnapshot before = watch.begin_stage();
-  watch.pause(healed.drained + kReadBackAfter);
+  watch.pause(std::max(healed.drained + kReadBackAfter, run.clock.now() + 2 * kSettle));
   PathMeasurement measurement =
       measure_paths(run.path_stage("after"), run.cluster, plan, before, watch.poll_paths());
   if (!assess_paths(measurement.records).has(FindingEffect::kInvalid)) {

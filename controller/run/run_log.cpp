@@ -17,8 +17,15 @@ void RunLog::event(EventKind kind, const std::string& text, const std::string& n
 }
 
 void RunLog::invalidate(RunFinding finding) {
+  constexpr std::size_t kReported = 3;
   event(EventKind::kViolation, finding.text);
-  listener_.trouble(finding.text);
+  const std::size_t earlier = invalidations_[finding.code]++;
+  if (earlier < kReported || !digest_.is_large()) {
+    listener_.trouble(finding.text);
+  } else if (earlier == kReported) {
+    listener_.trouble(
+        fmt::format("the verdict lists further findings [{}]", to_string(finding.code)));
+  }
   findings_.add(std::move(finding));
 }
 
@@ -35,7 +42,7 @@ Status RunLog::end_if_invalid() {
   if (!findings_.has(FindingEffect::kInvalid)) return {};
   ended_by_ = findings_.take(FindingEffect::kInvalid);
   return fail(ErrorCode::kUnavailable, "{}",
-              fmt::join(ended_by_.texts(FindingEffect::kInvalid), "; "));
+              fmt::join(digest_.texts(ended_by_, FindingEffect::kInvalid), "; "));
 }
 
 void RunLog::add_paths(PathMeasurement measurement, const std::string& phase) {

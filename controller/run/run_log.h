@@ -1,6 +1,7 @@
 // Collects a run's events, findings and store rows. Both classes pass them to the Recorder and never wait for the disk.
 #pragma once
 
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "controller/run/signals/recorder.h"
 #include "controller/verify/path_matrix.h"
 #include "results/judge/judge.h"
+#include "results/records/digest.h"
 
 namespace zq {
 
@@ -21,14 +23,15 @@ class RunLog {
     Nanos not_allowed{};
   };
 
-  RunLog(const Clock& clock, Recorder& recorder, RunListener& listener)
-      : clock_(clock), recorder_(recorder), listener_(listener) {}
+  RunLog(const Clock& clock, Recorder& recorder, RunListener& listener, const Cluster& cluster)
+      : clock_(clock), recorder_(recorder), listener_(listener), digest_(cluster.nodes) {}
 
   // Records an event. `node` is the node that it concerns, or empty.
   void event(EventKind kind, const std::string& text, const std::string& node = {});
   void add(RunFinding finding) { findings_.add(std::move(finding)); }
   void merge(Findings findings) { findings_.merge(std::move(findings)); }
   // Adds a finding that makes the run invalid, records it as an event and reports it to the listener.
+  // In a large cluster the listener gets only the first few of each code; the verdict has all.
   void invalidate(RunFinding finding);
   // Adds findings and records about whether each path passed or dropped packets as planned.
   void add_paths(PathMeasurement measurement, const std::string& phase);
@@ -46,11 +49,14 @@ class RunLog {
   [[nodiscard]] const Findings& findings() const { return findings_; }
   [[nodiscard]] const std::vector<PathRecord>& paths() const { return paths_; }
   [[nodiscard]] const Obstacle& obstacle() const { return obstacle_; }
+  [[nodiscard]] const Digest& digest() const { return digest_; }
 
  private:
   const Clock& clock_;
   Recorder& recorder_;
   RunListener& listener_;
+  Digest digest_;
+  std::map<FindingCode, std::size_t> invalidations_;
   Findings findings_, ended_by_;
   std::vector<PathRecord> paths_;
   Obstacle obstacle_;

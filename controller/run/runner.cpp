@@ -12,6 +12,7 @@
 #include "controller/run/judging.h"
 #include "controller/run/notices/fault_notices.h"
 #include "controller/run/pod_canaries.h"
+#include "controller/run/probe_rate.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
 #include "results/store/identity.h"
@@ -116,6 +117,7 @@ Conducted conduct(const RunContext& run, FaultNotices& notices) {
     set = nullptr;
     run.records.update([](RunRecord& record) { record.fault_mono_ns.reset(); });
   }
+  run.hub.catch_up();
   if (set != nullptr)
     run.log.merge(run.hub.series().slow_probes(run.cluster, preparation->plan, set->at));
   settle(run, watch, *preparation, set, !early);
@@ -125,12 +127,14 @@ Conducted conduct(const RunContext& run, FaultNotices& notices) {
 
 // Records the findings and the final state of the user's signals, and waits until the recorder has finished.
 void record_end(const RunContext& run, const Conducted& conducted) {
+  run.hub.catch_up();
   run.record_samples();
-  if (const std::uint64_t dropped = run.hub.dropped_observations(); dropped > 0) {
+  if (const std::uint64_t dropped = run.hub.summary().dropped_observations; dropped > 0) {
     run.log.add({FindingCode::kObservationsLost,
                  fmt::format("{} observations were dropped because buffers were full", dropped)});
   }
-  for (const ObserverProblem& problem : run.hub.problems()) {  // those since Watch's last turn
+  for (const ObserverProblem& problem :
+       run.hub.summary().problems) {  // those since Watch's last turn
     if (problem.is_final && !conducted.early)
       run.log.add({FindingCode::kObserverBroken, problem.text});
   }
@@ -142,13 +146,13 @@ void record_end(const RunContext& run, const Conducted& conducted) {
   for (const RunFinding& one : all.all())
     run.recorder.add_event(finding_event(to_ns(run.clock.now()), one));
   if (conducted.has_signals) {
-    for (const auto& [node, why] : run.hub.silent_signals()) {
+    for (const auto& [node, why] : run.hub.own_signals(&OwnSignal::silent)) {
       run.log.event(EventKind::kSilent, why, node);
     }
   }
   // After an early end, the service has had no time to recover.
   if (conducted.has_signals && !conducted.early) {
-    for (const auto& [node, why] : run.hub.unhealthy_signals()) {
+    for (const auto& [node, why] : run.hub.own_signals(&OwnSignal::unhealthy)) {
       run.log.event(EventKind::kUnhealthyAtEnd, why, node);
     }
   }
@@ -188,7 +192,7 @@ RunOutcome conclude(const RunContext& run, const Conducted& conducted, Store& st
       store_failed("cannot compute or store the verdicts: " + stored.error().message);
     }
   }
-  std::vector<std::string> reasons = findings.texts(FindingEffect::kInvalid);
+  std::vector<std::string> reasons = run.log.digest().texts(findings, FindingEffect::kInvalid);
   if (!reasons.empty()) outcome.verdict = RunVerdict::kInvalid;
   if (const auto& early = conducted.early) {
     // The reason also lists later findings, so that a node that could not be healed or restored is not hidden.
@@ -208,8 +212,9 @@ RunOutcome conclude(const RunContext& run, const Conducted& conducted, Store& st
 }  // namespace
 
 Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster,
-                                  const RunWorld& world, Store& store, const RunOptions& options,
+                                  const RunWorld& world, Store& store, const RunOptions& requested,
                                   RunListener& listener, const std::stop_token& stop) {
+  const RunOptions options = with_probe_rate(requested, experiment, cluster);
   ZQ_TRY(const ProcessIdentity self, own_identity());
   ZQ_TRY(const std::vector<NoticeSpec> receivers, fault_receivers(cluster, options));
   std::unique_ptr<SignalHub> hub;  // must outlive the agent streams that write to it
@@ -240,7 +245,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   announcer.run_started(record.id);
 
   recorder.emplace(store, record.id, Recorder::kTimeLimit);
-  RunLog log(world.clock, *recorder, announcer);
+  RunLog log(world.clock, *recorder, announcer, cluster);
   RunRecords records(*recorder, std::move(record));
   const RunContext run{world,     experiment, cluster, options, stop,
                        announcer, *recorder,  *hub,    log,     records};

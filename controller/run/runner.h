@@ -33,8 +33,10 @@ struct RunWorld {
   Site& site;
 };
 
+inline constexpr double kProbeRate = 50;  // the default, except in large clusters
+
 struct ArmSettings {
-  double probe_rate = 50;  // path probes per second and target
+  std::optional<double> probe_rate = {};  // path probes per second and target; see probe_rate.h
   std::uint16_t probe_port = 5799;
   Nanos lease = std::chrono::seconds(3);
   Nanos orphan = std::chrono::seconds(10);

@@ -52,8 +52,22 @@ bool was_halted(const Result<Reply>& reply) {
   return !reply && reply.error().code == ErrorCode::kCancelled;
 }
 
-void take_evidence(const RunContext& run, const Watch& watch, const Plan& plan,
-                   const FaultInForce* fault, bool completed) {
+// Looks for traffic that only the gates of the lost and new nodes could have filtered.
+void settle_churn(const RunContext& run, Watch& watch, const Plan& plan,
+                  const UnattributedTraffic& traffic) {
+  if (auto refused = watch.churn().review(/*is_last=*/true))
+    run.log.invalidate(std::move(*refused));
+  const auto& rule = watch.churn().rule();
+  if (!rule) return;
+  run.log.merge(traffic.find_multicast(plan, run.cluster, rule->untreated()));
+  for (const auto& [address, holders] : watch.addresses()->shared()) {
+    const Status filtered = rule->check_shared(address, holders, traffic.has_peer(address));
+    if (!filtered) run.log.invalidate({FindingCode::kChurnRefused, filtered.error().message});
+  }
+}
+
+void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault,
+                   bool completed) {
   ExemptedTraffic exempted;
   UnattributedTraffic unattributed;
   std::map<NodeId, zonequake::EvidenceReply> counters;
@@ -67,13 +81,14 @@ void take_evidence(const RunContext& run, const Watch& watch, const Plan& plan,
       unattributed.add(name, *replies[i]);
       run.log.merge(assess_counters(name, *replies[i]));
     } else if (run.fleet.has_agent(i) && !watch.has_lost(name) && !was_halted(replies[i]) &&
-               fault != nullptr) {
+               fault != nullptr && !watch.churn().excuse(i, replies[i].error())) {
       run.log.invalidate({FindingCode::kCountersMissing,
                           fmt::format("cannot read the packet counters of {}: {}", name,
                                       replies[i].error().message),
                           name});
     }
   }
+  settle_churn(run, watch, plan, unattributed);
   // For lost and halted nodes, use their last packet counters. Filter rules planned for after the heal prove nothing.
   const Counted counted(run, plan, counters);
   if (fault != nullptr && !counted.evidence.empty()) {
@@ -93,7 +108,8 @@ void take_evidence(const RunContext& run, const Watch& watch, const Plan& plan,
   }
   run.log.merge(assess_queues(counted.queues));
   if (fault != nullptr && completed) {
-    run.log.merge(assess_gates(plan, run.cluster, fault->at, counted.evidence, run.log.paths()));
+    run.log.merge(assess_gates(plan, run.cluster, fault->at, counted.evidence, run.log.paths(),
+                               run.log.findings().nodes(FindingCode::kNodeLost)));
     for (const auto& [system, contacts] : run.hub.systems().contacts()) {
       run.log.merge(assess_contacts(plan, run.cluster, fault->at, system, contacts, counters));
     }
@@ -176,7 +192,7 @@ void find_dead_processes(const RunContext& run) {
   }
 }
 
-void disarm(const RunContext& run, const Watch& watch) {
+void disarm(const RunContext& run, Watch& watch) {
   run.listener.step("disarming");
   const auto disarmed = run.fleet.faults().disarm(watch.allow(FaultControl::kDisarmTimeout));
   std::vector<NodeRecord> nodes = run.records.nodes();
@@ -186,6 +202,7 @@ void disarm(const RunContext& run, const Watch& watch) {
     if (!disarmed[i]) {
       // The node was never armed, or it is disconnected, which heal() has already reported.
       if (node.dump_before.empty() || run.fleet.streams().is_away(i)) continue;
+      if (watch.churn().excuse(i, disarmed[i].error())) continue;
       run.log.invalidate(
           {FindingCode::kHealFailed,
            fmt::format("cannot detach the packet filter of {} ({}); it passes all traffic, and the "
@@ -254,6 +271,7 @@ void settle(const RunContext& run, Watch& watch, const Preparation& preparation,
     auto steps = take_process_steps(run, watch, preparation.steps.agents, fault->at, completed);
     if (completed) take_witnesses(run, preparation.plan, *fault, std::move(steps));
   }
+  watch.take_pushed_paths();
   find_dead_processes(run);
   disarm(run, watch);
 }

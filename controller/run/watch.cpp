@@ -11,11 +11,18 @@ namespace zq {
 namespace {
 
 constexpr Nanos kTick = std::chrono::milliseconds(50);
+// A turn visits every agent, so above 1,000 nodes the turns are further apart.
+constexpr Nanos kTickPerNode = std::chrono::microseconds(50);
 constexpr Nanos kPollInterval = std::chrono::seconds(1);
 constexpr Nanos kPollTimeout = std::chrono::seconds(1);
+constexpr Nanos kChurnInterval = std::chrono::seconds(2);
 constexpr Nanos kRecordInterval = std::chrono::milliseconds(250);
-// An agent that has not answered a heartbeat for this long is treated as lost. Shorter than the
-// lease after which a node ends its faults by itself, so that the controller heals the other nodes first.
+// A progress update copies all series, so updates get rarer with their number.
+constexpr Nanos kProgressPerSeries = std::chrono::microseconds(400);
+// An agent whose heartbeat reply is this late is treated as lost. Up to 2,500 nodes, that is shorter than the lease
+// after which a node ends its faults by itself, so that the controller heals the other nodes first.
+constexpr Nanos kLateReply = std::chrono::milliseconds(1750);
+// How long the agents get to answer again after a time in which they were allowed to be slow.
 constexpr Nanos kSilence = std::chrono::seconds(2);
 // How long an agent may miss heartbeats while no fault can be active. It is long, because waiting then harms nothing.
 constexpr Nanos kSilenceWithoutFault = std::chrono::seconds(30);
@@ -28,12 +35,22 @@ constexpr Nanos kPathCountersTimeout = std::chrono::seconds(3);
 constexpr Nanos kUnknownClock = std::chrono::years(30);  // more than any uptime
 constexpr Nanos kStall = std::chrono::milliseconds(1500);
 
+// Dates a batch that arrives before the agent's first heartbeat reply by its arrival. The agent's own times may lie
+// far in the future, and a series never goes back in time.
+ClockEstimate clock_by_arrival(const zonequake::ObservationBatch& batch, MonoTime now) {
+  std::int64_t newest = 0;
+  for (const auto& seen : batch.observations()) newest = std::max(newest, seen.at_mono_ns());
+  for (const auto& again : batch.confirmations()) newest = std::max(newest, again.at_mono_ns());
+  return {.offset = mono_from_ns(newest) - now, .uncertainty = kUnknownClock};
+}
+
 }  // namespace
 
 Watch::Watch(const RunContext& run) : run_(run) {
   const auto follow = [this](const Turn& turn) {
-    return addresses_ && run_.fleet.faults().may_be_armed() ? addresses_->follow(turn.health)
-                                                            : Status();
+    return addresses_ && run_.fleet.faults().may_be_armed()
+               ? addresses_->follow(turn.health, churn_)
+               : Status();
   };
   // The run is valid only while the testbed's emulated network between the zones is up.
   const auto check_site = [this](const Turn&) { return run_.site.environment_alive(); };
@@ -43,30 +60,41 @@ Watch::Watch(const RunContext& run) : run_(run) {
   };
   // Without its signals the run cannot pass, and its abort_if is blind.
   const auto check_observers = [this](const Turn&) -> Status {
-    const std::vector<ObserverProblem> problems = run_.hub.problems();
+    const std::vector<ObserverProblem> problems = run_.hub.summary().problems;
     if (problems.empty() || !problems.front().is_final) return {};
     return run_.log.end_with({FindingCode::kObserverBroken, problems.front().text});
   };
+  const auto check_churn = [this](const Turn&) -> Status {
+    if (auto refused = churn_.review(/*is_last=*/false))
+      return run_.log.end_with(std::move(*refused));
+    return {};
+  };
   const auto follow_probes = [this](const Turn&) {
-    if (run_.hub.systems().probes_revision() != probes_revision_) update_probes();
+    update_probes();
     return Status();
   };
   const auto poll_if_due = [this](const Turn& turn) {
-    if (run_.fleet.faults().may_be_armed() && turn.now >= next_poll_) poll_paths();
+    take_pushed_paths();
+    if (!pushed_from_ && run_.fleet.faults().may_be_armed() &&
+        turn.now >= last_poll_at_ + kPollInterval)
+      poll_paths();
     return Status();
   };
   const auto record = [this](const Turn& turn) {
     run_.record_samples();
-    if (const auto& [phase, from, planned] = turn.progress; !phase.empty()) {
-      run_.listener.tick(phase, turn.now - from, planned, run_.hub.series().at(run_.clock.now()));
-    }
+    const auto& [phase, from, planned] = turn.progress;
+    if (phase.empty() || turn.now < progress_due_) return Status();
+    const std::vector<Series> series = run_.hub.series().at(run_.clock.now());
+    progress_due_ = turn.now + std::ssize(series) * kProgressPerSeries;
+    run_.listener.tick(phase, turn.now - from, planned, series);
     return Status();
   };
   monitors_ = {{.check = std::bind_front(&Watch::check_agents, this), .in_polls = true},
                {.check = follow, .in_polls = true},
                {.check = check_site, .in_polls = true},
-               {.check = follow_probes},
+               {.check = follow_probes, .in_pauses = true},
                {.check = check_observers},
+               {.check = check_churn, .every = kChurnInterval},
                {.check = check_findings},
                {.check = poll_if_due},
                {.check = record, .every = kRecordInterval, .in_pauses = true}};
@@ -78,28 +106,39 @@ void Watch::observe() {
   SignalHub& hub = run_.hub;
   streams.hold();
   hub.seed(run_.clock.now());
-  probes_revision_ = hub.systems().probes_revision();
+  probes_ = hub.probe_sets(run_.fleet.run(), false);
+  own_probes_ = hub.own_probes();
   streams.start_observing(
-      hub.probe_sets(run_.fleet.run(), false), [&hub, &streams](std::size_t i, const auto& batch) {
-        const ClockEstimate clock =
-            streams.clock(i).value_or(ClockEstimate{.uncertainty = kUnknownClock});
+      probes_, [&hub, &streams, &time = run_.clock](std::size_t i, const auto& batch) {
+        const ClockEstimate clock = streams.clock(i).value_or(clock_by_arrival(batch, time.now()));
         hub.on_batch(static_cast<NodeId>(i), batch, clock.offset, clock.uncertainty);
       });
-  if (const auto probes = hub.own_probes(); !probes.empty()) {
-    own_machine_.emplace(probes,
+  if (!own_probes_.empty()) {
+    own_machine_.emplace(own_probes_,
                          [&hub](const auto& batch) { hub.on_batch(kController, batch, {}); });
   }
 }
 
 void Watch::read_back() {
-  reads_back_ = true;
-  if (!run_.experiment.workloads.empty()) update_probes();
+  run_.hub.read_back();
+  update_probes();
 }
 
 void Watch::update_probes() {
-  probes_revision_ = run_.hub.systems().probes_revision();
-  run_.fleet.streams().update_probes(run_.hub.probe_sets(run_.fleet.run(), reads_back_));
-  if (own_machine_) own_machine_->update(run_.hub.own_probes());
+  if (probes_.empty()) return;  // before observe()
+  std::set<NodeId> changed;
+  for (NodeProbe& one : run_.hub.take_changed_probes()) {
+    const auto replace_in = [&](auto& probes) {
+      const auto old = std::ranges::find(probes, one.probe.id(), &zonequake::Probe::id);
+      if (old == probes.end()) return;  // the node has no agent
+      *old = std::move(one.probe);
+      changed.insert(one.node);
+    };
+    one.node == kController ? replace_in(own_probes_)
+                            : replace_in(*probes_[one.node].mutable_probes());
+  }
+  if (changed.erase(kController) > 0) own_machine_->update(own_probes_);
+  for (const NodeId node : changed) run_.fleet.streams().update_probes(node, probes_[node]);
 }
 
 Status Watch::take_turn(MonoTime now, const Progress& progress, bool Monitor::*only) {
@@ -122,7 +161,10 @@ Status Watch::wait(MonoTime until, const Progress& progress) {
     if (found_in_poll_) return tl::unexpected(*std::exchange(found_in_poll_, std::nullopt));
     ZQ_CHECK(take_turn(now, progress));
     if (now >= until) return {};
+    const MonoTime next = std::min(until, now + std::ssize(run_.cluster.nodes) * kTickPerNode);
     run_.clock.sleep_for(std::min<Nanos>(kTick, until - now));
+    while (run_.clock.now() < next && !run_.stop.stop_requested())
+      run_.clock.sleep_for(std::min<Nanos>(kTick, next - run_.clock.now()));
   }
 }
 
@@ -149,13 +191,14 @@ Status Watch::check_agents(const Turn& turn) {
   const std::string lapses =
       fmt::format("{}, or {} if the agent is still running", format_duration(arm.lease),
                   format_duration(arm.lease + arm.orphan));
-  const Nanos silence = run_.fleet.faults().may_be_faulty() ? kSilence : kSilenceWithoutFault;
+  const Nanos in_fault = kLateReply + beat_interval(health.size());
+  const Nanos silence = run_.fleet.faults().may_be_faulty() ? in_fault : kSilenceWithoutFault;
   Status clocks = check_clocks(health);  // returned only if no agent has an error
   for (std::size_t i = 0; i < health.size(); ++i) {
     const AgentHealth& agent = health[i];
     const std::string& node = run_.cluster.nodes[i].name;
     const auto end = [&](FindingCode code, const std::string& text) {
-      return run_.log.end_with({code, text, node});
+      return run_.log.end_with({code, text + churn_.refusal(i), node});
     };
     const auto lose = [&](const std::string& why) {
       lost_.insert(node);
@@ -167,14 +210,25 @@ Status Watch::check_agents(const Turn& turn) {
     }
     if (agent.error && agent.error->code == ErrorCode::kCancelled)
       return tl::unexpected(*agent.error);
+    // An agent that the run can spare gets the short timeout in all phases, so that no call keeps waiting for it.
+    const auto is_silent_for = [&](Nanos limit) {
+      return agent.last_reply && turn.now - *agent.last_reply > limit &&
+             turn.now > silence_ignored_until_;
+    };
+    if (agent.error || !agent.blind.empty() || is_silent_for(in_fault)) {
+      Error why = agent.error.value_or(
+          Error{ErrorCode::kUnavailable, agent.blind.empty() ? "no answer" : agent.blind});
+      // An agent that shuts down with its node first refuses the run's heartbeats.
+      if (why.code == ErrorCode::kRefused) why.code = ErrorCode::kUnavailable;
+      if (churn_.excuse(i, why)) continue;
+    }
     if (agent.error)
       return lose(fmt::format("lost the agent of {} ({})", node, agent.error->message));
     if (!agent.blind.empty()) {
       return end(FindingCode::kAgentLost,
                  fmt::format("lost the observation stream of {}: {}", node, agent.blind));
     }
-    if (agent.last_reply && turn.now - *agent.last_reply > silence &&
-        turn.now > silence_ignored_until_) {
+    if (is_silent_for(silence)) {
       return lose(
           fmt::format("the agent of {} has not answered for {}", node, format_duration(silence)));
     }
@@ -196,7 +250,7 @@ Status Watch::check_clocks(const std::vector<AgentHealth>& health) {
   take(own_clocks_.check(run_.clock.offsets()), {});
   clocks_.resize(health.size());
   for (std::size_t i = 0; i < health.size(); ++i) {
-    if (!health[i].last_reply) continue;
+    if (!health[i].last_reply || churn_.has_excused(i)) continue;
     take(clocks_[i].check(health[i].clocks, health[i].jumped), run_.cluster.nodes[i].name);
     if (!run_.records.run().fault_mono_ns || !health[i].clock) continue;
     // The node times the fault with the clock offset estimated at scheduling, so later drift adds uncertainty.
@@ -228,44 +282,71 @@ Result<PathSnapshot> Watch::end_stage(PathSnapshot& first, const Progress& progr
 
 PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
                          std::optional<MonoTime> complete_until) {
-  std::size_t agents = 0;  // agents that can answer
-  for (std::size_t i = 0; i < run_.cluster.nodes.size(); ++i) {
-    if (run_.cluster.nodes[i].has_agent() && !run_.fleet.streams().is_away(i)) ++agents;
-  }
+  const auto missing_from = [this](const PathSnapshot& snapshot) {
+    std::vector<NodeId> missing;
+    for (NodeId i = 0; i < run_.cluster.nodes.size(); ++i) {
+      if (run_.cluster.nodes[i].has_agent() && !snapshot.answered(i) &&
+          !run_.fleet.streams().is_away(i) && !churn_.has_excused(i))
+        missing.push_back(i);
+    }
+    return missing;
+  };
   const MonoTime began = run_.clock.now();
+  const std::stop_token stop = run_.fleet.faults().may_be_faulty() ? run_.stop : std::stop_token();
   PathSnapshot snapshot;
   do {
-    snapshot = run_.fleet.meters().measure_paths(allow(kPollTimeout), begins_stage);
-    if (!complete_until || snapshot.answers() >= agents || run_.stop.stop_requested()) break;
+    snapshot = run_.fleet.meters().measure_paths(allow(kPollTimeout), begins_stage, stop);
+    if (!complete_until || missing_from(snapshot).empty() || run_.stop.stop_requested()) break;
     // Waiting for a dead agent must not prolong the fault.
     if (const Status status = take_turn(run_.clock.now(), {}, &Monitor::in_polls); !status) {
       found_in_poll_ = status.error();
     }
   } while (!found_in_poll_ && run_.clock.now() < *complete_until);
-  if (run_.fleet.faults().may_be_faulty() && !run_.log.findings().has(FindingEffect::kInvalid)) {
-    run_.log.merge(leaks(run_.cluster, snapshot));
+  if (complete_until && !found_in_poll_ && !run_.stop.stop_requested()) {
+    for (const NodeId node : missing_from(snapshot))
+      churn_.excuse(node, {ErrorCode::kTimeout, "no answer"});
   }
+  check_leaks(snapshot);
   const MonoTime now = run_.clock.now();
-  if (now - began > kSlowPoll) stage_has_stall_ = true;
+  if (now - began > kSlowPoll + fan_out_time(run_.cluster.nodes.size())) stage_has_stall_ = true;
   // Two polls of the packet counters can be so close that all probes between them are in flight, which is not loss.
-  const bool yields_samples = last_poll_.paths().empty() || now - last_poll_at_ >= kPollInterval;
-  if (!last_poll_.paths().empty() && yields_samples) {
-    auto samples = path_samples(run_.cluster, last_poll_, snapshot, now, disconnected_.silent());
-    for (Sample& sample : samples) sample.took = now - last_poll_at_;  // the time they cover
-    run_.hub.add(samples, kPathsStale);
-  }
+  if (!pushed_from_ && (last_poll_.paths().empty() || now >= last_poll_at_ + kPollInterval))
+    sample_paths(snapshot, now);
   (void)disconnected_.take_in();  // later polls treat reconnected agents like the others
-  if (const auto waited = run_.site.cpu_wait()) {
-    run_.hub.add({{std::string(kCpuWait), {}, now, to_seconds(*waited)}}, 3 * kPollInterval);
-  }
-  if (yields_samples) {
-    last_poll_ = snapshot;
-    last_poll_at_ = now;
-    next_poll_ = now + kPollInterval;
-  }
   // Time spent waiting for one agent is not a stall of the controller.
   last_iteration_ = now;
   return snapshot;
+}
+
+void Watch::prefer_pushed_paths(const Plan& plan) {
+  // Pushed counters arrive late, and would overlap with those that disconnected agents buffer.
+  if (run_.fleet.meters().pushes_paths() && plan.disconnected.empty())
+    pushed_from_ = run_.clock.now();
+}
+
+void Watch::take_pushed_paths() {
+  if (!pushed_from_) return;
+  for (auto& [at, snapshot] : run_.fleet.meters().take_pushed_paths()) {
+    check_leaks(snapshot);
+    if (at >= *pushed_from_) sample_paths(std::move(snapshot), at);
+  }
+}
+
+void Watch::check_leaks(const PathSnapshot& snapshot) {
+  if (run_.fleet.faults().may_be_faulty() && !run_.log.findings().has(FindingEffect::kInvalid))
+    run_.log.merge(leaks(run_.cluster, snapshot));
+}
+
+void Watch::sample_paths(PathSnapshot snapshot, MonoTime at) {
+  if (!last_poll_.paths().empty())
+    path_signals_.add(path_values(last_poll_, snapshot, disconnected_.silent()), at,
+                      at - last_poll_at_);
+  if (const auto waited = run_.site.cpu_wait()) {
+    run_.hub.add({{std::string(kCpuWait), {}, run_.clock.now(), to_seconds(*waited)}},
+                 3 * kPollInterval);
+  }
+  last_poll_ = std::move(snapshot);
+  last_poll_at_ = at;
 }
 
 }  // namespace zq

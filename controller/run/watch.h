@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "controller/run/address_follower.h"
+#include "controller/run/churn.h"
 #include "controller/run/context.h"
 #include "controller/run/disconnected.h"
 #include "controller/run/own_machine.h"
@@ -78,6 +79,12 @@ class Watch {
   // Makes the next poll of the path probes' counters a new baseline, so that probes in flight do not count as lost.
   void forget_last_poll() { last_poll_ = {}; }
 
+  // Samples the paths from the counters that the agents push, if they can, instead of polling them every second. Call
+  // it after arming the nodes.
+  void prefer_pushed_paths(const Plan& plan);
+  // Records the pushed counters that have arrived, as wait() does.
+  void take_pushed_paths();
+
   // Starts updating the packet filters when IP addresses move (see AddressFollower). Call it after arming the nodes.
   void follow_addresses(const Plan& plan, const Inventories& inventories,
                         const SelectedPods& pods) {
@@ -86,6 +93,7 @@ class Watch {
   // Is empty before follow_addresses().
   [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }
   [[nodiscard]] Disconnected& disconnected() { return disconnected_; }
+  [[nodiscard]] Churn& churn() { return churn_; }
 
   // Restarts the agents' heartbeat timeout, because they were allowed to be slow until now.
   void excuse_silence();
@@ -105,13 +113,17 @@ class Watch {
   Status check_clocks(const std::vector<AgentHealth>& health);
   PathSnapshot poll(std::optional<std::uint32_t> begins_stage,
                     std::optional<MonoTime> complete_until);
+  void check_leaks(const PathSnapshot& snapshot);
+  // Records the path signals for the time since the previous call. The counters were read at `at`.
+  void sample_paths(PathSnapshot snapshot, MonoTime at);
 
   const RunContext& run_;
   std::list<Monitor> monitors_;
   std::list<Monitor>::iterator after_phase_;  // where a phase's own checks are inserted
   PathSnapshot last_poll_;                    // probe counters last turned into samples
   MonoTime last_poll_at_;
-  MonoTime next_poll_;
+  std::optional<MonoTime> pushed_from_;  // if set, later pushed counters become the samples
+  PathSignals path_signals_{run_};
   MonoTime last_iteration_;         // last loop iteration; a gap means that this process stalled
   MonoTime silence_ignored_until_;  // heartbeat timeouts are ignored until then
   std::uint32_t stage_ = 0;
@@ -119,9 +131,11 @@ class Watch {
   std::set<std::string> lost_;          // nodes whose agent is lost
   std::optional<Error> found_in_poll_;  // an error for the next wait() to return
   std::optional<AddressFollower> addresses_;
+  Churn churn_{run_};
   Disconnected disconnected_{run_};
-  std::uint64_t probes_revision_ = 0;  // of the probes that the agents have
-  bool reads_back_ = false;
+  std::vector<zonequake::ProbeSet> probes_;  // by node
+  std::vector<zonequake::Probe> own_probes_;
+  MonoTime progress_due_;
   std::optional<OwnMachine> own_machine_;
   ClockWatch own_clocks_;
   std::vector<ClockWatch> clocks_;  // by node

@@ -66,8 +66,8 @@ class Adapter {
   virtual ~Adapter() = default;
 
   [[nodiscard]] virtual std::vector<NodeProbe> probes() const = 0;
-  // Returns a number that grows whenever an answer has changed the requests of probes(). Their ids never change.
-  [[nodiscard]] virtual std::uint64_t probes_revision() const { return 0; }
+  // Returns those of probes() whose requests an answer has changed since the last call. Their ids never change.
+  [[nodiscard]] virtual std::vector<NodeProbe> take_changed_probes() { return {}; }
 
   // Converts an answer to samples for every series that this probe of this node has produced so far. A series that the
   // answer no longer mentions is repeated with 0 (gone) or without a value (unknown). Each series comes from one probe

@@ -130,8 +130,10 @@ class NetworkBuilder {
 
   Status zone(const ZoneAddresses& zone, std::size_t index) {
     const std::string netns = layout_.zone_netns(zone.zone);
-    // The bridge only forwards frames, so it needs no IPv6 addresses or neighbour discovery.
-    const Sysctls sysctls{{"net.ipv6.conf.default.disable_ipv6", "1"}};
+    // The bridge only forwards frames, so it needs no IPv6 addresses, neighbour discovery or firewall.
+    const Sysctls sysctls{{"net.ipv6.conf.default.disable_ipv6", "1"},
+                          {"net.bridge.bridge-nf-call-iptables", "0"},
+                          {"net.bridge.bridge-nf-call-ip6tables", "0"}};
     ZQ_CHECK(create_netns(netns, sysctls, missing_));
     ZQ_TRY(const UniqueFd zone_fd, open_netns(netns));
     const auto add_gateway = [&](Netlink& netlink) -> Status {

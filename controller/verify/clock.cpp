@@ -42,36 +42,44 @@ void ClockFilter::add(const ClockExchange& exchange) {
   }
   recent_.push_back(measured);
   if (recent_.size() > kRecent) recent_.pop_front();
+  // All exchanges age at the same rate, so the best one stays the best until the next is added.
+  const Drift known = drift();
+  const Measured& best = *std::ranges::min_element(recent_, {}, [&](const Measured& one) {
+    const auto age = static_cast<double>(measured.instant_ns - one.instant_ns);
+    return static_cast<double>(one.uncertainty_ns) + known.uncertainty * age;
+  });
+  best_ = {.offset = Nanos{best.offset_ns},
+           .uncertainty = Nanos{best.uncertainty_ns},
+           .instant = mono_from_ns(best.instant_ns),
+           .drift = known.rate,
+           .drift_uncertainty = known.uncertainty};
 }
 
-// Measures clock drift from two timestamp exchanges: the most precise of the older and of the newer half of those kept.
+// Measures clock drift from two timestamp exchanges: the most precise of the oldest and of the newest of those kept.
 ClockFilter::Drift ClockFilter::drift() const {
-  const auto middle = recent_.begin() + static_cast<std::ptrdiff_t>(recent_.size() / 2);
-  if (middle == recent_.begin()) return {};
-  const auto older =
-      std::ranges::min_element(recent_.begin(), middle, {}, &Measured::uncertainty_ns);
-  const auto newer = std::ranges::min_element(middle, recent_.end(), {}, &Measured::uncertainty_ns);
-  const auto apart = static_cast<double>(newer->instant_ns - older->instant_ns);
-  if (apart <= 0) return {};
-  const Drift measured{
-      .rate = static_cast<double>(newer->offset_ns - older->offset_ns) / apart,
-      .uncertainty = static_cast<double>(newer->uncertainty_ns + older->uncertainty_ns) / apart};
-  return measured.uncertainty < kMaxDrift ? measured : Drift{};
+  Drift best;
+  // The most precise exchanges of the two halves may be neighbours, whose noise would look like a large drift.
+  for (const std::ptrdiff_t part : {std::ssize(recent_) / 2, std::ssize(recent_) / 4}) {
+    if (part == 0) break;
+    const auto older = std::ranges::min_element(recent_.begin(), recent_.begin() + part, {},
+                                                &Measured::uncertainty_ns);
+    const auto newer = std::ranges::min_element(recent_.end() - part, recent_.end(), {},
+                                                &Measured::uncertainty_ns);
+    const auto apart = static_cast<double>(newer->instant_ns - older->instant_ns);
+    if (apart <= 0) continue;
+    const Drift measured{
+        .rate = static_cast<double>(newer->offset_ns - older->offset_ns) / apart,
+        .uncertainty = static_cast<double>(newer->uncertainty_ns + older->uncertainty_ns) / apart};
+    if (measured.uncertainty < best.uncertainty) best = measured;
+  }
+  if (std::abs(best.rate) > best.uncertainty) return best;
+  // Noise alone can explain this rate, and extrapolating noise would move the fault's start by milliseconds.
+  return {.rate = 0, .uncertainty = std::min(kMaxDrift, best.uncertainty + std::abs(best.rate))};
 }
 
 std::optional<ClockEstimate> ClockFilter::estimate(MonoTime instant) const {
-  std::optional<ClockEstimate> best;
-  const Drift known = drift();
-  for (const Measured& measured : recent_) {
-    const ClockEstimate estimate = ClockEstimate{.offset = Nanos{measured.offset_ns},
-                                                 .uncertainty = Nanos{measured.uncertainty_ns},
-                                                 .instant = mono_from_ns(measured.instant_ns),
-                                                 .drift = known.rate,
-                                                 .drift_uncertainty = known.uncertainty}
-                                       .at(instant);
-    if (!best || estimate.uncertainty < best->uncertainty) best = estimate;
-  }
-  return best;
+  if (!best_) return std::nullopt;
+  return best_->at(instant);
 }
 
 }  // namespace zq

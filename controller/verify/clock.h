@@ -44,7 +44,8 @@ class ClockFilter {
   // because fast slewing looks the same.
   [[nodiscard]] Nanos jumped() const { return jumped_; }
   static constexpr Nanos kSmallestJump = std::chrono::milliseconds(50);
-  // Returns the best estimate of the clock offset at `instant` (controller's clock), or nothing before the first add().
+  // Returns the estimate of the clock offset at `instant` (controller's clock), or nothing before the first add(). It
+  // is the best one for instants from the latest exchange on.
   [[nodiscard]] std::optional<ClockEstimate> estimate(MonoTime instant) const;
 
  private:
@@ -60,6 +61,7 @@ class ClockFilter {
   [[nodiscard]] Drift drift() const;
 
   std::deque<Measured> recent_;
+  std::optional<ClockEstimate> best_;
   Nanos jumped_{};
 };
 

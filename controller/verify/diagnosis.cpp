@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <sstream>
+#include <utility>
 
 #include "agent/api/address_map_codec.h"
 #include "agent/api/identity.h"
 #include "agent/api/protocol.h"
 #include "agent/base/capability.h"
 #include "agent/base/text.h"
+#include "results/records/digest.h"
 
 namespace zq {
 namespace {
@@ -55,6 +57,42 @@ std::string body_of(const NodeDiagnosis& node) {
   return text;
 }
 
+std::string render_by_node(const std::vector<NodeDiagnosis>& nodes) {
+  std::vector<std::pair<std::string, std::vector<std::string>>> alike;  // text -> nodes
+  for (const NodeDiagnosis& node : nodes) {
+    const std::string body = body_of(node);
+    auto known =
+        std::ranges::find_if(alike, [&](const auto& entry) { return entry.first == body; });
+    if (known == alike.end()) known = alike.insert(alike.end(), {body, {}});
+    known->second.push_back(node.node);
+  }
+  std::string text;
+  for (const auto& [body, names] : alike)
+    text += fmt::format("{}\n{}", fmt::join(names, " "), body);
+  return text;
+}
+
+// Renders each line once, under the nodes that have it. The outliers come last, where they stay on the screen.
+std::string render_by_line(const std::vector<NodeDiagnosis>& nodes, const Digest& digest) {
+  std::vector<NodeMessage> lines;
+  for (const NodeDiagnosis& node : nodes) {
+    const std::string body = body_of(node);
+    std::string versions = node.reply.version() + node.reply.kernel();  // of the first line
+    for (const std::string_view line : lines_of(body))
+      lines.push_back({std::string(line), node.node, std::exchange(versions, {})});
+  }
+  std::map<std::pair<std::size_t, std::vector<std::string>>, std::string> bodies;
+  for (const auto& [indexes, names] : digest.group(lines)) {
+    const std::string& line = lines[indexes.front()].text;
+    const bool equal =
+        std::ranges::all_of(indexes, [&](std::size_t i) { return lines[i].text == line; });
+    bodies[{nodes.size() - names.size(), names}] += line + (equal ? "\n" : " (or similar)\n");
+  }
+  std::string text;
+  for (const auto& [key, body] : bodies) text += digest.list(key.second, " ") + "\n" + body;
+  return text;
+}
+
 }  // namespace
 
 std::vector<std::string> NodeDiagnosis::obstacles() const {
@@ -84,33 +122,23 @@ std::vector<std::string> NodeDiagnosis::obstacles() const {
 }
 
 std::vector<std::string> common_obstacles(const std::vector<NodeDiagnosis>& nodes) {
-  struct Obstacle {
-    std::string text;
-    std::string common;  // the problem's message without node-specific values
-    std::size_t others = 0;
-  };
-  std::vector<Obstacle> all;
+  std::vector<NodeMessage> all;
   for (const NodeDiagnosis& node : nodes) {
     for (const std::string& text : node.obstacles()) {
-      // Two messages describe the same problem if they differ only in node-specific values.
-      std::string common = text;
-      if (const std::string& halted = node.reply.halted(); !halted.empty()) {
-        replace_all(common, halted, node.reply.last_halt().by() + node.reply.last_halt().why());
-      }
-      replace_all(common, node.address, "");
-      replace_all(common, node.node, "");
-      const auto known = std::ranges::find(all, common, &Obstacle::common);
-      if (known == all.end()) {
-        all.push_back({text, common});
-      } else {
-        ++known->others;
-      }
+      const auto& halt = node.reply.last_halt();
+      all.push_back({text, node.node, node.reply.holder_run() + halt.by() + halt.why()});
     }
   }
+  const Digest digest(nodes, &NodeDiagnosis::node);
+  if (digest.is_large()) return digest.texts(all);
   std::vector<std::string> texts;
-  for (const auto& [text, common, others] : all) {
-    texts.push_back(
-        others == 0 ? text : fmt::format("{} (also on {})", text, plural(others, "other node")));
+  for (const auto& [indexes, names] : digest.group(all)) {
+    const std::string others =
+        names.size() == 1 ? ""
+                          : fmt::format(" (also on {})", plural(names.size() - 1, "other node"));
+    for (const std::size_t index : indexes) {
+      if (all[index].node == names.front()) texts.push_back(all[index].text + others);
+    }
   }
   return texts;
 }
@@ -134,6 +162,7 @@ std::vector<NodeDiagnosis> diagnose(const Cluster& cluster,
   for (std::size_t i = 0; i < cluster.nodes.size(); ++i) {
     NodeDiagnosis& node = nodes.emplace_back();
     node.node = cluster.nodes[i].name;
+    node.zone = cluster.nodes[i].zone;
     node.address = addresses[i];
     if (node.address.empty()) continue;
     if (!replies[i]) {
@@ -181,17 +210,8 @@ std::vector<std::string> root_qdiscs(const std::string& dump) {
 }
 
 std::string render_diagnosis(const std::vector<NodeDiagnosis>& nodes) {
-  std::vector<std::pair<std::string, std::vector<std::string>>> alike;  // text -> nodes
-  for (const NodeDiagnosis& node : nodes) {
-    const std::string body = body_of(node);
-    auto known =
-        std::ranges::find_if(alike, [&](const auto& entry) { return entry.first == body; });
-    if (known == alike.end()) known = alike.insert(alike.end(), {body, {}});
-    known->second.push_back(node.node);
-  }
-  std::string text;
-  for (const auto& [body, names] : alike)
-    text += fmt::format("{}\n{}", fmt::join(names, " "), body);
+  const Digest digest(nodes, &NodeDiagnosis::node);
+  std::string text = digest.is_large() ? render_by_line(nodes, digest) : render_by_node(nodes);
   text += fmt::format("note: {}\n", kOffloadNote);
   const auto troubled = std::ranges::count_if(
       nodes, [](const NodeDiagnosis& node) { return !node.problems().empty(); });

@@ -17,6 +17,7 @@ struct NodeDiagnosis {
   std::string error;    // why the agent is unusable: no reply, wrong version or wrong node
   zonequake::DescribeReply reply;
   bool timed_out = false;  // no reply in time: the agent may be slow rather than down
+  std::string zone = {};
 
   // Returns one message for each problem that prevents any run.
   [[nodiscard]] std::vector<std::string> obstacles() const;

@@ -270,12 +270,14 @@ Findings assess_paths(const std::vector<PathRecord>& records) {
 
 Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
                       const std::vector<FaultEvidenceRecord>& evidence,
-                      const std::vector<PathRecord>& paths) {
+                      const std::vector<PathRecord>& paths,
+                      const std::set<std::string>& lost_nodes) {
   Findings findings;
   const NodeIndex nodes(cluster);
   Boundaries boundaries;
   for (const std::string& node :
        nodes_without_evidence(plan, cluster, nodes, evidence, boundaries)) {
+    if (lost_nodes.contains(node)) continue;
     findings.add({FindingCode::kCountersMissing,
                   node + " did not report packet counters for all of its faults", node});
   }

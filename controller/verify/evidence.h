@@ -31,9 +31,11 @@ namespace zq {
 // - A fault that drops or rejects some traffic is unproven unless it hits a packet. For ports that are blocked both
 //   ways, and for nodes without an agent, one direction is enough, because a dropped request gets no response.
 // - An impairment is unproven unless it hits a packet. A gray failure must hit a connection between any of its groups.
+// The `lost_nodes` need no counters, because their peers enforced their faults.
 [[nodiscard]] Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
                                     const std::vector<FaultEvidenceRecord>& evidence,
-                                    const std::vector<PathRecord>& paths);
+                                    const std::vector<PathRecord>& paths,
+                                    const std::set<std::string>& lost_nodes = {});
 
 // Returns a finding if the node passed packets that it should have delayed.
 [[nodiscard]] Findings assess_counters(const std::string& node,

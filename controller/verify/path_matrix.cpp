@@ -214,6 +214,9 @@ PathMeasurement measure_paths(const PathStage& stage, const Cluster& cluster, co
     if (requested.mixed) continue;
     const std::string why = unmeasured_because(stage, cluster, path, before, after);
     if (!why.empty()) {
+      if (stage.lost_nodes.contains(cluster.nodes[key.from].name) ||
+          stage.lost_nodes.contains(cluster.nodes[key.to].name))
+        continue;
       measured.unmeasured.push_back(
           fmt::format("{}: {} was not measured: {}", stage.name, path_name(cluster, key), why));
       continue;
@@ -265,22 +268,24 @@ Labels path_labels(const Cluster& cluster, NodeId from, NodeId to) {
           {"to_zone", cluster.nodes[to].zone}};
 }
 
-std::vector<Sample> path_samples(const Cluster& cluster, const PathSnapshot& before,
-                                 const PathSnapshot& after, MonoTime at,
-                                 const std::set<NodeId>& elsewhere) {
+std::vector<PathValue> path_values(const PathSnapshot& before, const PathSnapshot& after,
+                                   const std::set<NodeId>& elsewhere) {
   // IPv4 and IPv6 share one time series per node pair; the pair counts as reachable only if every family in use works.
   struct Pair {
+    NodeId from = 0, to = 0;
     bool known = false;
     bool counted = true;  // both ends reported counters
     bool reachable = true;
     double rtt_ms = 0;
     std::uint64_t sent = 0, received = 0;
   };
-  std::map<std::pair<NodeId, NodeId>, Pair> pairs;
+  std::vector<Pair> pairs;
   for (const auto& [key, now] : after.paths()) {
     if (!now.agentless && elsewhere.contains(key.to)) continue;
     const PathSnapshot::Counters& then = before.at(key);
-    Pair& pair = pairs[{key.from, key.to}];
+    if (pairs.empty() || pairs.back().from != key.from || pairs.back().to != key.to)
+      pairs.push_back({key.from, key.to});
+    Pair& pair = pairs.back();
     const bool reported_twice = before.answered(key.to) && after.answered(key.to);
     if (elsewhere.contains(key.from)) {
       pair.known = reported_twice;
@@ -297,12 +302,11 @@ std::vector<Sample> path_samples(const Cluster& cluster, const PathSnapshot& bef
     pair.received += growth(then.received, now.received);
     pair.rtt_ms = std::max(pair.rtt_ms, static_cast<double>(now.rtt_p50_ns) / 1e6);
   }
-  std::vector<Sample> samples;
-  for (const auto& [key, pair] : pairs) {
-    const Labels labels = path_labels(cluster, key.first, key.second);
+  std::vector<PathValue> values;
+  for (const Pair& pair : pairs) {
     std::optional<double> reachable;
     if (pair.known) reachable = pair.reachable ? 1 : 0;
-    samples.push_back({"net.reachable", labels, at, reachable});
+    values.push_back({pair.from, pair.to, PathValue::kReachable, reachable});
     std::optional<double> loss;
     if (pair.known && !pair.counted) {
       if (!pair.reachable) loss = 1;
@@ -311,10 +315,10 @@ std::vector<Sample> path_samples(const Cluster& cluster, const PathSnapshot& bef
       const bool whole = pair.received + 2 >= pair.sent;
       loss = whole ? 0 : 1 - static_cast<double>(pair.received) / static_cast<double>(pair.sent);
     }
-    samples.push_back({"net.loss", labels, at, loss});
-    if (pair.rtt_ms > 0) samples.push_back({"net.rtt_ms", labels, at, pair.rtt_ms});
+    values.push_back({pair.from, pair.to, PathValue::kLoss, loss});
+    if (pair.rtt_ms > 0) values.push_back({pair.from, pair.to, PathValue::kRtt, pair.rtt_ms});
   }
-  return samples;
+  return values;
 }
 
 }  // namespace zq

@@ -2,6 +2,7 @@
 // the agents' probe counters into records and signals, and does no I/O.
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -68,8 +69,8 @@ class PathSnapshot {
 
  private:
   std::map<Key, Counters> paths_;
-  std::map<NodeId, MonoTime> answered_;
-  std::map<NodeId, ClockEstimate> clocks_;
+  std::unordered_map<NodeId, MonoTime> answered_;
+  std::unordered_map<NodeId, ClockEstimate> clocks_;
 };
 
 // A path that the run probes: from a node with an agent to one of its targets, in an IP family that both have.
@@ -105,6 +106,7 @@ struct PathStage {
   double probe_rate = 0;                        // probes per second and target
   bool with_bulk = false;                       // a bulk workload runs and fills any rate limit
   std::optional<std::uint32_t> flow_seed = {};  // see choose_flow_seed()
+  std::set<std::string> lost_nodes = {};        // their paths need no measurement
 };
 
 // Returns the seconds between the sender's and the receiver's counter readings, summed over both snapshots. Probes sent
@@ -134,12 +136,20 @@ struct PathMeasurement {
 // Returns the labels for signals about a pair of nodes.
 [[nodiscard]] Labels path_labels(const Cluster& cluster, NodeId from, NodeId to);
 
-// Returns samples of net.reachable, net.rtt_ms and net.loss between two snapshots. `elsewhere` lists the agents whose
+// The value of net.reachable, net.loss or net.rtt_ms for a pair of nodes.
+struct PathValue {
+  NodeId from = 0, to = 0;
+  enum Signal : std::uint8_t { kReachable, kLoss, kRtt } signal = kReachable;
+  std::optional<double> value;
+};
+inline constexpr std::array<const char*, 3> kPathSignals = {"net.reachable", "net.loss",
+                                                            "net.rtt_ms"};
+// Returns the values between two snapshots, sorted. `elsewhere` lists the agents whose
 // counters are in other snapshots because a fault disconnected them. Paths to these agents are skipped. Paths from them
 // show whether probes arrive, but not how many are lost.
-[[nodiscard]] std::vector<Sample> path_samples(const Cluster& cluster, const PathSnapshot& before,
-                                               const PathSnapshot& after, MonoTime at,
-                                               const std::set<NodeId>& elsewhere = {});
+[[nodiscard]] std::vector<PathValue> path_values(const PathSnapshot& before,
+                                                 const PathSnapshot& after,
+                                                 const std::set<NodeId>& elsewhere = {});
 // Path samples arrive every second, and become stale after this time.
 inline constexpr Nanos kPathsStale = std::chrono::seconds(3);
 

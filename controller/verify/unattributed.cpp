@@ -109,7 +109,7 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
              "network, so that zonequake's probes test the tunnel, and apply the fault to all ports",
              tunnelled_.packets, some_places(tunnelled_.places))});
   }
-  find_multicast(plan, cluster, findings);
+  findings.merge(find_multicast(plan, cluster, plan.untreated));
   const PrefixSet hidden_homes({left_out.begin(), left_out.end()});
   std::map<IpPrefix, Counted> of_homes;
   for (const auto& [address, counted] : undeclared_peers_) {
@@ -129,14 +129,16 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
   return findings;
 }
 
-void UnattributedTraffic::find_multicast(const Plan& plan, const Cluster& cluster,
-                                         Findings& findings) const {
+Findings UnattributedTraffic::find_multicast(
+    const Plan& plan, const Cluster& cluster,
+    const std::vector<UntreatedMulticast>& untreated) const {
+  Findings findings;
   const NodeIndex nodes(cluster);
   for (const auto& [name, sent] : to_many_) {
     const auto sender = nodes.find(name);
     std::vector<std::string> receivers;
     std::uint64_t packets = 0;
-    for (const UntreatedMulticast& boundary : plan.untreated) {
+    for (const UntreatedMulticast& boundary : untreated) {
       if (!sender || plan.schedules[*sender].group != boundary.from) continue;
       const auto arriving = sent.routed_groups.contains(boundary.to) ? sent.routable : sent.packets;
       if (arriving == 0) continue;
@@ -153,6 +155,7 @@ void UnattributedTraffic::find_multicast(const Plan& plan, const Cluster& cluste
              packets, name, fmt::join(receivers, ", ")),
          name});
   }
+  return findings;
 }
 
 std::vector<std::string> UnattributedTraffic::lines() const {

@@ -24,6 +24,13 @@ class UnattributedTraffic {
   [[nodiscard]] Findings findings(const Plan& plan, const Cluster& cluster,
                                   const std::set<IpPrefix>& left_out,
                                   const std::map<IpAddress, std::string>& unlisted = {}) const;
+  // Returns a finding for each node whose multicast may have escaped a fault. findings() includes Plan::untreated.
+  [[nodiscard]] Findings find_multicast(const Plan& plan, const Cluster& cluster,
+                                        const std::vector<UntreatedMulticast>& untreated) const;
+  // Returns whether a gate passed packets of this undeclared address during a fault.
+  [[nodiscard]] bool has_peer(const IpAddress& address) const {
+    return undeclared_peers_.contains(address);
+  }
   // Returns informational messages about the traffic of undeclared addresses.
   [[nodiscard]] std::vector<std::string> lines() const;
 
@@ -35,7 +42,6 @@ class UnattributedTraffic {
     void add(const std::string& place, std::uint64_t more);
   };
   void add_uplink(const std::string& node, const zonequake::Unattributed& reported);
-  void find_multicast(const Plan& plan, const Cluster& cluster, Findings& findings) const;
 
   std::map<std::uint32_t, Counted> unreadable_;  // by EtherType
   std::map<std::uint32_t, Counted> hidden_;      // by IP protocol

@@ -62,7 +62,8 @@ class Always {
       if (span->first.truth == Truth::kFalse) {
         take_violation(*span);
       } else if (!is_ignored || ignored_ > length_) {
-        doubt(*span, VerdictCode::kNoData, timeline_.gap(*span));
+        // Only the first doubt is reported, and describing a gap visits every series.
+        doubt(*span, VerdictCode::kNoData, doubt_ ? "" : timeline_.gap(*span));
       }
     }
   }

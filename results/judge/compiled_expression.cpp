@@ -58,10 +58,24 @@ class CompiledMatcher {
   std::map<std::string, bool> pattern_results_;  // cached regex result per label value
 };
 
+SeriesRefs members_of(const AggregateExpr& aggregate, const JudgeContext& context,
+                      const SeriesRefs& series) {
+  std::vector<CompiledMatcher> matchers;
+  for (const LabelMatcher& matcher : aggregate.matchers) matchers.emplace_back(matcher, context);
+  const std::string name = aggregate.series_name();
+  SeriesRefs result;
+  for (const Series* const one : series) {
+    if (one->signal != name) continue;
+    const bool all = std::ranges::all_of(
+        matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(one->labels); });
+    if (all) result.push_back(one);
+  }
+  return result;
+}
+
 class Compiler {
  public:
-  Compiler(const Expression& expression, const JudgeContext& context,
-           std::span<const Series> series)
+  Compiler(const Expression& expression, const JudgeContext& context, const SeriesRefs& series)
       : expression_(expression), context_(context), series_(series) {}
 
   // Compiles a number. In `x < baseline`, `baseline` is taken of x, the opposite side `other` (null if there is none).
@@ -126,14 +140,14 @@ class Compiler {
     const PhaseWindow* phase = find_phase(context_, kBaselinePhase);
     if (phase == nullptr || phase->until <= phase->from) return Interval::everything();
     const CompiledExpression compiled = std::move(inner).take();
-    return number_at(compiled, series_, phase->until - Nanos{1});
+    return number_at(compiled, phase->until - Nanos{1});
   }
 
   Result<std::size_t> aggregate(const ExprNode& node, const AggregateExpr& aggregate) {
     CompiledAggregate part{&node, aggregate.op, aggregate.filter, {}, aggregate.known};
     // count() without a filter counts the non-zero values.
     if (part.op == AggregateOp::kCount && !part.filter) part.filter = {CompareOp::kNotEqual, 0.0};
-    part.members = matching_series(aggregate, context_, series_);
+    part.members = members_of(aggregate, context_, series_);
     compiled_.aggregates.push_back(std::move(part));
     return add(AggregateRef{compiled_.aggregates.size() - 1});
   }
@@ -180,30 +194,30 @@ class Compiler {
 
   const Expression& expression_;
   const JudgeContext& context_;
-  std::span<const Series> series_;
+  const SeriesRefs& series_;
   CompiledExpression compiled_;
 };
 
 }  // namespace
 
+SeriesRefs refs_to(std::span<const Series> series) {
+  SeriesRefs refs;
+  refs.reserve(series.size());
+  for (const Series& one : series) refs.push_back(&one);
+  return refs;
+}
+
 std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate,
                                            const JudgeContext& context,
                                            std::span<const Series> series) {
-  std::vector<CompiledMatcher> matchers;
-  for (const LabelMatcher& matcher : aggregate.matchers) matchers.emplace_back(matcher, context);
-  const std::string name = aggregate.series_name();
-  std::vector<std::uint32_t> result;
-  for (std::uint32_t i = 0; i < series.size(); ++i) {
-    if (series[i].signal != name) continue;
-    const bool all = std::ranges::all_of(
-        matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(series[i].labels); });
-    if (all) result.push_back(i);
-  }
-  return result;
+  std::vector<std::uint32_t> indices;
+  for (const Series* const one : members_of(aggregate, context, refs_to(series)))
+    indices.push_back(static_cast<std::uint32_t>(one - series.data()));
+  return indices;
 }
 
 Result<CompiledExpression> compile(const Expression& expression, bool negated,
-                                   const JudgeContext& context, std::span<const Series> series) {
+                                   const JudgeContext& context, const SeriesRefs& series) {
   if (expression.empty()) return fail(ErrorCode::kInternal, "cannot evaluate an empty expression");
   Compiler compiler(expression, context, series);
   ZQ_CHECK(compiler.condition(expression.root(), negated));
@@ -213,10 +227,11 @@ Result<CompiledExpression> compile(const Expression& expression, bool negated,
 Result<Interval> evaluate_number(const Expression& expression, const JudgeContext& context,
                                  std::span<const Series> series, MonoTime at) {
   if (expression.empty()) return fail(ErrorCode::kInternal, "cannot evaluate an empty expression");
-  Compiler compiler(expression, context, series);
+  const SeriesRefs refs = refs_to(series);
+  Compiler compiler(expression, context, refs);
   ZQ_CHECK(compiler.number(expression.root(), nullptr));
   const CompiledExpression compiled = std::move(compiler).take();
-  return number_at(compiled, series, at);
+  return number_at(compiled, at);
 }
 
 const PhaseWindow* find_phase(const JudgeContext& context, std::string_view name) {

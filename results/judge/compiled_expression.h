@@ -18,12 +18,16 @@
 
 namespace zq {
 
+// Series that another object owns.
+using SeriesRefs = std::vector<const Series*>;
+[[nodiscard]] SeriesRefs refs_to(std::span<const Series> series);
+
 struct CompiledAggregate {
   const ExprNode* source = nullptr;
   AggregateOp op{};
   std::optional<std::pair<CompareOp, double>> filter;  // which values count; none = all
-  std::vector<std::uint32_t> members;                  // indices into the series
-  bool known = false;                                  // skip series with an unknown value
+  SeriesRefs members;
+  bool known = false;  // skip series with an unknown value
 };
 
 struct CompiledArithmetic {
@@ -54,8 +58,8 @@ struct ComparisonRef {
 };
 using CompiledCondition = std::variant<ComparisonRef, CompiledJoint>;
 
-// Holds pointers into its source expression, which must outlive it. Operands come before the nodes that use them, so
-// the root is the last condition, or the last number if there is no condition.
+// Holds pointers into its source expression and to its series, which must outlive it. Operands come before the nodes
+// that use them, so the root is the last condition, or the last number if there is no condition.
 struct CompiledExpression {
   std::vector<CompiledAggregate> aggregates;
   std::vector<CompiledNumber> numbers;
@@ -66,7 +70,7 @@ struct CompiledExpression {
 // Compiles a condition, or its negation if `negated`. A `baseline` (value before the faults) without data is unknown.
 // Returns kNotFound, with the source location, for a variable that is not in the context.
 Result<CompiledExpression> compile(const Expression& expression, bool negated,
-                                   const JudgeContext& context, std::span<const Series> series);
+                                   const JudgeContext& context, const SeriesRefs& series);
 
 // Returns the indices of the series that an aggregate selects. A missing label matches the empty string. An unquoted
 // value that names an entry of the experiment's [select] table matches any of that entry's zones or nodes.

@@ -11,6 +11,7 @@
 #include "results/judge/compiled_expression.h"
 #include "results/judge/eventually.h"
 #include "results/judge/interval.h"
+#include "results/judge/lost_nodes.h"
 #include "results/judge/narrator.h"
 #include "results/judge/sweep.h"
 #include "results/judge/timeline.h"
@@ -99,8 +100,8 @@ void use_own_bounds(const Expression& condition, std::span<const Series> series,
   }
 }
 
-Verdict judge_statement(const Expectation& expectation, const JudgeContext& of_run,
-                        std::span<const Series> series) {
+Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run,
+                     std::span<const Series> series) {
   JudgeContext context = of_run.in_phase(expectation.during);
   use_own_bounds(expectation.condition, series, context);
   const PhaseWindow* first = find_phase(context, expectation.during);
@@ -112,12 +113,12 @@ Verdict judge_statement(const Expectation& expectation, const JudgeContext& of_r
       .name = last == first ? first->name : first->name + "' through '" + expectation.through,
       .from = first->from,
       .until = (last == nullptr ? context.phases.back() : *last).until};
-  const std::vector<Series> read =
+  const WindowSeries read =
       series_in_window(expectation.condition, series, window.from, context.phases.back().until);
   const auto compiled =
-      compile(expectation.condition, expectation.temporal == Temporal::kNever, context, read);
+      compile(expectation.condition, expectation.temporal == Temporal::kNever, context, read.all);
   if (!compiled) return not_evaluated(compiled.error().message);
-  const Timeline timeline(*compiled, read, window, context.uncertainty);
+  const Timeline timeline(*compiled, series, window, context.uncertainty);
 
   Verdict verdict;
   if (expectation.has_bound()) {
@@ -137,6 +138,36 @@ Verdict judge_statement(const Expectation& expectation, const JudgeContext& of_r
   if (last == nullptr && verdict.kind == VerdictKind::kConfirmed) {
     return not_evaluated(fmt::format("phase '{}' never ran", expectation.through));
   }
+  return verdict;
+}
+
+// Adds the rule of lost_nodes.h to judge_series().
+Verdict judge_statement(const Expectation& expectation, const JudgeContext& context,
+                        std::span<const Series> series) {
+  Verdict verdict = judge_series(expectation, context, series);
+  if (context.lost_nodes.empty() || verdict.code == VerdictCode::kNotEvaluated) return verdict;
+  const auto judge_remaining = [&](MonoTime since) {
+    return judge_series(expectation, context,
+                        remaining_series(expectation, context, series, since));
+  };
+  const auto holds = [](const Verdict& one) { return one.kind == VerdictKind::kConfirmed; };
+  // A lost node cannot be seen to recover in a later phase, but it may go on violating a safety property there.
+  const bool is_safety =
+      expectation.temporal == Temporal::kAlways || expectation.temporal == Temporal::kNever;
+  Verdict unchanged =
+      judge_remaining(is_safety ? MonoTime{} : find_phase(context, expectation.during)->from);
+  if (verdict.code == VerdictCode::kNoData && holds(unchanged) &&
+      holds(judge_remaining(MonoTime::max()))) {
+    unchanged.evidence += "; lost nodes were observed only until their loss";
+    return unchanged;
+  }
+  // The lost nodes' gaps would hide the one that keeps the expectation undecided.
+  if (verdict.code == VerdictCode::kNoData && unchanged.code == VerdictCode::kNoData)
+    return unchanged;
+  // With `known`, the end of a series can decide a condition.
+  if (verdict.kind != VerdictKind::kInconclusive && holds(verdict) != holds(unchanged))
+    decide(verdict, VerdictCode::kNoData,
+           verdict.evidence + "; but that depends on the missing data of a lost node");
   return verdict;
 }
 
@@ -244,8 +275,14 @@ std::vector<Verdict> judge_all(const Experiment& experiment, const JudgeContext&
 Result<std::optional<bool>> evaluate_condition(const Expression& condition,
                                                const JudgeContext& context,
                                                std::span<const Series> series, MonoTime at) {
-  ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, series));
-  const Truth truth = truth_at(compiled, series, at);
+  ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, refs_to(series)));
+  Truth truth = truth_at(compiled, at);
+  if (truth == Truth::kUnknown && !context.lost_nodes.empty()) {
+    SeriesRefs remaining = refs_to(series);
+    std::erase_if(remaining, [&](const Series* one) { return has_departed(*one, context, at); });
+    ZQ_TRY(const CompiledExpression without, compile(condition, false, context, remaining));
+    truth = truth_at(without, at);
+  }
   if (truth == Truth::kUnknown) return std::optional<bool>{};
   return std::optional<bool>{truth == Truth::kTrue};
 }
@@ -303,9 +340,9 @@ std::vector<std::string> checks_never_healthy(const Experiment& experiment,
 
 Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context,
                            std::span<const Series> series, MonoTime from, MonoTime until) {
-  ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, series));
+  ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, refs_to(series)));
   TimeHeld time;
-  for (const TruthSpan& span : truth_spans(compiled, series, from, until)) {
+  for (const TruthSpan& span : truth_spans(compiled, from, until)) {
     if (span.first.truth == Truth::kTrue) time.surely += span.length();
     if (span.first.truth == Truth::kUnknown) time.perhaps += span.length();
     if (span.first.truth != Truth::kUnknown) time.to_the_end = span.first.truth == Truth::kTrue;

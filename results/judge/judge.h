@@ -78,6 +78,8 @@ struct JudgeContext {
   std::vector<KnownDeviation> known_deviations;
   // [select] entries that resolve differently in a phase, by its name. An expectation uses those of its `during` phase.
   std::map<std::string, SelectedNames> selected_in;
+  // The nodes without which the run went on; see results/judge/lost_nodes.h.
+  std::set<std::string> lost_nodes = {};
 
   // Returns the context with the zones and nodes that the [select] entries stand for in the phase.
   [[nodiscard]] JudgeContext in_phase(const std::string& phase) const;

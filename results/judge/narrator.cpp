@@ -168,10 +168,10 @@ std::string Narrator::statement(const Evaluation& evaluation) const {
 
 std::vector<const Series*> Narrator::members(const Evaluation& evaluation) const {
   std::vector<const Series*> result;
-  std::set<std::uint32_t> seen;
+  std::set<const Series*> seen;
   for (const std::size_t index : compiled_.comparisons[evaluation.comparison].aggregates) {
-    for (const std::uint32_t member : compiled_.aggregates[index].members) {
-      if (seen.insert(member).second) result.push_back(&series_[member]);
+    for (const Series* const member : compiled_.aggregates[index].members) {
+      if (seen.insert(member).second) result.push_back(member);
     }
   }
   return result;
@@ -201,8 +201,8 @@ std::string Narrator::why_unknown(const Evaluation& evaluation) const {
   const CompiledComparison& comparison = compiled_.comparisons[evaluation.comparison];
   for (const std::size_t index : comparison.aggregates) {
     const CompiledAggregate& aggregate = compiled_.aggregates[index];
-    const bool begun = std::ranges::any_of(aggregate.members, [&](std::uint32_t member) {
-      const auto& segments = series_[member].segments;
+    const bool begun = std::ranges::any_of(aggregate.members, [&](const Series* member) {
+      const auto& segments = member->segments;
       return !segments.empty() && segments.front().from <= evaluation.at;
     });
     if (!begun) return fmt::format("no series matches {}", describe(*aggregate.source));

@@ -1,7 +1,6 @@
 // Formats the evidence text of a verdict. Private to the judge.
 #pragma once
 
-#include <span>
 #include <string>
 #include <vector>
 
@@ -24,9 +23,9 @@ namespace zq {
 // Describes evaluations of one expression, with times relative to the start of a phase.
 class Narrator {
  public:
-  // Times are relative to `start`. The expression and the series must outlive this object.
-  Narrator(const CompiledExpression& compiled, std::span<const Series> series, MonoTime start)
-      : compiled_(compiled), series_(series), start_(start) {}
+  // Times are relative to `start`. The expression must outlive this object.
+  Narrator(const CompiledExpression& compiled, MonoTime start)
+      : compiled_(compiled), start_(start) {}
 
   // Returns a relative time, such as "+1.2s".
   [[nodiscard]] std::string instant(MonoTime time) const;
@@ -44,7 +43,6 @@ class Narrator {
   [[nodiscard]] std::vector<const Series*> members(const Evaluation& evaluation) const;
 
   const CompiledExpression& compiled_;
-  std::span<const Series> series_;
   MonoTime start_;
 };
 

@@ -1,8 +1,10 @@
 #include "results/judge/sweep.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -62,100 +64,113 @@ struct MemberState {
   bool waiting = false;  // the value answers a query from before the phase
 };
 
-// Maintains sum, min, max and count over many series as a segment tree. An update takes logarithmic time, and the
-// result does not accumulate rounding errors as a running sum would.
+// Combines many values with a commutative operation. An update takes logarithmic time, and a sum does not accumulate
+// rounding errors as a running sum would.
+template <class Value>
+class SegmentTree {
+ public:
+  // All leaves start with the operation's neutral value.
+  SegmentTree(std::size_t leaves, Value neutral)
+      : leaves_(leaves), nodes_(std::max<std::size_t>(2, 2 * leaves), neutral) {}
+
+  void set(std::size_t leaf, Value value, const auto& combine) {
+    Value* const nodes = nodes_.data();
+    for (std::size_t i = leaves_ + leaf; i > 1; i /= 2) {
+      nodes[i] = value;
+      value = combine(value, nodes[i ^ 1]);
+    }
+    nodes[1] = value;
+  }
+  [[nodiscard]] Value root() const { return nodes_[1]; }
+
+ private:
+  std::size_t leaves_;
+  std::vector<Value> nodes_;  // children of i are 2i and 2i + 1; the leaves are the upper half
+};
+
+// Maintains the sum, min, max or count of many series.
 class AggregateTree {
  public:
   explicit AggregateTree(const CompiledAggregate& aggregate)
-      : aggregate_(aggregate), nodes_(std::max<std::size_t>(2, 2 * aggregate.members.size())) {}
+      : aggregate_(aggregate),
+        roles_(aggregate.members.size(), kAbsent),
+        values_(roles_.size(), neutral()) {
+    in_role_[kAbsent] = roles_.size();
+  }
 
-  // Sets a leaf without updating the inner nodes. Call build() afterwards.
-  void prepare(std::size_t member, const MemberState& state) {
-    nodes_[aggregate_.members.size() + member] = leaf(state);
-  }
-  void build() {
-    for (std::size_t i = aggregate_.members.size(); i-- > 1;) combine(i);
-  }
   void update(std::size_t member, const MemberState& state) {
-    prepare(member, state);
-    for (std::size_t i = (aggregate_.members.size() + member) / 2; i >= 1; i /= 2) combine(i);
+    const Role role = role_of(state);
+    --in_role_[std::exchange(roles_[member], role)];
+    ++in_role_[role];
+    const double value = role == kCounted ? *state.value : neutral();
+    switch (aggregate_.op) {
+      case AggregateOp::kCount:
+        return;
+      case AggregateOp::kSum:
+        return values_.set(member, value, std::plus{});
+      case AggregateOp::kMin:
+        return values_.set(member, value, [](double a, double b) { return a < b ? a : b; });
+      case AggregateOp::kMax:
+        return values_.set(member, value, [](double a, double b) { return a > b ? a : b; });
+    }
   }
 
   // Returns the aggregate's range. Values are never negative, so an unknown one lies in [0, infinity). Without any
   // series the result is unknown, not 0.
   [[nodiscard]] Interval value() const {
-    const Node& root = nodes_[1];
-    if (root.members == 0) return Interval::everything();
-    const bool sure = root.unknown == 0;
+    if (in_role_[kAbsent] == roles_.size()) return Interval::everything();
+    const double root = values_.root();
+    const std::size_t counted = in_role_[kCounted];
+    const std::size_t unknown = in_role_[kNoValue] + in_role_[kWaiting];
+    const bool sure = unknown == 0;
     // A filter may leave an empty set, whose min() is undefined.
-    const bool maybe_empty = root.counted == 0 && (sure || aggregate_.filter.has_value());
+    const bool maybe_empty = counted == 0 && (sure || aggregate_.filter.has_value());
     switch (aggregate_.op) {
       case AggregateOp::kCount:
-        return {static_cast<double>(root.counted),
-                static_cast<double>(root.counted) + root.unknown};
+        return {static_cast<double>(counted), static_cast<double>(counted + unknown)};
       case AggregateOp::kSum:
-        return Interval::between(root.sum, sure ? root.sum : kUnlimited);
+        return Interval::between(root, sure ? root : kUnlimited);
       case AggregateOp::kMin:
         if (maybe_empty) return Interval::everything();
-        return Interval::between(sure ? root.least : std::min(0.0, root.least), root.least);
+        return Interval::between(sure ? root : std::min(0.0, root), root);
       case AggregateOp::kMax:
         if (maybe_empty) return Interval::everything();
-        return Interval::between(sure ? root.greatest : std::max(0.0, root.greatest),
-                                 sure ? root.greatest : kUnlimited);
+        return Interval::between(sure ? root : std::max(0.0, root), sure ? root : kUnlimited);
     }
     return Interval::everything();
   }
 
-  [[nodiscard]] bool is_waiting() const { return nodes_[1].waiting; }
+  [[nodiscard]] bool is_waiting() const { return in_role_[kWaiting] > 0; }
 
  private:
   static inline const double kUnlimited = std::numeric_limits<double>::infinity();
 
-  struct Node {
-    double sum = 0;
-    double least = kUnlimited;
-    double greatest = -kUnlimited;
-    std::uint32_t counted = 0;
-    std::uint32_t unknown = 0;
-    std::uint32_t members = 0;
-    bool waiting = false;
-  };
+  enum Role : std::uint8_t { kAbsent, kWaiting, kNoValue, kFilteredOut, kCounted, kRoles };
 
-  [[nodiscard]] Node leaf(const MemberState& state) const {
-    Node node;
-    if (!state.begun || (aggregate_.known && !state.value && !state.waiting)) return node;
-    node.waiting = state.waiting;
-    node.members = 1;
-    if (state.waiting || !state.value || std::isnan(*state.value)) {
-      node.unknown = 1;
-      return node;
-    }
+  [[nodiscard]] Role role_of(const MemberState& state) const {
+    if (state.waiting) return kWaiting;
+    if (!state.begun || (aggregate_.known && !state.value)) return kAbsent;
+    if (!state.value || std::isnan(*state.value)) return kNoValue;
     const auto& filter = aggregate_.filter;
-    if (filter && !compare(filter->first, *state.value, filter->second)) return node;
-    node.sum = node.least = node.greatest = *state.value;
-    node.counted = 1;
-    return node;
+    return filter && !compare(filter->first, *state.value, filter->second) ? kFilteredOut
+                                                                           : kCounted;
   }
 
-  void combine(std::size_t index) {
-    const Node& a = nodes_[2 * index];
-    const Node& b = nodes_[2 * index + 1];
-    nodes_[index] =
-        Node{a.sum + b.sum,         std::min(a.least, b.least), std::max(a.greatest, b.greatest),
-             a.counted + b.counted, a.unknown + b.unknown,      a.members + b.members,
-             a.waiting || b.waiting};
+  [[nodiscard]] double neutral() const {
+    if (aggregate_.op == AggregateOp::kMin) return kUnlimited;
+    return aggregate_.op == AggregateOp::kMax ? -kUnlimited : 0;
   }
 
   const CompiledAggregate& aggregate_;
-  std::vector<Node> nodes_;  // children of i are 2i and 2i + 1; the leaves are the upper half
+  std::vector<Role> roles_;                    // by member
+  std::array<std::size_t, kRoles> in_role_{};  // the number of members in each role
+  SegmentTree<double> values_;
 };
 
 // Evaluates an expression at each change of its series, in time order. Both must outlive this object.
 class Sweep {
  public:
-  // Takes time proportional to the number of series.
-  Sweep(const CompiledExpression& compiled, std::span<const Series> series, MonoTime from,
-        MonoTime queried_since = MonoTime::min())
+  Sweep(const CompiledExpression& compiled, MonoTime from, MonoTime queried_since = MonoTime::min())
       : compiled_(compiled),
         queried_since_(queried_since),
         now_(from),
@@ -163,50 +178,28 @@ class Sweep {
         conditions_(compiled.conditions.size()) {
     trees_.reserve(compiled.aggregates.size());
     for (std::size_t i = 0; i < compiled.aggregates.size(); ++i) {
-      AggregateTree& tree = trees_.emplace_back(compiled.aggregates[i]);
+      trees_.emplace_back(compiled.aggregates[i]);
       const auto& members = compiled.aggregates[i].members;
       for (std::size_t member = 0; member < members.size(); ++member) {
-        Cursor cursor{i, member, &series[members[member]], 0, false};
-        const auto& segments = cursor.series->segments;
-        const auto begun = std::ranges::upper_bound(segments, from, {}, &Segment::from);
-        cursor.next_segment = static_cast<std::size_t>(begun - segments.begin());
-        cursor.stale = cursor.next_segment > 0 &&
-                       expiry(*cursor.series, segments[cursor.next_segment - 1]) <= from;
-        tree.prepare(member, state(cursor));
-        const MonoTime next = next_change(cursor);
-        if (next != MonoTime::max()) heap_.emplace_back(next, cursors_.size());
-        cursors_.push_back(cursor);
+        const auto& segments = members[member]->segments;
+        cursors_.push_back({i, member, members[member],
+                            std::ranges::lower_bound(segments, from, {}, &Segment::from)});
       }
-      tree.build();
     }
-    std::ranges::make_heap(heap_, std::greater{});
+    changes_ = {cursors_.size(), {}};
+    for (std::size_t i = 0; i < cursors_.size(); ++i) catch_up(i);
   }
 
   // Returns the next instant at which a series changes, or MonoTime::max() if there is none.
-  [[nodiscard]] MonoTime next_change() const {
-    return heap_.empty() ? MonoTime::max() : heap_.front().first;
-  }
+  [[nodiscard]] MonoTime next_change() const { return mono_from_ns(changes_.root().at_ns); }
+  // Returns the series that have a segment that begins at the current instant.
+  [[nodiscard]] const SeriesRefs& changed() const { return changed_; }
 
   // Advances to next_change(), which must exist.
   void advance() {
     now_ = next_change();
-    while (!heap_.empty() && heap_.front().first <= now_) {
-      std::ranges::pop_heap(heap_, std::greater{});
-      auto& [time, index] = heap_.back();
-      Cursor& cursor = cursors_[index];
-      const auto& segments = cursor.series->segments;
-      const bool next_begins =
-          cursor.next_segment < segments.size() && segments[cursor.next_segment].from <= time;
-      if (next_begins) ++cursor.next_segment;
-      cursor.stale = !next_begins;
-      trees_[cursor.aggregate].update(cursor.member, state(cursor));
-      time = next_change(cursor);
-      if (time == MonoTime::max()) {
-        heap_.pop_back();
-      } else {
-        std::ranges::push_heap(heap_, std::greater{});
-      }
-    }
+    changed_.clear();
+    while (next_change() == now_) catch_up(changes_.root().cursor);
   }
 
   // Evaluates a numeric expression at the current instant.
@@ -235,27 +228,39 @@ class Sweep {
     std::size_t aggregate = 0;
     std::size_t member = 0;  // position among the series that the aggregate combines
     const Series* series = nullptr;
-    std::size_t next_segment = 0;  // index of the series' next recorded value
-    bool stale = false;
+    std::vector<Segment>::const_iterator next;  // the first segment that the sweep has not reached
+  };
+  struct NextChange {
+    std::int64_t at_ns = to_ns(MonoTime::max());
+    std::size_t cursor = 0;
   };
 
-  [[nodiscard]] MemberState state(const Cursor& cursor) const {
-    if (cursor.next_segment == 0) return {};
-    if (cursor.stale) return {true, std::nullopt};
-    const Segment& segment = cursor.series->segments[cursor.next_segment - 1];
-    return {true, segment.value, !segment.queried_since(queried_since_)};
-  }
-
-  static MonoTime next_change(const Cursor& cursor) {
+  // Moves a cursor to the current instant, updates its aggregate and notes its next change.
+  void catch_up(std::size_t index) {
+    Cursor& cursor = cursors_[index];
     const auto& segments = cursor.series->segments;
-    MonoTime next = MonoTime::max();
-    if (cursor.next_segment > 0 && !cursor.stale) {
-      next = expiry(*cursor.series, segments[cursor.next_segment - 1]);
+    for (; cursor.next != segments.end() && cursor.next->from <= now_; ++cursor.next)
+      changed_.push_back(cursor.series);
+    // The CPU cannot follow thousands of interleaved arrays by itself.
+    if (segments.end() - cursor.next > 1) __builtin_prefetch(&cursor.next[1]);
+    MonoTime next = cursor.next == segments.end() ? MonoTime::max() : cursor.next->from;
+    MemberState state;
+    if (cursor.next != segments.begin()) {
+      const Segment& segment = cursor.next[-1];
+      state.begun = true;
+      if (const MonoTime stale = expiry(*cursor.series, segment); now_ < stale) {
+        state.value = segment.value;
+        state.waiting = !segment.queried_since(queried_since_);
+        next = std::min(next, stale);
+      }
     }
-    if (cursor.next_segment < segments.size()) {
-      next = std::min(next, segments[cursor.next_segment].from);
-    }
-    return next;
+    changes_.set(index, {to_ns(next), index}, [](NextChange a, NextChange b) {
+      // A mask instead of a branch, which would be mispredicted half of the time.
+      const std::size_t b_is_first = -static_cast<std::size_t>(b.at_ns < a.at_ns);
+      return NextChange{b.at_ns < a.at_ns ? b.at_ns : a.at_ns,
+                        a.cursor ^ ((a.cursor ^ b.cursor) & b_is_first)};
+    });
+    trees_[cursor.aggregate].update(cursor.member, state);
   }
 
   void work_out_numbers() {
@@ -319,8 +324,8 @@ class Sweep {
   MonoTime queried_since_;
   MonoTime now_;
   std::vector<Cursor> cursors_;
-  // A min-heap of the time at which each series next changes, with the index of the series' cursor.
-  std::vector<std::pair<MonoTime, std::size_t>> heap_;
+  SegmentTree<NextChange> changes_{0, {}};  // by cursor; the root is the earliest
+  SeriesRefs changed_;
   std::vector<AggregateTree> trees_;
   std::vector<Interval> numbers_;
   std::vector<Evaluation> conditions_;
@@ -329,26 +334,28 @@ class Sweep {
 
 }  // namespace
 
-Truth truth_at(const CompiledExpression& compiled, std::span<const Series> series, MonoTime at) {
-  return Sweep(compiled, series, at).evaluate().truth;
+Truth truth_at(const CompiledExpression& compiled, MonoTime at) {
+  return Sweep(compiled, at).evaluate().truth;
 }
 
-Interval number_at(const CompiledExpression& compiled, std::span<const Series> series,
-                   MonoTime at) {
-  return Sweep(compiled, series, at).number();
+Interval number_at(const CompiledExpression& compiled, MonoTime at) {
+  return Sweep(compiled, at).number();
 }
 
-std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled,
-                                   std::span<const Series> series, MonoTime from, MonoTime until,
-                                   MonoTime queried_since) {
+SeriesRefs series_changed_at(const CompiledExpression& compiled, MonoTime at) {
+  return Sweep(compiled, at).changed();
+}
+
+std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled, MonoTime from,
+                                   MonoTime until, MonoTime queried_since) {
   std::vector<TruthSpan> spans;
-  Sweep sweep(compiled, series, from, queried_since);
+  Sweep sweep(compiled, from, queried_since);
   for (MonoTime now = from; now < until; now = spans.back().until) {
     if (now > from) sweep.advance();
     const Evaluation evaluation = sweep.evaluate();
     if (spans.empty() || spans.back().first.truth != evaluation.truth ||
         spans.back().first.waiting != evaluation.waiting) {
-      spans.push_back({now, now, evaluation, evaluation, evaluation});
+      spans.push_back({now, now, evaluation, evaluation, evaluation, sweep.changed()});
     }
     TruthSpan& span = spans.back();
     span.until = std::min(sweep.next_change(), until);

@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <optional>
-#include <span>
 #include <vector>
 
 #include "agent/base/time.h"
@@ -33,10 +32,11 @@ struct Evaluation {
 };
 
 // Evaluate a condition or a numeric expression at one instant.
-[[nodiscard]] Truth truth_at(const CompiledExpression& compiled, std::span<const Series> series,
-                             MonoTime at);
-[[nodiscard]] Interval number_at(const CompiledExpression& compiled, std::span<const Series> series,
-                                 MonoTime at);
+[[nodiscard]] Truth truth_at(const CompiledExpression& compiled, MonoTime at);
+[[nodiscard]] Interval number_at(const CompiledExpression& compiled, MonoTime at);
+
+// Returns the expression's series that have a segment that begins at the instant.
+[[nodiscard]] SeriesRefs series_changed_at(const CompiledExpression& compiled, MonoTime at);
 
 // A maximal time range in which a condition has one truth value.
 struct TruthSpan {
@@ -45,14 +45,14 @@ struct TruthSpan {
   Evaluation first;  // at `from`
   Evaluation worst;  // the evaluation closest to or farthest past the limit
   Evaluation best;
+  SeriesRefs changed;  // series_changed_at() for `from`
 
   [[nodiscard]] Nanos length() const { return until - from; }
 };
 
 // Returns the spans that make up [from, until), in order. Answers to queries that began before
 // `queried_since` do not count: their series is unknown meanwhile, and the spans are `waiting`.
-[[nodiscard]] std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled,
-                                                 std::span<const Series> series, MonoTime from,
+[[nodiscard]] std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled, MonoTime from,
                                                  MonoTime until,
                                                  MonoTime queried_since = MonoTime::min());
 

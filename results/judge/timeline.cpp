@@ -21,17 +21,9 @@ std::string_view clock_of(const Series& series) {
   return {};
 }
 
-// Returns the clocks that timed the changes at this instant.
-std::set<std::string_view> clocks_at(const CompiledExpression& compiled,
-                                     std::span<const Series> all, MonoTime instant) {
+std::set<std::string_view> clocks_of(const SeriesRefs& all) {
   std::set<std::string_view> clocks;
-  for (const CompiledAggregate& aggregate : compiled.aggregates) {
-    for (const std::uint32_t member : aggregate.members) {
-      const Series& series = all[member];
-      const auto from = std::ranges::lower_bound(series.segments, instant, {}, &Segment::from);
-      if (from != series.segments.end() && from->from == instant) clocks.insert(clock_of(series));
-    }
-  }
+  for (const Series* const series : all) clocks.insert(clock_of(*series));
   return clocks;
 }
 
@@ -43,12 +35,10 @@ Timeline::Timeline(const CompiledExpression& compiled, std::span<const Series> s
       series_(series),
       window_(window),
       uncertainty_(uncertainty),
-      narrator_(compiled, series, window.from),
-      spans_(truth_spans(compiled, series, window.from, window.until, window.from)) {}
+      narrator_(compiled, window.from),
+      spans_(truth_spans(compiled, window.from, window.until, window.from)) {}
 
-Truth Timeline::truth_before() const {
-  return truth_at(compiled_, series_, window_.from - Nanos{1});
-}
+Truth Timeline::truth_before() const { return truth_at(compiled_, window_.from - Nanos{1}); }
 
 bool Timeline::is_at_edge(const TruthSpan& span) const {
   return span.until - window_.from <= uncertainty_ || window_.until - span.from <= uncertainty_;
@@ -56,22 +46,25 @@ bool Timeline::is_at_edge(const TruthSpan& span) const {
 
 bool Timeline::may_be_empty(const TruthSpan& span) const {
   if (span.length() > uncertainty_ + unobserved_before(span.until)) return false;
-  const auto began = clocks_at(compiled_, series_, span.from);
-  const auto ended = clocks_at(compiled_, series_, span.until);
+  const auto began = clocks_of(span.changed);
+  const auto ended = clocks_of(changed_at(span.until));
   return !began.empty() && !ended.empty() &&
          std::ranges::none_of(began, [&](std::string_view clock) { return ended.contains(clock); });
 }
 
+SeriesRefs Timeline::changed_at(MonoTime instant) const {
+  const auto span = std::ranges::lower_bound(spans_, instant, {}, &TruthSpan::from);
+  if (span != spans_.end() && span->from == instant) return span->changed;
+  return series_changed_at(compiled_, instant);
+}
+
 Nanos Timeline::unobserved_before(MonoTime instant) const {
   MonoTime earliest = instant;
-  for (const CompiledAggregate& aggregate : compiled_.aggregates) {
-    for (const std::uint32_t member : aggregate.members) {
-      const auto& segments = series_[member].segments;
-      const auto next = std::ranges::lower_bound(segments, instant, {}, &Segment::from);
-      if (next == segments.begin() || next == segments.end() || next->from != instant) continue;
-      const Segment& before = *std::prev(next);
-      if (before.value) earliest = std::min(earliest, before.last - before.took);
-    }
+  for (const Series* const series : changed_at(instant)) {
+    const auto next = std::ranges::lower_bound(series->segments, instant, {}, &Segment::from);
+    if (next == series->segments.begin()) continue;
+    const Segment& before = *std::prev(next);
+    if (before.value) earliest = std::min(earliest, before.last - before.took);
   }
   return instant - std::max(earliest, window_.from);
 }
@@ -79,8 +72,8 @@ Nanos Timeline::unobserved_before(MonoTime instant) const {
 Nanos Timeline::two_probe_periods() const {
   Nanos longest{};
   for (const CompiledAggregate& aggregate : compiled_.aggregates) {
-    for (const std::uint32_t member : aggregate.members) {
-      longest = std::max(longest, series_[member].stale_after);
+    for (const Series* const member : aggregate.members) {
+      longest = std::max(longest, member->stale_after);
     }
   }
   return longest / 3 * 2;  // a series is stale after 3 polling periods plus a timeout
@@ -89,10 +82,9 @@ Nanos Timeline::two_probe_periods() const {
 Nanos Timeline::unconfirmed_end() const {
   MonoTime confirmed = window_.until;
   for (const CompiledAggregate& aggregate : compiled_.aggregates) {
-    for (const std::uint32_t member : aggregate.members) {
-      const Series& series = series_[member];
-      if (series.at(window_.until - Nanos{1})) {
-        confirmed = std::min(confirmed, series.segments.back().last);
+    for (const Series* const member : aggregate.members) {
+      if (member->at(window_.until - Nanos{1})) {
+        confirmed = std::min(confirmed, member->segments.back().last);
       }
     }
   }

@@ -54,6 +54,9 @@ class Timeline {
   [[nodiscard]] std::string gap(const TruthSpan& span) const;
 
  private:
+  // Returns the condition's series that have a segment that begins at the instant.
+  [[nodiscard]] SeriesRefs changed_at(MonoTime instant) const;
+
   const CompiledExpression& compiled_;
   std::span<const Series> series_;
   const PhaseWindow& window_;

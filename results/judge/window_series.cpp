@@ -11,15 +11,19 @@
 namespace zq {
 namespace {
 
-Series with_silences(const Series& recorded, MonoTime end_of_record) {
-  Series series{recorded.signal, recorded.labels, recorded.stale_after, {}};
-  for (std::size_t i = 0; i < recorded.segments.size(); ++i) {
-    const Segment& segment = series.segments.emplace_back(recorded.segments[i]);
-    const MonoTime next =
-        i + 1 < recorded.segments.size() ? recorded.segments[i + 1].from : end_of_record;
+// Returns a copy with a segment for each silence of the probe, or nothing if the probe always answered.
+std::optional<Series> with_silences(const Series& recorded, MonoTime end_of_record) {
+  std::optional<Series> series;
+  const auto& segments = recorded.segments;
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    const Segment& segment = segments[i];
+    if (series) series->segments.push_back(segment);
+    const MonoTime next = i + 1 < segments.size() ? segments[i + 1].from : end_of_record;
     if (!segment.value || segment_end(recorded, i) >= next) continue;
     const MonoTime silent = segment.last + recorded.stale_after / 3;  // one probe period
-    if (silent > segment.last) series.segments.push_back({silent, silent, std::nullopt});
+    if (silent <= segment.last) continue;
+    if (!series) series.emplace(recorded).segments.resize(i + 1);
+    series->segments.push_back({silent, silent, std::nullopt});
   }
   return series;
 }
@@ -49,8 +53,8 @@ Series count_series(const Series& source, const AggregateExpr& aggregate, MonoTi
 
 }  // namespace
 
-std::vector<Series> series_in_window(const Expression& condition, std::span<const Series> recorded,
-                                     MonoTime since, MonoTime end_of_record) {
+WindowSeries series_in_window(const Expression& condition, std::span<const Series> recorded,
+                              MonoTime since, MonoTime end_of_record) {
   if (condition.empty()) return {};
   std::map<std::string, const AggregateExpr*> counters;
   for_each_node(condition.root(), [&](const ExprNode& node) {
@@ -59,18 +63,19 @@ std::vector<Series> series_in_window(const Expression& condition, std::span<cons
     counters.emplace(aggregate->series_name(), aggregate);
   });
   const std::vector<std::string> signals = condition.signals();
-  std::vector<Series> result;
+  WindowSeries result;
+  const auto keep = [&](Series series) {
+    return result.derived.emplace_back(std::make_unique<Series>(std::move(series))).get();
+  };
   for (const Series& one : recorded) {
-    if (!contains(signals, one.signal)) {
-      if (one.signal == kCpuWait) result.push_back(one);
-      continue;
-    }
-    Series source = with_silences(one, end_of_record);
+    if (!contains(signals, one.signal)) continue;
+    std::optional<Series> silenced = with_silences(one, end_of_record);
+    const Series* const source = silenced ? keep(std::move(*silenced)) : &one;
     for (const auto& [name, aggregate] : counters) {
       if (aggregate->signal != one.signal) continue;
-      result.push_back(count_series(source, *aggregate, since));
+      result.all.push_back(keep(count_series(*source, *aggregate, since)));
     }
-    result.push_back(std::move(source));
+    result.all.push_back(source);
   }
   return result;
 }

@@ -30,6 +30,15 @@ ZQ_FINDING(kCountersMissing, "counters-missing", kInvalid, kPackets,
 ZQ_FINDING(kGateLeak, "gate-leak", kInvalid, kPackets,
   "A packet filter passed packets that it should have dropped. Usually its lease expired because the agent did not renew it in time.",
   "Check the load on the node and its connection to the controller.")
+ZQ_FINDING(kNodeLost, "node-lost", kNote, kRun,
+  "A node's agent was lost within max_churn, and the other nodes enforced its faults. The verdict is about the remaining nodes.",
+  "Check that the fault did not cause the loss. If the node still exists, restart its agent, which removes its packet filter.")
+ZQ_FINDING(kNodeJoined, "node-joined", kNote, kRun,
+  "A node joined within max_churn, and the other nodes enforced the faults of its zone for it.",
+  "Add the node to the cluster file before the next run.")
+ZQ_FINDING(kChurnRefused, "churn-not-tolerated", kInvalid, kFaults,
+  "With the nodes that joined or were lost, the run exceeds max_churn or cannot enforce all of its faults.",
+  "Declare the subnets of the zone that grows, raise max_churn, or pause the autoscaler during the run.")
 ZQ_FINDING(kFaultMistimed, "fault-mistimed", kInvalid, kPackets,
   "A packet filter dropped a packet before the fault's start, or passed one after it.",
   "Run the experiment again. If it recurs, report a bug and attach the exported run.")

@@ -65,6 +65,14 @@ std::vector<std::string> Findings::texts(FindingEffect effect) const {
   return found;
 }
 
+std::set<std::string> Findings::nodes(FindingCode code) const {
+  std::set<std::string> nodes;
+  for (const RunFinding& finding : all_) {
+    if (finding.code == code) nodes.insert(finding.node);
+  }
+  return nodes;
+}
+
 std::vector<FindingCode> Findings::codes() const {
   std::vector<FindingCode> found;
   for (const RunFinding& finding : all_) found.push_back(finding.code);

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -69,6 +70,8 @@ class Findings {
   [[nodiscard]] bool has(FindingEffect effect) const;
   [[nodiscard]] std::vector<std::string> texts(FindingEffect effect) const;
   [[nodiscard]] std::vector<FindingCode> codes() const;
+  // Returns the nodes that the findings with this code are about.
+  [[nodiscard]] std::set<std::string> nodes(FindingCode code) const;
 
  private:
   std::vector<RunFinding> all_;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "results/records/digest.h"
 
 namespace zq {
 namespace {
@@ -75,6 +76,29 @@ bool repeats_master(const RunReport& report, const Series& series) {
          });
 }
 
+// In a large cluster, thousands of members change in turn. Merges the similar events of each phase, if they are on
+// more nodes than can be candidates in an election.
+std::vector<ClusterEvent> merge_waves(const RunReport& report, const Digest& digest,
+                                      std::vector<ClusterEvent> events) {
+  constexpr std::size_t kMostVoters = 9;
+  std::vector<NodeMessage> messages;
+  for (const ClusterEvent& event : events) {
+    const auto phase = std::ranges::count_if(
+        report.phases, [&](const PhaseRecord& one) { return one.from_mono_ns <= to_ns(event.at); });
+    messages.push_back({event.text, event.nodes.front(), std::to_string(phase)});
+  }
+  for (const auto& [indexes, nodes] : digest.group(messages)) {
+    if (nodes.size() <= kMostVoters) continue;
+    for (const std::size_t index : indexes) events[index].nodes.clear();
+    ClusterEvent& first = events[indexes.front()];
+    first.nodes = nodes;
+    first.text += fmt::format(" (and {} more like it, until {})", indexes.size() - 1,
+                              report.instant(to_ns(events[indexes.back()].at)));
+  }
+  std::erase_if(events, [](const ClusterEvent& event) { return event.nodes.empty(); });
+  return events;
+}
+
 }  // namespace
 
 std::vector<ClusterEvent> cluster_events(const RunReport& report) {
@@ -86,6 +110,8 @@ std::vector<ClusterEvent> cluster_events(const RunReport& report) {
     if (series.signal == "coordinator.term") add_terms(series, events);
   }
   std::ranges::stable_sort(events, {}, &ClusterEvent::at);
+  if (const Digest digest(report.nodes); digest.is_large())
+    events = merge_waves(report, digest, events);
   // Only neighbours are merged, so that the order stays true.
   std::vector<ClusterEvent> merged;
   for (ClusterEvent& event : events) {

@@ -8,6 +8,8 @@
 
 #include "agent/base/list.h"
 #include "agent/base/network_changes.h"
+#include "agent/toml/hint.h"
+#include "results/records/digest.h"
 #include "results/records/gate_records.h"
 #include "results/records/records.h"
 #include "results/report/dump_difference.h"
@@ -115,6 +117,23 @@ Table::Cell crossing_cell(const std::string& stage, const Crossing& crossing) {
   return {stage,
           fmt::format("{}{}, {} of {} untested", state, counts, crossing.untested, crossing.paths),
           Style::kWarning};
+}
+
+// Names the nodes with the most wrong paths, because the findings of a large cluster show only one path.
+std::string worst_path_ends(const RunReport& report) {
+  constexpr std::size_t kNamed = 8;
+  std::map<std::string, int> wrong;
+  for (const PathRecord& path : report.paths) {
+    if (path.sent + path.received == 0 || as_expected(path)) continue;
+    ++wrong[path.from];
+    ++wrong[path.to];
+  }
+  if (wrong.empty() || !Digest(report.nodes).is_large()) return "";
+  std::multimap<int, std::string, std::greater<>> ranked;
+  for (const auto& [node, count] : wrong) ranked.emplace(count, node);
+  std::vector<std::string> names;
+  for (const auto& [count, node] : ranked) names.push_back(fmt::format("{} ({})", node, count));
+  return hanging("  ", "most lost or leaking paths: " + join_first(names, kNamed), report.width);
 }
 
 std::string difference(const NodeRecord& node, bool color) {
@@ -240,12 +259,13 @@ std::string render_paths(const RunReport& report) {
     for (const std::string& stage : stages) row.push_back(crossing_cell(stage, by_stage[stage]));
     table.add(std::move(row));
   }
-  return report.heading("Paths: probes received/sent") + table.render(report.width, report.color);
+  return report.heading("Paths: probes received/sent") + table.render(report.width, report.color) +
+         worst_path_ends(report);
 }
 
 std::string render_dumps(const RunReport& report) {
   std::vector<std::string> missing;
-  std::string differences;
+  std::vector<NodeMessage> differences;
   std::size_t equal = 0;
   std::size_t with_agent = 0;
   for (const NodeRecord& node : report.nodes) {
@@ -257,11 +277,12 @@ std::string render_dumps(const RunReport& report) {
       ++equal;
     } else {
       const bool left = !changes_between(node.dump_before, node.dump_after).left.empty();
-      differences +=
-          fmt::format("  {}: {}\n", node.name,
-                      left ? styled("zonequake left changes behind", Style::kBad, report.color)
-                           : styled("changed by other software", Style::kWarning, report.color)) +
-          difference(node, report.color);
+      differences.push_back(
+          {fmt::format("  {}: {}\n{}", node.name,
+                       left ? styled("zonequake left changes behind", Style::kBad, report.color)
+                            : styled("changed by other software", Style::kWarning, report.color),
+                       difference(node, report.color)),
+           node.name, left ? "left" : "changed"});
     }
   }
   if (report.nodes.empty()) return "";
@@ -270,10 +291,13 @@ std::string render_dumps(const RunReport& report) {
     text += fmt::format("  {} on {} of {} nodes\n", styled("identical", Style::kGood, report.color),
                         equal, with_agent);
   }
-  text += differences;
+  const Digest digest(report.nodes);
+  for (const std::string& one : digest.texts(differences))
+    text += one.ends_with('\n') ? one : fold(one + "\n", report.width);
   if (!missing.empty()) {
-    text += fmt::format("  {} on: {}\n", styled("not captured", Style::kWarning, report.color),
-                        fmt::join(missing, ", "));
+    text += fold(fmt::format("  {} on: {}\n", styled("not captured", Style::kWarning, report.color),
+                             digest.list(missing)),
+                 report.width);
   }
   return text;
 }

@@ -9,6 +9,7 @@
 #include <tuple>
 
 #include "agent/base/json.h"
+#include "results/records/digest.h"
 #include "results/records/gate_records.h"
 #include "results/records/queue_balance.h"
 #include "results/report/table.h"
@@ -164,13 +165,13 @@ std::string render_queues(const RunReport& report) {
       table.render(report.width, report.color);
   const auto balances = balance_queues(report.evidence, report.queues);
   std::uint64_t given = 0;
+  std::vector<NodeMessage> unaccounted;
   for (const QueueBalance& one : balances) {
     given += one.given;
-    if (!one.balances()) {
-      text += "  " + styled("unaccounted packets: " + one.to_string(), Style::kBad, report.color) +
-              "\n";
-    }
+    if (!one.balances()) unaccounted.push_back({"unaccounted packets: " + one.to_string()});
   }
+  for (const std::string& line : Digest(report.nodes).texts(unaccounted))
+    text += "  " + styled(line, Style::kBad, report.color) + "\n";
   if (std::ranges::all_of(balances, &QueueBalance::balances) && !balances.empty()) {
     text += hanging("  ", fmt::format("all {} enqueued packets are accounted for", given),
                     report.width);
@@ -181,7 +182,16 @@ std::string render_queues(const RunReport& report) {
 std::string render_processes(const RunReport& report) {
   if (report.processes.empty()) return "";
   Table table;
-  for (const ProcessRecord& one : report.processes) {
+  const auto describe = [](const ProcessRecord& one) {
+    const Nanos delay{one.done_mono_ns.value_or(0) - one.planned_mono_ns};
+    // Steps that were not done, or much slower than the others, keep their own rows.
+    const auto slowness = one.done_mono_ns ? delay / std::chrono::seconds(5) : -1;
+    return NodeMessage{
+        fmt::format("{} {} {}", one.target, one.error, one.output), one.node,
+        fmt::format("{} {} {}", one.step, one.planned_mono_ns / 1'000'000'000, slowness)};
+  };
+  for (const ProcessRecord& one :
+       Digest(report.nodes).merge(report.processes, describe, &ProcessRecord::node)) {
     std::string result = one.error.empty() ? (one.done_mono_ns ? "done" : "not done") : one.error;
     if (!one.output.empty()) result += ": " + one.output;
     table.add(
@@ -224,8 +234,9 @@ std::string render_capabilities(const RunReport& report) {
   }
   if (nodes_by_text.empty() && agentless.empty()) return "";
   std::string text = report.heading("Node capabilities");
+  const Digest digest(report.nodes);
   const auto put = [&](const std::vector<std::string>& nodes, const std::string& what) {
-    text += hanging("  ", fmt::format("{}: {}", fmt::join(nodes, " "), what), report.width);
+    text += hanging("  ", fmt::format("{}: {}", digest.list(nodes, " "), what), report.width);
   };
   for (const auto& [what, nodes] : nodes_by_text) put(nodes, what);
   if (!agentless.empty()) put(agentless, "no agent; its peers apply the faults");

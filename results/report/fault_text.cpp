@@ -14,6 +14,7 @@
 #include "agent/base/schedule.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
+#include "results/records/digest.h"
 #include "results/report/verdict_text.h"
 
 namespace zq {
@@ -48,6 +49,17 @@ std::string side_name(const RunReport& report, const Groups& side) {
   return fmt::format("{}", fmt::join(externals, "+"));
 }
 
+struct NodeGroups {
+  explicit NodeGroups(const RunReport& report) {
+    for (const NodeRecord& node : report.nodes) {
+      of_node.emplace(node.name, node.group);
+      if (!node.agentless()) with_agents.insert(node.group);
+    }
+  }
+  std::map<std::string_view, std::uint32_t> of_node;
+  Groups with_agents;
+};
+
 // Sums the packet counters of all nodes for either partitions or impairments.
 struct InForce {
   // `nodes`: all nodes on which the fault was in force. `first`: those that are the first on a packet's way to apply
@@ -62,17 +74,16 @@ struct InForce {
   std::map<std::pair<std::uint32_t, std::uint32_t>, std::vector<Span>> windows;
 
   // Adds one node's packet counters for one fault interval. `healed` is the time from which no fault was in force.
-  void add(const RunReport& report, const FaultEvidenceRecord& one, std::int64_t healed) {
+  void add(const NodeGroups& groups, const FaultEvidenceRecord& one, std::int64_t healed) {
     const zonequake::WindowEvidence& reported = one.reported;
     const std::uint64_t count =
         one.impairs() ? reported.impaired_packets() : reported.dropped_packets();
     nodes.insert(one.node);
-    if (one.egress() || !has_agents(report, reported.group())) first.insert(one.node);
+    if (one.egress() || !groups.with_agents.contains(reported.group())) first.insert(one.node);
     if (count > 0) met.insert(one.node);
     std::uint32_t group = reported.group();
-    if (const auto node = std::ranges::find(report.nodes, one.node, &NodeRecord::name);
-        node != report.nodes.end()) {
-      group = node->group;
+    if (const auto node = groups.of_node.find(one.node); node != groups.of_node.end()) {
+      group = node->second;
       boundaries.insert(one.egress() ? std::pair{group, reported.group()}
                                      : std::pair{reported.group(), group});
     }
@@ -154,12 +165,6 @@ struct InForce {
       end = std::max(end, until);
     }
     return Nanos{sum};
-  }
-
-  static bool has_agents(const RunReport& report, std::uint32_t group) {
-    return std::ranges::any_of(report.nodes, [&](const NodeRecord& node) {
-      return node.group == group && !node.agentless();
-    });
   }
 
   // Returns the fault's sides. Groups of nodes form one side if the fault affects their traffic with the same groups.
@@ -301,11 +306,12 @@ std::string describe_cleanup(const RunReport& report, std::optional<bool>& resto
     return "Every node's network was restored.";
   }
   std::vector<std::string> parts;
-  const auto add = [&parts](const char* what, const std::vector<std::string>& nodes) {
+  const Digest digest(report.nodes);
+  const auto add = [&](const char* what, const std::vector<std::string>& nodes) {
     constexpr std::size_t kListed = 5;
     if (nodes.empty()) return;
-    parts.push_back(fmt::format(
-        "{} {}.", what, nodes.size() > kListed ? plural(nodes.size(), "node") : listed(nodes)));
+    const std::string many = digest.is_large() ? digest.list(nodes) : plural(nodes.size(), "node");
+    parts.push_back(fmt::format("{} {}.", what, nodes.size() > kListed ? many : listed(nodes)));
   };
   add("zonequake left network changes on", left);
   add("Other software changed the network of", changed);
@@ -316,10 +322,13 @@ std::string describe_cleanup(const RunReport& report, std::optional<bool>& resto
 std::string describe_injection(const RunReport& report, std::span<const FaultProof> proofs) {
   const RunRecord& run = report.run;
   const std::int64_t healed = report.healed_mono_ns();
+  const NodeGroups groups(report);
   InForce cut, impaired;
+  const std::set<std::string> lost = findings_in(report.events).nodes(FindingCode::kNodeLost);
   for (const FaultEvidenceRecord& one : report.evidence) {
     if (one.reported.from_mono_ns() >= healed) continue;  // the run ended before this fault
-    (one.impairs() ? impaired : cut).add(report, one, healed);
+    if (lost.contains(one.node)) continue;                // its gate opened early
+    (one.impairs() ? impaired : cut).add(groups, one, healed);
   }
   std::vector<std::string> sentences;
   if (!cut.nodes.empty()) sentences.push_back(describe_partition(report, cut));

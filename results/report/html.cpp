@@ -8,11 +8,15 @@
 #include <initializer_list>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <utility>
 
+#include "results/records/digest.h"
 #include "results/records/gate_records.h"
 #include "results/report/dump_difference.h"
 #include "results/report/html_template.h"
+#include "results/report/report_model.h"
 #include "results/report/run_json.h"
+#include "results/report/run_report.h"
 
 namespace zq {
 
@@ -42,9 +46,48 @@ void describe_dumps(json& nodes) {
   }
 }
 
+// Sums the paths with the same result in each cell of the reachability matrix into the one with the median RTT.
+std::vector<PathRecord> paths_by_zone(const RunReport& report) {
+  using Place = std::pair<std::string_view, std::uint32_t>;  // zone, group
+  std::map<std::string_view, Place> places;
+  for (const NodeRecord& node : report.nodes) places[node.name] = {node.zone, node.group};
+  std::map<std::string_view, std::size_t> stages;  // to their order
+  std::map<std::tuple<std::size_t, Place, Place, bool, bool>, std::vector<const PathRecord*>> cells;
+  for (const PathRecord& path : report.paths) {
+    const std::size_t stage = stages.try_emplace(path.stage, stages.size()).first->second;
+    cells[{stage, places[path.from], places[path.to], path.expected_cut, path.received > 0}]
+        .push_back(&path);
+  }
+  std::vector<PathRecord> sums;
+  for (auto& [cell, paths] : cells) {
+    std::ranges::sort(paths, {}, &PathRecord::rtt_p50_ns);
+    PathRecord& sum = sums.emplace_back(*paths[paths.size() / 2]);
+    for (const auto counter : {&PathRecord::sent, &PathRecord::received,
+                               &PathRecord::sent_in_window, &PathRecord::received_in_window}) {
+      sum.*counter = 0;
+      for (const PathRecord* path : paths) sum.*counter += path->*counter;
+    }
+  }
+  return sums;
+}
+
+// Merges the records that the nodes of a large cluster repeat.
+void condense(const Digest& digest, RunReport& report, ReportModel& model) {
+  report.paths = paths_by_zone(report);
+  report.events = merged_events(report);
+  model.invariants.violations = merged_violations(report, model);
+  const auto merge = [&](Findings& findings) {
+    for (RunFinding& one : digest.merge(std::exchange(findings, {}))) findings.add(std::move(one));
+  };
+  merge(model.findings);
+  for (FaultProof& proof : model.proofs) merge(proof.findings);
+}
+
 // Returns whether the report draws this signal. Omitting the others removes most of a run's samples.
 bool is_drawn(const std::string& signal, bool impaired) {
   if (signal == "app.instances" || signal == "net.reachable") return false;
+  if (signal == "probe.latency_ms" || signal == "process.up" || signal == "process.restarts")
+    return false;
   return impaired || (signal != "net.rtt_ms" && signal != "net.loss");
 }
 
@@ -106,7 +149,8 @@ std::string without_machine_paths(std::string_view text) {
 }
 
 void hide_machine_paths(json& value) {
-  if (value.is_string()) value = without_machine_paths(value.get_ref<const std::string&>());
+  const auto* text = value.get_ptr<const std::string*>();
+  if (text != nullptr && text->find('/') != text->npos) value = without_machine_paths(*text);
   if (!value.is_structured()) return;
   for (json& child : value) hide_machine_paths(child);
 }
@@ -117,14 +161,25 @@ std::string html_page(std::string_view data, std::string_view page) {
 }
 
 Result<json> report_document(const Store& store, RunId run) {
-  ZQ_TRY(json document, run_document(store, run, {.texts = true}));
-  ZQ_TRY(const std::vector<Series> series, store.series(run));
-  ZQ_TRY(const std::vector<FaultEvidenceRecord> evidence, store.evidence(run));
+  ZQ_TRY(RunReport report, RunReport::load(store, run));
+  ReportModel model = make_report_model(report);
+  // Records that the page does not show are removed before they are converted, which takes most of the time.
+  const std::vector<FaultEvidenceRecord> evidence = std::exchange(report.evidence, {});
+  report.queues.clear();
+  report.measurements.clear();
+  report.processes.clear();
+  for (NodeRecord& node : report.nodes) node.capabilities.clear();
+  if (const Digest digest(report.nodes); digest.is_large()) condense(digest, report, model);
+  json document = run_document(report, model, /*texts=*/true);
   describe_dumps(document["nodes"]);
   keep_only(document["nodes"],
             {"name", "zone", "group", "roles", "addresses", "agentless", "dumps_taken",
              "dumps_equal", "difference", "clock_uncertainty_ns"});
-  keep_only(document["evidence"], {"node", "dropped_packets", "impaired_packets"});
+  for (const FaultEvidenceRecord& one : evidence) {
+    document["evidence"].push_back({{"node", one.node},
+                                    {"dropped_packets", one.reported.dropped_packets()},
+                                    {"impaired_packets", one.reported.impaired_packets()}});
+  }
   for (const char* key : {"queues", "measurements", "processes"}) document.erase(key);
   document["run"].erase("controller");
   if (json& plan = document["plan"]; plan.is_object()) {
@@ -138,10 +193,11 @@ Result<json> report_document(const Store& store, RunId run) {
       header[header["fault_mono_ns"].is_null() ? "started_mono_ns" : "fault_mono_ns"];
   const bool impaired = std::ranges::any_of(evidence, &FaultEvidenceRecord::impairs);
   json& drawn = document["series"] = json::array();
-  for (const Series& one : series) {
-    if (is_drawn(one.signal, impaired))
-      drawn.push_back(series_for_page(one, zero.get<std::int64_t>()));
-  }
+  ZQ_TRY(std::vector<std::string> signals, store.signals(run));
+  std::erase_if(signals, [&](const std::string& signal) { return !is_drawn(signal, impaired); });
+  if (signals.empty()) return document;
+  ZQ_TRY(const std::vector<Series> series, store.series(run, signals));
+  for (const Series& one : series) drawn.push_back(series_for_page(one, zero.get<std::int64_t>()));
   return document;
 }
 

@@ -61,7 +61,7 @@ std::string render_markdown(const RunReport& report) {
     why += fmt::format("- {}: {}\n", plain(display.title), plain(verdict.evidence));
   }
   if (!open.empty()) text += fmt::format("{}{}\n{}\n", kHead, open, why);
-  for (const InvariantViolation& one : model.invariants.violations) {
+  for (const InvariantViolation& one : merged_violations(report, model)) {
     text += fmt::format("⚠️ {} `{}`\n\n", plain(one.full_text()), to_string(one.code));
   }
   if (!model.alerts.rules.empty()) text += plain(model.alerts.summary) + "\n\n";

@@ -8,7 +8,6 @@
 #include <set>
 
 #include "agent/base/json.h"
-#include "agent/base/list.h"
 #include "results/report/run_report.h"
 
 namespace zq {
@@ -51,8 +50,9 @@ std::vector<const ProcessRecord*> steps_of(const RunReport& report, const FaultP
   if (!fault.processes) return steps;
   std::map<std::string, const ProcessRecord*> earlier;
   std::set<std::string> injected;
+  const std::set<std::string_view> nodes(fault.nodes.begin(), fault.nodes.end());
   for (const ProcessRecord& step : report.processes) {  // Steps are in order of planned time.
-    if (!contains(fault.nodes, step.node)) continue;
+    if (!nodes.contains(step.node)) continue;
     if (step.planned_mono_ns < fault.from_mono_ns - kClockSlackNs) {
       earlier[step.node] = &step;
     } else if (!step.undoes() &&
@@ -68,9 +68,9 @@ std::vector<const ProcessRecord*> steps_of(const RunReport& report, const FaultP
   return steps;
 }
 
-// Returns whether a finding casts doubt on a fault. `since` is the planned time of the fault's first step.
+// Returns whether a finding casts doubt on a fault on `nodes`. `since` is the planned time of the fault's first step.
 bool counts_against(const RunReport& report, const RunFinding& finding, const FaultProof& fault,
-                    std::int64_t since) {
+                    const std::set<std::string_view>& nodes, std::int64_t since) {
   const FindingType& type = type_of(finding.code);
   if (type.effect == FindingEffect::kNote || type.subject == FindingSubject::kRun) return false;
   if (type.subject == FindingSubject::kPackets && !fault.packets) return false;
@@ -80,7 +80,7 @@ bool counts_against(const RunReport& report, const RunFinding& finding, const Fa
   }
   // Ignore another node's finding only if it is about processes: packets are also dropped on the faulted nodes' peers.
   if (type.subject == FindingSubject::kProcesses && !finding.node.empty() &&
-      !contains(fault.nodes, finding.node)) {
+      !nodes.contains(finding.node)) {
     return false;
   }
   const auto phase = std::ranges::find(report.phases, finding.phase, &PhaseRecord::name);
@@ -149,8 +149,9 @@ std::vector<FaultProof> prove_faults(const RunReport& report) {
     std::int64_t since = fault.from_mono_ns;
     for (const ProcessRecord* step : steps_of(report, fault))
       since = std::min(since, step->planned_mono_ns);
+    const std::set<std::string_view> nodes(fault.nodes.begin(), fault.nodes.end());
     for (const RunFinding& finding : findings.all()) {
-      if (counts_against(report, finding, fault, since)) fault.findings.add(finding);
+      if (counts_against(report, finding, fault, nodes, since)) fault.findings.add(finding);
     }
     fault.status = status_of(report, fault);
   }

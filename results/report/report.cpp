@@ -7,6 +7,7 @@
 
 #include "agent/base/text.h"
 #include "results/history/checkers.h"
+#include "results/records/digest.h"
 #include "results/report/cluster_events.h"
 #include "results/report/evidence_sections.h"
 #include "results/report/fault_sections.h"
@@ -123,7 +124,7 @@ std::string render_verdicts(const RunReport& report) {
                     report.width);
   }
   const std::vector<InvariantViolation> violations =
-      make_report_model(report).invariants.violations;
+      merged_violations(report, make_report_model(report));
   if (!violations.empty()) text += report.heading("Violated invariants");
   for (const InvariantViolation& one : violations) {
     text += hanging("   !  ", fmt::format("{} [{}]", one.full_text(), to_string(one.code)),
@@ -165,7 +166,7 @@ std::string render_phases(const RunReport& report) {
 }
 
 std::string render_events(const RunReport& report) {
-  std::vector<EventRecord> events = report.events;
+  std::vector<EventRecord> events = merged_events(report);
   // Omit the events about time limits derived from the cluster's timeouts: the setup section shows those limits.
   std::erase_if(events, [](const EventRecord& event) { return event.kind == EventKind::kBound; });
   if (events.empty()) return "";
@@ -191,9 +192,10 @@ std::string render_events(const RunReport& report) {
 
 std::string render_cluster_events(const RunReport& report) {
   Table table;
+  const Digest digest(report.nodes);
   for (const ClusterEvent& event : cluster_events(report)) {
     table.add({{"Seen at", report.instant(to_ns(event.at))},
-               {"Nodes", fmt::to_string(fmt::join(event.nodes, " "))},
+               {"Nodes", digest.list(event.nodes, " ")},
                {"Change", to_plain_text(event.text)}});
   }
   const std::string rows = table.render(report.width, report.color);

@@ -8,6 +8,7 @@
 
 #include "agent/base/list.h"
 #include "results/judge/judge.h"
+#include "results/records/digest.h"
 #include "results/report/fault_text.h"
 #include "results/report/report.h"
 #include "results/report/run_report.h"
@@ -53,7 +54,7 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
                                   record.deviation.empty() ? "" : " ", record.deviation,
                                   display.title));
   }
-  for (const RunFinding& finding : model.findings.all()) {
+  for (const RunFinding& finding : Digest(report.nodes).merge(model.findings)) {
     if (finding.effect() != FindingEffect::kNote) continue;
     remarks.push_back(fmt::format("Note: {} [{}]", finding.text, to_string(finding.code)));
   }
@@ -130,6 +131,22 @@ ReportModel make_report_model(const RunReport& report) {
   }
   model.versions = fmt::format("{}", fmt::join(versions, ", "));
   return model;
+}
+
+std::vector<InvariantViolation> merged_violations(const RunReport& report,
+                                                  const ReportModel& model) {
+  return Digest(report.nodes).merge(model.invariants.violations, [](const InvariantViolation& one) {
+    return NodeMessage{one.text, one.node, fmt::format("{} {}", to_string(one.code), one.system)};
+  });
+}
+
+std::vector<EventRecord> merged_events(const RunReport& report) {
+  std::size_t phase = 0;
+  return Digest(report.nodes).merge(report.events, [&](const EventRecord& one) {
+    if (one.kind == EventKind::kPhase) ++phase;
+    const std::string_view kind = one.code ? to_string(*one.code) : to_string(one.kind);
+    return NodeMessage{one.full_text(), one.node, fmt::format("{} {} {}", kind, phase, one.phase)};
+  });
 }
 
 nlohmann::json model_json(const ReportModel& model) {

@@ -8,7 +8,6 @@
 #include "results/store/columns.h"
 #include "results/store/message_json.h"
 #include "results/store/migrations.h"
-#include "results/store/operations.h"
 
 namespace zq {
 
@@ -154,17 +153,15 @@ Result<RunRecord> parse_run_header(std::string_view text) {
   return run;
 }
 
-Result<json> run_document(const Store& store, RunId run, RunParts parts) {
-  ZQ_TRY(const RunReport all, RunReport::load(store, run));
+json run_document(const RunReport& all, const ReportModel& model, bool texts) {
   json document = {
       {"format", "zonequake-run"},
       {"schema_version", migrations().size()},
       {"zonequake_version", ZQ_VERSION},
       {"run", run_header(all.run)},
-      {"report", model_json(make_report_model(all))},
+      {"report", model_json(model)},
       {"phases", list(all.phases, record_json<PhaseRecord>)},
-      {"nodes",
-       list(all.nodes, [&](const NodeRecord& node) { return node_json(node, parts.texts); })},
+      {"nodes", list(all.nodes, [&](const NodeRecord& node) { return node_json(node, texts); })},
       {"verdicts", list(all.verdicts, record_json<VerdictRecord>)},
       {"evidence", list(all.evidence, record_json<FaultEvidenceRecord>)},
       {"paths", list(all.paths, record_json<PathRecord>)},
@@ -172,29 +169,27 @@ Result<json> run_document(const Store& store, RunId run, RunParts parts) {
       {"queues", list(all.queues, record_json<QueueRecord>)},
       {"processes", list(all.processes, record_json<ProcessRecord>)},
       {"events", list(all.events, record_json<EventRecord>)}};
-  if (parts.texts) {
+  if (texts) {
     document["run"]["experiment_text"] = all.run.experiment_text;
     document["run"]["cluster_text"] = all.run.cluster_text;
     json plan = parse_json(all.run.plan_json);
     document["plan"] = plan.is_discarded() ? json(nullptr) : std::move(plan);
   }
-  if (parts.series) {
-    ZQ_TRY(const auto series, store.series(run));
-    document["series"] = list(series, series_json);
-  }
   return document;
 }
 
 Result<std::string> export_json(const Store& store, RunId run) {
-  ZQ_TRY(json document, run_document(store, run, {.texts = true, .series = true}));
-  ZQ_TRY(const auto operations, recorded_operations(store, run));
-  document["operations"] = list(operations, record_json<Operation>);
+  ZQ_TRY(const RunReport all, RunReport::load(store, run));
+  json document = run_document(all, make_report_model(all), /*texts=*/true);
+  ZQ_TRY(const auto series, store.series(run));
+  document["series"] = list(series, series_json);
+  document["operations"] = list(all.operations, record_json<Operation>);
   return dump_json(document);
 }
 
 Result<std::string> run_json(const Store& store, RunId run) {
-  ZQ_TRY(const json document, run_document(store, run, {}));
-  return dump_json(document);
+  ZQ_TRY(const RunReport all, RunReport::load(store, run));
+  return dump_json(run_document(all, make_report_model(all), /*texts=*/false));
 }
 
 std::string runs_json(std::span<const RunRecord> runs) { return dump_json(list(runs, run_header)); }

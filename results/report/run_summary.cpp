@@ -10,6 +10,7 @@
 #include "agent/base/shell_word.h"
 #include "agent/base/text.h"
 #include "agent/toml/toml_document.h"
+#include "results/records/digest.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
 #include "results/report/run_report.h"
@@ -256,6 +257,10 @@ std::string next_steps(const RunReport& report, const ReportModel& model,
     steps.emplace_back("Cause and remedy:",
                        fmt::format("{} explain {}", invocation.program, model.codes.front()));
   }
+  if (Digest(report.nodes).merge(model.findings).size() < model.findings.all().size()) {
+    steps.emplace_back("The findings of each node:",
+                       invocation.command(fmt::format("show {} --json", run.id)));
+  }
   if (!run.goes_on()) {
     steps.emplace_back("HTML report:", invocation.command(fmt::format("report {}", run.id)));
   }
@@ -297,7 +302,7 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
   const std::string head = headline(report) + "\n";
   const ReportModel model = make_report_model(report);
   const std::string tail =
-      render_violations(report, model.invariants.violations) + "\n" +
+      render_violations(report, merged_violations(report, model)) + "\n" +
       paragraph(report, model.fault_summary()) +
       (model.alerts.rules.empty() ? "" : paragraph(report, model.alerts.summary)) +
       (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +

@@ -70,22 +70,30 @@ std::string insert_sql() {
   for (std::size_t i = 0; i < std::tuple_size_v<decltype(T::kColumns)>; ++i) {
     values += fmt::format(", ?{}", i + 2);
   }
-  const std::string position =
-      kPositioned ? fmt::format(", (SELECT count(*) FROM {} WHERE run = ?1)", T::kName) : "";
-  return fmt::format("INSERT INTO {} (run{}, {}) VALUES (?1{}{}) ON CONFLICT DO UPDATE SET {}",
-                     T::kName, kPositioned ? ", position" : "", column_list<Record>("\"{0}\""),
-                     position, values, column_list<Record>("\"{0}\" = excluded.\"{0}\""));
+  if (kPositioned) values += ", ?";
+  return fmt::format("INSERT INTO {} (run, {}{}) VALUES (?1{}) ON CONFLICT DO UPDATE SET {}",
+                     T::kName, column_list<Record>("\"{0}\""), kPositioned ? ", position" : "",
+                     values, column_list<Record>("\"{0}\" = excluded.\"{0}\""));
 }
 
 template <class Record>
 void insert_records(SQLite::Database& database, RunId run, std::span<const Record> records) {
   SQLite::Statement statement(database, insert_sql<Record>());
+  std::optional<std::int64_t> position;
+  if (RecordTable<Record>::kOrder == "position") {
+    position =
+        database
+            .execAndGet(fmt::format("SELECT coalesce(max(position) + 1, 0) FROM {} WHERE run = {}",
+                                    RecordTable<Record>::kName, run))
+            .getInt64();
+  }
   for (const Record& record : records) {
     bind_all(statement, run);
     int index = 1;
     std::apply(
         [&](const auto&... column) { (bind_column(statement, ++index, record, column), ...); },
         RecordTable<Record>::kColumns);
+    if (position) statement.bind(++index, (*position)++);
     statement.exec();
   }
 }

@@ -1,5 +1,8 @@
 #include "results/store/series_writer.h"
 
+#include <sqlite3.h>
+
+#include <algorithm>
 #include <cmath>
 #include <cstring>
 #include <nlohmann/json.hpp>
@@ -22,6 +25,18 @@ void make_key(std::string& key, RunId run, const Sample& sample) {
   }
 }
 
+// A step of the SQL aggregate collect_segments(from_ns, last_ns, value, took_ns). Reading rows this way is faster than
+// stepping through them, because SQLite's interpreter does not return for each row.
+void collect_segment(sqlite3_context* context, int /*count*/, sqlite3_value** row) try {
+  Segment& segment = static_cast<std::vector<Segment>*>(sqlite3_user_data(context))->emplace_back();
+  segment.from = mono_from_ns(sqlite3_value_int64(row[0]));
+  segment.last = mono_from_ns(sqlite3_value_int64(row[1]));
+  if (sqlite3_value_type(row[2]) != SQLITE_NULL) segment.value = sqlite3_value_double(row[2]);
+  segment.took = Nanos{sqlite3_value_int64(row[3])};
+} catch (const std::bad_alloc&) {
+  sqlite3_result_error_nomem(context);
+}
+
 }  // namespace
 
 SeriesWriter::SeriesWriter(SQLite::Database& database)
@@ -41,7 +56,12 @@ SeriesWriter::SeriesWriter(SQLite::Database& database)
                       "VALUES (?, ?, ?, ?, ?) "
                       "ON CONFLICT (series, from_ns) DO UPDATE "
                       "SET last_ns = excluded.last_ns, took_ns = excluded.took_ns"),
-      written_(std::chrono::steady_clock::now()) {}
+      written_(std::chrono::steady_clock::now()) {
+  // SQLITE_DIRECTONLY keeps the views and triggers of an untrusted file from calling it.
+  database.check(sqlite3_create_function(database.getHandle(), "collect_segments", 4,
+                                         SQLITE_UTF8 | SQLITE_DIRECTONLY, &collected_, nullptr,
+                                         collect_segment, sqlite3_result_null));
+}
 
 Status SeriesWriter::add(RunId run, std::span<const Store::SeriesSample> samples) {
   if (!known_runs_.contains(run)) {
@@ -186,15 +206,14 @@ void SeriesWriter::forget(RunId run) {
   known_runs_.erase(run);
 }
 
-std::vector<Series> read_series(SQLite::Database& database, RunId run,
-                                std::span<const std::string> signals) {
+std::vector<Series> SeriesWriter::read(RunId run, std::span<const std::string> signals) {
   SQLite::Statement headers(
-      database,
+      database_,
       "SELECT id, signal, labels, stale_after_ns FROM series WHERE run = ?1 AND (?2 = '[]' OR signal "
       "IN (SELECT value FROM json_each(?2))) ORDER BY id");
   SQLite::Statement segments(
-      database,
-      "SELECT from_ns, last_ns, value, took_ns FROM segments WHERE series = ? ORDER BY from_ns");
+      database_,
+      "SELECT collect_segments(from_ns, last_ns, value, took_ns) FROM segments WHERE series = ?");
   bind_all(headers, run, nlohmann::json(signals).dump());
   std::vector<Series> result;
   while (headers.executeStep()) {
@@ -204,14 +223,12 @@ std::vector<Series> read_series(SQLite::Database& database, RunId run,
     header.read(series.signal);
     series.labels = parse_json(header.get<std::string>()).get<Labels>();
     series.stale_after = Nanos{header.get<std::int64_t>()};
-    bind_all(segments, id);
-    while (segments.executeStep()) {
-      Row segment(segments);
-      const MonoTime from = mono_from_ns(segment.get<std::int64_t>());
-      const MonoTime last = mono_from_ns(segment.get<std::int64_t>());
-      const auto value = segment.get<std::optional<double>>();
-      series.segments.push_back({from, last, value, Nanos{segment.get<std::int64_t>()}});
-    }
+    collected_.clear();
+    bind_all(segments, id).executeStep();
+    // SQLite follows the primary key, but does not promise an aggregate any order.
+    const auto earlier = [](const auto& a, const auto& b) { return a.from < b.from; };
+    if (!std::ranges::is_sorted(collected_, earlier)) std::ranges::sort(collected_, earlier);
+    series.segments = collected_;
   }
   return result;
 }

@@ -28,6 +28,8 @@ class SeriesWriter {
   Status flush_if_due();
   // Drops a run's flushed series from memory. A later sample loads them again.
   void forget(RunId run);
+  // Reads a run's flushed series for the given signals, or for all if the list is empty. SQLite exceptions propagate.
+  [[nodiscard]] std::vector<Series> read(RunId run, std::span<const std::string> signals);
 
  private:
   struct Segment {
@@ -67,10 +69,7 @@ class SeriesWriter {
   std::vector<Closed> closed_;  // unsaved time ranges of values that have since changed
   bool changed_ = false;        // a series has a new value that is not saved yet
   std::chrono::steady_clock::time_point written_;
+  std::vector<zq::Segment> collected_;  // filled by the SQL aggregate that read() uses
 };
-
-// Reads a run's series for the given signals, or for all signals if the list is empty. SQLite exceptions propagate.
-[[nodiscard]] std::vector<Series> read_series(SQLite::Database& database, RunId run,
-                                              std::span<const std::string> signals);
 
 }  // namespace zq

@@ -425,7 +425,7 @@ Result<std::vector<std::string>> Store::signals(RunId run) const {
 
 Result<std::vector<Series>> Store::series(RunId run, std::span<const std::string> signals) const {
   return impl_->read_checked(
-      [&]() -> Result<std::vector<Series>> { return read_series(*impl_->database, run, signals); });
+      [&]() -> Result<std::vector<Series>> { return impl_->series.read(run, signals); });
 }
 
 }  // namespace zq

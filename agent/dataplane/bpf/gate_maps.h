@@ -35,6 +35,7 @@ volatile __u16 probe_port = 0;  // port of path probes in network byte order; 0 
 // Whether the fault schedule may have an entry for a zq_counters index (modulo the size). Saves most packets a lookup.
 volatile __u8 scheduled[ZQ_SCHEDULE_FLAGS] = {};
 volatile __u8 has_backstops = 0;
+volatile __u8 has_sightings = 0;  // saves the agent from reading an empty zq_sightings
 // Rejected packets that the gate could not report because the ring buffer was full.
 volatile __u64 rejects_unheard = 0;
 

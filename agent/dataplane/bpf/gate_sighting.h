@@ -16,6 +16,7 @@ __attribute__((noinline)) int note_sighting(struct __sk_buff* skb, packet_ref le
     known->at_ns = sighting.at_ns;
     known->from = sighting.from;
   } else {
+    has_sightings = 1;
     bpf_map_update_elem(&zq_sightings, &source, &sighting, BPF_ANY);
   }
   return 0;

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
@@ -124,6 +125,9 @@ Status check_kernel_clock() {
 }
 
 std::vector<std::string> missing_capabilities() {
+  // The verifier needs 0.1 s of CPU for the gate, and a kernel that has accepted it does not change.
+  static std::atomic<bool> has_all = false;
+  if (has_all) return {};
   std::vector<std::string> missing;
   probe_bpf(missing);
   if (missing.empty()) {
@@ -136,6 +140,7 @@ std::vector<std::string> missing_capabilities() {
     }
   }
   if (auto clock = check_kernel_clock(); !clock) missing.push_back(clock.error().message);
+  has_all = missing.empty();
   return missing;
 }
 

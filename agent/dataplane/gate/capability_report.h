@@ -13,7 +13,8 @@ namespace zq {
 // start at the wrong time.
 Status check_kernel_clock();
 
-// Returns a message for each kernel feature that the gate needs and that is missing, with the consequence.
+// Returns a message for each kernel feature that the gate needs and that is missing, with the consequence. Once
+// nothing is missing, this process does not test again.
 [[nodiscard]] std::vector<std::string> missing_capabilities();
 
 // Returns every capability of the data plane, in the order of capability.h. The tests run in a temporary network

@@ -131,7 +131,7 @@ void Gate::Impl::stop_rejector() {
 
 // tcx queries and attachments use the calling thread's network namespace, so enter the gate's namespace first.
 Result<std::vector<std::string>> Gate::Impl::violations_of_hold() {
-  if (!hold) return std::vector<std::string>{};
+  if (!hold || hold->is_surely_intact()) return std::vector<std::string>{};
   ZQ_TRY(const std::uint64_t here, current_netns_inode());
   if (here == netns_inode) return hold->violations();
   Result<std::vector<std::string>> result;
@@ -143,6 +143,7 @@ Result<std::vector<std::string>> Gate::Impl::violations_of_hold() {
 }
 
 Result<std::vector<std::string>> Gate::Impl::violations() {
+  if (hold && hold->is_surely_intact()) return queues.violations();
   ZQ_TRY(const auto links, list_links(socket));
   std::vector<std::string> gone;
   for (const Uplink& uplink : uplinks) {

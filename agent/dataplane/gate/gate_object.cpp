@@ -428,6 +428,7 @@ Result<std::vector<UnattributedPackets>> GateObject::unattributed(
 }
 
 Result<std::vector<Sighting>> GateObject::sightings() const {
+  if (skeleton_->bss->has_sightings == 0) return std::vector<Sighting>();
   std::vector<zq_address> addresses(ZQ_MAX_SIGHTINGS);
   std::vector<zq_sighting> values(addresses.size());
   ZQ_TRY(const std::size_t count,

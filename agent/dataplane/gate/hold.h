@@ -22,6 +22,8 @@ class Hold {
 
   // Returns a message for each change that detached or bypassed the gate. Call it in the gate's network namespace.
   virtual Result<std::vector<std::string>> violations() = 0;
+  // Returns true if a cheap test shows that every device exists and runs the gate first. Any thread may call it.
+  [[nodiscard]] virtual bool is_surely_intact() const { return false; }
   // Detaches the gate. Idempotent.
   virtual Status let_go() = 0;
 };

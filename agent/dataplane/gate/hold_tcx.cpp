@@ -58,6 +58,14 @@ class TcxHold : public Hold {
     return found;
   }
 
+  // Program IDs are unique across network namespaces, so the test fails in a wrong one.
+  [[nodiscard]] bool is_surely_intact() const override {
+    return std::ranges::all_of(places_, [](const Place& place) {
+      const auto programs = tcx_programs(place.hook.uplink.index, place.hook.direction);
+      return programs && !programs->empty() && programs->front() == place.program;
+    });
+  }
+
   Status let_go() override {
     places_.clear();
     return {};

@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "agent/base/enough_probes.h"
+
 namespace zq {
 namespace {
-
-// Probes in flight make the socket and gate counters differ by a few, so small samples are not evaluated.
-constexpr std::uint64_t kEnoughProbes = 20;
 
 using CountsOfPeer = std::vector<const ProbeCount*>;
 

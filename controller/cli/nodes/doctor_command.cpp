@@ -11,6 +11,7 @@
 #include "controller/inspect/roll_call.h"
 #include "controller/systems/topology_labels.h"
 #include "controller/verify/diagnosis.h"
+#include "results/records/digest.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -48,16 +49,18 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
   print(nodes, arguments.json);
   const auto own = own_certificate();
   bool complete = true;
+  std::vector<NodeMessage> errors;
   for (const NodeDiagnosis& node : nodes) {
     complete = complete && node.problems().empty();
     if (node.error.empty()) continue;
     // Without a client certificate no TCP agent was contacted, and the error already says so.
     const bool was_queried = fleet.has_agent(static_cast<std::size_t>(&node - nodes.data()));
-    fmt::print(stderr, "zonequake: {}{}\n", node.error,
-               was_queried
-                   ? fmt::format("; is its agent running, and is {} its address?", node.address)
-                   : "");
+    const std::string hint =
+        fmt::format("; is its agent running, and is {} its address?", node.address);
+    errors.push_back({node.error + (was_queried ? hint : ""), node.node});
   }
+  for (const std::string& error : Digest(cluster.nodes).texts(errors))
+    fmt::print(stderr, "zonequake: {}\n", error);
   if (own && own->days_left() < kFewDays) {
     fmt::print(
         stderr,

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <set>
 #include <thread>
+#include <utility>
 
 #include "agent/base/shell_word.h"
 #include "agent/toml/hint.h"
@@ -17,25 +18,42 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/fleet/session.h"
+#include "results/records/digest.h"
 
 namespace zq {
 namespace {
 
 struct HaltArguments {
   std::string cluster, why;
+  bool each_node = false;
+
+  [[nodiscard]] Digest digest(const Cluster& found) const {
+    return each_node ? Digest() : Digest(found.nodes);
+  }
 };
+
+void print_merged(const Digest& digest, const std::vector<NodeMessage>& messages) {
+  for (const std::string& text : digest.texts(messages)) fmt::print("{}\n", text);
+  std::fflush(stdout);
+}
 
 // Prints the error of each node that did not respond, followed by `otherwise(node)`, and returns the exit code.
 template <class Reply>
-int name_silent(const Cluster& cluster, const PerAgent<Reply>& replies, const auto& otherwise) {
-  int exit_code = kExitPassed;
+int name_silent(const Cluster& cluster, const Digest& digest, const PerAgent<Reply>& replies,
+                const auto& otherwise) {
+  std::vector<NodeMessage> errors;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     if (replies[i] || replies[i].error().code == ErrorCode::kNotFound) continue;
-    exit_code = kExitUndecided;
-    fmt::print(stderr, "zonequake: {}{}\n", replies[i].error().message,
-               otherwise(cluster.nodes[i].name));
+    const std::string consequence = otherwise(cluster.nodes[i].name);
+    errors.push_back(
+        {replies[i].error().message + consequence, cluster.nodes[i].name, consequence});
   }
-  return exit_code;
+  const std::vector<std::string> texts = digest.texts(errors);
+  for (const std::string& text : texts) fmt::print(stderr, "zonequake: {}\n", text);
+  if (texts.size() < errors.size())
+    fmt::print(stderr, "zonequake: to list all {} nodes, repeat this with --each-node\n",
+               errors.size());
+  return errors.empty() ? kExitPassed : kExitUndecided;
 }
 
 // Returns the nodes that other agents report as disconnected by a run, with the longest time their faults can last.
@@ -73,18 +91,31 @@ std::string what_was_halted(const zonequake::HaltReply& reply) {
   return text;
 }
 
-// After one second, prints the nodes that have not responded yet, because their timeout can be long.
+// Prints the replies to a halt; in a large cluster, together after one second and at the end.
+// After that second, it also prints the nodes that have not responded yet, because their timeout can be long.
 class Waiting {
  public:
-  explicit Waiting(const Cluster& cluster) {
+  Waiting(const Cluster& cluster, const Digest& digest) : digest_(digest) {
     for (const Node& node : cluster.nodes) {
       if (node.has_agent()) silent_.insert(node.name);
     }
     printer_ = std::jthread([this](const std::stop_token& stop) { print_pending(stop); });
   }
-  void heard(const std::string& node) {
+  ~Waiting() {
+    printer_ = {};
+    print_merged(digest_, unprinted_);
+  }
+  void heard(const std::string& node, const zonequake::HaltReply& reply) {
     const std::lock_guard lock(mutex_);
     silent_.erase(node);
+    const NodeMessage message{fmt::format("{}: {}", node, what_was_halted(reply)), node,
+                              reply.run()};
+    // No store records what a halt could not revert, so each such node keeps its line.
+    if (digest_.is_large() && reply.left().empty() && reply.dead().empty()) {
+      unprinted_.push_back(message);
+    } else {
+      print_merged(digest_, {message});
+    }
   }
 
  private:
@@ -94,13 +125,16 @@ class Waiting {
     std::unique_lock lock(mutex_);
     (void)changed_.wait_for(lock, stop, kMoment, [] { return false; });
     if (stop.stop_requested() || silent_.empty()) return;
+    print_merged(digest_, std::exchange(unprinted_, {}));
     fmt::print(stderr, "zonequake: no answer yet from {}\n",
                join_first({silent_.begin(), silent_.end()}, 5));
   }
 
+  const Digest& digest_;
   std::mutex mutex_;
   std::condition_variable_any changed_;
   std::set<std::string> silent_;
+  std::vector<NodeMessage> unprinted_;
   std::jthread printer_;
 };
 
@@ -109,13 +143,12 @@ Result<int> halt(const HaltArguments& arguments) {
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "halt");
   const auto began = std::chrono::system_clock::now();
-  auto waiting = std::make_unique<Waiting>(cluster);
-  // Print each reply as it arrives, so that unreachable nodes do not delay the others.
+  const Digest digest = arguments.digest(cluster);
+  auto waiting = std::make_unique<Waiting>(cluster, digest);
+  // Take each reply as it arrives, so that unreachable nodes do not delay the others.
   const auto replies =
       fleet.halt(arguments.why, [&](std::size_t node, const zonequake::HaltReply& reply) {
-        waiting->heard(cluster.nodes[node].name);
-        fmt::print("{}: {}\n", cluster.nodes[node].name, what_was_halted(reply));
-        std::fflush(stdout);
+        waiting->heard(cluster.nodes[node].name, reply);
       });
   waiting.reset();
   const auto disconnected = disconnected_nodes(replies);
@@ -139,7 +172,7 @@ Result<int> halt(const HaltArguments& arguments) {
         "Then run 'zonequake halt' again",
         format_duration(std::chrono::ceil<std::chrono::seconds>(found->second)));
   };
-  int exit_code = name_silent(cluster, replies, otherwise);
+  int exit_code = name_silent(cluster, digest, replies, otherwise);
   const auto leaves_something = [](const auto& reply) {
     return reply && reply->left_size() + reply->dead_size() > 0;
   };
@@ -169,13 +202,18 @@ Result<int> resume(const HaltArguments& arguments) {
   ZQ_TRY(const std::string why, reason_to_resume(arguments.why));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "resume");
   const auto replies = fleet.resume(why);
+  std::vector<NodeMessage> resumed;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     if (!replies[i]) continue;
     const std::string& halted = replies[i]->halted();
-    fmt::print("{}: {}\n", cluster.nodes[i].name,
-               halted.empty() ? "was not halted" : "accepts runs again; it was " + halted);
+    const std::string& node = cluster.nodes[i].name;
+    resumed.push_back(
+        {node + (halted.empty() ? ": was not halted" : ": accepts runs again; it was " + halted),
+         node});
   }
-  return name_silent(cluster, replies,
+  const Digest digest = arguments.digest(cluster);
+  print_merged(digest, resumed);
+  return name_silent(cluster, digest, replies,
                      [](const std::string&) { return "; it may still be halted"; });
 }
 
@@ -194,6 +232,8 @@ void add_halt_commands(CLI::App& app, int& exit_code) {
   halt_command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
   halt_command->add_option("--reason", arguments->why, "Reason shown to anyone who starts a run")
       ->default_val("no reason was given");
+  constexpr const char* kEachNode = "Print a line for each node, even in a large cluster";
+  halt_command->add_flag("--each-node", arguments->each_node, kEachNode);
   on_call(halt_command, arguments, exit_code, halt);
 
   const auto resume_arguments = std::make_shared<HaltArguments>();
@@ -203,6 +243,7 @@ void add_halt_commands(CLI::App& app, int& exit_code) {
   resume_command->add_option(
       "--reason", resume_arguments->why,
       "Why runs are safe again, for the nodes' audit logs; prompted for on a terminal");
+  resume_command->add_flag("--each-node", resume_arguments->each_node, kEachNode);
   on_call(resume_command, resume_arguments, exit_code, resume);
 }
 

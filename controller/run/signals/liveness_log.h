@@ -25,6 +25,7 @@ class LivenessLog {
   void take_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset);
   // Keeps the samples of net.reachable that are 0, and notes when those node pairs are reachable again.
   void take_paths(const std::vector<Sample>& samples);
+  [[nodiscard]] bool needs_paths() const { return has_hooks_; }
 
   // Adds the logged probe results and unreachable paths to `evidence`.
   void add_to(ProcessEvidence& evidence) const;

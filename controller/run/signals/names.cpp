@@ -9,6 +9,7 @@
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/names.h"
+#include "results/records/digest.h"
 
 namespace zq {
 namespace {
@@ -119,10 +120,11 @@ NameFindings pin_names(const Cluster& cluster, Fleet& fleet, SignalHub& hub) {
   }
   hub.pin_names(std::move(pinned));
   NameFindings findings;
+  const Digest digest(cluster.nodes);
   for (const auto& [what, nodes] : users)
-    findings.pinned.push_back(fmt::format("{} on {}", what, fmt::join(nodes, ", ")));
+    findings.pinned.push_back(fmt::format("{} on {}", what, digest.list(nodes)));
   for (const auto& [what, nodes] : missing)
-    findings.problems.push_back(fmt::format("{} on {}", what, fmt::join(nodes, ", ")));
+    findings.problems.push_back(fmt::format("{} on {}", what, digest.list(nodes)));
   return findings;
 }
 

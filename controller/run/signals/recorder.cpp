@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "controller/run/clock.h"
 #include "results/store/operations.h"
 
@@ -33,22 +35,33 @@ void Recorder::update_run(RunRecord record) {
   put({"the run", [this, record = std::move(record)] { return store_->update_run(record); }});
 }
 
-void Recorder::add_samples(std::vector<TimedSample> samples) {
+void Recorder::add_samples(SampleBatch batch) {
   {
     const std::lock_guard lock(mutex_);
-    if (is_stalled()) return;
+    if (is_stalled()) batch.points = std::vector<SeriesPoint>();
   }
-  put({"observations", [this, samples = std::move(samples)]() mutable {
-         std::vector<Store::SeriesSample> views;
-         views.reserve(samples.size());
-         for (const TimedSample& one : samples) {
-           views.push_back({.sample = &one.sample, .stale_after = one.stale_after});
-         }
-         Status stored = store_->add_samples(run_, views);
-         // The store buffers samples that it could not write. Passing them again on a retry would break their order.
-         samples.clear();
-         return stored;
+  // The store buffers samples that it could not write. Passing them again on a retry would break their order.
+  put({"observations", [this, kept = std::move(batch)]() mutable {
+         return write_samples(std::exchange(kept, {}));
        }});
+}
+
+Status Recorder::write_samples(SampleBatch batch) {
+  std::ranges::move(batch.new_series, std::back_inserter(series_));
+  // Labels are copied only for a series with several points in the batch.
+  std::vector<bool> is_used(series_.size());
+  std::deque<Sample> copies;
+  std::vector<Store::SeriesSample> views;
+  for (const SeriesPoint& point : batch.points) {
+    TimedSample& series = series_[point.series];
+    Sample& sample = is_used[point.series] ? copies.emplace_back(series.sample) : series.sample;
+    is_used[point.series] = true;
+    sample.at = point.at;
+    sample.value = point.value;
+    sample.took = point.took;
+    views.push_back({.sample = &sample, .stale_after = series.stale_after});
+  }
+  return store_->add_samples(run_, views);
 }
 
 void Recorder::add_operations(std::vector<Operation> operations) {

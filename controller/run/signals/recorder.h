@@ -32,6 +32,18 @@ struct TimedSample {
   Nanos stale_after{};
 };
 
+// A sample of an interned series. A run numbers its series from 0, in the order of their first samples.
+struct SeriesPoint {
+  std::size_t series = 0;
+  MonoTime at;
+  std::optional<double> value;
+  Nanos took{};
+};
+struct SampleBatch {
+  std::vector<TimedSample> new_series;  // they get the next numbers; their values are ignored
+  std::vector<SeriesPoint> points;
+};
+
 // Writes to the store from its own thread. No other thread may use the store until finish().
 class Recorder {
  public:
@@ -51,7 +63,7 @@ class Recorder {
   }
   void add_event(EventRecord event) { put("an event", &Store::add_event, std::move(event)); }
   void update_run(RunRecord record);
-  void add_samples(std::vector<TimedSample> samples);
+  void add_samples(SampleBatch batch);
   void add_operations(std::vector<Operation> operations);
 
   // Waits up to `time_limit` for all queued writes. Returns false on timeout, or if any write has failed.
@@ -71,12 +83,14 @@ class Recorder {
     std::function<Status()> write;
   };
   void put(Pending pending);
+  Status write_samples(SampleBatch batch);
   void work();
   [[nodiscard]] bool is_stalled() const;  // requires mutex_
 
   Store* const store_ = nullptr;
   const RunId run_ = 0;
   const Nanos time_limit_{};
+  std::vector<TimedSample> series_;  // by number; only the writing thread uses it
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Pending> pending_;  // queued writes; the first is in progress

@@ -1,8 +1,9 @@
-// Keeps the time series that experiment conditions need during a run, and buffers samples for storage. Thread-safe.
+// Keeps the time series that experiment conditions need during a run, and buffers samples for storage.
+// Threading: any thread may call intern() and add(). Call everything else from one thread.
 #pragma once
 
 #include <mutex>
-#include <utility>
+#include <unordered_map>
 
 #include "controller/run/signals/recorder.h"
 #include "controller/run/signals/series_memory.h"
@@ -14,48 +15,37 @@ class SeriesCache {
  public:
   explicit SeriesCache(const Experiment& experiment) : memory_(signals_to_await(experiment)) {}
 
-  void add(const std::vector<Sample>& samples, Nanos stale_after) {
-    const std::lock_guard lock(mutex_);
-    for (const Sample& sample : samples) {
-      memory_.add(sample, stale_after);
-      slow_.add(sample);
-      pending_.push_back({.sample = sample, .stale_after = stale_after});
-    }
-  }
+  // Converts samples to points, which can be changed and added again without the cost of labels. A new series gets
+  // `stale_after`.
+  [[nodiscard]] std::vector<SeriesPoint> intern(std::span<const Sample> samples, Nanos stale_after);
+  void add(std::span<const SeriesPoint> points);
   // Returns the samples that have arrived since the last call, for the store.
-  std::vector<TimedSample> take_samples() {
-    const std::lock_guard lock(mutex_);
-    return std::exchange(pending_, {});
-  }
-  // See SeriesMemory::keep(), at() and all(). history() returns nothing once part of the history has been discarded.
-  void keep(MonoTime instant) {
-    const std::lock_guard lock(mutex_);
-    memory_.keep(instant);
-  }
-  [[nodiscard]] std::vector<Series> at(MonoTime now) const {
-    const std::lock_guard lock(mutex_);
-    return memory_.at(now);
-  }
-  [[nodiscard]] std::vector<Series> recent() const {
-    const std::lock_guard lock(mutex_);
-    return memory_.all();
-  }
-  [[nodiscard]] std::optional<std::vector<Series>> history() const {
-    const std::lock_guard lock(mutex_);
-    return memory_.is_whole() ? std::optional(memory_.all()) : std::nullopt;
+  SampleBatch take_samples();
+  // See SeriesMemory::keep(), at() and all(). history() returns null once part of the history has been discarded. The
+  // results of recent() and history() are no copies, and this thread's next call changes them.
+  void keep(MonoTime instant) { memory_.keep(instant); }
+  [[nodiscard]] std::vector<Series> at(MonoTime now) { return updated().at(now); }
+  [[nodiscard]] const std::vector<Series>& recent() { return updated().all(); }
+  [[nodiscard]] const std::vector<Series>* history() {
+    return updated().is_whole() ? &memory_.all() : nullptr;
   }
   // See SlowProbes::findings().
-  [[nodiscard]] Findings slow_probes(const Cluster& cluster, const Plan& plan,
-                                     MonoTime since) const {
-    const std::lock_guard lock(mutex_);
+  [[nodiscard]] Findings slow_probes(const Cluster& cluster, const Plan& plan, MonoTime since) {
+    updated();
     return slow_.findings(cluster, plan, since);
   }
 
  private:
-  mutable std::mutex mutex_;
+  // Applies the samples that have arrived.
+  const SeriesMemory& updated();
+
+  std::mutex mutex_;  // guards the next two
+  std::unordered_map<std::string, std::size_t> numbers_;
+  SampleBatch arrived_;
+
   SeriesMemory memory_;
   SlowProbes slow_;
-  std::vector<TimedSample> pending_;
+  SampleBatch unstored_;
 };
 
 }  // namespace zq

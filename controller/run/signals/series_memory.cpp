@@ -43,24 +43,24 @@ std::set<std::string> signals_to_await(const Experiment& experiment) {
   return signals;
 }
 
-void SeriesMemory::add(const Sample& sample, Nanos stale_after) {
-  const auto [found, is_new] = entries_.try_emplace({sample.signal, sample.labels});
-  Entry& entry = found->second;
-  if (is_new) {
-    entry.series = {.signal = sample.signal,
-                    .labels = sample.labels,
-                    .stale_after = stale_after,
-                    .segments = {}};
-    entry.trim_at = whole_.contains(sample.signal) ? 2 * kMostSegments : kFewest;
-  }
-  append_sample(entry.series, sample.at, sample.value, sample.took);
-  if (entry.series.segments.size() >= entry.trim_at) trim(entry);
+void SeriesMemory::add_series(const Sample& like, Nanos stale_after) {
+  series_.push_back({like.signal, like.labels, stale_after, {}});
+  trim_at_.push_back(whole_.contains(like.signal) ? 2 * kMostSegments : kFewest);
+}
+
+bool SeriesMemory::add(std::size_t index, MonoTime at, std::optional<double> value, Nanos took) {
+  Series& series = series_[index];
+  const std::size_t before = series.segments.size();
+  append_sample(series, at, value, took);
+  if (series.segments.size() == before) return false;
+  if (series.segments.size() >= trim_at_[index]) trim(index);
+  return true;
 }
 
 // Discards a time series' old values. The linear cost is amortised: the series must double before the next call.
-void SeriesMemory::trim(Entry& entry) {
-  std::vector<Segment>& segments = entry.series.segments;
-  const bool whole = whole_.contains(entry.series.signal);
+void SeriesMemory::trim(std::size_t index) {
+  std::vector<Segment>& segments = series_[index].segments;
+  const bool whole = whole_.contains(series_[index].signal);
   // Also keep the value that the series had one minute ago, even if that value was first observed earlier.
   const std::size_t begun = begun_by(segments, segments.back().from - kRecent);
   const std::size_t recent =
@@ -77,7 +77,7 @@ void SeriesMemory::trim(Entry& entry) {
   if (whole) {
     is_whole_ = false;
   } else {
-    entry.trim_at = std::max(kFewest, 2 * left.size());
+    trim_at_[index] = std::max(kFewest, 2 * left.size());
   }
   segments = std::move(left);
 }
@@ -86,9 +86,8 @@ std::vector<Series> SeriesMemory::at(MonoTime now) const {
   std::set<MonoTime> instants = kept_;
   instants.insert(now);
   std::vector<Series> result;
-  result.reserve(entries_.size());
-  for (const auto& [key, entry] : entries_) {
-    const Series& known = entry.series;
+  result.reserve(series_.size());
+  for (const Series& known : series_) {
     Series& one = result.emplace_back(Series{.signal = known.signal,
                                              .labels = known.labels,
                                              .stale_after = known.stale_after,
@@ -100,13 +99,6 @@ std::vector<Series> SeriesMemory::at(MonoTime now) const {
       taken = begun;
     }
   }
-  return result;
-}
-
-std::vector<Series> SeriesMemory::all() const {
-  std::vector<Series> result;
-  result.reserve(entries_.size());
-  for (const auto& [key, entry] : entries_) result.push_back(entry.series);
   return result;
 }
 

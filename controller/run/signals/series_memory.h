@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstddef>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -28,7 +27,10 @@ class SeriesMemory {
   // Keeps the full history of the signals in `whole`, and the last minute of all others.
   explicit SeriesMemory(std::set<std::string> whole = {}) : whole_(std::move(whole)) {}
 
-  void add(const Sample& sample, Nanos stale_after);
+  // Adds an empty series with the sample's signal and labels at the end of all().
+  void add_series(const Sample& like, Nanos stale_after);
+  // Appends a sample to all()[index]. Returns whether it begins a new segment.
+  bool add(std::size_t index, MonoTime at, std::optional<double> value, Nanos took = {});
   // Keeps the values at `instant` for the whole run. Call it within a minute of that instant.
   void keep(MonoTime instant) { kept_.insert(instant); }
 
@@ -36,22 +38,19 @@ class SeriesMemory {
   // the same value as with the full history.
   [[nodiscard]] std::vector<Series> at(MonoTime now) const;
   // Returns every time series with all the values that have not been discarded yet.
-  [[nodiscard]] std::vector<Series> all() const;
+  [[nodiscard]] const std::vector<Series>& all() const { return series_; }
   // Returns false once a series in `whole` has grown so long that it was trimmed to its latest kMostSegments values.
   [[nodiscard]] bool is_whole() const { return is_whole_; }
 
   static constexpr std::size_t kMostSegments = 4096;
 
  private:
-  struct Entry {
-    Series series;
-    std::size_t trim_at = 0;  // series length that triggers the next trim()
-  };
-  void trim(Entry& entry);
+  void trim(std::size_t index);
 
   std::set<std::string> whole_;
   std::set<MonoTime> kept_;
-  std::map<std::pair<std::string, Labels>, Entry> entries_;
+  std::vector<Series> series_;
+  std::vector<std::size_t> trim_at_;  // by series: the length that triggers the next trim()
   bool is_whole_ = true;
 };
 

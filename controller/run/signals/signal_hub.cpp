@@ -8,8 +8,8 @@
 #include "controller/run/signals/names.h"
 #include "controller/systems/common/bulk_workload.h"
 #include "controller/systems/common/canary.h"
-#include "controller/systems/registry.h"
 #include "experiments/format/experiment/workload_nodes.h"
+#include "experiments/format/expression/leader_name.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -24,6 +24,7 @@ SystemSpec with_dir(SystemSpec spec, const Site* testbed) {
 namespace {
 
 constexpr std::size_t kTroublesShown = 3;
+constexpr Nanos kMostLagForLeader = std::chrono::seconds(2);
 
 }  // namespace
 
@@ -33,10 +34,11 @@ SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
 Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
                                                    const Experiment& experiment,
                                                    const std::string& run, const Site* testbed,
-                                                   std::uint16_t probe_port) {
+                                                   std::uint16_t probe_port,
+                                                   const MakeAdapter& adapter_for) {
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
   for (const SystemSpec& spec : cluster.systems) {
-    ZQ_TRY(std::shared_ptr<Adapter> adapter, make_adapter(cluster, with_dir(spec, testbed)));
+    ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
     ZQ_TRY(const Access access, resolve_access(with_dir(spec, testbed)));
     hub->add_source(adapter, access, user_of(spec));
     hub->liveness_.follow(spec, adapter->probes());
@@ -75,6 +77,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
     hub->add_source(writer, access, user_of(*spec));
     hub->workloads_.push_back(std::move(writer));
   }
+  hub->publish_locked();
   return hub;
 }
 
@@ -88,16 +91,27 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
       return prober->probes();
     }
   };
-  sources_.push_back({.probes = probes, .access = access, .user = user});
+  Interpreter interpret = [prober](const Answer& answer) { return prober->interpret(answer); };
+  if constexpr (std::is_same_v<Prober, OwnSignal>) {
+    // The reason is published before the sample, which may abort the run.
+    interpret = [this, prober](const Answer& answer) {
+      std::vector<Sample> samples = prober->interpret(answer);
+      const std::lock_guard lock(published_mutex_);
+      own_troubles_.erase({prober->name(), answer.node});
+      if (std::string trouble = prober->trouble(answer.node); !trouble.empty())
+        own_troubles_[{prober->name(), answer.node}] = std::move(trouble);
+      return samples;
+    };
+  }
+  sources_.push_back({probes, access, user, access.revision()});
   for (const NodeProbe& probe : probes(false)) {
     if (probe.node != kController && !is_made_by_agent(probe)) continue;  // no agent could run it
-    probes_[{probe.node, probe.probe.id()}] = {
-        .interpret = [prober](const Answer& answer) { return prober->interpret(answer); },
-        .stale_after = probe.stale_after(),
-        .newest = {},
-        .latency = latency_labels(cluster_, probe),
-        .user = user,
-        .is_stream = probe.probe.has_stream()};
+    probes_[{probe.node, probe.probe.id()}] = {.interpret = interpret,
+                                               .stale_after = probe.stale_after(),
+                                               .newest = {},
+                                               .latency = latency_labels(cluster_, probe),
+                                               .user = user,
+                                               .is_stream = probe.probe.has_stream()};
   }
 }
 
@@ -157,17 +171,93 @@ void SignalHub::seed(MonoTime now) {
     answer.observation.set_error("not queried yet");
     answer_locked(state, answer);
   }
+  publish_locked();
 }
 
 void SignalHub::expect_fault(MonoTime at) {
-  const std::lock_guard lock(mutex_);
-  for (const auto& [signal, access] : own_) signal->expect_fault(at);
+  queue_.post([this, at] {
+    for (const auto& [signal, access] : own_) signal->expect_fault(at);
+  });
+}
+
+void SignalHub::read_back() {
+  if (workloads_.empty()) return;
+  queue_.post([this] {
+    reads_back_ = true;
+    for (const Source& source : sources_) publish_probes(source.probes(true), source.access);
+  });
+}
+
+void SignalHub::publish_locked() {
+  Summary summary;
+  summary.dropped_observations = dropped_;
+  std::vector<Operation> operations;
+  for (const auto& [name, user, adapter, access] : systems_) {
+    std::ranges::move(adapter->problems(), std::back_inserter(summary.problems));
+    summary.leaders[name] = adapter->leader();
+    summary.scheduler_leaders[name] = adapter->scheduler_leader();
+    publish_probes(adapter->take_changed_probes(), access);
+  }
+  for (Source& source : sources_) {
+    const std::uint64_t revision = source.access.revision();
+    if (std::exchange(source.access_revision, revision) != revision)
+      publish_probes(source.probes(reads_back_), source.access);
+  }
+  for (const auto& workload : workloads_) {
+    std::ranges::move(workload->problems(), std::back_inserter(summary.problems));
+    std::ranges::move(workload->take_operations(), std::back_inserter(operations));
+    summary.workloads_complete = summary.workloads_complete && workload->complete();
+  }
+  const std::lock_guard lock(published_mutex_);
+  summary_ = std::move(summary);
+  std::ranges::move(operations, std::back_inserter(operations_));
+}
+
+void SignalHub::publish_probes(std::vector<NodeProbe> probes, const Access& access) {
+  for (NodeProbe& one : probes) access.attach(one.probe);
+  const std::lock_guard lock(published_mutex_);
+  std::ranges::move(probes, std::back_inserter(changed_probes_));
+}
+
+std::vector<NodeProbe> SignalHub::take_changed_probes() {
+  const std::lock_guard lock(published_mutex_);
+  return std::exchange(changed_probes_, {});
+}
+
+Result<NodeId> SignalHub::leader(const std::string& system) const {
+  ZQ_TRY(const SystemSpec* spec, find_system_by(cluster_, system));
+  if (const Nanos lag = queue_.lag(); lag > kMostLagForLeader) {
+    return fail(
+        ErrorCode::kUnavailable,
+        "cannot determine the leader of {}: the controller is {} behind the agents' observations; give it more CPU",
+        system, format_duration(lag));
+  }
+  const std::lock_guard lock(published_mutex_);
+  const auto& leaders = system == kSchedulerLeader ? summary_.scheduler_leaders : summary_.leaders;
+  if (const std::optional<NodeId> node = leaders.at(spec->name)) return *node;
+  return fail(ErrorCode::kUnavailable, "{} has no leader that a majority agrees on", system);
+}
+
+std::vector<Member> SignalHub::members(const std::string& system, bool waits) {
+  queue_.post([this, system] {
+    auto listed = std::ranges::find(systems_, system, &System::name)->adapter->members();
+    const std::lock_guard lock(published_mutex_);
+    members_[system].swap(listed);
+  });
+  if (waits) queue_.catch_up();
+  const std::lock_guard lock(published_mutex_);
+  return members_[system];
 }
 
 void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
                          Nanos uncertainty) {
+  queue_.post(std::bind_front(&SignalHub::batch_locked, this, node, batch, offset, uncertainty),
+              sizeof batch + batch.ByteSizeLong());
+}
+
+void SignalHub::batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
+                             Nanos uncertainty) {
   liveness_.take_batch(node, batch, offset);
-  const std::lock_guard lock(mutex_);
   dropped_ += batch.dropped();
   for (const zonequake::Observation& observation : batch.observations()) {
     const auto found = probes_.find({node, observation.probe()});
@@ -183,6 +273,7 @@ void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, 
     if (found == probes_.end()) continue;
     confirm_locked(found->second, confirmation, offset);
   }
+  const std::lock_guard lock(published_mutex_);
   for (zonequake::PathsReply counts : batch.paths()) {
     counts.set_at_mono_ns(counts.at_mono_ns() - offset.count());
     kept_paths_[node].push_back(std::move(counts));
@@ -193,44 +284,46 @@ void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, 
 void SignalHub::confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation,
                                Nanos offset) {
   const MonoTime last = mono_from_ns(confirmation.at_mono_ns()) - offset;
-  for (Sample& sample : state.newest) {
-    if (sample.signal == kProbeLatency) sample.value = latency_ms(Nanos{confirmation.took_ns()});
-  }
+  if (state.has_latency) state.newest.back().value = latency_ms(Nanos{confirmation.took_ns()});
   const bool is_span = confirmation.since_mono_ns() != 0;
   MonoTime at = is_span ? mono_from_ns(confirmation.since_mono_ns()) - offset : last;
   while (true) {
-    for (Sample& sample : state.newest) {
-      sample.at = at;
-      sample.took = Nanos{confirmation.took_ns()};
+    for (SeriesPoint& point : state.newest) {
+      point.at = at;
+      point.took = Nanos{confirmation.took_ns()};
     }
-    series_.add(state.newest, state.stale_after);
+    series_.add(state.newest);
     if (at >= last) return;
     at = std::min(last, at + state.stale_after);  // repeat samples before they expire
   }
 }
 
 std::optional<SignalHub::KeptPaths> SignalHub::take_kept_paths(const std::set<NodeId>& nodes) {
-  const std::lock_guard lock(mutex_);
+  const std::lock_guard lock(published_mutex_);
   if (!std::ranges::includes(caught_up_, nodes)) return std::nullopt;
   return std::exchange(kept_paths_, {});
 }
 
 void SignalHub::answer_locked(ProbeState& state, const Answer& answer) {
-  state.newest = state.interpret(answer);
+  std::vector<Sample> samples = state.interpret(answer);
   const MonoTime began = answer.at - Nanos{state.is_stream ? 0 : answer.observation.took_ns()};
-  for (Sample& sample : state.newest) sample.took = std::max(sample.at - began, sample.took);
+  for (Sample& sample : samples) sample.took = std::max(sample.at - began, sample.took);
   state.trouble = trouble_in(answer.observation);
   state.addresses.insert(answer.observation.addresses().begin(),
                          answer.observation.addresses().end());
-  if (const Nanos took{answer.observation.took_ns()}; state.latency && took > Nanos{0})
-    state.newest.push_back(
-        {std::string(kProbeLatency), *state.latency, answer.at, latency_ms(took)});
-  series_.add(state.newest, state.stale_after);
+  const Nanos took{answer.observation.took_ns()};
+  state.has_latency = state.latency && took > Nanos{0};
+  if (state.has_latency)
+    samples.push_back({std::string(kProbeLatency), *state.latency, answer.at, latency_ms(took)});
+  state.newest = series_.intern(samples, state.stale_after);
+  series_.add(state.newest);
 }
 
-void SignalHub::add(const std::vector<Sample>& samples, Nanos stale_after) {
+std::vector<SeriesPoint> SignalHub::add(const std::vector<Sample>& samples, Nanos stale_after) {
   liveness_.take_paths(samples);
-  series_.add(samples, stale_after);
+  std::vector<SeriesPoint> points = series_.intern(samples, stale_after);
+  series_.add(points);
+  return points;
 }
 
 std::vector<std::string> SignalHub::not_ready() const {
@@ -276,25 +369,16 @@ std::vector<SignalHub::Target> SignalHub::targets() const {
 std::string SignalHub::own_troubles(const Expression& condition, const JudgeContext& context,
                                     std::span<const Series> series) const {
   const auto requested = used_own_signals(condition, context, series);
-  const std::lock_guard lock(mutex_);
+  const std::lock_guard lock(published_mutex_);
   std::vector<std::string> troubles;
-  for (const auto& [signal, access] : own_) {
-    for (const auto& [node, trouble] : signal->troubles()) {
-      if (requested.contains(
-              {signal->name(), node == kController ? "" : cluster_.nodes[node].name}))
-        troubles.push_back(redact_line(trouble));
-    }
+  for (const auto& [key, trouble] : own_troubles_) {
+    const auto& [name, node] = key;
+    if (!requested.contains({name, node == kController ? "" : cluster_.nodes[node].name})) continue;
+    // The others are only counted.
+    troubles.push_back(troubles.size() <= kTroublesShown ? redact_line(trouble) : "");
   }
   if (troubles.empty()) return "";
   return fmt::format(" ({})", join_first(std::move(troubles), kTroublesShown));
-}
-
-std::vector<std::pair<std::string, std::string>> SignalHub::silent_signals() const {
-  return own_signals(&OwnSignal::silent);
-}
-
-std::vector<std::pair<std::string, std::string>> SignalHub::unhealthy_signals() const {
-  return own_signals(&OwnSignal::unhealthy);
 }
 
 std::vector<std::pair<std::string, std::string>> SignalHub::own_signals(
@@ -309,11 +393,6 @@ std::vector<std::pair<std::string, std::string>> SignalHub::own_signals(
   return all;
 }
 
-bool SignalHub::workloads_complete() const {
-  const std::lock_guard lock(mutex_);
-  return std::ranges::all_of(workloads_, [](const auto& workload) { return workload->complete(); });
-}
-
 Findings SignalHub::unfinished_read_backs() const {
   const std::lock_guard lock(mutex_);
   Findings all;
@@ -322,28 +401,23 @@ Findings SignalHub::unfinished_read_backs() const {
 }
 
 std::vector<Operation> SignalHub::take_operations() {
-  const std::lock_guard lock(mutex_);
-  std::vector<Operation> all;
-  for (const auto& workload : workloads_)
-    std::ranges::move(workload->take_operations(), std::back_inserter(all));
-  return all;
+  const std::lock_guard lock(published_mutex_);
+  return std::exchange(operations_, {});
 }
 
-std::vector<ObserverProblem> SignalHub::problems() const {
-  const std::lock_guard lock(mutex_);
-  std::vector<ObserverProblem> all;
-  for (const System& system : systems_)
-    std::ranges::move(system.adapter->problems(), std::back_inserter(all));
-  for (const auto& workload : workloads_)
-    std::ranges::move(workload->problems(), std::back_inserter(all));
+SignalHub::Summary SignalHub::summary() const {
+  std::unique_lock lock(published_mutex_);
+  Summary summary = summary_;
+  lock.unlock();
+  std::vector<ObserverProblem>& all = summary.problems;
+  if (queue_.has_overflowed()) {
+    all.push_back(
+        {"cannot process the agents' observations: they arrive too fast; give the controller more CPU, or observe fewer apps and signals",
+         true});
+  }
   for (ObserverProblem& problem : all) problem.text = redact_line(problem.text);
   std::ranges::stable_partition(all, &ObserverProblem::is_final);
-  return all;
-}
-
-std::uint64_t SignalHub::dropped_observations() const {
-  const std::lock_guard lock(mutex_);
-  return dropped_;
+  return summary;
 }
 
 }  // namespace zq

@@ -17,12 +17,14 @@
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "controller/run/signals/access.h"
+#include "controller/run/signals/adapter_queue.h"
 #include "controller/run/signals/liveness_log.h"
 #include "controller/run/signals/series_cache.h"
 #include "controller/run/signals/systems_view.h"
 #include "controller/systems/adapter.h"
 #include "controller/systems/common/own_signal.h"
 #include "controller/systems/common/write_workload.h"
+#include "controller/systems/registry.h"
 #include "controller/testbed/site.h"
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
@@ -36,18 +38,23 @@ namespace zq {
 
 class SignalHub {
  public:
+  using MakeAdapter =
+      std::function<Result<std::unique_ptr<Adapter>>(const Cluster&, const SystemSpec&)>;
   // Creates the adapters for the cluster's systems and apps and the experiment's workloads, and reads the credentials.
   // Fails with kInput if an adapter rejects its settings, or with an error of resolve_access(). `testbed` may be null.
   // `probe_port` is the agents' port to which bulk traffic workloads send their data.
   static Result<std::unique_ptr<SignalHub>> make(const Cluster& cluster,
                                                  const Experiment& experiment,
                                                  const std::string& run, const Site* testbed,
-                                                 std::uint16_t probe_port = 0);
+                                                 std::uint16_t probe_port = 0,
+                                                 const MakeAdapter& adapter_for = make_adapter);
+
+  // The following functions wait for the adapters, so they must not be called during a fault.
 
   // Returns each node's probes. They contain credentials, so never record them.
   [[nodiscard]] std::vector<zonequake::ProbeSet> probe_sets(const zonequake::RunRef& run,
                                                             bool read_back) const;
-  // Returns the controller's own probes, also with credentials. Pass their results to on_batch() as node kController.
+  // Returns the controller's own probes, also with credentials. Their results are those of the node kController.
   [[nodiscard]] std::vector<zonequake::Probe> own_probes() const;
   // A host name that a node's probes use. `user` says where: "FILE:LINE:COLUMN: system 'x' with ...".
   struct UsedName {
@@ -61,16 +68,8 @@ class SignalHub {
   }
   // Starts every probe's series with an unknown value.
   void seed(MonoTime now);
-  // Passes the start of the first fault on to the [[signal]]s. Call it before that instant.
-  void expect_fault(MonoTime at);
-  // Processes an agent's observations. `offset` is the agent's clock minus the controller's.
-  void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
-                Nanos uncertainty = {});
-  // Moves out the path probe counts that these nodes buffered while disconnected, on the controller's clock. Returns
-  // nothing until all of them have sent their whole buffer.
-  using KeptPaths = std::map<NodeId, std::vector<zonequake::PathsReply>>;
-  [[nodiscard]] std::optional<KeptPaths> take_kept_paths(const std::set<NodeId>& nodes);
-  void add(const std::vector<Sample>& samples, Nanos stale_after);
+  // Waits until all batches that have arrived so far are processed and published.
+  void catch_up() { queue_.catch_up(); }
 
   // Describes the systems that have not fully reported yet, for messages: "cluster.toml:20:14: system 'swarm' with
   // endpoint 'unix:/run/docker.sock' (m1: connect: No such file or directory)".
@@ -82,23 +81,48 @@ class SignalHub {
     std::string use;  // "the endpoint of system 'etcd'"
   };
   [[nodiscard]] std::vector<Target> targets() const;
+  // Returns the user-defined signals that are OwnSignal::silent() or OwnSignal::unhealthy() now, as pairs of the
+  // querying node (empty for the controller) and the reason: "errors: connection refused".
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> own_signals(
+      std::map<NodeId, std::string> (OwnSignal::*which)() const) const;
+  [[nodiscard]] Findings unfinished_read_backs() const;
+  [[nodiscard]] const SystemsView& systems() const { return view_; }
+
+  // The following functions do not wait for an adapter. They queue work, or read what the adapters last published.
+
+  // Queues an agent's observations (see AdapterQueue). `offset` is the agent's clock minus the controller's.
+  void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
+                Nanos uncertainty = {});
+  // Adds samples, and returns them as interned points.
+  std::vector<SeriesPoint> add(const std::vector<Sample>& samples, Nanos stale_after);
+  // Passes the start of the first fault on to the [[signal]]s. Call it before that instant.
+  void expect_fault(MonoTime at);
+  // Changes the write workloads' probes, so that they stop and read their writes back.
+  void read_back();
+  // Returns the probes whose requests or credentials have changed since the last call, oldest first.
+  [[nodiscard]] std::vector<NodeProbe> take_changed_probes();
+  // Moves out the path probe counts that these nodes buffered while disconnected, on the controller's clock. Returns
+  // nothing until all of them have sent their whole buffer.
+  using KeptPaths = std::map<NodeId, std::vector<zonequake::PathsReply>>;
+  [[nodiscard]] std::optional<KeptPaths> take_kept_paths(const std::set<NodeId>& nodes);
   // Returns why the user-defined signals in the condition are unhealthy now, as a suffix for a message: " (shop from
   // b1: status 503)". Returns an empty string if all are healthy.
   [[nodiscard]] std::string own_troubles(const Expression& condition, const JudgeContext& context,
                                          std::span<const Series> series) const;
-  // Returns the user-defined signals that have no data now, as pairs of the querying node (empty for the controller)
-  // and the reason: "errors: connection refused".
-  [[nodiscard]] std::vector<std::pair<std::string, std::string>> silent_signals() const;
-  // Returns the querying node and the reason for each user-defined signal that reports the service as unhealthy.
-  [[nodiscard]] std::vector<std::pair<std::string, std::string>> unhealthy_signals() const;
-  [[nodiscard]] bool workloads_complete() const;
-  [[nodiscard]] Findings unfinished_read_backs() const;
+  // Fails with kUnavailable if the system has no leader, or if the adapters are too far behind to know it.
+  [[nodiscard]] Result<NodeId> leader(const std::string& system) const;
+  // Returns the members that the system of this name lists. The list may be the one that an earlier call
+  // requested, unless this one `waits`.
+  [[nodiscard]] std::vector<Member> members(const std::string& system, bool waits);
   // Moves out the operations that the workloads have reported since the last call.
   [[nodiscard]] std::vector<Operation> take_operations();
-  // Returns the problems of all adapters and workloads, the final ones first.
-  [[nodiscard]] std::vector<ObserverProblem> problems() const;
-  [[nodiscard]] std::uint64_t dropped_observations() const;
-  [[nodiscard]] const SystemsView& systems() const { return view_; }
+  struct Summary {
+    std::vector<ObserverProblem> problems;  // of all adapters and workloads, the final ones first
+    std::map<std::string, std::optional<NodeId>> leaders, scheduler_leaders;  // see leader()
+    bool workloads_complete = true;
+    std::uint64_t dropped_observations = 0;  // by the agents
+  };
+  [[nodiscard]] Summary summary() const;
   [[nodiscard]] SeriesCache& series() { return series_; }
   [[nodiscard]] const LivenessLog& liveness() const { return liveness_; }
 
@@ -111,15 +135,17 @@ class SignalHub {
     std::function<std::vector<NodeProbe>(bool read_back)> probes;
     Access access;
     std::string user;  // what uses the probes' host names, for messages; may be empty
+    std::uint64_t access_revision = 0;  // of the credentials that the agents have
   };
   struct ProbeState {
     Interpreter interpret;
     Nanos stale_after{};
-    std::vector<Sample> newest;            // repeated by each Confirmation
+    std::vector<SeriesPoint> newest;       // repeated by each Confirmation
     std::optional<Labels> latency = {};    // labels of the probe's latency series, if any
     std::string user = {};                 // Source::user
     std::string trouble = {};              // the error of the probe's last result
     bool is_stream = false;                // the probe streams timestamped events
+    bool has_latency = false;              // the last of `newest` is the latency
     std::set<std::string> addresses = {};  // all IPs that its host and redirects resolved to
   };
   using System = SystemsView::System;
@@ -127,9 +153,11 @@ class SignalHub {
   // Registers an adapter or workload, which must have probes() and interpret(), and keeps a reference to it.
   template <class Prober>
   void add_source(std::shared_ptr<Prober> prober, const Access& access, const std::string& user);
-  [[nodiscard]] std::vector<std::pair<std::string, std::string>> own_signals(
-      std::map<NodeId, std::string> (OwnSignal::*which)() const) const;
   [[nodiscard]] bool is_made_by_agent(const NodeProbe& probe) const;
+  void batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
+                    Nanos uncertainty);
+  void publish_locked();
+  void publish_probes(std::vector<NodeProbe> probes, const Access& access);
   void confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation, Nanos offset);
   void answer_locked(ProbeState& state, const Answer& answer);
 
@@ -142,12 +170,22 @@ class SignalHub {
   std::vector<Source> sources_;
   std::vector<std::vector<zonequake::HostName>> pinned_;  // resolved host names by node, if any
 
-  mutable std::mutex mutex_;
+  mutable std::mutex mutex_;  // guards the adapters, the workloads and the following
   std::map<std::pair<NodeId, std::string>, ProbeState> probes_;
   std::uint64_t dropped_ = 0;
+  bool reads_back_ = false;
+  const SystemsView view_{cluster_, systems_, mutex_};
+
+  mutable std::mutex published_mutex_;  // guards the following; never held while an adapter runs
+  Summary summary_;
+  std::map<std::string, std::vector<Member>> members_;                  // by system
+  std::map<std::pair<std::string, NodeId>, std::string> own_troubles_;  // by [[signal]] and node
+  std::vector<Operation> operations_;
+  std::vector<NodeProbe> changed_probes_;
   KeptPaths kept_paths_;
   std::set<NodeId> caught_up_;  // nodes that have sent all data buffered while disconnected
-  const SystemsView view_{cluster_, systems_, mutex_};
+
+  AdapterQueue queue_{mutex_, [this] { publish_locked(); }};  // last, because it uses the others
 };
 
 }  // namespace zq

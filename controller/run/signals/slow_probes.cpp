@@ -61,12 +61,15 @@ double latency_ms(Nanos took) {
   return took < kSlowProbe ? 999 : std::ceil(exact / 500) * 500;
 }
 
+bool SlowProbes::needs(std::string_view signal, std::optional<double> value, bool has_changed) {
+  return (value >= to_seconds(kSlowProbe) * 1000 && signal == kProbeLatency) ||
+         (has_changed && value && signal == "member.unreachable");
+}
+
 void SlowProbes::add(const Sample& sample) {
-  const bool is_slow =
-      sample.signal == kProbeLatency && sample.value >= to_seconds(kSlowProbe) * 1000;
-  if (!is_slow && (sample.signal != "member.unreachable" || !sample.value)) return;
+  if (!needs(sample.signal, sample.value, /*has_changed=*/true)) return;
   const Member member{sample.labels.at("system"), sample.labels.at("node")};
-  if (is_slow) {
+  if (sample.signal == kProbeLatency) {
     last_slow_[member] = sample;
     return;
   }

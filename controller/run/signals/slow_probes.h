@@ -21,7 +21,10 @@ namespace zq {
 
 class SlowProbes {
  public:
-  // Takes every sample of the run, in the order of arrival.
+  // Returns whether a sample matters to add().
+  [[nodiscard]] static bool needs(std::string_view signal, std::optional<double> value,
+                                  bool has_changed);
+  // Takes the samples of the run, in the order of arrival.
   void add(const Sample& sample);
 
   // Returns a finding for each node unaffected by the faults that another unaffected node marked unreachable after

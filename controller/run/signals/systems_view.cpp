@@ -6,7 +6,6 @@
 #include "controller/check/rules.h"
 #include "controller/systems/common/bounds.h"
 #include "controller/systems/topology_labels.h"
-#include "experiments/format/expression/leader_name.h"
 
 namespace zq {
 
@@ -86,29 +85,6 @@ std::map<std::string, std::vector<Contact>> SystemsView::contacts() const {
   std::map<std::string, std::vector<Contact>> all;
   for (const System& system : systems_) all[system.name] = system.adapter->contacts();
   return all;
-}
-
-std::uint64_t SystemsView::probes_revision() const {
-  const std::lock_guard lock(mutex_);
-  std::uint64_t sum = 0;
-  for (const System& system : systems_)
-    sum += system.adapter->probes_revision() + system.access.revision();
-  return sum;
-}
-
-Result<NodeId> SystemsView::leader(const std::string& system) const {
-  const std::lock_guard lock(mutex_);
-  ZQ_TRY(const SystemSpec* spec, find_system_by(cluster_, system));
-  for (const System& candidate : systems_) {
-    if (candidate.name != spec->name) continue;
-    const Adapter& adapter = *candidate.adapter;
-    if (const auto leader =
-            system == kSchedulerLeader ? adapter.scheduler_leader() : adapter.leader())
-      return *leader;
-    return fail(ErrorCode::kUnavailable, "{} has no leader that a majority agrees on", system);
-  }
-  return fail(ErrorCode::kInput,
-              "the cluster has no system '{}' among the [[system]] entries of its file", system);
 }
 
 }  // namespace zq

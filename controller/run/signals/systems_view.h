@@ -1,4 +1,5 @@
-// Reads what the cluster's systems have reported to their adapters: bounds, versions, members and leaders.
+// Reads what the cluster's systems have reported to their adapters: bounds, versions, members and contacts.
+// Each call waits for the adapters, so make none during a fault.
 #pragma once
 
 #include <map>
@@ -37,9 +38,6 @@ class SystemsView {
   [[nodiscard]] std::map<IpAddress, std::string> unlisted() const;
   // Returns, by system name, the times at which one member received a message from another (Adapter::contacts()).
   [[nodiscard]] std::map<std::string, std::vector<Contact>> contacts() const;
-  [[nodiscard]] Result<NodeId> leader(const std::string& system) const;
-  // Returns a number that grows whenever the requests or the credentials of a system's probes have changed.
-  [[nodiscard]] std::uint64_t probes_revision() const;
 
  private:
   const Cluster& cluster_;

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "controller/systems/common/placement.h"
@@ -31,7 +32,7 @@ class MemberNodes {
   std::map<std::string, const SystemNode*> by_name_;
   std::map<std::string, const SystemNode*>
       by_short_name_;  // names without their domain; null if ambiguous
-  std::map<std::string, const SystemNode*> nodes_;
+  std::unordered_map<std::string, const SystemNode*> nodes_;
 };
 
 }  // namespace zq

@@ -148,14 +148,11 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
   return since_then;
 }
 
-std::map<NodeId, std::string> OwnSignal::troubles() const {
-  std::map<NodeId, std::string> troubles;
-  for (const auto& [node, reading] : newest_) {
-    if (reading.trouble.empty()) continue;
-    const std::string from = node == kController ? "" : " from " + cluster_.nodes[node].name;
-    troubles[node] = fmt::format("{}{}: {}", spec_.name, from, reading.trouble);
-  }
-  return troubles;
+std::string OwnSignal::trouble(NodeId node) const {
+  const auto reading = newest_.find(node);
+  if (reading == newest_.end() || reading->second.trouble.empty()) return "";
+  const std::string from = node == kController ? "" : " from " + cluster_.nodes[node].name;
+  return fmt::format("{}{}: {}", spec_.name, from, reading->second.trouble);
 }
 
 std::map<NodeId, std::string> OwnSignal::silent() const {

@@ -24,8 +24,8 @@ class OwnSignal {
   void expect_fault(MonoTime at) { alerts_.expect_fault(at); }
   // Converts an answer to samples. If the probe could not run, the result is unknown, not unhealthy.
   std::vector<Sample> interpret(const Answer& answer);
-  // Returns, by probing node, why the check is unhealthy or unknown: "shop from b1: status 503".
-  [[nodiscard]] std::map<NodeId, std::string> troubles() const;
+  // Returns why the check is unhealthy or unknown on a probing node, "shop from b1: status 503", or an empty string.
+  [[nodiscard]] std::string trouble(NodeId node) const;
   // Returns the probing nodes that have no result for the check, and why: "shop: no such command".
   [[nodiscard]] std::map<NodeId, std::string> silent() const;
   // Returns the probing nodes that find the service unhealthy, and why.

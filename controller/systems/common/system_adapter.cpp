@@ -39,12 +39,18 @@ zonequake::Probe& SystemAdapter::add(NodeProbe probe, Handler take) {
 }
 
 zonequake::Probe& SystemAdapter::change_probe(NodeId node, std::string_view name) {
-  const std::string id = fmt::format("{}/{}", system_, name);
-  const auto found = std::ranges::find_if(
-      probes_, [&](const NodeProbe& one) { return one.node == node && one.probe.id() == id; });
-  ZQ_ASSERT(found != probes_.end());
-  ++revision_;
-  return found->probe;
+  for (std::size_t i = positions_.size(); i < probes_.size(); ++i)
+    positions_[{probes_[i].node, probes_[i].probe.id()}] = i;
+  const std::size_t position = positions_.at({node, fmt::format("{}/{}", system_, name)});
+  changed_.insert(position);
+  return probes_[position].probe;
+}
+
+std::vector<NodeProbe> SystemAdapter::take_changed_probes() {
+  std::vector<NodeProbe> changed;
+  for (const std::size_t position : std::exchange(changed_, {}))
+    changed.push_back(probes_[position]);
+  return changed;
 }
 
 void SystemAdapter::note_contact(const Contact& contact) {
@@ -57,6 +63,7 @@ void SystemAdapter::note_contact(const Contact& contact) {
 }
 
 void SystemAdapter::leave_out(std::string_view name) {
+  ZQ_ASSERT(positions_.empty());
   const std::string id = fmt::format("{}/{}", system_, name);
   std::erase_if(probes_, [&](const NodeProbe& probe) { return probe.probe.id() == id; });
 }

@@ -22,7 +22,7 @@ class SystemAdapter : public Adapter {
   SystemAdapter& operator=(const SystemAdapter&) = delete;
 
   std::vector<NodeProbe> probes() const override { return probes_; }
-  std::uint64_t probes_revision() const override { return revision_; }
+  std::vector<NodeProbe> take_changed_probes() override;
   // Passes the answer to the handler of its probe.
   std::vector<Sample> interpret(const Answer& answer) override;
   // Returns all versions that the nodes have reported, separated by commas.
@@ -103,7 +103,8 @@ class SystemAdapter : public Adapter {
 
   std::map<NodeId, ServerProcess> processes_;
   std::vector<NodeProbe> probes_;
-  std::uint64_t revision_ = 0;
+  std::map<std::pair<NodeId, std::string>, std::size_t> positions_;  // in probes_
+  std::set<std::size_t> changed_;
   std::map<std::pair<NodeId, std::string>, Handler> handlers_;
   std::vector<Contact> contacts_;
   std::map<std::pair<NodeId, NodeId>, MonoTime> last_contact_;

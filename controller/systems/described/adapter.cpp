@@ -321,13 +321,14 @@ std::vector<DescribedAdapter::ListedMember> DescribedAdapter::listed_members() c
 
 std::vector<Member> DescribedAdapter::members() const {
   std::vector<Member> all;
+  using Identity = std::tuple<std::optional<NodeId>, std::string, std::vector<IpAddress>>;
+  std::map<Identity, std::size_t> index;
   for (const ListedMember& listed : listed_members()) {
     const Member& member = listed.member;
-    const auto known = std::ranges::find_if(all, [&](const Member& other) {
-      return other.node == member.node &&
-             (member.node || (other.name == member.name && other.addresses == member.addresses));
-    });
-    Member& merged = known == all.end() ? all.emplace_back(member) : *known;
+    const Identity identity =
+        member.node ? Identity{member.node, {}, {}} : Identity{{}, member.name, member.addresses};
+    const auto [known, is_new] = index.emplace(identity, all.size());
+    Member& merged = is_new ? all.emplace_back(member) : all[known->second];
     for (const std::string& role : member.roles) add_once(merged.roles, role);
   }
   return all;
@@ -339,6 +340,7 @@ std::vector<VoterFacts> DescribedAdapter::voters() const {
   std::vector<VoterFacts> all;
   for (const SystemNode& node : places_) {
     bool votes = rule == Voters::kAll || (rule == Voters::kMasters && node.has_role("master"));
+    if (!votes) continue;
     VoterFacts voter;
     voter.system = system_;
     voter.node = node.id;
@@ -359,7 +361,11 @@ std::optional<NodeId> DescribedAdapter::leader() const {
     if (leads) ++known;
     if (leads == 1) claims.push_back(node);
   }
-  if (claims.size() != 1 || 2 * known <= voters().size()) return std::nullopt;
+  if (claims.size() != 1) return std::nullopt;
+  // This is called often, and voters() copies all member lists.
+  const bool all_vote = evaluator_.file.kind.traits.voters == Voters::kAll;
+  const std::size_t most_voters = all_vote ? places_.size() : count_of(places_, "master");
+  if (2 * known <= most_voters && 2 * known <= voters().size()) return std::nullopt;
   return claims.front();
 }
 

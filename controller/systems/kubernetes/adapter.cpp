@@ -31,6 +31,9 @@ constexpr auto kConfigInterval = 5s;
 constexpr auto kTimeout = 2s;
 constexpr auto kListTimeout = 10s;
 constexpr std::chrono::milliseconds kWatchSilence = 150s;  // a bookmark comes about once a minute
+// Above this many nodes, a node's unchanged values are repeated only with every fourth read of the state.
+constexpr std::size_t kManyNodes = 250;
+constexpr auto kRepeatInterval = 1750ms;
 constexpr int kConfigAttempts = 3;  // including the failure with which every probe starts
 
 constexpr const char* kMasterEndpoint = "https://{ip}:6443";
@@ -48,6 +51,18 @@ std::optional<double> value_if(bool known, bool value) {
   return known ? std::optional<double>(value) : std::nullopt;
 }
 
+// The values of a node's member.* series.
+struct NodeValues {
+  std::optional<double> ready, unreachable, no_schedule, no_execute;
+  bool operator==(const NodeValues&) const = default;
+};
+
+// When a read ended, and how long it took.
+struct ReadTime {
+  MonoTime at;
+  Nanos took{};
+};
+
 // An API server, and the other components on its node.
 struct Server {
   SystemNode place;
@@ -59,6 +74,10 @@ struct Server {
   std::optional<ManagerSettings> manager = {};
   std::optional<ElectionSettings> scheduler = {};
   int config_attempts = 0;
+  // The Node objects in `view` that stand for a node of the cluster file, by their names.
+  std::map<NodeId, std::map<std::string, const NodeState*>> listed = {};
+  std::map<NodeId, std::pair<NodeValues, MonoTime>> reported = {};
+  ReadTime last_read = {};  // of the state
 
   bool is_remote() const { return place.id == kController; }
 };
@@ -182,9 +201,9 @@ class KubernetesAdapter final : public SystemAdapter {
   }
 
   void add_watches(Server& server) {
-    const auto into = [](auto& collection) {
-      return [&collection](const Answer& answer) {
-        collection.take(answer.observation);
+    const auto into = [](auto& collection, auto... count) {
+      return [&collection, count...](const Answer& answer) {
+        collection.take(answer.observation, count...);
         return Samples();
       };
     };
@@ -198,7 +217,9 @@ class KubernetesAdapter final : public SystemAdapter {
       stream.set_silence_ms(kWatchSilence.count());
       server.streams.push_back(name);
     };
-    watch("nodes", "/api/v1/nodes", into(server.view.nodes));
+    watch("nodes", "/api/v1/nodes",
+          into(server.view.nodes,
+               std::bind_front(&KubernetesAdapter::count_node, this, std::ref(server))));
     watch("node-leases", collection_path(kCoordination, "kube-node-lease", "leases"),
           std::bind_front(&KubernetesAdapter::take_node_lease, this, std::ref(server)));
     for (const AppSpec& app : apps_) {
@@ -212,7 +233,8 @@ class KubernetesAdapter final : public SystemAdapter {
                 std::bind_front(&KubernetesAdapter::take_pods, this, std::ref(server), app.name),
                 pods_query(app));
       watch_app("apps/v1", "replicasets", into(view.replica_sets), pods_query(app));
-      watch_app("discovery.k8s.io/v1", "endpointslices", into(view.slices), "");
+      watch_app("discovery.k8s.io/v1", "endpointslices",
+                into(view.slices, std::bind_front(&AppView::count_slice, &view)), "");
       watch_app("v1", "services", into(view.services), "");
     }
   }
@@ -325,16 +347,17 @@ class KubernetesAdapter final : public SystemAdapter {
       // An agent restarts a probe whose definition changes.
       for (const std::string& name : server.streams) {
         auto& request = *change_probe(server.place.id, name).mutable_stream()->mutable_request();
-        (*request.mutable_headers())["Zonequake-List"] = std::to_string(probes_revision());
+        (*request.mutable_headers())["Zonequake-List"] = std::to_string(++restarts_);
       }
     }
     SeriesValues values = lease_series(server, kManager, answer);
-    add_node_series(server, values);
-    for (const auto& [name, app] : server.view.apps) {
+    for (auto& [name, app] : server.view.apps) {
       add_app_series(server, name, values);
       if (server.view.is_fresh(app.pods)) update_targets(name, app);
     }
-    return series_.settle(answer, values);
+    Samples samples = series_.settle(answer, values);
+    add_node_samples(server, {answer.at, Nanos{answer.observation.took_ns()}}, samples);
+    return samples;
   }
 
   SeriesValues lease_series(Server& server, const Elected& component, const Answer& answer) {
@@ -349,32 +372,53 @@ class KubernetesAdapter final : public SystemAdapter {
     return values;
   }
 
-  void add_node_series(const Server& server, SeriesValues& values) {
-    std::map<NodeId, const NodeState*> listed;
-    for (const auto& [name, node] : server.view.nodes.objects()) {
-      const std::optional<NodeId> id = members_.member(node.hosts, {}).node;
-      if (!id) continue;
-      for (const std::string& host : node.hosts) members_.learn(host, *find_node(places_, *id));
-      listed[*id] = &node;
-      registered_.insert(*id);
-    }
+  void count_node(Server& server, const NodeState& node, int sign) {
+    const std::optional<NodeId> id = members_.member(node.hosts, {}).node;
+    if (!id) return;
+    server.listed[*id].erase(node.hosts.front());
+    if (sign < 0) return;
+    for (const std::string& host : node.hosts) members_.learn(host, *find_node(places_, *id));
+    server.listed[*id][node.hosts.front()] = &node;
+    registered_.insert(*id);
+  }
+
+  void add_node_samples(Server& server, ReadTime read, Samples& samples) const {
+    const ReadTime previous = std::exchange(server.last_read, read);
+    // After a late read, the reported values may be too old to be extended.
+    const bool may_skip = places_.size() > kManyNodes && read.at - previous.at < 2 * kStateInterval;
     const bool known = server.view.is_fresh(server.view.nodes);
     // A cloud controller deletes the Node of a machine that is gone.
     const NodeState deleted{.hosts = {}, .labels = {}, .ready = "Unknown", .taint_effects = {}};
     for (const SystemNode& place : places_) {
       const bool was_listed = registered_.contains(place.id);
       if (!was_listed && !place.has_role("agent")) continue;  // a master without a kubelet
-      const NodeState& node = listed.contains(place.id) ? *listed.at(place.id) : deleted;
-      values[member_series("member.state", place, server.place)] =
-          value_if(known, node.ready == "True");
-      values[member_series("member.unreachable", place, server.place)] =
-          value_if(known && was_listed, node.ready == "Unknown");
-      for (const char* const effect : {"NoSchedule", "NoExecute"}) {
-        SeriesId id = member_series("member.tainted", place, server.place);
-        id.second["effect"] = effect;
-        values[id] = value_if(known, node.taint_effects.contains(effect));
-      }
+      const auto& listed = server.listed[place.id];
+      const NodeState& node = listed.empty() ? deleted : *listed.rbegin()->second;
+      const NodeValues now{value_if(known, node.ready == "True"),
+                           value_if(known && was_listed, node.ready == "Unknown"),
+                           value_if(known, node.taint_effects.contains("NoSchedule")),
+                           value_if(known, node.taint_effects.contains("NoExecute"))};
+      const auto [entry, is_new] = server.reported.try_emplace(place.id, now, previous.at);
+      const auto& [before, reported_at] = entry->second;
+      const bool goes_on = may_skip && !is_new && now == before;
+      if (goes_on && read.at - reported_at < kRepeatInterval) continue;
+      // With the last skipped read, the stored series is the same as if none had been skipped.
+      if (!goes_on && reported_at < previous.at)
+        add_values(server, place, before, previous, samples);
+      add_values(server, place, now, read, samples);
+      entry->second = {now, read.at};
     }
+  }
+
+  void add_values(const Server& server, const SystemNode& place, const NodeValues& values,
+                  ReadTime read, Samples& samples) const {
+    Labels labels = member_series("", place, server.place).second;
+    samples.push_back({"member.state", labels, read.at, values.ready, read.took});
+    samples.push_back({"member.unreachable", labels, read.at, values.unreachable, read.took});
+    labels["effect"] = "NoSchedule";
+    samples.push_back({"member.tainted", labels, read.at, values.no_schedule, read.took});
+    labels["effect"] = "NoExecute";
+    samples.push_back({"member.tainted", std::move(labels), read.at, values.no_execute, read.took});
   }
 
   void add_app_series(const Server& server, const std::string& name, SeriesValues& values) const {
@@ -401,39 +445,51 @@ class KubernetesAdapter final : public SystemAdapter {
         std::ranges::any_of(app.replica_sets.objects(),
                             [](const auto& set) { return set.second.cannot_create_pods; }));
     if (!known) return;
-    for (const auto& [pod_name, pod] : app.pods.objects()) {
-      if (pod.unschedulable) ++*values[waiting];
-      const SystemNode* const place = place_of(pod.node);
-      if (place == nullptr || pod.state == "ended") continue;
-      ++*instances(place->zone, pod.state);
-      if (endpoints(place->zone) && app.is_ready_endpoint(pod)) ++*endpoints(place->zone);
+    values[waiting] = app.unschedulable;
+    std::map<std::string, AppView::OnNode> by_zone;
+    for (const auto& [host, pods] : app.nodes) {
+      const SystemNode* const place = place_of(host);
+      if (place == nullptr) continue;
+      AppView::OnNode& sum = by_zone[place->zone];
+      for (const auto& [state, count] : pods.in_state) sum.in_state[state] += count;
+      sum.ready_endpoints += pods.ready_endpoints;
+    }
+    for (const auto& [zone, sum] : by_zone) {
+      for (const auto& [state, count] : sum.in_state) instances(zone, state) = count;
+      if (endpoints(zone)) endpoints(zone) = sum.ready_endpoints;
     }
   }
 
   // Waiting for the next take_state() would add to the observed time at which a new pod answers.
   Samples take_pods(Server& server, const std::string& name, const Answer& answer) {
     AppView& app = server.view.apps.at(name);
-    if (app.pods.take(answer.observation) != nullptr && server.view.is_fresh(app.pods))
-      update_targets(name, app);
+    const PodState* const pod =
+        app.pods.take(answer.observation, std::bind_front(&AppView::count_pod, &app));
+    if (pod != nullptr && server.view.is_fresh(app.pods))
+      update_targets_on(pod->node, app.nodes[pod->node], name, app);
     return {};
   }
 
   // Tells the agents about new pods, and about the app's Service.
-  void update_targets(const std::string& name, const AppView& app) {
+  void update_targets(const std::string& name, AppView& app) {
     hidden_apps_.erase(name);
-    for (const auto& [pod_name, pod] : app.pods.objects()) {
-      if (!pod.has_address) continue;
-      const SystemNode* const place = place_of(pod.node);
-      if (place == nullptr || !targets_.contains(place->id) || pod.queries.empty()) {
-        hidden_apps_.insert(name);
-      } else if (targets_.at(place->id).learn(name, pod)) {
-        send_targets(place->id);
-      }
-    }
+    for (auto& [host, pods] : app.nodes) update_targets_on(host, pods, name, app);
     const std::string url = app.service_url();
     if (url.empty() || !with_service_.insert(name).second) return;
     for (const auto& [zone, client] : clients_)
       change_probe(client, "service/" + name).mutable_instances()->add_instances()->set_url(url);
+  }
+
+  void update_targets_on(const std::string& host, AppView::OnNode& pods, const std::string& name,
+                         const AppView& app) {
+    const SystemNode* const place = place_of(host);
+    const bool has_agent = place != nullptr && targets_.contains(place->id);
+    if ((has_agent ? pods.without_query : pods.with_address) > 0) hidden_apps_.insert(name);
+    if (!has_agent) return;
+    bool has_news = false;
+    for (const std::string& pod : std::exchange(pods.changed, {}))
+      has_news |= targets_.at(place->id).learn(name, app.pods.objects().at(pod));
+    if (has_news) send_targets(place->id);
   }
 
   void send_targets(NodeId node) {
@@ -546,6 +602,7 @@ class KubernetesAdapter final : public SystemAdapter {
   }
 
   const Options options_;
+  unsigned restarts_ = 0;  // of streams
   MemberNodes members_;
   std::vector<AppSpec> apps_;
   std::deque<Server> servers_;             // the probes' handlers refer to its elements

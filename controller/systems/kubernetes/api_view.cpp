@@ -1,22 +1,41 @@
 #include "controller/systems/kubernetes/api_view.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace zq::kubernetes {
 
-bool AppView::is_ready_endpoint(const PodState& pod) const {
-  return std::ranges::any_of(slices.objects(), [&](const auto& slice) {
-    return slice.second.ready_pods.contains(pod.uid);
-  });
+void AppView::count_pod(const PodState& pod, int sign) {
+  if (pod.state == "ended") return;
+  OnNode& node = nodes[pod.node];
+  node.in_state[pod.state] += sign;
+  if (pod.unschedulable) unschedulable += sign;
+  if (pod.has_address) node.with_address += sign;
+  if (pod.has_address && pod.queries.empty()) node.without_query += sign;
+  node.changed.erase(pod.name);
+  if (sign > 0 && !pod.queries.empty()) node.changed.insert(pod.name);
+  Endpoint& endpoint = endpoints[pod.uid];
+  endpoint.node = sign > 0 ? &node : nullptr;
+  if (endpoint.ready_in > 0) node.ready_endpoints += sign;
+  if (endpoint.ready_in == 0 && endpoint.node == nullptr) endpoints.erase(pod.uid);
+}
+
+void AppView::count_slice(const EndpointSliceState& slice, int sign) {
+  for (const std::string& uid : slice.ready_pods) {
+    Endpoint& endpoint = endpoints[uid];
+    const bool was_ready = endpoint.ready_in > 0;
+    endpoint.ready_in += sign;
+    if (endpoint.node != nullptr && was_ready != (endpoint.ready_in > 0))
+      endpoint.node->ready_endpoints += sign;
+    if (endpoint.ready_in == 0 && endpoint.node == nullptr) endpoints.erase(uid);
+  }
 }
 
 std::string AppView::service_url() const {
   for (const auto& [name, slice] : slices.objects()) {
     const auto service = services.objects().find(slice.service);
     if (service == services.objects().end() || service->second.url.empty()) continue;
-    for (const auto& [pod_name, pod] : pods.objects()) {
-      if (slice.ready_pods.contains(pod.uid)) return service->second.url;
+    for (const std::string& uid : slice.ready_pods) {
+      if (endpoints.at(uid).node != nullptr) return service->second.url;
     }
   }
   return "";

@@ -8,14 +8,33 @@
 
 namespace zq::kubernetes {
 
+// The counts follow each event, so that no report has to go through all pods.
 struct AppView {
+  // The app's pods on one node that have not ended.
+  struct OnNode {
+    std::map<std::string, int> in_state;
+    int ready_endpoints = 0, with_address = 0;
+    int without_query = 0;          // of those with an address
+    std::set<std::string> changed;  // pods with a query that the node's agent may not have yet
+  };
+  struct Endpoint {
+    int ready_in = 0;        // the number of slices
+    OnNode* node = nullptr;  // null unless it is a pod of the app
+  };
+
   Collection<PodState> pods;
   Collection<ReplicaSetState> replica_sets;
   // These two have all objects of the app's namespace.
   Collection<EndpointSliceState> slices;
   Collection<ServiceState> services;
 
-  [[nodiscard]] bool is_ready_endpoint(const PodState& pod) const;
+  std::map<std::string, OnNode> nodes;        // by name; entries are never removed
+  std::map<std::string, Endpoint> endpoints;  // by the pod's UID
+  int unschedulable = 0;
+
+  // These are the Collection::Count of `pods` and `slices`.
+  void count_pod(const PodState& pod, int sign);
+  void count_slice(const EndpointSliceState& slice, int sign);
   // Returns the URL of a Service that has one of the pods as a ready endpoint, or an empty string.
   [[nodiscard]] std::string service_url() const;
 };

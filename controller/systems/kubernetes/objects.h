@@ -1,6 +1,7 @@
 // The parts of Kubernetes objects that the adapter uses, and a copy of a collection that a watch keeps up to date.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -75,19 +76,24 @@ struct ServiceState {
 template <class Object>
 class Collection {
  public:
+  // Is called with 1 after an object is added, and with -1 before it is removed or replaced.
+  using Count = std::function<void(const Object&, int)>;
+
   // Applies a page of the list, an event of the watch or the end of the stream. Returns the object that a MODIFIED
   // event has changed, and null for anything else.
-  const Object* take(const zonequake::Observation& seen) {
+  const Object* take(
+      const zonequake::Observation& seen, const Count& count = [](const Object&, int) {}) {
     const nlohmann::json message = is_ok(seen) ? parse_json(seen.body()) : nlohmann::json();
     const auto type = json_string(message, {"type"});
     const auto name = json_string(message, {"object", "metadata", "name"});
     if (json_array(message, {"items"}) != nullptr) {
-      take_page(message);
-    } else if (name && (type == "ADDED" || type == "MODIFIED")) {
+      take_page(message, count);
+    } else if (name && (type == "ADDED" || type == "MODIFIED" || type == "DELETED")) {
+      if (const auto old = objects_.extract(*name)) count(old.mapped(), -1);
+      if (type == "DELETED") return nullptr;
       const Object& changed = objects_[*name] = Object::parse(message.at("object"));
+      count(changed, 1);
       return type == "MODIFIED" ? &changed : nullptr;
-    } else if (name && type == "DELETED") {
-      objects_.erase(*name);
     } else if (type != "BOOKMARK") {
       invalidate();
     }
@@ -101,14 +107,17 @@ class Collection {
   [[nodiscard]] const std::map<std::string, Object>& objects() const { return objects_; }
 
  private:
-  void take_page(const nlohmann::json& page) {
+  void take_page(const nlohmann::json& page, const Count& count) {
     // All pages of one list have the same version.
     const auto version = json_string(page, {"metadata", "resourceVersion"});
     if (std::exchange(list_version_, version) != version) pages_.clear();
     for (const nlohmann::json& item : json_list(page, {"items"}))
       pages_[json_string(item, {"metadata", "name"}).value_or("")] = Object::parse(item);
     is_current_ = json_string(page, {"metadata", "continue"}).value_or("").empty();
-    if (is_current_) objects_ = std::exchange(pages_, {});
+    if (!is_current_) return;
+    for (const auto& [name, object] : objects_) count(object, -1);
+    objects_ = std::exchange(pages_, {});
+    for (const auto& [name, object] : objects_) count(object, 1);
   }
 
   std::map<std::string, Object> objects_, pages_;

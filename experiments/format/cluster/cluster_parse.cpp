@@ -51,6 +51,7 @@ class ClusterReader {
     auto testbed = root.table("testbed");
     has_testbed_ = root.has("testbed");
     if (testbed) read_testbed(*testbed);
+    if (root.has("nodes_from")) root.ignore("pod_cidrs");
     root.ignore("nodes_from");       // controller/discover/current_nodes.h has appended the nodes
     root.strings("system_folders");  // controller/systems/files.h has added them to the kinds
     read_regions(root);

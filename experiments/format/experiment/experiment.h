@@ -139,7 +139,8 @@ struct Limits {
   std::optional<unsigned> max_zones_cut;
   bool quorum_loss = false;  // allows the faults to break a system's quorum
   std::optional<Expression> abort_if;
-  Nanos abort_after{};  // from "... for 10s" in abort_if
+  Nanos abort_after{};   // from "... for 10s" in abort_if
+  double max_churn = 0;  // the share of the nodes that may be lost or join during the run
 };
 
 // The experiment's requirements for the cluster.

@@ -147,6 +147,8 @@ class ExperimentReader {
     Limits& limits = experiment_.limits;
     limits.max_zones_cut = table->integer("max_zones_cut", {0, 1000});
     limits.quorum_loss = table->boolean("quorum_loss").value_or(false);
+    if (const TomlValue* const value = table->raw("max_churn"))
+      read_value(*value, "max_churn", report_, limits.max_churn);
     if (auto text = table->string("abort_if")) {
       limits.abort_after = take_for(*text, report_);
       limits.abort_if = read_condition(*text, report_);

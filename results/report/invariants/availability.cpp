@@ -5,13 +5,13 @@
 
 #include <algorithm>
 
-#include "agent/base/list.h"
 #include "results/report/verdict_text.h"
 
 namespace zq::invariants {
 namespace {
 
 using namespace std::chrono_literals;
+using std::ranges::binary_search;
 
 bool is_up(const Tally& now) { return now.positive > 0; }
 bool is_down(const Tally& now) { return now.zero > 0; }
@@ -32,17 +32,23 @@ std::vector<MonoTime> rises(const Series& series) {
 }
 
 bool separates(const FaultProof& fault, const std::string& one, const std::string& other) {
-  if (fault.processes) return contains(fault.nodes, one) || contains(fault.nodes, other);
-  if (one == other || !contains(fault.nodes, one) || !contains(fault.nodes, other)) return false;
+  if (fault.processes) return binary_search(fault.nodes, one) || binary_search(fault.nodes, other);
+  if (one == other || !binary_search(fault.nodes, one) || !binary_search(fault.nodes, other))
+    return false;
   const auto has_both = [&](const auto& side) {
-    return contains(side, one) && contains(side, other);
+    return binary_search(side, one) && binary_search(side, other);
   };
   return fault.sides.size() < 2 || !std::ranges::any_of(fault.sides, has_both);
 }
 
 class Availability {
  public:
-  Availability(Evaluation& run, const RecordedSystem& system) : run_(run), system_(system) {}
+  Availability(Evaluation& run, const RecordedSystem& system) : run_(run), system_(system) {
+    for (const Series& series : run.report.series) {
+      if (label_of(series, "system") == system.name)
+        by_node_.try_emplace({series.signal, label_of(series, "node")}, &series);
+    }
+  }
 
   void check_crashes() {
     std::map<std::string, MonoTime> crashed;
@@ -67,7 +73,8 @@ class Availability {
       run_.add(Invariant::kProcessCrashed,
                fmt::format("The server of {} on {} exited by itself, {}", system_.name, node,
                            run_.when(at)),
-               {{at, at}}, system_);
+               {{at, at}}, system_)
+          .node = node;
     }
   }
 
@@ -96,12 +103,12 @@ class Availability {
       };
       run_.observed(Invariant::kNeedlessOutage, unproven(line) <= election);
       if (total(none) > election) outage.insert(outage.end(), none.begin(), none.end());
+      const Stretches unserved = line.where(std::not_fn(is_up), period, {});
       for (const Series* series : all_serve ? due : Group()) {
         run_.observed(Invariant::kMemberNotServed,
                       unproven(TallyLine({series}, false)) <= election);
         Stretches alone = where(*series, is_down, period);
-        for (const Stretch& shared : line.where(std::not_fn(is_up), period, {}))
-          alone = without(alone, shared);
+        for (const Stretch& shared : unserved) alone = without(alone, shared);
         if (total(alone) > election) left_out.emplace(label_of(*series, "node"), alone);
       }
     }
@@ -117,7 +124,8 @@ class Availability {
       run_.add(Invariant::kMemberNotServed,
                fmt::format("{} reached a majority of {}, but served no client{}", node,
                            system_.name, run_.how_long(time)),
-               time, system_);
+               time, system_)
+          .node = node;
     }
   }
 
@@ -182,12 +190,8 @@ class Availability {
   }
 
   [[nodiscard]] const Series* on_node(const char* signal, const std::string& node) const {
-    for (const Series& series : run_.report.series) {
-      if (series.signal == signal && label_of(series, "node") == node &&
-          label_of(series, "system") == system_.name)
-        return &series;
-    }
-    return nullptr;
+    const auto found = by_node_.find({signal, node});
+    return found == by_node_.end() ? nullptr : found->second;
   }
 
   // Returns a series for each writer, which is 0 between the starts of two failed writes in a row and 1 otherwise. The
@@ -234,7 +238,8 @@ class Availability {
   // A server that a fault has ended may need several attempts to start. A paused one has no reason to exit.
   [[nodiscard]] bool was_ended_by_fault(const std::string& node, MonoTime at) const {
     return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
-      return fault.processes && contains(fault.nodes, node) && at >= in_force(fault).from - 1s &&
+      return fault.processes && binary_search(fault.nodes, node) &&
+             at >= in_force(fault).from - 1s &&
              (fault.kind != "pause" || at <= in_force(fault).until);
     });
   }
@@ -295,6 +300,7 @@ class Availability {
 
   Evaluation& run_;
   const RecordedSystem& system_;
+  std::map<std::pair<std::string_view, std::string>, const Series*> by_node_;  // signal, node
 };
 
 }  // namespace

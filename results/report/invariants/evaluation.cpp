@@ -26,7 +26,10 @@ Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> pl
     : report(recorded), whole(length), faulty(length) {
   std::ranges::copy_if(planned, std::back_inserter(faults), &FaultProof::began);
   if (!faults.empty()) faulty = in_force(faults.front());
-  for (const FaultProof& fault : faults) {
+  for (FaultProof& fault : faults) {
+    std::ranges::sort(fault.nodes);
+    std::ranges::sort(fault.hit);
+    for (std::vector<std::string>& side : fault.sides) std::ranges::sort(side);
     faulty = {std::min(faulty.from, in_force(fault).from),
               std::max(faulty.until, in_force(fault).until)};
   }

@@ -42,7 +42,7 @@ class Evaluation {
   const RunReport& report;
   const Stretch whole;
   Stretch faulty;  // From the first fault to the last heal; the whole run if there was no fault.
-  std::vector<FaultProof> faults;  // Those that began.
+  std::vector<FaultProof> faults;  // Those that began, with sorted lists of nodes.
 
  private:
   std::vector<InvariantViolation> violations_;

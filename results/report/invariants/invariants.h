@@ -25,6 +25,7 @@ struct InvariantViolation {
   std::string system = {};                           // Empty if it is not about one system.
   std::string documented = {};  // Why the system's manual admits it, if it does.
   std::vector<Operation> witness = {};
+  std::string node = {};  // Empty unless it is about one node.
 
   [[nodiscard]] bool fails_run() const {
     return type_of(code).of == InvariantClass::kSafety && documented.empty();

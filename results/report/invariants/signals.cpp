@@ -10,7 +10,6 @@
 #include <set>
 #include <utility>
 
-#include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "results/report/verdict_text.h"
 
@@ -117,8 +116,9 @@ class SignalChecks {
   // Returns why signals had no data or were unhealthy, as logged in the run's events of this kind.
   [[nodiscard]] std::string logged(EventKind kind) const {
     std::vector<std::string> causes;
+    std::set<std::string_view> known;
     for (const EventRecord& event : run_.report.events) {
-      if (event.kind == kind) add_once(causes, event.text);
+      if (event.kind == kind && known.insert(event.text).second) causes.push_back(event.text);
     }
     return causes.empty() ? "" : join_first(std::move(causes), 2);
   }
@@ -188,7 +188,8 @@ class SignalChecks {
       was_observed = was_observed || !all_say(!is_marked, run_.whole, {}).empty();
       std::erase_if(gone, [&](const Stretch& one) {
         return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
-          return contains(fault.hit, entry.first) && in_force(fault).from < one.until &&
+          return std::ranges::binary_search(fault.hit, entry.first) &&
+                 in_force(fault).from < one.until &&
                  all_say(!is_marked, {in_force(fault).until, one.from}, kRejoinTime).empty();
         });
       });

@@ -1,6 +1,7 @@
 // Creates DOM elements. Names and texts from a cluster are untrusted, so they only become text nodes and attributes,
 // never markup.
 import type { Rich } from './model';
+import { number } from './words';
 
 type Child = Node | string | null | undefined | false;
 type Attributes = Record<string, string | number | boolean | undefined>;
@@ -23,6 +24,15 @@ export const s = <K extends keyof SVGElementTagNameMap>(tag: K, attributes: Attr
 export function headedTable(style: string, heads: string[], rows: HTMLElement[], numeric?: RegExp): HTMLElement {
   const head = (text: string) => h('th', { scope: 'col', class: numeric && (numeric.test(text) ? 'num' : '') }, text);
   return h('table', { class: style }, h('thead', {}, h('tr', {}, ...heads.map(head))), h('tbody', {}, ...rows));
+}
+
+// Renders the first `shown` items as table rows, and a button that adds the others.
+export function foldedRows<T>(items: T[], shown: number, what: string, row: (item: T) => HTMLElement): HTMLElement[] {
+  if (items.length <= shown) return items.map(row);
+  const button = h('button', { type: 'button' }, `Show ${number(items.length - shown)} ${shown ? 'more ' : ''}${what}`);
+  const line = h('tr', {}, h('td', { colspan: 8 }, button));
+  button.onclick = () => line.replaceWith(...items.slice(shown).map(row));
+  return [...items.slice(0, shown).map(row), line];
 }
 
 let isInSite = false;

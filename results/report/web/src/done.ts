@@ -100,7 +100,7 @@ function describe(run: Run, fault: Fault): Rich {
 const areApart = ({ kind, sides }: Fault) => kind !== 'process' && sides.length !== 2;
 
 // Returns whether a name from whom() is plural, as in "zones a and b", "m1 and m2" or "7 nodes".
-const isPlural = (name: Rich) => /^zones | and | nodes$/.test(plain(name).split(' (')[0]);
+const isPlural = (name: Rich) => /^zones | and | nodes\b/.test(plain(name).split(' (')[0]);
 
 // Names all sides, such as "zones a, b+c and d" or "zone a, m1+m2 and m3".
 function parties(run: Run, { sides }: Fault): Rich {

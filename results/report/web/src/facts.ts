@@ -1,4 +1,5 @@
 // Derives facts from the signals: leaders, members that were marked unreachable, and health checks.
+import { groupBy, once } from './groups';
 import { count, length, Line, type Span } from './line';
 import type { Run } from './model';
 import { list } from './words';
@@ -11,15 +12,6 @@ export interface Role {
   signal: string; // "master.leads"
   system: string;
   nodes: NodeLine[];
-}
-
-// Caches a function's result for each run, because it is needed on every pointer movement.
-function once<T>(make: (run: Run) => T): (run: Run) => T {
-  const known = new WeakMap<Run, T>();
-  return run => {
-    if (!known.has(run)) known.set(run, make(run));
-    return known.get(run)!;
-  };
 }
 
 function roles(run: Run, ending: string): Role[] {
@@ -35,16 +27,16 @@ function roles(run: Run, ending: string): Role[] {
   return found.sort((a, b) => rank(a) - rank(b));
 }
 
-export const leaders = once(run => {
+export const leaders = once((run: Run) => {
   const all = roles(run, '.leads');
   // A master that is also a scheduler has both signals, so keep one role per system.
   return all.filter((one, i) => all.findIndex(other => other.system === one.system) === i);
 });
-export const accepting = once(run => roles(run, '.accepts').filter(role => role.signal !== 'launch.accepts'));
-export const serving = once(run => roles(run, '.serves').filter(role => role.signal !== 'component.serves'));
+export const accepting = once((run: Run) => roles(run, '.accepts').filter(role => role.signal !== 'launch.accepts'));
+export const serving = once((run: Run) => roles(run, '.serves').filter(role => role.signal !== 'component.serves'));
 
 // The members' states as reported by the nodes that no fault affected.
-const views = once(run => {
+const views = once((run: Run) => {
   const reported = run.signals.includes('member.unreachable');
   const all = run.series(reported ? 'member.unreachable' : 'member.state');
   const spared = new Set(run.spared);
@@ -52,20 +44,15 @@ const views = once(run => {
   return { reported, seen: outside.length ? outside : all };
 });
 // Returns a name for the nodes that report the members' states.
-export const judges = once(run =>
+export const judges = once((run: Run) =>
   views(run).seen.every(({ labels }) => run.nodes.get(labels.seen_by)?.roles.includes('master')) ? 'masters' : 'other nodes',
 );
 // Returns a line for each member that is 1 while it is marked unreachable. A value of 0 does not prove that it is
 // alive.
-export const unreachable = once((run): NodeLine[] => {
-  const lines = new Map<string, Line[]>();
+export const unreachable = once((run: Run): NodeLine[] => {
   const { reported, seen } = views(run);
-  for (const { labels, line } of seen) {
-    const known = lines.get(labels.node);
-    if (known) known.push(line);
-    else lines.set(labels.node, [line]);
-  }
-  return [...lines].map(([node, all]) => ({ node, line: agreed(all, reported) }));
+  const members = groupBy(seen, one => one.labels.node);
+  return [...members].map(([node, all]) => ({ node, line: agreed(all.map(one => one.line), reported) }));
 });
 
 // Combines the observers' views. The result is 1 only if all observers with data agree, as in expectations.
@@ -81,6 +68,7 @@ function agreed(views: Line[], above: boolean): Line {
 }
 
 export interface OwnSignal {
+  signal: string;
   name: string; // includes the polling node, if there is one
   line: Line;
   zone?: string; // the polling node's zone
@@ -88,11 +76,12 @@ export interface OwnSignal {
   late: number; // seconds for which an answer may still reflect an earlier state
 }
 // Returns the user-defined signals: SIGNAL.ok, SIGNAL.latency_ms and SIGNAL.value.
-export const ownSignals = once((run): OwnSignal[] => {
+export const ownSignals = once((run: Run): OwnSignal[] => {
   const known = /^(master|member|app|scheduler|coordinator|component|write|launch|net|probe|process|testbed)\./;
   const own = run.signals.filter(name => !known.test(name) && !/\.(firing|preexisting)$/.test(name));
   return own.flatMap(signal =>
     run.series(signal).map(({ labels, line, stale }) => ({
+      signal,
       name: labels.node ? `${signal} ${labels.node}` : signal,
       line,
       zone: labels.node && run.zoneOf(labels.node),

@@ -1,5 +1,6 @@
 // Reconstructs the faults from the windows of the plan's fault schedules.
 import type { Document, Plan, Segment } from './data';
+import { has } from './groups';
 import type { Span } from './line';
 
 export type Kind = 'drop' | 'reject' | 'impair' | 'process';
@@ -206,7 +207,7 @@ export function together(faults: Fault[], nodes: string[], apart = 1): Fault[] {
     );
     if (same)
       Object.assign(same, {
-        hit: nodes.filter(node => same.hit.includes(node) || fault.hit.includes(node)),
+        hit: nodes.filter(node => has(same.hit, node) || has(fault.hit, node)),
         until: Math.max(same.until, fault.until),
       });
     else merged.push({ ...fault });

@@ -121,7 +121,7 @@ export const length = (span: Span) => span.until - span.from;
 export const overlaps = (a: Span, b: Span) => a.from < b.until && b.from < a.until;
 
 // Sums `worth` of each line's value at every time. The sum is unknown wherever a term is.
-function add(lines: Line[], worth: (value: number) => number): Line {
+export function add(lines: Line[], worth: (value: number) => number): Line {
   const changes: [number, number, number][] = [];
   for (const line of lines) {
     let sum = 0,

@@ -4,6 +4,7 @@ import { h, runLink, useZones } from './dom';
 import { label } from './done';
 import { ledBefore, nodesWhere, unreachable } from './facts';
 import { entry, type GameDay } from './gameday';
+import { has } from './groups';
 import { sidesMap } from './map';
 import { Run } from './model';
 import { Story } from './story';
@@ -29,8 +30,8 @@ function zones(run: Run): HTMLElement {
   const note = (node: string) =>
     [
       ledBefore(run, node, run.end) && 'leader',
-      marked.includes(node) && 'unreachable',
-      faults.find(fault => fault.kind === 'process' && fault.hit.includes(node))?.what,
+      has(marked, node) && 'unreachable',
+      faults.find(fault => fault.kind === 'process' && has(fault.hit, node))?.what,
     ]
       .filter(Boolean)
       .join(', ');
@@ -117,6 +118,7 @@ export function showLive(into: HTMLElement) {
   document.body.classList.add('live');
   document.querySelector('nav')!.append(status, pause);
   const poll = async () => {
+    const began = performance.now();
     const slow = setTimeout(say, kSlowMs, 'No update: this is the last known state.', 'bad');
     try {
       // A relative URL would inherit a password from the page's address, which fetch() refuses.
@@ -130,7 +132,8 @@ export function showLive(into: HTMLElement) {
       say('zonequake has exited or is unreachable: this is the last known state.', 'bad');
     }
     clearTimeout(slow);
-    setTimeout(poll, kPollMs);
+    // The server may be the run's controller, and a large run takes it long to answer.
+    setTimeout(poll, Math.max(kPollMs, Math.min(kSlowMs, 4 * (performance.now() - began))));
   };
   poll();
 }

@@ -2,23 +2,27 @@
 import { h, tint } from './dom';
 import { ledBefore } from './facts';
 import { isWhole } from './faults';
+import { groupBy } from './groups';
 import type { Run } from './model';
 import { isProven } from './proof';
+import { number } from './words';
 
 const kNamed = 8; // nodes of a zone
 
 // Draws the first partition, if it was complete.
 export function map(run: Run): HTMLElement | null {
   const cut = run.faults.find(fault => fault.kind === 'drop' || fault.kind === 'reject');
-  if (!cut || !isWhole(cut) || !isProven(run, cut) || run.zones.length > 6 || run.nodes.size > 24) return null;
+  if (!cut || !isWhole(cut) || !isProven(run, cut) || run.zones.length > 6) return null;
   return sidesMap(run, cut.sides, node => (ledBefore(run, node, cut.from) ? 'leader' : ''));
 }
 
 export function sidesMap(run: Run, sides: string[][], note: (node: string) => string, sign = '✕'): HTMLElement {
   const names = (nodes: string[]) => {
-    const shown = nodes.length > kNamed ? nodes.filter(note).slice(0, kNamed) : nodes;
-    const texts = shown.map(node => (note(node) ? `${node} (${note(node)})` : node));
-    return (shown === nodes ? texts : [`${nodes.length} nodes`, ...texts]).join(' ');
+    const named = (node: string) => (note(node) ? `${node} (${note(node)})` : node);
+    if (nodes.length <= kNamed) return nodes.map(named).join(' ');
+    const notes = [...groupBy(nodes.filter(note), note)];
+    const texts = notes.flatMap(([text, all]) => (all.length > 3 ? `${number(all.length)} ${text}` : all.map(named)));
+    return [`${number(nodes.length)} nodes`, ...texts].join(' · ');
   };
   const zone = (name: string, nodes: string[]) =>
     h(

@@ -1,6 +1,7 @@
 // Adds the summary sentences about writes, path probes and the user's health checks.
 import type { Path } from './data';
 import { longest, ownSignals, unseen } from './facts';
+import { has } from './groups';
 import { kCountedEach, length, sum, type Span } from './line';
 import type { Rich, Run } from './model';
 import { isCutOff } from './proof';
@@ -9,7 +10,7 @@ import { list, number, span } from './words';
 
 export function writes({ run, sentences }: Story) {
   const counters = (signal: string, nodes: string[]) =>
-    run.series(signal, labels => nodes.includes(labels.node)).map(one => one.line.known);
+    run.series(signal, labels => has(nodes, labels.node)).map(one => one.line.known);
   const all = [...run.nodes.keys()];
   const { spared } = run;
   const acknowledged = sum(counters('write.acknowledged', spared));
@@ -37,7 +38,7 @@ export function writes({ run, sentences }: Story) {
         `, from ${span(Math.max(0, worst.from))} on`,
       ]
     : ['Writes continued in ', ...place, `, never more than ${span(length(worst))} apart`];
-  const hit = all.filter(node => !spared.includes(node));
+  const hit = all.filter(node => !has(spared, node));
   const inside = sum(counters('write.acknowledged', hit));
   const last = inside.t.findLast((t, i) => t < run.heal && inside.v[i] > (inside.v[i - 1] ?? 0));
   if (last !== undefined) {

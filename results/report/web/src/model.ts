@@ -1,6 +1,7 @@
 // The report's view of a run, with times in seconds since the fault and signals by name.
 import type { Document, Node } from './data';
 import { readFaults, type Fault } from './faults';
+import { has } from './groups';
 import { length, Line, overlaps, sum, type Span } from './line';
 import { list, number, span } from './words';
 
@@ -89,6 +90,11 @@ export class Run {
     return verdict === 'running' && reason ? 'unfinished' : verdict;
   }
 
+  // Returns whether the page shows zones and outliers instead of all nodes, as Digest::is_large() does.
+  get isLarge(): boolean {
+    return this.nodes.size > 24;
+  }
+
   // Returns whether the record ends before the run does.
   get isOpen(): boolean {
     return ['running', 'unfinished', 'interrupted'].includes(this.verdict);
@@ -120,20 +126,20 @@ export class Run {
   isTouched(node: string, when: Span, line: Line, isWell: (value: number) => boolean): boolean {
     return this.faults.some(
       ({ kind, partial, hit, others, from, until }) =>
-        (hit.includes(node) || ((kind === 'impair' || partial) && others.includes(node))) &&
+        (has(hit, node) || ((kind === 'impair' || partial) && has(others, node))) &&
         from < when.until &&
         !line.spans(isWell, until, when.from).some(well => length(well) > kWhile),
     );
   }
   // Returns whether the node was partitioned or had a process fault.
   isHit(node: string, when: Span = { from: this.start, until: this.end }): boolean {
-    return this.isFaulty(when, 0, ({ kind, hit }) => kind !== 'impair' && hit.includes(node));
+    return this.isFaulty(when, 0, ({ kind, hit }) => kind !== 'impair' && has(hit, node));
   }
 
   // Returns whether an impairment lay between the two nodes.
   isImpaired(a: string, b: string): boolean {
     const lies = ({ hit, others }: Fault) =>
-      (hit.includes(a) && others.includes(b)) || (hit.includes(b) && others.includes(a));
+      (has(hit, a) && has(others, b)) || (has(hit, b) && has(others, a));
     return this.faults.some(fault => fault.kind === 'impair' && lies(fault));
   }
 
@@ -148,7 +154,8 @@ export class Run {
     const whole = zones.every(zone => this.document.nodes.every(node => node.zone !== zone || wanted.has(node.name)));
     if (whole && zones.length)
       return [zones.length > 1 ? 'zones ' : 'zone ', ...list(zones.map(zone => ({ text: zone, zone })))];
-    return nodes.length > 5 ? [`${number(nodes.length)} nodes`] : this.names(nodes);
+    const where = this.isLarge && zones.length === 1 ? [' of zone ', { text: zones[0], zone: zones[0] }] : [];
+    return nodes.length > 5 ? [`${number(nodes.length)} nodes`, ...where] : this.names(nodes);
   }
   names(nodes: string[]): Rich {
     const shown = nodes.length > 5 ? nodes.slice(0, 4) : nodes;

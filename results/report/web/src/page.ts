@@ -1,6 +1,6 @@
 // Renders the report of one run: the summary, the fault proofs, invariant violations, the timeline and the expectations.
 import type { Violation } from './data';
-import { h, headedTable, rich, useZones } from './dom';
+import { foldedRows, h, headedTable, rich, useZones } from './dom';
 import { done } from './done';
 import { unreachable, judges, leaders, leadersAt, nodesWhere } from './facts';
 import { map } from './map';
@@ -103,8 +103,9 @@ function table(run: Run, story: Story): HTMLElement {
   const zones = run.series('app.answers').length ? run.zones.slice(0, 12) : [];
   const role = leaders(run)[0];
   const members = unreachable(run);
+  const named = (nodes: string[]) => (run.isLarge ? plain(run.place(nodes)) : nodes.join(', '));
   const marked = (at: number) =>
-    nodesWhere(members, at, v => v > 0).join(', ') || (nodesWhere(members, at, Number.isNaN).length ? 'unknown' : 'none');
+    named(nodesWhere(members, at, v => v > 0)) || (nodesWhere(members, at, Number.isNaN).length ? 'unknown' : 'none');
   const rows = story.moments.map(({ at, label }) =>
     h(
       'tr',
@@ -126,7 +127,7 @@ function table(run: Run, story: Story): HTMLElement {
     ...zones.map(zone => `instances in ${zone}`),
     members.length > 0 && `marked unreachable by ${judges(run)}`,
   ].filter(head => typeof head === 'string');
-  const ownRows = ownSignalRows(run).map(([name, ...cells]) =>
+  const ownRows = foldedRows(ownSignalRows(run), run.isLarge ? 0 : Infinity, 'series', ([name, ...cells]) =>
     h('tr', {}, h('th', { scope: 'row' }, name), ...cells.map(text => h('td', {}, text))),
   );
   return h(

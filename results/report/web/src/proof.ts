@@ -1,9 +1,10 @@
 // Renders the evidence that each fault was in force, affected only the planned paths, and was cleaned up.
-import type { Path, Proof } from './data';
-import { h, headedTable, tint } from './dom';
+import type { Node, Path, Proof } from './data';
+import { foldedRows, h, headedTable, tint } from './dom';
 import { isWhole, type Fault } from './faults';
+import { groupBy, has, median } from './groups';
 import type { Run } from './model';
-import { list, number, some, span, upper } from './words';
+import { count, list, number, some, span, upper } from './words';
 
 const sum = <T>(items: T[], value: (item: T) => number) => items.reduce((total, item) => total + value(item), 0);
 
@@ -14,7 +15,7 @@ export function isProven(run: Run, fault: Fault): boolean {
     if (one.from_mono_ns === null || one.until_mono_ns === null) return false;
     const [from, until] = [run.seconds(one.from_mono_ns), run.seconds(one.until_mono_ns)];
     const overlap = Math.abs(from - fault.from) < slack || (from < fault.until - slack && fault.from < until - slack);
-    return overlap && (fault.kind === 'process' ? one.processes && fault.hit.some(node => one.nodes.includes(node)) : one.packets);
+    return overlap && (fault.kind === 'process' ? one.processes && fault.hit.some(node => has(one.nodes, node)) : one.packets);
   });
   return own.length > 0 && own.every(one => one.status === 'proven');
 }
@@ -22,7 +23,7 @@ export function isProven(run: Run, fault: Fault): boolean {
 // Returns whether these nodes were completely partitioned from all others by a proven fault.
 export const isCutOff = (run: Run, nodes: string[]) =>
   run.faults.some(
-    fault => isWhole(fault) && nodes.every(node => fault.hit.includes(node)) && isProven(run, fault),
+    fault => isWhole(fault) && nodes.every(node => has(fault.hit, node)) && isProven(run, fault),
   );
 
 // The style and the heading of each status, the worst first.
@@ -61,13 +62,11 @@ function places(run: Run): Map<string, string> {
   const names = new Map<string, string>();
   for (const zone of run.zones) {
     const nodes = run.document.nodes.filter(node => node.zone === zone);
-    const groups = new Set(nodes.map(node => node.group)).size;
+    const groups = groupBy(nodes, node => node.group);
     for (const node of nodes) {
-      const alike = nodes.filter(other => other.group === node.group).map(other => other.name);
-      names.set(
-        node.name,
-        groups === 1 ? zone : alike.length > 2 ? `${alike[0]} +${alike.length - 1}` : alike.join(' '),
-      );
+      const alike = groups.get(node.group)!;
+      const name = alike.length > 2 ? `${alike[0].name} +${alike.length - 1}` : alike.map(one => one.name).join(' ');
+      names.set(node.name, groups.size === 1 ? zone : name);
     }
   }
   return names;
@@ -163,54 +162,60 @@ export function reachability(run: Run): HTMLElement | null {
   );
 }
 
+const kOutliers = 10;
+
+const afterwards = (node: Node) =>
+  node.agentless ? 'no agent' : !node.dumps_taken ? 'not checked' : node.dumps_equal ? 'restored' : 'changed';
+const uncertainty = (ns: number) => span(ns / 1e9).replace(/^0 ms/, `${number(Number((ns / 1e6).toFixed(1)))} ms`);
+
+// Returns the nodes that were not restored, or that differ from their group, the most important first.
+function outliers(nodes: Node[], packets: (node: Node) => number): Node[] {
+  const groups = [...groupBy(nodes.filter(node => !node.agentless), node => node.group).values()];
+  const clock = Math.max(1e6, 10 * median(groups.flat().map(node => node.clock_uncertainty_ns)));
+  const found = new Set([
+    ...['changed', 'not checked'].flatMap(state => nodes.filter(node => afterwards(node) === state)),
+    ...groups.flatMap(all => (median(all.map(packets)) > 0 ? all.filter(node => !packets(node)) : [])),
+    ...nodes.filter(node => node.clock_uncertainty_ns > clock).sort((a, b) => b.clock_uncertainty_ns - a.clock_uncertainty_ns),
+  ]);
+  return [...found];
+}
+
 export function nodeTable(run: Run): HTMLElement {
   const { evidence, nodes } = run.document;
   const impairs = evidence.some(one => one.impaired_packets > 0);
-  const rows = nodes.map(node => {
-    const own = evidence.filter(one => one.node === node.name);
-    const after = node.agentless
-      ? 'no agent'
-      : !node.dumps_taken
-        ? 'not checked'
-        : node.dumps_equal
-          ? 'restored'
-          : 'changed';
+  const counters = groupBy(evidence, one => one.node);
+  const dropped = (node: Node) => sum(counters.get(node.name) ?? [], one => one.dropped_packets);
+  const impaired = (node: Node) => sum(counters.get(node.name) ?? [], one => one.impaired_packets);
+  // Renders one node, or the totals of a zone.
+  const row = (all: Node[]) => {
+    const node = all.length === 1 && all[0];
+    const states = groupBy(all, afterwards);
+    const clocks = all.filter(one => !one.agentless).map(one => one.clock_uncertainty_ns);
     return h(
       'tr',
       {},
-      h('th', { scope: 'row', class: 't' + tint(node.zone) }, node.name),
-      h('td', {}, node.zone),
-      h('td', {}, node.roles.replaceAll(',', ', ').replaceAll('  ', ' ')),
-      h('td', {}, node.addresses.split(/[ ,]+/)[0]),
-      h('td', { class: 'num' }, number(sum(own, one => one.dropped_packets))),
-      impairs && h('td', { class: 'num' }, number(sum(own, one => one.impaired_packets))),
+      h('th', { scope: 'row', class: 't' + tint(all[0].zone) }, node ? node.name : count(all.length, 'node')),
+      h('td', {}, all[0].zone),
+      h('td', {}, [...new Set(all.flatMap(one => one.roles.split(/, */)))].filter(Boolean).join(', ')),
+      h('td', {}, node && node.addresses.split(/[ ,]+/)[0]),
+      h('td', { class: 'num' }, number(sum(all, dropped))),
+      impairs && h('td', { class: 'num' }, number(sum(all, impaired))),
       h(
         'td',
-        { class: after === 'changed' ? 'bad' : '' },
-        after,
-        node.difference.length > 0 &&
+        { class: states.has('changed') ? 'bad' : '' },
+        [...states].map(([state, own]) => (states.size > 1 ? `${number(own.length)} ${state}` : state)).join(', '),
+        node &&
+          node.difference.length > 0 &&
           h('details', {}, h('summary', {}, 'diff'), h('pre', {}, node.difference.join('\n'))),
       ),
-      h(
-        'td',
-        { class: 'num' },
-        node.agentless
-          ? ''
-          : span(node.clock_uncertainty_ns / 1e9).replace(
-              /^0 ms/,
-              `${number(Number((node.clock_uncertainty_ns / 1e6).toFixed(1)))} ms`,
-            ),
-      ),
+      h('td', { class: 'num' }, clocks.length > 0 && `${node ? '' : '≤ '}${uncertainty(Math.max(...clocks))}`),
     );
-  });
-  const shown = 40;
-  if (rows.length > shown) {
-    const rest = rows.splice(shown);
-    const button = h('button', { type: 'button' }, `Show ${rest.length} more nodes`);
-    const line = h('tr', {}, h('td', { colspan: 8 }, button));
-    button.onclick = () => line.replaceWith(...rest);
-    rows.push(line);
-  }
+  };
+  const zones = run.isLarge ? [...groupBy(nodes, node => node.zone).values()] : [];
+  const first = run.isLarge ? outliers(nodes, node => dropped(node) + impaired(node)) : nodes;
+  const shown = Math.min(first.length, run.isLarge ? kOutliers : Infinity);
+  const rows = [...zones.map(row), ...foldedRows([...new Set([...first, ...nodes])], shown, 'nodes', node => row([node]))];
+  const hint = `${count(first.length, 'outlier')}: nodes that were not restored, counted no packets or had a very uncertain clock.`;
   const heads = [
     'node',
     'zone',
@@ -224,7 +229,8 @@ export function nodeTable(run: Run): HTMLElement {
   return h(
     'section',
     { 'aria-labelledby': 'h-nodes' },
-    h('h2', { id: 'h-nodes' }, 'Packet counters and cleanup by node'),
+    h('h2', { id: 'h-nodes' }, `Packet counters and cleanup by ${run.isLarge ? 'zone' : 'node'}`),
+    run.isLarge && first.length > 0 && h('p', { class: 'hint' }, hint),
     h(
       'div',
       { class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Nodes' },

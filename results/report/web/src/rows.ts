@@ -1,18 +1,20 @@
 // Builds the rows of the timeline. A row that never changed is only mentioned in its section's hint.
 import { label } from './done';
 import { tint, wide } from './dom';
-import { accepting, unreachable, leaders, leadersAt, nodesWhere, overlaps, ownSignals, replicas, serving, unseen, type NodeLine } from './facts';
+import { accepting, unreachable, leaders, leadersAt, nodesWhere, overlaps, ownSignals, replicas, serving, unseen, type NodeLine, type OwnSignal } from './facts';
 import { together } from './faults';
-import { length, Line, type Span } from './line';
+import { groupBy, median } from './groups';
+import { add, length, Line, type Span } from './line';
 import type { Run } from './model';
 import type { Pen } from './pen';
 import { Scale, wholeRun } from './scale';
-import { list, many, number, span } from './words';
+import { count, list, many, number, span } from './words';
 
 export interface Row {
   label: string;
   zone?: string;
   height: number;
+  caption?: string; // a text under the label that needs room too
   draw(pen: Pen, y: number): void;
 }
 export interface Section {
@@ -23,6 +25,8 @@ export interface Section {
 }
 
 const kMostRows = 14; // per section, so that large clusters stay readable
+const kOutliers = 6; // per signal of a large cluster
+const kMostInstances = 200; // with more, only their count is drawn
 const kBar = 16; // pixels; high enough for a label
 const kBaseline = 12.5; // the label's baseline, from the top of the bar
 
@@ -162,6 +166,54 @@ function state(
   };
 }
 
+function withGaps(run: Run, line: Line, row: Row): Row {
+  const gaps = unseen(run, line);
+  const draw = (pen: Pen, y: number) => {
+    row.draw(pen, y);
+    for (const one of gaps) pen.label(one, y + 1 + kBaseline, ['no data'], 'soft');
+  };
+  return { ...row, draw };
+}
+
+interface Member {
+  name: string;
+  zone?: string;
+  line: Line;
+  isFaulty(when: Span): boolean;
+}
+
+// Draws how many nodes of each zone were unhealthy, and then the outliers: nodes that were unhealthy without a fault,
+// or healthy for a very different time than their zone's median.
+function byZone(run: Run, members: Member[], fine: (value: number) => boolean, words: string[]) {
+  const isWrong = (value: number) => value === value && !fine(value);
+  const notFine = ({ line }: Member) => line.spans(fine, run.start, run.end).reduce((rest, one) => rest - length(one), run.end - run.start);
+  const rows: Row[] = [];
+  const outliers: (Member & { loud: boolean; off: number })[] = [];
+  for (const [zone, all] of groupBy(members, one => one.zone)) {
+    const wrong = add(all.map(one => one.line), value => Number(isWrong(value)));
+    const say = (most: number) => `${number(most)}/${number(all.length)}`;
+    const row = band(`zone ${zone}`, [wrong], say, zone, all.length);
+    const usual = median(all.map(notFine));
+    if (row.most > 0) rows.push({ ...row, caption: say(row.most) });
+    for (const one of all) {
+      const loud = !one.line.spans(isWrong, run.start, run.end).every(one.isFaulty);
+      const off = Math.abs(notFine(one) - usual);
+      if (loud || off > Math.max(2, usual / 2)) outliers.push({ ...one, loud, off });
+    }
+  }
+  outliers.sort((a, b) => Number(b.loud) - Number(a.loud) || b.off - a.off);
+  for (const { name, zone, line, isFaulty } of outliers.slice(0, kOutliers))
+    rows.push(withGaps(run, line, state(run, name, zone, line, fine, words, isFaulty)));
+  const gaps = members.filter(one => unseen(run, one.line).length).length;
+  const hints = [
+    rows.length ? 'the unhealthy share of each zone, and its peak' : gaps < members.length && `no problem on ${count(members.length - gaps, 'node')}`,
+    outliers.length && `then ${outliers.length > kOutliers ? `${kOutliers} of ` : ''}${count(outliers.length, 'outlier')}`,
+    outliers[0]?.loud && 'red: no fault explains it',
+    gaps && `${count(gaps, 'node')} had gaps in the data`,
+  ];
+  return { rows, hint: hints.filter(Boolean).join('; '), keepHint: true };
+}
+
 function states(
   run: Run,
   title: string,
@@ -170,6 +222,12 @@ function states(
   words: string[],
   always = 'always',
 ): Section {
+  if (run.isLarge && lines.length > kMostRows) {
+    const members = lines.map(({ node, line }): Member => {
+      return { name: node, zone: run.zoneOf(node), line, isFaulty: when => run.isTouched(node, when, line, fine) };
+    });
+    return { title, ...byZone(run, members, fine, words) };
+  }
   const unhealthy = (line: Line) => line.spans(v => v === v && !fine(v), run.start, run.end);
   const wrong = lines.filter(one => unhealthy(one.line).length);
   const known = lines.filter(one => !wrong.includes(one) && one.line.spans(fine, run.start, run.end).length);
@@ -193,6 +251,7 @@ function states(
 
 // Shows one bar for each instance, grouped by zone.
 function instances(run: Run): Section {
+  if (run.isLarge && run.series('app.answers').length > kMostInstances) return { title: '', hint: '', rows: [] };
   const bars = run.series('app.answers').flatMap(({ labels, line }) =>
     line
       .spans(v => v > 0, run.start, run.end)
@@ -263,8 +322,8 @@ function total(run: Run): Section {
   return { title: 'Instance count', hint, rows: [row] };
 }
 
-// Draws values over time as a band from their minimum to their maximum.
-function band(label: string, lines: Line[], say: (most: number) => string, zone?: string): Row & { most: number } {
+// Draws values over time as a band from their minimum to their maximum, on a scale up to at least `top`.
+function band(label: string, lines: Line[], say: (most: number) => string, zone?: string, top = 0): Row & { most: number } {
   let most = -Infinity;
   for (const line of lines) for (const value of line.v) if (value > most) most = value;
   return {
@@ -274,7 +333,7 @@ function band(label: string, lines: Line[], say: (most: number) => string, zone?
     height: 32,
     draw(pen, y) {
       pen.draw(`M${pen.scale.left} ${y + 29.5}H${pen.scale.right}`, 'ground');
-      pen.band(lines, y + 3, 26, most > 0 ? most : 1, `band ${tint(zone)}`);
+      pen.band(lines, y + 3, 26, Math.max(most, top) || 1, `band ${tint(zone)}`);
       pen.text(0, y + 27, say(most), 'soft in');
     },
   };
@@ -304,21 +363,33 @@ function network(run: Run): Section {
     ['net.throughput_mbps', most => `${number(most)} Mbit/s`],
   ];
   for (const [signal, say] of kinds) {
-    const pairs = new Map<string, Line[]>();
-    for (const one of run.series(signal, ({ from, to }) => signal === 'net.throughput_mbps' || run.isImpaired(from, to))) {
-      const pair = `${one.labels.from_zone} → ${one.labels.to_zone}`;
-      pairs.set(pair, [...(pairs.get(pair) ?? []), one.line]);
-    }
-    for (const [pair, lines] of [...pairs].slice(0, 6)) {
-      const row = band(pair, lines, say);
+    const paths = run.series(signal, ({ from, to }) => signal === 'net.throughput_mbps' || run.isImpaired(from, to));
+    const pairs = groupBy(paths, ({ labels }) => `${labels.from_zone} → ${labels.to_zone}`);
+    for (const [pair, all] of [...pairs].slice(0, 6)) {
+      const row = band(pair, all.map(one => one.line), say);
       if (row.most > 0) rows.push(row);
     }
   }
   return { title: 'Network', hint: 'RTT, loss and throughput between zones; the labels show the maximum', rows };
 }
 
-function own(run: Run): Section {
-  const all = ownSignals(run);
+// Returns a section for each signal that many nodes poll, and one for all others.
+function ownSections(run: Run): Section[] {
+  const signals = [...groupBy(ownSignals(run), one => one.signal).values()];
+  const isWide = (all: OwnSignal[]) => run.isLarge && all.length > kMostRows;
+  const zoned = signals.filter(isWide).map((all): Section => {
+    const [{ signal, yesOrNo, late }] = all;
+    if (yesOrNo) {
+      const members = all.map((one): Member => ({ ...one, isFaulty: when => run.isExplained(when, late) }));
+      return { title: signal, ...byZone(run, members, v => v > 0, ['unhealthy', '✗']) };
+    }
+    const rows = [...groupBy(all, one => one.zone)].map(([zone, its]) => band(`zone ${zone}`, its.map(one => one.line), number, zone));
+    return { title: signal, hint: 'the range over each zone’s nodes', rows: rows.filter(row => row.most > -Infinity) };
+  });
+  return [own(run, signals.filter(all => !isWide(all)).flat()), ...zoned];
+}
+
+function own(run: Run, all: OwnSignal[]): Section {
   const isBad = (one: (typeof all)[0]) =>
     one.yesOrNo && one.line.spans(v => v === 0, run.start, run.end).length > 0;
   const more = Math.max(0, all.length - 2 * kMostRows);
@@ -330,13 +401,7 @@ function own(run: Run): Section {
       const row = band(name, [line], number, zone);
       return row.most > -Infinity ? [row] : [];
     }
-    const row = state(run, name, zone, line, v => v > 0, ['unhealthy', '✗'], when => run.isExplained(when, late));
-    const gaps = unseen(run, line);
-    const draw = (pen: Pen, y: number) => {
-      row.draw(pen, y);
-      for (const one of gaps) pen.label(one, y + 1 + kBaseline, ['no data'], 'soft');
-    };
-    return [{ ...row, draw }];
+    return [withGaps(run, line, state(run, name, zone, line, v => v > 0, ['unhealthy', '✗'], when => run.isExplained(when, late)))];
   });
   const loud = all.some(
     one => one.yesOrNo && one.line.spans(v => v === 0, run.start, run.end).some(when => !run.isExplained(when, one.late)),
@@ -372,7 +437,7 @@ export function sections(run: Run): Section[] {
     total(run),
     writes(run),
     network(run),
-    own(run),
+    ...ownSections(run),
     alerts(run),
   ].filter(section => section.rows.length || section.keepHint);
 }
@@ -387,12 +452,13 @@ export function readOut(run: Run, time: number): string[] {
     const where = known.filter(([, n]) => n > 0).map(([zone, n]) => `${zone} ${n}`);
     parts.push(known.length ? `answering instances: ${least} (${where.join(', ') || 'none'})` : 'answering instances: unknown');
   }
-  const add = (what: string, names: string[]) => names.length && parts.push(`${what}: ${names.slice(0, 6).join(', ')}`);
+  const note = (what: string, names: string[]) =>
+    names.length && parts.push(`${what}: ${names.slice(0, 6).join(', ')}${names.length > 6 ? ` and ${number(names.length - 6)} more` : ''}`);
   const checks = ownSignals(run).flatMap(({ name, line, yesOrNo }) => (yesOrNo ? [{ node: name, line }] : []));
-  add('refusing changes', nodesWhere(accepting(run)[0]?.nodes ?? [], time, v => v === 0));
-  add('marked unreachable', nodesWhere(unreachable(run), time, v => v > 0));
-  add('unhealthy', nodesWhere(checks, time, v => v === 0));
-  add('no data', nodesWhere(checks, time, Number.isNaN));
+  note('refusing changes', nodesWhere(accepting(run)[0]?.nodes ?? [], time, v => v === 0));
+  note('marked unreachable', nodesWhere(unreachable(run), time, v => v > 0));
+  note('unhealthy', nodesWhere(checks, time, v => v === 0));
+  note('no data', nodesWhere(checks, time, Number.isNaN));
   return parts;
 }
 

@@ -3,6 +3,7 @@
 import { label } from './done';
 import { accepting, unreachable, judges, leaders, longest, replicas, serving, type Role } from './facts';
 import { together } from './faults';
+import { has } from './groups';
 import { count, length, Line, type Span } from './line';
 import { network, ownService, writes } from './measures';
 import { plain, type Rich, type Run } from './model';
@@ -92,7 +93,7 @@ export class Story {
       ];
       const steppedDown = old?.line.spans(v => v === 0, 0, run.end)[0];
       const led = old?.line.spans(v => v > 0, 0, run.end)[0];
-      const dead = old && run.faults.some(fault => fault.kind === 'process' && fault.hit.includes(old.node));
+      const dead = old && run.faults.some(fault => fault.kind === 'process' && has(fault.hit, old.node));
       if (old && steppedDown && !dead)
         text.push(
           '; ',
@@ -160,7 +161,7 @@ export class Story {
     if (!run.series('app.answers').length) return;
     const wanted = replicas(run);
     const spared = run.spared,
-      hit = [...run.nodes.keys()].filter(node => !spared.includes(node));
+      hit = [...run.nodes.keys()].filter(node => !has(spared, node));
     const total = run.answering([...run.nodes.keys()]),
       outside = run.answering(spared),
       inside = run.answering(hit);
@@ -205,11 +206,12 @@ export class Story {
       // Count all instances that stopped together since the count was last sufficient.
       const enough = outside.spans(n => n >= first, -Infinity, one.from).at(-1)?.until ?? one.from;
       const ended = run
-        .series('app.answers', labels => spared.includes(labels.node))
+        .series('app.answers', labels => has(spared, labels.node))
         .filter(({ line: { known } }) =>
           known.t.some((t, i) => known.v[i] === 0 && known.v[i - 1] > 0 && t > enough - 1 && t < one.from + 1),
         );
-      const where = plain(run.names(spared.filter(node => ended.some(({ labels }) => labels.node === node))));
+      const stoppedOn = new Set(ended.map(({ labels }) => labels.node));
+      const where = plain(run.names(spared.filter(node => stoppedOn.has(node))));
       const lasted = span(fewer.reduce((sum, s) => sum + length(s), 0)) + (fewer.length > 1 ? ' in total' : '');
       const still = fewer.at(-1)!.until >= run.end;
       this.sentences.push({

@@ -120,7 +120,7 @@ export class Timeline {
     const { run, svg, view } = this;
     this.width = svg.clientWidth || 1100;
     const narrow = this.width < 600;
-    const labels = this.sections.flatMap(section => section.rows.map(row => row.label));
+    const labels = this.sections.flatMap(section => section.rows.flatMap(row => [row.label, row.caption ?? '']));
     const gutter = Math.min(narrow ? 96 : 140, 12 + Math.max(30, ...labels.map(label => wide(label, true))));
     const isWhole = view === this.whole;
     this.scale = new Scale(isWhole ? wholeRun(run) : [{ ...view, share: 1 }], gutter, this.width - 4);

@@ -11,7 +11,7 @@ import type { Document } from '../src/data';
 import type { Exploration } from '../src/exploration';
 import type { Limits } from '../src/limits';
 import { comparison, difference, quantity } from './comparison';
-import { instance, recorded, signal } from './run';
+import { instance, large, recorded, signal } from './run';
 import { exploration, finding, limits, violation } from './search';
 
 const pictures = 'build/pictures';
@@ -80,6 +80,27 @@ test('the report says what happened', async () => {
   }
   assert.match(text, /^Point at the chart/m);
   await picture(page, 'desktop');
+});
+
+test('a large cluster is shown by zone, names its outliers, and does not grow with its nodes', async () => {
+  const [small, page] = [await open(large(100)), await open(large(1665))];
+  const elements = (one: Page) => one.locator('main *').count();
+  assert.ok((await elements(page)) < (await elements(small)) * 1.1);
+  const named = async (selector: string) => (await page.locator(selector).allTextContents()).join(' ').match(/[abc]-\d+/g);
+  assert.deepEqual(await named('#chart .name'), ['a-7', 'b-8', 'a-7', 'c-5', 'b-8']);
+  assert.deepEqual(await named('[aria-label=Nodes] th'), ['c-9']);
+  assert.match(await page.locator('main').innerText(), /1,665 restored, 1 changed/);
+  await picture(page, 'large');
+  await picture(await open(large(1665), { viewport: { width: 390, height: 800 } }), 'large-phone');
+  await small.getByRole('button', { name: 'Show 306 more nodes' }).click();
+  assert.equal(await small.locator('[aria-label=Nodes] tbody tr').count(), 3 + 307);
+});
+
+test('nodes of a large cluster without data are not called healthy', async () => {
+  const document = large(10);
+  for (const one of document.series) if (one.signal === 'shop.ok') one.segments = '0,0,null';
+  const chart = await (await open(document)).locator('#chart').textContent();
+  assert.match(chart!, /shop\.ok30 nodes had gaps in the data/);
 });
 
 test('what zonequake writes is what the report reads', async () => {

@@ -207,3 +207,27 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
   change(document);
   return document;
 }
+
+// Adds workers to each zone, with an instance and a health check each. a-7 is marked unreachable without a fault, b-8
+// never comes back, c-9 is not restored, and the check of c-5 has no data.
+export const large = (perZone: number) =>
+  recorded(document => {
+    document.run.variables.replicas += 3 * perZone;
+    for (const zone of Object.keys(kZones))
+      for (let i = 0; i < perZone; i++) {
+        const node = `${zone}-${i}`,
+          group = Number(zone === 'b'),
+          lag = (4 * i) / perZone;
+        document.nodes.push({ ...document.nodes[3], name: node, zone, group, dumps_equal: node !== 'c-9' });
+        document.plan!.groups[group].nodes.push(node);
+        document.evidence.push({ node, dropped_packets: 500, impaired_packets: 0 });
+        const away: [number, number][] = group ? [[3 + lag, 0], [31 + lag, Number(node !== 'b-8')]] : [];
+        if (node === 'a-7') away.push([42, 0], [50, 1]);
+        document.series.push(
+          ...['m1', 'm2', 'm3'].map(seen_by => signal('member.state', { node, zone, seen_by, system: 'swarm' }, [-10, 1], ...away)),
+          signal('app.answers', { app: 'web', instance: node, node, zone }, [-10, 1]),
+          signal('shop.ok', { node, zone }, [-10, node === 'c-5' ? null : 1], ...away),
+          signal('shop.latency_ms', { node, zone }, [-10, 2 + lag], [0, 2 + 3 * lag], [30, 2 + lag]),
+        );
+      }
+  });

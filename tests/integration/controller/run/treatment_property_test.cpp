@@ -313,7 +313,9 @@ class Sequence {
     const auto requests =
         arm_requests(world.cluster, plan, run_, {.probe_rate = 20, .probe_port = kProbePort});
     for (std::size_t i = 0; i < kNodes; ++i) {
-      const auto answer = fleet_[i].arm(requests[i]);
+      zonequake::ArmRequest request = requests.common;
+      request.MergeFrom(requests.own[i]);
+      const auto answer = fleet_[i].arm(request);
       if (!answer.status.ok()) throw std::runtime_error(answer.status.error_message());
       dumps_.push_back(answer.reply.dump());
       hearts_.push_back(std::make_unique<Heart>(fleet_[i].stub(), run_));

@@ -225,5 +225,22 @@ TEST(ArmCodec, ReadsWhatItWritesInTwoParts) {
   }
 }
 
+TEST(CompressedAddressMap, ArrivesWholeOrIsRefused) {
+  ArmOrder order;
+  order.run = "run";
+  order.groups = 3;
+  for (std::uint32_t i = 0; i < 100; ++i)
+    order.address_map.push_back({IpPrefix::host(IpAddress::from_v4(0x0a420000 + i)), i % 3, 1});
+  zonequake::ArmRequest request = to_wire(order);
+  compress_address_map(request);
+  EXPECT_TRUE(request.address_map().empty());
+  EXPECT_EQ(value(read_arm(sent(request))).address_map, order.address_map);
+  for (std::string& bytes = *request.mutable_compressed_address_map(); !bytes.empty();) {
+    bytes.pop_back();
+    const auto read = read_arm(request);
+    EXPECT_TRUE(!read || read->address_map == order.address_map) << bytes.size();
+  }
+}
+
 }  // namespace
 }  // namespace zq::test

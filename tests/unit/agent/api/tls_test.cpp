@@ -15,7 +15,7 @@ bool openssl_works() {
 
 // Handlers run in reverse order, so this one runs after any that the first use of OpenSSL registers.
 [[noreturn]] void use_openssl_before_and_after_exit() {
-  silence_grpc();
+  configure_grpc();
   (void)std::atexit([] { std::_Exit(openssl_works() ? 0 : 1); });
   (void)openssl_works();
   std::exit(2);

@@ -14,7 +14,9 @@
 #include <thread>
 
 #include "agent/base/capability.h"
+#include "controller/fleet/batches.h"
 #include "tests/support/beating_agent.h"
+#include "tests/support/zonequake.h"
 
 namespace zq {
 namespace {
@@ -108,13 +110,22 @@ TEST_F(FleetSessionTest, DisarmsWhateverHappens) {
     EXPECT_FALSE(session.faults().may_be_armed());
     zonequake::ArmRequest request;
     *request.mutable_run() = session.run();
-    ASSERT_TRUE(session.faults().arm({request}, true, {}).front());
+    ASSERT_TRUE(session.faults().arm({.common = {}, .own = {request}}, true, {}).front());
     EXPECT_TRUE(session.faults().may_be_armed());
     EXPECT_EQ(agent_.holder(), session.run().run());
     throw std::runtime_error("a phase failed");
   } catch (const std::runtime_error&) {
     EXPECT_EQ(agent_.holder(), "");
   }
+}
+
+TEST_F(FleetSessionTest, DisarmsADroppedAgentThatIsStillAlive) {
+  FleetSession session(cluster_, {address_}, "test");
+  zonequake::ArmRequest request;
+  *request.mutable_run() = session.run();
+  ASSERT_TRUE(session.faults().arm({.common = {}, .own = {request}}, true, {}).front());
+  session.streams().drop(0);
+  EXPECT_TRUE(e2e::eventually(std::chrono::seconds(30), [&] { return agent_.holder().empty(); }));
 }
 
 TEST_F(FleetSessionTest, FollowsAClockThatJumps) {
@@ -227,7 +238,7 @@ TEST_F(FleetSessionTest, ReportsWhichRunHoldsANode) {
   EXPECT_THAT(first.describe(std::chrono::seconds(20)).front().obstacles(), IsEmpty());
   zonequake::ArmRequest request;
   *request.mutable_run() = first.run();
-  ASSERT_TRUE(first.faults().arm({request}, true, {}).front());
+  ASSERT_TRUE(first.faults().arm({.common = {}, .own = {request}}, true, {}).front());
   FleetSession second(cluster_, {address_}, "second");
   EXPECT_THAT(second.describe(std::chrono::seconds(20)).front().obstacles(),
               ElementsAre(HasSubstr("held by run first-")));
@@ -352,7 +363,8 @@ class Arming : public ::testing::Test {
   // Returns for each node "" if it was armed, or else the error.
   std::vector<std::string> arm(bool needs_all = true, const std::stop_token& stop = {}) {
     std::vector<std::string> outcomes;
-    for (const auto& reply : session_->faults().arm(requests_, needs_all, stop)) {
+    for (const auto& reply :
+         session_->faults().arm({.common = {}, .own = requests_}, needs_all, stop)) {
       outcomes.push_back(reply ? "" : reply.error().message);
     }
     return outcomes;
@@ -390,6 +402,21 @@ class FeltArming : public Arming {
  protected:
   FeltArming() : Arming({"a1", "b1", "b2", "b3"}) {}
 };
+
+TEST(ArmingBatches, DisturbOnePercentOfTheWorkersAndOtherNodesAlone) {
+  Cluster cluster;
+  std::vector<std::size_t> all;
+  for (std::size_t i = 0; i < 500; ++i) {
+    cluster.nodes.emplace_back().roles = {i % 200 == 0 ? "master" : "agent"};
+    all.push_back(i);
+  }
+  Batches batches;
+  add_disturbing_batches(cluster, all, batches);
+  ASSERT_EQ(batches.size(), 103U);
+  EXPECT_THAT(
+      std::vector(batches.begin(), batches.begin() + 4),
+      ElementsAre(ElementsAre(0), ElementsAre(200), ElementsAre(400), ElementsAre(1, 2, 3, 4, 5)));
+}
 
 TEST_F(FeltArming, ComesAndGoesOneByOneAndFaultsEndAtOnce) {
   EXPECT_THAT(arm(), Each(""));

@@ -32,6 +32,15 @@ TEST_F(KubernetesDiscovery, TakesTheAgentsFromTheDaemonSet) {
   EXPECT_EQ(discovered(from).find_node("m1")->agent, kNoAgent);
 }
 
+TEST_F(KubernetesDiscovery, ListsPodPrefixesOnlyOnRequest) {
+  set("nodes", "b1", "/spec/podCIDRs", json::array({"10.71.0.0/24"}));
+  EXPECT_EQ(discovered(listing()).find_node("b1")->addresses.size(), 1U);
+  EXPECT_THAT(discovered(listing(), {.zones = {}, .region = "", .pod_cidrs = true})
+                  .find_node("b1")
+                  ->addresses,
+              Contains(*IpPrefix::parse("10.71.0.0/24")));
+}
+
 TEST_F(KubernetesDiscovery, AManagedControlPlaneIsExternal) {
   hide_master();
   EXPECT_THAT(names_of(discovered(listing()).externals),

@@ -418,5 +418,36 @@ TEST(AddressMoves, SayWhereAnAddressWentAndWhereItCameFrom) {
   EXPECT_THAT(news(), ElementsAre("10.60.0.101 appeared on c2 (zone c)"));
 }
 
+TEST(AddressMap, InALargeClusterAListedPrefixStandsForTheContainersInIt) {
+  Nodes nodes;
+  nodes.cluster.nodes[0].addresses.push_back(IpPrefix::parse("10.70.0.0/24").value());
+  const auto with_pods = [&](const Had& pods) {
+    Inventory host = *inventory(nodes.had[0]);
+    for (const auto& pod : pods)
+      host.containers.push_back({7 + host.containers.size(), inventory({pod})->addresses});
+    return host;
+  };
+  const Inventory two = with_pods({{"10.70.0.1", "cni0"}, {"10.70.0.2", "cni0"}});
+  const auto is_alike = [&](const Had& pods) {
+    return differ_within_prefixes(nodes.cluster, 0, two, with_pods(pods));
+  };
+  Inventories reported = nodes.inventories();
+  reported[0] = std::make_shared<const Inventory>(two);
+  EXPECT_THAT(nodes.address_map(reported), Contains("10.70.0.2 0/0"));
+  EXPECT_FALSE(is_alike({{"10.70.0.3", "cni0"}}));
+
+  nodes.cluster.nodes.resize(100);
+  EXPECT_THAT(nodes.address_map(reported),
+              AllOf(Contains("10.70.0.0/24 0/0"), Contains("10.70.0.1 0/0"),
+                    testing::Not(Contains("10.70.0.2 0/0"))));
+  EXPECT_TRUE(is_alike({{"10.70.0.3", "cni0"}}));
+  EXPECT_FALSE(is_alike({{"10.71.0.3", "cni0"}})) << "outside the prefix";
+  EXPECT_FALSE(is_alike({{"10.70.0.3", "eth0"}})) << "on the node's first network";
+  reported[2] = inventory({{"10.70.0.2", "eth0"}});
+  EXPECT_EQ(
+      find_shared_addresses(nodes.cluster, attribute_containers(nodes.cluster, reported)).size(),
+      1U);
+}
+
 }  // namespace
 }  // namespace zq::test

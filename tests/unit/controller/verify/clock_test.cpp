@@ -121,5 +121,27 @@ TEST(ClockFilter, DriftIsMeasuredAfterAWhile) {
   EXPECT_LT(estimate->uncertainty, std::chrono::microseconds(150));
 }
 
+TEST(ClockDrift, IsNotTakenFromTheNoiseOfNeighbouringExchanges) {
+  ClockFilter filter;
+  for (std::int64_t second = 0; second < 16; ++second) {
+    // The clocks agree. The two fastest exchanges are in the middle, and err in opposite directions.
+    const std::int64_t sent = second * 1'000'000'000;
+    const std::int64_t there = sent + (second == 7 ? 0 : 400'000);
+    filter.add({sent, there, there, there + (second == 8 ? 0 : 400'000)});
+  }
+  EXPECT_EQ(filter.estimate(mono_from_ns(22'000'000'000))->drift, 0);
+  EXPECT_LT(filter.estimate(mono_from_ns(22'000'000'000))->drift_uncertainty, 100e-6);
+}
+
+TEST(ClockDrift, ThatNoiseExplainsOnlyAddsUncertainty) {
+  ClockFilter filter;
+  filter.add({0, 4'000'000, 4'000'000, 4'000'000});  // the request waited for a busy machine
+  constexpr std::int64_t kLater = 10'000'000'000;
+  filter.add({kLater, kLater + 100'000, kLater + 100'000, kLater + 200'000});
+  const ClockEstimate ahead = filter.estimate(mono_from_ns(2 * kLater)).value();
+  EXPECT_EQ(ahead.offset, Nanos{0});
+  EXPECT_GT(ahead.uncertainty, std::chrono::milliseconds(4));  // the clock may really have drifted
+}
+
 }  // namespace
 }  // namespace zq

@@ -72,6 +72,25 @@ TEST(Diagnosis, OneHaltAndOneSilenceOfAllNodesAreReportedOnce) {
               ElementsAre(HasSubstr("did not answer (also on 2 other nodes)")));
 }
 
+TEST(Diagnosis, ALargeClusterIsShownByZoneWithItsOutliers) {
+  std::vector<NodeDiagnosis> nodes;
+  for (int i = 0; i < 1000; ++i) {
+    const std::string name = fmt::format("n{}", i);
+    nodes.push_back({.node = name,
+                     .address = "unix:/" + name,
+                     .error = i < 600 ? "" : name + ": refused",
+                     .reply = reply(name, i != 77),
+                     .zone = i < 600 ? "a" : "b"});
+  }
+  nodes[88].reply.set_kernel("Linux 5.10");
+  const std::string text = render_diagnosis(nodes);
+  EXPECT_LT(text.size(), 1200U) << text;
+  EXPECT_THAT(text, HasSubstr("all 400 nodes of zone b\n  UNREACHABLE"));
+  EXPECT_THAT(text, HasSubstr("\nn77\n  MISSING      netem"));
+  EXPECT_THAT(text, HasSubstr("\nn88\n  agent 0.1.0 on Linux 5.10"));
+  EXPECT_THAT(common_obstacles(nodes), ElementsAre(HasSubstr("all 400 nodes of zone b")));
+}
+
 TEST(Diagnosis, WhatManyNodesHaveInCommonIsSaidOnce) {
   std::vector<Result<zonequake::DescribeReply>> replies;
   for (const char* const name : {"a1", "a2", "b1"}) {

@@ -86,6 +86,7 @@ TEST_F(OwnSignals, OfTheControllersMachineAreQueriedThere) {
   {
     const OwnMachine machine(probes, [&](const zonequake::ObservationBatch& batch) {
       hub_->on_batch(kController, batch, Nanos{0});
+      hub_->catch_up();
       const std::lock_guard lock(mutex);
       has_answer = true;
       arrived.notify_all();
@@ -114,7 +115,7 @@ TEST_F(OwnSignals, ExplainWhyTheyAreUnhealthyToConditionsThatUseThem) {
        {"min(shop.ok{zone!=b}) == 1", "min(orders.ok) == 1", "min(net.reachable) == 1"})
     EXPECT_THAT(troubles(text), IsEmpty()) << text;
   // A bad answer is an answer; a1 and the controller's machine have given none.
-  EXPECT_THAT(hub_->silent_signals(),
+  EXPECT_THAT(hub_->own_signals(&OwnSignal::silent),
               ElementsAre(Pair("a1", "shop: no answer"), Pair("", "orders: no answer")));
 }
 

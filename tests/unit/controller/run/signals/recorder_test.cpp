@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "controller/run/signals/series_cache.h"
 #include "tests/unit/results/results_fixture.h"
 
 namespace zq {
@@ -32,6 +33,12 @@ class RecorderTest : public test::ResultsTest {
     return texts;
   }
 
+  SampleBatch batch_of(const std::vector<Sample>& samples) {
+    cache_.add(cache_.intern(samples, seconds(60)));
+    return cache_.take_samples();
+  }
+
+  SeriesCache cache_{Experiment{}};
   RunId run_ = 0;
 };
 
@@ -41,7 +48,7 @@ TEST_F(RecorderTest, ALockedDatabaseBlocksNoCallerAndNothingIsLost) {
   other.exec("BEGIN IMMEDIATE");
   // The store would refuse these after its busy time-out if they were written at once.
   recorder.add_event({.at_mono_ns = 1, .kind = EventKind::kNote, .node = "", .text = "first"});
-  recorder.add_samples({{.sample = {"net.loss", {}, mono_now(), 0.0}, .stale_after = seconds(1)}});
+  recorder.add_samples(batch_of({{"net.loss", {}, mono_now(), 0.0}}));
   recorder.add_event({.at_mono_ns = 2, .kind = EventKind::kNote, .node = "", .text = "second"});
   EXPECT_FALSE(recorder.wait_written(Nanos{0}));
   other.exec("COMMIT");
@@ -57,8 +64,7 @@ TEST_F(RecorderTest, SamplesOfALockedDatabaseAreStoredOnce) {
   other.exec("BEGIN IMMEDIATE");
   const MonoTime first = mono_now();
   recorder.add_samples(
-      {{.sample = {"master.leads", {}, first, 1.0}, .stale_after = seconds(60)},
-       {.sample = {"master.leads", {}, first + seconds(1), 0.0}, .stale_after = seconds(60)}});
+      batch_of({{"master.leads", {}, first, 1.0}, {"master.leads", {}, first + seconds(1), 0.0}}));
   // SQLite waits for a lock for less time, so that the first attempt fails.
   EXPECT_FALSE(recorder.wait_written(std::chrono::milliseconds(5500)));
   other.exec("COMMIT");
@@ -81,7 +87,7 @@ TEST_F(RecorderTest, ResultsThatCannotBeWrittenAreAProblemWhileTheyWait) {
   EXPECT_THAT(recorder.take_problems(),
               ElementsAre(HasSubstr("the results could not be written for 100ms")));
   EXPECT_THAT(recorder.take_problems(), IsEmpty()) << "once is enough";
-  recorder.add_samples({{.sample = {"net.loss", {}, mono_now(), 0.0}, .stale_after = seconds(1)}});
+  recorder.add_samples(batch_of({{"net.loss", {}, mono_now(), 0.0}}));
   recorder.add_event({.at_mono_ns = 2, .kind = EventKind::kFault, .node = "", .text = "healed"});
   other.exec("COMMIT");
   EXPECT_FALSE(recorder.wait_written(seconds(20))) << "something is missing for ever";

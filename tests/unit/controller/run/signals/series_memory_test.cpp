@@ -22,6 +22,15 @@ void add_second(double second, std::mt19937& random, const std::function<void(Sa
   }
 }
 
+void add_to(SeriesMemory& memory, const Sample& sample) {
+  // The two signals of add_second() alternate, and other tests have no labels.
+  std::size_t index =
+      sample.labels.empty() ? 0 : 2 * std::stoul(sample.labels.at("from").substr(1));
+  while (index < memory.all().size() && memory.all()[index].signal != sample.signal) ++index;
+  if (index == memory.all().size()) memory.add_series(sample, from_seconds(3));
+  memory.add(index, sample.at, sample.value);
+}
+
 std::size_t count_segments(const std::vector<Series>& all) {
   std::size_t count = 0;
   for (const Series& one : all) count += one.segments.size();
@@ -34,7 +43,7 @@ TEST(SeriesMemory, TheLastMinuteOfTwoHoursCostsWhatTheFirstDid) {
   std::mt19937 random(1);
   std::size_t first = 0, last = 0, most = 0;
   for (double second = 0; second < kTwoHours; ++second) {
-    add_second(second, random, [&](const Sample& sample) { memory.add(sample, from_seconds(3)); });
+    add_second(second, random, [&](const Sample& sample) { add_to(memory, sample); });
     if (second == 9) memory.keep(at(second));
     if (second >= 60 && second < 120) first += count_segments(memory.at(at(second)));
     if (second >= kTwoHours - 60) last += count_segments(memory.at(at(second)));
@@ -57,7 +66,7 @@ TEST(SeriesMemory, ConditionsHaveTheValuesThatTheWholeHistoryGivesThem) {
   int held = 0;
   for (double second = 0; second < 1500; ++second) {
     add_second(second, random, [&](const Sample& sample) {
-      memory.add(sample, from_seconds(3));
+      add_to(memory, sample);
       Series& series = whole[{sample.signal, sample.labels}];
       series.signal = sample.signal;
       series.labels = sample.labels;
@@ -72,7 +81,7 @@ TEST(SeriesMemory, ConditionsHaveTheValuesThatTheWholeHistoryGivesThem) {
     const MonoTime now = at(second + 0.2);
     for (const Expression& one : conditions) {
       const auto expected = evaluate_condition(one, around, all, now);
-      const auto got = evaluate_condition(one, around, memory.at(now), now);
+      const auto got = evaluate_condition(one, around, memory.all(), now);
       ASSERT_TRUE(expected && got);
       ASSERT_EQ(*got, *expected) << one.text() << " at " << second;
       held += expected->value_or(false) ? 1 : 0;
@@ -86,7 +95,7 @@ TEST(SeriesMemory, SaysWhenItHasForgottenWhatWasRequestedFor) {
   const auto add = [&](const std::string& signal, std::size_t changes) {
     for (std::size_t i = 0; i < changes; ++i) {
       const auto number = static_cast<double>(i);
-      memory.add({signal, {}, at(number), number}, from_seconds(3));
+      add_to(memory, {signal, {}, at(number), number});
     }
   };
   add("net.rtt_ms", 3 * SeriesMemory::kMostSegments);

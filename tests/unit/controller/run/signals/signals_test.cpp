@@ -144,7 +144,7 @@ TEST_F(Matrix, ProbesSentInsideAWindowThatArriveAreLeaksWheneverTheyDo) {
 
 TEST_F(Matrix, SignalsSayReachableUnreachableAndUnknown) {
   const auto value = [&](const PathSnapshot& before, const PathSnapshot& after) {
-    return path_samples(cluster, before, after, at(0)).front().value;
+    return path_values(before, after).front().value;
   };
   EXPECT_EQ(value(snapshot(10, 10), snapshot(20, 20)), 1);
   EXPECT_EQ(value(snapshot(10, 10), snapshot(20, 10)), 0);
@@ -154,13 +154,13 @@ TEST_F(Matrix, SignalsSayReachableUnreachableAndUnknown) {
 // b1 is out of reach: its own counters come later, and tell what reached it.
 TEST_F(Matrix, APathIsReportedWhereItsReceiverCounts) {
   const auto reported = [&](NodeId silent, std::uint64_t received) {
-    return path_samples(cluster, snapshot(10, 10, at(0), {silent}),
-                        snapshot(20, received, at(1000), {silent}), at(1000), {silent});
+    return path_values(snapshot(10, 10, at(0), {silent}),
+                       snapshot(20, received, at(1000), {silent}), {silent});
   };
   for (const NodeId silent : {0U, 1U}) {
-    const std::vector<Sample> open = reported(silent, 20), cut = reported(silent, 10);
+    const std::vector<PathValue> open = reported(silent, 20), cut = reported(silent, 10);
     ASSERT_EQ(open.size(), 2U) << "one path, reachable and loss";
-    EXPECT_EQ(open[0].labels.at("from"), cluster.nodes[silent].name);
+    EXPECT_EQ(open[0].from, silent);
     EXPECT_EQ(open[0].value, 1);
     EXPECT_EQ(open[1].value, std::nullopt) << "the number sent is unknown";
     ASSERT_EQ(cut.size(), 2U);

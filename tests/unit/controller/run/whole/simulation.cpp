@@ -38,19 +38,22 @@ Nanos SimulatedFleet::offset_of(std::size_t node) const {
 }
 
 bool SimulatedFleet::answers(std::size_t node) const {
-  return !nodes_[node].is_away &&
+  return !nodes_[node].is_away && !nodes_[node].is_dropped && !does_.lost.contains(node) &&
          (node != Misbehaviour::kVictim || does_.agent == Misbehaviour::Agent::kAnswers);
 }
 
 template <class Reply>
 PerAgent<Reply> SimulatedFleet::call(const std::string& command, Nanos timeout,
                                      const std::function<void(std::size_t, Reply&)>& answer) {
+  does_.before_call(command);
   PerAgent<Reply> replies;
   Nanos takes = std::chrono::milliseconds(1);
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     std::optional<ErrorCode> error;
     if (!answers(i)) {
-      const bool hangs = !nodes_[i].is_away && does_.agent == Misbehaviour::Agent::kSilent;
+      const auto agent = does_.lost.contains(i) ? does_.lost.at(i) : does_.agent;
+      const bool hangs =
+          !nodes_[i].is_away && !nodes_[i].is_dropped && agent == Misbehaviour::Agent::kSilent;
       error = hangs ? ErrorCode::kTimeout : ErrorCode::kUnavailable;
     } else if (i == Misbehaviour::kVictim && does_.fails.contains(command)) {
       error = does_.fails.at(command);
@@ -73,7 +76,7 @@ void SimulatedFleet::step() {
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     if (answers(i)) nodes_[i].last_reply = time_.now();
     take_steps(i);
-    if (!nodes_[i].is_armed) continue;
+    if (!nodes_[i].is_armed || does_.lost.contains(i)) continue;
     for (const auto& [peer, counters] : nodes_[i].sent) send_probe(i, peer);
   }
   if (!sink_) return;
@@ -83,7 +86,7 @@ void SimulatedFleet::step() {
 
 bool SimulatedFleet::filter(std::size_t node, Direction direction, std::size_t peer) {
   SimulatedNode& here = nodes_[node];
-  if (here.healed_at) return false;
+  if (here.healed_at || does_.lost.contains(node)) return false;
   for (auto& [place, window] : here.windows) {
     const ScheduleEntry& entry = here.schedule.entries[place.first];
     if (entry.direction != direction || entry.peer != nodes_[peer].arming.group()) continue;
@@ -145,7 +148,9 @@ void SimulatedFleet::observe(std::size_t node) {
     seen.set_probe(probe.id());
     seen.set_at_mono_ns(to_ns(time_on(node)));
     seen.set_took_ns(kOneWay.count());
-    if (probe.has_http() && here.server_is_paused) {
+    if (probe.id().starts_with("roster/")) {
+      seen.set_body(does_.roster);
+    } else if (probe.has_http() && here.server_is_paused) {
       seen.set_outcome(zonequake::Observation::TIMED_OUT);
     } else if (probe.has_tcp() ? does_.service_is_down : does_.etcd_is_down || !here.server_is_up) {
       seen.set_outcome(zonequake::Observation::REFUSED);
@@ -225,6 +230,10 @@ std::vector<AgentHealth> SimulatedFleet::health() const {
     all[i].clock = clock(i);
     if (!nodes_[i].is_away) all[i].last_reply = nodes_[i].last_reply;
   }
+  for (const auto& [node, agent] : does_.lost) {
+    if (agent == Misbehaviour::Agent::kDead)
+      all[node].error = Error{ErrorCode::kUnavailable, "connection reset"};
+  }
   AgentHealth& victim = all[Misbehaviour::kVictim];
   victim.jumped = does_.clock_moved;
   if (does_.agent == Misbehaviour::Agent::kDead)
@@ -235,17 +244,18 @@ std::vector<AgentHealth> SimulatedFleet::health() const {
 }
 
 std::optional<ClockEstimate> SimulatedFleet::clock(std::size_t node) const {
+  if (observed_for_ < does_.clocks_unknown_for) return std::nullopt;
   return ClockEstimate{.offset = offset_of(node), .uncertainty = kOneWay, .instant = time_.now()};
 }
 
 void SimulatedFleet::start_observing(std::vector<zonequake::ProbeSet> probes,
                                      const ObservationSink& sink) {
-  update_probes(probes);
+  for (std::size_t i = 0; i < nodes_.size(); ++i) update_probes(i, probes[i]);
   sink_ = sink;
 }
 
-void SimulatedFleet::update_probes(const std::vector<zonequake::ProbeSet>& probes) {
-  for (std::size_t i = 0; i < nodes_.size(); ++i) nodes_[i].probes = probes[i];
+void SimulatedFleet::update_probes(std::size_t node, const zonequake::ProbeSet& probes) {
+  nodes_[node].probes = probes;
 }
 
 PerAgent<zonequake::HealReply> SimulatedFleet::call_back(Nanos timeout) {
@@ -269,18 +279,19 @@ PerAgent<zonequake::HealReply> SimulatedFleet::call_back(Nanos timeout) {
   return replies;
 }
 
-PerAgent<zonequake::ArmReply> SimulatedFleet::arm(
-    const std::vector<zonequake::ArmRequest>& requests, bool, const std::stop_token&) {
+PerAgent<zonequake::ArmReply> SimulatedFleet::arm(const ArmRequests& requests, bool,
+                                                  const std::stop_token&) {
   may_be_armed_ = true;
   return call<zonequake::ArmReply>("arm", std::chrono::minutes(1), [&](std::size_t i, auto& reply) {
     nodes_[i].is_armed = true;
-    nodes_[i].arming = requests[i];
-    for (const zonequake::PathTarget& target : requests[i].targets()) {
+    nodes_[i].arming = requests.common;
+    nodes_[i].arming.MergeFrom(requests.own[i]);
+    for (const zonequake::PathTarget& target : requests.own[i].targets()) {
       zonequake::PathSent& sent = nodes_[i].sent[index_.find(target.node()).value()];
       sent.set_node(target.node());
       sent.set_address(target.address());
     }
-    reply.set_address_map_hash(requests[i].address_map_hash());
+    reply.set_address_map_hash(requests.common.address_map_hash());
     reply.set_dump("link eth0 mtu 1500\n");
   });
 }
@@ -293,7 +304,7 @@ PerAgent<zonequake::AddressMapReply> SimulatedFleet::change_address_map(const Ad
 
 PerAgent<zonequake::LoadReply> SimulatedFleet::load(
     const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) {
-  for (SimulatedNode& node : nodes_) node.may_be_faulty = true;
+  for (SimulatedNode& node : nodes_) node.may_be_faulty = !node.is_dropped;
   return call<zonequake::LoadReply>("load", timeout, [&](std::size_t i, auto& reply) {
     SimulatedNode& node = nodes_[i];
     node.loaded = requests[i];
@@ -346,7 +357,8 @@ bool SimulatedFleet::may_be_faulty() const {
   return std::ranges::any_of(nodes_, &SimulatedNode::may_be_faulty);
 }
 
-PathSnapshot SimulatedFleet::measure_paths(Nanos timeout, std::optional<std::uint32_t>) {
+PathSnapshot SimulatedFleet::measure_paths(Nanos timeout, std::optional<std::uint32_t>,
+                                           const std::stop_token&) {
   PathSnapshot snapshot;
   (void)call<zonequake::PathsReply>("measure_paths", timeout, [&](std::size_t i, auto&) {
     snapshot.add(index_, static_cast<NodeId>(i), paths_of(i), time_.now(), *clock(i));
@@ -361,7 +373,8 @@ PerAgent<double> SimulatedFleet::measure_throughput(const std::map<std::size_t, 
                           fail(ErrorCode::kUnavailable, "throughput is not simulated"));
 }
 
-PerAgent<zonequake::EvidenceReply> SimulatedFleet::read_evidence(Nanos timeout) {
+PerAgent<zonequake::EvidenceReply> SimulatedFleet::read_evidence(Nanos timeout,
+                                                                 const std::stop_token&) {
   return call<zonequake::EvidenceReply>("read_evidence", timeout,
                                         [this](std::size_t i, auto& reply) {
                                           for (const auto& [place, window] : nodes_[i].windows)

@@ -41,9 +41,10 @@ struct Misbehaviour {
   enum class Agent { kAnswers, kDead, kSilent };
   Agent agent = Agent::kAnswers;  // the victim's agent
   std::map<std::string, ErrorCode> fails =
-      {};                     // the commands that fail on the victim, such as "heal"
-  Nanos clock_moved{};        // how far the victim's clock has jumped
-  bool is_unplugged = false;  // no packet reaches the victim
+      {};                      // the commands that fail on the victim, such as "heal"
+  Nanos clock_moved{};         // how far the victim's clock has jumped
+  bool is_unplugged = false;   // no packet reaches the victim
+  Nanos clocks_unknown_for{};  // from the first observation
   bool gates_leak = false;
   bool gates_never_open = false;  // a flapping partition stays closed
   bool service_is_down = false;
@@ -54,6 +55,9 @@ struct Misbehaviour {
   bool wan_is_dead = false;     // only in a testbed
   std::size_t leader = 0;
   std::uint64_t dropped_observations = 0;
+  std::map<std::size_t, Agent> lost;  // by node; their gates are open, and they send no path probes
+  std::string roster = R"(["a0"])";   // see tests/support/systems/roster.toml
+  std::function<void(const std::string& command)> before_call = [](auto&) {};
 
   // These change the victim's health, and the replies of all agents.
   std::function<void(AgentHealth&)> edit_health = [](auto&) {};
@@ -71,7 +75,7 @@ struct SimulatedNode {
   Nanos offset{};  // its clock minus the controller's
   MonoTime last_reply{};
   bool is_armed = false, may_be_faulty = false, is_away = false, server_is_up = true;
-  bool server_is_paused = false;
+  bool server_is_paused = false, is_dropped = false;
   zonequake::ArmRequest arming = {};
   zonequake::LoadRequest loaded = {};
   FaultSchedule schedule = {};
@@ -119,18 +123,22 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   void hold() override { is_held_ = true; }
   void release() override { is_held_ = false; }
   void let_go(std::size_t node) override { nodes_[node].may_be_faulty = false; }
+  void drop(std::size_t node) override {
+    let_go(node);
+    nodes_[node].is_dropped = true;
+  }
   std::vector<AgentHealth> health() const override;
   std::optional<ClockEstimate> clock(std::size_t node) const override;
   void start_observing(std::vector<zonequake::ProbeSet> probes,
                        const ObservationSink& sink) override;
-  void update_probes(const std::vector<zonequake::ProbeSet>& probes) override;
+  void update_probes(std::size_t node, const zonequake::ProbeSet& probes) override;
   void stop_observing() override { sink_ = nullptr; }
   void hang_up(std::size_t node) override { nodes_[node].is_away = true; }
   Result<bool> has_hung_up(std::size_t) override { return true; }
   bool is_away(std::size_t node) const override { return nodes_[node].is_away; }
   PerAgent<zonequake::HealReply> call_back(Nanos timeout) override;
 
-  PerAgent<zonequake::ArmReply> arm(const std::vector<zonequake::ArmRequest>& requests, bool,
+  PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool,
                                     const std::stop_token&) override;
   PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange&,
                                                           const std::string&,
@@ -142,10 +150,11 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   bool may_be_faulty() const override;
   bool may_be_armed() const override { return may_be_armed_; }
 
-  PathSnapshot measure_paths(Nanos timeout, std::optional<std::uint32_t>) override;
+  PathSnapshot measure_paths(Nanos timeout, std::optional<std::uint32_t>,
+                             const std::stop_token&) override;
   PerAgent<double> measure_throughput(const std::map<std::size_t, IpAddress>&, Nanos,
                                       const std::stop_token&) override;
-  PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout) override;
+  PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout, const std::stop_token&) override;
   PerAgent<zonequake::ProcessReply> read_process_results(Nanos timeout) override;
 
   // Has each agent that can be reached fill in its reply. Takes 1 ms, or `timeout` if an agent does not answer.

@@ -4,13 +4,16 @@
 
 #include <algorithm>
 #include <fstream>
+#include <latch>
 #include <memory>
 #include <set>
 
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
+#include "controller/run/recovery.h"
 #include "controller/run/runner.h"
+#include "controller/systems/common/system_adapter.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "results/records/gate_records.h"
@@ -106,6 +109,7 @@ Store empty_store() {
 // A run that passes unless a test changes its inputs: zone b is partitioned for 8 s while the service stays healthy.
 struct Scenario {
   std::string settings, lasts = "8s", fault = kCutB, expects = "always = 'min(shop.ok) == 1'";
+  std::string cluster_text = kThreeNodes;
   bool in_testbed = false;
   RunOptions options;
   Misbehaviour does;
@@ -129,7 +133,7 @@ struct Scenario {
   }
 
   void run() {
-    auto parsed = parse_cluster(kThreeNodes, "cluster.toml");
+    auto parsed = parse_cluster(cluster_text, "cluster.toml");
     ASSERT_TRUE(parsed) << parsed.error().message;
     cluster = std::move(*parsed);
     const auto experiment = parse_experiment(
@@ -158,6 +162,7 @@ struct Scenario {
       const bool is_victim = i == Misbehaviour::kVictim;
       EXPECT_FALSE(node.may_be_faulty) << i;
       if (is_victim && does.agent != Agent::kAnswers) continue;
+      if (does.lost.contains(i)) continue;
       EXPECT_FALSE(node.is_armed) << i;
       if (is_victim && does.fails.contains("heal")) continue;
       EXPECT_TRUE(node.healed_at || !fleet->fault_at()) << i;
@@ -192,7 +197,38 @@ void edit_windows(Scenario& s, void (*edit)(zonequake::WindowEvidence&)) {
   };
 }
 
+// Replaces the cluster with one whose zone a has the first half of the nodes, and zone b the second. The first node of
+// each is a master. Only zone b has a subnet, and only if `for_joins`.
+void allow_churn(Scenario& s, bool for_joins = false, std::size_t nodes = 10,
+                 const char* share = "20%") {
+  s.settings = fmt::format("[limits]\nquorum_loss = true\nmax_churn = '{}'\n", share);
+  s.cluster_text = "system_folders = ['" ZQ_SOURCE_DIR
+                   "/tests/support/systems']\n"
+                   R"(name = "simulated"
+system = [{ name = "roster", kind = "roster", nodes = "all", endpoint = "{ip}:1" }]
+signal = [{ name = "shop", tcp = "{ip}:8080" }]
+[[region]]
+name = "local"
+)";
+  for (std::size_t i = 0; i < nodes; ++i) {
+    const std::size_t zone = 2 * i / nodes;
+    const bool is_first = i % (nodes / 2) == 0;
+    if (is_first) s.cluster_text += fmt::format("[[region.zone]]\nname = '{}'\n", "ab"[zone]);
+    if (is_first && zone == 1 && for_joins) s.cluster_text += "subnets = ['10.67.0.0/16']\n";
+    s.cluster_text += fmt::format(
+        "[[region.zone.node]]\nname = '{0}{1}'\nroles = ['{2}']\nagent = 'unix:/{1}'\n"
+        "addresses = ['10.{3}.{4}.{5}']\n",
+        "ab"[zone], i, is_first ? "master" : "agent", 66 + zone, i / 250, 1 + i % 250);
+  }
+}
+
 const Case kCases[] = {
+    {"NodeJoinsOutsideAllSubnets", kChurnRefused, Ends::kInFault,
+     [](Scenario& s) {
+       allow_churn(s);
+       s.does.later = [&s] { s.does.roster = R"(["10.67.9.1"])"; };
+     },
+     6100ms},
     {"AgentIsDown", kRunError, Ends::kBeforeFault,
      [](Scenario& s) { s.does.agent = Agent::kDead; }},
     {"ArmingFails", kRunError, Ends::kBeforeFault,
@@ -411,6 +447,130 @@ TEST(WholeRun, PassesWithAProvenPartition) {
   EXPECT_THAT(s.store.evidence(s.outcome.id).value(), testing::Not(IsEmpty()));
 }
 
+std::set<std::string> nodes_with(const Scenario& s, FindingCode code) {
+  return findings_in(s.store.events(s.outcome.id).value()).nodes(code);
+}
+
+TEST(ChurnInARun, OfOnePercentOfAThousandNodesPassesAndIsNamed) {
+  Scenario s;
+  allow_churn(s, true, 1000, "1%");
+  s.does.later = [&s] {
+    for (std::size_t i = 600; i < 608; ++i)
+      s.does.lost[i] = i % 2 == 0 ? Agent::kDead : Agent::kSilent;
+    s.does.roster = R"([["new", "10.67.9.1"], "10.67.9.2"])";
+  };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kPassed) << s.outcome.reason;
+  EXPECT_THAT(nodes_with(s, kNodeLost), testing::AllOf(testing::SizeIs(8), Contains("b607")));
+  EXPECT_THAT(nodes_with(s, kNodeJoined), testing::ElementsAre("10.67.9.2", "new"));
+  EXPECT_EQ(s.healed_after(), 8s);
+}
+
+TEST(ChurnInARun, IsToleratedAtEveryStep) {
+  for (const Agent agent : {Agent::kDead, Agent::kSilent}) {
+    for (const std::string step : {"measure_paths", "load", "read_evidence", "heal", "disarm"}) {
+      SCOPED_TRACE(step + (agent == Agent::kDead ? ", dead" : ", silent"));
+      Scenario s;
+      allow_churn(s);
+      s.settings += "abort_if = 'min(shop.ok) < 1'";
+      s.does.before_call = [&](const std::string& command) {
+        if (command == step) s.does.lost[7] = agent;
+      };
+      ASSERT_NO_FATAL_FAILURE(s.run());
+      // The paths are not polled during the heal's timeout, which is as long as the bound of the recovery.
+      const bool has_gap = step == "heal" && agent == Agent::kSilent;
+      EXPECT_EQ(s.outcome.reason, has_gap ? "inconclusive: healed" : "");
+      EXPECT_EQ(s.outcome.verdict, has_gap ? RunVerdict::kInconclusive : RunVerdict::kPassed);
+      EXPECT_THAT(nodes_with(s, kNodeLost), testing::ElementsAre("b7"));
+      EXPECT_EQ(s.healed_after(), 8s);
+    }
+  }
+}
+
+TEST(ChurnInARun, ThatBreaksTheRuleEndsItAtOnce) {
+  const std::tuple<std::vector<std::size_t>, std::string, const char*> cases[] = {
+      {{2, 7}, kCutB, "a2 on the other side"},
+      {{5}, kCutB, "voter"},
+      {{6, 7, 8}, kCutB, "only 2 of 10"},
+      {{7}, "kind = 'one-way'\nfrom = 'zone:a'\nto = 'zone:b'", "not a two-way partition"},
+      {{7}, "kind = 'one-way'\nfrom = 'zone:b'\nto = 'zone:a'", "not a two-way partition"},
+      {{7},
+       "kind = 'impair'\nbetween = ['zone:a', 'zone:b']\ndelay = '9ms'",
+       "not a two-way partition"}};
+  for (const auto& [dying, fault, reason] : cases) {
+    Scenario s;
+    allow_churn(s);
+    s.fault = fault;
+    s.does.later = [&s, nodes = dying] {
+      for (const std::size_t node : nodes) s.does.lost[node] = Agent::kDead;
+    };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, RunVerdict::kInvalid);
+    ASSERT_THAT(s.outcome.reason, testing::HasSubstr(reason));
+    EXPECT_LE(s.healed_after(), 3100ms);
+  }
+}
+
+TEST(ChurnInARun, IncludesAShutdownButNotAHalt) {
+  for (const ErrorCode code : {ErrorCode::kRefused, ErrorCode::kCancelled}) {
+    Scenario s;
+    allow_churn(s);
+    s.does.later = [&] {
+      s.does.lost[Misbehaviour::kVictim] = Agent::kDead;
+      s.does.edit_health = [code](AgentHealth& agent) { agent.error->code = code; };
+    };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict,
+              code == ErrorCode::kRefused ? RunVerdict::kPassed : RunVerdict::kAborted);
+  }
+}
+
+// A lost agent may be alive, and keep its faults until its orphan timeout and its lease have passed.
+TEST(ChurnInARun, DoesNotAssumeThatALostAgentHasEndedItsFaults) {
+  for (const bool aborts : {false, true}) {
+    for (const Nanos after_loss : {2s, 15s}) {
+      Scenario s;
+      allow_churn(s);
+      s.lasts = "1m\"\nuntil = \"min(shop.ok) == 0";
+      s.does.later = [&] {
+        s.does.lost[7] = Agent::kDead;
+        s.does.later_by += after_loss;
+        s.does.later = [&] {
+          s.does.service_is_down = !aborts;
+          if (aborts) s.stop.request_stop();
+        };
+      };
+      ASSERT_NO_FATAL_FAILURE(s.run());
+      EXPECT_EQ(std::ranges::count(s.findings, aborts ? kHealFailed : kChurnRefused),
+                after_loss == 2s ? 1 : 0)
+          << s.outcome.reason;
+    }
+  }
+}
+
+TEST(ChurnInARun, ExcusesNothingElse) {
+  const std::pair<RunVerdict, void (*)(Misbehaviour&)> cases[] = {
+      {RunVerdict::kFailed, [](auto& does) { does.service_is_down = true; }},
+      {RunVerdict::kInvalid, [](auto& does) { does.gates_leak = true; }},
+      {RunVerdict::kInvalid, [](auto& does) { does.fails["heal"] = ErrorCode::kKernel; }},
+      {RunVerdict::kInvalid, [](auto& does) { does.roster = R"([["a2", "10.66.9.1"]])"; }},
+      {RunVerdict::kInvalid, [](auto& does) { does.roster = R"(["no-address"])"; }},
+      {RunVerdict::kInconclusive, [](auto& does) {
+         does.edit_evidence = [](auto& reply) { reply.add_unattributed()->set_group_packets(1); };
+       }}};
+  for (const auto& one : cases) {
+    Scenario s;
+    allow_churn(s);
+    s.does.later = [&] {
+      s.does.lost[2] = Agent::kDead;
+      one.second(s.does);
+    };
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    EXPECT_EQ(s.outcome.verdict, one.first) << &one - cases << ": " << s.outcome.reason;
+    EXPECT_THAT(nodes_with(s, kNodeLost), testing::ElementsAre("a2"));
+  }
+}
+
 TEST(WholeRun, PassesWithAProvenPause) {
   Scenario s;
   s.fault = kPauseB;
@@ -519,6 +679,20 @@ TEST(WholeRun, IsInconclusiveIfObservationsAreLost) {
   EXPECT_THAT(s.findings, testing::ElementsAre(kObservationsLost));
 }
 
+TEST(WholeRun, AnAbortedPhaseEndsWithTheFirstHealAndNotTheLast) {
+  Scenario s;
+  s.does.later = [&s] {
+    s.stop.request_stop();
+    s.does.fails["heal"] = ErrorCode::kTimeout;
+    s.does.later_by += 1s;
+    s.does.later = [&s] { s.does.fails.clear(); };
+  };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_GT(s.healed_after(Misbehaviour::kVictim), s.healed_after() + 1s);
+  EXPECT_EQ(s.store.phases(s.outcome.id).value().at(1).until_mono_ns,
+            to_ns(*s.fleet->fault_at() + s.healed_after()));
+}
+
 TEST(WholeRun, CanBeStoppedDuringTheRecovery) {
   Scenario s;
   s.does.later_by = 10s;
@@ -615,6 +789,93 @@ TEST(RunNotices, ThatFailAreANote) {
   notices_of(s, "exit 1");
   EXPECT_EQ(s.outcome.verdict, RunVerdict::kPassed);
   EXPECT_THAT(s.findings, testing::ElementsAre(kNoticeFailed));
+}
+
+TEST(EarlyObservations, DoNotMoveASeriesIntoTheFuture) {
+  Scenario s;
+  s.does.clocks_unknown_for = 1500ms;
+  s.run();
+  EXPECT_EQ(s.outcome.verdict, RunVerdict::kPassed) << s.outcome.reason;
+}
+
+// Blocks in the answer "block" until the test releases it, and then changes its probe.
+class BlockingAdapter final : public SystemAdapter {
+ public:
+  BlockingAdapter(const Cluster& cluster, const SystemSpec& system)
+      : SystemAdapter(system.name, system_nodes(cluster, system)) {
+    add_probe(places_[0], "blocks", 1s, 1s, &BlockingAdapter::take).mutable_tcp();
+  }
+  std::map<std::string, Bound> bounds() const override { return {}; }
+  bool ready() const override { return true; }
+  std::optional<NodeId> leader() const override { return 0; }
+
+  std::latch entered{1}, released{1};
+
+ private:
+  std::vector<Sample> take(const Answer& answer, const SystemNode& place) {
+    if (answer.observation.body() != "block") return {};
+    entered.count_down();
+    released.wait();
+    change_probe(place.id, "blocks").mutable_tcp()->set_port(7);
+    return {};
+  }
+};
+
+// This test hangs if an agent's stream, a monitor or the heal waits for the adapter.
+TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
+  Scenario s;
+  s.add_guard();
+  const Cluster cluster = parse_cluster(kThreeNodes, "cluster.toml").value();
+  const Experiment experiment =
+      parse_experiment(
+          fmt::format(kExperimentForm, "limits.max_churn = '10%'", "60s", kCutB, kBIsCut),
+          "experiment.toml")
+          .value();
+  auto owned = std::make_unique<BlockingAdapter>(cluster, cluster.systems[0]);
+  BlockingAdapter& adapter = *owned;
+  const auto hub = SignalHub::make(cluster, experiment, "run", nullptr, 0, [&](const auto&...) {
+                     return std::unique_ptr<Adapter>(std::move(owned));
+                   }).value();
+  s.does.later = [&] {
+    zonequake::ObservationBatch batch;
+    batch.add_observations()->set_probe("etcd/blocks");
+    batch.mutable_observations(0)->set_body("block");
+    std::thread([&] { hub->on_batch(0, batch, {}); }).join();
+    adapter.entered.wait();
+  };
+  s.fleet = std::make_unique<SimulatedFleet>(cluster, s.clock, s.does);
+  Site site;
+  Recorder recorder;
+  RunLog log(s.clock, recorder, s.phases, cluster);
+  RunRecords records(recorder, {});
+  const std::stop_token stop;
+  const RunContext run{{s.clock, *s.fleet, site},
+                       experiment,
+                       cluster,
+                       s.options,
+                       stop,
+                       s.phases,
+                       recorder,
+                       *hub,
+                       log,
+                       records};
+  Watch watch(run);
+  Preparation preparation = prepare(run, read_live(run, watch).value()).value();
+  FaultInForce fault =
+      set_fault(run, preparation, measure_baseline(run, watch, preparation).value());
+
+  // The guard's signal becomes unknown, which ends the fault.
+  EXPECT_FALSE(sustain_fault(run, watch, preparation, fault));
+  EXPECT_THAT(log.take_end_causes().codes(), Contains(kGuardBroken));
+  const Healed healed = heal(run, watch, preparation.plan, &fault, /*completed=*/false);
+  EXPECT_TRUE(healed.everywhere);
+  EXPECT_LT(s.healed_after(), 10s);
+  prove_healed(run, watch, preparation.plan, healed);
+
+  adapter.released.count_down();
+  hub->catch_up();
+  watch.pause(s.clock.now() + 1ms);
+  EXPECT_EQ(s.fleet->nodes()[0].probes.probes(0).tcp().port(), 7U);
 }
 
 }  // namespace

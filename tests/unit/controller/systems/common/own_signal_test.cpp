@@ -60,6 +60,14 @@ class OwnSignalTest : public ::testing::Test {
   static constexpr std::nullopt_t kNone = std::nullopt;
 };
 
+std::map<NodeId, std::string> troubles_of(const OwnSignal& signal) {
+  std::map<NodeId, std::string> troubles;
+  for (const NodeProbe& probe : signal.probes()) {
+    if (!signal.trouble(probe.node).empty()) troubles[probe.node] = signal.trouble(probe.node);
+  }
+  return troubles;
+}
+
 TEST_F(OwnSignalTest, IsQueriedFromBothSidesAndEachAnswerIsTimed) {
   const OwnSignal signal(cluster_, http_signal());
   const std::vector<NodeProbe> probes = signal.probes();
@@ -80,9 +88,9 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsStatus) {
   const auto samples = signal.interpret(good);
   EXPECT_EQ(value_of(samples, "shop.ok", {{"node", "b1"}, {"zone", "b"}}), 1);
   EXPECT_EQ(value_of(samples, "shop.latency_ms", {{"node", "b1"}}), 12.35);
-  EXPECT_THAT(signal.troubles(), IsEmpty());
+  EXPECT_THAT(troubles_of(signal), IsEmpty());
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "", 503)).first, 0);
-  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "shop from b1: status 503")));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "shop from b1: status 503")));
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "", 302)).first, 0) << "it led nowhere";
   EXPECT_EQ(values(signal, silence(kAsksInB, "", zonequake::Observation::CLIENT_ERROR)).first, 0);
   SignalSpec one = http_signal();
@@ -99,7 +107,7 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsBody) {
   EXPECT_EQ(signal.probes()[0].probe.http().look_for(), "ready");
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "ready")).first, 1);
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "")).first, 0);
-  EXPECT_THAT(signal.troubles(),
+  EXPECT_THAT(troubles_of(signal),
               ElementsAre(Pair(_, "shop from b1: the answer does not contain 'ready'")));
 }
 
@@ -172,7 +180,7 @@ TEST_F(OwnSignalTest, AQueryGivesOneNumber) {
   EXPECT_EQ(value_of_query(signal, vector("0.5")), (Values{0, 0.5}));
   EXPECT_EQ(value_of_query(signal, R"({"resultType":"scalar","result":[1798000000.1,"6"]})"),
             (Values{0, 6}));
-  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "errors: 6")));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "errors: 6")));
   // The judge takes it for granted that no signal is negative.
   for (const char* const number : {"-1", "NaN", "+Inf"}) {
     EXPECT_EQ(value_of_query(signal, vector(number)), (Values{kNone, kNone})) << number;
@@ -183,12 +191,12 @@ TEST_F(OwnSignalTest, AQueryWithoutANumberIsUnknownAndSaysWhy) {
   OwnSignal signal(cluster_, query_signal());
   EXPECT_EQ(value_of_query(signal, R"({"resultType":"vector","result":[]})"),
             (Values{kNone, kNone}));
-  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "errors: the query returns no series")));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "errors: the query returns no series")));
   EXPECT_EQ(
       value_of_query(signal,
                      R"({"resultType":"vector","result":[{"value":[1,"1"]},{"value":[1,"1"]}]})"),
       (Values{kNone, kNone}));
-  EXPECT_THAT(signal.troubles(),
+  EXPECT_THAT(troubles_of(signal),
               ElementsAre(Pair(
                   _, "errors: the query returns 2 series; aggregate them with sum() or max()")));
   for (const std::string data :
@@ -201,7 +209,7 @@ TEST_F(OwnSignalTest, AQueryWithoutANumberIsUnknownAndSaysWhy) {
              answer(kController, "",
                     R"({"status":"error","errorType":"bad_data","error":"parse error"})", 400)),
       (Values{kNone, kNone}));
-  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "errors: parse error")));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "errors: parse error")));
   EXPECT_EQ(values(signal, answer(kController, "", "<html>", 502)), (Values{kNone, kNone}));
   EXPECT_EQ(values(signal, silence(kController, "", kTimedOut)), (Values{kNone, kNone}))
       << "Prometheus is silent, and not the service";
@@ -217,7 +225,7 @@ TEST_F(OwnSignalTest, ACommandIsHealthyByItsExitCodeAndItsNumber) {
   Answer failed = answer(kController, "", "42", 3);
   failed.observation.set_error("no\x1b[31m such table\n");
   EXPECT_EQ(values(signal, failed), (Values{0, kNone}));
-  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, "orders: exit code 3: no?[31m such table")));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "orders: exit code 3: no?[31m such table")));
   EXPECT_EQ(values(signal, silence(kController, "", kTimedOut)), (Values{0, kNone}));
   EXPECT_EQ(values(signal, silence(kController, "", kFailed)), (Values{kNone, kNone}));
   SignalSpec spec = command_signal();
@@ -251,7 +259,7 @@ TEST_F(OwnSignalTest, AnAnswerWithWarningsIsUnknown) {
   EXPECT_EQ(value_of_query(signal, data + R"(,"warnings":[])"), (Values{1, 0}));
   EXPECT_EQ(value_of_query(signal, data + R"(,"warnings":["remote_read: timeout"])"),
             (Values{kNone, kNone}));
-  EXPECT_THAT(signal.troubles(),
+  EXPECT_THAT(troubles_of(signal),
               ElementsAre(Pair(_, "errors: the answer is partial: remote_read: timeout")));
 }
 
@@ -295,7 +303,7 @@ TEST_F(OwnSignalTest, AnAnswerIsUnknownWhileAScrapeTargetIsMissing) {
   EXPECT_EQ(ok_with(kNone, {}), kNone) << "the selector may be mistyped";
   EXPECT_EQ(ok_with(2, {"retired"}), 1) << "it was down from the start";
   EXPECT_EQ(ok_with(2, {"retired", "a1"}), kNone) << "although another has replaced it";
-  EXPECT_THAT(signal.troubles(), ElementsAre(Pair(_, testing::HasSubstr("target a1 is down"))));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, testing::HasSubstr("target a1 is down"))));
   EXPECT_EQ(ok_with(1, {"retired"}), kNone) << "service discovery has dropped it";
   EXPECT_EQ(ok_with(2, {"retired"}), 1);
   signal.interpret(silence(kController, id, kTimedOut));

@@ -139,6 +139,64 @@ TEST_F(Kubernetes, ThePodsOfALostNodeAreNotRunningAlthoughTheirPhaseIs) {
   EXPECT_EQ(value_of(samples, "app.endpoints", {{"zone", "b"}}), 2);
 }
 
+TEST_F(Kubernetes, TheCountsFollowEventsOfPodsAndSlicesInAnyOrder) {
+  list_all();
+  const auto running_and_endpoints = [&] {
+    const auto samples = state();
+    return std::pair(
+        value_of(samples, "app.instances", {{"zone", "c"}, {"state", "running"}}).value(),
+        value_of(samples, "app.endpoints", {{"zone", "c"}}).value());
+  };
+  json pod = recorded_item("pods", kPodOnC1), slice;
+  slice["metadata"]["name"] = "of-another-service";
+  slice["endpoints"][0]["targetRef"]["uid"] = pod["metadata"]["uid"];
+  event("endpointslices/web", "ADDED", slice);
+  EXPECT_EQ(running_and_endpoints(), std::pair(1.0, 1.0));
+  event("pods/web", "DELETED", pod);
+  EXPECT_EQ(running_and_endpoints(), std::pair(0.0, 0.0));
+  reply("endpointslices/web", {{"items", json::array({slice})}});
+  event("pods/web", "ADDED", pod);
+  EXPECT_EQ(running_and_endpoints(), std::pair(1.0, 1.0));
+  event("endpointslices/web", "DELETED", slice);
+  EXPECT_EQ(running_and_endpoints(), std::pair(1.0, 0.0));
+  pod["status"]["phase"] = "Failed";
+  event("pods/web", "MODIFIED", pod);
+  EXPECT_EQ(running_and_endpoints(), std::pair(0.0, 0.0));
+}
+
+TEST_F(Kubernetes, AChangedPodChangesOnlyItsNodesProbe) {
+  list_all();
+  EXPECT_GT(adapter_->take_changed_probes().size(), 1U);
+  json pod = recorded_item("pods", kPodOnC1);
+  pod["status"]["podIP"] = "10.98.6.99";
+  event("pods/web", "MODIFIED", pod);
+  EXPECT_THAT(adapter_->take_changed_probes(),
+              testing::ElementsAre(testing::Field(&NodeProbe::node, kC1)));
+}
+
+TEST_F(Kubernetes, ALargeClusterRepeatsValuesRarelyButReportsAChangeAtOnce) {
+  for (int i = 1; i <= 250; ++i)
+    cluster_.nodes.push_back(
+        make_node(fmt::format("x{}", i), "c", {"agent"}, fmt::format("10.80.9.{}", i)));
+  adapter_ = adapter_of(cluster_);
+  const MonoTime start = list_all().front().at;
+  using Seen = std::vector<std::pair<double, std::optional<double>>>;
+  Seen seen;
+  const auto read_at = [&](double seconds, int status = 200) {
+    Answer read = answer(kM1, "kubernetes/state", R"({"spec": {}})", status);
+    read.at = start + from_seconds(seconds);
+    for (const Sample& one : adapter_->interpret(read)) {
+      if (one.signal == "member.state" && one.labels.at("node") == "c1")
+        seen.emplace_back(to_seconds(one.at - start), one.value);
+    }
+  };
+  for (const double seconds : {0.5, 1.0, 1.5, 2.0, 2.5, 3.0}) read_at(seconds);
+  event("nodes", "MODIFIED", recorded_item("nodes-cut", "c1"));
+  for (const double seconds : {3.5, 4.0, 7.0, 7.5}) read_at(seconds);
+  read_at(8, 504);
+  EXPECT_EQ(seen, (Seen{{2, 1}, {3, 1}, {3.5, 0}, {4, 0}, {7, 0}, {7.5, 0}, {8, std::nullopt}}));
+}
+
 TEST_F(Kubernetes, AnIsolatedServerIsUnknownUntilItHasListedAgain) {
   for (const int status : {504, 429}) {
     list_all();
@@ -165,10 +223,10 @@ TEST_F(Kubernetes, AHealthyServerIsListedOnlyOnce) {
   const std::string watch = probe_on(kM1, "nodes").DebugString();
   no_reply(kM1, "state", kFailed);
   list_all();
-  const std::uint64_t revision = adapter_->probes_revision();
+  EXPECT_FALSE(adapter_->take_changed_probes().empty());
   event("nodes", "BOOKMARK", json::object());
   EXPECT_EQ(c1_is_ready(), 1);
-  EXPECT_EQ(adapter_->probes_revision(), revision);
+  EXPECT_TRUE(adapter_->take_changed_probes().empty());
   EXPECT_EQ(probe_on(kM1, "nodes").DebugString(), watch);
 }
 

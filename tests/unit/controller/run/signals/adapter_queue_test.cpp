@@ -1,0 +1,30 @@
+#include "controller/run/signals/adapter_queue.h"
+
+#include <gmock/gmock.h>
+
+#include <latch>
+
+namespace zq {
+namespace {
+
+TEST(AdapterQueue, KeepsTheOrderAndAcceptsNoObservationAfterAGap) {
+  std::mutex adapters;
+  std::vector<int> done, published;
+  std::latch release(1);
+  AdapterQueue queue(adapters, [&] { published = done; });
+  std::thread([&] { queue.post([&] { release.wait(); }); }).join();
+  queue.post([&] { done.push_back(1); }, AdapterQueue::kMostBytes - 1);
+  queue.post([&] { done.push_back(2); }, 1);
+  EXPECT_FALSE(queue.has_overflowed());
+  queue.post([&] { done.push_back(3); }, 1);
+  EXPECT_TRUE(queue.has_overflowed());
+  release.count_down();
+  queue.catch_up();
+  std::thread([&] { queue.post([&] { done.push_back(4); }, 1); }).join();
+  queue.catch_up();
+  EXPECT_THAT(published, testing::ElementsAre(1, 2));
+  EXPECT_EQ(queue.lag(), Nanos{0});
+}
+
+}  // namespace
+}  // namespace zq
