@@ -58,9 +58,9 @@ void start_log(const std::string& level) {
 
 Status run_daemon(const std::string& netns, const std::string& log_level,
                   const std::function<Status()>& daemon) {
-  ZQ_CHECK(check_kernel_clock());
+  ZQ_RETURN_IF_ERROR(check_kernel_clock());
   start_log(log_level);
-  ZQ_CHECK(enter_netns(netns));
+  ZQ_RETURN_IF_ERROR(enter_netns(netns));
   return daemon();
 }
 
@@ -70,7 +70,7 @@ std::string configuration_path(const std::string& given) {
 }
 
 Status run_clean(const std::string& state_dir, const std::string& netns) {
-  ZQ_CHECK(enter_netns(netns));
+  ZQ_RETURN_IF_ERROR(enter_netns(netns));
   const Cleaned cleaned = clean_node(state_dir);
   for (const auto& line : cleaned.lines) fmt::print("{}\n", line);
   return cleaned.status;
@@ -83,7 +83,7 @@ Status run_check(const std::string& path) {
 
 Status run_describe(const std::vector<std::string>& texts, const std::string& netns,
                     const std::string& load_program, bool json) {
-  ZQ_CHECK(enter_netns(netns));
+  ZQ_RETURN_IF_ERROR(enter_netns(netns));
   std::vector<IpAddress> peers;
   for (const auto& text : texts) {
     ZQ_TRY(const IpAddress peer, IpAddress::parse(text));

@@ -205,7 +205,7 @@ Result<ArmOrder> read_arm(const zonequake::ArmRequest& request) {
   order.flow_seed = request.flow_seed();
   ZQ_TRY(order.address_map, read_either_address_map(request));
   ZQ_TRY(order.exempt, read_exemptions(request));
-  ZQ_CHECK(read_probes(request, order));
+  ZQ_RETURN_IF_ERROR(read_probes(request, order));
   ZQ_TRY(order.lease, read_duration(request.lease_ms(), kDefaultLease, kLongestLease, "lease_ms"));
   ZQ_TRY(order.orphan,
          read_duration(request.orphan_ms(), kDefaultOrphan, kLongestOrphan, "orphan_ms"));

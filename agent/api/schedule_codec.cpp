@@ -105,7 +105,7 @@ Status read_values(const zonequake::Impairment& message, const std::string& wher
                     to_number(field.most));
     }
   });
-  ZQ_CHECK(std::move(status));
+  ZQ_RETURN_IF_ERROR(std::move(status));
   if (known == static_cast<int>(message.values().size())) return {};
   std::string names;
   for (const auto& [name, value] : message.values()) names += " " + name;
@@ -138,7 +138,7 @@ Result<Impairment> read_impairment(const zonequake::Impairment& message, const s
     }
     impairment.table.push_back(static_cast<std::int16_t>(value));
   }
-  ZQ_CHECK(read_values(message, where, impairment));
+  ZQ_RETURN_IF_ERROR(read_values(message, where, impairment));
   impairment.distribution = static_cast<Distribution>(message.distribution());
   impairment.loss.kind = static_cast<LossModel::Kind>(message.loss_kind());
   std::copy(message.loss_parameters().begin(), message.loss_parameters().end(), parameters.begin());

@@ -54,7 +54,7 @@ template <class... Args>
 #define ZQ_CONCAT(a, b) ZQ_CONCAT_INNER(a, b)
 
 // Evaluates a Status or Result expression and, if it failed, returns its error from the enclosing function.
-#define ZQ_CHECK(expression)                                            \
+#define ZQ_RETURN_IF_ERROR(expression)                                            \
   do {                                                                  \
     if (auto zq_status = (expression); !zq_status)                      \
       return tl::unexpected<::zq::Error>(std::move(zq_status).error()); \

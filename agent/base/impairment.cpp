@@ -90,9 +90,9 @@ double Impairment::doubled_share() const {
 }
 
 Status check(const Impairment& impairment) {
-  ZQ_CHECK(check_delay(impairment));
-  ZQ_CHECK(check(impairment.loss));
-  ZQ_CHECK(check_bounds(impairment));
+  ZQ_RETURN_IF_ERROR(check_delay(impairment));
+  ZQ_RETURN_IF_ERROR(check(impairment.loss));
+  ZQ_RETURN_IF_ERROR(check_bounds(impairment));
   if (impairment.reorder > 0 && impairment.delay == Nanos{0}) {
     return fail(ErrorCode::kInput,
                 "reorder lets packets skip the delay, but there is no delay; add one");

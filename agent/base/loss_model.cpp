@@ -88,8 +88,8 @@ Status check(const LossModel& loss) {
     return fail(ErrorCode::kInput, "loss has a correlation, but no probability");
   }
   if (loss.kind == LossModel::Kind::kFourState) {
-    ZQ_CHECK(check_sum("p13", value[0], "p14", value[4]));
-    ZQ_CHECK(check_sum("p31", value[1], "p32", value[2]));
+    ZQ_RETURN_IF_ERROR(check_sum("p13", value[0], "p14", value[4]));
+    ZQ_RETURN_IF_ERROR(check_sum("p31", value[1], "p32", value[2]));
   }
   return {};
 }

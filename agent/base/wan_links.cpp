@@ -46,7 +46,7 @@ Result<Impairment> read_impairment(const json& value) {
     using Value = std::remove_reference_t<decltype(member)>;
     member = Value{value.at(std::string(field.name)).template get<decltype(to_number(member))>()};
   });
-  ZQ_CHECK(check(impairment));
+  ZQ_RETURN_IF_ERROR(check(impairment));
   return impairment;
 }
 
@@ -109,7 +109,7 @@ Result<WanConfig> read_config(const json& value) {
     ZQ_TRY(WanLink link, read_link(entry));
     config.links.push_back(std::move(link));
   }
-  ZQ_CHECK(check_pairs(config));
+  ZQ_RETURN_IF_ERROR(check_pairs(config));
   return config;
 }
 

@@ -82,7 +82,7 @@ class Stream {
   }
 
   Status send_more() {
-    ZQ_CHECK(check_connected(fd_.get()));
+    ZQ_RETURN_IF_ERROR(check_connected(fd_.get()));
     flows_ = true;
     deadline_ = MonoTime::max();
     static const std::array<std::uint8_t, kUnit> kZeros{};

@@ -115,9 +115,9 @@ class EtcdTarget : public WriteTarget {
 
   Status clean(const std::string& start) override {
     const std::string from = options_.prefix + start;
-    ZQ_CHECK(call("kv/deleterange",
+    ZQ_RETURN_IF_ERROR(call("kv/deleterange",
                   {{"key", to_base64(from)}, {"range_end", to_base64(range_end(from))}}));
-    if (!lease_.empty()) ZQ_CHECK(call("kv/lease/revoke", {{"ID", lease_}}));
+    if (!lease_.empty()) ZQ_RETURN_IF_ERROR(call("kv/lease/revoke", {{"ID", lease_}}));
     lease_.clear();
     return {};
   }
@@ -154,7 +154,7 @@ class EtcdTarget : public WriteTarget {
 
   Result<std::optional<std::string>> get(const std::string& key, bool serializable) {
     ZQ_TRY(const json reply, call("kv/range", {{"key", key}, {"serializable", serializable}}));
-    ZQ_CHECK(revision_of(reply));
+    ZQ_RETURN_IF_ERROR(revision_of(reply));
     if (!reply.contains("kvs")) return std::nullopt;
     return from_base64(reply["kvs"].at(0).value("value", ""));
   }

@@ -38,7 +38,7 @@ class PostgresTarget : public WriteTarget {
     deadline_ = mono_now() + options_.timeout;
     if (!primary_) {
       ZQ_TRY(std::vector<PostgresConnection> servers, connect(/*all=*/false));
-      ZQ_CHECK(use(std::move(servers)));
+      ZQ_RETURN_IF_ERROR(use(std::move(servers)));
     }
     const auto written =
         query(fmt::format("INSERT INTO {} VALUES ($1, $2)", table_), {name, value});
@@ -49,7 +49,7 @@ class PostgresTarget : public WriteTarget {
 
   Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_CHECK(use_only_primary());
+    ZQ_RETURN_IF_ERROR(use_only_primary());
     ZQ_TRY(const Rows rows,
            query(fmt::format("SELECT name, value FROM {} WHERE starts_with(name, $1)", table_),
                  {start}));
@@ -57,16 +57,16 @@ class PostgresTarget : public WriteTarget {
     for (int row = 0; row < PQntuples(rows.get()); ++row)
       found[PQgetvalue(rows.get(), row, 0)] = PQgetvalue(rows.get(), row, 1);
     // Check the server's role again: a primary that was demoted during the read may have returned stale data.
-    ZQ_CHECK(use_only_primary());
+    ZQ_RETURN_IF_ERROR(use_only_primary());
     return found;
   }
 
   Status clean(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_CHECK(use_only_primary());
-    ZQ_CHECK(query(fmt::format("DELETE FROM {} WHERE starts_with(name, $1)", table_), {start}));
+    ZQ_RETURN_IF_ERROR(use_only_primary());
+    ZQ_RETURN_IF_ERROR(query(fmt::format("DELETE FROM {} WHERE starts_with(name, $1)", table_), {start}));
     ZQ_TRY(const Rows rest, query(fmt::format("SELECT FROM {} LIMIT 1", table_), {}));
-    if (PQntuples(rest.get()) == 0) ZQ_CHECK(query(fmt::format("DROP TABLE {}", table_), {}));
+    if (PQntuples(rest.get()) == 0) ZQ_RETURN_IF_ERROR(query(fmt::format("DROP TABLE {}", table_), {}));
     primary_.reset();
     return {};
   }
@@ -74,7 +74,7 @@ class PostgresTarget : public WriteTarget {
   Result<std::set<std::string>> prefixes(const std::string& root) override {
     deadline_ = mono_now() + options_.timeout;
     ZQ_TRY(std::vector<PostgresConnection> servers, connect(/*all=*/false));
-    ZQ_CHECK(choose(std::move(servers)));
+    ZQ_RETURN_IF_ERROR(choose(std::move(servers)));
     ZQ_TRY(const Rows rows, query("SELECT obj_description(oid, 'pg_class') FROM pg_class "
                                   "WHERE starts_with(relname, 'zonequake_') AND relkind = 'r'",
                                   {}));
@@ -124,7 +124,7 @@ class PostgresTarget : public WriteTarget {
     while (!dialling.empty()) {
       // A connection without a socket has failed already.
       if (std::ranges::all_of(sockets, [](const pollfd& socket) { return socket.fd >= 0; }))
-        ZQ_CHECK(wait(sockets));
+        ZQ_RETURN_IF_ERROR(wait(sockets));
       for (std::size_t i = dialling.size(); i-- > 0;) {
         if (sockets[i].fd >= 0 && sockets[i].revents == 0) continue;
         const auto next = PQconnectPoll(dialling[i].get());
@@ -164,9 +164,9 @@ class PostgresTarget : public WriteTarget {
 
   // Selects the server that accepts writes, and creates the workload's table if it is missing.
   Status use(std::vector<PostgresConnection> servers) {
-    ZQ_CHECK(choose(std::move(servers)));
+    ZQ_RETURN_IF_ERROR(choose(std::move(servers)));
     // A failover may have lost the table.
-    ZQ_CHECK(query(
+    ZQ_RETURN_IF_ERROR(query(
         fmt::format("CREATE TABLE IF NOT EXISTS {} (name text PRIMARY KEY, value text)", table_),
         {}));
     // Store the workload's key prefix as the table's SQL comment, so that prefixes() finds it, even in another process.
@@ -174,7 +174,7 @@ class PostgresTarget : public WriteTarget {
         PQescapeLiteral(primary_.get(), options_.prefix.data(), options_.prefix.size()),
         &PQfreemem);
     if (!comment) return broken();
-    ZQ_CHECK(query(fmt::format("COMMENT ON TABLE {} IS {}", table_, comment.get()), {}));
+    ZQ_RETURN_IF_ERROR(query(fmt::format("COMMENT ON TABLE {} IS {}", table_, comment.get()), {}));
     return {};
   }
 
@@ -203,12 +203,12 @@ class PostgresTarget : public WriteTarget {
     for (int left = 1; left != 0;) {
       left = PQflush(primary_.get());
       if (left < 0) return broken();
-      if (left > 0) ZQ_CHECK(wait_for_primary(POLLOUT));
+      if (left > 0) ZQ_RETURN_IF_ERROR(wait_for_primary(POLLOUT));
     }
     Rows rows;
     while (true) {
       while (PQisBusy(primary_.get()) != 0) {
-        ZQ_CHECK(wait_for_primary(POLLIN));
+        ZQ_RETURN_IF_ERROR(wait_for_primary(POLLIN));
         if (PQconsumeInput(primary_.get()) != 1) return broken();
       }
       Rows next(PQgetResult(primary_.get()));

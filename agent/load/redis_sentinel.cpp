@@ -50,9 +50,9 @@ class RedisTarget : public WriteTarget {
 
   Result<std::unordered_map<std::string, std::string>> read(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_CHECK(connect_to_agreed_master());
+    ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
     std::unordered_map<std::string, std::string> found;
-    ZQ_CHECK(for_all(start, "MGET", [&](const auto& arguments, const redisReply& values) {
+    ZQ_RETURN_IF_ERROR(for_all(start, "MGET", [&](const auto& arguments, const redisReply& values) {
       if (values.type != REDIS_REPLY_ARRAY || values.elements + 1 != arguments.size()) return false;
       for (std::size_t i = 0; i < values.elements; ++i) {
         if (values.element[i]->type == REDIS_REPLY_STRING)
@@ -61,13 +61,13 @@ class RedisTarget : public WriteTarget {
       return true;
     }));
     // Check the server's role again: a master that was demoted during the read may have returned stale data.
-    ZQ_CHECK(connect_to_agreed_master());
+    ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
     return found;
   }
 
   Status clean(const std::string& start) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_CHECK(connect_to_agreed_master());
+    ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
     return for_all(start, "DEL", [](const auto& /*arguments*/, const redisReply& removed) {
       return removed.type == REDIS_REPLY_INTEGER;
     });
@@ -75,7 +75,7 @@ class RedisTarget : public WriteTarget {
 
   Result<std::set<std::string>> prefixes(const std::string& root) override {
     deadline_ = mono_now() + options_.timeout;
-    ZQ_CHECK(connect_to_agreed_master());
+    ZQ_RETURN_IF_ERROR(connect_to_agreed_master());
     ZQ_TRY(const std::set<std::string> keys, scan(root));
     std::set<std::string> found;
     for (const std::string& key : keys) found.insert(prefix_below(root, key));
@@ -114,7 +114,7 @@ class RedisTarget : public WriteTarget {
     RedisConnection connection(redisConnectNonBlock(address.host.c_str(), address.port));
     if (!connection) return fail(ErrorCode::kUnavailable, "cannot connect: out of memory");
     if (connection->err != 0) return broken(connection);
-    ZQ_CHECK(wait(connection, POLLOUT, deadline));
+    ZQ_RETURN_IF_ERROR(wait(connection, POLLOUT, deadline));
     int error = 0;
     socklen_t length = sizeof(error);
     if (::getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &error, &length) != 0) error = errno;
@@ -135,14 +135,14 @@ class RedisTarget : public WriteTarget {
                                lengths.data()) != REDIS_OK)
       return broken(connection);
     for (int written = 0; written == 0;) {
-      ZQ_CHECK(wait(connection, POLLOUT));
+      ZQ_RETURN_IF_ERROR(wait(connection, POLLOUT));
       if (redisBufferWrite(connection.get(), &written) != REDIS_OK) return broken(connection);
     }
     while (true) {
       void* reply = nullptr;
       if (redisGetReply(connection.get(), &reply) != REDIS_OK) return broken(connection);
       if (reply != nullptr) return RedisReply(static_cast<redisReply*>(reply));
-      ZQ_CHECK(wait(connection, POLLIN));
+      ZQ_RETURN_IF_ERROR(wait(connection, POLLIN));
       if (redisBufferRead(connection.get()) != REDIS_OK) return broken(connection);
     }
   }

@@ -41,7 +41,7 @@ Status delete_shared_keys(ClientKind kind, WriteTarget& target) {
   if (kind == ClientKind::kWatches) return {};
   if (kind != ClientKind::kRegisters)
     return target.clean(kind == ClientKind::kLocks ? kLockKey : kFloodKey);
-  if (target.has_cas()) ZQ_CHECK(target.clean(kCasKey));
+  if (target.has_cas()) ZQ_RETURN_IF_ERROR(target.clean(kCasKey));
   return target.clean(kRegisterKey);
 }
 

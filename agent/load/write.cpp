@@ -78,7 +78,7 @@ Result<std::vector<std::string>> sweep(const WriteOptions& options, WriteTarget&
   for (const std::string& prefix : prefixes) {
     if (keep(prefix)) continue;
     ZQ_TRY(const auto other, open_target(options, prefix, stop));
-    ZQ_CHECK(other->clean(kNameStart));
+    ZQ_RETURN_IF_ERROR(other->clean(kNameStart));
     cleaned.push_back(prefix);
   }
   return cleaned;
@@ -280,7 +280,7 @@ class Workload : public RunningWorkload {
         begin(name, {.kind = OperationKind::kRead, .start_mono_ns = to_ns(fetched_at_)});
     if (fetches) fetched_ = target_->read(is_described() ? name : own_start_);
     if (fetched_ && fetched_->contains(name)) read.value = fetched_->at(name);
-    ZQ_CHECK(finish(read, fetched_.map([](const auto&) {})));
+    ZQ_RETURN_IF_ERROR(finish(read, fetched_.map([](const auto&) {})));
     return read.value;
   }
 
@@ -368,7 +368,7 @@ class Workload : public RunningWorkload {
 
   Status delete_each() {
     for (; next_deleted_ < acknowledged_.size(); ++next_deleted_)
-      ZQ_CHECK(target_->clean(name_of(next_deleted_)));
+      ZQ_RETURN_IF_ERROR(target_->clean(name_of(next_deleted_)));
     return target_->clean(test_name());
   }
 
@@ -477,7 +477,7 @@ std::string write_stores() {
 Result<std::unique_ptr<RunningWorkload>> start_write(const WriteOptions& options) {
   std::stop_source stop;
   ZQ_TRY(auto target, open_target(options, options.prefix, stop.get_token()));
-  if (!options.clients.empty()) ZQ_CHECK(open_target(options, options.shared_prefix, {}));
+  if (!options.clients.empty()) ZQ_RETURN_IF_ERROR(open_target(options, options.shared_prefix, {}));
   return std::make_unique<Workload>(options, std::move(target), std::move(stop));
 }
 

@@ -109,13 +109,13 @@ class ZooKeeperTarget : public WriteTarget {
 
   Status put(const std::string& name, const std::string& value) override {
     const MonoTime deadline = mono_now() + options_.timeout;
-    ZQ_CHECK(connect(deadline));
+    ZQ_RETURN_IF_ERROR(connect(deadline));
     return create_key(path_of(name), value, deadline, ZOO_PERSISTENT);
   }
 
   Status perform(Operation& operation) override {
     const MonoTime deadline = mono_now() + options_.timeout;
-    ZQ_CHECK(connect(deadline));
+    ZQ_RETURN_IF_ERROR(connect(deadline));
     operation.session = sessions_;
     const std::string path = path_of(operation.key);
     if (operation.client == ClientKind::kLocks) return use_lock(path, operation, deadline);
@@ -137,7 +137,7 @@ class ZooKeeperTarget : public WriteTarget {
     const auto get = [this](const std::string& name, PendingRef* ref) {
       return zoo_aget(handle_.get(), path_of(name).c_str(), 0, on_data, ref);
     };
-    ZQ_CHECK(for_all(names, get, [&found](const std::string& name, ZookeeperReply& reply) {
+    ZQ_RETURN_IF_ERROR(for_all(names, get, [&found](const std::string& name, ZookeeperReply& reply) {
       if (reply.code == ZOK) found[name] = std::move(reply.value);
     }));
     return found;
@@ -148,7 +148,7 @@ class ZooKeeperTarget : public WriteTarget {
     const auto remove = [this](const std::string& name, PendingRef* ref) {
       return zoo_adelete(handle_.get(), path_of(name).c_str(), -1, on_void, ref);
     };
-    ZQ_CHECK(for_all(names, remove, [](const std::string&, const ZookeeperReply&) {}));
+    ZQ_RETURN_IF_ERROR(for_all(names, remove, [](const std::string&, const ZookeeperReply&) {}));
     // Delete the parent znodes too, as long as they are empty.
     parents_made_ = false;
     for (std::string path = options_.prefix; !path.empty(); path.resize(path.rfind('/'))) {
@@ -161,7 +161,7 @@ class ZooKeeperTarget : public WriteTarget {
   }
 
   Result<std::set<std::string>> prefixes(const std::string& root) override {
-    ZQ_CHECK(connect(mono_now() + options_.timeout));
+    ZQ_RETURN_IF_ERROR(connect(mono_now() + options_.timeout));
     std::set<std::string> found;
     const std::string top = root.substr(0, root.size() - 1);
     ZQ_TRY(const std::vector<std::string> runs, children(top));
@@ -237,7 +237,7 @@ class ZooKeeperTarget : public WriteTarget {
 
   Status create_key(const std::string& path, const std::string& value, MonoTime deadline,
                     int mode) {
-    if (!parents_made_) ZQ_CHECK(make_parents(deadline));
+    if (!parents_made_) ZQ_RETURN_IF_ERROR(make_parents(deadline));
     Status created = create(path, value, deadline, mode);
     if (!created && created.error().code == ErrorCode::kNotFound) parents_made_ = false;
     return created;
@@ -314,7 +314,7 @@ class ZooKeeperTarget : public WriteTarget {
 
   // Returns the names of the znodes that begin with `start`, after syncing with the leader.
   Result<std::vector<std::string>> list(const std::string& start) {
-    ZQ_CHECK(connect(mono_now() + options_.timeout));
+    ZQ_RETURN_IF_ERROR(connect(mono_now() + options_.timeout));
     ZQ_TRY(const ZookeeperReply synced, call([this](PendingRef* ref) {
              return zoo_async(handle_.get(), options_.prefix.c_str(), on_string, ref);
            }));

@@ -125,7 +125,7 @@ Result<std::string> cgroup2_mount() {
 
 Status join_guardian_cgroup() {
   for (const Mount& mount : read_mounts()) {
-    if (tracks_processes(mount)) ZQ_CHECK(move_to(mount.point));
+    if (tracks_processes(mount)) ZQ_RETURN_IF_ERROR(move_to(mount.point));
   }
   const auto root = cgroup2_mount();
   if (!root) return {};  // no need to move: only a v2 cgroup can be killed as a whole
@@ -230,7 +230,7 @@ bool ProcessCgroup::freeze_requested() const {
 
 Status ProcessCgroup::freeze(bool on) const {
   if (on) mark_paused(directory_, true);
-  ZQ_CHECK(write_control(directory_ + "/cgroup.freeze", on ? "1" : "0"));
+  ZQ_RETURN_IF_ERROR(write_control(directory_ + "/cgroup.freeze", on ? "1" : "0"));
   if (!on) mark_paused(directory_, false);
   return {};
 }
@@ -241,7 +241,7 @@ Status ProcessCgroup::kill() const {
   }
   // Linux before 5.14 has no cgroup.kill. Freeze first, so that no process escapes the signal by forking.
   const bool was_frozen = freeze_requested();
-  ZQ_CHECK(freeze(true));
+  ZQ_RETURN_IF_ERROR(freeze(true));
   for (int attempt = 0; attempt < 100 && !frozen(); ++attempt) ::usleep(1000);
   for (const int pid : processes()) signal_member(pid, SIGKILL, name_);
   return was_frozen ? Status{} : freeze(false);

@@ -39,7 +39,7 @@ Status check_unix_path(const std::string& path) {
 }
 
 Result<std::optional<SocketOwner>> who_listens(const std::string& path) {
-  ZQ_CHECK(check_unix_path(path));
+  ZQ_RETURN_IF_ERROR(check_unix_path(path));
   const sockaddr_un address = address_of(path);
   const UniqueFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd) return fail_errno(errno, "creating a unix socket");

@@ -298,7 +298,7 @@ Result<Goodput> Throughput::measure(const IpAddress& peer, Nanos length) {
 Result<Goodput> Throughput::send_to(const IpAddress& peer, const IpAddress& from,
                                     Nanos length) const {
   UniqueFd fd;
-  ZQ_CHECK(in_netns(netns_.get(), [&]() -> Status {
+  ZQ_RETURN_IF_ERROR(in_netns(netns_.get(), [&]() -> Status {
     ZQ_TRY(fd, connect_bulk(from, peer, port_));
     return {};
   }));
@@ -310,7 +310,7 @@ Result<Goodput> Throughput::send_to(const IpAddress& peer, const IpAddress& from
     return ready > 0 || mono_now() < deadline;
   };
   ZQ_TRY(const bool connected, wait(POLLOUT, mono_now() + kConnectTimeout));
-  ZQ_CHECK(check_connected(fd.get()));
+  ZQ_RETURN_IF_ERROR(check_connected(fd.get()));
   if (!connected) {
     return fail(ErrorCode::kTimeout, "no connection within {}", format_duration(kConnectTimeout));
   }

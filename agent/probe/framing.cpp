@@ -18,7 +18,7 @@ class RecordIo : public Framing {
   Status take(std::string_view bytes, const Sink& sink) override {
     while (!bytes.empty()) {
       if (!length_) {
-        ZQ_CHECK(take_digit(bytes.front()));
+        ZQ_RETURN_IF_ERROR(take_digit(bytes.front()));
         bytes.remove_prefix(1);
       } else {
         const std::string_view part = bytes.substr(0, *length_ - record_.size());
@@ -96,7 +96,7 @@ class ServerSent : public Framing {
       if (end == bytes.size()) return {};
       after_return_ = bytes[end] == '\r';
       bytes.remove_prefix(end + 1);
-      ZQ_CHECK(take_line(sink));
+      ZQ_RETURN_IF_ERROR(take_line(sink));
       line_.clear();
     }
     return {};

@@ -106,9 +106,9 @@ Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
   const bool with_body =
       !request_.body().empty() || method == "POST" || method == "PUT" || method == "PATCH";
   if (with_body && !has_header(request_, "content-type"))
-    ZQ_CHECK(add_header("Content-Type", "application/json"));
-  for (const auto& [name, value] : request_.headers()) ZQ_CHECK(add_header(name, value));
-  ZQ_CHECK(set_options(with_body));
+    ZQ_RETURN_IF_ERROR(add_header("Content-Type", "application/json"));
+  for (const auto& [name, value] : request_.headers()) ZQ_RETURN_IF_ERROR(add_header(name, value));
+  ZQ_RETURN_IF_ERROR(set_options(with_body));
   return pin_host(names, time_limit);
 }
 

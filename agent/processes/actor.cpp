@@ -66,7 +66,7 @@ Status ProcessActor::prepare_unit(const ProcessAction& action, PreparedAction& p
   ZQ_TRY(const UnitState state, units_.state(action.unit));
   ran_before_.try_emplace(action.unit, state.runs() || state.starts());
   cgroup = state.cgroup;
-  if (!cgroup.empty()) ZQ_CHECK(ProcessCgroup::check_name(cgroup));
+  if (!cgroup.empty()) ZQ_RETURN_IF_ERROR(ProcessCgroup::check_name(cgroup));
   // systemd accepts stopping an inactive unit, which would look like a fault that had no effect.
   const bool ends_it = action.verb == ProcessVerb::kStop || action.verb == ProcessVerb::kRestart;
   const bool is_away = !state.runs() && !state.starts() && !ran_before_[action.unit];
@@ -108,7 +108,7 @@ Status ProcessActor::prepare_node_containers(PreparedAction& prepared) {
   ZQ_TRY(auto found, find_node_containers());
   ZQ_TRY(const auto node_containers, units_.with_users(std::move(found)));
   for (const std::string& name : node_containers) {
-    ZQ_CHECK(ProcessCgroup::check_name(name));
+    ZQ_RETURN_IF_ERROR(ProcessCgroup::check_name(name));
     const auto cgroup = ProcessCgroup::find(name);
     if (!cgroup) continue;  // the cgroup was removed in the meantime
     prepared.node_containers.push_back(*cgroup);
@@ -116,7 +116,7 @@ Status ProcessActor::prepare_node_containers(PreparedAction& prepared) {
     if (!name.ends_with(".service")) continue;
     const std::string service = name.substr(name.rfind('/') + 1);
     prepared.services.push_back(service);
-    ZQ_CHECK(record_restart(service, prepared));
+    ZQ_RETURN_IF_ERROR(record_restart(service, prepared));
   }
   return {};
 }
@@ -124,14 +124,14 @@ Status ProcessActor::prepare_node_containers(PreparedAction& prepared) {
 Result<PreparedAction> ProcessActor::prepare(const ProcessAction& action) {
   PreparedAction prepared{.action = action, .cgroup = std::nullopt, .undo_records = {}};
   if (is_on_node(action)) {
-    if (action.verb == ProcessVerb::kKill) ZQ_CHECK(prepare_node_containers(prepared));
+    if (action.verb == ProcessVerb::kKill) ZQ_RETURN_IF_ERROR(prepare_node_containers(prepared));
     return prepared;
   }
   std::string cgroup = action.cgroup;
   if (!action.unit.empty()) {
-    ZQ_CHECK(prepare_unit(action, prepared, cgroup));
+    ZQ_RETURN_IF_ERROR(prepare_unit(action, prepared, cgroup));
   } else if (!action.pod.empty()) {
-    ZQ_CHECK(check_guardian_survives());
+    ZQ_RETURN_IF_ERROR(check_guardian_survives());
     ZQ_TRY(cgroup, find_pod_cgroup(action.cgroup));
     prepared.touched.push_back(cgroup.substr(1));
   } else if (action.verb == ProcessVerb::kStart || action.verb == ProcessVerb::kRestart) {
@@ -165,7 +165,7 @@ bool ProcessActor::has_paused(const ProcessCgroup& cgroup) const {
 Status ProcessActor::write_journal() {
   ProcessJournal journal{life_, boot_id_, {}};
   for (const auto& undo_record : undo_records_) journal.undo_records.push_back(undo_record.what);
-  ZQ_CHECK(write_process_journal(state_dir_, journal));
+  ZQ_RETURN_IF_ERROR(write_process_journal(state_dir_, journal));
   journal_is_old_ = false;
   return {};
 }
@@ -180,7 +180,7 @@ Status ProcessActor::record_undo(const std::vector<PreparedAction>& actions) {
     for (const ProcessUndoRecord& undo_record : prepared.undo_records)
       undo_records_.push_back({undo_record, false});
   }
-  ZQ_CHECK(keep_guardian());
+  ZQ_RETURN_IF_ERROR(keep_guardian());
   return write_journal();
 }
 
@@ -282,7 +282,7 @@ Result<bool> ProcessActor::start_dependants(const std::string& unit) {
                   "journalctl -u {}",
                   name, unit, state.active, name);
     }
-    ZQ_CHECK(units_.start(name));
+    ZQ_RETURN_IF_ERROR(units_.start(name));
     reported = true;
   }
   return all;
@@ -341,8 +341,8 @@ Result<bool> ProcessActor::finish_pod(const ProcessAction& action, const KillTar
   for (const int process : cgroup.processes()) {
     if (contains(dying.processes.front(), process) && handles_sigterm(process)) return false;
   }
-  if (freezes(action)) ZQ_CHECK(cgroup.freeze(true));
-  ZQ_CHECK(cgroup.kill());
+  if (freezes(action)) ZQ_RETURN_IF_ERROR(cgroup.freeze(true));
+  ZQ_RETURN_IF_ERROR(cgroup.kill());
   return dying.gone();
 }
 

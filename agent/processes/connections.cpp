@@ -123,7 +123,7 @@ Result<std::vector<Orphan>> list_orphans(NetlinkSocket& socket) {
           const auto* found = static_cast<const inet_diag_msg*>(nlmsg_data(header));
           if (found->idiag_inode == 0) orphans.push_back({family, found->id});
         });
-    ZQ_CHECK(listed.status("listing connections"));
+    ZQ_RETURN_IF_ERROR(listed.status("listing connections"));
     all.insert(all.end(), orphans.begin(), orphans.end());
   }
   return all;
@@ -155,7 +155,7 @@ Status end_orphans_to(const NodeAddresses& addresses) {
         "6.1 on",
         orphans.size());
   }
-  for (const Orphan& orphan : orphans) ZQ_CHECK(end_orphan(socket, orphan));
+  for (const Orphan& orphan : orphans) ZQ_RETURN_IF_ERROR(end_orphan(socket, orphan));
   return {};
 }
 
@@ -165,7 +165,7 @@ Status try_to_end_orphan() {
   ZQ_TRY(NetlinkSocket links, NetlinkSocket::open());
   NetlinkMessage up(RTM_NEWLINK, 0);
   up.header(link_header(kLoopbackIndex, IFF_UP, IFF_UP));
-  ZQ_CHECK(links.request(up).status("bringing loopback up"));
+  ZQ_RETURN_IF_ERROR(links.request(up).status("bringing loopback up"));
 
   const UniqueFd listening(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   UniqueFd closed(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
@@ -189,7 +189,7 @@ Status try_to_end_orphan() {
   closed = UniqueFd();
   ZQ_TRY(NetlinkSocket socket, NetlinkSocket::open(NETLINK_SOCK_DIAG));
   ZQ_TRY(const auto before, list_orphans(socket));
-  for (const Orphan& orphan : before) ZQ_CHECK(end_orphan(socket, orphan));
+  for (const Orphan& orphan : before) ZQ_RETURN_IF_ERROR(end_orphan(socket, orphan));
   ZQ_TRY(const auto after, list_orphans(socket));
   if (before.size() == 1 && after.empty()) return {};
   return fail(ErrorCode::kKernel, "{} of {} connections are left", after.size(), before.size());

@@ -37,7 +37,7 @@ Status ProcessControl::schedule(const std::vector<ProcessAction>& actions,
 
 Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos time_limit,
                            const UnitRule& rule) {
-  ZQ_CHECK(add(actions, false, {}, rule));
+  ZQ_RETURN_IF_ERROR(add(actions, false, {}, rule));
   std::unique_lock lock(mutex_);
   changed_.wait_for(lock, time_limit, [this] {
     return std::none_of(items_.begin(), items_.end(), [](const Item& item) {
@@ -72,7 +72,7 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
     }();
     if (begun) continue;
     ZQ_TRY(auto prepared, actor_.prepare(action));
-    for (const std::string& unit : prepared.touched) ZQ_CHECK(rule ? rule(action, unit) : Status{});
+    for (const std::string& unit : prepared.touched) ZQ_RETURN_IF_ERROR(rule ? rule(action, unit) : Status{});
     if (power_loss && action.verb == ProcessVerb::kKill) prepared.powerless = power_loss(action.at);
     if (prepared.powerless) (void)can_end_orphans();  // run this slow kernel test before the kill
     Item& item = fresh.emplace_back();
@@ -80,7 +80,7 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
     item.result.action = action;
     to_insure.push_back(item.prepared);
   }
-  ZQ_CHECK(actor_.record_undo(to_insure));
+  ZQ_RETURN_IF_ERROR(actor_.record_undo(to_insure));
   const std::lock_guard lock(mutex_);
   if (replace) std::erase_if(items_, [](const Item& item) { return item.waits(); });
   items_.splice(items_.end(), fresh);

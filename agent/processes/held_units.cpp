@@ -77,7 +77,7 @@ Result<HeldUnits::Stopping> HeldUnits::stop(const std::string& unit) {
   const int leader = query([&](Units& units) { return units.main_process(unit); }).value_or(0);
   const std::size_t processes = cgroup ? cgroup->processes().size() : 0;
   disarm({unit});
-  ZQ_CHECK(query([&](Units& units) { return units.stop(unit); }));
+  ZQ_RETURN_IF_ERROR(query([&](Units& units) { return units.stop(unit); }));
   auto done = [this, unit, cgroup, leader, give_up = MonoTime::max()]() mutable -> Result<bool> {
     ZQ_TRY(const UnitState now, state(unit));
     if (now.job) return false;
@@ -102,7 +102,7 @@ Status HeldUnits::start(const std::string& unit) {
   const auto start_one = [&](const std::string& name) {
     return query([&](Units& units) { return units.start(name); });
   };
-  for (const std::string& trigger : triggers(unit)) ZQ_CHECK(start_one(trigger));
+  for (const std::string& trigger : triggers(unit)) ZQ_RETURN_IF_ERROR(start_one(trigger));
   return start_one(unit);
 }
 
@@ -116,7 +116,7 @@ Result<bool> HeldUnits::is_down(const std::string& service, MonoTime killed_at) 
   }
   if (now.job || now.runs()) return false;
   if (now.starts()) {
-    ZQ_CHECK(query([&](Units& units) { return units.stay_down(service); }));
+    ZQ_RETURN_IF_ERROR(query([&](Units& units) { return units.stay_down(service); }));
     return false;
   }
   return now.active != "deactivating";

@@ -55,7 +55,7 @@ Result<std::string> start(const std::string& name, MonoTime from) {
   }
   // A running unit with a pending systemd job is about to be stopped, possibly after its dependants, so start it too.
   if ((state.runs() && !state.job) || state.starts()) return std::string();
-  ZQ_CHECK(units.start(name));
+  ZQ_RETURN_IF_ERROR(units.start(name));
   return fmt::format("unit {} was {}: start requested", name, state.active);
 }
 
@@ -136,13 +136,13 @@ Result<std::vector<std::string>> settle_process_journal(const std::string& state
       }
     }
     if (!failed) {
-      ZQ_CHECK(write_process_journal(state_dir, rest));
+      ZQ_RETURN_IF_ERROR(write_process_journal(state_dir, rest));
       return fail(failed.error().code,
                   "cannot revert a process fault: {}; revert it manually, then delete {}",
                   failed.error().message, journal_path(state_dir));
     }
   }
-  ZQ_CHECK(remove_file(journal_path(state_dir)));
+  ZQ_RETURN_IF_ERROR(remove_file(journal_path(state_dir)));
   leave_guardian_cgroup();  // a killed guardian (watchdog process) leaves its cgroup
   return done;
 }

@@ -141,7 +141,7 @@ Result<std::string> Units::version() {
 }
 
 Result<UnitState> Units::state(const std::string& unit) {
-  ZQ_CHECK(check_unit_name(unit));
+  ZQ_RETURN_IF_ERROR(check_unit_name(unit));
   sd_bus* const bus = bus_.get();
   BusError error;
   sd_bus_message* raw = nullptr;
@@ -176,7 +176,7 @@ Result<UnitState> Units::state(const std::string& unit) {
 }
 
 Status Units::queue(const char* method, const std::string& unit, const char* mode) {
-  ZQ_CHECK(check_unit_name(unit));
+  ZQ_RETURN_IF_ERROR(check_unit_name(unit));
   BusError error;
   sd_bus_message* raw = nullptr;
   const int code = sd_bus_call_method(bus_.get(), kService, kManagerPath, kManager, method,

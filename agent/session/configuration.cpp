@@ -97,7 +97,7 @@ Status check_guarded(const std::string& path, Content content) {
 
 Result<Configuration> read_configuration(const std::string& path) {
   ZQ_TRY(const std::string text, read_text_file(path));
-  ZQ_CHECK(check_guarded(path, Content::kPublic));
+  ZQ_RETURN_IF_ERROR(check_guarded(path, Content::kPublic));
   ZQ_TRY(const TomlValue document, parse_toml(text, path));
   TomlReport report(text);
   TomlTable root(document, "the file", report);
@@ -120,7 +120,7 @@ Result<Configuration> read_configuration(const std::string& path) {
     }
   }
   root.finish();
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return configuration;
 }
 

@@ -148,7 +148,7 @@ Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& pee
   ZQ_TRY(const auto keeper, InventoryKeeper::open());
   ZQ_TRY(const auto local, keeper->poll());
   Inventory inventory = *local;
-  ZQ_CHECK(add_virtual_machines(uplinks, peers, inventory));
+  ZQ_RETURN_IF_ERROR(add_virtual_machines(uplinks, peers, inventory));
   *reply.mutable_inventory() = to_wire(inventory);
   reply.mutable_inventory()->clear_revision();
   if (listen > Nanos{0}) {

@@ -128,7 +128,7 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
   std::set<IpAddress> probed;
   for (const PathTarget& target : armed.targets) probed.insert(target.address);
   ZQ_TRY(const auto backstops, resolve_backstops(uplinks, peers, probed));
-  ZQ_CHECK(run->add_backstops(backstops));
+  ZQ_RETURN_IF_ERROR(run->add_backstops(backstops));
   ZQ_TRY(run->routed_groups, find_routed_groups(armed));
   ZQ_TRY(run->prober, PathProber::start(armed, node));
   run->seen_containers_.emplace(uplinks, inventory.container_ports(), armed.group);
@@ -173,7 +173,7 @@ Status HeldRun::begin_load(const FaultSchedule& schedule, MonoTime deadline) {
     return fail(ErrorCode::kTimeout, "run {}: the fault schedule came too late", name());
   postpones_ = has_deadline && schedule_.start != MonoTime{} && schedule_.start < schedule.start;
   if (gate_check_ && !schedule.entries.empty()) {
-    ZQ_CHECK(gate_check_->result());
+    ZQ_RETURN_IF_ERROR(gate_check_->result());
     gate_check_.reset();
   }
   return keeper->tighten();
@@ -255,7 +255,7 @@ Status HeldRun::change_address_map(const AddressMapChange& change, const std::st
   }
   AddressMapChange step = change_between(address_map_, wanted);
   step.pods = change.pods;
-  ZQ_CHECK(gate.change_address_map(step));
+  ZQ_RETURN_IF_ERROR(gate.change_address_map(step));
   pods_ = change.pods;
   // A pod that started just before the heal is reported after it.
   ZQ_TRY(const auto escaped, find_escaped_pods(/*at_once=*/false));
@@ -294,7 +294,7 @@ Status HeldRun::heal() {
 }
 
 Result<RunLeftovers> HeldRun::let_go() {
-  ZQ_CHECK(heal());
+  ZQ_RETURN_IF_ERROR(heal());
   auto evidence = make_evidence_reply(*this);
   probe_session_.reset();
   gate_check_.reset();
@@ -333,7 +333,7 @@ Status HeldRun::follow_devices() {
       return tl::unexpected(std::move(added).error().with_context(fmt::format(
           "cannot attach zonequake's packet filter to the new interface {}", device.device)));
     }
-    ZQ_CHECK(monitor_->add(device));
+    ZQ_RETURN_IF_ERROR(monitor_->add(device));
     route_watch_->add(device);
     seen_containers_->add(device);
     inspect_at_ = mono_now();
@@ -353,7 +353,7 @@ Status HeldRun::add_backstops(const std::vector<Backstop>& backstops) {
       return tl::unexpected(std::move(added).error().with_context(
           fmt::format("cannot attach zonequake's packet filter to the tunnel {}", tunnel.device)));
     }
-    ZQ_CHECK(monitor_->add(tunnel));
+    ZQ_RETURN_IF_ERROR(monitor_->add(tunnel));
     spdlog::info(
         "run {}: the gate is on the tunnel {}, where this packet filter can only drop packets",
         name(), tunnel.device);
@@ -458,7 +458,7 @@ bool HeldRun::is_faulty(MonoTime now) const {
 
 Status HeldRun::end_faults() {
   const bool is_first = !healed_at_;
-  ZQ_CHECK(heal());
+  ZQ_RETURN_IF_ERROR(heal());
   if (is_first) heal_for(find_violations(/*at_once=*/true));
   return {};
 }

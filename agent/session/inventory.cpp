@@ -54,7 +54,7 @@ InventoryKeeper::InventoryKeeper(NetlinkSocket socket, Notices addresses, Notice
 Result<std::shared_ptr<const Inventory>> InventoryKeeper::poll() {
   const std::lock_guard lock(mutex_);
   const MonoTime now = mono_now();
-  ZQ_CHECK(take_notices());
+  ZQ_RETURN_IF_ERROR(take_notices());
   const bool with_containers = containers_changed_ && now >= read_containers_at_;
   if (own_changed_ || with_containers) {
     Inventory found = newest_ ? *newest_ : Inventory{};
@@ -64,7 +64,7 @@ Result<std::shared_ptr<const Inventory>> InventoryKeeper::poll() {
     ZQ_TRY(const auto own, list_addresses(socket_, links));
     if (with_containers) {
       const Nanos before = thread_cpu_time();
-      ZQ_CHECK(read_containers(links, own, found));
+      ZQ_RETURN_IF_ERROR(read_containers(links, own, found));
       read_containers_at_ = mono_now() + kContainersShare * (thread_cpu_time() - before);
     }
     found.local = local_;

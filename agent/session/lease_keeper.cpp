@@ -27,7 +27,7 @@ Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease,
                                                         Renewed renewed, bool idle) {
   std::unique_ptr<LeaseKeeper> keeper(new LeaseKeeper(gate, lease, orphan, std::move(renewed)));
   if (idle) keeper->idle_until_ = MonoTime::max();
-  ZQ_CHECK(keeper->renew(lease));
+  ZQ_RETURN_IF_ERROR(keeper->renew(lease));
   keeper->thread_ =
       std::jthread([self = keeper.get()](const std::stop_token& stop) { self->run(stop); });
   return keeper;

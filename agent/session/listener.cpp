@@ -68,7 +68,7 @@ Status Listener::check(const std::vector<std::string>& addresses, const std::str
   std::string tcp;
   for (const std::string& address : addresses) {
     if (unix_path(address)) continue;
-    ZQ_CHECK(check_tcp(address));
+    ZQ_RETURN_IF_ERROR(check_tcp(address));
     if (!tcp.empty()) {
       return fail(
           ErrorCode::kInput,
@@ -82,7 +82,7 @@ Status Listener::check(const std::vector<std::string>& addresses, const std::str
 
 Result<std::unique_ptr<Listener>> Listener::open(const std::vector<std::string>& addresses,
                                                  const std::string& identity) {
-  ZQ_CHECK(check(addresses, identity));
+  ZQ_RETURN_IF_ERROR(check(addresses, identity));
   configure_grpc();
   std::unique_ptr<Listener> listener(new Listener);
   for (const std::string& address : addresses) {

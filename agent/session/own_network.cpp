@@ -50,7 +50,7 @@ Status OwnNetwork::check_name() const {
 }
 
 Status OwnNetwork::check() const {
-  ZQ_CHECK(check_name());
+  ZQ_RETURN_IF_ERROR(check_name());
   ZQ_TRY(auto socket, NetlinkSocket::open());
   ZQ_TRY(const auto links, list_links(socket));
   const auto is_device = [](const Link& link) {

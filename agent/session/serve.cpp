@@ -114,7 +114,7 @@ Status serve(const ServeOptions& options) {
                                                .identity = configuration.identity,
                                                .permissions = permissions,
                                                .control_port = &port});
-  ZQ_CHECK(listener->serve(*service, port));
+  ZQ_RETURN_IF_ERROR(listener->serve(*service, port));
   spdlog::info("node {}: zonequake-agent {} listens on {}", node, ZQ_VERSION,
                fmt::join(configuration.listen, " and "));
 

@@ -331,11 +331,11 @@ class AgentService final : public zonequake::Agent::Service {
     // Disconnecting and reconnecting control the node's faults, so they require the run's operator.
     const Role least = set.hangs_up() || set.resumes() ? Role::kOperator : Role::kObserver;
     ZQ_TRY(Caller caller, settings_.permissions->admit(context, least));
-    if (!caller.is_operator()) ZQ_CHECK(share.cover(set));
-    ZQ_CHECK(check_trust(context));
-    ZQ_CHECK(session_.may_observe(set.run()));
-    if (least == Role::kOperator) ZQ_CHECK(check_owner(caller, set.run().run()));
-    ZQ_CHECK(settings_.permissions->check(caller, set));
+    if (!caller.is_operator()) ZQ_RETURN_IF_ERROR(share.cover(set));
+    ZQ_RETURN_IF_ERROR(check_trust(context));
+    ZQ_RETURN_IF_ERROR(session_.may_observe(set.run()));
+    if (least == Role::kOperator) ZQ_RETURN_IF_ERROR(check_owner(caller, set.run().run()));
+    ZQ_RETURN_IF_ERROR(settings_.permissions->check(caller, set));
     return caller;
   }
   // Cancels the call when its certificate becomes invalid, or when reloaded limits no longer allow it.
@@ -373,13 +373,13 @@ class AgentService final : public zonequake::Agent::Service {
   }
   Result<Caller> admit_to_read(const grpc::ServerContext& context, Allowance::Share& share) {
     ZQ_TRY(Caller caller, settings_.permissions->admit(context, Role::kObserver));
-    if (!caller.is_operator()) ZQ_CHECK(share.cover());
+    if (!caller.is_operator()) ZQ_RETURN_IF_ERROR(share.cover());
     return caller;
   }
   Result<Caller> admit(const grpc::ServerContext& context, const std::string& run, Effect effect) {
     ZQ_TRY(Caller caller, settings_.permissions->admit(context, Role::kOperator));
-    if (effect != Effect::kEndsRun) ZQ_CHECK(check_owner(caller, run));
-    if (effect == Effect::kHarms) ZQ_CHECK(check_trust(context));
+    if (effect != Effect::kEndsRun) ZQ_RETURN_IF_ERROR(check_owner(caller, run));
+    if (effect == Effect::kHarms) ZQ_RETURN_IF_ERROR(check_trust(context));
     return caller;
   }
   void audit(const grpc::ServerContext& context, std::string_view what, const std::string& run,

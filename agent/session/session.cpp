@@ -100,7 +100,7 @@ void Session::take_over(const zonequake::RunRef& ref) {
 }
 
 Result<HeldRun*> Session::held_by(const zonequake::RunRef& ref) {
-  ZQ_CHECK(check_fence(ref));
+  ZQ_RETURN_IF_ERROR(check_fence(ref));
   if (run_) return run_.get();
   if (last_ && last_->run == ref.run()) {
     if (is_halted()) return fail(ErrorCode::kCancelled, "node {} was {}", node_, last_->ended);
@@ -117,7 +117,7 @@ Status Session::begin_disconnection(const zonequake::RunRef& run,
                                     std::shared_ptr<ProbeSession> probe_session) {
   const std::lock_guard lock(mutex_);
   ZQ_TRY(HeldRun* const held, held_by(run));
-  ZQ_CHECK(held->check_open(node_));
+  ZQ_RETURN_IF_ERROR(held->check_open(node_));
   return held->continue_disconnected(std::move(probe_session));
 }
 
@@ -152,12 +152,12 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
                                          const std::optional<GateExemption>& control,
                                          const std::string& by, const std::string& operator_name) {
   ZQ_TRY(auto order, read_arm(request));
-  ZQ_CHECK(permissions_->check(order));
+  ZQ_RETURN_IF_ERROR(permissions_->check(order));
   if (control) order.exempt.push_back(*control);
   const std::lock_guard turn(turn_);
   {
     const std::lock_guard lock(mutex_);
-    ZQ_CHECK(check_fence(request.run()));
+    ZQ_RETURN_IF_ERROR(check_fence(request.run()));
     if (is_halted()) {
       return fail(ErrorCode::kRefused, "node {} is {}; 'zonequake resume' allows runs again", node_,
                   halt_->to_string());
@@ -183,13 +183,13 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   ZQ_TRY(const auto undone, settle_process_journal(state_dir_));
   removed.insert(removed.end(), undone.begin(), undone.end());
   for (const auto& line : removed) spdlog::warn("removed leftover of a previous run: {}", line);
-  ZQ_CHECK(network_.check());
+  ZQ_RETURN_IF_ERROR(network_.check());
   ZQ_TRY(auto run,
          HeldRun::begin(std::move(order), request, node_, network_, *inventory_, state_dir_));
   // The record of the run must be on disk before any fault begins. Only the thread that holds turn_ changes last_.
   LastRun held{run->order.run, run->order.epoch, run->uplinks, "", by, {}, operator_name};
   if (last_) held = last_->followed_by(std::move(held));
-  ZQ_CHECK(write_last_run(state_dir_, held, Durable::kYes));
+  ZQ_RETURN_IF_ERROR(write_last_run(state_dir_, held, Durable::kYes));
   const std::lock_guard lock(mutex_);
   run_ = std::move(run);
   wake_.notify_all();
@@ -210,8 +210,8 @@ Result<zonequake::AddressMapReply> Session::change_address_map(
   ArmOrder changed;
   changed.address_map = change.put;
   changed.exempt = run->order.exempt;
-  ZQ_CHECK(permissions_->check(changed));
-  ZQ_CHECK(run->change_address_map(change, request.address_map_hash()));
+  ZQ_RETURN_IF_ERROR(permissions_->check(changed));
+  ZQ_RETURN_IF_ERROR(run->change_address_map(change, request.address_map_hash()));
   spdlog::info(
       "run {}: address map changed: {} addresses added or moved and {} removed since the node was prepared for the run",
       run->order.run, change.put.size(), change.gone.size());
@@ -224,21 +224,21 @@ Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request
   ZQ_TRY(HeldRun * run, held_by(request.run()));
   ZQ_TRY(auto schedule, read_schedule(request.schedule(), run->order.groups));
   ZQ_TRY(const auto actions, read_process_actions(request.processes()));
-  ZQ_CHECK(run->check_open(node_));
+  ZQ_RETURN_IF_ERROR(run->check_open(node_));
   if (is_halted()) return fail(ErrorCode::kRefused, "node {} is {}", node_, halt_->to_string());
   ZQ_TRY(auto plan, DisconnectionPlan::read(request.disconnection(), node_, schedule.start));
-  if (plan) ZQ_CHECK(permissions_->check_disconnection(schedule, plan->until()));
-  ZQ_CHECK(permissions_->check(schedule, actions, run->loses_power(schedule, actions)));
-  ZQ_CHECK(run->begin_load(schedule, mono_from_ns(request.deadline_mono_ns())));
+  if (plan) ZQ_RETURN_IF_ERROR(permissions_->check_disconnection(schedule, plan->until()));
+  ZQ_RETURN_IF_ERROR(permissions_->check(schedule, actions, run->loses_power(schedule, actions)));
+  ZQ_RETURN_IF_ERROR(run->begin_load(schedule, mono_from_ns(request.deadline_mono_ns())));
   const auto processes = run->processes;
   const PowerLoss power_loss = run->power_loss(schedule, actions);
   lock.unlock();
   // This blocks until the journal of how to revert the process faults is on disk.
-  ZQ_CHECK(processes->schedule(actions, power_loss, permissions_->unit_rule()));
+  ZQ_RETURN_IF_ERROR(processes->schedule(actions, power_loss, permissions_->unit_rule()));
   lock.lock();
   // If the run was healed or released in the meantime, that has also cancelled these process faults.
   ZQ_TRY(run, held_by(request.run()));
-  ZQ_CHECK(run->check_open(node_));
+  ZQ_RETURN_IF_ERROR(run->check_open(node_));
   if (run->processes != processes) {
     return fail(ErrorCode::kRefused,
                 "run {} was set up (armed) again on node {} while this request was in progress",
@@ -262,7 +262,7 @@ Result<zonequake::BeatReply> Session::beat(const zonequake::Beat& beat, MonoTime
                                            bool may_hold) {
   ZQ_TRY(const auto inventory, inventory_->poll());
   const std::lock_guard lock(mutex_);
-  ZQ_CHECK(check_fence(beat.run()));
+  ZQ_RETURN_IF_ERROR(check_fence(beat.run()));
   zonequake::BeatReply reply;
   reply.set_sequence(beat.sequence());
   reply.set_controller_mono_ns(beat.controller_mono_ns());
@@ -318,17 +318,17 @@ Result<zonequake::ThroughputReply> Session::measure_throughput(
 Result<zonequake::ProcessReply> Session::control_processes(
     const zonequake::ProcessRequest& request) {
   ZQ_TRY(const auto actions, read_process_actions(request.actions()));
-  ZQ_CHECK(permissions_->check({}, actions, /*power_is_lost=*/false));
+  ZQ_RETURN_IF_ERROR(permissions_->check({}, actions, /*power_is_lost=*/false));
   std::shared_ptr<ProcessControl> processes;
   {
     const std::lock_guard lock(mutex_);
     ZQ_TRY(HeldRun* const run, held_by(request.run()));
     if (actions.empty()) return to_wire(run->processes->results());
-    ZQ_CHECK(run->check_open(node_));
-    ZQ_CHECK(run->keeper->tighten());  // a fault may be active from here on
+    ZQ_RETURN_IF_ERROR(run->check_open(node_));
+    ZQ_RETURN_IF_ERROR(run->keeper->tighten());  // a fault may be active from here on
     processes = run->processes;
   }
-  ZQ_CHECK(processes->act(actions, kProcessTimeout, permissions_->unit_rule()));
+  ZQ_RETURN_IF_ERROR(processes->act(actions, kProcessTimeout, permissions_->unit_rule()));
   return to_wire(processes->results());
 }
 
@@ -342,7 +342,7 @@ Result<zonequake::EvidenceReply> Session::read_evidence(const zonequake::Evidenc
 Result<zonequake::HealReply> Session::heal(const zonequake::HealRequest& request) {
   const std::lock_guard turn(turn_);
   const std::lock_guard lock(mutex_);
-  ZQ_CHECK(check_fence(request.run()));
+  ZQ_RETURN_IF_ERROR(check_fence(request.run()));
   zonequake::HealReply reply;
   if (!run_) {  // without a run there is no fault to heal
     const auto healed = is_over(request.run()) ? last_remains_.healed_at : std::nullopt;
@@ -350,7 +350,7 @@ Result<zonequake::HealReply> Session::heal(const zonequake::HealRequest& request
     reply.set_drained_mono_ns(reply.healed_mono_ns());
     return reply;
   }
-  ZQ_CHECK(run_->end_faults());
+  ZQ_RETURN_IF_ERROR(run_->end_faults());
   reply.set_healed_mono_ns(to_ns(*run_->healed_at()));
   reply.set_drained_mono_ns(to_ns(*run_->healed_at() + run_->gate.longest_drain()));
   return reply;
@@ -359,8 +359,8 @@ Result<zonequake::HealReply> Session::heal(const zonequake::HealRequest& request
 Result<zonequake::DisarmReply> Session::disarm(const zonequake::DisarmRequest& request) {
   const std::lock_guard turn(turn_);
   const std::lock_guard lock(mutex_);
-  ZQ_CHECK(check_fence(request.run()));
-  if (run_) ZQ_CHECK(let_go(std::nullopt));
+  ZQ_RETURN_IF_ERROR(check_fence(request.run()));
+  if (run_) ZQ_RETURN_IF_ERROR(let_go(std::nullopt));
   zonequake::DisarmReply reply;
   const bool known = is_over(request.run());
   ZQ_TRY(*reply.mutable_dump(), dump_network(known ? last_->uplinks : std::vector<Uplink>{}));
@@ -390,8 +390,8 @@ Result<zonequake::HaltReply> Session::halt(const std::string& why, const std::st
     }
   }
   // Record the halt even if the cleanup failed.
-  ZQ_CHECK(write_last_halt(state_dir_, *halt_));
-  ZQ_CHECK(ended);
+  ZQ_RETURN_IF_ERROR(write_last_halt(state_dir_, *halt_));
+  ZQ_RETURN_IF_ERROR(ended);
   return reply;
 }
 
@@ -401,7 +401,7 @@ Result<zonequake::ResumeReply> Session::resume() {
   if (!is_halted()) return reply;
   Halt lifted = *halt_;
   lifted.is_lifted = true;
-  ZQ_CHECK(write_last_halt(state_dir_, lifted));
+  ZQ_RETURN_IF_ERROR(write_last_halt(state_dir_, lifted));
   reply.set_halted(lifted.to_string());
   halt_ = std::move(lifted);
   return reply;

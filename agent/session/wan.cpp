@@ -105,7 +105,7 @@ Status run_wan(const std::string& config_file, const std::string& state_dir) {
   ZQ_TRY(const UniqueFd signals, take_signals({SIGTERM, SIGINT}));
   ZQ_TRY(const GateConfig for_gate, gate_config(config));
   ZQ_TRY(Gate gate, Gate::attach(for_gate, state_dir));
-  ZQ_CHECK(gate.load(gate_schedule(config)));
+  ZQ_RETURN_IF_ERROR(gate.load(gate_schedule(config)));
   ZQ_TRY(auto keeper, LeaseKeeper::start(gate, kLease, kForever));
   for (const WanLink& link : config.links) {
     spdlog::info("emulating {}", describe_link(link.a, link.b, link.impairment));

@@ -269,7 +269,7 @@ Result<TomlValue> parse_toml(std::string_view text, const std::string& path) {
 }
 
 Result<TomlValue> parse_toml(const TextIndex& text, const std::string& path) {
-  ZQ_CHECK(check_depth(text, path));
+  ZQ_RETURN_IF_ERROR(check_depth(text, path));
   try {
     const toml::table table = toml::parse(text.text(), std::string_view(path));
     TomlValue root = Converter(text, path).convert(table);

@@ -6,7 +6,7 @@
 //   const auto name = root.required_string("name", "a name, like \"m1\"");
 //   for (TomlTable& phase : root.tables("phase")) { ...; phase.finish(); }
 //   root.finish();
-//   ZQ_CHECK(report.status());
+//   ZQ_RETURN_IF_ERROR(report.status());
 #pragma once
 
 #include <fmt/format.h>

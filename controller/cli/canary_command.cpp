@@ -119,7 +119,7 @@ Status check_path(const std::string& path) {
 }
 
 Result<int> deploy(const CanaryArguments& arguments) {
-  ZQ_CHECK(check_path(arguments.deploy.load_program));
+  ZQ_RETURN_IF_ERROR(check_path(arguments.deploy.load_program));
   ZQ_TRY(const auto opened, open(arguments));
   for (const AppSpec& app : opened->canaries->apps()) {
     ZQ_TRY(const std::string note, opened->canaries->scheduler(app).deploy(app, arguments.deploy));
@@ -148,7 +148,7 @@ Result<int> remove(const CanaryArguments& arguments) {
   if (!opened->canaries) {
     ZQ_TRY(const auto objects,
            unused_run_objects(opened->cluster, opened->testbed.get(), interrupt_token()));
-    ZQ_CHECK(objects.remove());
+    ZQ_RETURN_IF_ERROR(objects.remove());
     fmt::print("{}\n", arguments.json ? R"({"apps": []})" : "all canaries are deleted");
     return kExitPassed;
   }
@@ -157,7 +157,7 @@ Result<int> remove(const CanaryArguments& arguments) {
     if (!was_there && !arguments.json) fmt::print("{} was not deployed\n", app.name);
   }
   ZQ_TRY(const int code, wait_for(*opened->canaries, arguments, is_gone));
-  if (code == kExitPassed) ZQ_CHECK(tidy(*opened->canaries));
+  if (code == kExitPassed) ZQ_RETURN_IF_ERROR(tidy(*opened->canaries));
   return code;
 }
 

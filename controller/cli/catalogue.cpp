@@ -58,7 +58,7 @@ Result<CatalogueEntry> entry_of(Experiment experiment, std::map<std::string, dou
 // Plans the experiment on the cluster and fills in its blast radius. An error explains why it cannot run there.
 Status plan_there(CatalogueEntry& entry, const Cluster& cluster,
                   const std::map<std::string, double>& timers) {
-  ZQ_CHECK(check_against(entry.experiment, cluster));
+  ZQ_RETURN_IF_ERROR(check_against(entry.experiment, cluster));
   ZQ_TRY(OfflinePlan planned, plan_for_any_leader(entry.experiment, cluster, timers));
   for (const PlannedPhase& phase : planned.plan.phases) {
     for (const auto& [system, leader] : phase.leaders) {
@@ -120,7 +120,7 @@ Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, d
 
 Result<CatalogueEntry> plan_entry(Experiment experiment, const Cluster& cluster) {
   ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), {}));
-  ZQ_CHECK(plan_there(entry, cluster, {}));
+  ZQ_RETURN_IF_ERROR(plan_there(entry, cluster, {}));
   return entry;
 }
 
@@ -309,14 +309,14 @@ Result<int> print_catalogue(const CatalogueArguments& arguments) {
   std::optional<Cluster> cluster;
   if (!arguments.cluster.empty()) {
     ZQ_TRY(cluster, find_cluster(arguments.cluster));
-    ZQ_CHECK(check_systems(*cluster));
+    ZQ_RETURN_IF_ERROR(check_systems(*cluster));
   }
   const Cluster* const on = cluster ? &*cluster : nullptr;
   ZQ_TRY(std::vector<CatalogueEntry> entries, read_catalogue(given, on));
   std::set<std::string> used;
   for (const CatalogueEntry& entry : entries) used.merge(bounds_of(entry.experiment));
-  ZQ_CHECK(check_bound_names(given, used));
-  ZQ_CHECK(check_selection(entries, arguments.select));
+  ZQ_RETURN_IF_ERROR(check_bound_names(given, used));
+  ZQ_RETURN_IF_ERROR(check_selection(entries, arguments.select));
   std::erase_if(entries, [&](const CatalogueEntry& entry) {
     const bool has_topology = arguments.topology.empty() || entry.topology == arguments.topology;
     return !has_topology || !is_selected(entry.experiment, arguments.select);

@@ -174,7 +174,7 @@ Result<int> check_cluster(const CheckArguments& arguments) {
   ZQ_TRY(const Topology topology, reported);
   const std::set<std::string> only(arguments.only.begin(), arguments.only.end());
   const Facts nothing;
-  ZQ_CHECK(run_checks({.cluster = cluster, .facts = nothing, .topology = topology}, only));
+  ZQ_RETURN_IF_ERROR(run_checks({.cluster = cluster, .facts = nothing, .topology = topology}, only));
 
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
   InspectOptions options;

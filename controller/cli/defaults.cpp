@@ -33,7 +33,7 @@ bool has_private_group(const struct stat& file) {
 
 // Checks the directory too: a user who can write to it can replace zonequake.toml, or create a file that it names.
 Status check_with_directory(const fs::path& file) {
-  ZQ_CHECK(check_trusted(fs::absolute(file).parent_path()));
+  ZQ_RETURN_IF_ERROR(check_trusted(fs::absolute(file).parent_path()));
   return check_trusted(file);
 }
 
@@ -53,14 +53,14 @@ fs::path find_defaults() {
 Status add_trusted_systems(const fs::path& folder) {
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(folder, error))
-    ZQ_CHECK(check_with_directory(entry));
+    ZQ_RETURN_IF_ERROR(check_with_directory(entry));
   return add_system_folder(folder);
 }
 
 Result<Defaults> read_defaults() {
   const fs::path file = find_defaults();
   if (file.empty()) return Defaults{};
-  ZQ_CHECK(check_with_directory(file));
+  ZQ_RETURN_IF_ERROR(check_with_directory(file));
   Defaults found{.file = fs::absolute(file)};
   ZQ_TRY(const std::string text, read_text_file(found.file));
   ZQ_TRY(const TomlValue document, parse_toml(text, found.file));
@@ -70,9 +70,9 @@ Result<Defaults> read_defaults() {
   found.db = root.optional_text("db", "an SQLite file, like \"zonequake.db\"");
   const std::vector<TomlString> folders = root.strings("system_folders");
   root.finish();
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   for (const TomlString& folder : folders)
-    ZQ_CHECK(add_trusted_systems(file.parent_path() / folder.value));
+    ZQ_RETURN_IF_ERROR(add_trusted_systems(file.parent_path() / folder.value));
   if (!found.db.empty() && !ResultsServer::is_address(found.db))
     found.db = file.parent_path() / found.db;
   // A built-in name becomes a path too, so that a file of that name in the current directory cannot replace it.
@@ -96,7 +96,7 @@ Status take_cluster(CLI::Option& option) {
   }
   fmt::print(stderr, "zonequake: using cluster {} from {}\n", found.cluster, found.file);
   if (!found.cluster.starts_with(data_dir() + "/clusters/"))
-    ZQ_CHECK(check_with_directory(found.cluster));
+    ZQ_RETURN_IF_ERROR(check_with_directory(found.cluster));
   option.add_result(found.cluster)->run_callback();
   return {};
 }

@@ -183,7 +183,7 @@ Result<Store> open_file_to_read(const std::string& path) {
   }
   ZQ_TRY(Store store, Store::open_to_read(path));
   ZQ_TRY(const std::vector<RunRecord> interrupted, store.newly_interrupted());
-  ZQ_CHECK(report_interrupted(store, interrupted));
+  ZQ_RETURN_IF_ERROR(report_interrupted(store, interrupted));
   return store;
 }
 
@@ -203,7 +203,7 @@ Result<Store> open_store(const std::string& path) {
   }
   ZQ_TRY(Store store, Store::open(path));
   ZQ_TRY(const std::vector<RunRecord> interrupted, store.mark_interrupted());
-  ZQ_CHECK(report_interrupted(store, interrupted));
+  ZQ_RETURN_IF_ERROR(report_interrupted(store, interrupted));
   return store;
 }
 

@@ -100,7 +100,7 @@ Result<std::vector<OfflinePlan>> plan_for_leaders(const Experiment& experiment,
 
 Status check_systems(const Cluster& cluster) {
   for (const SystemSpec& system : cluster.systems) {
-    ZQ_CHECK(make_adapter(cluster, with_dir(system, nullptr)));
+    ZQ_RETURN_IF_ERROR(make_adapter(cluster, with_dir(system, nullptr)));
   }
   return {};
 }

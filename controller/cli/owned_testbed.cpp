@@ -74,7 +74,7 @@ Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster,
   if (!arguments.make) {
     ZQ_TRY(std::unique_ptr<Testbed> running,
            running_testbed(cluster, "add --testbed to create it for this run, or "));
-    if (running) ZQ_CHECK(running->check_environment(cluster));
+    if (running) ZQ_RETURN_IF_ERROR(running->check_environment(cluster));
     std::error_code missing;
     if (!arguments.bin_dir.empty() &&
         !(running && std::filesystem::equivalent(arguments.bin_dir, running->bin_dir(), missing))) {
@@ -94,7 +94,7 @@ Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster,
         cluster.path);
   }
   if (::geteuid() != 0) return fail(ErrorCode::kInput, "--testbed requires root; try sudo");
-  ZQ_CHECK(find_agent(arguments.agent));
+  ZQ_RETURN_IF_ERROR(find_agent(arguments.agent));
   return {};
 }
 

@@ -121,10 +121,10 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
   ZQ_TRY(const testbed::Recipe recipe,
          testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
   for (const testbed::ProcessRecipe& process : recipe.processes) {
-    if (!process.on_core) ZQ_CHECK(process.on.resolve(cluster, {}, nullptr));
+    if (!process.on_core) ZQ_RETURN_IF_ERROR(process.on.resolve(cluster, {}, nullptr));
   }
   for (const testbed::StepRecipe& step : recipe.steps) {
-    ZQ_CHECK(testbed::step_targets(step, cluster));
+    ZQ_RETURN_IF_ERROR(testbed::step_targets(step, cluster));
   }
   return {};
 }
@@ -132,13 +132,13 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
-  ZQ_CHECK(check_against(experiment, cluster));
-  ZQ_CHECK(check_systems(cluster));
-  ZQ_CHECK(check_nodes_of_recipe(cluster));
+  ZQ_RETURN_IF_ERROR(check_against(experiment, cluster));
+  ZQ_RETURN_IF_ERROR(check_systems(cluster));
+  ZQ_RETURN_IF_ERROR(check_nodes_of_recipe(cluster));
 
   PlanAssumptions given;
   ZQ_TRY(given.timers, parse_bounds(arguments.timers));
-  ZQ_CHECK(check_bound_names(given.timers, bounds_of(experiment)));
+  ZQ_RETURN_IF_ERROR(check_bound_names(given.timers, bounds_of(experiment)));
   ZQ_TRY(given.leaders, parse_leaders(arguments.leaders, cluster));
   LiveReading reading;
   if (arguments.live) {
@@ -156,7 +156,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     given.pods = reading.pods;
   }
   ZQ_TRY(const OfflinePlan offline, plan_offline(experiment, cluster, given));
-  ZQ_CHECK(check_control_path(cluster, offline.plan, reading.control));
+  ZQ_RETURN_IF_ERROR(check_control_path(cluster, offline.plan, reading.control));
   const auto undeclared =
       find_undeclared(cluster, offline.plan, reading.inventories, reading.far_ends);
   if (arguments.json) {

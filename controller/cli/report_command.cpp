@@ -48,7 +48,7 @@ Result<Page> page_of_runs(const Store& store, const std::vector<std::string>& si
 
 Result<int> write_site(const ReportArguments& arguments) {
   constexpr std::size_t kProgressEach = 100;  // pages
-  ZQ_CHECK(list_runs(arguments.database, {}));
+  ZQ_RETURN_IF_ERROR(list_runs(arguments.database, {}));
   ZQ_TRY(ResultsSite site, ResultsSite::open(arguments.database, arguments.runs));
   std::vector<std::string> names = site.page_names();
   const bool compares = arguments.runs.size() > 1;
@@ -62,7 +62,7 @@ Result<int> write_site(const ReportArguments& arguments) {
       page = error_page(page.error());
     }
     (*page)["has_comparison"] = compares;
-    ZQ_CHECK(write_results(arguments.site + "/" + name,
+    ZQ_RETURN_IF_ERROR(write_results(arguments.site + "/" + name,
                            site_html(std::move(*page), /*is_served=*/false)));
     if (++done % kProgressEach == 0) fmt::print(stderr, "  {} of {} pages\n", done, names.size());
   }
@@ -83,7 +83,7 @@ Result<int> write_report(const ReportArguments& arguments) {
     return kExitPassed;
   }
   const std::string file = arguments.file.empty() ? page.name + ".html" : arguments.file;
-  ZQ_CHECK(write_results(file, page.html));
+  ZQ_RETURN_IF_ERROR(write_results(file, page.html));
   fmt::print("wrote {} to {} (self-contained HTML; open it in a browser)\n", page.what, file);
   return kExitPassed;
 }

@@ -40,14 +40,14 @@ Status spare_databases(const std::string& path) {
 
 // Checks that `path` may be overwritten, and creates its directory.
 Status prepare(const std::string& path) {
-  ZQ_CHECK(spare_databases(path));
+  ZQ_RETURN_IF_ERROR(spare_databases(path));
   const Status made = testbed::make_directories(std::filesystem::absolute(path).parent_path());
   if (made) return {};
   return fail(ErrorCode::kInput, "cannot write {}: {}", path, made.error().message);
 }
 
 Status write_file(const std::string& path, std::ios::openmode mode, const std::string& text) {
-  ZQ_CHECK(prepare(path));
+  ZQ_RETURN_IF_ERROR(prepare(path));
   std::ofstream file(path, std::ios::binary | mode);
   file << text;
   file.close();
@@ -132,7 +132,7 @@ int write_to(const std::string& path, std::string_view text) {
 }  // namespace
 
 Status write_results(const std::string& path, std::string_view text) {
-  ZQ_CHECK(prepare(path));
+  ZQ_RETURN_IF_ERROR(prepare(path));
   const int error = write_to(path, text);
   if (error == 0) return {};
   return fail(ErrorCode::kInput, "cannot write {}: {}", path, std::strerror(error));
@@ -160,7 +160,7 @@ Status ResultFiles::check() const {
     std::error_code error;
     // Do not open and close a FIFO here: its reader would see end of file.
     if (path.empty() || std::filesystem::is_fifo(path, error)) continue;
-    ZQ_CHECK(write_file(path, mode, ""));
+    ZQ_RETURN_IF_ERROR(write_file(path, mode, ""));
   }
   return {};
 }
@@ -198,10 +198,10 @@ void ResultFiles::write_so_far() {
 }
 
 Status ResultFiles::write() const {
-  if (!junit_.empty()) ZQ_CHECK(write_file(junit_, std::ios::trunc, junit_document(suites_)));
+  if (!junit_.empty()) ZQ_RETURN_IF_ERROR(write_file(junit_, std::ios::trunc, junit_document(suites_)));
   if (!markdown_.empty()) {
     take_back(markdown_, so_far_);
-    ZQ_CHECK(write_file(markdown_, std::ios::app, markdown_document(sections_)));
+    ZQ_RETURN_IF_ERROR(write_file(markdown_, std::ios::app, markdown_document(sections_)));
   }
   return {};
 }

@@ -79,7 +79,7 @@ Status print_run(const Store& store, RunId run, const ResultsArguments& argument
 Result<int> show_run(const ResultsArguments& arguments) {
   ZQ_TRY(const Store store, open_results(arguments.database, {&arguments.run, 1}));
   ZQ_TRY(const RunId run, parse_run_id(store, arguments.run));
-  ZQ_CHECK(print_run(store, run, arguments));
+  ZQ_RETURN_IF_ERROR(print_run(store, run, arguments));
   return kExitPassed;
 }
 
@@ -93,7 +93,7 @@ Result<int> print_export(const ResultsArguments& arguments) {
   }
   ZQ_TRY(const std::vector<CsvFile> files, render_csv(store, run));
   const std::filesystem::path folder = std::filesystem::absolute(arguments.csv);
-  for (const CsvFile& file : files) ZQ_CHECK(write_results(folder / file.name, file.text));
+  for (const CsvFile& file : files) ZQ_RETURN_IF_ERROR(write_results(folder / file.name, file.text));
   fmt::print("wrote run {} to {}: {}\n", run, arguments.csv, fmt::join(names_of(files), ", "));
   return kExitPassed;
 }
@@ -131,11 +131,11 @@ Result<NewVerdict> judge_in(Store store, const RunRecord& record, const Experime
   const bool counts = says_something(record.verdict);
   const RunVerdict verdict = counts ? judged.verdict : record.verdict;
   const auto write = [&]() -> Status {
-    ZQ_CHECK(store.put_verdicts(record.id, judged.records));
-    ZQ_CHECK(store.add_event(record.id, judged_event(record, experiment, verdict, judged)));
+    ZQ_RETURN_IF_ERROR(store.put_verdicts(record.id, judged.records));
+    ZQ_RETURN_IF_ERROR(store.add_event(record.id, judged_event(record, experiment, verdict, judged)));
     return counts ? store.finish_run(record.id, verdict, judged.reason) : Status{};
   };
-  ZQ_CHECK(store.write_at_once(write));
+  ZQ_RETURN_IF_ERROR(store.write_at_once(write));
   return NewVerdict{verdict, std::move(store)};
 }
 
@@ -154,7 +154,7 @@ Result<NewVerdict> judge_recorded_run(const std::string& db, const RunRecord& re
 Result<NewVerdict> judge_copy(const Store& recorded, const RunRecord& record,
                               const Experiment& experiment) {
   ZQ_TRY(Store copy, Store::in_memory());
-  ZQ_CHECK(copy_run(recorded, record.id, copy, record.id));
+  ZQ_RETURN_IF_ERROR(copy_run(recorded, record.id, copy, record.id));
   return judge_in(std::move(copy), record, experiment);
 }
 
@@ -205,7 +205,7 @@ Result<int> judge_again(const ResultsArguments& arguments) {
           "faults, workloads or node selections need a new run",
           place->to_string(), id);
     }
-    ZQ_CHECK(check_refutable_by(*recorded, record, experiment));
+    ZQ_RETURN_IF_ERROR(check_refutable_by(*recorded, record, experiment));
   }
   // Close the read connection first: while another process writes, SQLite does not let a reader start writing.
   if (!ResultsServer::is_address(db)) recorded.reset();
@@ -219,7 +219,7 @@ Result<int> judge_again(const ResultsArguments& arguments) {
     ZQ_TRY(judged, judge_copy(*recorded, record, experiment));
     fmt::print(stderr, "zonequake: this verdict is not recorded: {}\n", why.message);
   }
-  ZQ_CHECK(print_run(judged->store, id, arguments));
+  ZQ_RETURN_IF_ERROR(print_run(judged->store, id, arguments));
   return exit_code_of(judged->verdict);
 }
 

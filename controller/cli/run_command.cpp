@@ -95,9 +95,9 @@ Result<std::vector<Experiment>> load_named(const RunArguments& arguments, const 
   for (const std::string& name : arguments.experiments) {
     ZQ_TRY(Experiment experiment, read_experiment(name, arguments.seed));
     if (!is_selected(experiment, arguments.select)) continue;
-    ZQ_CHECK(check_against(experiment, cluster));
+    ZQ_RETURN_IF_ERROR(check_against(experiment, cluster));
     // It is enough that the plan is valid for one possible leader: the run plans again with the actual leader.
-    ZQ_CHECK(plan_for_any_leader(experiment, cluster, {}));
+    ZQ_RETURN_IF_ERROR(plan_for_any_leader(experiment, cluster, {}));
     experiments.push_back(std::move(experiment));
   }
   return experiments;
@@ -110,7 +110,7 @@ Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments,
                                                std::vector<CatalogueEntry>& unfit) {
   std::vector<Experiment> experiments;
   ZQ_TRY(std::vector<CatalogueEntry> entries, read_catalogue({}, &cluster));
-  ZQ_CHECK(check_selection(entries, arguments.select));
+  ZQ_RETURN_IF_ERROR(check_selection(entries, arguments.select));
   for (CatalogueEntry& entry : entries) {
     if (!is_selected(entry.experiment, arguments.select)) continue;
     if (!entry.blast) {
@@ -136,7 +136,7 @@ Status check_arguments(const RunArguments& arguments) {
 
 // Loads and validates all clusters and experiments before any testbed is created or any run starts.
 Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
-  ZQ_CHECK(check_arguments(arguments));
+  ZQ_RETURN_IF_ERROR(check_arguments(arguments));
   std::list<Part> parts;
   std::set<std::string> taken;
   std::vector<const Experiment*> chosen;
@@ -151,14 +151,14 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
     ZQ_TRY(part.experiments, arguments.from_catalogue()
                                  ? load_catalogue(arguments, part.cluster, taken, unfit)
                                  : load_named(arguments, part.cluster));
-    ZQ_CHECK(check_systems(part.cluster));
+    ZQ_RETURN_IF_ERROR(check_systems(part.cluster));
     for (const Experiment& experiment : part.experiments) chosen.push_back(&experiment);
   }
-  ZQ_CHECK(check_all_selected_run(arguments.select, arguments.clusters, chosen, unfit));
+  ZQ_RETURN_IF_ERROR(check_all_selected_run(arguments.select, arguments.clusters, chosen, unfit));
   for (Part& part : parts) {
     if (!part.experiments.empty())
-      ZQ_CHECK(check_testbed(part.variant.testbed, part.cluster, part.testbed));
-    ZQ_CHECK(check_variant(part.variant, part.cluster));
+      ZQ_RETURN_IF_ERROR(check_testbed(part.variant.testbed, part.cluster, part.testbed));
+    ZQ_RETURN_IF_ERROR(check_variant(part.variant, part.cluster));
   }
   return parts;
 }
@@ -209,7 +209,7 @@ Status ExperimentSeries::take_over(const Store& store, const Part& part) {
     runs_.add(*experiment, part.cluster, run.verdict,
               Nanos{run.ended_wall_ns.value_or(run.started_wall_ns) - run.started_wall_ns});
     worst_ = worse_exit_code(worst_, exit_code_of(run.verdict));
-    ZQ_CHECK(files_.add(store, run.id));
+    ZQ_RETURN_IF_ERROR(files_.add(store, run.id));
     if (!arguments_.json) continue;
     ZQ_TRY(const std::string text, run_json(store, run.id));
     results_.push_back(parse_json(text));
@@ -247,7 +247,7 @@ Result<int> ExperimentSeries::compare(std::list<Part>& parts, const Store& store
   const auto run_turn = [&](VariantOrder::Turn turn) -> Result<RunOutcome> {
     Part& part = *std::next(parts.begin(), static_cast<std::ptrdiff_t>(turn.variant));
     part.runs = {&part.experiments[turn.experiment]};
-    ZQ_CHECK(run_part(part, arguments_.out()));
+    ZQ_RETURN_IF_ERROR(run_part(part, arguments_.out()));
     return part.last;
   };
   VariantSeries series{.experiments = parts.front().experiments,
@@ -275,7 +275,7 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
   const std::stop_token stop = interrupt_token();
   ZQ_TRY(Store store, open_store(arguments_.db));
   if (arguments_.testbed.make && !part.runs.empty() && !stop.stop_requested()) {
-    ZQ_CHECK(make_testbed(part.variant.testbed, part.cluster, part.testbed, printing_to(out)));
+    ZQ_RETURN_IF_ERROR(make_testbed(part.variant.testbed, part.cluster, part.testbed, printing_to(out)));
   }
   end_abandoned(store, part.cluster, part.testbed.get(), printing_to(out));
   for (const Experiment* experiment : part.runs) {
@@ -294,7 +294,7 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
       if (!prepared && prepared.error().code == ErrorCode::kInput) return prepared;
       if (!prepared) fmt::print(out, "  {}\n", prepared.error().message);
     }
-    ZQ_CHECK(run_one(*experiment, part, store, out));
+    ZQ_RETURN_IF_ERROR(run_one(*experiment, part, store, out));
   }
   return part.testbed.take_down();
 }
@@ -341,7 +341,7 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
     runs_.leave_out(experiment, part.cluster);
     return {};
   }
-  ZQ_CHECK(files_.add(store, outcome.id));
+  ZQ_RETURN_IF_ERROR(files_.add(store, outcome.id));
   files_.write_so_far();
   runs_.add(experiment, part.cluster, outcome.verdict, took);
   worst_ = worse_exit_code(worst_, exit_code_of(outcome));
@@ -371,7 +371,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   std::size_t requested = 0, missing = 0;
   for (Part& part : parts) {
     if (arguments.variants.given()) break;  // their runs are chosen one at a time
-    ZQ_CHECK(divide_runs(arguments, store, options, part));
+    ZQ_RETURN_IF_ERROR(divide_runs(arguments, store, options, part));
     requested += arguments.repeat * part.experiments.size();
     missing += part.runs.size();
   }
@@ -384,12 +384,12 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   ZQ_TRY(const auto page, WebServer::open_live(arguments.listen, arguments.db, arguments.out()));
   ExperimentSeries series(arguments, options, page.get(), requested, files);
   if (arguments.variants.given()) return series.compare(parts, store);
-  for (const Part& part : parts) ZQ_CHECK(series.take_over(store, part));
+  for (const Part& part : parts) ZQ_RETURN_IF_ERROR(series.take_over(store, part));
   files.write_so_far();
   const Status status = series.run(parts);
   print_now(arguments.out(), series.summary());
-  ZQ_CHECK(status);
-  ZQ_CHECK(series.check_tried());
+  ZQ_RETURN_IF_ERROR(status);
+  ZQ_RETURN_IF_ERROR(series.check_tried());
   if (arguments.json) {
     const std::string db = std::filesystem::absolute(arguments.db).string();
     fmt::print("{}\n", nlohmann::json{{"db", db}, {"runs", series.results()}}.dump(2));
@@ -402,7 +402,7 @@ Result<int> run_and_write(const RunArguments& arguments) {
   Result<int> code = run_all(arguments, files);
   if (!code) files.add(code.error());
   const Status written = files.write();
-  if (code) ZQ_CHECK(written);
+  if (code) ZQ_RETURN_IF_ERROR(written);
   return code;
 }
 

@@ -63,7 +63,7 @@ Status check_all_selected_run(const std::vector<std::string>& selection,
                 word.empty() ? "" : fmt::format("--select {}: ", word.front()),
                 fmt::join(clusters, " or "), lacks.empty() ? "" : ": ", fmt::join(lacks, "; "));
   };
-  for (const std::string& word : selection) ZQ_CHECK(check({word}));
+  for (const std::string& word : selection) ZQ_RETURN_IF_ERROR(check({word}));
   return check({});
 }
 

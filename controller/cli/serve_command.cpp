@@ -14,7 +14,7 @@ struct ServeArguments {
 };
 
 Result<int> serve_results(const ServeArguments& arguments) {
-  ZQ_CHECK(list_runs(arguments.db, {}));
+  ZQ_RETURN_IF_ERROR(list_runs(arguments.db, {}));
   ZQ_TRY(const auto server, WebServer::open(arguments.listen, arguments.db));
   print_now(stdout, fmt::format("serving the results at {} until Ctrl-C\n", server->url()));
   while (true) ::pause();  // there is nothing to clean up, so a signal may simply end the process

@@ -60,7 +60,7 @@ struct SetupArguments {
 
 Result<int> write_first_files(const SetupArguments& /*arguments*/) {
   constexpr std::array kFiles{"cluster.toml", "experiment.toml", kDefaultsFile};
-  ZQ_CHECK(check_trusted(fs::current_path()));
+  ZQ_RETURN_IF_ERROR(check_trusted(fs::current_path()));
   std::error_code error;
   for (const char* const name : kFiles) {
     if (!fs::exists(fs::symlink_status(name, error))) continue;
@@ -138,7 +138,7 @@ Result<int> write_man_pages(const SetupArguments& arguments) {
   fs::create_directories(arguments.directory, error);
   for (const auto& [name, text] : pages) {
     const fs::path path = fs::absolute(arguments.directory) / name;
-    ZQ_CHECK(replace_file(path, text, Durable::kNo));
+    ZQ_RETURN_IF_ERROR(replace_file(path, text, Durable::kNo));
     fs::permissions(path, kReadableByAll);
   }
   return kExitPassed;

@@ -124,13 +124,13 @@ Result<int> prune(const StoreArguments& arguments) {
     return kExitPassed;
   }
   ZQ_TRY(Store store, Store::open(arguments.database));
-  ZQ_CHECK(check_idle(store));
-  ZQ_CHECK(
+  ZQ_RETURN_IF_ERROR(check_idle(store));
+  ZQ_RETURN_IF_ERROR(
       confirm(arguments.yes,
               fmt::format("Permanently remove {}?", runs.size() == 1 ? "this run" : "these runs"),
               "nothing was removed"));
 
-  for (const RunRecord& run : runs) ZQ_CHECK(remove_run(store, run.id));
+  for (const RunRecord& run : runs) ZQ_RETURN_IF_ERROR(remove_run(store, run.id));
   fmt::print("{} removed\n", plural(runs.size(), "run"));
   ZQ_TRY(const std::uint64_t freed, shrink(store, arguments.database));
   fmt::print("freed {} of disk space\n", megabytes(freed));
@@ -138,8 +138,8 @@ Result<int> prune(const StoreArguments& arguments) {
 }
 
 Result<int> back_up(const StoreArguments& arguments) {
-  ZQ_CHECK(open_file(arguments.database));  // only validates the file
-  ZQ_CHECK(copy_results(arguments.database, arguments.file));
+  ZQ_RETURN_IF_ERROR(open_file(arguments.database));  // only validates the file
+  ZQ_RETURN_IF_ERROR(copy_results(arguments.database, arguments.file));
   std::error_code error;
   fmt::print("copied {} to {} ({}); read it with --db {}\n", arguments.database, arguments.file,
              megabytes(std::filesystem::file_size(arguments.file, error)),
@@ -178,7 +178,7 @@ Result<int> merge(const StoreArguments& arguments) {
     sources.push_back(std::move(source));
   }
   ZQ_TRY(Store store, open_store(arguments.database));
-  ZQ_CHECK(check_idle(store));
+  ZQ_RETURN_IF_ERROR(check_idle(store));
   Table table;
   std::size_t added = 0, days = 0;
   bool disputed = false;
@@ -227,7 +227,7 @@ Result<int> push(const StoreArguments& arguments) {
   // Report the runs that were copied even if a later one failed.
   fmt::print("{}{} added to the server\n",
              table.render(terminal_width(), wants_color(STDOUT_FILENO)), plural(added, "run"));
-  ZQ_CHECK(status);
+  ZQ_RETURN_IF_ERROR(status);
   return kExitPassed;
 }
 

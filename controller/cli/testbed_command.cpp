@@ -34,9 +34,9 @@ Result<Testbed> open_testbed(const TestbedCommandArguments& arguments) {
 }
 
 Result<int> bring_up(const TestbedCommandArguments& arguments) {
-  ZQ_CHECK(check_root());
+  ZQ_RETURN_IF_ERROR(check_root());
   ZQ_TRY(const Cluster from_file, find_cluster(arguments.cluster));
-  ZQ_CHECK(check_systems(from_file));
+  ZQ_RETURN_IF_ERROR(check_systems(from_file));
   ZQ_TRY(Cluster cluster, with_parameters(from_file, arguments.settings));
   if (cluster.testbed) cluster.testbed->name = arguments.name;
   if (arguments.no_agents) {
@@ -50,12 +50,12 @@ Result<int> bring_up(const TestbedCommandArguments& arguments) {
     fmt::print("{}\n", line);
     std::fflush(stdout);
   };
-  ZQ_CHECK(Testbed::up(cluster, options));
+  ZQ_RETURN_IF_ERROR(Testbed::up(cluster, options));
   return kExitPassed;
 }
 
 Result<int> take_down(const TestbedCommandArguments& arguments) {
-  ZQ_CHECK(check_root());
+  ZQ_RETURN_IF_ERROR(check_root());
   std::vector<std::string> names;
   if (arguments.all) {
     ZQ_TRY(names, Testbed::names());
@@ -79,7 +79,7 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
       first_error.error().message += "\n" + status.error().message;
     }
   }
-  ZQ_CHECK(first_error);
+  ZQ_RETURN_IF_ERROR(first_error);
   return kExitPassed;
 }
 
@@ -126,7 +126,7 @@ Result<int> show_status(const TestbedCommandArguments& arguments) {
 }
 
 Result<int> execute(const TestbedCommandArguments& arguments) {
-  ZQ_CHECK(check_root());
+  ZQ_RETURN_IF_ERROR(check_root());
   ZQ_TRY(const Testbed testbed, open_testbed(arguments));
   return testbed.exec(arguments.node, arguments.command);
 }

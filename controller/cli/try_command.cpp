@@ -110,7 +110,7 @@ Result<Tried> try_live(const TryArguments& arguments, const std::string& path) {
   for (const ObserverProblem& problem : adapter->problems()) tried.problems.push_back(problem.text);
   if (kind->file->client.client.operations().empty()) return tried;
   tried.client = "not tested; pass --write";
-  if (arguments.write) ZQ_CHECK(test_client(tried, testbed.get(), system));
+  if (arguments.write) ZQ_RETURN_IF_ERROR(test_client(tried, testbed.get(), system));
   return tried;
 }
 
@@ -253,13 +253,13 @@ Result<int> try_system(const TryArguments& arguments) {
   const std::string path =
       named != nullptr && named->file != nullptr ? named->file->path : arguments.file;
   ZQ_TRY(const SystemKind* const kind, add_system_file(path));
-  ZQ_CHECK(compile(*kind->file));
+  ZQ_RETURN_IF_ERROR(compile(*kind->file));
   ZQ_TRY(Tried tried, arguments.answers.empty() ? try_live(arguments, path)
                                                 : try_recorded(arguments.answers, *kind));
-  ZQ_CHECK(compare_with_catalogue(tried, *kind));
+  ZQ_RETURN_IF_ERROR(compare_with_catalogue(tried, *kind));
   for (std::string& problem : tried.problems) problem = redact_line(problem);
   json document = test_case_json(tried.cluster, tried.trial);
-  if (!arguments.save.empty()) ZQ_CHECK(replace_file(arguments.save, document.dump(1) + "\n"));
+  if (!arguments.save.empty()) ZQ_RETURN_IF_ERROR(replace_file(arguments.save, document.dump(1) + "\n"));
   if (arguments.json) {
     const json output{{"answers", document["answers"]},
                       {"facts", tried.trial.facts},

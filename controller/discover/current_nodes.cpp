@@ -49,7 +49,7 @@ Result<NodeSource> read_node_source(const std::string& text, const std::string& 
       if (const auto prefix = IpPrefix::parse(address.value)) source.externals.push_back(*prefix);
     }
   }
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return source;
 }
 

@@ -25,10 +25,10 @@ class Climber {
       : subject_(subject), sides_(sides), lab_(lab), ladder_(ladder) {}
 
   Status run() {
-    for (const double value : ladder_.dimension.rungs) ZQ_CHECK(measure(value, 1));
+    for (const double value : ladder_.dimension.rungs) ZQ_RETURN_IF_ERROR(measure(value, 1));
     std::set<double> settled;
     while (const auto value = next_value(settled)) {
-      ZQ_CHECK(measure(*value, 2));
+      ZQ_RETURN_IF_ERROR(measure(*value, 2));
       settled.insert(*value);
     }
     return {};
@@ -69,8 +69,8 @@ class Climber {
       });
       if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided)
         return {};
-      ZQ_CHECK(lab_.check(file(value)));
-      ZQ_CHECK(lab_.run(key, file(value), false));
+      ZQ_RETURN_IF_ERROR(lab_.check(file(value)));
+      ZQ_RETURN_IF_ERROR(lab_.run(key, file(value), false));
     }
   }
 

@@ -31,7 +31,7 @@ class Search {
 
   Status run() {
     const bool repeats = !options_.only.empty();
-    ZQ_CHECK(repeat({Purpose::kControl, {}}, end_,
+    ZQ_RETURN_IF_ERROR(repeat({Purpose::kControl, {}}, end_,
                     [&](const Rate& rate) { return !repeats && rate.usable < kFirstControls; }));
     const std::vector<Trial> order =
         repeats ? options_.only : search_order(subject_, options_.seed);
@@ -41,9 +41,9 @@ class Search {
       if (!check_allowed(subject_, lab_, trial)) continue;
       if (!fits(trial, end_)) break;
       const Task task{trial.empty() ? Purpose::kControl : Purpose::kSearch, trial};
-      ZQ_CHECK(repeats ? run_once(task)
+      ZQ_RETURN_IF_ERROR(repeats ? run_once(task)
                        : repeat(task, end_, [](const Rate& rate) { return rate.usable == 0; }));
-      if (options_.until || lab_.now() >= end_ - options_.time / 3) ZQ_CHECK(follow_up_all());
+      if (options_.until || lab_.now() >= end_ - options_.time / 3) ZQ_RETURN_IF_ERROR(follow_up_all());
     }
     return is_done_ ? Status() : follow_up_all();
   }
@@ -81,20 +81,20 @@ class Search {
     for (Rate now = rate(task);
          needs_more(now) && now.unusable < kMostUnusable + now.usable && fits(task.trial, deadline);
          now = rate(task))
-      ZQ_CHECK(run_once(task));
+      ZQ_RETURN_IF_ERROR(run_once(task));
     return {};
   }
 
   // Confirms all findings before it shrinks any. Each gets an equal share of the remaining time for the latter.
   Status follow_up_all() {
     for (const Discovery& finding : open_findings()) {
-      if (finding.certainty == Certainty::kUnconfirmed) ZQ_CHECK(confirm(finding));
+      if (finding.certainty == Certainty::kUnconfirmed) ZQ_RETURN_IF_ERROR(confirm(finding));
     }
     std::vector<Discovery> open = open_findings();
     std::erase_if(open, [](const Discovery& one) { return one.certainty > Certainty::kConfirmed; });
     auto left = std::ssize(open);
     for (const Discovery& finding : open) {
-      ZQ_CHECK(shrink(finding, lab_.now() + (end_ - lab_.now()) / left--));
+      ZQ_RETURN_IF_ERROR(shrink(finding, lab_.now() + (end_ - lab_.now()) / left--));
       shrunk_.insert(finding.signature);
       is_done_ = options_.until.has_value();
     }
@@ -127,7 +127,7 @@ class Search {
         if (so_far.has_failed()) break;
         const bool needs_control =
             so_far.control.usable < so_far.faulty.usable && so_far.faulty.shown > 0;
-        ZQ_CHECK(
+        ZQ_RETURN_IF_ERROR(
             run_once({needs_control ? Purpose::kControl : Purpose::kConfirm, *trial, &finding}));
       }
     }
@@ -143,7 +143,7 @@ class Search {
       for (const Trial& smaller : smaller_than(subject_, path.back())) {
         if (!check_allowed(subject_, lab_, smaller)) continue;
         const Task task{Purpose::kShrink, smaller, &finding};
-        ZQ_CHECK(repeat(task, halfway, [&](const Rate& now) {
+        ZQ_RETURN_IF_ERROR(repeat(task, halfway, [&](const Rate& now) {
           return now.shown == 0 && now.usable < runs_to_see(finding.rate);
         }));
         if (rate(task).shown == 0) continue;
@@ -154,7 +154,7 @@ class Search {
     // A smaller trial may have shown the finding by luck. Go back until the rate has not fallen by half.
     for (; !path.empty(); path.pop_back()) {
       const Task task{Purpose::kRate, path.back(), &finding};
-      ZQ_CHECK(repeat(task, deadline, [](const Rate& now) { return now.usable < kRateRuns; }));
+      ZQ_RETURN_IF_ERROR(repeat(task, deadline, [](const Rate& now) { return now.usable < kRateRuns; }));
       if (2 * estimate(rate(task)) > estimate(finding.rate)) break;
     }
     return {};
@@ -184,7 +184,7 @@ Status check_allowed(const Subject& subject, const Lab& lab, const Trial& trial)
   for (Step& step : worst) {
     if (impairs({step})) step.kind = "drop";
   }
-  if (worst != trial) ZQ_CHECK(lab.check(trial_file(subject, worst, Invariant::kNotRecovered)));
+  if (worst != trial) ZQ_RETURN_IF_ERROR(lab.check(trial_file(subject, worst, Invariant::kNotRecovered)));
   return lab.check(trial_file(subject, trial, Invariant::kNotRecovered));
 }
 

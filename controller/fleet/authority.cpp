@@ -38,7 +38,7 @@ std::string text_of(const Memory& memory) {
 
 Result<std::string> to_pem(const Key& key) {
   const Memory memory(BIO_new(BIO_s_mem()));
-  ZQ_CHECK(done(
+  ZQ_RETURN_IF_ERROR(done(
       PEM_write_bio_PrivateKey(memory.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1,
       "writing a key"));
   return text_of(memory);
@@ -46,7 +46,7 @@ Result<std::string> to_pem(const Key& key) {
 
 Result<std::string> to_pem(const Cert& certificate) {
   const Memory memory(BIO_new(BIO_s_mem()));
-  ZQ_CHECK(done(PEM_write_bio_X509(memory.get(), certificate.get()) == 1, "writing a certificate"));
+  ZQ_RETURN_IF_ERROR(done(PEM_write_bio_X509(memory.get(), certificate.get()) == 1, "writing a certificate"));
   return text_of(memory);
 }
 
@@ -88,7 +88,7 @@ Result<Cert> sign(const Wanted& wanted, const Key& subject_key, X509* issuer, co
   Cert certificate(X509_new());
   X509* const made = certificate.get();
   std::array<unsigned char, 16> serial{};
-  ZQ_CHECK(done(made != nullptr && RAND_bytes(serial.data(), serial.size()) == 1,
+  ZQ_RETURN_IF_ERROR(done(made != nullptr && RAND_bytes(serial.data(), serial.size()) == 1,
                 "generating a serial number"));
   serial[0] &= 0x7f;
   const std::unique_ptr<BIGNUM, FreedBy<BN_free>> number(
@@ -102,16 +102,16 @@ Result<Cert> sign(const Wanted& wanted, const Key& subject_key, X509* issuer, co
   X509_set_pubkey(made, subject_key.get());
   X509_NAME* const name = X509_get_subject_name(made);
   const auto* const text = reinterpret_cast<const unsigned char*>(wanted.name.c_str());
-  ZQ_CHECK(done(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1,
+  ZQ_RETURN_IF_ERROR(done(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1,
                 "naming a certificate"));
   X509_set_issuer_name(made, issuer == nullptr ? name : X509_get_subject_name(issuer));
-  ZQ_CHECK(add_extension(made, made, NID_subject_key_identifier, "hash"));
-  ZQ_CHECK(add_extension(made, issuer == nullptr ? made : issuer, NID_authority_key_identifier,
+  ZQ_RETURN_IF_ERROR(add_extension(made, made, NID_subject_key_identifier, "hash"));
+  ZQ_RETURN_IF_ERROR(add_extension(made, issuer == nullptr ? made : issuer, NID_authority_key_identifier,
                          "keyid:always"));
   for (const auto& [nid, value] : wanted.extensions) {
-    ZQ_CHECK(add_extension(made, issuer, nid, value));
+    ZQ_RETURN_IF_ERROR(add_extension(made, issuer, nid, value));
   }
-  ZQ_CHECK(done(X509_sign(made, key.get(), EVP_sha256()) > 0, "signing"));
+  ZQ_RETURN_IF_ERROR(done(X509_sign(made, key.get(), EVP_sha256()) > 0, "signing"));
   return certificate;
 }
 
@@ -149,8 +149,8 @@ Result<Authority> Authority::create(const std::string& folder) {
         "or 'zonequake pki rotate' to replace its key",
         folder);
   }
-  ZQ_CHECK(make_folder(folder));
-  ZQ_CHECK(authority.rotate(Old::kDropped));
+  ZQ_RETURN_IF_ERROR(make_folder(folder));
+  ZQ_RETURN_IF_ERROR(authority.rotate(Old::kDropped));
   return authority;
 }
 
@@ -163,7 +163,7 @@ Result<Authority> Authority::open(const std::string& folder) {
 
 Status Authority::rotate(Old old) {
   const Key key(EVP_EC_gen(kCurve));
-  ZQ_CHECK(done(key != nullptr, "generating a key"));
+  ZQ_RETURN_IF_ERROR(done(key != nullptr, "generating a key"));
   // Each key gets a different name, so that TLS peers do not confuse the CA certificates.
   const std::string name = fmt::format("zonequake authority of {}", format_wall(wall_now_ns()));
   ZQ_TRY(const Cert own, sign_authority(name, key, nullptr, key));
@@ -185,10 +185,10 @@ Status Authority::rotate(Old old) {
 
 Result<std::string> issue_identity(const std::string& authority_pem, const Identity& identity,
                                    std::chrono::days valid) {
-  ZQ_CHECK(check_identity_name(identity.name));
+  ZQ_RETURN_IF_ERROR(check_identity_name(identity.name));
   ZQ_TRY(const Signer signer, read_signer(authority_pem));
   const Key key(EVP_EC_gen(kCurve));
-  ZQ_CHECK(done(key != nullptr, "generating a key"));
+  ZQ_RETURN_IF_ERROR(done(key != nullptr, "generating a key"));
   const bool serves = identity.role == Role::kAgent;
   // Controllers verify the node's name as a DNS name. The key usage keeps agents and controllers from swapping roles.
   const std::string names = fmt::format("URI:{}{}", to_uri(identity),
@@ -215,10 +215,10 @@ Result<Authority::Issued> Authority::issue(const Identity& identity,
   ZQ_TRY(const std::string authority_pem, read_file(path()));
   ZQ_TRY(const std::string pem, issue_identity(authority_pem, identity, valid));
   const std::string folder = folder_ + "/" + folder_of(identity.role);
-  ZQ_CHECK(make_folder(folder));
+  ZQ_RETURN_IF_ERROR(make_folder(folder));
   Issued issued{.certificate = {}, .path = fmt::format("{}/{}.pem", folder, identity.name)};
   ZQ_TRY(issued.certificate, read_certificate(pem));
-  ZQ_CHECK(replace_file(issued.path, pem));
+  ZQ_RETURN_IF_ERROR(replace_file(issued.path, pem));
   return issued;
 }
 

@@ -34,7 +34,7 @@ constexpr Nanos kDirectPoll = std::chrono::milliseconds(10);
 using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterface>;
 
 Result<Provider> own_identity() {
-  ZQ_CHECK(own_certificate());
+  ZQ_RETURN_IF_ERROR(own_certificate());
   ZQ_TRY(const std::string pem, read_file(identity_path()));
   // gRPC parses and keeps these for every connection. So our own certificate, the first, is not among the trusted ones,
   // and a single CA is not in the chain, to which OpenSSL adds it.

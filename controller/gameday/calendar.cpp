@@ -59,7 +59,7 @@ class CalendarReader {
       : default_clock_(clock), from_(from), to_(to) {}
 
   Status read(icalcomponent* calendar) {
-    ZQ_CHECK(read_frame(calendar));
+    ZQ_RETURN_IF_ERROR(read_frame(calendar));
     const auto each_event = [&](const auto& work) -> Status {
       for (icalcomponent* const event : parts_of(calendar, ICAL_VEVENT_COMPONENT)) {
         if (Status done = work(event); !done) {
@@ -68,7 +68,7 @@ class CalendarReader {
       }
       return {};
     };
-    ZQ_CHECK(each_event([&](icalcomponent* event) { return note_moved(event); }));
+    ZQ_RETURN_IF_ERROR(each_event([&](icalcomponent* event) { return note_moved(event); }));
     return each_event([&](icalcomponent* event) { return add(event); });
   }
 
@@ -88,7 +88,7 @@ class CalendarReader {
  private:
   // Reads the calendar's own properties, and refuses components that are not events or time zones.
   Status read_frame(icalcomponent* calendar) {
-    ZQ_CHECK(check(calendar));
+    ZQ_RETURN_IF_ERROR(check(calendar));
     clock_ = default_clock_;
     for (icalproperty* const property : properties_of(calendar, ICAL_ANY_PROPERTY)) {
       const std::string name = text_or_empty(icalproperty_get_property_name(property));
@@ -131,13 +131,13 @@ class CalendarReader {
   }
 
   Status add(icalcomponent* event) {
-    ZQ_CHECK(check(event));
+    ZQ_RETURN_IF_ERROR(check(event));
     if (icalcomponent_get_status(event) == ICAL_STATUS_CANCELLED) return {};
     icalproperty* const starts = icalcomponent_get_first_property(event, ICAL_DTSTART_PROPERTY);
     if (starts == nullptr) return fail(ErrorCode::kInput, "it has no DTSTART");
     ZQ_TRY(const icaltimetype start, time_of(starts, event));
     if (icalproperty* const ends = icalcomponent_get_first_property(event, ICAL_DTEND_PROPERTY)) {
-      ZQ_CHECK(time_of(ends, event));
+      ZQ_RETURN_IF_ERROR(time_of(ends, event));
     }
     const icaltimetype end = icalcomponent_get_dtend(event);
     if (icaltime_is_null_time(end) != 0)

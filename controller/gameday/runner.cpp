@@ -40,21 +40,21 @@ class GameDayRunner {
         listener_(listener) {}
 
   Result<GameDayRecord> run() {
-    ZQ_CHECK(begin());
+    ZQ_RETURN_IF_ERROR(begin());
     if (!goes_on()) return std::move(record_);
     for (; goes_on() && next_ < runs_.size(); ++next_) {
       needs_ = runs_[next_].lasts;
       pause();
       for (bool was_run = false; goes_on() && !was_run;) {
-        ZQ_CHECK(await_window());
-        if (goes_on()) ZQ_CHECK(await_others());
+        ZQ_RETURN_IF_ERROR(await_window());
+        if (goes_on()) ZQ_RETURN_IF_ERROR(await_others());
         if (!goes_on()) break;
         ZQ_TRY(was_run, run_next());
       }
     }
     if (goes_on()) record_.end = GameDayEnd::kCompleted;
     record_.ended_wall_ns = world_.wall_now();
-    ZQ_CHECK(save());
+    ZQ_RETURN_IF_ERROR(save());
     return std::move(record_);
   }
 
@@ -101,7 +101,7 @@ class GameDayRunner {
                 ? "; no experiment was started now, and the next start runs a new game day"
                 : "; the experiments in the game day file have changed, so a new game day starts"));
       record_.ended_wall_ns = before->last_sign_wall_ns;
-      ZQ_CHECK(save());
+      ZQ_RETURN_IF_ERROR(save());
       if (begins_nothing) return {};
     }
     record_ = {};
@@ -214,7 +214,7 @@ class GameDayRunner {
         end(GameDayEnd::kBlocked, why);
         return {};
       }
-      ZQ_CHECK(save());
+      ZQ_RETURN_IF_ERROR(save());
       wait(std::chrono::sys_time<Nanos>(*changes).time_since_epoch().count(), why);
       if (!goes_on()) return {};
     }
@@ -226,7 +226,7 @@ class GameDayRunner {
     if (!goes_on() || use_.holder.empty()) return {};
     const std::string why = "the cluster is in use by run " + use_.holder;
     note(fmt::format("'{}' cannot start: {}", runs_[next_].title, why));
-    ZQ_CHECK(save());
+    ZQ_RETURN_IF_ERROR(save());
     const std::int64_t until =
         std::min(latest_start_.time_since_epoch().count(), world_.wall_now() + kTimeLimit.count());
     wait(until, why, [this] { return use_.holder.empty(); });
@@ -240,7 +240,7 @@ class GameDayRunner {
     GameDayExperimentRecord& experiment = record_.experiments[next_];
     experiment = planned(next_);  // discard the record of an interrupted attempt
     experiment.began_wall_ns = world_.wall_now();
-    ZQ_CHECK(save());
+    ZQ_RETURN_IF_ERROR(save());
     listener_.began(next_);
     const Result<RunOutcome> outcome = world_.run(next_);
     experiment.ended_wall_ns = world_.wall_now();
@@ -271,7 +271,7 @@ class GameDayRunner {
       }
     }
     listener_.ended(next_, experiment);
-    ZQ_CHECK(save());
+    ZQ_RETURN_IF_ERROR(save());
     return true;
   }
 

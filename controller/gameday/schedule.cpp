@@ -139,7 +139,7 @@ Status check_schedule(const GameDay& day, sys_seconds now, Nanos lasts) {
   if (!day.blocked.empty()) {
     GameDay unblocked = day;  // first report a mismatch with [[allowed]] alone
     unblocked.blocked.clear();
-    ZQ_CHECK(check_schedule(unblocked, now, lasts));
+    ZQ_RETURN_IF_ERROR(check_schedule(unblocked, now, lasts));
   }
   return fail(ErrorCode::kInput, "{}: schedule: no start time is in an allowed time window; {}",
               day.path, why);

@@ -84,7 +84,7 @@ Status check_ours(const std::string& path) {
 }
 
 Status write_unit(const std::string& file, const std::string& text) {
-  ZQ_CHECK(testbed::write_file(file, text));
+  ZQ_RETURN_IF_ERROR(testbed::write_file(file, text));
   std::error_code error;  // systemd warns about units that are not world-readable
   fs::permissions(file, fs::perms(0644), error);
   return {};
@@ -105,8 +105,8 @@ void forget_last_start(const std::string& timer) {
 }
 
 Status remove_files(const std::string& path) {
-  ZQ_CHECK(testbed::remove_tree(unit_file(path, ".timer.d")));
-  ZQ_CHECK(remove_file(unit_file(path, ".timer")));
+  ZQ_RETURN_IF_ERROR(testbed::remove_tree(unit_file(path, ".timer.d")));
+  ZQ_RETURN_IF_ERROR(remove_file(unit_file(path, ".timer")));
   return remove_file(unit_file(path, ".service"));
 }
 
@@ -188,13 +188,13 @@ bool has_systemd() {
 }
 
 Status install_timer(const TimerUnits& units, const std::string& path) {
-  ZQ_CHECK(check_ours(path));
+  ZQ_RETURN_IF_ERROR(check_ours(path));
   const std::string timer = units.name + ".timer";
   const auto install = [&]() -> Status {
-    ZQ_CHECK(write_unit(unit_file(path, ".service"), units.service));
-    ZQ_CHECK(write_unit(unit_file(path, ".timer"), units.timer));
-    ZQ_CHECK(systemctl({"daemon-reload"}));
-    ZQ_CHECK(systemctl({"stop", timer}));
+    ZQ_RETURN_IF_ERROR(write_unit(unit_file(path, ".service"), units.service));
+    ZQ_RETURN_IF_ERROR(write_unit(unit_file(path, ".timer"), units.timer));
+    ZQ_RETURN_IF_ERROR(systemctl({"daemon-reload"}));
+    ZQ_RETURN_IF_ERROR(systemctl({"stop", timer}));
     forget_last_start(timer);
     return systemctl({"enable", "--now", timer});
   };
@@ -206,20 +206,20 @@ Status install_timer(const TimerUnits& units, const std::string& path) {
 }
 
 Status remove_timer(const std::string& path) {
-  ZQ_CHECK(check_ours(path));
+  ZQ_RETURN_IF_ERROR(check_ours(path));
   const std::string timer = timer_name(path) + ".timer";
   if (!testbed::path_exists(unit_file(path, ".timer")))
     return fail(ErrorCode::kNotFound, "{} is not scheduled", path);
   if (!has_systemd()) return remove_files(path);
-  ZQ_CHECK(systemctl({"disable", "--now", timer}));
+  ZQ_RETURN_IF_ERROR(systemctl({"disable", "--now", timer}));
   forget_last_start(timer);
-  ZQ_CHECK(remove_files(path));
+  ZQ_RETURN_IF_ERROR(remove_files(path));
   return systemctl({"daemon-reload"});
 }
 
 Status add_start(const std::string& path, std::chrono::sys_seconds at) {
-  ZQ_CHECK(check_ours(path));
-  ZQ_CHECK(write_unit(unit_file(path, ".timer.d/put-off.conf"),
+  ZQ_RETURN_IF_ERROR(check_ours(path));
+  ZQ_RETURN_IF_ERROR(write_unit(unit_file(path, ".timer.d/put-off.conf"),
                       fmt::format("{}{}\n[Timer]\nOnCalendar=@{}\n", kFirstLine, path,
                                   at.time_since_epoch().count())));
   return systemctl({"daemon-reload"});

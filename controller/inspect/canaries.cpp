@@ -41,10 +41,10 @@ Result<std::unique_ptr<Canaries>> Canaries::make(const Cluster& cluster, const T
                           nearest_hint(app, names, "there are")));
   }
   std::unique_ptr<Canaries> canaries(new Canaries(cluster, testbed, std::move(stop)));
-  ZQ_CHECK(canaries->check_agents());
+  ZQ_RETURN_IF_ERROR(canaries->check_agents());
   for (const AppSpec& spec : apps) {
     if (canaries->systems_.contains(spec.system)) continue;
-    ZQ_CHECK(canaries->add_system(with_dir(*cluster.find_system(spec.system), testbed)));
+    ZQ_RETURN_IF_ERROR(canaries->add_system(with_dir(*cluster.find_system(spec.system), testbed)));
   }
   canaries->apps_ = std::move(apps);
   return canaries;

@@ -103,10 +103,10 @@ class Inspector {
 
   Result<Facts> inspect() {
     ZQ_TRY(hub_, SignalHub::make(cluster_, Experiment{}, fleet_.run().run(), testbed_));
-    ZQ_CHECK(describe());
-    if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_CHECK(query_agents());
+    ZQ_RETURN_IF_ERROR(describe());
+    if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_RETURN_IF_ERROR(query_agents());
     if (const SystemSpec* const system = kubernetes::pod_system(cluster_))
-      ZQ_CHECK(query_api(*system));
+      ZQ_RETURN_IF_ERROR(query_api(*system));
     return std::move(facts_);
   }
 
@@ -116,7 +116,7 @@ class Inspector {
     Status usable;  // after one timeout, the other requests need not wait for theirs
     const auto list = [&](const std::string& path) -> Result<nlohmann::json> {
       if (usable) usable = check_stop();
-      ZQ_CHECK(usable);
+      ZQ_RETURN_IF_ERROR(usable);
       auto items = client.list(path);
       if (!items && items.error().code == ErrorCode::kUnavailable)
         usable = tl::unexpected(items.error());
@@ -140,11 +140,11 @@ class Inspector {
   Status query_agents() {
     facts_.missing = pin_names(cluster_, fleet_, *hub_).problems;
     watch();
-    ZQ_CHECK(wait_for_systems());
-    ZQ_CHECK(try_instances());
+    ZQ_RETURN_IF_ERROR(wait_for_systems());
+    ZQ_RETURN_IF_ERROR(try_instances());
     if (options_.paths > Nanos{0} || options_.throughput) {
       if (arm()) {
-        ZQ_CHECK(measure_paths());
+        ZQ_RETURN_IF_ERROR(measure_paths());
         if (options_.throughput) measure_throughput();
       }
       fleet_.faults().disarm();
@@ -219,7 +219,7 @@ class Inspector {
 
   Status pause(Nanos length) const {
     for (const MonoTime until = mono_now() + length; mono_now() < until;) {
-      ZQ_CHECK(check_stop());
+      ZQ_RETURN_IF_ERROR(check_stop());
       std::this_thread::sleep_for(std::min(kInspectPollInterval, until - mono_now()));
     }
     return {};
@@ -240,8 +240,8 @@ class Inspector {
   Status wait_for_systems() {
     const MonoTime deadline = mono_now() + options_.time_limit;
     while (mono_now() < deadline) {
-      ZQ_CHECK(pause(kInspectPollInterval));
-      ZQ_CHECK(check_observers());
+      ZQ_RETURN_IF_ERROR(pause(kInspectPollInterval));
+      ZQ_RETURN_IF_ERROR(check_observers());
       Facts reported;
       hub_->systems().add_facts(reported);
       if (awaited_systems().empty() && reported.missing.empty() && ports_.complete(facts_)) break;
@@ -266,7 +266,7 @@ class Inspector {
     for (std::size_t i = 0; i < probes_.size(); ++i) fleet_.streams().update_probes(i, probes_[i]);
     for (const MonoTime until = mono_now() + options_.time_limit;
          !ports_.complete(facts_) && mono_now() < until;) {
-      ZQ_CHECK(pause(kInspectPollInterval));
+      ZQ_RETURN_IF_ERROR(pause(kInspectPollInterval));
     }
     return {};
   }
@@ -334,9 +334,9 @@ class Inspector {
   }
 
   Status measure_paths() {
-    ZQ_CHECK(pause(std::chrono::seconds(1)));  // the first probes may wait for ARP or NDP
+    ZQ_RETURN_IF_ERROR(pause(std::chrono::seconds(1)));  // the first probes may wait for ARP or NDP
     const PathSnapshot before = fleet_.meters().measure_paths(kCommand, 1);
-    ZQ_CHECK(pause(options_.paths));
+    ZQ_RETURN_IF_ERROR(pause(options_.paths));
     PathSnapshot after = fleet_.meters().measure_paths(kCommand);
     const auto misses_replies = [](const PathFacts& path) {
       return path.sent - path.received > kEchoesUnderWay;
@@ -344,7 +344,7 @@ class Inspector {
     // Probe replies that an agent has not read yet would look lost, so its probe counters are polled again for a while.
     for (const MonoTime until = mono_now() + kLateEchoes;
          std::ranges::any_of(paths_between(before, after), misses_replies) && mono_now() < until;) {
-      ZQ_CHECK(pause(kInspectPollInterval));
+      ZQ_RETURN_IF_ERROR(pause(kInspectPollInterval));
       after = fleet_.meters().measure_paths(kCommand);
     }
     for (const PathFacts& path : paths_between(before, after)) facts_.paths.push_back(path);

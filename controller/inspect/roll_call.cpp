@@ -56,7 +56,7 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed,
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(const SystemKind* const kind, require_kind(spec.kind));
     if (spec.traits.pods) {
-      ZQ_CHECK(list_kubernetes_nodes(cluster, spec, testbed, roll));
+      ZQ_RETURN_IF_ERROR(list_kubernetes_nodes(cluster, spec, testbed, roll));
       continue;
     }
     if (kind->member_probes.empty()) {

@@ -77,10 +77,10 @@ Result<json> Client::send(const std::string& method, const std::string& path,
     return {};
   };
   if (netns_.empty()) {
-    ZQ_CHECK(attempt());
+    ZQ_RETURN_IF_ERROR(attempt());
   } else {
     ZQ_TRY(const UniqueFd netns, open_netns(netns_));
-    ZQ_CHECK(in_netns(netns.get(), attempt));
+    ZQ_RETURN_IF_ERROR(in_netns(netns.get(), attempt));
   }
   if (result.outcome != zonequake::Observation::ANSWER) {
     return fail(ErrorCode::kUnavailable,

@@ -93,7 +93,7 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
     return fail(ErrorCode::kInput, "it has no current context; run `kubectl config use-context`");
   ZQ_TRY(const Section entry, find_entry(files, "context", name));
   ZQ_TRY(const Section cluster, find_entry(files, "cluster", entry.text("cluster")));
-  ZQ_CHECK(cluster.refuse({"proxy-url"}));
+  ZQ_RETURN_IF_ERROR(cluster.refuse({"proxy-url"}));
   Context context;
   context.name = name;
   context.name_space = entry.text("namespace").empty() ? "default" : entry.text("namespace");
@@ -108,7 +108,7 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
   if (entry.text("user").empty() || parse_http_url(context.server).scheme != "https")
     return context;
   ZQ_TRY(const Section user, find_entry(files, "user", entry.text("user")));
-  ZQ_CHECK(user.refuse({"as", "auth-provider", "username"}));
+  ZQ_RETURN_IF_ERROR(user.refuse({"as", "auth-provider", "username"}));
   ZQ_TRY(context.identity.cert_pem, user.pem("client-certificate"));
   ZQ_TRY(context.identity.key_pem, user.pem("client-key"));
   context.identity.token = user.text("token");

@@ -88,24 +88,24 @@ Status RunObjects::claim() const {
   // Of two runs that try this at once, one fails.
   const json unchanged{
       {"preconditions", {{"uid", json_string(other, {"metadata", "uid"}).value_or("")}}}};
-  ZQ_CHECK(client_.send("DELETE", run_config_map_path(own_namespace_), unchanged));
+  ZQ_RETURN_IF_ERROR(client_.send("DELETE", run_config_map_path(own_namespace_), unchanged));
   return create(run_config_map());
 }
 
 Status RunObjects::deploy() const {
   for (const AppSpec& app : cluster_.apps) {
-    if (!app.is_canary()) ZQ_CHECK(check_own_app(app));
+    if (!app.is_canary()) ZQ_RETURN_IF_ERROR(check_own_app(app));
   }
   if (canaries_.empty()) return {};
   ZQ_TRY(const CanaryImage image, find_canary_image(client_, system_));
-  ZQ_CHECK(delete_canaries());
-  ZQ_CHECK(retry(kClearTimeout, [this] { return check_clear(); }));
+  ZQ_RETURN_IF_ERROR(delete_canaries());
+  ZQ_RETURN_IF_ERROR(retry(kClearTimeout, [this] { return check_clear(); }));
   for (const AppSpec& app : canaries_) {
     ZQ_TRY(const auto objects, canary_objects(app, image, option_text(system_, "zone_label")));
-    for (const json& object : objects) ZQ_CHECK(create(object));
+    for (const json& object : objects) ZQ_RETURN_IF_ERROR(create(object));
   }
   return retry(kDeployTimeout, [this]() -> Status {
-    for (const AppSpec& app : canaries_) ZQ_CHECK(check_ready(app));
+    for (const AppSpec& app : canaries_) ZQ_RETURN_IF_ERROR(check_ready(app));
     return {};
   });
 }
@@ -113,7 +113,7 @@ Status RunObjects::deploy() const {
 Status RunObjects::remove() const {
   // After a run that ended early, the control plane may still be starting.
   return retry(kClearTimeout, [this]() -> Status {
-    ZQ_CHECK(delete_canaries());
+    ZQ_RETURN_IF_ERROR(delete_canaries());
     return delete_object(client_, run_config_map_path(own_namespace_));
   });
 }
@@ -131,11 +131,11 @@ Status RunObjects::create(json object) const {
                                            lower_case(object.at("kind").get<std::string>()) + "s");
   auto created = client_.send("POST", path, object);
   if (!created && created.error().code == ErrorCode::kNotFound) {
-    ZQ_CHECK(
+    ZQ_RETURN_IF_ERROR(
         client_.send("POST", "/api/v1/namespaces", {{"metadata", {{"name", own_namespace_}}}}));
     created = client_.send("POST", path, object);
   }
-  ZQ_CHECK(std::move(created));
+  ZQ_RETURN_IF_ERROR(std::move(created));
   return {};
 }
 
@@ -149,7 +149,7 @@ Status RunObjects::delete_canaries() const {
                                                         kCanaryLabel, kCanaryLabelValue)));
     for (const json& object : objects) {
       if (const auto name = json_string(object, {"metadata", "name"}))
-        ZQ_CHECK(delete_object(client_, path + "/" + *name));
+        ZQ_RETURN_IF_ERROR(delete_object(client_, path + "/" + *name));
     }
   }
   return {};

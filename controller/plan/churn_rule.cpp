@@ -130,8 +130,8 @@ Status ChurnRule::check_peers(GroupId group, GroupId seen_as) const {
 Status ChurnRule::lose(NodeId node) {
   if (needed_.contains(node)) return fail(ErrorCode::kRefused, "{}", needed_.at(node));
   const GroupId group = plan_.schedules[node].group;
-  ZQ_CHECK(check_peers(group, group));
-  ZQ_CHECK(check_share());
+  ZQ_RETURN_IF_ERROR(check_peers(group, group));
+  ZQ_RETURN_IF_ERROR(check_share());
   std::map<GroupPair, std::size_t> ending;
   for (const auto& path : paths_[node]) {
     if (lost_.contains(path.first) || lost_.contains(path.second)) continue;
@@ -161,14 +161,14 @@ Status ChurnRule::join(const std::string& name, const Joiner& joiner) {
   const std::set<GroupId>& groups = zone_groups_[zone];
   if (groups.empty()) return fail(ErrorCode::kRefused, "zone {} has no other node", zone);
   for (const GroupId group : groups) {
-    ZQ_CHECK(check_peers(group, *subnets.begin()));
+    ZQ_RETURN_IF_ERROR(check_peers(group, *subnets.begin()));
     if (!uncovered_.contains(group)) continue;
     return fail(
         ErrorCode::kRefused,
         "it may have pods or addresses outside its zone's `subnets`, as its neighbours have {}",
         uncovered_.at(group).to_string());
   }
-  ZQ_CHECK(check_share());
+  ZQ_RETURN_IF_ERROR(check_share());
   ++joined_;
   for (const GroupId group : groups) open_.emplace(group, name);
   return {};

@@ -87,7 +87,7 @@ std::set<GroupId> externals_in(const Plan& plan, const std::set<std::string>& zo
 Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan,
                                       const ResolvedFault& fault) {
   const Fault& spec = *fault.fault;
-  ZQ_CHECK(check_choices(cluster, spec));
+  ZQ_RETURN_IF_ERROR(check_choices(cluster, spec));
   ExternalSides placed;
   std::optional<std::size_t> usual = find_remaining_side(cluster, fault.sides);
   std::set<GroupId> taken;

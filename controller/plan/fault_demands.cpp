@@ -80,15 +80,15 @@ class Collector {
     for (const GroupId group : down) {
       for (GroupId other = 0; other < plan_.group_count(); ++other) {
         if (is_out_of_reach(group, other)) continue;
-        ZQ_CHECK(add_drop(fault, group, other));
-        if (!down.contains(other)) ZQ_CHECK(add_drop(fault, other, group));
+        ZQ_RETURN_IF_ERROR(add_drop(fault, group, other));
+        if (!down.contains(other)) ZQ_RETURN_IF_ERROR(add_drop(fault, other, group));
       }
     }
     return {};
   }
 
   Status add_drop(const ResolvedFault& fault, GroupId from, GroupId to) {
-    ZQ_CHECK(check_agents(*fault.fault, from, to));
+    ZQ_RETURN_IF_ERROR(check_agents(*fault.fault, from, to));
     demands_[{from, to}].push_back(
         {.fault = fault.fault, .window = fault.window, .begin = fault.window.from});
     return {};
@@ -101,7 +101,7 @@ class Collector {
     for (const GroupId from : senders.groups) {
       for (const GroupId to : receivers.groups) {
         if (is_out_of_reach(from, to)) continue;
-        ZQ_CHECK(check_agents(fault, from, to));
+        ZQ_RETURN_IF_ERROR(check_agents(fault, from, to));
         is_enforced_ = true;
         FaultDemand demand{.fault = &fault,
                            .window = resolved.window,
@@ -183,7 +183,7 @@ Result<FaultDemands> collect_demands(const Cluster& cluster,
                                      const std::vector<ResolvedFault>& faults, Plan& plan,
                                      const std::vector<GroupId>& group_of) {
   Collector collector(cluster, plan, group_of);
-  for (const ResolvedFault& fault : faults) ZQ_CHECK(collector.add(fault));
+  for (const ResolvedFault& fault : faults) ZQ_RETURN_IF_ERROR(collector.add(fault));
   return collector.take();
 }
 

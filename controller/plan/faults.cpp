@@ -76,9 +76,9 @@ Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFaul
   for (const Selector* selector : selectors) {
     ZQ_TRY(auto side, resolve_side(input, resolved.phase, *selector, targets, fault));
     for (std::size_t i = 0; i < sides.size(); ++i) {
-      ZQ_CHECK(check_apart(input, fault, *selectors[i], sides[i], *selector, side.nodes));
+      ZQ_RETURN_IF_ERROR(check_apart(input, fault, *selectors[i], sides[i], *selector, side.nodes));
     }
-    ZQ_CHECK(check_network(input.cluster, fault, side.nodes));
+    ZQ_RETURN_IF_ERROR(check_network(input.cluster, fault, side.nodes));
     sides.push_back(std::move(side.nodes));
     resolved.places.push_back(std::move(side.places));
   }
@@ -135,7 +135,7 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
   for (std::size_t phase = 0; phase < phases.size(); ++phase) {
     for (const Fault& fault : input.experiment.phases[phase].faults) {
       ResolvedFault resolved{.phase = phase, .fault = &fault, .sides = {}, .window = {}};
-      ZQ_CHECK(resolve_sides(input, targets[phase], resolved));
+      ZQ_RETURN_IF_ERROR(resolve_sides(input, targets[phase], resolved));
       ZQ_TRY(resolved.window, window_of(fault, phase, phases));
       auto scope = resolve_scope(input.cluster, input.experiment, input.pods, fault);
       if (!scope)

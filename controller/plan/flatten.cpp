@@ -156,7 +156,7 @@ class Impairments {
     for (const FaultDemand* demand : demands_)
       edges.insert({demand->window.from, demand->window.until});
     for (auto edge = edges.begin(); edge != edges.end() && std::next(edge) != edges.end(); ++edge) {
-      ZQ_CHECK(add_window({*edge, *std::next(edge)}));
+      ZQ_RETURN_IF_ERROR(add_window({*edge, *std::next(edge)}));
     }
     std::ranges::stable_sort(stretches_, {}, [](const Stretch& stretch) {
       return std::tuple(stretch.rank(), stretch.window.from);
@@ -189,11 +189,11 @@ class Impairments {
       if (window.from < demand->window.from || demand->window.until < window.until) continue;
       (demand->scope.everything() ? general : narrow[demand->scope]).push_back(demand);
     }
-    ZQ_CHECK(check_scopes(narrow));
+    ZQ_RETURN_IF_ERROR(check_scopes(narrow));
     for (auto& [scope, list] : narrow) {
       list.insert(list.end(), general.begin(), general.end());
       std::ranges::sort(list);
-      ZQ_CHECK(add(window, scope, list));
+      ZQ_RETURN_IF_ERROR(add(window, scope, list));
     }
     return add(window, Scope{}, general);
   }
@@ -288,7 +288,7 @@ Result<Impairment> combine(const Impairment& one, const Impairment& other) {
     both.*field.member = field.combine(one.*field.member, other.*field.member);
   });
   ZQ_TRY(both.loss, combine_losses(one.loss, other.loss));
-  ZQ_CHECK(check(both));
+  ZQ_RETURN_IF_ERROR(check(both));
   return both;
 }
 
@@ -309,7 +309,7 @@ Result<std::vector<FaultSegment>> flatten(const std::vector<FaultDemand>& demand
   std::vector<FaultSegment> segments;
   add_drops_or_rejects(demands, Treatment::kDrop, segments);
   add_drops_or_rejects(demands, Treatment::kReject, segments);
-  ZQ_CHECK(Impairments(demands, cut_windows(segments), table).add_to(segments));
+  ZQ_RETURN_IF_ERROR(Impairments(demands, cut_windows(segments), table).add_to(segments));
   return segments;
 }
 

@@ -106,7 +106,7 @@ class ScheduleMaker {
       std::ranges::sort(entries_[group], {}, [](const ScheduleEntry& entry) {
         return std::pair(entry.direction, entry.peer);
       });
-      ZQ_CHECK(check_queues(group));
+      ZQ_RETURN_IF_ERROR(check_queues(group));
     }
     std::vector<std::vector<NodeId>> targets = choose_path_targets(cluster_, plan_.groups);
     plan_.schedules.reserve(group_of.size());
@@ -178,11 +178,11 @@ Result<Plan> make_plan(const PlanInput& input) {
   Plan plan;
   ZQ_TRY(std::vector<PhaseTargets> targets, resolve_selections(input));
   ZQ_TRY(plan.phases, plan_phases(input));
-  ZQ_CHECK(check_refutable(input.experiment, plan.phases, input.cluster.signals));
+  ZQ_RETURN_IF_ERROR(check_refutable(input.experiment, plan.phases, input.cluster.signals));
   ZQ_TRY(const std::vector<ResolvedFault> faults, resolve_faults(input, plan.phases, targets));
   note_targets(input.experiment, targets, plan);
   plan.faults = describe_faults(input, faults);
-  ZQ_CHECK(plan_processes(input, faults, plan));
+  ZQ_RETURN_IF_ERROR(plan_processes(input, faults, plan));
 
   const std::vector<GroupId> group_of = partition_nodes(
       input.cluster, with_any_leader(input, plan.phases, targets, faults), input.inventories);
@@ -191,22 +191,22 @@ Result<Plan> make_plan(const PlanInput& input) {
     plan.groups[group_of[node]].push_back(node);
   }
   const Attribution reported = attribute_containers(input.cluster, input.inventories);
-  ZQ_CHECK(check_claims(input.cluster, reported));
+  ZQ_RETURN_IF_ERROR(check_claims(input.cluster, reported));
   add_external_groups(input.cluster, faults, plan);
   ZQ_TRY(plan.address_map,
          make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
 
   ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan, group_of));
   ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands, group_of));
-  ZQ_CHECK(check_limits(input, plan.blast));
-  ZQ_CHECK(plan_disconnection(input, demands, group_of, plan));
+  ZQ_RETURN_IF_ERROR(check_limits(input, plan.blast));
+  ZQ_RETURN_IF_ERROR(plan_disconnection(input, demands, group_of, plan));
   ScheduleMaker maker(input, plan);
   for (const auto& [pair, list] : demands) {
-    ZQ_CHECK(maker.add_boundary(pair.first, pair.second, list));
+    ZQ_RETURN_IF_ERROR(maker.add_boundary(pair.first, pair.second, list));
   }
-  ZQ_CHECK(maker.finish(group_of));
+  ZQ_RETURN_IF_ERROR(maker.finish(group_of));
   settle_multicast(input, plan);
-  ZQ_CHECK(check_capabilities(input, plan));
+  ZQ_RETURN_IF_ERROR(check_capabilities(input, plan));
   for (NodeId node = 0; node < input.capabilities.size(); ++node) {
     const std::set<std::string>& present = input.capabilities[node];
     if (!present.empty() && !present.contains(capability::kTcx)) plan.felt.push_back(node);

@@ -27,7 +27,7 @@ Status PodTracker::take(const Cluster& cluster, const std::vector<PodSelector>& 
       const bool is_over = pod.ends && !pod.runs;
       const auto node = node_of_filtered_pod(cluster, pod);
       if (!node && is_over) continue;
-      ZQ_CHECK(node);
+      ZQ_RETURN_IF_ERROR(node);
       for (const IpAddress& address : pod.addresses) {
         Claim& claim = claims_[{address, pod.uid}];
         if (std::exchange(claim.listing, listings_) != listings_) claim.sets = 0;

@@ -71,9 +71,9 @@ Result<NodeId> node_of_filtered_pod(const Cluster& cluster, const SelectedPod& p
 Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment,
                             const PodReading& reading, const Fault& fault) {
   Scope scope = fault.scope;
-  ZQ_CHECK(add_target_ports(reading.services, service_namespaces(cluster, fault), scope));
+  ZQ_RETURN_IF_ERROR(add_target_ports(reading.services, service_namespaces(cluster, fault), scope));
   if (fault.of_processes() || fault.pods.empty()) return scope;
-  ZQ_CHECK(part_of(cluster, fault));
+  ZQ_RETURN_IF_ERROR(part_of(cluster, fault));
   if (experiment.disconnects_agents) {
     return fail(
         ErrorCode::kInput,
@@ -91,7 +91,7 @@ Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment
   const auto selected = reading.pods.find(fault.pods);
   if (selected == reading.pods.end()) return scope;
   for (const SelectedPod& pod : selected->second) {
-    if (pod.runs) ZQ_CHECK(node_of_filtered_pod(cluster, pod));
+    if (pod.runs) ZQ_RETURN_IF_ERROR(node_of_filtered_pod(cluster, pod));
   }
   if (std::ranges::any_of(selected->second, &SelectedPod::runs)) return scope;
   return fail(ErrorCode::kInput, "the fault would have no effect: there are no running {}",

@@ -34,7 +34,7 @@ class ProcessPlanner {
   Status run(const std::vector<ResolvedFault>& faults) {
     for (const ResolvedFault& fault : faults) {
       if (!fault.fault->of_processes()) continue;
-      ZQ_CHECK(check_end(fault));
+      ZQ_RETURN_IF_ERROR(check_end(fault));
       const Fault& spec = *fault.fault;
       std::string system = spec.system;
       if (!system.empty()) {
@@ -51,7 +51,7 @@ class ProcessPlanner {
       }
     }
     for (auto& [key, list] : stretches_) join(list);
-    ZQ_CHECK(check_conflicts());
+    ZQ_RETURN_IF_ERROR(check_conflicts());
     make_steps();
     mark_phases();
     return {};

@@ -110,9 +110,9 @@ Status check_refutable(const Experiment& experiment, std::span<const PlannedPhas
                        std::span<const SignalSpec> signals) {
   for (const Expectation& expectation : experiment.expectations) {
     for (const ExpectedWindow& window : windows_of(experiment, expectation, phases)) {
-      ZQ_CHECK(check_tolerance(expectation, window));
-      ZQ_CHECK(check_reachability(expectation, window));
-      for (const SignalSpec& signal : signals) ZQ_CHECK(check_pace(expectation, window, signal));
+      ZQ_RETURN_IF_ERROR(check_tolerance(expectation, window));
+      ZQ_RETURN_IF_ERROR(check_reachability(expectation, window));
+      for (const SignalSpec& signal : signals) ZQ_RETURN_IF_ERROR(check_pace(expectation, window, signal));
     }
   }
   return {};

@@ -53,7 +53,7 @@ class SelectionResolver {
         targets[phase].selections = targets[phase - 1].selections;
         targets[phase].places = targets[phase - 1].places;
       }
-      ZQ_CHECK(look_up(phase, phase == first, targets[phase]));
+      ZQ_RETURN_IF_ERROR(look_up(phase, phase == first, targets[phase]));
     }
     targets.front().selections = targets[first].selections;
     targets.front().places = targets[first].places;

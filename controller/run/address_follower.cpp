@@ -34,8 +34,8 @@ AddressFollower::AddressFollower(const RunContext& run, const Plan& plan,
 }
 
 Status AddressFollower::follow(const std::vector<AgentHealth>& health, const Churn& churn) {
-  ZQ_CHECK(take(health));
-  if (wanted_ != reported_) ZQ_CHECK(update_gates(churn));
+  ZQ_RETURN_IF_ERROR(take(health));
+  if (wanted_ != reported_) ZQ_RETURN_IF_ERROR(update_gates(churn));
   if (wanted_ != reported_) return {};  // the next call retries
   for (const std::string& text : std::exchange(news_, {})) {
     const Nanos late = std::chrono::ceil<std::chrono::milliseconds>(run_.clock.now() - as_before_);

@@ -121,7 +121,7 @@ Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan,
                    ? "the conditions for starting the fault (steady state, abort_if and guards) were met, but not for long enough"
                    : missing)});
     }
-    ZQ_CHECK(watch.wait(now + kSteadyEach, {}));
+    ZQ_RETURN_IF_ERROR(watch.wait(now + kSteadyEach, {}));
   }
 }
 
@@ -152,17 +152,17 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
   const std::vector<PlannedPath> paths = planned_paths(run.cluster, preparation.plan);
   // Polling a large fleet would take longer than it saves.
   if (run.cluster.nodes.size() >= kLargeFleet)
-    ZQ_CHECK(watch.wait(baseline.from + kFirstProbes, progress));
+    ZQ_RETURN_IF_ERROR(watch.wait(baseline.from + kFirstProbes, progress));
   while (run.clock.now() < baseline.from + kFirstProbes && !all_flow(paths, watch.poll_paths())) {
     watch.forget_last_poll();  // a first probe in flight is not packet loss
-    ZQ_CHECK(watch.wait(run.clock.now() + kFirstProbesEach, progress));
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kFirstProbesEach, progress));
   }
   PathSnapshot before = watch.begin_stage(baseline.from + kCountTimeout);
   // Measure for a minimum time from now, in case a stalled agent delayed the start of the measurement.
   const Nanos least = run.options.pace.paths_before;
   const MonoTime until =
       std::max(baseline.from + std::max(length - lead, least), run.clock.now() + least / 2);
-  ZQ_CHECK(watch.wait(until, progress));
+  ZQ_RETURN_IF_ERROR(watch.wait(until, progress));
   ZQ_TRY(const PathSnapshot after, watch.end_stage(before, progress));
   baseline.reference = after.since(before);
   run.take_stage(preparation.plan, baseline.reference, run.path_stage("before"), before, after);
@@ -176,7 +176,7 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
     return tl::unexpected(
         std::move(whole).error().with_context("network paths are already broken before the fault"));
   }
-  ZQ_CHECK(require_healthy_checks(run, baseline.from));
+  ZQ_RETURN_IF_ERROR(require_healthy_checks(run, baseline.from));
   return baseline;
 }
 
@@ -264,7 +264,7 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
     if (!allowed) run.log.blame({.not_allowed = lasts + taken});
     return allowed;
   };
-  ZQ_CHECK(check_time(-preparation.plan.phases.front().from));
+  ZQ_RETURN_IF_ERROR(check_time(-preparation.plan.phases.front().from));
   const MonoTime arming = run.clock.now();
   ZQ_TRY(const std::uint32_t flow_seed, arm(run, preparation.plan, preparation.control));
   // Machines that are slow to arm are also slow to load fault schedules.
@@ -272,23 +272,23 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
                               std::min((run.clock.now() - arming) / 2, kLongestFirstLead));
   watch.prefer_pushed_paths(preparation.plan);
   watch.follow_addresses(preparation.plan, preparation.inventories, preparation.pods.pods);
-  ZQ_CHECK(watch.churn().begin(preparation.plan));
-  ZQ_CHECK(wait_for_steady_state(run, watch, preparation.plan));
+  ZQ_RETURN_IF_ERROR(watch.churn().begin(preparation.plan));
+  ZQ_RETURN_IF_ERROR(wait_for_steady_state(run, watch, preparation.plan));
   ZQ_TRY(Baseline baseline, measure(run, watch, preparation, lead));
   baseline.flow_seed = flow_seed;
   // Check the zone labels again, because more members of the systems may have reported theirs since planning.
-  ZQ_CHECK(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
+  ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   report_unlisted(run, preparation);
-  ZQ_CHECK(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0},
+  ZQ_RETURN_IF_ERROR(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0},
                            kAbortConditionGrace));
-  ZQ_CHECK(look_up_leaders(run, preparation, 1));
-  ZQ_CHECK(predict_waiting(run, preparation.plan));
+  ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
+  ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));
   // A fault that cannot be recorded proves nothing, so it is not injected.
   if (!run.recorder.wait_written(kResultsTimeout)) {
     return run.log.end_with(
         {FindingCode::kStoreFailed, "cannot write to the results store; no fault was injected"});
   }
-  ZQ_CHECK(check_time(lead));
+  ZQ_RETURN_IF_ERROR(check_time(lead));
   return baseline;
 }
 

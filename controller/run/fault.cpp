@@ -99,7 +99,7 @@ class Sustained {
           {FindingCode::kChurnRefused,
            "the fault schedule changed, but an agent that was just lost may still enforce the old one"});
     }
-    ZQ_CHECK(std::move(slow));
+    ZQ_RETURN_IF_ERROR(std::move(slow));
     run_.log.event(EventKind::kFault,
                    fmt::format("all nodes loaded their fault schedules {} before {}",
                                format_duration(needed - run_.clock.now()), instant));
@@ -119,12 +119,12 @@ class Sustained {
          {.check = [this](const Watch::Turn& turn) { return check_limits(turn.progress.phase); },
           .every = kLimitsEach}});
     const PlannedPhase baseline = plan_.phases.front();
-    ZQ_CHECK(watch_.wait(fault_.at,
+    ZQ_RETURN_IF_ERROR(watch_.wait(fault_.at,
                          {baseline.name, fault_.before.from, baseline.until - baseline.from}));
     run_.records.put_phase(baseline, fault_.before.from, fault_.at);
     run_.hub.series().keep(fault_.at - Nanos{1});  // the baseline's final end
     for (current_ = 1; current_ + 1 < plan_.phases.size(); ++current_) {
-      ZQ_CHECK(run_phase(plan_.phases[current_]));  // copied: the plan may be replaced
+      ZQ_RETURN_IF_ERROR(run_phase(plan_.phases[current_]));  // copied: the plan may be replaced
     }
     return {};
   }
@@ -136,7 +136,7 @@ class Sustained {
     // The planned end is recorded now. If the run ends during this phase, heal() corrects it.
     run_.records.put_phase(phase, fault_.at + phase.from, fault_.at + phase.until);
     for (MeasureWindow window : measure_windows(plan_, phase)) {
-      ZQ_CHECK(measure(phase, window));
+      ZQ_RETURN_IF_ERROR(measure(phase, window));
     }
     return watch_.wait(fault_.at + phase.until, progress(phase));
   }
@@ -178,7 +178,7 @@ class Sustained {
       looked_up_ = true;
       if (*is_new) {
         fault_.steps->replace(preparation_.steps.controller);
-        ZQ_CHECK(load(instant, "phase '" + plan_.phases[next_].name + "' starts"));
+        ZQ_RETURN_IF_ERROR(load(instant, "phase '" + plan_.phases[next_].name + "' starts"));
       }
     }
     if (now < instant) return {};
@@ -210,15 +210,15 @@ class Sustained {
     // Bulk data in a rate-limited queue delays the probes, so throughput is measured after they are counted.
     const Nanos bulk =
         throughput_time(boundaries.size(), window.until - window.from - kShortestMeasured);
-    ZQ_CHECK(watch_.wait(t + window.from, progress(phase)));
+    ZQ_RETURN_IF_ERROR(watch_.wait(t + window.from, progress(phase)));
     const PathSnapshot first = watch_.begin_stage(t + window.until - bulk - kMeasureSettle);
     if (const auto& condition = run_.experiment.find_phase(phase.name)->until) {
-      ZQ_CHECK(end_at_event(*condition, phase, window));
+      ZQ_RETURN_IF_ERROR(end_at_event(*condition, phase, window));
     } else if (run_.options.until_decided) {
-      ZQ_CHECK(end_once_decided(phase, window));
+      ZQ_RETURN_IF_ERROR(end_once_decided(phase, window));
     }
     const MonoTime count_until = t + window.until - bulk - fan_out_;
-    ZQ_CHECK(watch_.wait(count_until, progress(phase)));
+    ZQ_RETURN_IF_ERROR(watch_.wait(count_until, progress(phase)));
     const PathSnapshot last = watch_.poll_paths(t + window.end - bulk - kMeasureSettle);
     if (run_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
     PathStage stage = run_.path_stage(window.stage);
@@ -238,13 +238,13 @@ class Sustained {
     const JudgeContext context = run_.judge_context(plan_).in_phase(phase.name);
     for (std::optional<bool> is_true; is_true != true;) {
       if (run_.clock.now() + until_end_ + kLimitsEach >= fault_.at + window.until) return {};
-      ZQ_CHECK(watch_.wait(run_.clock.now() + kLimitsEach, progress(phase)));
+      ZQ_RETURN_IF_ERROR(watch_.wait(run_.clock.now() + kLimitsEach, progress(phase)));
       const MonoTime now = run_.clock.now();
       ZQ_TRY(is_true, evaluate_condition(condition, context, run_.hub.series().recent(), now));
     }
     const Nanos end = run_.clock.now() + until_end_ - fault_.at;
     if (end >= window.until) return {};
-    ZQ_CHECK(plan_shorter_phase(run_, preparation_, current_, end));
+    ZQ_RETURN_IF_ERROR(plan_shorter_phase(run_, preparation_, current_, end));
     run_.log.event(EventKind::kFault, fmt::format("phase '{}' ends because '{}' is true",
                                                   phase.name, condition.text()));
     return load_new_end(phase, window);
@@ -254,7 +254,7 @@ class Sustained {
   Status load_new_end(PlannedPhase& phase, MeasureWindow& window) {
     phase = plan_.phases[current_];
     fault_.steps->replace(preparation_.steps.controller);
-    ZQ_CHECK(load(fault_.at + phase.until, fmt::format("phase '{}' ends", phase.name)));
+    ZQ_RETURN_IF_ERROR(load(fault_.at + phase.until, fmt::format("phase '{}' ends", phase.name)));
     window.until = phase.until - kMeasureTail;
     window.end = phase.until;
     run_.records.put_phase(phase, fault_.at + phase.from, fault_.at + phase.until);
@@ -280,7 +280,7 @@ class Sustained {
       }
       const Nanos pause =
           std::max(kDecidedCheckInterval, kCheckPauseFactor * (run_.clock.now() - now));
-      ZQ_CHECK(watch_.wait(std::min(latest, run_.clock.now() + pause), progress(phase)));
+      ZQ_RETURN_IF_ERROR(watch_.wait(std::min(latest, run_.clock.now() + pause), progress(phase)));
     }
     return {};
   }
@@ -305,8 +305,8 @@ class Sustained {
   // `end` is relative to the fault's start, and must leave the nodes time to load the new fault schedules.
   Status end_early(PlannedPhase& phase, MeasureWindow& window, Nanos end) {
     const auto spared = std::chrono::round<std::chrono::seconds>(phase.until - end);
-    ZQ_CHECK(plan_earlier_end(run_, preparation_, end));
-    ZQ_CHECK(load_new_end(phase, window));
+    ZQ_RETURN_IF_ERROR(plan_earlier_end(run_, preparation_, end));
+    ZQ_RETURN_IF_ERROR(load_new_end(phase, window));
     const std::string text = fmt::format(
         "phase '{}' lasted {} less than planned because the remaining time could not have changed any verdict",
         phase.name, format_duration(spared));
@@ -369,7 +369,7 @@ class Sustained {
       } while (watched && replies.wait_for(std::chrono::seconds(0)) != std::future_status::ready);
       if (!watched) ended.request_stop();  // a hung agent must not delay healing
       const PerAgent<double> throughput = replies.get();
-      ZQ_CHECK(std::move(watched));
+      ZQ_RETURN_IF_ERROR(std::move(watched));
       take_throughput(window, boundary, throughput);
     }
     return {};
@@ -476,7 +476,7 @@ Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparati
     if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
     fault.before.lead *= kLeadFactor;
     if (const auto& allows = run.options.may_impair)
-      ZQ_CHECK(allows(fault.before.lead + preparation.plan.fault_end()));
+      ZQ_RETURN_IF_ERROR(allows(fault.before.lead + preparation.plan.fault_end()));
     run.log.event(EventKind::kNote, "the fault is postponed: " + loaded.error().message);
     fault = set_fault(run, preparation, std::move(fault.before));
   }

@@ -105,7 +105,7 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record,
   ZQ_TRY(const std::vector<NodeRecord> nodes, store.nodes(record.id));
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(record.id));
   JudgeContext context = recorded_context(record, phases);
-  ZQ_CHECK(read_selections(record, nodes, context));
+  ZQ_RETURN_IF_ERROR(read_selections(record, nodes, context));
   ZQ_TRY(const auto events, store.events(record.id));
   context.lost_nodes = findings_in(events).nodes(FindingCode::kNodeLost);
   ZQ_TRY(context.known_deviations, deviations_of(record, experiment, deviations));

@@ -134,7 +134,7 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
   while (!run.hub.not_ready().empty() || !run.hub.summary().problems.empty() ||
          !knows_all_clocks(run) || leaderless() != to_lead.end()) {
     if (run.clock.now() <= deadline) {
-      ZQ_CHECK(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
+      ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
       continue;
     }
     std::vector<std::string> causes;
@@ -183,11 +183,11 @@ Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& 
 Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   LiveReading reading;
   ZQ_TRY(reading.capabilities, describe_nodes(run));
-  ZQ_CHECK(look_up_names(run));
+  ZQ_RETURN_IF_ERROR(look_up_names(run));
   ZQ_TRY(reading.pods, kubernetes::read_fault_targets(run.cluster, run.experiment, &run.site));
   watch.observe();
-  ZQ_CHECK(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
-  ZQ_CHECK(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
+  ZQ_RETURN_IF_ERROR(wait_for_systems(run, watch, systems_to_lead(run.experiment)));
+  ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   reading.variables = run.hub.systems().variables();
   reading.versions = run.hub.systems().versions();
   for (const AgentHealth& agent : run.fleet.streams().health()) {
@@ -208,7 +208,7 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
                   fmt::format("{} = {}: {}", name, format_duration(from_seconds(bound.seconds)),
                               bound.derivation));
   }
-  ZQ_CHECK(check_times(run.experiment, reading.variables));
+  ZQ_RETURN_IF_ERROR(check_times(run.experiment, reading.variables));
   ZQ_TRY(reading.control, read_control_path(run, reading));
   return reading;
 }

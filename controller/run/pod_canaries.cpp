@@ -22,7 +22,7 @@ Status PodCanaries::deploy(const Cluster& cluster, const Testbed* testbed,
                            const std::stop_token& stop) {
   if (kubernetes::pod_system(cluster) == nullptr) return {};
   ZQ_TRY(kubernetes::RunObjects objects, unused_run_objects(cluster, testbed, stop));
-  ZQ_CHECK(objects.claim());
+  ZQ_RETURN_IF_ERROR(objects.claim());
   if (std::ranges::any_of(cluster.apps, &AppSpec::is_canary))
     listener_.step("deploying the canaries");
   return claimed_.emplace(std::move(objects)).deploy();

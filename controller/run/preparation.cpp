@@ -72,7 +72,7 @@ Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation&
 
 // Sets or replaces the plan of a run and records it.
 Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) {
-  ZQ_CHECK(check_control_path(run.cluster, plan, preparation.control));
+  ZQ_RETURN_IF_ERROR(check_control_path(run.cluster, plan, preparation.control));
   ZQ_TRY(preparation.steps, schedule_steps(run, preparation, plan));
   preparation.plan = std::move(plan);
   run.records.update(
@@ -110,7 +110,7 @@ Result<bool> look_up_leaders(const RunContext& run, Preparation& preparation, st
         "start the run again",
         phases[phase].name);
   }
-  ZQ_CHECK(replace_plan(run, preparation, std::move(*plan)));
+  ZQ_RETURN_IF_ERROR(replace_plan(run, preparation, std::move(*plan)));
   run.listener.planned(preparation.plan);
   return true;
 }
@@ -156,7 +156,7 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
                      .control = std::move(live.control)};
   const LiveCluster leaders = run.live_cluster();
   ZQ_TRY(result.plan, make_plan(plan_input(run, result, leaders, 0)));
-  ZQ_CHECK(check_lengths(run.experiment, result.plan));
+  ZQ_RETURN_IF_ERROR(check_lengths(run.experiment, result.plan));
   const Attribution reported = attribute_containers(run.cluster, result.inventories);
   for (const std::string& text : describe_differences(run.cluster, reported)) {
     run.log.event(EventKind::kAddress, text);
@@ -165,7 +165,7 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
     run.log.event(EventKind::kFault, describe_seed(*result.plan.seed));
     run.listener.step(describe_seed(*result.plan.seed));
   }
-  ZQ_CHECK(replace_plan(run, result, result.plan));
+  ZQ_RETURN_IF_ERROR(replace_plan(run, result, result.plan));
   std::vector<NodeRecord> nodes = run.records.nodes();
   ZQ_ASSERT(result.plan.schedules.size() == nodes.size());
   for (const NodeSchedule& schedule : result.plan.schedules)

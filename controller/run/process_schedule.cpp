@@ -22,7 +22,7 @@ class ProcessScheduler {
 
   Status add(const ProcessStep& step) {
     if (!step.hook.empty()) {
-      for (const NodeId node : step.nodes) ZQ_CHECK(add_hook(step, node));
+      for (const NodeId node : step.nodes) ZQ_RETURN_IF_ERROR(add_hook(step, node));
       return {};
     }
     std::vector<std::string> idle;
@@ -40,7 +40,7 @@ class ProcessScheduler {
       if (!targets) {
         return tl::unexpected<Error>(Error(targets.error()).with_context(step.name()));
       }
-      ZQ_CHECK(add_processes(step, node, *targets));
+      ZQ_RETURN_IF_ERROR(add_processes(step, node, *targets));
     }
     // A fault that hits no process would look like one that did no harm.
     if (idle.empty() || idle.size() < step.nodes.size()) return {};
@@ -270,7 +270,7 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
 Result<ProcessSchedule> schedule_processes(const Cluster& cluster, const Plan& plan, bool testbed,
                                            const FindTargets& targets) {
   ProcessScheduler scheduler(cluster, testbed, targets);
-  for (const ProcessStep& step : plan.processes) ZQ_CHECK(scheduler.add(step));
+  for (const ProcessStep& step : plan.processes) ZQ_RETURN_IF_ERROR(scheduler.add(step));
   return scheduler.finish();
 }
 

@@ -215,7 +215,7 @@ Status ProcessSteps::restart(const State& state) {
         return fail(ErrorCode::kTimeout, "{} is still running after it was signalled to exit",
                     fmt::join(names, " "));
       }
-      ZQ_CHECK(site_.kill({node}));
+      ZQ_RETURN_IF_ERROR(site_.kill({node}));
       break;
     }
     clock_.sleep_for(kPoll);

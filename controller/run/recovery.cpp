@@ -103,11 +103,11 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
                                         has_settled),
                .every = pace.recheck / 4}});
   // Packets that were delayed when the faults ended are in flight until `drained`.
-  ZQ_CHECK(watch.wait(healed.drained + kSettle, progress));
+  ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + kSettle, progress));
   PathSnapshot before = watch.begin_stage(healed.drained + kReadBackAfter);
   const Nanos at_least = std::min(kReadBackAfter, pace.paths_after);
-  ZQ_CHECK(watch.wait(healed.drained + at_least, progress));
-  ZQ_CHECK(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least),
+  ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + at_least, progress));
+  ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least),
                       progress));
   // An expected invariant may be violated until the cluster is steady.
   const auto may_end = [&] {
@@ -115,20 +115,20 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
            is_decided(run, watch, preparation.plan);
   };
   while (run.clock.now() < until - kSettle && !may_end()) {
-    ZQ_CHECK(watch.wait(std::min(until - kSettle, run.clock.now() + pace.recheck), progress));
+    ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.recheck), progress));
   }
   ZQ_TRY(const PathSnapshot after, watch.end_stage(before, progress));
   const bool early = run.clock.now() < until - kSettle;
   run.take_stage(preparation.plan, fault.before.reference, run.path_stage("after"), before, after);
   run.log.merge(leaks(run.cluster, after));
   if (early) {
-    ZQ_CHECK(watch.wait(run.clock.now(), progress));  // handles the results of the last poll
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now(), progress));  // handles the results of the last poll
     run.log.event(EventKind::kNote,
                   fmt::format("all verdicts were decided {} before the planned end",
                               format_duration(until - run.clock.now())));
     return {};
   }
-  ZQ_CHECK(watch.wait(until, progress));
+  ZQ_RETURN_IF_ERROR(watch.wait(until, progress));
   const MonoTime deadline = run.clock.now() + kReadBackTimeout;
   const auto is_too_short = [&] {
     return needs_longer_recovery(run.experiment,
@@ -136,7 +136,7 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
                                  run.hub.series().recent());
   };
   while ((!has_all(run, watch) || is_too_short()) && run.clock.now() < deadline) {
-    ZQ_CHECK(watch.wait(run.clock.now() + kSettle, progress));
+    ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSettle, progress));
   }
   return {};
 }

@@ -261,7 +261,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
                                   Testbed* testbed, Store& store, const RunOptions& options,
                                   RunListener& listener, const std::stop_token& stop) {
   PodCanaries canaries(listener);
-  ZQ_CHECK(canaries.deploy(cluster, testbed, stop));
+  ZQ_RETURN_IF_ERROR(canaries.deploy(cluster, testbed, stop));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), cluster.name);
   Site real;
   const RunWorld world{real_clock, fleet, testbed != nullptr ? *testbed : real};

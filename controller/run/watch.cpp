@@ -146,7 +146,7 @@ Status Watch::take_turn(MonoTime now, const Progress& progress, bool Monitor::*o
   for (Monitor& monitor : monitors_) {
     if (now < monitor.due || (only != nullptr && !(monitor.*only))) continue;
     monitor.due = now + monitor.every;
-    ZQ_CHECK(monitor.check(turn));
+    ZQ_RETURN_IF_ERROR(monitor.check(turn));
   }
   return {};
 }
@@ -159,7 +159,7 @@ Status Watch::wait(MonoTime until, const Progress& progress) {
     if (now - last_iteration_ > kStall) silence_ignored_until_ = now + kSilence;
     last_iteration_ = now;
     if (found_in_poll_) return tl::unexpected(*std::exchange(found_in_poll_, std::nullopt));
-    ZQ_CHECK(take_turn(now, progress));
+    ZQ_RETURN_IF_ERROR(take_turn(now, progress));
     if (now >= until) return {};
     const MonoTime next = std::min(until, now + std::ssize(run_.cluster.nodes) * kTickPerNode);
     run_.clock.sleep_for(std::min<Nanos>(kTick, until - now));
@@ -276,7 +276,7 @@ Result<PathSnapshot> Watch::end_stage(PathSnapshot& first, const Progress& progr
     PathSnapshot last = poll_paths(run_.clock.now() + allow(kPathCountersTimeout));
     if (!stage_has_stall_ || repeats == kMostRepeats) return last;
     first = begin_stage(run_.clock.now() + allow(kPathCountersTimeout));
-    ZQ_CHECK(wait(run_.clock.now() + kRepeatedStage, progress));
+    ZQ_RETURN_IF_ERROR(wait(run_.clock.now() + kRepeatedStage, progress));
   }
 }
 

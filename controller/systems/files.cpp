@@ -37,7 +37,7 @@ Result<KnownKinds> kinds_from_folders(const std::string& text, const std::string
   }
   KnownKinds kinds = known_kinds();
   for (const std::string& kind : named.kinds) {
-    if (kinds.contains(kind)) ZQ_CHECK(require_kind(kind));
+    if (kinds.contains(kind)) ZQ_RETURN_IF_ERROR(require_kind(kind));
   }
   return kinds;
 }

@@ -115,7 +115,7 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
         fmt::format("{}: system '{}'", system.position.to_string(), system.name)));
   }
   ZQ_TRY(const Options options, Options::of(system));
-  ZQ_CHECK(check_zone_names(cluster, system));
+  ZQ_RETURN_IF_ERROR(check_zone_names(cluster, system));
   return (*kind)->make_adapter(cluster, system, options);
 }
 

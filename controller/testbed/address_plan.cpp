@@ -33,7 +33,7 @@ class Planner {
                     "{}: node {} has the prefix {}, but a testbed supports only host addresses",
                     node.position.to_string(), node.name, prefix.to_string());
       }
-      ZQ_CHECK(add_address(prefix.address(), networks[i], node));
+      ZQ_RETURN_IF_ERROR(add_address(prefix.address(), networks[i], node));
       entry.addresses.push_back(prefix.address());
     }
     if (entry.addresses.empty()) {
@@ -123,7 +123,7 @@ Result<std::vector<ZoneAddresses>> plan_addresses(const Cluster& cluster) {
     ZoneAddresses entry;
     entry.zone = zone.name;
     for (const Node& node : cluster.nodes) {
-      if (node.zone == zone.name) ZQ_CHECK(planner.add_node(node, entry));
+      if (node.zone == zone.name) ZQ_RETURN_IF_ERROR(planner.add_node(node, entry));
     }
     if (entry.nodes.empty()) continue;
     ZQ_TRY(entry.subnets, planner.subnets(zone));

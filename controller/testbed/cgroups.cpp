@@ -23,7 +23,7 @@ Status remove_below(const std::string& directory) {
   for (const std::string& name : list_directory(directory)) {
     const std::string child = directory + "/" + name;
     std::error_code ignored;
-    if (fs::is_directory(child, ignored)) ZQ_CHECK(remove_below(child));
+    if (fs::is_directory(child, ignored)) ZQ_RETURN_IF_ERROR(remove_below(child));
   }
   if (::rmdir(directory.c_str()) == 0 || errno == ENOENT) return {};
   return fail_errno(errno, fmt::format("removing cgroup {}", directory));
@@ -34,7 +34,7 @@ Status remove_below(const std::string& directory) {
 Result<std::string> create_cgroup(const std::string& path) {
   ZQ_TRY(const std::string root, cgroup2_mount());
   const std::string directory = root + "/" + path;
-  ZQ_CHECK(make_directories(directory));
+  ZQ_RETURN_IF_ERROR(make_directories(directory));
   if (!path_exists(directory + "/cgroup.kill")) {
     return fail(ErrorCode::kKernel, "{} has no cgroup.kill; a testbed needs Linux 5.14 or later",
                 directory);
@@ -52,7 +52,7 @@ Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit) {
   }
   {
     const Stall still(present);
-    for (const ProcessCgroup& cgroup : present) ZQ_CHECK(cgroup.kill());
+    for (const ProcessCgroup& cgroup : present) ZQ_RETURN_IF_ERROR(cgroup.kill());
   }
   const MonoTime deadline = mono_now() + time_limit;
   for (const ProcessCgroup& cgroup : present) {
@@ -62,7 +62,7 @@ Status kill_cgroups(const std::vector<std::string>& paths, Nanos time_limit) {
                     fmt::join(cgroup.processes(), ", "), format_duration(time_limit));
       }
       // Kill again, in case a process joined the cgroup between fork and exec after the first kill.
-      ZQ_CHECK(cgroup.kill());
+      ZQ_RETURN_IF_ERROR(cgroup.kill());
       std::this_thread::sleep_for(kCgroupPoll);
     }
   }

@@ -32,7 +32,7 @@ Status make_directories(const std::string& path) {
 }
 
 Status write_file(const std::string& path, std::string_view content) {
-  ZQ_CHECK(make_directories(fs::path(path).parent_path()));
+  ZQ_RETURN_IF_ERROR(make_directories(fs::path(path).parent_path()));
   const std::string draft = fmt::format("{}.{}.tmp", path, ::getpid());
   {
     std::ofstream out(draft, std::ios::binary | std::ios::trunc);

@@ -60,7 +60,7 @@ Status check_name(const std::string& what, const std::string& name, const Positi
 }
 
 Status check_names(const Cluster& cluster) {
-  ZQ_CHECK(check_name("cluster", cluster.testbed_name(), Position{cluster.path, 0, 0}));
+  ZQ_RETURN_IF_ERROR(check_name("cluster", cluster.testbed_name(), Position{cluster.path, 0, 0}));
   const Layout layout{cluster.testbed_name()};
   std::map<std::string, std::string> owners{{layout.core_netns(), "the core namespace"}};
   const auto claim = [&](const std::string& netns, const std::string& owner,
@@ -72,12 +72,12 @@ Status check_names(const Cluster& cluster) {
                 at(position), owner, entry->second, netns);
   };
   for (const Zone& zone : cluster.zones) {
-    ZQ_CHECK(check_name("zone", zone.name, zone.position));
-    ZQ_CHECK(claim(layout.zone_netns(zone.name), "zone " + zone.name, zone.position));
+    ZQ_RETURN_IF_ERROR(check_name("zone", zone.name, zone.position));
+    ZQ_RETURN_IF_ERROR(claim(layout.zone_netns(zone.name), "zone " + zone.name, zone.position));
   }
   for (const Node& node : cluster.nodes) {
-    ZQ_CHECK(check_name("node", node.name, node.position));
-    ZQ_CHECK(claim(layout.node_netns(node.name), "node " + node.name, node.position));
+    ZQ_RETURN_IF_ERROR(check_name("node", node.name, node.position));
+    ZQ_RETURN_IF_ERROR(claim(layout.node_netns(node.name), "node " + node.name, node.position));
   }
   return {};
 }

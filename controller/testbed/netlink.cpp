@@ -43,14 +43,14 @@ Address to_nl(const IpAddress& address) {
 Result<Netlink> Netlink::connect() {
   Socket socket(nl_socket_alloc());
   if (!socket) return fail(ErrorCode::kKernel, "cannot allocate a netlink socket");
-  ZQ_CHECK(check(nl_connect(socket.get(), NETLINK_ROUTE), "opening a netlink socket"));
+  ZQ_RETURN_IF_ERROR(check(nl_connect(socket.get(), NETLINK_ROUTE), "opening a netlink socket"));
   return Netlink(std::move(socket));
 }
 
 Status Netlink::add_bridge(const std::string& name) {
   const Link link(rtnl_link_alloc());
   rtnl_link_set_name(link.get(), name.c_str());
-  ZQ_CHECK(check(rtnl_link_set_type(link.get(), "bridge"), "preparing a bridge"));
+  ZQ_RETURN_IF_ERROR(check(rtnl_link_set_type(link.get(), "bridge"), "preparing a bridge"));
   return check(rtnl_link_add(socket_.get(), link.get(), NLM_F_CREATE | NLM_F_EXCL),
                fmt::format("creating bridge {}", name));
 }
@@ -88,7 +88,7 @@ Status Netlink::add_address(const std::string& device, const IpAddress& address,
   const InterfaceAddress request(rtnl_addr_alloc());
   rtnl_addr_set_ifindex(request.get(), index);
   const std::string what = fmt::format("adding {} to {}", address.to_string(), device);
-  ZQ_CHECK(check(rtnl_addr_set_local(request.get(), local.get()), what));
+  ZQ_RETURN_IF_ERROR(check(rtnl_addr_set_local(request.get(), local.get()), what));
   // Duplicate address detection would keep an IPv6 address unusable for a second.
   if (!address.is_v4()) rtnl_addr_set_flags(request.get(), IFA_F_NODAD);
   return check(rtnl_addr_add(socket_.get(), request.get(), 0), what);
@@ -109,7 +109,7 @@ Status Netlink::add_route(const std::string& device, const IpAddress& subnet,
   rtnl_route_set_protocol(route.get(), RTPROT_STATIC);
   const std::string what = fmt::format("adding the route to {}/{} via {} on {}", subnet.to_string(),
                                        prefix_length, gateway.to_string(), device);
-  ZQ_CHECK(check(rtnl_route_set_dst(route.get(), to.get()), what));
+  ZQ_RETURN_IF_ERROR(check(rtnl_route_set_dst(route.get(), to.get()), what));
   rtnl_nexthop* hop = rtnl_route_nh_alloc();  // the route takes ownership
   rtnl_route_nh_set_ifindex(hop, index);
   rtnl_route_nh_set_gateway(hop, via.get());

@@ -46,7 +46,7 @@ Result<UniqueFd> lock_netns_directory() {
 // keep deleted network namespaces alive.
 Status prepare_netns_directory() {
   const bool made = !path_exists(kNetnsDir);
-  ZQ_CHECK(make_directories(kNetnsDir));
+  ZQ_RETURN_IF_ERROR(make_directories(kNetnsDir));
   if (::mount("", kNetnsDir, "none", MS_SHARED | MS_REC, nullptr) == 0) return {};
   if (errno != EINVAL) return fail_errno(errno, fmt::format("sharing {}", kNetnsDir));
   // Write in place, because a temporary file would be left behind if the process died now.
@@ -96,7 +96,7 @@ Status create_netns(const std::string& name, const Sysctls& sysctls,
       made = fail_errno(errno, fmt::format("creating the network namespace {}", name));
     }
   }).join();
-  ZQ_CHECK(made);
+  ZQ_RETURN_IF_ERROR(made);
   return in_named(name, [&](Netlink& netlink) -> Status {
     for (const auto& [key, value] : sysctls) {
       ZQ_TRY(const bool known, set_sysctl(key, value));
@@ -134,25 +134,25 @@ class NetworkBuilder {
     const Sysctls sysctls{{"net.ipv6.conf.default.disable_ipv6", "1"},
                           {"net.bridge.bridge-nf-call-iptables", "0"},
                           {"net.bridge.bridge-nf-call-ip6tables", "0"}};
-    ZQ_CHECK(create_netns(netns, sysctls, missing_));
+    ZQ_RETURN_IF_ERROR(create_netns(netns, sysctls, missing_));
     ZQ_TRY(const UniqueFd zone_fd, open_netns(netns));
     const auto add_gateway = [&](Netlink& netlink) -> Status {
       const std::string device = core_device(index);
-      ZQ_CHECK(netlink.add_veth(device, kBridgeUplink, zone_fd.get()));
-      ZQ_CHECK(netlink.set_up(device));
+      ZQ_RETURN_IF_ERROR(netlink.add_veth(device, kBridgeUplink, zone_fd.get()));
+      ZQ_RETURN_IF_ERROR(netlink.set_up(device));
       for (const Subnet& subnet : zone.subnets) {
-        ZQ_CHECK(netlink.add_address(device, subnet.gateway, subnet_length(subnet.gateway)));
+        ZQ_RETURN_IF_ERROR(netlink.add_address(device, subnet.gateway, subnet_length(subnet.gateway)));
       }
       return {};
     };
-    ZQ_CHECK(in_named(layout_.core_netns(), add_gateway));
+    ZQ_RETURN_IF_ERROR(in_named(layout_.core_netns(), add_gateway));
     const auto add_bridge = [](Netlink& netlink) -> Status {
-      ZQ_CHECK(netlink.add_bridge(kBridge));
-      ZQ_CHECK(netlink.set_up(kBridge));
+      ZQ_RETURN_IF_ERROR(netlink.add_bridge(kBridge));
+      ZQ_RETURN_IF_ERROR(netlink.set_up(kBridge));
       return netlink.set_up(kBridgeUplink, kBridge);
     };
-    ZQ_CHECK(in_named(netns, add_bridge));
-    for (std::size_t i = 0; i < zone.nodes.size(); ++i) ZQ_CHECK(node(zone, i));
+    ZQ_RETURN_IF_ERROR(in_named(netns, add_bridge));
+    for (std::size_t i = 0; i < zone.nodes.size(); ++i) ZQ_RETURN_IF_ERROR(node(zone, i));
     return {};
   }
 
@@ -162,23 +162,23 @@ class NetworkBuilder {
   Status node(const ZoneAddresses& zone, std::size_t index) {
     const NodeAddresses& node = zone.nodes[index];
     const std::string netns = layout_.node_netns(node.node);
-    ZQ_CHECK(create_netns(netns, node_sysctls_, missing_));
+    ZQ_RETURN_IF_ERROR(create_netns(netns, node_sysctls_, missing_));
     ZQ_TRY(const UniqueFd node_fd, open_netns(netns));
     const auto connect = [&](Netlink& netlink) -> Status {
       const std::string device = fmt::format("n{}", index + 1);
-      ZQ_CHECK(netlink.add_veth(device, kNodeDevice, node_fd.get()));
+      ZQ_RETURN_IF_ERROR(netlink.add_veth(device, kNodeDevice, node_fd.get()));
       return netlink.set_up(device, kBridge);
     };
-    ZQ_CHECK(in_named(layout_.zone_netns(zone.zone), connect));
+    ZQ_RETURN_IF_ERROR(in_named(layout_.zone_netns(zone.zone), connect));
     return in_named(netns, [&](Netlink& netlink) -> Status {
-      ZQ_CHECK(netlink.set_up(kNodeDevice));
+      ZQ_RETURN_IF_ERROR(netlink.set_up(kNodeDevice));
       for (const IpAddress& address : node.addresses) {
-        ZQ_CHECK(netlink.add_address(kNodeDevice, address, subnet_length(address)));
+        ZQ_RETURN_IF_ERROR(netlink.add_address(kNodeDevice, address, subnet_length(address)));
       }
       for (const Subnet& subnet : zone.subnets) {
         const bool v4 = subnet.address.is_v4();
         if (std::ranges::count(node.addresses, v4, &IpAddress::is_v4) == 0) continue;
-        ZQ_CHECK(add_routes(netlink, subnet));
+        ZQ_RETURN_IF_ERROR(add_routes(netlink, subnet));
       }
       return {};
     });
@@ -195,7 +195,7 @@ class NetworkBuilder {
     for (const ZoneAddresses& other : zones_) {
       const Subnet* there = other.subnet(own.network, v4);
       if (there == nullptr || there->address == own.address) continue;
-      ZQ_CHECK(netlink.add_route(kNodeDevice, there->address, subnet_length(there->address),
+      ZQ_RETURN_IF_ERROR(netlink.add_route(kNodeDevice, there->address, subnet_length(there->address),
                                  own.gateway));
     }
     return {};
@@ -231,10 +231,10 @@ Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zon
   NetworkBuilder builder(layout, zones, node_sysctls);
   {
     ZQ_TRY(const UniqueFd lock, lock_netns_directory());
-    ZQ_CHECK(prepare_netns_directory());
-    ZQ_CHECK(builder.core());
+    ZQ_RETURN_IF_ERROR(prepare_netns_directory());
+    ZQ_RETURN_IF_ERROR(builder.core());
   }
-  for (std::size_t i = 0; i < zones.size(); ++i) ZQ_CHECK(builder.zone(zones[i], i));
+  for (std::size_t i = 0; i < zones.size(); ++i) ZQ_RETURN_IF_ERROR(builder.zone(zones[i], i));
   for (const auto& [name, value] : node_sysctls) {
     if (progress && builder.missing().contains(name)) {
       progress(fmt::format("this kernel has no {}; the nodes run without it", name));

@@ -198,7 +198,7 @@ Status check_steps(const Recipe& recipe, const TemplateContext& context) {
     captured.clear();  // the lists of steps do not share captured output
     for (const StepRecipe& step : *steps) {
       ZQ_TRY(const auto targets, step_targets(step, *context.cluster));
-      for (const StepTarget& target : targets) ZQ_CHECK(plan_step(step, target, with_captures));
+      for (const StepTarget& target : targets) ZQ_RETURN_IF_ERROR(plan_step(step, target, with_captures));
       if (!step.capture.empty()) captured[step.capture] = "(captured)";
     }
   }
@@ -218,7 +218,7 @@ Status check_bin_dir(const Recipe& recipe, TemplateContext context) {
   if (context.bin_dir.empty()) return {};
   std::set<std::string> programs;
   context.programs = &programs;
-  ZQ_CHECK(plan_launches(recipe, context));
+  ZQ_RETURN_IF_ERROR(plan_launches(recipe, context));
   std::vector<std::string> names;
   for (const std::string& program : programs) {
     if (find_in_bin_dir(program, context.bin_dir)) return {};

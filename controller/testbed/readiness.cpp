@@ -40,13 +40,13 @@ Result<zonequake::Probe> network_probe(const ReadyCheck& check) {
   const std::string_view target = check.target.front();
   zonequake::Probe probe;
   if (check.kind == "tcp") {
-    ZQ_CHECK(read_endpoint(target, *probe.mutable_tcp()));
+    ZQ_RETURN_IF_ERROR(read_endpoint(target, *probe.mutable_tcp()));
   } else if (check.kind == "four_letter") {  // "ADDRESS:PORT/WORD"
     const auto slash = target.find('/');
     if (slash == std::string_view::npos) {
       return fail(ErrorCode::kInput, "'{}' is not ADDRESS:PORT/WORD", target);
     }
-    ZQ_CHECK(read_endpoint(target.substr(0, slash), *probe.mutable_four_letter()));
+    ZQ_RETURN_IF_ERROR(read_endpoint(target.substr(0, slash), *probe.mutable_four_letter()));
     probe.mutable_four_letter()->set_word(std::string(target.substr(slash + 1)));
   } else if (target.starts_with("unix:")) {  // "unix:SOCKET:/PATH"
     const auto colon = target.find(":/", 5);
@@ -75,7 +75,7 @@ Result<std::string> query(const zonequake::Probe& probe, MonoTime deadline) {
 
 Result<std::string> run_command(const ReadyCheck& check, const Layout& layout) {
   const std::string output = layout.steps_dir() + "/probe.out";
-  ZQ_CHECK(write_file(output, ""));
+  ZQ_RETURN_IF_ERROR(write_file(output, ""));
   ZQ_TRY(const int code, run_program({check.target,
                                       {"PATH=/usr/sbin:/usr/bin:/sbin:/bin"},
                                       check.netns,

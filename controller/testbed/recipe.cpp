@@ -294,7 +294,7 @@ Status read_recipe_file(const std::string& text, const std::string& path, Recipe
   for (const TomlString& name : root.strings("include")) {
     const std::string other = file.parent_path() / name.value;
     if (const auto included = read_text_file(other)) {
-      ZQ_CHECK(read_recipe_file(*included, other, draft));
+      ZQ_RETURN_IF_ERROR(read_recipe_file(*included, other, draft));
     } else {
       report.add(name.position, "cannot include '{}': {}", name.value, included.error().message);
     }
@@ -308,7 +308,7 @@ Status read_recipe_file(const std::string& text, const std::string& path, Recipe
 Result<Recipe> parse_recipe(const std::string& text, const std::string& path,
                             const Parameters& given) {
   RecipeDraft draft{.values = given};
-  ZQ_CHECK(read_recipe_file(text, path, draft));
+  ZQ_RETURN_IF_ERROR(read_recipe_file(text, path, draft));
   for (const auto& [key, value] : given) {
     if (contains(draft.declared, key)) continue;
     return fail(ErrorCode::kInput, "cannot set '{}': the recipe {} has no such parameter{}", key,

@@ -96,7 +96,7 @@ Result<int> run_program(const SpawnRequest& request, Nanos timeout, const std::s
     if (child.has_ended(std::min<MonoTime>(deadline, mono_now() + kSlice))) return child.wait();
   } while (!stop.stop_requested() && mono_now() < deadline);
   child.kill_group();
-  ZQ_CHECK(await_death(detach(std::move(child)), timeout));
+  ZQ_RETURN_IF_ERROR(await_death(detach(std::move(child)), timeout));
   if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
   return fail(ErrorCode::kUnavailable, "the command did not finish within {}",
               format_duration(timeout));

@@ -124,7 +124,7 @@ Result<UniqueFd> lock_testbed(const std::string& cluster, bool create) {
   const std::string path = Layout{cluster}.run_dir();
   const MonoTime deadline = mono_now() + kLockTimeout;
   for (;;) {
-    if (create) ZQ_CHECK(make_directories(path));
+    if (create) ZQ_RETURN_IF_ERROR(make_directories(path));
     UniqueFd directory(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     if (!directory && errno == ENOENT) {
       if (create) continue;  // removed concurrently

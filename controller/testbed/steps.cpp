@@ -27,8 +27,8 @@ Result<std::string> attempt_step(const RunningStep& step, const StepTarget& targ
                   target.app == nullptr ? "" : "-" + target.app->name);
   request.output = stem + ".out";
   request.errors = stem + ".err";
-  ZQ_CHECK(write_file(request.output, ""));
-  ZQ_CHECK(write_file(request.errors, ""));
+  ZQ_RETURN_IF_ERROR(write_file(request.output, ""));
+  ZQ_RETURN_IF_ERROR(write_file(request.errors, ""));
   ZQ_TRY(const int code, run_program(request, step.recipe.timeout, step.stop));
   if (code == 0) return read_file(request.output);
   std::string said = excerpt_of(request.errors);

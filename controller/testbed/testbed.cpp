@@ -58,7 +58,7 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
                 "{} has no [testbed] with a recipe, so it cannot be built on this machine",
                 cluster.path);
   }
-  ZQ_CHECK(testbed::check_names(cluster));
+  ZQ_RETURN_IF_ERROR(testbed::check_names(cluster));
   if (!context.agent_binary.starts_with('/') || !testbed::path_exists(context.agent_binary)) {
     return fail(ErrorCode::kInput, "the agent binary '{}' does not exist; build zonequake-agent",
                 context.agent_binary);
@@ -74,10 +74,10 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
   ZQ_TRY(startup.addresses, testbed::plan_addresses(cluster));
   ZQ_TRY(startup.recipe,
          testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
-  ZQ_CHECK(testbed::check_families(startup.recipe, *context.cluster));
-  ZQ_CHECK(testbed::check_needs(startup.recipe, context.bin_dir));
-  ZQ_CHECK(testbed::check_bin_dir(startup.recipe, context));
-  ZQ_CHECK(testbed::check_steps(startup.recipe, context));
+  ZQ_RETURN_IF_ERROR(testbed::check_families(startup.recipe, *context.cluster));
+  ZQ_RETURN_IF_ERROR(testbed::check_needs(startup.recipe, context.bin_dir));
+  ZQ_RETURN_IF_ERROR(testbed::check_bin_dir(startup.recipe, context));
+  ZQ_RETURN_IF_ERROR(testbed::check_steps(startup.recipe, context));
   const Layout layout{cluster.testbed_name()};
   startup.state.cluster = layout.cluster;
   startup.state.bin_dir = context.bin_dir;
@@ -103,14 +103,14 @@ bool is_up(const State& state) {
 }
 
 Result<Started> start(const Launch& launch, const Layout& layout) {
-  for (const auto& [path, content] : launch.files) ZQ_CHECK(testbed::write_file(path, content));
+  for (const auto& [path, content] : launch.files) ZQ_RETURN_IF_ERROR(testbed::write_file(path, content));
   auto child = testbed::spawn(launch.request);
   if (!child) {
     return tl::unexpected(std::move(child).error().with_context(
         fmt::format("starting {} on {}", launch.name, launch.node)));
   }
   const testbed::Identity identity = testbed::detach(std::move(*child));
-  ZQ_CHECK(testbed::write_identity(launch.pid_file(layout), identity));
+  ZQ_RETURN_IF_ERROR(testbed::write_identity(launch.pid_file(layout), identity));
   return Started{&launch, identity};
 }
 
@@ -126,7 +126,7 @@ Status start_all(const std::vector<Launch>& launches, const Layout& layout,
     started.push_back(one);
     names.insert(launch.name);
   }
-  ZQ_CHECK(testbed::wait_ready(started, layout, options.stop));
+  ZQ_RETURN_IF_ERROR(testbed::wait_ready(started, layout, options.stop));
   report_progress(options, fmt::format("{}: {} ready in {}", fmt::join(names, ", "), started.size(),
                                        format_duration(mono_now() - begin)));
   return {};
@@ -144,26 +144,26 @@ Status build(Startup& startup, const testbed::TemplateContext& context,
     directories.push_back(layout.node_dir(node.name));
     directories.push_back(layout.node_data_dir(node.name));
   }
-  for (const std::string& path : directories) ZQ_CHECK(testbed::make_directories(path));
-  ZQ_CHECK(testbed::write_file(layout.hosts_file(), testbed::hosts_text(cluster)));
-  ZQ_CHECK(
+  for (const std::string& path : directories) ZQ_RETURN_IF_ERROR(testbed::make_directories(path));
+  ZQ_RETURN_IF_ERROR(testbed::write_file(layout.hosts_file(), testbed::hosts_text(cluster)));
+  ZQ_RETURN_IF_ERROR(
       testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));
   report_progress(options, fmt::format("network: {} nodes in {} zones", cluster.nodes.size(),
                                        startup.addresses.size()));
   if (state.environment) {  // start the WAN emulator before any process that uses the network
-    ZQ_CHECK(start_all({*state.environment}, layout, options));
+    ZQ_RETURN_IF_ERROR(start_all({*state.environment}, layout, options));
     for (const TestbedLink& link : cluster.testbed->links) {
       report_progress(options, "environment: " + describe_link(link.a, link.b, link.impairment));
     }
   }
-  ZQ_CHECK(start_all(state.agents, layout, options));
-  ZQ_CHECK(
+  ZQ_RETURN_IF_ERROR(start_all(state.agents, layout, options));
+  ZQ_RETURN_IF_ERROR(
       testbed::run_steps(startup.recipe.before_start, context, options.stop, options.progress));
-  ZQ_CHECK(start_all(state.launches, layout, options));
-  ZQ_CHECK(testbed::run_steps(startup.recipe.steps, context, options.stop, options.progress));
+  ZQ_RETURN_IF_ERROR(start_all(state.launches, layout, options));
+  ZQ_RETURN_IF_ERROR(testbed::run_steps(startup.recipe.steps, context, options.stop, options.progress));
   if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
   state.complete = true;
-  ZQ_CHECK(testbed::save_state(state));
+  ZQ_RETURN_IF_ERROR(testbed::save_state(state));
   report_progress(options, fmt::format("the testbed {} is up after {}", state.cluster,
                                        format_duration(mono_now() - begin)));
   return {};
@@ -194,11 +194,11 @@ Result<UniqueFd> claim(const Startup& startup, const TestbedOptions& options) {
                     "or rename the cluster",
                     *taken);
       }
-      ZQ_CHECK(testbed::save_state(state));
+      ZQ_RETURN_IF_ERROR(testbed::save_state(state));
       return lock;
     }
     report_progress(options, "removing what is left of an interrupted testbed");
-    ZQ_CHECK(testbed::tear_down(earlier));  // also deletes the directory we locked
+    ZQ_RETURN_IF_ERROR(testbed::tear_down(earlier));  // also deletes the directory we locked
   }
 }
 
@@ -231,7 +231,7 @@ Testbed& Testbed::operator=(Testbed&&) noexcept = default;
 Testbed::~Testbed() = default;
 
 Status Testbed::check(const Cluster& cluster, const TestbedOptions& options) {
-  ZQ_CHECK(plan_startup(cluster, context_of(cluster, options)));
+  ZQ_RETURN_IF_ERROR(plan_startup(cluster, context_of(cluster, options)));
   return {};
 }
 
@@ -254,7 +254,7 @@ Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& option
 Result<Testbed> Testbed::open(const Cluster& cluster) { return open(cluster.testbed_name()); }
 
 Result<Testbed> Testbed::open(const std::string& name) {
-  ZQ_CHECK(testbed::check_name("testbed", name, Position{}));
+  ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));
   ZQ_TRY(State state, testbed::load_state(name));
   if (!is_up(state)) {
     return fail(ErrorCode::kRefused,
@@ -273,7 +273,7 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
     if (impl_->info_of(launch).alive) continue;
     report_progress(
         options, fmt::format("{} on {} is not running; restarting it", launch.name, launch.node));
-    ZQ_CHECK(restart({launch.node}));
+    ZQ_RETURN_IF_ERROR(restart({launch.node}));
   }
   ZQ_TRY(const testbed::Recipe recipe,
          testbed::load_recipe(cluster.testbed->recipe, impl_->state.parameters));
@@ -305,24 +305,24 @@ std::string Testbed::netns(const std::string& node) const { return impl_->layout
 Status Testbed::kill(const std::vector<std::string>& nodes) {
   std::vector<std::string> cgroups;
   for (const std::string& node : nodes) {
-    ZQ_CHECK(impl_->check_node(node));
+    ZQ_RETURN_IF_ERROR(impl_->check_node(node));
     cgroups.push_back(impl_->layout.node_cgroup(node));
   }
-  ZQ_CHECK(testbed::kill_cgroups(cgroups, kDeathTimeout));
+  ZQ_RETURN_IF_ERROR(testbed::kill_cgroups(cgroups, kDeathTimeout));
   for (const Launch& launch : impl_->state.launches) {
     if (!contains(nodes, launch.node)) continue;
     const auto identity = testbed::read_identity(launch.pid_file(impl_->layout));
-    if (identity) ZQ_CHECK(testbed::await_death(*identity, kDeathTimeout));
+    if (identity) ZQ_RETURN_IF_ERROR(testbed::await_death(*identity, kDeathTimeout));
   }
   return {};
 }
 
 Status Testbed::restart(const std::vector<std::string>& nodes) {
-  for (const std::string& node : nodes) ZQ_CHECK(impl_->check_node(node));
+  for (const std::string& node : nodes) ZQ_RETURN_IF_ERROR(impl_->check_node(node));
   ZQ_TRY(const UniqueFd lock, testbed::lock_testbed(impl_->layout.cluster, false));
   for (const Launch& launch : impl_->state.launches) {
     if (!contains(nodes, launch.node) || impl_->info_of(launch).alive) continue;
-    ZQ_CHECK(start(launch, impl_->layout));
+    ZQ_RETURN_IF_ERROR(start(launch, impl_->layout));
   }
   return {};
 }
@@ -378,7 +378,7 @@ Status Testbed::environment_alive() const {
 }
 
 Result<int> Testbed::exec(const std::string& node, const std::vector<std::string>& argv) const {
-  ZQ_CHECK(impl_->check_node(node));
+  ZQ_RETURN_IF_ERROR(impl_->check_node(node));
   if (argv.empty()) return fail(ErrorCode::kInput, "no command to run on {}", node);
   testbed::SpawnRequest request;
   // /usr/bin/env searches PATH for the command.
@@ -406,7 +406,7 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
 }
 
 Status Testbed::check_unused(const std::string& name) {
-  ZQ_CHECK(testbed::check_name("testbed", name, Position{}));
+  ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));
   const std::optional<int> user = testbed::user_of_testbed(name);
   if (!user) return {};
   return fail(
@@ -419,7 +419,7 @@ Status Testbed::check_unused(const std::string& name) {
 Status Testbed::down() { return down_by_name(impl_->layout.cluster); }
 
 Status Testbed::down_by_name(const std::string& name) {
-  ZQ_CHECK(testbed::check_name("testbed", name, Position{}));
+  ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));
   const auto lock = testbed::lock_testbed(name, false);
   State state;
   state.cluster = name;

@@ -205,7 +205,7 @@ Result<std::string> read_file_without_secrets(const std::string& path) {
                   "after '{}' write \"env:NAME\" or \"file:/PATH\" as the whole value, or $NAME in a shell script",
                   secret.name));
   }
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return text;
 }
 

@@ -421,7 +421,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     ZQ_TRY(std::vector<RunRecord> runs, select_runs(argument, all));
     selected.push_back(std::move(runs));
   }
-  ZQ_CHECK(refuse_shared_runs(arguments, selected));
+  ZQ_RETURN_IF_ERROR(refuse_shared_runs(arguments, selected));
 
   Comparison comparison{.arguments = {arguments.begin(), arguments.end()}, .strict = strict};
   ZQ_TRY(std::vector<Candidates> groups, group(store, selected));

@@ -136,7 +136,7 @@ class Compiler {
 
   Result<Interval> at_baseline(const ExprNode& node) const {
     Compiler inner(expression_, context_, series_);
-    ZQ_CHECK(inner.number(node, nullptr));
+    ZQ_RETURN_IF_ERROR(inner.number(node, nullptr));
     const PhaseWindow* phase = find_phase(context_, kBaselinePhase);
     if (phase == nullptr || phase->until <= phase->from) return Interval::everything();
     const CompiledExpression compiled = std::move(inner).take();
@@ -220,7 +220,7 @@ Result<CompiledExpression> compile(const Expression& expression, bool negated,
                                    const JudgeContext& context, const SeriesRefs& series) {
   if (expression.empty()) return fail(ErrorCode::kInternal, "cannot evaluate an empty expression");
   Compiler compiler(expression, context, series);
-  ZQ_CHECK(compiler.condition(expression.root(), negated));
+  ZQ_RETURN_IF_ERROR(compiler.condition(expression.root(), negated));
   return std::move(compiler).take();
 }
 
@@ -229,7 +229,7 @@ Result<Interval> evaluate_number(const Expression& expression, const JudgeContex
   if (expression.empty()) return fail(ErrorCode::kInternal, "cannot evaluate an empty expression");
   const SeriesRefs refs = refs_to(series);
   Compiler compiler(expression, context, refs);
-  ZQ_CHECK(compiler.number(expression.root(), nullptr));
+  ZQ_RETURN_IF_ERROR(compiler.number(expression.root(), nullptr));
   const CompiledExpression compiled = std::move(compiler).take();
   return number_at(compiled, at);
 }

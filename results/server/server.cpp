@@ -142,13 +142,13 @@ Result<Store> ResultsServer::fetch(std::span<const RunRecord> runs) {
     if (only.size() != 1) {
       return fail(ErrorCode::kInput, "run {} of the server is damaged; push it again", run.id);
     }
-    ZQ_CHECK(copy_run(single_run, only.front().id, store, run.id));
+    ZQ_RETURN_IF_ERROR(copy_run(single_run, only.front().id, store, run.id));
   }
   return store;
 }
 
 Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run) {
-  ZQ_CHECK(make_table());
+  ZQ_RETURN_IF_ERROR(make_table());
   ZQ_TRY(const RunRecord record, store.run(run.id));
   MergedRun pushed{.from = run.id, .into = 0, .outcome = MergeOutcome::kGoesOn};
   if (record.goes_on()) return pushed;
@@ -161,7 +161,7 @@ Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run
     return pushed;
   }
   ZQ_TRY(Store single_run, Store::in_memory());
-  ZQ_CHECK(copy_run(store, run.id, single_run));
+  ZQ_RETURN_IF_ERROR(copy_run(store, run.id, single_run));
   ZQ_TRY(const std::string bytes, single_run.bytes());
   if (bytes.size() > kLargest) {
     return fail(ErrorCode::kInput,

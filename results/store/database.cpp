@@ -77,7 +77,7 @@ Status migrate(SQLite::Database& database, const std::string& path,
   // If two processes open an old file, the immediate transaction makes one wait while the other migrates. That is why
   // the version is read again inside it.
   SQLite::Transaction transaction(database, SQLite::TransactionBehavior::IMMEDIATE);
-  ZQ_CHECK(check_ours(database, path));
+  ZQ_RETURN_IF_ERROR(check_ours(database, path));
   const std::int64_t found = pragma(database, "user_version");
   if (found > newest) return newer_schema(path, found, newest);
   for (std::int64_t version = found; version < newest; ++version) {
@@ -143,7 +143,7 @@ Result<Snapshot> snapshot_of(const std::string& name) {
   const std::filesystem::path real = std::filesystem::canonical(name, error);
   if (error) return fail(ErrorCode::kInput, "cannot read {}: {}", name, error.message());
   const std::string path = real.string();
-  ZQ_CHECK(check_no_folder(name));
+  ZQ_RETURN_IF_ERROR(check_no_folder(name));
   if (::access(path.c_str(), R_OK) != 0) {
     return fail(ErrorCode::kInput, "cannot read {}: {}; its owner can grant access with chmod",
                 name, std::strerror(errno));
@@ -154,7 +154,7 @@ Result<Snapshot> snapshot_of(const std::string& name) {
     const std::string_view options = reading_options(path);
     try {
       Snapshot snapshot = try_snapshot(path, options);
-      ZQ_CHECK(check_ours(*snapshot.database, name));
+      ZQ_RETURN_IF_ERROR(check_ours(*snapshot.database, name));
       return snapshot;
     } catch (const SQLite::Exception& exception) {
       // The last writer may have closed the file since reading_options() checked it.
@@ -220,20 +220,20 @@ FileVersion::Traits FileVersion::read_traits() const {
 Result<std::unique_ptr<SQLite::Database>> open_database(
     const std::string& path, std::span<const std::string_view> versions) {
   return guarded(path, [&]() -> Result<std::unique_ptr<SQLite::Database>> {
-    ZQ_CHECK(check_no_folder(path));
+    ZQ_RETURN_IF_ERROR(check_no_folder(path));
     if (path != kInMemory) (void)make_private_file(path);  // SQLite reports any failure
     auto database = std::make_unique<SQLite::Database>(
         path, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE, kBusyTimeoutMs);
     // Check that the file is a zonequake store before writing, so that another program's database stays untouched.
     {
       const SQLite::Transaction read_transaction(*database);  // others may be creating the file
-      ZQ_CHECK(check_ours(*database, path));
+      ZQ_RETURN_IF_ERROR(check_ours(*database, path));
     }
     enable_wal(*database);
     // With NORMAL, a process crash loses nothing, and a machine crash loses only the commits since the last sync.
     database->exec("PRAGMA synchronous = NORMAL");
     database->exec("PRAGMA foreign_keys = ON");
-    ZQ_CHECK(migrate(*database, path, versions));
+    ZQ_RETURN_IF_ERROR(migrate(*database, path, versions));
     return database;
   });
 }
@@ -248,8 +248,8 @@ Result<Snapshot> open_snapshot(const std::string& path,
     if (found > newest) return newer_schema(path, found, newest);
     Snapshot migrated{.database = database_in_memory(), .unlocked = std::nullopt};
     copy_database(*migrated.database, *snapshot.database);
-    ZQ_CHECK(check_current(snapshot, path));
-    ZQ_CHECK(migrate(*migrated.database, path, versions));
+    ZQ_RETURN_IF_ERROR(check_current(snapshot, path));
+    ZQ_RETURN_IF_ERROR(migrate(*migrated.database, path, versions));
     return migrated;
   });
 }
@@ -297,8 +297,8 @@ Result<std::unique_ptr<SQLite::Database>> database_of_bytes(
         SQLITE_OK) {
       return fail(ErrorCode::kInput, "{}: not a SQLite database", name);
     }
-    ZQ_CHECK(check_ours(*database, name));
-    ZQ_CHECK(migrate(*database, name, versions));
+    ZQ_RETURN_IF_ERROR(check_ours(*database, name));
+    ZQ_RETURN_IF_ERROR(migrate(*database, name, versions));
     return database;
   });
 }

@@ -178,7 +178,7 @@ Result<std::vector<GameDayRecord>> game_days(const Store& store, std::span<const
            return read_days(store.database());
          }));
   // Every read of a Store detects a concurrent write to the file.
-  ZQ_CHECK(store.runs({{}, {}, 0}));
+  ZQ_RETURN_IF_ERROR(store.runs({{}, {}, 0}));
   for (GameDayRecord& day : days) complete(day, runs);
   return days;
 }
@@ -192,7 +192,7 @@ Result<std::size_t> merge_game_days(const Store& from, Store& into) {
     const auto same =
         std::ranges::find(known, day.started_wall_ns, &GameDayRecord::started_wall_ns);
     if (same != known.end() && (same->ended_wall_ns || !day.ended_wall_ns)) continue;
-    ZQ_CHECK(put_game_day(into, day));
+    ZQ_RETURN_IF_ERROR(put_game_day(into, day));
     ++added;
   }
   return added;

@@ -115,7 +115,7 @@ Result<std::vector<Record>> read_records(SQLite::Database& database, RunId run) 
           (void)((read = read_column(row, record, column)).has_value() && ...);
         },
         RecordTable<Record>::kColumns);
-    ZQ_CHECK(read);
+    ZQ_RETURN_IF_ERROR(read);
     records.push_back(std::move(record));
   }
   return records;

@@ -144,7 +144,7 @@ Result<RunId> copy_run(const Store& from, RunId run, Store& to, std::optional<Ru
         copy_rows(source, target, table, "run", run, {{"id", std::nullopt}, {"run", copy}});
       }
     }
-    ZQ_CHECK(from.run(run));  // fails if the file changed while it was read without a lock
+    ZQ_RETURN_IF_ERROR(from.run(run));  // fails if the file changed while it was read without a lock
     transaction.commit();
     return copy;
   });

@@ -116,7 +116,7 @@ struct Store::Impl {
   template <class Record>
   Status put(RunId run, std::span<const Record> records, bool anew = false) {
     return write(fmt::format("cannot store {}", RecordTable<Record>::kName), [&]() -> Status {
-      ZQ_CHECK(require_run(run));
+      ZQ_RETURN_IF_ERROR(require_run(run));
       if (anew) {
         SQLite::Statement remove(
             *database, fmt::format("DELETE FROM {} WHERE run = ?", RecordTable<Record>::kName));
@@ -131,7 +131,7 @@ struct Store::Impl {
   template <class Work>
   std::invoke_result_t<Work> read_checked(Work&& work) {
     auto found = guarded("cannot read " + path, [&]() -> std::invoke_result_t<Work> {
-      ZQ_CHECK(series.flush());
+      ZQ_RETURN_IF_ERROR(series.flush());
       return work();
     });
     // The file changed during an unlocked read, so neither the result nor its error is reliable.
@@ -226,7 +226,7 @@ Result<RunId> Store::begin_run(const RunRecord& record) {
 
 Status Store::update_run(const RunRecord& record) {
   return impl_->write(fmt::format("cannot update run {}", record.id), [&]() -> Status {
-    ZQ_CHECK(impl_->require_run(record.id));
+    ZQ_RETURN_IF_ERROR(impl_->require_run(record.id));
     SQLite::Database& database = *impl_->database;
     SQLite::Statement update(
         database,
@@ -257,9 +257,9 @@ Status Store::finish_run(RunId run, RunVerdict verdict, const std::string& reaso
   if (verdict == RunVerdict::kRunning) {
     return fail(ErrorCode::kInternal, "run {} cannot finish as 'running'", run);
   }
-  ZQ_CHECK(impl_->series.flush());
+  ZQ_RETURN_IF_ERROR(impl_->series.flush());
   const auto set_verdict = [&]() -> Status {
-    ZQ_CHECK(impl_->require_run(run));
+    ZQ_RETURN_IF_ERROR(impl_->require_run(run));
     ZQ_TRY(const ProcessIdentity self, own_identity());
     // A run that is judged again keeps its original end time.
     SQLite::Statement update(
@@ -338,7 +338,7 @@ Result<std::vector<RunRecord>> Store::newly_interrupted() const {
   ZQ_TRY(std::vector<RunRecord> running,
          impl_->read<RunRecord>(sql, [&](Row& row) { return read_header(*impl_->database, row); }));
   std::erase_if(running, [](const auto& one) { return one.verdict == RunVerdict::kRunning; });
-  ZQ_CHECK(add_undos(*this, running));
+  ZQ_RETURN_IF_ERROR(add_undos(*this, running));
   return running;
 }
 

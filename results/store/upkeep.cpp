@@ -33,7 +33,7 @@ Status copy_results(const std::string& path, const std::string& copy) {
     ZQ_TRY(interrupted, store.newly_interrupted());
     ZQ_TRY(days, game_days(store));
   }
-  ZQ_CHECK(back_up_database(path, copy));
+  ZQ_RETURN_IF_ERROR(back_up_database(path, copy));
   Status marked = guarded(copy, [&]() -> Status {
     SQLite::Database database(copy, SQLite::OPEN_READWRITE);
     // Refuse an empty store now, or the user would notice only when restoring the backup.

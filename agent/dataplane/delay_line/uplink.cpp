@@ -41,11 +41,11 @@ Result<LineUplink> LineUplink::open(const Uplink& uplink, FramePool& pool, LineC
   // Protocol 0 makes the socket send-only.
   UniqueFd fd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd) return fail_errno(errno, "cannot open a packet socket");
-  ZQ_CHECK(set_option(fd.get(), SOL_PACKET, PACKET_VNET_HDR, int{1},
+  ZQ_RETURN_IF_ERROR(set_option(fd.get(), SOL_PACKET, PACKET_VNET_HDR, int{1},
                       "cannot enable offloads on a packet socket"));
-  ZQ_CHECK(set_option(fd.get(), SOL_SOCKET, SO_MARK, std::uint32_t{ZQ_LINE_MARK},
+  ZQ_RETURN_IF_ERROR(set_option(fd.get(), SOL_SOCKET, SO_MARK, std::uint32_t{ZQ_LINE_MARK},
                       "cannot set SO_MARK on a packet socket"));
-  ZQ_CHECK(set_option(fd.get(), SOL_SOCKET, SO_SNDBUFFORCE, kSendBuffer,
+  ZQ_RETURN_IF_ERROR(set_option(fd.get(), SOL_SOCKET, SO_SNDBUFFORCE, kSendBuffer,
                       "cannot set the send buffer of a packet socket"));
   sockaddr_ll address{};
   address.sll_family = AF_PACKET;

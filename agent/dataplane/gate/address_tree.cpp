@@ -44,7 +44,7 @@ Result<AddressTree> AddressTree::fill(int map_fd, std::size_t nodes, std::vector
   tree.nodes_ = {static_cast<zq_address_node*>(memory), nodes};
   std::ranges::sort(entries, {}, &Entry::length);
   for (const Entry& entry : entries) {
-    ZQ_CHECK(tree.set(entry.address, entry.length, entry.place + 1));
+    ZQ_RETURN_IF_ERROR(tree.set(entry.address, entry.length, entry.place + 1));
   }
   entries.erase(std::ranges::find(entries, kHostLength, &Entry::length), entries.end());
   tree.networks_ = std::move(entries);

@@ -66,7 +66,7 @@ Status try_gate() {
     ZQ_TRY(auto socket, NetlinkSocket::open());
     ZQ_TRY([[maybe_unused]] const bool made, add_clsact(socket, loopback.front()));
     for (const Hook& hook : hooks_of(loopback)) {
-      ZQ_CHECK(add_gate_filter(socket, hook, object.program_fd(hook.direction)));
+      ZQ_RETURN_IF_ERROR(add_gate_filter(socket, hook, object.program_fd(hook.direction)));
     }
   }
   ZQ_TRY(const zq_renewal renewal, object.run_lease(1));

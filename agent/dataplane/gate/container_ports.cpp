@@ -94,7 +94,7 @@ Result<Neighbours> list_neighbours(NetlinkSocket& socket, const std::set<IpAddre
         neighbours[*address] = {*static_cast<const ndmsg*>(nlmsg_data(header)),
                                 attributes.bytes(NDA_LLADDR)};
       });
-  ZQ_CHECK(answer.status("cannot list neighbours"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list neighbours"));
   return neighbours;
 }
 
@@ -133,7 +133,7 @@ Result<std::map<IpAddress, Mac>> resolve_macs(NetlinkSocket& socket,
       entry.ndm_state = NUD_PROBE;
       change_neighbour(socket, RTM_NEWNEIGH, node, entry);
     } else {
-      ZQ_CHECK(trigger_resolution(node));
+      ZQ_RETURN_IF_ERROR(trigger_resolution(node));
     }
   }
   Neighbours neighbours;
@@ -169,7 +169,7 @@ Result<std::map<Mac, std::set<unsigned>>> list_heard(NetlinkSocket& socket) {
         const auto attributes = Attributes<NDA_MAX + 1>::of(header, sizeof(ndmsg));
         heard[attributes.bytes(NDA_LLADDR)].insert(static_cast<unsigned>(entry->ndm_ifindex));
       });
-  ZQ_CHECK(answer.status("cannot list the bridge forwarding tables"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list the bridge forwarding tables"));
   return heard;
 }
 

@@ -199,7 +199,7 @@ Result<std::string> dump(const std::function<bool(const Link&)>& wanted) {
   ZQ_TRY(const auto qdiscs, list_qdiscs(socket));
   std::vector<std::string> lines;
   for (const Link& link : links) {
-    if (wanted(link)) ZQ_CHECK(dump_device(socket, link, qdiscs, lines));
+    if (wanted(link)) ZQ_RETURN_IF_ERROR(dump_device(socket, link, qdiscs, lines));
   }
   std::ranges::sort(lines);
   std::string text;

@@ -82,18 +82,18 @@ Status Gate::Impl::detach() {
   // Heal first, so that no new packets are queued, and remove the shaping devices while the gate can still handle the
   // packets that leave them. If the heal fails, packets are only delayed a little longer.
   (void)heal();
-  ZQ_CHECK(queues.remove());
+  ZQ_RETURN_IF_ERROR(queues.remove());
   stop_rejector();
-  ZQ_CHECK(hold->let_go());
+  ZQ_RETURN_IF_ERROR(hold->let_go());
   hold.reset();
   return {};
 }
 
 Status Gate::Impl::load(const FaultSchedule& wanted) {
-  ZQ_CHECK(check_schedule(wanted, groups));
+  ZQ_RETURN_IF_ERROR(check_schedule(wanted, groups));
   ZQ_TRY(const QueueIds queue_ids, queues.prepare(wanted));
-  if (any_segment(wanted, Treatment::kReject)) ZQ_CHECK(start_rejector());
-  ZQ_CHECK(schedule.load(wanted, queue_ids));
+  if (any_segment(wanted, Treatment::kReject)) ZQ_RETURN_IF_ERROR(start_rejector());
+  ZQ_RETURN_IF_ERROR(schedule.load(wanted, queue_ids));
   const auto [from, until] = faults_of(wanted);
   object.set_faults(from, until);
   return {};
@@ -135,7 +135,7 @@ Result<std::vector<std::string>> Gate::Impl::violations_of_hold() {
   ZQ_TRY(const std::uint64_t here, current_netns_inode());
   if (here == netns_inode) return hold->violations();
   Result<std::vector<std::string>> result;
-  ZQ_CHECK(in_netns(netns.get(), [&] {
+  ZQ_RETURN_IF_ERROR(in_netns(netns.get(), [&] {
     result = hold->violations();
     return Status();
   }));
@@ -167,7 +167,7 @@ Result<Gate> Gate::attach(const GateConfig& config, const std::string& state_dir
     return fail(ErrorCode::kInput,
                 "cannot attach the packet filter: this node has no route to any peer node");
   }
-  ZQ_CHECK(check_kernel_clock());
+  ZQ_RETURN_IF_ERROR(check_kernel_clock());
   ZQ_TRY(const auto leftover, read_journal(state_dir));
   if (leftover) {
     return fail(
@@ -175,7 +175,7 @@ Result<Gate> Gate::attach(const GateConfig& config, const std::string& state_dir
         "cannot attach the packet filter: state directory {} still has the journal (cleanup record) of a previous packet filter, which may still be attached; run 'zonequake-agent clean'",
         state_dir);
   }
-  ZQ_CHECK(check_no_gate(config.uplinks));
+  ZQ_RETURN_IF_ERROR(check_no_gate(config.uplinks));
   ZQ_TRY(auto socket, NetlinkSocket::open());
   ZQ_TRY(auto object, GateObject::load(config));
   ZQ_TRY(auto shaper, Shaper::make(config.uplinks, object.shaper_programs()));
@@ -207,16 +207,16 @@ Status Gate::change_address_map(const AddressMapChange& change) {
 
 Status Gate::add_uplink(const Uplink& uplink) {
   // Attach last, so that the device's first packet finds the queues and maps ready.
-  ZQ_CHECK(impl_->queues.add_uplink(uplink));
-  ZQ_CHECK(impl_->object.add_uplink(uplink, impl_->uplinks.size()));
-  ZQ_CHECK(impl_->hold->add({uplink}));
+  ZQ_RETURN_IF_ERROR(impl_->queues.add_uplink(uplink));
+  ZQ_RETURN_IF_ERROR(impl_->object.add_uplink(uplink, impl_->uplinks.size()));
+  ZQ_RETURN_IF_ERROR(impl_->hold->add({uplink}));
   impl_->uplinks.push_back(uplink);
   return {};
 }
 
 Status Gate::add_backstop(const Backstop& backstop) {
-  ZQ_CHECK(impl_->object.add_backstop(backstop));
-  ZQ_CHECK(impl_->hold->add({backstop.tunnel}));
+  ZQ_RETURN_IF_ERROR(impl_->object.add_backstop(backstop));
+  ZQ_RETURN_IF_ERROR(impl_->hold->add({backstop.tunnel}));
   impl_->backstops.push_back(backstop.tunnel);
   return {};
 }

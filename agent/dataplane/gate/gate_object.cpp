@@ -71,7 +71,7 @@ Status fill_part(const bpf_map* map, const AddressMapPart<Key>& part) {
 Status replace_pods(int map, const PodAddresses& before, const PodAddresses& after) {
   for (const auto& [address, sets] : before) {
     const zq_address key = to_kernel(address);
-    if (!after.contains(address)) ZQ_CHECK(remove_from_map(map, "zq_pods", &key));
+    if (!after.contains(address)) ZQ_RETURN_IF_ERROR(remove_from_map(map, "zq_pods", &key));
   }
   std::vector<zq_address> keys;
   std::vector<std::uint8_t> values;
@@ -191,7 +191,7 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
         "{} exemptions (rules for traffic that faults do not affect), but the packet filter supports at most {}",
         config.exempt.size(), kMaxExemptions);
   }
-  ZQ_CHECK(check_transit(config));
+  ZQ_RETURN_IF_ERROR(check_transit(config));
   ZQ_TRY(KernelAddressMap address_map,
          sort_address_map(config.address_map,
                           config.transit.zones != 0 ? config.transit.zones : config.groups));
@@ -231,15 +231,15 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   set_size(skeleton->maps.zq_counters, std::size_t{config.groups} * ZQ_DIRECTIONS);
   set_size(skeleton->maps.zq_unattributed, config.uplinks.size() + kLaterUplinks);
   set_size(skeleton->maps.zq_roles, config.uplinks.size() + kLaterUplinks);
-  ZQ_CHECK(load_skeleton(*skeleton));
+  ZQ_RETURN_IF_ERROR(load_skeleton(*skeleton));
   ZQ_TRY(object.addresses4_, AddressTree::fill(bpf_map__fd(skeleton->maps.zq_addresses4), nodes,
                                                std::move(address_map.v4)));
-  ZQ_CHECK(fill_part(skeleton->maps.zq_hosts6, address_map.hosts6));
-  ZQ_CHECK(fill_part(skeleton->maps.zq_prefixes6, address_map.prefixes6));
-  ZQ_CHECK(fill_transit(*skeleton, config.transit));
-  ZQ_CHECK(fill_tails(*skeleton));
+  ZQ_RETURN_IF_ERROR(fill_part(skeleton->maps.zq_hosts6, address_map.hosts6));
+  ZQ_RETURN_IF_ERROR(fill_part(skeleton->maps.zq_prefixes6, address_map.prefixes6));
+  ZQ_RETURN_IF_ERROR(fill_transit(*skeleton, config.transit));
+  ZQ_RETURN_IF_ERROR(fill_tails(*skeleton));
   for (std::size_t i = 0; i < config.uplinks.size(); ++i) {
-    ZQ_CHECK(object.add_uplink(config.uplinks[i], i));
+    ZQ_RETURN_IF_ERROR(object.add_uplink(config.uplinks[i], i));
   }
   object.groups_ = config.groups;
   object.exemptions_ = static_cast<std::uint32_t>(config.exempt.size());
@@ -261,12 +261,12 @@ Status GateObject::change_address_map(const AddressMapChange& change) {
   for (const IpPrefix& prefix : change.gone) {
     if (!prefix.is_host()) return refuse(prefix);
     const zq_address address = to_kernel(prefix.address());
-    ZQ_CHECK(prefix.is_v4() ? addresses4_.remove(ntohl(address.word[3]))
+    ZQ_RETURN_IF_ERROR(prefix.is_v4() ? addresses4_.remove(ntohl(address.word[3]))
                             : remove_from_map(bpf_map__fd(hosts6), "zq_hosts6", &address));
   }
-  for (const AddressTree::Entry& host : put.v4) ZQ_CHECK(addresses4_.put(host));
-  ZQ_CHECK(fill_part(hosts6, put.hosts6));
-  ZQ_CHECK(replace_pods(bpf_map__fd(skeleton_->maps.zq_pods), pods_, change.pods));
+  for (const AddressTree::Entry& host : put.v4) ZQ_RETURN_IF_ERROR(addresses4_.put(host));
+  ZQ_RETURN_IF_ERROR(fill_part(hosts6, put.hosts6));
+  ZQ_RETURN_IF_ERROR(replace_pods(bpf_map__fd(skeleton_->maps.zq_pods), pods_, change.pods));
   pods_ = change.pods;
   return {};
 }
@@ -288,12 +288,12 @@ Result<std::vector<IpAddress>> GateObject::late_pods() const {
 
 Status GateObject::add_uplink(const Uplink& uplink, std::size_t slot) const {
   if (slot < ZQ_MAX_UPLINKS) skeleton_->bss->uplink_slot[slot] = uplink.index;
-  if (uplink.from_outside) ZQ_CHECK(set_role(*skeleton_, uplink, ZQ_FROM_OUTSIDE));
+  if (uplink.from_outside) ZQ_RETURN_IF_ERROR(set_role(*skeleton_, uplink, ZQ_FROM_OUTSIDE));
   return begin_counts(*skeleton_, uplink);
 }
 
 Status GateObject::add_backstop(const Backstop& backstop) const {
-  ZQ_CHECK(
+  ZQ_RETURN_IF_ERROR(
       set_role(*skeleton_, backstop.tunnel, backstop.is_probed ? ZQ_PROBED_BACKSTOP : ZQ_BACKSTOP));
   skeleton_->bss->has_backstops = 1;
   return begin_counts(*skeleton_, backstop.tunnel);
@@ -374,7 +374,7 @@ Result<zq_renewal> GateObject::run_lease(std::uint64_t length_ns) const {
 Result<zq_lease> GateObject::lease() const {
   const std::uint32_t key = 0;
   zq_lease value{};
-  ZQ_CHECK(lookup_map(bpf_map__fd(skeleton_->maps.zq_lease), &key, &value));
+  ZQ_RETURN_IF_ERROR(lookup_map(bpf_map__fd(skeleton_->maps.zq_lease), &key, &value));
   return value;
 }
 
@@ -467,7 +467,7 @@ Result<std::vector<ProbeCount>> GateObject::probe_counts() const {
   const zq_probe_key* last = nullptr;
   for (; bpf_map_get_next_key(fd, last, &key) == 0; last = &key) {
     zq_probe_count value{};
-    ZQ_CHECK(lookup_map(fd, &key, &value));
+    ZQ_RETURN_IF_ERROR(lookup_map(fd, &key, &value));
     std::array<std::uint8_t, 16> peer{};
     std::memcpy(peer.data(), &key.peer, peer.size());
     counts.push_back({.device = key.ifindex,

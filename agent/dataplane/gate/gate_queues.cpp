@@ -53,7 +53,7 @@ Result<QueueIds> GateQueues::prepare(const FaultSchedule& schedule) {
     }
   }
   if (in_use.empty()) return in_use;
-  ZQ_CHECK(shaper_.prepare(classes));
+  ZQ_RETURN_IF_ERROR(shaper_.prepare(classes));
   classes_ = std::move(classes);
   return in_use;
 }
@@ -78,7 +78,7 @@ Nanos GateQueues::longest_drain() const {
 }
 
 Status GateQueues::remove() {
-  ZQ_CHECK(shaper_.remove(std::min(longest_drain() + kTimeoutMargin, kMaxTimeout)));
+  ZQ_RETURN_IF_ERROR(shaper_.remove(std::min(longest_drain() + kTimeoutMargin, kMaxTimeout)));
   classes_.clear();
   return {};
 }

@@ -52,16 +52,16 @@ class ClsactHold : public Hold {
     ZQ_TRY(const std::string boot_id, current_boot_id());
     ZQ_TRY(const std::uint64_t netns_inode, current_netns_inode());
     Journal journal{boot_id, netns_inode, devices_};
-    ZQ_CHECK(write_journal(state_dir_, journal));
+    ZQ_RETURN_IF_ERROR(write_journal(state_dir_, journal));
     for (JournalDevice& device : std::ranges::subrange(devices_.begin() + first, devices_.end())) {
       ZQ_TRY(const bool made, add_clsact(socket_, device.uplink));
       if (!made && !device.had_clsact) {
         device.had_clsact = true;
         journal.devices = devices_;
-        ZQ_CHECK(write_journal(state_dir_, journal));
+        ZQ_RETURN_IF_ERROR(write_journal(state_dir_, journal));
       }
       for (const Hook& hook : hooks_of({device.uplink})) {
-        ZQ_CHECK(add_gate_filter(socket_, hook, object_.program_fd(hook.direction)));
+        ZQ_RETURN_IF_ERROR(add_gate_filter(socket_, hook, object_.program_fd(hook.direction)));
       }
     }
     // Check again that no tc filter runs before the gate: other software may have added one since survey().
@@ -101,7 +101,7 @@ class ClsactHold : public Hold {
       if (!other) ours.push_back(device);
     }
     ZQ_TRY(const auto removed, remove_gate(socket_, ours));
-    ZQ_CHECK(remove_journal(state_dir_));
+    ZQ_RETURN_IF_ERROR(remove_journal(state_dir_));
     devices_.clear();
     return {};
   }

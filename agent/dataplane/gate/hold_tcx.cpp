@@ -50,7 +50,7 @@ class TcxHold : public Hold {
                                       to_string(hook), first));
           continue;
         }
-        ZQ_CHECK(overtake(place));
+        ZQ_RETURN_IF_ERROR(overtake(place));
         spdlog::warn("{}: {} got in front of the packet filter; moved the filter back to the front",
                      to_string(hook), first);
       }

@@ -42,7 +42,7 @@ Result<std::vector<Value>> read_per_cpu(int fd, std::uint32_t key) {
   static_assert(sizeof(Value) % 8 == 0, "the kernel rounds per-CPU values up to 8 bytes");
   ZQ_TRY(const std::size_t cpus, possible_cpus());
   std::vector<Value> values(cpus);
-  ZQ_CHECK(lookup_map(fd, &key, values.data()));
+  ZQ_RETURN_IF_ERROR(lookup_map(fd, &key, values.data()));
   return values;
 }
 

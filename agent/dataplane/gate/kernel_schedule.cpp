@@ -205,7 +205,7 @@ Result<KernelSchedule::Linked> KernelSchedule::link(const FaultSchedule& schedul
         "duplication or a gray failure, but the packet filter supports at most {}",
         keys.size(), ZQ_MAX_LOSS_MODELS);
   }
-  ZQ_CHECK(fill_map(maps_.loss_models_fd, "zq_loss_models", keys, loss_models));
+  ZQ_RETURN_IF_ERROR(fill_map(maps_.loss_models_fd, "zq_loss_models", keys, loss_models));
   return linked;
 }
 
@@ -221,10 +221,10 @@ Status KernelSchedule::load(const FaultSchedule& schedule, const QueueIds& queue
   const std::vector<zq_evidence> blank(keys.size() * cpus);
   ZQ_TRY(UniqueFd evidence, create_map(BPF_MAP_TYPE_PERCPU_HASH, "zq_evidence", sizeof(keys[0]),
                                        sizeof(zq_evidence), keys.size()));
-  ZQ_CHECK(fill_map(evidence.get(), "zq_evidence", keys, blank));
+  ZQ_RETURN_IF_ERROR(fill_map(evidence.get(), "zq_evidence", keys, blank));
 
-  ZQ_CHECK(set_inner(maps_.evidences_fd, slot, evidence.get(), "evidence"));
-  ZQ_CHECK(put(linked, slot, MonoTime::max()));
+  ZQ_RETURN_IF_ERROR(set_inner(maps_.evidences_fd, slot, evidence.get(), "evidence"));
+  ZQ_RETURN_IF_ERROR(put(linked, slot, MonoTime::max()));
   // No packet uses the old fault schedule any more, so its packet counters are final.
   auto earlier = hand_over(schedule);
   slot_ = slot;
@@ -277,11 +277,11 @@ Status KernelSchedule::put(const Linked& linked, std::uint32_t slot, MonoTime en
   }
   ZQ_TRY(const UniqueFd map, create_map(BPF_MAP_TYPE_HASH, "zq_schedule", sizeof(zq_schedule_key),
                                         sizeof(zq_schedule_entry), keys.size()));
-  ZQ_CHECK(fill_map(map.get(), "zq_schedule", keys, entries));
+  ZQ_RETURN_IF_ERROR(fill_map(map.get(), "zq_schedule", keys, entries));
   // Keep the old fault schedule's entries marked in `scheduled` until it is replaced: packets may still use them.
   std::transform(scheduled.begin(), scheduled.end(), maps_.scheduled, maps_.scheduled,
                  std::bit_or<std::uint8_t>{});
-  ZQ_CHECK(set_inner(maps_.schedules_fd, 0, map.get(), "schedule"));
+  ZQ_RETURN_IF_ERROR(set_inner(maps_.schedules_fd, 0, map.get(), "schedule"));
   std::ranges::copy(scheduled, maps_.scheduled);
   return {};
 }

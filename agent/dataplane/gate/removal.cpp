@@ -162,7 +162,7 @@ Result<std::vector<std::string>> clean_leftovers(const std::string& state_dir) {
     ZQ_TRY(removed, remove_gate(socket, journal->devices));
     removed.emplace_back("the journal (cleanup record) of a previous agent process");
   }
-  ZQ_CHECK(remove_journal(state_dir));
+  ZQ_RETURN_IF_ERROR(remove_journal(state_dir));
   return removed;
 }
 

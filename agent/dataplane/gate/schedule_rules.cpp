@@ -100,7 +100,7 @@ Status check_schedule(const FaultSchedule& schedule, std::uint32_t groups) {
             "invalid fault schedule: {} selects multicast packets, which is possible only on ingress",
             segment);
       }
-      ZQ_CHECK(check_segment(entry.segments[i], schedule.impairments.size(), segment));
+      ZQ_RETURN_IF_ERROR(check_segment(entry.segments[i], schedule.impairments.size(), segment));
       if (schedule.start + entry.segments[i].window.from < MonoTime{}) {
         return fail(ErrorCode::kInput, "invalid fault schedule: {} begins before the node booted",
                     segment);

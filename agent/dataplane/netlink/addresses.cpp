@@ -39,7 +39,7 @@ Result<std::vector<AssignedAddress>> dump_addresses(NetlinkSocket& socket,
         if (address->is_link_local() && is_port(links, info->ifa_index)) return;
         addresses.push_back({*address, info->ifa_index, info->ifa_prefixlen});
       });
-  ZQ_CHECK(answer.status("cannot list addresses"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list addresses"));
   return addresses;
 }
 

@@ -37,7 +37,7 @@ Result<std::vector<TranslatedConnection>> list_translated_connections() {
       all.push_back(one);
   };
   const auto begin = [&] { all.clear(); };
-  ZQ_CHECK(
+  ZQ_RETURN_IF_ERROR(
       socket.dump(message, begin, add).status("cannot list connections (nf_conntrack_netlink)"));
   return all;
 }

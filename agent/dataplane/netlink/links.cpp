@@ -127,7 +127,7 @@ Result<std::vector<Link>> dump_links(NetlinkSocket& socket, const NetlinkMessage
       [&](const nlmsghdr* header) {
         if (header->nlmsg_type == RTM_NEWLINK) links.push_back(decode_link(header));
       });
-  ZQ_CHECK(answer.status("cannot list network devices"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list network devices"));
   std::ranges::sort(links, {}, &Link::index);
   return links;
 }

@@ -57,7 +57,7 @@ Result<int> find_id(NetlinkSocket& socket, int netns_fd) {
   int id = kNoNetns;
   const NetlinkAnswer answer =
       socket.request(message, [&](const nlmsghdr* header) { id = decode_id(header); });
-  ZQ_CHECK(answer.status("cannot query the id of a network namespace"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot query the id of a network namespace"));
   return id;
 }
 
@@ -68,7 +68,7 @@ Result<int> give_id(NetlinkSocket& socket, int netns_fd) {
   message.header(rtgenmsg{}).put(NETNSA_NSID, kNoNetns).put(NETNSA_FD, netns_fd);
   const NetlinkAnswer answer = socket.request(message);
   // EEXIST means that another process has just assigned an id.
-  if (answer.error != EEXIST) ZQ_CHECK(answer.status("cannot assign an id to a network namespace"));
+  if (answer.error != EEXIST) ZQ_RETURN_IF_ERROR(answer.status("cannot assign an id to a network namespace"));
   return find_id(socket, netns_fd);
 }
 
@@ -79,7 +79,7 @@ Result<std::vector<KnownNetns>> list_known(NetlinkSocket& socket) {
   const NetlinkAnswer answer = socket.dump(
       message, [&] { known.clear(); },
       [&](const nlmsghdr* header) { known.push_back({.id = decode_id(header), .number = 0}); });
-  ZQ_CHECK(answer.status("cannot list network namespaces"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list network namespaces"));
   return known;
 }
 

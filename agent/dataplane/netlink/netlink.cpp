@@ -155,7 +155,7 @@ Status NetlinkAnswer::status(std::string_view what) const {
 
 Result<bool> NetlinkAnswer::removed(std::string_view what) const {
   if (error == ENOENT || error == ENODEV) return false;
-  ZQ_CHECK(status(what));
+  ZQ_RETURN_IF_ERROR(status(what));
   return true;
 }
 

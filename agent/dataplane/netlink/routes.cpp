@@ -105,7 +105,7 @@ Result<std::vector<Route>> list_routes(NetlinkSocket& socket) {
           routes.push_back({device, gateway, one_host});
         });
       });
-  ZQ_CHECK(answer.status("cannot list routes"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list routes"));
   return routes;
 }
 
@@ -130,7 +130,7 @@ Result<std::vector<IpPrefix>> list_local_networks(NetlinkSocket& socket) {
           if (!network.is_host()) networks.insert(network);
         });
     // ENOENT is no error: the local routing table does not exist until it has a route.
-    if (answer.error != ENOENT) ZQ_CHECK(answer.status("cannot list local routes"));
+    if (answer.error != ENOENT) ZQ_RETURN_IF_ERROR(answer.status("cannot list local routes"));
   }
   return std::vector<IpPrefix>(networks.begin(), networks.end());
 }
@@ -138,7 +138,7 @@ Result<std::vector<IpPrefix>> list_local_networks(NetlinkSocket& socket) {
 Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address,
                                      const WaySearch& search) {
   std::set<unsigned> devices;
-  ZQ_CHECK(look_up(socket, address, search, [&](const RouteAttributes& route) {
+  ZQ_RETURN_IF_ERROR(look_up(socket, address, search, [&](const RouteAttributes& route) {
     for_each_hop(route, [&](unsigned device, bool /*gateway*/) { devices.insert(device); });
   }));
   return devices;
@@ -146,7 +146,7 @@ Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& add
 
 Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address) {
   std::set<bool> hops;
-  ZQ_CHECK(look_up(socket, address, {}, [&](const RouteAttributes& route) {
+  ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, [&](const RouteAttributes& route) {
     for_each_hop(route, [&](unsigned /*device*/, bool gateway) { hops.insert(gateway); });
   }));
   return hops == std::set<bool>{true};
@@ -155,7 +155,7 @@ Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address) 
 Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links,
                                  const IpAddress& address) {
   std::string text = "none";
-  ZQ_CHECK(look_up(socket, address, {}, [&](const RouteAttributes& route) {
+  ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, [&](const RouteAttributes& route) {
     std::vector<std::string> devices;
     for_each_hop(route, [&](unsigned device, bool /*gateway*/) {
       const Link* const link = find_link(links, device);

@@ -53,13 +53,13 @@ Result<Tap> Tap::make(const std::string& name) {
     }
     return fail_errno(errno, fmt::format("cannot create the TAP device {}", name));
   }
-  ZQ_CHECK(set_offloads(fd.get()));
+  ZQ_RETURN_IF_ERROR(set_offloads(fd.get()));
   const unsigned index = ::if_nametoindex(name.c_str());
   if (index == 0) return fail_errno(errno, fmt::format("cannot look up the TAP device {}", name));
   ZQ_TRY(NetlinkSocket socket, NetlinkSocket::open());
   NetlinkMessage message(RTM_NEWLINK, 0);
   message.header(link_header(index, IFF_NOARP, IFF_NOARP)).put(IFLA_TXQLEN, kTapQueueLength);
-  ZQ_CHECK(socket.request(message).status("cannot set up the TAP device " + name));
+  ZQ_RETURN_IF_ERROR(socket.request(message).status("cannot set up the TAP device " + name));
   return Tap(std::move(fd), index, std::move(socket));
 }
 

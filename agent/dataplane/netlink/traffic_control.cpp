@@ -60,7 +60,7 @@ Result<std::vector<TcObject>> list(NetlinkSocket& socket, int request, int reply
         if (received->nlmsg_type == reply) objects.push_back(decode_tc_object(received));
       });
   const bool nothing_there = answer.error == ENOENT || answer.error == ENODEV;
-  if (!nothing_there) ZQ_CHECK(answer.status(what));
+  if (!nothing_there) ZQ_RETURN_IF_ERROR(answer.status(what));
   return objects;
 }
 
@@ -210,7 +210,7 @@ Result<bool> add_clsact(NetlinkSocket& socket, const Uplink& uplink) {
       .put_string(TCA_KIND, "clsact");
   const NetlinkAnswer answer = socket.request(message);
   if (answer.error == EEXIST) return false;
-  ZQ_CHECK(answer.status("cannot add clsact to " + uplink.device));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot add clsact to " + uplink.device));
   return true;
 }
 

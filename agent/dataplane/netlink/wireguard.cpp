@@ -27,7 +27,7 @@ Result<int> find_family(NetlinkSocket& socket) {
     const auto attributes = Attributes<CTRL_ATTR_MAX + 1>::of(header, GENL_HDRLEN);
     if (nlattr* id = attributes[CTRL_ATTR_FAMILY_ID]; id != nullptr) family = nla_get_u16(id);
   });
-  ZQ_CHECK(answer.status("cannot find WireGuard's netlink family"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot find WireGuard's netlink family"));
   return family;
 }
 
@@ -84,7 +84,7 @@ Result<std::vector<WireguardPeer>> list_wireguard_peers(unsigned device) {
         }
       });
   if (answer.error == ENODEV) return std::vector<WireguardPeer>{};
-  ZQ_CHECK(answer.status("cannot list the peers of a WireGuard device"));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot list the peers of a WireGuard device"));
   std::vector<WireguardPeer> list;
   for (auto& [key, peer] : peers) list.push_back(std::move(peer));
   return list;

@@ -137,7 +137,7 @@ Status add_queue(NetlinkSocket& socket, unsigned index, std::uint16_t id,
   for (const std::uint32_t handle : queue_classes(id, numbers)) {
     const bool timed = (handle & ZQ_TIMED_CLASS) != 0;
     const ShaperNumbers& of_class = timed ? unlimited : numbers;
-    ZQ_CHECK(add_class(socket, index, handle, of_class)
+    ZQ_RETURN_IF_ERROR(add_class(socket, index, handle, of_class)
                  .status(fmt::format("cannot add an HTB class of {} bytes/s",
                                      of_class.rate_bytes_per_second)));
   }
@@ -152,7 +152,7 @@ Status add_queue(NetlinkSocket& socket, unsigned index, std::uint16_t id,
     } else {
       answer = add_fifo(socket, index, qdisc, numbers.buffer_bytes);
     }
-    ZQ_CHECK(answer.status("cannot add a " + qdisc.kind + " qdisc"));
+    ZQ_RETURN_IF_ERROR(answer.status("cannot add a " + qdisc.kind + " qdisc"));
   }
   return {};
 }

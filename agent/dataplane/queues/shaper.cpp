@@ -158,13 +158,13 @@ Status Shaper::prepare(const std::vector<QueueClass>& classes) {
   if (fresh.empty()) return {};
   if (shaping_devices_.empty()) last_states_.clear();
   if (!support_) support_ = probe_queue_support();
-  ZQ_CHECK(inspect_uplinks());
-  for (const QueueClass& queue : fresh) ZQ_CHECK(check_possible(queue));
+  ZQ_RETURN_IF_ERROR(inspect_uplinks());
+  for (const QueueClass& queue : fresh) ZQ_RETURN_IF_ERROR(check_possible(queue));
   for (const Direction direction : kHooks) {
     std::vector<QueueClass> of_direction;
     std::ranges::copy_if(fresh, std::back_inserter(of_direction),
                          [&](const QueueClass& queue) { return queue.direction == direction; });
-    if (!of_direction.empty()) ZQ_CHECK(prepare_direction(direction, of_direction));
+    if (!of_direction.empty()) ZQ_RETURN_IF_ERROR(prepare_direction(direction, of_direction));
   }
   return {};
 }
@@ -210,9 +210,9 @@ Status Shaper::prepare_direction(Direction direction, const std::vector<QueueCla
         earlier.push_back(queue.queue);
     }
     shaping_device = &shaping_devices_.emplace_back(std::move(made));
-    ZQ_CHECK(add_queues(*shaping_device, earlier));
+    ZQ_RETURN_IF_ERROR(add_queues(*shaping_device, earlier));
   }
-  ZQ_CHECK(add_queues(*shaping_device, fresh));
+  ZQ_RETURN_IF_ERROR(add_queues(*shaping_device, fresh));
   known_.insert(known_.end(), fresh.begin(), fresh.end());
   ZQ_TRY(shaping_device->made, tree_of(socket_, *shaping_device));
   if (!new_shaping_device) return {};
@@ -246,12 +246,12 @@ Result<ShapingDevice> Shaper::make_shaping_device(Direction direction, bool with
     shaping_device.index = shaping_device.line->device_index();
   } else {
     shaping_device.device = kShapingDevice[static_cast<std::size_t>(direction)];
-    ZQ_CHECK(make_exit());
+    ZQ_RETURN_IF_ERROR(make_exit());
     ZQ_TRY(shaping_device.index, add_shaping_device(socket_, shaping_device.device, *exit_));
   }
   const auto build = [&]() -> Status {
-    ZQ_CHECK(add_htb_root(socket_, shaping_device.index));
-    ZQ_CHECK(add_class_filter(socket_, shaping_device.index, programs_.class_fd));
+    ZQ_RETURN_IF_ERROR(add_htb_root(socket_, shaping_device.index));
+    ZQ_RETURN_IF_ERROR(add_class_filter(socket_, shaping_device.index, programs_.class_fd));
     return bring_up(socket_, shaping_device.index);
   };
   if (auto built = build(); !built) {
@@ -268,7 +268,7 @@ Result<std::unique_ptr<DelayLine>> Shaper::start_line() {
   options.uplinks = uplinks_;
   options.liveness_map_fd = programs_.liveness_map_fd;
   Result<std::unique_ptr<DelayLine>> line;
-  ZQ_CHECK(in_netns(netns_.get(), [&] {
+  ZQ_RETURN_IF_ERROR(in_netns(netns_.get(), [&] {
     line = DelayLine::start(options);
     return Status();
   }));
@@ -291,7 +291,7 @@ Status Shaper::add_queues(ShapingDevice& shaping_device, const std::vector<Queue
         return tl::unexpected<Error>(std::move(added).error().with_context(
             fmt::format("{}, queue {} ({})", shaping_device.device, queue.id, describe(queue))));
       }
-      ZQ_CHECK(write_jitter(programs_.jitters_map_fd, shaping_device, made));
+      ZQ_RETURN_IF_ERROR(write_jitter(programs_.jitters_map_fd, shaping_device, made));
     }
     shaping_device.queues.push_back(std::move(made));
   }
@@ -306,7 +306,7 @@ Status Shaper::add_queues(ShapingDevice& shaping_device, const std::vector<Queue
 Result<QueueStates> Shaper::states() const {
   QueueStates states = last_states_;
   for (const ShapingDevice& shaping_device : shaping_devices_)
-    ZQ_CHECK(add_states(socket_, shaping_device, states));
+    ZQ_RETURN_IF_ERROR(add_states(socket_, shaping_device, states));
   return states;
 }
 

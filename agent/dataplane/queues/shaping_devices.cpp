@@ -36,9 +36,9 @@ Result<ShapingExit> ShapingExit::make(int program_fd) {
   ZQ_TRY(auto link, attach_by_tcx(hook, program_fd));
   if (!link) {
     ZQ_TRY([[maybe_unused]] const bool made, add_clsact(socket, hook.uplink));
-    ZQ_CHECK(add_gate_filter(socket, hook, program_fd));
+    ZQ_RETURN_IF_ERROR(add_gate_filter(socket, hook, program_fd));
   }
-  ZQ_CHECK(bring_up(socket, tap.index()));
+  ZQ_RETURN_IF_ERROR(bring_up(socket, tap.index()));
   return ShapingExit(std::move(tap), link ? std::move(*link) : UniqueFd());
 }
 
@@ -80,7 +80,7 @@ Result<unsigned> add_shaping_device(NetlinkSocket& socket, const std::string& na
                 "namespace, or remove the device with 'ip link del {}'",
                 name, name);
   }
-  ZQ_CHECK(answer.status("cannot add macvlan device " + name));
+  ZQ_RETURN_IF_ERROR(answer.status("cannot add macvlan device " + name));
   ZQ_TRY(const auto links, list_links(socket));
   const auto found = std::ranges::find(links, name, &Link::name);
   if (found == links.end())

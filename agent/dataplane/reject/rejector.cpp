@@ -34,7 +34,7 @@ Result<UniqueFd> open_raw(int family, std::uint32_t mark) {
 
 Result<std::unique_ptr<Rejector>> Rejector::start(int ring_fd) {
   std::unique_ptr<Rejector> rejector(new Rejector());
-  ZQ_CHECK(rejector->open_sockets());
+  ZQ_RETURN_IF_ERROR(rejector->open_sockets());
   rejector->ring_.reset(ring_buffer__new(
       ring_fd,
       [](void* self, void* data, std::size_t size) {

@@ -50,7 +50,7 @@ Result<GameDayGuard> parse_guard(const std::string& option, const std::string& c
   TomlString text{condition, {option, 1, 1}};
   const Nanos tolerated = take_for(text, report);
   const auto holds = read_condition(text, report);
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return GameDayGuard{condition, *holds, tolerated, text.position};
 }
 
@@ -112,8 +112,8 @@ Status ClusterLab::prepare() {
     ZQ_TRY(options_.guards.emplace_back(), parse_guard("--guard", text));
     guarded.steady.holds.push_back(options_.guards.back().holds);
   }
-  ZQ_CHECK(check_against(guarded, cluster_));
-  for (const std::string& text : arguments_.steady) ZQ_CHECK(parse_guard("--steady", text));
+  ZQ_RETURN_IF_ERROR(check_against(guarded, cluster_));
+  for (const std::string& text : arguments_.steady) ZQ_RETURN_IF_ERROR(parse_guard("--steady", text));
   subject_.steady = arguments_.steady;
   ZQ_TRY(options_.labels, parse_pairs(arguments_.labels, "--label"));
   for (const char* own : {"purpose", "trial", "signature", kSetupLabel, explore::kSubjectLabel}) {
@@ -127,15 +127,15 @@ Status ClusterLab::prepare() {
 }
 
 Status ClusterLab::start(const std::string& variant) {
-  ZQ_CHECK(check_systems(cluster_));
-  ZQ_CHECK(check_testbed(arguments_.testbed, cluster_, testbed_));
+  ZQ_RETURN_IF_ERROR(check_systems(cluster_));
+  ZQ_RETURN_IF_ERROR(check_testbed(arguments_.testbed, cluster_, testbed_));
   std::error_code error;
   if (std::filesystem::create_directories(folder(), error); error)
     return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --out", folder(),
                 error.message());
   ZQ_TRY(store_, open_store(arguments_.db));
   if (arguments_.testbed.make)
-    ZQ_CHECK(make_testbed(arguments_.testbed, cluster_, testbed_, printing_to(out())));
+    ZQ_RETURN_IF_ERROR(make_testbed(arguments_.testbed, cluster_, testbed_, printing_to(out())));
   end_abandoned(*store_, cluster_, testbed_.get(), printing_to(out()));
   print_now(out(), "  surveying the cluster's timeouts and signals\n");
   ZQ_TRY(const RunOutcome survey,
@@ -145,11 +145,11 @@ Status ClusterLab::start(const std::string& variant) {
         survey.verdict == RunVerdict::kAborted ? ErrorCode::kCancelled : ErrorCode::kUnavailable,
         "cannot survey {}: {}", cluster_.name, survey.reason);
   }
-  ZQ_CHECK(read_survey(survey.id));
+  ZQ_RETURN_IF_ERROR(read_survey(survey.id));
   const nlohmann::json setup{cluster_.text,   arguments_.testbed.settings, versions_,
                              subject_.system, arguments_.timeout,          variant};
   options_.labels[kSetupLabel] = fmt::format("{:08x}", short_hash(setup.dump()) >> 32U);
-  ZQ_CHECK(read_records());
+  ZQ_RETURN_IF_ERROR(read_records());
   if (!records_.empty())
     print_now(out(), fmt::format("  resuming after {}; another --name starts anew\n",
                                  plural(records_.size(), "recorded trial")));
@@ -167,8 +167,8 @@ Status ClusterLab::load_recorded() {
     return fail(ErrorCode::kInput,
                 "cannot report: no trial has the label {}; check --db and --name", selection);
   options_.labels[kSetupLabel] = newest->labels.at(kSetupLabel);
-  ZQ_CHECK(read_survey(newest->id));
-  ZQ_CHECK(read_records());
+  ZQ_RETURN_IF_ERROR(read_survey(newest->id));
+  ZQ_RETURN_IF_ERROR(read_records());
   const auto all = std::ranges::count_if(
       runs, [](const RunRecord& run) { return run.labels.contains(kSetupLabel); });
   if (const auto others = all - std::ssize(records_); others > 0)
@@ -197,7 +197,7 @@ Status ClusterLab::read_records() {
 
 Status ClusterLab::check(const std::string& file) const {
   ZQ_TRY(const Experiment experiment, parse_experiment(file, "trial"));
-  ZQ_CHECK(check_against(experiment, cluster_));
+  ZQ_RETURN_IF_ERROR(check_against(experiment, cluster_));
   std::map<std::string, double> bounds;
   for (const std::string& name : bounds_of(experiment)) bounds[name] = subject_.bounds.at(name);
   return plan_for_any_leader(experiment, cluster_, bounds).map([](const auto&) {});
@@ -209,7 +209,7 @@ Result<RunOutcome> ClusterLab::run_file(const explore::TrialKey& key, const std:
   std::string name = key.trial.empty() ? "survey" : key.trial;
   std::ranges::replace(name, '/', '-');
   ZQ_TRY(const Experiment experiment, parse_experiment(file, name + ".toml"));
-  ZQ_CHECK(check_against(experiment, cluster_));
+  ZQ_RETURN_IF_ERROR(check_against(experiment, cluster_));
   if (Testbed* testbed = testbed_.get()) {
     // After another error, the run's check of the steady state fails and records that.
     const Status prepared =
@@ -287,7 +287,7 @@ Status ClusterLab::check_cluster() {
   }
   print_now(out(),
             fmt::format("  replacing the damaged testbed; its logs are in {}\n", logs.string()));
-  ZQ_CHECK(testbed_.get()->down());
+  ZQ_RETURN_IF_ERROR(testbed_.get()->down());
   testbed_.hold(nullptr, false);
   return make_testbed(arguments_.testbed, cluster_, testbed_, nullptr);
 }
@@ -303,7 +303,7 @@ Status ClusterLab::finish(const Status& ended, const std::string& text, nlohmann
   print_now(out(), "\n" + text + "\n");
   if (!ended) print_now(out(), hanging("Ended early: ", why, terminal_width(::fileno(out()))));
   if (arguments_.json) fmt::print("{}\n", data);
-  ZQ_CHECK(write_results(folder() + "/index.html", html_page(data)));
+  ZQ_RETURN_IF_ERROR(write_results(folder() + "/index.html", html_page(data)));
   print_now(out(),
             fmt::format("Web page: {}/index.html\nDetails of a run: zonequake show RUN --all\n",
                         folder()));

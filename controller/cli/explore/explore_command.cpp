@@ -65,24 +65,24 @@ int exploration_exit_code(const explore::Summary& summary, bool needs_faults) {
 
 Result<int> run_exploration(const ExploreArguments& arguments) {
   ClusterLab lab(arguments.lab, "explore");
-  ZQ_CHECK(lab.prepare());
+  ZQ_RETURN_IF_ERROR(lab.prepare());
   Status ended;
   if (arguments.report) {
-    ZQ_CHECK(lab.load_recorded());
+    ZQ_RETURN_IF_ERROR(lab.load_recorded());
   } else {
     ZQ_TRY(const explore::SearchOptions options, search_options(arguments, lab));
-    ZQ_CHECK(lab.start());
+    ZQ_RETURN_IF_ERROR(lab.start());
     ended = explore::search(lab.subject(), options, lab);
-    if (lab.records().empty()) ZQ_CHECK(ended);
+    if (lab.records().empty()) ZQ_RETURN_IF_ERROR(ended);
   }
   const explore::Summary summary = explore::summarise(lab.subject(), lab.records());
   for (const explore::Discovery& finding : summary.findings) {
     const std::string file = summary.reproducer_file(finding);
     if (!file.empty())
-      ZQ_CHECK(write_results(fmt::format("{}/{}.toml", lab.folder(), finding.signature), file));
+      ZQ_RETURN_IF_ERROR(write_results(fmt::format("{}/{}.toml", lab.folder(), finding.signature), file));
   }
   const int fd = ::fileno(lab.out());
-  ZQ_CHECK(lab.finish(ended, summary.text(lab.folder(), terminal_width(fd), wants_color(fd)),
+  ZQ_RETURN_IF_ERROR(lab.finish(ended, summary.text(lab.folder(), terminal_width(fd), wants_color(fd)),
                       summary.json()));
   return worse_exit_code(exploration_exit_code(summary, !contains(arguments.only, "none")),
                          ended ? kExitPassed : exit_code_of(ended.error()));

@@ -32,7 +32,7 @@ Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments,
         "cannot measure the limits of the real cluster {}: that takes its service down; add --quorum-loss and --longest-fault if you intend that",
         lab.cluster().name);
   }
-  ZQ_CHECK(lab.start(between));
+  ZQ_RETURN_IF_ERROR(lab.start(between));
   const explore::Subject& subject = lab.subject();
   if (subject.serves.empty())
     return fail(ErrorCode::kInput,
@@ -46,7 +46,7 @@ Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments,
 
 Result<int> run_limits(const LimitsArguments& arguments) {
   ClusterLab lab(arguments.lab, "limits");
-  ZQ_CHECK(lab.prepare());
+  ZQ_RETURN_IF_ERROR(lab.prepare());
   const std::string between = !arguments.between.empty()         ? arguments.between
                               : lab.cluster().regions.size() > 1 ? "regions"
                                                                  : "zones";
@@ -81,7 +81,7 @@ Result<int> run_limits(const LimitsArguments& arguments) {
     violations.push_back(violation_json(finding.violation));
     if (finding.violation.fails_run()) code = kExitFailed;
   }
-  ZQ_CHECK(lab.finish(ended, text,
+  ZQ_RETURN_IF_ERROR(lab.finish(ended, text,
                       {{"format", "zonequake-limits"},
                        {"between", between},
                        {"criterion", criterion},

@@ -39,15 +39,15 @@ Result<std::string> starts_of(const PlannedGameDay& planned, std::chrono::sys_se
     return "The game day's schedule was not checked: " + possible.error().message + "\n";
   if (!possible && possible.error().code == ErrorCode::kNotFound)
     return "The schedule has no future start: " + possible.error().message + "\n";
-  ZQ_CHECK(possible);
+  ZQ_RETURN_IF_ERROR(possible);
   return describe_starts(day, now, lengths_of(planned));
 }
 
 Result<int> print_game_day(const GameDayPlanArguments& arguments) {
   ZQ_TRY(const PlannedGameDay planned, plan_game_day(arguments.file));
-  ZQ_CHECK(check_notices(planned.day, /*now=*/false));
+  ZQ_RETURN_IF_ERROR(check_notices(planned.day, /*now=*/false));
   const auto now = this_second();
-  ZQ_CHECK(check_lengths(planned, now));
+  ZQ_RETURN_IF_ERROR(check_lengths(planned, now));
   ZQ_TRY(const WindowAnswer window, may_run(planned.day, now, planned.experiments.front().lasts));
   ZQ_TRY(const std::string starts, starts_of(planned, now));
   if (arguments.json) {
@@ -79,7 +79,7 @@ Result<int> print_history(const GameDayHistoryArguments& arguments) {
                 "game days are not stored on a results server; pass an SQLite file with --db");
   }
   ZQ_TRY(const Nanos overdue, parse_age_of("--overdue", arguments.overdue));
-  ZQ_CHECK(check_page_folder(arguments.html));
+  ZQ_RETURN_IF_ERROR(check_page_folder(arguments.html));
   std::error_code error;
   if (!arguments.file.empty() && !std::filesystem::exists(arguments.db, error)) {
     ZQ_TRY(const GameDay day, read_game_day(game_day_file(arguments.file)));
@@ -95,7 +95,7 @@ Result<int> print_history(const GameDayHistoryArguments& arguments) {
   if (arguments.html == "-") {
     fmt::print("{}", histories_page(store, histories));
   } else if (!arguments.html.empty()) {
-    ZQ_CHECK(write_results(arguments.html, histories_page(store, histories)));
+    ZQ_RETURN_IF_ERROR(write_results(arguments.html, histories_page(store, histories)));
     fmt::print("wrote the history to {} (self-contained HTML; open it in a browser)\n",
                arguments.html);
   } else if (arguments.json) {

@@ -104,15 +104,15 @@ Result<PlannedGameDay> plan_game_day(const std::string& file) {
   ZQ_TRY(planned.day, read_game_day(game_day_file(file)));
   const GameDay& day = planned.day;
   ZQ_TRY(planned.cluster, referred_from(day.path, find_cluster(seen_from(day, day.cluster))));
-  ZQ_CHECK(check_systems(planned.cluster));
-  ZQ_CHECK(check_guards(day, planned.cluster));
+  ZQ_RETURN_IF_ERROR(check_systems(planned.cluster));
+  ZQ_RETURN_IF_ERROR(check_guards(day, planned.cluster));
   for (const GameDayExperiment& one : day.experiments) {
     const std::string place = one.position.to_string();
     ZQ_TRY(const std::string path, referred_from(place, find_experiment(seen_from(day, one.run))));
     ZQ_TRY(Experiment experiment, load_with_warnings(path));
     ZQ_TRY(CatalogueEntry entry,
            referred_from(place, plan_entry(std::move(experiment), planned.cluster)));
-    ZQ_CHECK(foresee_guards(planned, entry));
+    ZQ_RETURN_IF_ERROR(foresee_guards(planned, entry));
     planned.lasts += entry.lasts + one.pause;
     planned.experiments.push_back(std::move(entry));
   }

@@ -101,7 +101,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
       .run = [&](std::size_t i) -> Result<RunOutcome> {
         // Create the testbed late, because it is not needed until an allowed time window opens.
         if (arguments.testbed.make && testbed.get() == nullptr) {
-          ZQ_CHECK(make_testbed(arguments.testbed, planned.cluster, testbed, print));
+          ZQ_RETURN_IF_ERROR(make_testbed(arguments.testbed, planned.cluster, testbed, print));
         }
         if (Testbed* const made = testbed.get()) {
           // Only print a testbed error: the run's steady-state check will then fail and record it.
@@ -143,9 +143,9 @@ Status notify_recipients(const GameDay& day, GameDayRecord& record, Store& store
 Result<int> run_file(const GameDayRunArguments& arguments) {
   ZQ_TRY(const PlannedGameDay planned, plan_game_day(arguments.file));
   const GameDay& day = planned.day;
-  ZQ_CHECK(check_notices(day, /*now=*/true));
+  ZQ_RETURN_IF_ERROR(check_notices(day, /*now=*/true));
   OwnedTestbed testbed;
-  ZQ_CHECK(check_testbed(arguments.testbed, planned.cluster, testbed));
+  ZQ_RETURN_IF_ERROR(check_testbed(arguments.testbed, planned.cluster, testbed));
   ZQ_TRY(const UniqueFd lock, lock_game_day(day.path));
   ZQ_TRY(Store store, open_store(arguments.db));
   ZQ_TRY(const std::optional<Interruption> interrupted,
@@ -161,12 +161,12 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   const bool begins = (window.open || arguments.waits || day.missed == MissedStart::kRun) &&
                       !(matters && day.interrupted == AfterInterruption::kStop);
   if (begins) {
-    ZQ_CHECK(confirm(arguments.yes,
+    ZQ_RETURN_IF_ERROR(confirm(arguments.yes,
                      matters ? "The previous game day was interrupted. Continue?" : "Start?",
                      "the game day was not started"));
   }
   if (interrupted && arguments.testbed.make) {
-    ZQ_CHECK(Testbed::down_by_name(planned.cluster.testbed_name()));  // left by the interruption
+    ZQ_RETURN_IF_ERROR(Testbed::down_by_name(planned.cluster.testbed_name()));  // left by the interruption
   }
 
   LiveRuns unserved;
@@ -176,9 +176,9 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   const std::string text = render_game_day(store, record, width, wants_color(::fileno(out))) +
                            "\n" + next_steps(record, own_invocation(arguments.db), width);
   print_now(out, "\n" + text);
-  ZQ_CHECK(notify_recipients(day, record, store, arguments.db));
+  ZQ_RETURN_IF_ERROR(notify_recipients(day, record, store, arguments.db));
   if (arguments.json) fmt::print("{}\n", game_day_json(store, record).dump(2));
-  ZQ_CHECK(removed);
+  ZQ_RETURN_IF_ERROR(removed);
   return exit_code_of(record);
 }
 

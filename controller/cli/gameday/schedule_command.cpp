@@ -126,8 +126,8 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
     return fail(
         ErrorCode::kInput,
         "a scheduled game day needs an SQLite file as --db; use 'zonequake push' to copy runs to a server");
-  ZQ_CHECK(check_windows(day, now));
-  ZQ_CHECK(check_lengths(planned, now));
+  ZQ_RETURN_IF_ERROR(check_windows(day, now));
+  ZQ_RETURN_IF_ERROR(check_lengths(planned, now));
   // Parsing the game day's schedule needs systemd-analyze. A missing systemd is reported further down.
   if (Status possible = check_schedule(day, now, lasts);
       !possible && possible.error().code != ErrorCode::kUnavailable) {
@@ -147,8 +147,8 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
         shell_word(caller.program), shell_word(path),
         shell_word(caller.environment.at("ZONEQUAKE_DB")));
   }
-  ZQ_CHECK(check_secrets(planned, caller.environment_file));
-  ZQ_CHECK(check_notices(day, /*now=*/false));
+  ZQ_RETURN_IF_ERROR(check_secrets(planned, caller.environment_file));
+  ZQ_RETURN_IF_ERROR(check_notices(day, /*now=*/false));
   ZQ_TRY(const TimerUnits units, timer_units(day, path, caller));
   ZQ_TRY(const StartRecord record, timer_record(day, path, now));
   ZQ_TRY(std::string starts, describe_starts(day, now, lengths_of(planned)));
@@ -163,8 +163,8 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
     return kExitPassed;
   }
   // Log the timer's installation first: only game day starts scheduled after the logged time count as due.
-  ZQ_CHECK(record_start(arguments.database, record));
-  ZQ_CHECK(install_timer(units, path));
+  ZQ_RETURN_IF_ERROR(record_start(arguments.database, record));
+  ZQ_RETURN_IF_ERROR(install_timer(units, path));
   fmt::print("'{}' is scheduled.\n\n{}\n", day.title, fold(starts, width));
   print_paragraph(fmt::format(
       "A start that is outside the allowed windows, or is missed while this machine is off, is {}. `systemctl "
@@ -177,7 +177,7 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
 
 Result<int> unschedule_game_day(const ScheduleArguments& arguments, const std::string& path) {
   const bool runs = unit_state(path, "service") == "active";
-  ZQ_CHECK(remove_timer(path));
+  ZQ_RETURN_IF_ERROR(remove_timer(path));
   fmt::print("{} is no longer scheduled\n", arguments.file);
   if (runs)
     fmt::print("The game day is running now and will finish; to end it, run 'zonequake halt'.\n");

@@ -187,14 +187,14 @@ Result<int> begin_or_not(const Result<GameDay>& file, const GameDay& day, const 
     const std::string how =
         is_known ? "an exit code that was not recorded; see 'zonequake gameday history'"
                  : "an abrupt stop, such as a crash of this machine";
-    ZQ_CHECK(
+    ZQ_RETURN_IF_ERROR(
         record_start(default_db(),
                      {.path = path, .event = StartEvent::kEnded, .at = this_second(), .why = how}));
     if (!is_known) notify_of_death(day, path, lost->at, how);
   }
   ZQ_TRY(const StartRecord start, judge_start(file, day, path, before));
-  if (start.until) ZQ_CHECK(add_start(path, *start.until));
-  ZQ_CHECK(record_start(default_db(), start));
+  if (start.until) ZQ_RETURN_IF_ERROR(add_start(path, *start.until));
+  ZQ_RETURN_IF_ERROR(record_start(default_db(), start));
   if (start.event == StartEvent::kStarted) return kExitPassed;
   // Notify only once if several game day starts are postponed to the same time (a long holiday) or for the same reason.
   if (start.until && !before.empty() && before.back().until &&
@@ -248,7 +248,7 @@ Result<int> end_scheduled(const std::string& path) {
   const std::string status = variable("EXIT_STATUS"), result = variable("SERVICE_RESULT");
   end.exit_code = parse_integer<int>(status);
   if (!end.exit_code) end.why = status.empty() ? result : fmt::format("{}, {}", result, status);
-  ZQ_CHECK(record_start(default_db(), end));
+  ZQ_RETURN_IF_ERROR(record_start(default_db(), end));
   if (result == "success") return kExitPassed;
   const Result<GameDay> file = read_game_day(path);
   if (!file) report_error(file.error());

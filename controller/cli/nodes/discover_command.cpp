@@ -122,7 +122,7 @@ Result<int> write_new_file(const DiscoverArguments& arguments) {
   if (path.empty()) {
     fmt::print("{}", text);
   } else {
-    ZQ_CHECK(testbed::write_file(std::filesystem::absolute(path), text));
+    ZQ_RETURN_IF_ERROR(testbed::write_file(std::filesystem::absolute(path), text));
   }
   for (const std::string& note : found.notes)
     fmt::print(stderr, "{}", fold("zonequake: " + note + "\n", terminal_width(::fileno(stderr))));

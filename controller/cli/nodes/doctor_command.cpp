@@ -33,12 +33,12 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "doctor");
   const auto nodes = fleet.describe(kTimeLimit);
-  ZQ_CHECK(check_claims(cluster, attribute_containers(cluster, reported_inventories(nodes))));
+  ZQ_RETURN_IF_ERROR(check_claims(cluster, attribute_containers(cluster, reported_inventories(nodes))));
   const auto roll = call_roll(cluster, testbed.get(), [&](const std::vector<NodeProbe>& probes) {
     return probe_once(fleet, cluster, probes, interrupt_token());
   });
   if (roll) {
-    ZQ_CHECK(check_topology_labels(cluster, roll->topology_labels()));
+    ZQ_RETURN_IF_ERROR(check_topology_labels(cluster, roll->topology_labels()));
     for (const auto& [system, why] : roll->silent) {
       fmt::print(stderr, "zonequake: {} did not report the zones of its nodes: {}\n", system, why);
     }

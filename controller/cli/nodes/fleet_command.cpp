@@ -148,7 +148,7 @@ Result<int> install_agents(const FleetArguments& arguments) {
   }
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const auto nodes, wanted_nodes(cluster, arguments.nodes));
-  ZQ_CHECK(check_identities(nodes, arguments.identities));
+  ZQ_RETURN_IF_ERROR(check_identities(nodes, arguments.identities));
   // Copy the certificates first, because an agent on TCP does not start without one.
   const auto identified = run_on(nodes, arguments, take_identity, [&](const Node& node) {
     return has_tcp(node) ? identity_in(arguments.identities, node) : "";

@@ -109,7 +109,7 @@ Result<int> list(const PkiArguments& arguments) {
 Result<int> rotate(const PkiArguments& arguments) {
   ZQ_TRY(Authority authority, Authority::open(arguments.folder));
   ZQ_TRY(const auto before, authority.issued());
-  ZQ_CHECK(
+  ZQ_RETURN_IF_ERROR(
       authority.rotate(arguments.drop_old ? Authority::Old::kDropped : Authority::Old::kTrusted));
   std::vector<Authority::Issued> all;
   for (const auto& old : before) {

@@ -127,8 +127,8 @@ Result<ComparedVariants> VariantRuns::compare() const {
 
 Result<ComparedVariants> compare_variants(const VariantSeries& series, const Store& store) {
   VariantRuns runs(series, store);
-  if (series.resume) ZQ_CHECK(runs.take_recorded());
-  ZQ_CHECK(runs.run_missing());
+  if (series.resume) ZQ_RETURN_IF_ERROR(runs.take_recorded());
+  ZQ_RETURN_IF_ERROR(runs.run_missing());
   return runs.compare();
 }
 

@@ -24,7 +24,7 @@ Status FaultReceiver::annotate(const FaultUpdate& update, MonoTime deadline) {
                             {"text", update.title}};
   std::string& id = ids_[update.fault];
   if (!id.empty()) {
-    ZQ_CHECK(call_receiver(notice_, "PATCH", url + "/" + id, body, deadline));
+    ZQ_RETURN_IF_ERROR(call_receiver(notice_, "PATCH", url + "/" + id, body, deadline));
     return {};
   }
   ZQ_TRY(const nlohmann::json created, call_receiver(notice_, "POST", url, body, deadline));
@@ -64,7 +64,7 @@ Status FaultReceiver::silence(const FaultUpdate& update, MonoTime deadline) {
     // An operator may have expired it on purpose.
     if (json_string(body, {"status", "state"}) == "expired") return {};
     if (has_ended && update.is_over())
-      ZQ_CHECK(call_receiver(notice_, "DELETE", url, {}, deadline));
+      ZQ_RETURN_IF_ERROR(call_receiver(notice_, "DELETE", url, {}, deadline));
   }
   if (has_ended) return {};
   body["endsAt"] = format_wall(end.count());

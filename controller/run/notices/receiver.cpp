@@ -105,7 +105,7 @@ Result<std::vector<std::string>> argv_of(const NoticeSpec& notice) {
 
 Result<Secrets> read_secrets(const NoticeSpec& notice) {
   Secrets secrets;
-  ZQ_CHECK(secrets.read(secret_settings(notice)));
+  ZQ_RETURN_IF_ERROR(secrets.read(secret_settings(notice)));
   const std::string url = secrets.put_into(notice.slack.empty() ? notice.webhook : notice.slack);
   if (url.empty() || !parse_http_url(url).host.empty()) return secrets;
   return fail(ErrorCode::kInput, "the webhook secret is not a URL like https://chat.example/hook");
@@ -122,10 +122,10 @@ std::string mail_to(const std::string& address, const nlohmann::json& message) {
 }  // namespace
 
 Status check_notice(const NoticeSpec& notice, bool now) {
-  if (!notice.command.empty() || !notice.mail.empty()) ZQ_CHECK(argv_of(notice));
+  if (!notice.command.empty() || !notice.mail.empty()) ZQ_RETURN_IF_ERROR(argv_of(notice));
   if (now) {
-    ZQ_CHECK(read_secrets(notice));
-    ZQ_CHECK(resolve_access(notice));
+    ZQ_RETURN_IF_ERROR(read_secrets(notice));
+    ZQ_RETURN_IF_ERROR(resolve_access(notice));
     return {};
   }
   // Check only that the files exist, because the caller may lack the sender's permissions and environment.
@@ -176,15 +176,15 @@ nlohmann::json notice_message(nlohmann::json fields, const Outcome& outcome) {
 
 Status send_message(const NoticeSpec& notice, const nlohmann::json& message, MonoTime deadline) {
   if (!notice.webhook.empty()) {
-    ZQ_CHECK(call_receiver(notice, "POST", notice.webhook, message, deadline));
+    ZQ_RETURN_IF_ERROR(call_receiver(notice, "POST", notice.webhook, message, deadline));
   } else if (!notice.slack.empty()) {
     const nlohmann::json body{{"text", slack_text(message.at("text"))}};
-    ZQ_CHECK(call_receiver(notice, "POST", notice.slack, body, deadline));
+    ZQ_RETURN_IF_ERROR(call_receiver(notice, "POST", notice.slack, body, deadline));
   } else {
     ZQ_TRY(const Secrets secrets, read_secrets(notice));
     ZQ_TRY(std::vector<std::string> argv, argv_of(notice));
     for (std::string& argument : argv) argument = secrets.put_into(argument);
-    ZQ_CHECK(
+    ZQ_RETURN_IF_ERROR(
         run_tool(argv, deadline - real_clock.now(),
                  notice.mail.empty() ? message_bytes(message) : mail_to(notice.mail, message)));
   }

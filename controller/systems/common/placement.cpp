@@ -27,7 +27,7 @@ std::vector<SystemNode> system_nodes(const Cluster& cluster, const SystemSpec& s
 
 Result<std::vector<SystemNode>> nodes_with_endpoints(const Cluster& cluster,
                                                      const SystemSpec& system) {
-  ZQ_CHECK(system.nodes.resolve(cluster, {}, nullptr));
+  ZQ_RETURN_IF_ERROR(system.nodes.resolve(cluster, {}, nullptr));
   std::vector<SystemNode> places = system_nodes(cluster, system);
   for (SystemNode& place : places) {
     ZQ_TRY(place.endpoint, expand_endpoint(system, cluster.nodes.at(place.id)));

@@ -67,7 +67,7 @@ Result<std::unique_ptr<DescribedAdapter>> DescribedAdapter::make(const Cluster& 
   ZQ_TRY(Evaluator evaluator, Evaluator::make(cluster, system));
   std::unique_ptr<DescribedAdapter> adapter(
       new DescribedAdapter(std::move(evaluator), apps_of(cluster, system)));
-  for (const SystemNode& node : adapter->places_) ZQ_CHECK(adapter->add_probes_on(node));
+  for (const SystemNode& node : adapter->places_) ZQ_RETURN_IF_ERROR(adapter->add_probes_on(node));
   return adapter;
 }
 
@@ -107,13 +107,13 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
       return {};
     };
     if (!spec.tcp.empty()) {
-      ZQ_CHECK(connect(*probe.mutable_tcp(), spec.tcp));
+      ZQ_RETURN_IF_ERROR(connect(*probe.mutable_tcp(), spec.tcp));
     } else if (spec.command.empty()) {
       ZQ_TRY(*probe.mutable_http(), evaluator_.request(spec.http, node, evaluator_.context(node)));
     } else {
       for (const std::string& word : spec.command)
         probe.mutable_exec()->add_argv(evaluator_.expand(word, node));
-      if (!spec.http.endpoint.empty()) ZQ_CHECK(connect(*probe.mutable_exec(), spec.http.endpoint));
+      if (!spec.http.endpoint.empty()) ZQ_RETURN_IF_ERROR(connect(*probe.mutable_exec(), spec.http.endpoint));
     }
   }
   return {};

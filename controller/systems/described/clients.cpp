@@ -16,7 +16,7 @@ class CanaryClient final : public Scheduler {
       : evaluator_(std::move(evaluator)), places_(places), send_(std::move(send)) {}
 
   Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
-    ZQ_CHECK(count(app));
+    ZQ_RETURN_IF_ERROR(count(app));
     ZQ_TRY(const auto answer, call(&CanarySpec::deploy, app, options));
     if (answer.status / 100 != 2) return unexpected_answer("cannot deploy " + app.name, answer);
     return "";

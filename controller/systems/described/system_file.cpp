@@ -433,7 +433,7 @@ Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text,
   ZQ_TRY(const TomlValue document, parse_toml(file->text, path));
   TomlReport report(file->text);
   SystemFileReader(*file, report).read(TomlTable(document, "the system file", report));
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return file;
 }
 

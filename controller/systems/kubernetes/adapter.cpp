@@ -618,7 +618,7 @@ class KubernetesAdapter final : public SystemAdapter {
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system,
                                               const Options& options) {
   for (const AppSpec& app : cluster.apps) {
-    if (app.system == system.name) ZQ_CHECK(canary_objects(app, {}, ""));
+    if (app.system == system.name) ZQ_RETURN_IF_ERROR(canary_objects(app, {}, ""));
   }
   SystemSpec masters = system;
   if (masters.endpoint.empty()) masters.endpoint = kMasterEndpoint;

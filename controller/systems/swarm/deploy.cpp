@@ -27,7 +27,7 @@ class SwarmScheduler final : public Scheduler {
 
   Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
     ZQ_TRY(const auto before, find(app));
-    if (options.image.empty()) ZQ_CHECK(import_everywhere());
+    if (options.image.empty()) ZQ_RETURN_IF_ERROR(import_everywhere());
     const std::string body = service_of(app, options).dump();
     std::string path = "/services/create";
     if (before) {

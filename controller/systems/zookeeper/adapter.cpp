@@ -246,7 +246,7 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
 }
 
 Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const SystemSpec& system) {
-  ZQ_CHECK(endpoints_of(cluster, system, system.endpoint, parse_host_port));
+  ZQ_RETURN_IF_ERROR(endpoints_of(cluster, system, system.endpoint, parse_host_port));
   ZQ_TRY(const std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, system));
   std::vector<WriteClient> clients;
   for (const SystemNode& node : nodes) clients.push_back({node, system.kind, node.endpoint});

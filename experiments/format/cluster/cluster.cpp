@@ -132,7 +132,7 @@ Result<Cluster> load_cluster(const std::string& path, const KnownKinds& kinds,
     return look_up_names(names, kLookUpTimeout);
   };
   ZQ_TRY(Cluster cluster, parse_cluster(std::move(text), path, kinds, look_up));
-  if (cluster.testbed) ZQ_CHECK(find_recipe(cluster, recipes));
+  if (cluster.testbed) ZQ_RETURN_IF_ERROR(find_recipe(cluster, recipes));
   return cluster;
 }
 

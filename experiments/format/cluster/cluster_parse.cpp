@@ -450,7 +450,7 @@ Result<Cluster> parse_cluster(std::string text, const std::string& path, const K
   TomlReport report(cluster.text);
   ClusterReader(cluster, kinds, look_up, report)
       .read(TomlTable(document, "the cluster file", report));
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return cluster;
 }
 

@@ -67,7 +67,7 @@ Result<std::vector<Deviation>> parse_deviations(const std::string& text, const s
     deviations.push_back(read_deviation(table, kinds, ids));
   }
   root.finish();
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return deviations;
 }
 

@@ -445,7 +445,7 @@ Result<Experiment> parse_experiment(std::string text, const std::string& path,
   TomlReport report(experiment.text);
   ExperimentReader(experiment, kinds, report)
       .read(TomlTable(document, "the experiment file", report));
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return experiment;
 }
 

@@ -63,7 +63,7 @@ Result<PageTable> parse_page(const std::string& text, const std::string& path) {
     table.finish();
   }
   root.finish();
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return page;
 }
 

@@ -63,7 +63,7 @@ Result<NodeSet> nodes_of_part(const Cluster& cluster, const Fault& fault, const 
 
 Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const NodeSet& nodes) {
   if (fault.kind == FaultKind::kHook) {
-    ZQ_CHECK(check_hook(cluster, fault.hook));
+    ZQ_RETURN_IF_ERROR(check_hook(cluster, fault.hook));
     return nodes;
   }
   ZQ_TRY(const SystemPart part, part_of(cluster, fault));
@@ -89,7 +89,7 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
     for (const auto& [system, where] : systems) {
       if (where.contains(node)) here.push_back(system);
     }
-    ZQ_CHECK(check_controllable(fault, cluster.nodes[node], here));
+    ZQ_RETURN_IF_ERROR(check_controllable(fault, cluster.nodes[node], here));
   }
   return chosen;
 }

@@ -104,7 +104,7 @@ Result<std::vector<BulkFlow>> bulk_flows(const Cluster& cluster, const Experimen
     return fail(
         ErrorCode::kInput,
         "'from' and 'to' are the same single node, so the workload has no other node to send data to");
-  ZQ_CHECK(check_amount(cluster, flows));
+  ZQ_RETURN_IF_ERROR(check_amount(cluster, flows));
   return flows;
 }
 
@@ -125,7 +125,7 @@ Result<std::vector<BulkFlow>> bulk_flows(const Cluster& cluster, const Experimen
       flows.push_back(flow);
     }
   }
-  ZQ_CHECK(check_amount(cluster, flows));
+  ZQ_RETURN_IF_ERROR(check_amount(cluster, flows));
   return flows;
 }
 

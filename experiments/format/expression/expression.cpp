@@ -126,7 +126,7 @@ Result<ExprPtr> Parser::parse(bool condition) {
     return scan_.fail_at(rest, "expected {} or the end, found {}",
                          is_condition(*root) ? "'and', 'or'" : "an operator", scan_.found());
   }
-  ZQ_CHECK(condition ? need_condition(root, "this") : need_number(root, "this"));
+  ZQ_RETURN_IF_ERROR(condition ? need_condition(root, "this") : need_number(root, "this"));
   if (const ExprNode* bare = find_bare_baseline(*root); bare != nullptr && !condition) {
     return scan_.fail_at(bare->column - 1,
                          "'baseline' without an argument is allowed only in a comparison; write "
@@ -146,12 +146,12 @@ Result<ExprPtr> Parser::logical() {
   const std::string_view joiner = scan_.peek_word();
   if (joiner != "and" && joiner != "or") return first;
   const std::string side = fmt::format("each side of '{}'", joiner);
-  ZQ_CHECK(need_condition(first, side));
+  ZQ_RETURN_IF_ERROR(need_condition(first, side));
   std::vector<ExprPtr> operands{std::move(first)};
   while (scan_.peek_word() == joiner) {
     scan_.take_word();
     ZQ_TRY(ExprPtr operand, negation());
-    ZQ_CHECK(need_condition(operand, side));
+    ZQ_RETURN_IF_ERROR(need_condition(operand, side));
     operands.push_back(std::move(operand));
   }
   if (const std::string_view other = scan_.peek_word(); other == "and" || other == "or") {
@@ -166,7 +166,7 @@ Result<ExprPtr> Parser::negation() {
   const std::size_t start = scan_.mark();
   scan_.take_word();
   ZQ_TRY(ExprPtr operand, nested(&Parser::negation));
-  ZQ_CHECK(need_condition(operand, "the operand of 'not'"));
+  ZQ_RETURN_IF_ERROR(need_condition(operand, "the operand of 'not'"));
   return make_node(NotExpr{std::move(operand)}, start);
 }
 
@@ -193,16 +193,16 @@ Result<ExprPtr> Parser::comparison() {
   const std::size_t at = scan_.mark();
   const auto op = accept_comparator(scan_);
   if (!op) return left;
-  ZQ_CHECK(need_number(left, "each side of a comparison"));
+  ZQ_RETURN_IF_ERROR(need_number(left, "each side of a comparison"));
   if (scan_.looks_at("=")) return scan_.fail_at(at, "unknown comparison; use < <= == != >= or >");
   ZQ_TRY(ExprPtr right, sum());
-  ZQ_CHECK(need_number(right, "each side of a comparison"));
+  ZQ_RETURN_IF_ERROR(need_number(right, "each side of a comparison"));
   const std::size_t next = scan_.mark();
   if (accept_comparator(scan_)) {
     return scan_.fail_at(next, "comparisons do not chain; join two of them with 'and'");
   }
-  ZQ_CHECK(check_baseline(left, right));
-  ZQ_CHECK(check_baseline(right, left));
+  ZQ_RETURN_IF_ERROR(check_baseline(left, right));
+  ZQ_RETURN_IF_ERROR(check_baseline(right, left));
   return make_node(CompareExpr{*op, std::move(left), std::move(right)}, start);
 }
 
@@ -217,9 +217,9 @@ Result<ExprPtr> Parser::chain(
         operators, [&](const auto& known) { return scan_.accept(known.first); });
     if (found == operators.end()) return left;
     const std::string whose = fmt::format("each side of '{}'", found->first);
-    ZQ_CHECK(need_number(left, whose));
+    ZQ_RETURN_IF_ERROR(need_number(left, whose));
     ZQ_TRY(ExprPtr right, (this->*operand)());
-    ZQ_CHECK(need_number(right, whose));
+    ZQ_RETURN_IF_ERROR(need_number(right, whose));
     left = make_node(ArithmeticExpr{found->second, {std::move(left), std::move(right)}}, start);
   }
 }
@@ -246,7 +246,7 @@ Result<ExprPtr> Parser::factor() {
   }
   if (scan_.accept("-")) {
     ZQ_TRY(ExprPtr operand, nested(&Parser::factor));
-    ZQ_CHECK(need_number(operand, "the operand of '-'"));
+    ZQ_RETURN_IF_ERROR(need_number(operand, "the operand of '-'"));
     if (const auto* number = std::get_if<NumberExpr>(&operand->value)) {
       return make_node(NumberExpr{-number->value, number->is_duration}, start);
     }
@@ -258,9 +258,9 @@ Result<ExprPtr> Parser::factor() {
 }
 
 Result<ExprPtr> Parser::parenthesis() {
-  ZQ_CHECK(scan_.expect("(", "here"));
+  ZQ_RETURN_IF_ERROR(scan_.expect("(", "here"));
   ZQ_TRY(ExprPtr inner, logical());
-  ZQ_CHECK(scan_.expect(")", "to close the parenthesis"));
+  ZQ_RETURN_IF_ERROR(scan_.expect(")", "to close the parenthesis"));
   return inner;
 }
 
@@ -292,7 +292,7 @@ Result<ExprPtr> Parser::word() {
 Result<ExprPtr> Parser::baseline(std::size_t start) {
   if (!scan_.looks_at("(")) return make_node(BaselineExpr{}, start);
   ZQ_TRY(ExprPtr of, parenthesis());
-  ZQ_CHECK(need_number(of, "the argument of baseline(...)"));
+  ZQ_RETURN_IF_ERROR(need_number(of, "the argument of baseline(...)"));
   if (find_bare_baseline(*of) != nullptr || !has_expr<AggregateExpr>(*of)) {
     return scan_.fail_at(of->column - 1,
                          "baseline(...) needs a signal, like baseline(sum(app.answers))");
@@ -306,7 +306,7 @@ Result<ExprPtr> Parser::aggregate(AggregateOp op, std::size_t start) {
 }
 
 Result<ExprPtr> Parser::function(std::string_view name, std::size_t start) {
-  ZQ_CHECK(scan_.expect("(", "here"));
+  ZQ_RETURN_IF_ERROR(scan_.expect("(", "here"));
   const std::string_view inside = scan_.peek_word();
   const bool signal = inside.find('.') != std::string_view::npos || inside == "known" ||
                       find_series_function(inside);
@@ -327,10 +327,10 @@ Result<ExprPtr> Parser::function(std::string_view name, std::size_t start) {
   std::vector<ExprPtr> operands;
   do {
     ZQ_TRY(ExprPtr operand, sum());
-    ZQ_CHECK(need_number(operand, fmt::format("each argument of '{}'", name)));
+    ZQ_RETURN_IF_ERROR(need_number(operand, fmt::format("each argument of '{}'", name)));
     operands.push_back(std::move(operand));
   } while (scan_.accept(","));
-  ZQ_CHECK(scan_.expect(")", fmt::format("to close '{}('", name)));
+  ZQ_RETURN_IF_ERROR(scan_.expect(")", fmt::format("to close '{}('", name)));
   if (operands.size() < 2) {
     return scan_.fail_at(start, "'{}' takes two or more numbers, or one signal", name);
   }

@@ -64,7 +64,7 @@ Result<LabelMatcher> read_matcher(ExpressionScanner& scan, const SignalInfo& sig
     }
   }
   if (result.op == MatchOp::kEqual || result.op == MatchOp::kNotEqual) return result;
-  ZQ_CHECK(check_regex(scan, result, value_at));
+  ZQ_RETURN_IF_ERROR(check_regex(scan, result, value_at));
   return result;
 }
 
@@ -75,7 +75,7 @@ Result<std::vector<LabelMatcher>> read_matchers(ExpressionScanner& scan, const S
     ZQ_TRY(LabelMatcher one, read_matcher(scan, signal));
     result.push_back(std::move(one));
   } while (scan.accept(","));
-  ZQ_CHECK(scan.expect("}", "or ',' after a label"));
+  ZQ_RETURN_IF_ERROR(scan.expect("}", "or ',' after a label"));
   return result;
 }
 
@@ -113,7 +113,7 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
   }
   const auto function = find_series_function(name);
   if (function) {
-    ZQ_CHECK(scan.expect("(", fmt::format("after '{}'", name)));
+    ZQ_RETURN_IF_ERROR(scan.expect("(", fmt::format("after '{}'", name)));
     at = scan.mark();
     name = scan.take_word();
   }
@@ -138,7 +138,7 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
       return scan.fail_at(scan.mark(), "{}() counts from the start of the phase; remove the range",
                           to_string(*function));
     }
-    ZQ_CHECK(scan.expect(")", fmt::format("to close '{}('", to_string(*function))));
+    ZQ_RETURN_IF_ERROR(scan.expect(")", fmt::format("to close '{}('", to_string(*function))));
   }
   if (const auto comparator = accept_comparator(scan)) {
     const std::size_t number = scan.mark();
@@ -152,7 +152,7 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
     node.filter = {*comparator, in_unit(value, unit_of_signal(name))};
   }
   if (scan.looks_at("=")) return scan.fail_at(scan.mark(), "to compare, write '=='");
-  ZQ_CHECK(scan.expect(")", fmt::format("after '{}'", name)));
+  ZQ_RETURN_IF_ERROR(scan.expect(")", fmt::format("after '{}'", name)));
   return node;
 }
 

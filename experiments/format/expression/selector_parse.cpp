@@ -143,7 +143,7 @@ class SelectorParser {
       advance();
       ZQ_TRY(TermPtr inner, either());
       --depth_;
-      ZQ_CHECK(expect(")"));
+      ZQ_RETURN_IF_ERROR(expect(")"));
       return inner;
     }
     if (token_.kind != Token::Kind::kName) {
@@ -197,16 +197,16 @@ class SelectorParser {
     advance();
     auto result = make_term(Term::Kind::kOne, "", function.offset);
     if (function.text == "one" || function.text == "random") {
-      if (function.text == "random") ZQ_CHECK(read_amount(*result));
+      if (function.text == "random") ZQ_RETURN_IF_ERROR(read_amount(*result));
       ZQ_TRY(TermPtr operand, either());
       result->operands.push_back(std::move(operand));
     } else if (function.text == "majority" || function.text == "minority") {
       result->kind = function.text == "majority" ? Term::Kind::kMajority : Term::Kind::kMinority;
-      ZQ_CHECK(read_system(*result));
+      ZQ_RETURN_IF_ERROR(read_system(*result));
     } else {
       ZQ_TRY(result, place_of(function));
     }
-    ZQ_CHECK(expect(")"));
+    ZQ_RETURN_IF_ERROR(expect(")"));
     --depth_;
     return TermPtr(std::move(result));
   }
@@ -230,9 +230,9 @@ class SelectorParser {
         function.text == "zone_of" ? Term::Kind::kZoneOfLeader : Term::Kind::kNodeOfLeader, "",
         function.offset);
     advance();
-    ZQ_CHECK(expect("("));
-    ZQ_CHECK(read_system(*leads));
-    ZQ_CHECK(expect(")"));
+    ZQ_RETURN_IF_ERROR(expect("("));
+    ZQ_RETURN_IF_ERROR(read_system(*leads));
+    ZQ_RETURN_IF_ERROR(expect(")"));
     if (function.text != "region_of") return leads;
     result->operands.push_back(std::move(leads));
     return result;

@@ -227,7 +227,7 @@ Result<GameDay> parse_game_day(std::string text, const std::string& path) {
   ZQ_TRY(const TomlValue document, parse_toml(day.text, path));
   TomlReport report(day.text);
   GameDayReader(day, report).read(TomlTable(document, "the game day file", report));
-  ZQ_CHECK(report.status());
+  ZQ_RETURN_IF_ERROR(report.status());
   return day;
 }
 

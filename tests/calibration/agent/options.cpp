@@ -45,7 +45,7 @@ Status each_pair(const std::string& text, const Take& take) {
 
 Result<json> parse_attributes(const std::string& text) {
   json list = json::array();
-  ZQ_CHECK(each_pair(text, [&](const std::string& name, const std::string& value) {
+  ZQ_RETURN_IF_ERROR(each_pair(text, [&](const std::string& name, const std::string& value) {
     list.push_back({{"name", name}, {"type", "TEXT"}, {"text", {{"value", value}}}});
     return !value.empty();
   }));
@@ -54,7 +54,7 @@ Result<json> parse_attributes(const std::string& text) {
 
 Result<json> parse_resource_flag(const std::string& text) {
   json list = json::array();
-  ZQ_CHECK(each_pair(text, [&](const std::string& name, const std::string& value) {
+  ZQ_RETURN_IF_ERROR(each_pair(text, [&](const std::string& name, const std::string& value) {
     json one = {{"name", name}, {"role", "*"}};
     if (const auto amount = number(value)) {
       one["type"] = "SCALAR";

@@ -16,7 +16,7 @@ constexpr int kUsage = 64;
 template <class Component>
 Status serve(ComponentOptions options) {
   Component component(std::move(options));
-  ZQ_CHECK(component.start());
+  ZQ_RETURN_IF_ERROR(component.start());
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGTERM);

@@ -27,7 +27,7 @@ std::vector<std::string> in_order(std::vector<std::string> children) {
 
 Result<Election> Election::enter(ZooKeeper& zookeeper, const std::string& path,
                                  const std::string& address) {
-  ZQ_CHECK(zookeeper.make_path(path));
+  ZQ_RETURN_IF_ERROR(zookeeper.make_path(path));
   const auto uuid = to_string(boost::uuids::random_generator()());
   ZQ_TRY(const auto created,
          zookeeper.create_ephemeral_sequential(path + "/_c_" + uuid + std::string(kMark), address));

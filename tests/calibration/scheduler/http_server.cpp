@@ -151,7 +151,7 @@ class Listener : public HttpServer {
 Result<std::unique_ptr<HttpServer>> HttpServer::listen(const std::string& ip, int port,
                                                        Handler handler) {
   auto listener = std::make_unique<Listener>(std::move(handler));
-  ZQ_CHECK(listener->open(ip, port));
+  ZQ_RETURN_IF_ERROR(listener->open(ip, port));
   return listener;
 }
 

@@ -50,7 +50,7 @@ Status Scheduler::load(const Nodes& nodes) {
 Status Scheduler::commit() {
   Nodes nodes = to_nodes(state_);
   if (const auto steps = changes(stored_, nodes); !steps.empty()) {
-    ZQ_CHECK(outlet_.store(steps));
+    ZQ_RETURN_IF_ERROR(outlet_.store(steps));
     stored_ = std::move(nodes);
   }
   for (json& ready : std::exchange(calls_, {})) outlet_.call(std::move(ready));
@@ -364,7 +364,7 @@ Result<std::string> Scheduler::deploy(App app, const State& before) {
   app.version = next_version(now_().wall_ns, app.version);
   state_.apps[app.id] = std::move(app);
   progress();
-  ZQ_CHECK(settle(before));
+  ZQ_RETURN_IF_ERROR(settle(before));
   return id;
 }
 
@@ -381,7 +381,7 @@ Result<std::string> Scheduler::put_app(const std::string& id, const json& change
   app.version = found->second.version;
   if (app.definition == found->second.definition) {
     // An update without changes has no steps, so that no lock stops it; it is stored all the same.
-    ZQ_CHECK(settle(before));
+    ZQ_RETURN_IF_ERROR(settle(before));
     return new_uuid();
   }
   if (!found->second.deployment.empty() && !force) {

@@ -183,15 +183,15 @@ Result<std::unique_ptr<ZooKeeper>> ZooKeeper::connect(const std::string& hosts,
   // The client tells every attempt to connect; what matters comes as a session's change.
   zoo_set_debug_level(static_cast<ZooLogLevel>(0));
   auto client = std::make_unique<Client>(std::move(on_session));
-  ZQ_CHECK(client->open(hosts, session_timeout, connection_timeout));
+  ZQ_RETURN_IF_ERROR(client->open(hosts, session_timeout, connection_timeout));
   return client;
 }
 
 Result<Nodes> StateStore::load() {
   for (const char* const directory : {"/apps", "/instances"}) {
-    ZQ_CHECK(zookeeper_.make_path(root_ + directory));
+    ZQ_RETURN_IF_ERROR(zookeeper_.make_path(root_ + directory));
   }
-  ZQ_CHECK(zookeeper_.sync(root_));
+  ZQ_RETURN_IF_ERROR(zookeeper_.sync(root_));
   Nodes nodes;
   const auto read = [&](const std::string& node) -> Status {
     auto data = zookeeper_.get(root_ + "/" + node);
@@ -202,10 +202,10 @@ Result<Nodes> StateStore::load() {
     }
     return {};
   };
-  for (const char* const node : {"framework-id", "root"}) ZQ_CHECK(read(node));
+  for (const char* const node : {"framework-id", "root"}) ZQ_RETURN_IF_ERROR(read(node));
   for (const std::string directory : {"apps", "instances"}) {
     ZQ_TRY(const auto names, zookeeper_.children(root_ + "/" + directory));
-    for (const auto& name : names) ZQ_CHECK(read(directory + "/" + name));
+    for (const auto& name : names) ZQ_RETURN_IF_ERROR(read(directory + "/" + name));
   }
   known_.clear();
   for (const auto& [node, data] : nodes) known_.insert(node);
@@ -219,7 +219,7 @@ Status StateStore::write(const std::vector<Change>& steps) {
     if (step.data || exists) writes.push_back({root_ + "/" + step.node, step.data, exists});
   }
   if (writes.empty()) return {};
-  ZQ_CHECK(zookeeper_.write(writes));
+  ZQ_RETURN_IF_ERROR(zookeeper_.write(writes));
   for (const auto& step : steps) {
     if (step.data) {
       known_.insert(step.node);

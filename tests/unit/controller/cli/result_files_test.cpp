@@ -62,7 +62,7 @@ class WrittenResults : public testing::Test {
   // Writes the results of a `zonequake run OPTION PATH` that made no run.
   static Status write_of_run(const std::string& option, const std::string& path) {
     const ResultFiles files = requested(option, path);
-    ZQ_CHECK(files.check());
+    ZQ_RETURN_IF_ERROR(files.check());
     return files.write();
   }
   static ResultFiles requested(const std::string& option, const std::string& path) {

@@ -108,7 +108,7 @@ class PlayedDay : public ::testing::Test {
                              ? RunOutcome{.id = 0, .verdict = RunVerdict::kPassed, .reason = {}}
                              : reported->second;
     outcome.id = id;
-    ZQ_CHECK(store_.finish_run(id, outcome.verdict, outcome.reason));
+    ZQ_RETURN_IF_ERROR(store_.finish_run(id, outcome.verdict, outcome.reason));
     return outcome;
   }
 };

@@ -54,7 +54,7 @@ class PodFaults : public testing::Test {
   }
   // Takes a listing while the container with this network namespace, if any, has the pod's address.
   Result<PodAddresses> track(std::optional<std::uint64_t> netns) {
-    ZQ_CHECK(tracker_.take(cluster_, {shop_}, reading_.pods));
+    ZQ_RETURN_IF_ERROR(tracker_.take(cluster_, {shop_}, reading_.pods));
     Inventory found;
     if (netns) found.containers.push_back({*netns, {{address_, "cni0"}}});
     Inventories all(cluster_.nodes.size());

@@ -182,8 +182,8 @@ TEST_F(ResultsTest, WhatIsWrittenAtOnceIsThereAsAWholeOrNotAtAll) {
   const EventRecord event{.at_mono_ns = 1, .kind = EventKind::kJudged, .node = "", .text = "again"};
   const auto judge = [&](Status end) {
     return store().write_at_once([&]() -> Status {
-      ZQ_CHECK(store().add_event(run, event));
-      ZQ_CHECK(store().finish_run(run, RunVerdict::kFailed, "refuted"));
+      ZQ_RETURN_IF_ERROR(store().add_event(run, event));
+      ZQ_RETURN_IF_ERROR(store().finish_run(run, RunVerdict::kFailed, "refuted"));
       return end;
     });
   };

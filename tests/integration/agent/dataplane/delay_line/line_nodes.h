@@ -65,7 +65,7 @@ struct LineNodes {
       ZQ_TRY(auto started, DelayLine::start(with));
       if (up) {
         ZQ_TRY(auto socket, NetlinkSocket::open());
-        ZQ_CHECK(bring_up(socket, started->device_index()));
+        ZQ_RETURN_IF_ERROR(bring_up(socket, started->device_index()));
       }
       return started;
     });
