@@ -34,8 +34,7 @@ constexpr int kInternal = 70;
 int finish(const Status& status) {
   if (status) return 0;
   fmt::print(stderr, "zonequake-agent: {}\n", status.error().message);
-  const bool theirs =
-      status.error().code == ErrorCode::kInput || status.error().code == ErrorCode::kRefused;
+  const bool theirs = status.error().code == ErrorCode::kInput || status.error().code == ErrorCode::kRefused;
   return theirs ? kUsage : kInternal;
 }
 
@@ -56,8 +55,7 @@ void start_log(const std::string& level) {
   spdlog::flush_on(spdlog::level::trace);
 }
 
-Status run_daemon(const std::string& netns, const std::string& log_level,
-                  const std::function<Status()>& daemon) {
+Status run_daemon(const std::string& netns, const std::string& log_level, const std::function<Status()>& daemon) {
   ZQ_RETURN_IF_ERROR(check_kernel_clock());
   start_log(log_level);
   ZQ_RETURN_IF_ERROR(enter_netns(netns));
@@ -81,8 +79,8 @@ Status run_check(const std::string& path) {
   return Listener::check(configuration.listen, configuration.identity);
 }
 
-Status run_describe(const std::vector<std::string>& texts, const std::string& netns,
-                    const std::string& load_program, bool json) {
+Status run_describe(const std::vector<std::string>& texts, const std::string& netns, const std::string& load_program,
+                    bool json) {
   ZQ_RETURN_IF_ERROR(enter_netns(netns));
   std::vector<IpAddress> peers;
   for (const auto& text : texts) {
@@ -98,8 +96,7 @@ Status run_describe(const std::vector<std::string>& texts, const std::string& ne
     fmt::print("{}\n", text);
     return {};
   }
-  fmt::print("version  {}\nkernel   {}\nboot     {}\n", node.version(), node.kernel(),
-             node.boot_id());
+  fmt::print("version  {}\nkernel   {}\nboot     {}\n", node.version(), node.kernel(), node.boot_id());
   const auto clock = check_kernel_clock();
   fmt::print("clock    {}\n", clock ? "kernel clock, no offset" : clock.error().message);
   for (const auto& uplink : node.uplinks()) fmt::print("uplink   {}\n", uplink.device());
@@ -114,8 +111,7 @@ Status run_describe(const std::vector<std::string>& texts, const std::string& ne
   }
   for (const auto& line : node.ahead()) fmt::print("ahead    {}\n", line);
   for (const auto& capability : node.capabilities()) {
-    fmt::print("{:<8} {}: {}\n", capability.present() ? "can" : "cannot", capability.name(),
-               capability.text());
+    fmt::print("{:<8} {}: {}\n", capability.present() ? "can" : "cannot", capability.name(), capability.text());
   }
   for (const auto& line : node.missing()) fmt::print("missing  {}\n", line);
   if (node.missing().empty()) fmt::print("missing  nothing\n");
@@ -132,8 +128,7 @@ struct Arguments {
 };
 
 void add_netns(CLI::App* command, Arguments& arguments) {
-  command->add_option("--netns", arguments.netns,
-                      "Network namespace: a name under /run/netns, or a path");
+  command->add_option("--netns", arguments.netns, "Network namespace: a name under /run/netns, or a path");
 }
 
 void add_load_program(CLI::App* command, Arguments& arguments) {
@@ -145,25 +140,18 @@ void add_load_program(CLI::App* command, Arguments& arguments) {
 void add_serve(CLI::App& app, Arguments& arguments) {
   auto* const serve = app.add_subcommand("serve", "Serves controllers until SIGTERM");
   serve
-      ->add_option(
-          "--config", arguments.configured_by,
-          fmt::format(
-              "Configuration file (default: {}, if it exists). SIGHUP reloads its limits and "
-              "controllers. The options below override it",
-              kConfigurationPath))
+      ->add_option("--config", arguments.configured_by,
+                   fmt::format("Configuration file (default: {}, if it exists). SIGHUP reloads its limits and "
+                               "controllers. The options below override it",
+                               kConfigurationPath))
       ->check(CLI::ExistingFile);
-  serve
-      ->add_option("--node", arguments.node,
-                   "Node name in the cluster file (default: the host name)")
-      ->check([](const std::string& name) {
-        return name.empty() || name.size() > 128 ? "must have 1 to 128 bytes" : "";
-      });
-  serve->add_option(
-      "--listen", arguments.listen,
-      fmt::format(
-          "unix:/PATH for the local root user (default: {}), HOST:PORT for controllers with a "
-          "certificate; may be repeated",
-          kDefaultSocket));
+  serve->add_option("--node", arguments.node, "Node name in the cluster file (default: the host name)")
+      ->check(
+          [](const std::string& name) { return name.empty() || name.size() > 128 ? "must have 1 to 128 bytes" : ""; });
+  serve->add_option("--listen", arguments.listen,
+                    fmt::format("unix:/PATH for the local root user (default: {}), HOST:PORT for controllers with a "
+                                "certificate; may be repeated",
+                                kDefaultSocket));
   serve->add_option("--identity", arguments.identity,
                     "Key and certificate for HOST:PORT, from 'zonequake pki issue agent NODE'");
   serve->add_option("--state-dir", arguments.state_dir,
@@ -193,12 +181,10 @@ void add_serve(CLI::App& app, Arguments& arguments) {
 }
 
 void add_tools(CLI::App& app, Arguments& arguments) {
-  auto* const check =
-      app.add_subcommand("check", "Validates a configuration file; prints nothing if it is valid");
+  auto* const check = app.add_subcommand("check", "Validates a configuration file; prints nothing if it is valid");
   check
-      ->add_option(
-          "--config", arguments.configured_by,
-          fmt::format("Configuration file (default: {}, if it exists)", kConfigurationPath))
+      ->add_option("--config", arguments.configured_by,
+                   fmt::format("Configuration file (default: {}, if it exists)", kConfigurationPath))
       ->check(CLI::ExistingFile);
   check->callback([&] {
     if (const std::string path = configuration_path(arguments.configured_by); !path.empty()) {
@@ -206,27 +192,23 @@ void add_tools(CLI::App& app, Arguments& arguments) {
     }
   });
 
-  auto* const clean =
-      app.add_subcommand("clean", "Removes and lists the leftovers of crashed agents");
+  auto* const clean = app.add_subcommand("clean", "Removes and lists the leftovers of crashed agents");
   clean
-      ->add_option(
-          "--state-dir", arguments.cleaned,
-          "Directory of the agent's record of kernel changes; leftovers that it does not list are recognised by their names")
+      ->add_option("--state-dir", arguments.cleaned,
+                   "Directory of the agent's record of kernel changes; leftovers that it does not list are recognised "
+                   "by their names")
       ->capture_default_str();
   add_netns(clean, arguments);
-  clean->callback(
-      [&] { arguments.exit_code = finish(run_clean(arguments.cleaned, arguments.netns)); });
+  clean->callback([&] { arguments.exit_code = finish(run_clean(arguments.cleaned, arguments.netns)); });
 
-  auto* const describe =
-      app.add_subcommand("describe", "Prints this node's capabilities and addresses");
-  describe->add_option("--peer", arguments.peers,
-                       "Addresses of other nodes: prints the interfaces that lead to them");
+  auto* const describe = app.add_subcommand("describe", "Prints this node's capabilities and addresses");
+  describe->add_option("--peer", arguments.peers, "Addresses of other nodes: prints the interfaces that lead to them");
   add_netns(describe, arguments);
   describe->add_flag("--json", arguments.json, "Print JSON, as sent to a controller");
   add_load_program(describe, arguments);
   describe->callback([&] {
-    arguments.exit_code = finish(
-        run_describe(arguments.peers, arguments.netns, arguments.load_program, arguments.json));
+    arguments.exit_code =
+        finish(run_describe(arguments.peers, arguments.netns, arguments.load_program, arguments.json));
   });
 }
 
@@ -234,16 +216,13 @@ void add_internal_commands(CLI::App& app, Arguments& arguments) {
   auto* const guard = app.add_subcommand("guard")->group("");  // undoes faults if the agent dies
   guard->add_option("--state-dir", arguments.state_dir)->required();
   guard->add_option("--life", arguments.life)->required();
-  guard->callback(
-      [&] { arguments.exit_code = finish(run_guardian(arguments.state_dir, arguments.life)); });
+  guard->callback([&] { arguments.exit_code = finish(run_guardian(arguments.state_dir, arguments.life)); });
 
-  auto* const environment = app.add_subcommand(
-      "wan",
-      "Emulates the WAN links between the zones of a testbed until SIGTERM; started by "
-      "'zonequake testbed up'");
-  environment
-      ->add_option("--config", arguments.links,
-                   "File that describes the WAN links, written by 'testbed up'")
+  auto* const environment =
+      app.add_subcommand("wan",
+                         "Emulates the WAN links between the zones of a testbed until SIGTERM; started by "
+                         "'zonequake testbed up'");
+  environment->add_option("--config", arguments.links, "File that describes the WAN links, written by 'testbed up'")
       ->required();
   environment
       ->add_option("--state-dir", arguments.state_dir,
@@ -251,9 +230,8 @@ void add_internal_commands(CLI::App& app, Arguments& arguments) {
       ->required();
   add_netns(environment, arguments);
   environment->callback([&] {
-    arguments.exit_code = finish(run_daemon(arguments.netns, arguments.level, [&] {
-      return run_wan(arguments.links, arguments.state_dir);
-    }));
+    arguments.exit_code = finish(
+        run_daemon(arguments.netns, arguments.level, [&] { return run_wan(arguments.links, arguments.state_dir); }));
   });
 }
 
@@ -274,8 +252,7 @@ int run(int argc, char** argv) {
       },
       "Print the man page, in man(7) format");
 
-  arguments.load_program =
-      (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "zonequake-load").string();
+  arguments.load_program = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "zonequake-load").string();
   add_serve(app, arguments);
   add_tools(app, arguments);
   add_internal_commands(app, arguments);

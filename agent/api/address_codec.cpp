@@ -5,9 +5,7 @@
 
 namespace zq {
 
-std::string to_wire(const IpAddress& address) {
-  return {address.bytes().begin(), address.bytes().end()};
-}
+std::string to_wire(const IpAddress& address) { return {address.bytes().begin(), address.bytes().end()}; }
 
 Result<IpAddress> read_address(const std::string& bytes, std::string_view what) {
   std::array<std::uint8_t, 16> raw{};
@@ -18,13 +16,12 @@ Result<IpAddress> read_address(const std::string& bytes, std::string_view what) 
   return IpAddress::from_bytes(raw);
 }
 
-Result<IpPrefix> read_prefix(const std::string& bytes, std::uint32_t length,
-                             std::string_view what) {
+Result<IpPrefix> read_prefix(const std::string& bytes, std::uint32_t length, std::string_view what) {
   ZQ_TRY(const IpAddress address, read_address(bytes, what));
   const std::uint32_t skip = address.is_v4() ? 96 : 0;
   if (length < skip || length > 128) {
-    return fail(ErrorCode::kInput, "{} {}: prefix length {} is outside {}..128", what,
-                address.to_string(), length, skip);
+    return fail(ErrorCode::kInput, "{} {}: prefix length {} is outside {}..128", what, address.to_string(), length,
+                skip);
   }
   auto prefix = IpPrefix::parse(fmt::format("{}/{}", address.to_string(), length - skip));
   if (!prefix) return tl::unexpected(std::move(prefix).error().with_context(what));

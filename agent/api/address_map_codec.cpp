@@ -56,22 +56,19 @@ zonequake::AddressMapEntry to_wire(const MappedPrefix& entry) {
   return message;
 }
 
-Result<std::vector<MappedPrefix>> read_address_map(const AddressMapEntries& entries,
-                                                   std::uint32_t groups) {
+Result<std::vector<MappedPrefix>> read_address_map(const AddressMapEntries& entries, std::uint32_t groups) {
   std::vector<MappedPrefix> address_map;
   address_map.reserve(static_cast<std::size_t>(entries.size()));
   for (const auto& entry : entries) {
     ZQ_TRY(const IpPrefix prefix, read_prefix(entry.address(), entry.length(), "address map"));
     if (entry.group() >= groups) {
-      return fail(ErrorCode::kInput,
-                  "address map entry {}: group {} does not exist; the run has {} groups of nodes",
+      return fail(ErrorCode::kInput, "address map entry {}: group {} does not exist; the run has {} groups of nodes",
                   prefix.to_string(), entry.group(), groups);
     }
     if (entry.network() > kMaxNetworks) {
-      return fail(
-          ErrorCode::kInput,
-          "address map entry {}: network number {} is above {}, the most networks that a node can be on",
-          prefix.to_string(), entry.network(), kMaxNetworks);
+      return fail(ErrorCode::kInput,
+                  "address map entry {}: network number {} is above {}, the most networks that a node can be on",
+                  prefix.to_string(), entry.network(), kMaxNetworks);
     }
     address_map.push_back({prefix, entry.group(), static_cast<std::uint8_t>(entry.network())});
   }
@@ -94,8 +91,7 @@ zonequake::AddressMapRequest to_wire(const AddressMapChange& change) {
   return request;
 }
 
-Result<AddressMapChange> read_address_map_change(const zonequake::AddressMapRequest& request,
-                                                 std::uint32_t groups) {
+Result<AddressMapChange> read_address_map_change(const zonequake::AddressMapRequest& request, std::uint32_t groups) {
   AddressMapChange change;
   ZQ_TRY(change.put, read_address_map(request.put(), groups));
   for (const auto& entry : request.gone()) {

@@ -19,8 +19,7 @@ constexpr int kMaxAddressMapBytes = 64 << 20;
 constexpr Nanos kDefaultLease = std::chrono::seconds(3);
 constexpr Nanos kDefaultOrphan = std::chrono::seconds(10);
 
-static_assert(kMaxGroups <= 1U << 24,
-              "hash_address_map() stores the network in the byte above the group");
+static_assert(kMaxGroups <= 1U << 24, "hash_address_map() stores the network in the byte above the group");
 
 Result<std::vector<GateExemption>> read_exemptions(const zonequake::ArmRequest& request) {
   std::vector<GateExemption> exemptions;
@@ -41,8 +40,7 @@ Result<std::vector<GateExemption>> read_exemptions(const zonequake::ArmRequest& 
     exemptions.push_back(exemption);
   }
   if (exemptions.size() > kMaxExemptions) {
-    return fail(ErrorCode::kInput,
-                "exempt: {} entries exceed the limit of {} rules that exempt traffic from faults",
+    return fail(ErrorCode::kInput, "exempt: {} entries exceed the limit of {} rules that exempt traffic from faults",
                 exemptions.size(), kMaxExemptions);
   }
   return exemptions;
@@ -51,8 +49,7 @@ Result<std::vector<GateExemption>> read_exemptions(const zonequake::ArmRequest& 
 Status read_probes(const zonequake::ArmRequest& request, ArmOrder& order) {
   order.probe_rate = request.probe_rate();
   if (!(order.probe_rate >= 0) || order.probe_rate > kMaxProbeRate) {
-    return fail(ErrorCode::kInput,
-                "probe_rate {} is outside 0..{} probes per second to each target node",
+    return fail(ErrorCode::kInput, "probe_rate {} is outside 0..{} probes per second to each target node",
                 order.probe_rate, kMaxProbeRate);
   }
   if (request.probe_port() > 65'535) {
@@ -60,8 +57,7 @@ Status read_probes(const zonequake::ArmRequest& request, ArmOrder& order) {
   }
   order.probe_port = static_cast<std::uint16_t>(request.probe_port());
   if (request.targets_size() > kMaxTargets) {
-    return fail(ErrorCode::kInput,
-                "targets: {} entries exceed the limit of {} addresses that one node can probe",
+    return fail(ErrorCode::kInput, "targets: {} entries exceed the limit of {} addresses that one node can probe",
                 request.targets_size(), kMaxTargets);
   }
   if (const double all = order.probe_rate * request.targets_size(); all > kMaxNodeProbeRate) {
@@ -77,15 +73,14 @@ Status read_probes(const zonequake::ArmRequest& request, ArmOrder& order) {
   for (const auto& target : request.targets()) {
     ZQ_TRY(const IpAddress address, read_address(target.address(), "target " + target.node()));
     if (target.group() >= request.groups()) {
-      return fail(ErrorCode::kInput,
-                  "target {}: group {} does not exist; the run has {} groups of nodes",
+      return fail(ErrorCode::kInput, "target {}: group {} does not exist; the run has {} groups of nodes",
                   target.node(), target.group(), request.groups());
     }
     if (target.tcp_port() > 65'535 || (target.tcp_port() != 0 && !target.agentless())) {
-      return fail(
-          ErrorCode::kInput,
-          "target {}: TCP port {} is above 65535, or is set for a node with an agent; only nodes without an agent are probed over TCP",
-          target.node(), target.tcp_port());
+      return fail(ErrorCode::kInput,
+                  "target {}: TCP port {} is above 65535, or is set for a node with an agent; only nodes without an "
+                  "agent are probed over TCP",
+                  target.node(), target.tcp_port());
     }
     order.targets.push_back({.node = target.node(),
                              .address = address,
@@ -94,9 +89,8 @@ Status read_probes(const zonequake::ArmRequest& request, ArmOrder& order) {
                              .tcp_port = static_cast<std::uint16_t>(target.tcp_port())});
   }
   if (!order.targets.empty() && order.probe_port == 0) {
-    return fail(
-        ErrorCode::kInput,
-        "probe_port is missing: the request lists target nodes to probe, but no UDP port for the probes");
+    return fail(ErrorCode::kInput,
+                "probe_port is missing: the request lists target nodes to probe, but no UDP port for the probes");
   }
   return {};
 }
@@ -111,8 +105,7 @@ Result<Nanos> read_duration(std::uint32_t ms, Nanos fallback, Nanos most, std::s
 }
 
 std::uint32_t to_ms(Nanos duration) {
-  return static_cast<std::uint32_t>(
-      std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
+  return static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count());
 }
 
 Result<std::vector<MappedPrefix>> read_either_address_map(const zonequake::ArmRequest& request) {
@@ -188,31 +181,28 @@ Result<ArmOrder> read_arm(const zonequake::ArmRequest& request) {
     return fail(ErrorCode::kInput, "groups {} is outside 1..{}", request.groups(), kMaxGroups);
   }
   if (request.group() >= request.groups()) {
-    return fail(ErrorCode::kInput, "group {} does not exist; the run has {} groups of nodes",
-                request.group(), request.groups());
+    return fail(ErrorCode::kInput, "group {} does not exist; the run has {} groups of nodes", request.group(),
+                request.groups());
   }
   order.groups = request.groups();
   order.group = request.group();
   order.external = {.first = request.first_external_group(),
                     .outside = request.outside_group(),
                     .forwarded = request.forwarded_group()};
-  for (const std::uint32_t group :
-       {order.external.first, order.external.outside, order.external.forwarded}) {
+  for (const std::uint32_t group : {order.external.first, order.external.outside, order.external.forwarded}) {
     if (group == 0 || (group < order.groups && order.external.contains(group))) continue;
-    return fail(ErrorCode::kInput, "external group {} is outside {}..{}", group,
-                order.external.first, order.groups - 1);
+    return fail(ErrorCode::kInput, "external group {} is outside {}..{}", group, order.external.first,
+                order.groups - 1);
   }
   order.flow_seed = request.flow_seed();
   ZQ_TRY(order.address_map, read_either_address_map(request));
   ZQ_TRY(order.exempt, read_exemptions(request));
   ZQ_RETURN_IF_ERROR(read_probes(request, order));
   ZQ_TRY(order.lease, read_duration(request.lease_ms(), kDefaultLease, kLongestLease, "lease_ms"));
-  ZQ_TRY(order.orphan,
-         read_duration(request.orphan_ms(), kDefaultOrphan, kLongestOrphan, "orphan_ms"));
+  ZQ_TRY(order.orphan, read_duration(request.orphan_ms(), kDefaultOrphan, kLongestOrphan, "orphan_ms"));
   if (const std::string hash = hash_address_map(order.address_map);
       !request.address_map_hash().empty() && request.address_map_hash() != hash) {
-    return fail(ErrorCode::kInput,
-                "address_map_hash is {}, but the received address map hashes to {}",
+    return fail(ErrorCode::kInput, "address_map_hash is {}, but the received address map hashes to {}",
                 request.address_map_hash(), hash);
   }
   return order;

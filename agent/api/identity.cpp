@@ -27,9 +27,7 @@ std::optional<Role> find_role(std::string_view name) {
 }
 
 Status check_identity_name(std::string_view name) {
-  const auto is_allowed = [](char c) {
-    return is_alphanumeric(c) || c == '.' || c == '@' || c == '_' || c == '-';
-  };
+  const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '.' || c == '@' || c == '_' || c == '-'; };
   if (!name.empty() && name.size() <= kLongestName && is_alphanumeric(name.front()) &&
       std::ranges::all_of(name, is_allowed)) {
     return {};
@@ -61,14 +59,11 @@ int Certificate::days_left() const {
 }
 
 Result<Certificate> read_certificate(std::string_view pem) {
-  const std::unique_ptr<BIO, FreedBy<BIO_free>> text(
-      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
-  const std::unique_ptr<X509, FreedBy<X509_free>> certificate(
-      PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr));
+  const std::unique_ptr<BIO, FreedBy<BIO_free>> text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  const std::unique_ptr<X509, FreedBy<X509_free>> certificate(PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr));
   if (!certificate) return fail(ErrorCode::kInput, "it contains no PEM certificate");
   const std::unique_ptr<GENERAL_NAMES, FreedBy<GENERAL_NAMES_free>> names(
-      static_cast<GENERAL_NAMES*>(
-          X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
   std::tm until{};
   if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &until) != 1) {
     return fail(ErrorCode::kInput, "the TLS certificate has no valid expiry date");
@@ -82,8 +77,7 @@ Result<Certificate> read_certificate(std::string_view pem) {
       return Certificate{std::move(*identity), std::int64_t{::timegm(&until)} * 1'000'000'000};
     }
   }
-  return fail(ErrorCode::kInput,
-              "the TLS certificate does not identify a zonequake agent or controller");
+  return fail(ErrorCode::kInput, "the TLS certificate does not identify a zonequake agent or controller");
 }
 
 }  // namespace zq

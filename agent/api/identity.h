@@ -19,9 +19,7 @@ enum class Role : std::uint8_t {
   kOperator,  // may claim nodes for a run, heal faults and make an emergency stop
 };
 inline constexpr std::array<std::string_view, 3> kRoles{"agent", "observer", "operator"};
-[[nodiscard]] constexpr std::string_view to_string(Role role) {
-  return kRoles.at(static_cast<std::size_t>(role));
-}
+[[nodiscard]] constexpr std::string_view to_string(Role role) { return kRoles.at(static_cast<std::size_t>(role)); }
 [[nodiscard]] std::optional<Role> find_role(std::string_view name);
 
 struct Identity {

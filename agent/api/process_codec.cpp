@@ -14,18 +14,15 @@ Result<ProcessAction> read_action(const zonequake::ProcessAction& message) {
   }
   const bool on_unit = !message.unit().empty(), on_cgroup = !message.cgroup().empty();
   const bool may_be_on_node = *verb == ProcessVerb::kKill || *verb == ProcessVerb::kStart;
-  if ((on_unit && on_cgroup) || (!on_cgroup && !message.pod().empty()) ||
-      (!on_unit && !on_cgroup && !may_be_on_node)) {
+  if ((on_unit && on_cgroup) || (!on_cgroup && !message.pod().empty()) || (!on_unit && !on_cgroup && !may_be_on_node)) {
     return fail(
         ErrorCode::kInput,
         "processes: an action needs either a unit or a cgroup; only kill and start can apply to the whole node");
   }
   if (message.at_mono_ns() < 0) {
-    return fail(ErrorCode::kInput, "processes: an action's time {} is before the node booted",
-                message.at_mono_ns());
+    return fail(ErrorCode::kInput, "processes: an action's time {} is before the node booted", message.at_mono_ns());
   }
-  return ProcessAction{*verb, message.unit(), message.cgroup(), mono_from_ns(message.at_mono_ns()),
-                       message.pod()};
+  return ProcessAction{*verb, message.unit(), message.cgroup(), mono_from_ns(message.at_mono_ns()), message.pod()};
 }
 
 }  // namespace
@@ -42,8 +39,7 @@ zonequake::ProcessAction to_wire(const ProcessAction& action) {
 
 Result<std::vector<ProcessAction>> read_process_actions(const ProcessActions& messages) {
   if (messages.size() > kMaxActions) {
-    return fail(ErrorCode::kInput, "processes: {} actions exceed the limit of {}", messages.size(),
-                kMaxActions);
+    return fail(ErrorCode::kInput, "processes: {} actions exceed the limit of {}", messages.size(), kMaxActions);
   }
   std::vector<ProcessAction> actions;
   for (const auto& message : messages) {
@@ -73,8 +69,8 @@ Result<std::vector<ProcessResult>> read_process_results(const zonequake::Process
   std::vector<ProcessResult> results;
   for (const auto& message : reply.results()) {
     ZQ_TRY(auto action, read_action(message.action()));
-    results.push_back({std::move(action), mono_from_ns(message.began_mono_ns()),
-                       mono_from_ns(message.done_mono_ns()), message.error(), message.processes()});
+    results.push_back({std::move(action), mono_from_ns(message.began_mono_ns()), mono_from_ns(message.done_mono_ns()),
+                       message.error(), message.processes()});
   }
   return results;
 }

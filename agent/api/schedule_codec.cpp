@@ -26,11 +26,10 @@ Result<std::vector<PortRange>> read_ports(const PortRanges& messages, const std:
   std::vector<PortRange> ranges;
   for (const auto& message : messages) {
     if (message.first() > message.last() || message.last() > 65'535) {
-      return fail(ErrorCode::kInput, "{}: ports {}-{} are not a range within 0-65535", where,
-                  message.first(), message.last());
+      return fail(ErrorCode::kInput, "{}: ports {}-{} are not a range within 0-65535", where, message.first(),
+                  message.last());
     }
-    ranges.push_back(
-        {static_cast<std::uint16_t>(message.first()), static_cast<std::uint16_t>(message.last())});
+    ranges.push_back({static_cast<std::uint16_t>(message.first()), static_cast<std::uint16_t>(message.last())});
   }
   return ranges;
 }
@@ -56,18 +55,15 @@ Result<Scope> read_scope(const zonequake::Scope& message, const std::string& whe
   ZQ_TRY(scope.source_ports, read_ports(message.source_ports(), where));
   ZQ_TRY(scope.destination_ports, read_ports(message.destination_ports(), where));
   if (message.network() > kMaxNetworks) {
-    return fail(ErrorCode::kInput, "{}: network {} is above {}", where, message.network(),
-                kMaxNetworks);
+    return fail(ErrorCode::kInput, "{}: network {} is above {}", where, message.network(), kMaxNetworks);
   }
   scope.network = static_cast<std::uint8_t>(message.network());
   if (message.larger_than() > kGreatestSizeLimit) {
-    return fail(ErrorCode::kInput, "{}: packet size {} is above {}", where, message.larger_than(),
-                kGreatestSizeLimit);
+    return fail(ErrorCode::kInput, "{}: packet size {} is above {}", where, message.larger_than(), kGreatestSizeLimit);
   }
   scope.larger_than = static_cast<std::uint16_t>(message.larger_than());
   if (message.pod_set() > kMaxPodSets) {
-    return fail(ErrorCode::kInput, "{}: pod set {} is above {}", where, message.pod_set(),
-                kMaxPodSets);
+    return fail(ErrorCode::kInput, "{}: pod set {} is above {}", where, message.pod_set(), kMaxPodSets);
   }
   scope.pod_set = static_cast<std::uint8_t>(message.pod_set());
   scope.pods = message.pods();
@@ -77,8 +73,7 @@ Result<Scope> read_scope(const zonequake::Scope& message, const std::string& whe
 void write_impairment(const Impairment& impairment, zonequake::Impairment& message) {
   for_each_field([&](const auto& field) {
     if (!field.set_in(impairment)) return;
-    (*message.mutable_values())[std::string(field.name)] =
-        static_cast<double>(to_number(impairment.*field.member));
+    (*message.mutable_values())[std::string(field.name)] = static_cast<double>(to_number(impairment.*field.member));
   });
   message.set_distribution(static_cast<std::uint32_t>(impairment.distribution));
   message.mutable_table()->Add(impairment.table.begin(), impairment.table.end());
@@ -88,8 +83,7 @@ void write_impairment(const Impairment& impairment, zonequake::Impairment& messa
 }
 
 // Reads the impairment's numeric fields. Rejects unknown fields, because ignoring one would silently skip a fault.
-Status read_values(const zonequake::Impairment& message, const std::string& where,
-                   Impairment& impairment) {
+Status read_values(const zonequake::Impairment& message, const std::string& where, Impairment& impairment) {
   Status status;
   int known = 0;
   for_each_field([&](const auto& field) {
@@ -101,16 +95,14 @@ Status read_values(const zonequake::Impairment& message, const std::string& wher
       using Number = decltype(to_number(field.most));
       impairment.*field.member = decltype(field.most){static_cast<Number>(value)};
     } else if (status) {  // NaN too
-      status = fail(ErrorCode::kInput, "{}: {} {} is outside 0..{}", where, field.name, value,
-                    to_number(field.most));
+      status = fail(ErrorCode::kInput, "{}: {} {} is outside 0..{}", where, field.name, value, to_number(field.most));
     }
   });
   ZQ_RETURN_IF_ERROR(std::move(status));
   if (known == static_cast<int>(message.values().size())) return {};
   std::string names;
   for (const auto& [name, value] : message.values()) names += " " + name;
-  return fail(ErrorCode::kInput, "{}: this agent does not support at least one of these fields:{}",
-              where, names);
+  return fail(ErrorCode::kInput, "{}: this agent does not support at least one of these fields:{}", where, names);
 }
 
 Result<Impairment> read_impairment(const zonequake::Impairment& message, const std::string& where) {
@@ -127,14 +119,12 @@ Result<Impairment> read_impairment(const zonequake::Impairment& message, const s
                 message.loss_parameters_size(), parameters.size());
   }
   if (static_cast<std::size_t>(message.table_size()) > kMaxTable) {
-    return fail(ErrorCode::kInput,
-                "{}: {} table values exceed the limit of {} for a custom delay distribution", where,
+    return fail(ErrorCode::kInput, "{}: {} table values exceed the limit of {} for a custom delay distribution", where,
                 message.table_size(), kMaxTable);
   }
   for (const auto value : message.table()) {
     if (value < INT16_MIN || value > INT16_MAX) {
-      return fail(ErrorCode::kInput,
-                  "{}: the delay distribution's table value {} does not fit 16 bits", where, value);
+      return fail(ErrorCode::kInput, "{}: the delay distribution's table value {} does not fit 16 bits", where, value);
     }
     impairment.table.push_back(static_cast<std::int16_t>(value));
   }
@@ -158,12 +148,10 @@ void write_segment(const FaultSegment& segment, zonequake::Segment& message) {
 
 Result<FaultSegment> read_segment(const zonequake::Segment& message, const std::string& where) {
   if (message.until_ns() <= message.from_ns()) {
-    return fail(ErrorCode::kInput, "{}: window [{}, {}) is empty", where, message.from_ns(),
-                message.until_ns());
+    return fail(ErrorCode::kInput, "{}: window [{}, {}) is empty", where, message.from_ns(), message.until_ns());
   }
   if (!zonequake::Treatment_IsValid(message.treatment())) {
-    return fail(ErrorCode::kInput, "{}: treatment {} is unknown", where,
-                static_cast<int>(message.treatment()));
+    return fail(ErrorCode::kInput, "{}: treatment {} is unknown", where, static_cast<int>(message.treatment()));
   }
   FaultSegment segment;
   segment.window = {Nanos{message.from_ns()}, Nanos{message.until_ns()}};
@@ -178,21 +166,17 @@ Result<FaultSegment> read_segment(const zonequake::Segment& message, const std::
 
 Result<ScheduleEntry> read_entry(const zonequake::ScheduleEntry& message, std::uint32_t groups) {
   if (!zonequake::FlowDirection_IsValid(message.direction())) {
-    return fail(ErrorCode::kInput, "fault schedule: direction {} is unknown",
-                static_cast<int>(message.direction()));
+    return fail(ErrorCode::kInput, "fault schedule: direction {} is unknown", static_cast<int>(message.direction()));
   }
   ScheduleEntry entry;
   entry.direction = static_cast<Direction>(message.direction());
   entry.peer = message.peer();
-  const std::string where =
-      fmt::format("fault schedule, {} group {}", to_string(entry.direction), entry.peer);
+  const std::string where = fmt::format("fault schedule, {} group {}", to_string(entry.direction), entry.peer);
   if (entry.peer >= groups) {
-    return fail(ErrorCode::kInput, "{}: the run has only {} groups of nodes, numbered from 0",
-                where, groups);
+    return fail(ErrorCode::kInput, "{}: the run has only {} groups of nodes, numbered from 0", where, groups);
   }
   if (static_cast<std::size_t>(message.segments_size()) > kMaxSegments) {
-    return fail(ErrorCode::kInput,
-                "{}: {} segments (time windows of faults) exceed the limit of {}", where,
+    return fail(ErrorCode::kInput, "{}: {} segments (time windows of faults) exceed the limit of {}", where,
                 message.segments_size(), kMaxSegments);
   }
   for (const auto& one : message.segments()) {
@@ -223,12 +207,11 @@ Result<FaultSchedule> read_schedule(const zonequake::FaultSchedule& message, std
   FaultSchedule schedule;
   schedule.start = mono_from_ns(message.start_mono_ns());
   if (static_cast<std::size_t>(message.impairments_size()) > kMaxQueues) {
-    return fail(ErrorCode::kInput, "impairments: {} entries exceed the limit of {}",
-                message.impairments_size(), kMaxQueues);
+    return fail(ErrorCode::kInput, "impairments: {} entries exceed the limit of {}", message.impairments_size(),
+                kMaxQueues);
   }
   for (int i = 0; i < message.impairments_size(); ++i) {
-    ZQ_TRY(auto impairment,
-           read_impairment(message.impairments(i), fmt::format("impairment {}", i)));
+    ZQ_TRY(auto impairment, read_impairment(message.impairments(i), fmt::format("impairment {}", i)));
     schedule.impairments.push_back(std::move(impairment));
   }
   for (const auto& one : message.entries()) {

@@ -23,8 +23,7 @@ void free_certificates(STACK_OF(X509) * all) { sk_X509_pop_free(all, X509_free);
 using Certificates = std::unique_ptr<STACK_OF(X509), FreedBy<free_certificates>>;
 
 Certificates certificates_in(std::string_view pem) {
-  const std::unique_ptr<BIO, FreedBy<BIO_free>> text(
-      BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  const std::unique_ptr<BIO, FreedBy<BIO_free>> text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   Certificates all(sk_X509_new_null());
   while (X509* const one = PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr)) {
     if (sk_X509_push(all.get(), one) == 0) X509_free(one);
@@ -35,19 +34,16 @@ Certificates certificates_in(std::string_view pem) {
 
 }  // namespace
 
-std::shared_ptr<grpc::experimental::CertificateProviderInterface> identity_provider(
-    const std::string& path) {
+std::shared_ptr<grpc::experimental::CertificateProviderInterface> identity_provider(const std::string& path) {
   // The key and the certificates come from one file, so a rotation never mixes old and new.
-  return std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(path, path, path,
-                                                                              kReloadSeconds);
+  return std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(path, path, path, kReloadSeconds);
 }
 
 Status verify_certificate(std::string_view shown, std::string_view identity) {
   const Certificates chain = certificates_in(shown), trusted = certificates_in(identity);
   const std::unique_ptr<X509_STORE_CTX, FreedBy<X509_STORE_CTX_free>> context(X509_STORE_CTX_new());
   X509* const first = sk_X509_value(chain.get(), 0);
-  if (!context || first == nullptr ||
-      X509_STORE_CTX_init(context.get(), nullptr, first, chain.get()) != 1) {
+  if (!context || first == nullptr || X509_STORE_CTX_init(context.get(), nullptr, first, chain.get()) != 1) {
     return fail(ErrorCode::kRefused, "the peer's TLS certificate cannot be read");
   }
   X509_STORE_CTX_set0_trusted_stack(context.get(), trusted.get());

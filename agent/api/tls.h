@@ -13,8 +13,7 @@ namespace zq {
 
 // Returns a provider that reads the key, the certificate and the trusted CAs from one PEM file (an identity). It
 // reloads the file when it is replaced, for new connections. It runs its own thread, so connections should share it.
-std::shared_ptr<grpc::experimental::CertificateProviderInterface> identity_provider(
-    const std::string& path);
+std::shared_ptr<grpc::experimental::CertificateProviderInterface> identity_provider(const std::string& path);
 
 // Verifies the certificate chain in the PEM text `shown` against the CAs in the PEM text `identity`, as a handshake
 // would now. Returns kRefused with OpenSSL's reason.

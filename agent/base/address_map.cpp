@@ -26,12 +26,10 @@ AddressMapChange change_between(std::vector<MappedPrefix> from, std::vector<Mapp
   return change;
 }
 
-std::vector<MappedPrefix> with_change(std::vector<MappedPrefix> address_map,
-                                      const AddressMapChange& change) {
+std::vector<MappedPrefix> with_change(std::vector<MappedPrefix> address_map, const AddressMapChange& change) {
   std::set<IpPrefix> replaced(change.gone.begin(), change.gone.end());
   for (const MappedPrefix& entry : change.put) replaced.insert(entry.prefix);
-  std::erase_if(address_map,
-                [&](const MappedPrefix& entry) { return replaced.contains(entry.prefix); });
+  std::erase_if(address_map, [&](const MappedPrefix& entry) { return replaced.contains(entry.prefix); });
   address_map.insert(address_map.end(), change.put.begin(), change.put.end());
   std::ranges::sort(address_map, {}, &MappedPrefix::prefix);
   return address_map;
@@ -54,8 +52,7 @@ std::string hash_address_map(const std::vector<MappedPrefix>& address_map) {
   }
   std::sort(entries.begin(), entries.end());
   std::array<std::uint8_t, SHA256_DIGEST_LENGTH> digest{};
-  SHA256(entries.empty() ? nullptr : entries.front().data(), entries.size() * kEntry,
-         digest.data());
+  SHA256(entries.empty() ? nullptr : entries.front().data(), entries.size() * kEntry, digest.data());
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 

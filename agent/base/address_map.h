@@ -65,8 +65,7 @@ struct AddressMapChange {
   PodAddresses pods = {};  // all of them, not a difference
   bool operator==(const AddressMapChange&) const = default;
 };
-[[nodiscard]] AddressMapChange change_between(std::vector<MappedPrefix> from,
-                                              std::vector<MappedPrefix> to);
+[[nodiscard]] AddressMapChange change_between(std::vector<MappedPrefix> from, std::vector<MappedPrefix> to);
 // Applies the change to the address map and returns the result, sorted by prefix.
 [[nodiscard]] std::vector<MappedPrefix> with_change(std::vector<MappedPrefix> address_map,
                                                     const AddressMapChange& change);

@@ -7,7 +7,7 @@
 
 #include <stdexcept>
 
-#define ZQ_ASSERT(condition)                         \
-  ((condition) ? void()                              \
-               : throw std::logic_error(fmt::format( \
-                     "'{}' is false in {}(); please report this bug", #condition, __func__)))
+#define ZQ_ASSERT(condition) \
+  ((condition)               \
+       ? void()              \
+       : throw std::logic_error(fmt::format("'{}' is false in {}(); please report this bug", #condition, __func__)))

@@ -54,8 +54,7 @@ std::vector<std::int16_t> make_table(const Value& value) {
 }  // namespace
 
 std::string_view to_string(Distribution distribution) {
-  static constexpr std::array<std::string_view, 5> kNames{"uniform", "normal", "pareto",
-                                                          "paretonormal", "custom"};
+  static constexpr std::array<std::string_view, 5> kNames{"uniform", "normal", "pareto", "paretonormal", "custom"};
   return kNames.at(static_cast<std::size_t>(distribution));
 }
 
@@ -72,8 +71,8 @@ const std::vector<std::int16_t>& distribution_table(Distribution distribution) {
       return table;
     }
     case Distribution::kParetoNormal: {
-      static const auto table = make_table(
-          [](std::size_t entry) { return (normal_value(entry) + 3 * pareto_value(entry)) / 4; });
+      static const auto table =
+          make_table([](std::size_t entry) { return (normal_value(entry) + 3 * pareto_value(entry)) / 4; });
       return table;
     }
     case Distribution::kUniform:

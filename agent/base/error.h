@@ -40,8 +40,7 @@ using Result = tl::expected<T, Error>;
 using Status = Result<void>;
 
 template <class... Args>
-[[nodiscard]] tl::unexpected<Error> fail(ErrorCode code, fmt::format_string<Args...> format,
-                                         Args&&... args) {
+[[nodiscard]] tl::unexpected<Error> fail(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
   return tl::unexpected<Error>(Error{code, fmt::format(format, std::forward<Args>(args)...)});
 }
 
@@ -54,15 +53,13 @@ template <class... Args>
 #define ZQ_CONCAT(a, b) ZQ_CONCAT_INNER(a, b)
 
 // Evaluates a Status or Result expression and, if it failed, returns its error from the enclosing function.
-#define ZQ_RETURN_IF_ERROR(expression)                                            \
-  do {                                                                  \
-    if (auto zq_status = (expression); !zq_status)                      \
-      return tl::unexpected<::zq::Error>(std::move(zq_status).error()); \
+#define ZQ_RETURN_IF_ERROR(expression)                                                                               \
+  do {                                                                                                               \
+    if (auto zq_status = (expression); !zq_status) return tl::unexpected<::zq::Error>(std::move(zq_status).error()); \
   } while (false)
 
 // ZQ_TRY(auto value, expression): declares `value` from a Result, or returns its error.
-#define ZQ_TRY(declaration, expression) \
-  ZQ_TRY_IMPL(ZQ_CONCAT(zq_result_, __LINE__), declaration, expression)
+#define ZQ_TRY(declaration, expression) ZQ_TRY_IMPL(ZQ_CONCAT(zq_result_, __LINE__), declaration, expression)
 #define ZQ_TRY_IMPL(name, declaration, expression)                        \
   auto name = (expression);                                               \
   if (!name) return tl::unexpected<::zq::Error>(std::move(name).error()); \

@@ -20,8 +20,6 @@ std::uint32_t flow_number(const Flow& flow, std::uint32_t seed) {
   return zq_flow_hash(seed, flow.protocol, number_of(flow.one, seed), number_of(flow.other, seed));
 }
 
-bool is_gray(std::uint32_t flow_number, double share) {
-  return share > 0 && flow_number <= random_threshold(share);
-}
+bool is_gray(std::uint32_t flow_number, double share) { return share > 0 && flow_number <= random_threshold(share); }
 
 }  // namespace zq

@@ -30,14 +30,11 @@ Status check_delay(const Impairment& impairment) {
   }
   const std::size_t entries = impairment.table.size();
   if (impairment.distribution != Distribution::kCustom && entries > 0) {
-    return fail(
-        ErrorCode::kInput,
-        "a named distribution cannot have a table of delay values; only a custom distribution can");
-  }
-  if (impairment.distribution == Distribution::kCustom &&
-      (entries < kMinTable || entries > kMaxTable)) {
     return fail(ErrorCode::kInput,
-                "the delay distribution's table has {} values; expected {} to {}", entries,
+                "a named distribution cannot have a table of delay values; only a custom distribution can");
+  }
+  if (impairment.distribution == Distribution::kCustom && (entries < kMinTable || entries > kMaxTable)) {
+    return fail(ErrorCode::kInput, "the delay distribution's table has {} values; expected {} to {}", entries,
                 kMinTable, kMaxTable);
   }
   return {};
@@ -58,10 +55,9 @@ Status check_bounds(const Impairment& impairment) {
 std::string describe_delay(const Impairment& impairment) {
   std::string text = "delay " + format_duration(impairment.delay);
   if (impairment.jitter > Nanos{0}) {
-    text += fmt::format(" +-{} {}", format_duration(impairment.jitter),
-                        impairment.distribution == Distribution::kCustom
-                            ? "from a table"
-                            : to_string(impairment.distribution));
+    text += fmt::format(
+        " +-{} {}", format_duration(impairment.jitter),
+        impairment.distribution == Distribution::kCustom ? "from a table" : to_string(impairment.distribution));
   }
   if (impairment.delay_correlation > 0) {
     text += " correlation " + format_share(impairment.delay_correlation);
@@ -73,14 +69,11 @@ std::string describe_delay(const Impairment& impairment) {
 
 bool Impairment::uses(Means means) const {
   bool used = false;
-  for_each_field(
-      [&](const auto& field) { used = used || (field.means == means && field.set_in(*this)); });
+  for_each_field([&](const auto& field) { used = used || (field.means == means && field.set_in(*this)); });
   return used;
 }
 
-bool Impairment::queues() const {
-  return uses(Means::kDelay) || uses(Means::kNetem) || uses(Means::kRate);
-}
+bool Impairment::queues() const { return uses(Means::kDelay) || uses(Means::kNetem) || uses(Means::kRate); }
 
 double Impairment::missing_share() const { return loss.expected() * (1 - duplicate); }
 
@@ -94,8 +87,7 @@ Status check(const Impairment& impairment) {
   ZQ_RETURN_IF_ERROR(check(impairment.loss));
   ZQ_RETURN_IF_ERROR(check_bounds(impairment));
   if (impairment.reorder > 0 && impairment.delay == Nanos{0}) {
-    return fail(ErrorCode::kInput,
-                "reorder lets packets skip the delay, but there is no delay; add one");
+    return fail(ErrorCode::kInput, "reorder lets packets skip the delay, but there is no delay; add one");
   }
   if (impairment.queues() || impairment.uses(Means::kGate) || impairment.loss.expected() > 0) {
     return {};
@@ -124,15 +116,13 @@ std::string to_string(const Impairment& impairment) {
 
 bool same_parts(const Impairment& one, const Impairment& other) {
   bool same = one.distribution == other.distribution && one.loss.kind == other.loss.kind;
-  for_each_field(
-      [&](const auto& field) { same = same && field.set_in(one) == field.set_in(other); });
+  for_each_field([&](const auto& field) { same = same && field.set_in(one) == field.set_in(other); });
   return same;
 }
 
 const std::vector<std::int16_t>& delay_table(const Impairment& impairment) {
-  return impairment.distribution == Distribution::kCustom
-             ? impairment.table
-             : distribution_table(impairment.distribution);
+  return impairment.distribution == Distribution::kCustom ? impairment.table
+                                                          : distribution_table(impairment.distribution);
 }
 
 }  // namespace zq

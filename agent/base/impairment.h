@@ -1,7 +1,8 @@
 // Impairments degrade traffic between two groups of nodes without a partition: delay, loss, rate limits and more.
 // Experiments declare them, the plan combines them, and the data plane enforces them.
 //
-// To add one, add a member to Impairment, a row to kImpairmentFields, and its enforcement; see docs/development/add-a-fault.md.
+// To add one, add a member to Impairment, a row to kImpairmentFields, and its enforcement; see
+// docs/development/add-a-fault.md.
 #pragma once
 
 #include <algorithm>
@@ -87,31 +88,24 @@ struct ImpairmentField {
   T (*combine)(T, T);  // one of zq::together
   Means means;
 
-  [[nodiscard]] constexpr bool set_in(const Impairment& impairment) const {
-    return impairment.*member != T{};
-  }
+  [[nodiscard]] constexpr bool set_in(const Impairment& impairment) const { return impairment.*member != T{}; }
 };
 
 // This table drives parsing, range checks, printing, combining, capability checks, JSON and protobuf conversion. The
 // loss model and the distribution are not single numbers and have their own functions.
 inline constexpr std::tuple kImpairmentFields{
-    ImpairmentField<Nanos>{"delay", "delay_ns", &Impairment::delay, Nanos{1}, kMaxDelay,
-                           together::sum, Means::kDelay},
-    ImpairmentField<Nanos>{"jitter", "jitter_ns", &Impairment::jitter, Nanos{1}, kMaxDelay,
-                           together::sum, Means::kDelay},
-    ImpairmentField<double>{"correlation", "delay_correlation", &Impairment::delay_correlation, 0,
-                            1, together::higher, Means::kDelay},
-    ImpairmentField<double>{"duplicate", "duplicate", &Impairment::duplicate, 0, 1,
-                            together::either, Means::kGate},
+    ImpairmentField<Nanos>{"delay", "delay_ns", &Impairment::delay, Nanos{1}, kMaxDelay, together::sum, Means::kDelay},
+    ImpairmentField<Nanos>{"jitter", "jitter_ns", &Impairment::jitter, Nanos{1}, kMaxDelay, together::sum,
+                           Means::kDelay},
+    ImpairmentField<double>{"correlation", "delay_correlation", &Impairment::delay_correlation, 0, 1, together::higher,
+                            Means::kDelay},
+    ImpairmentField<double>{"duplicate", "duplicate", &Impairment::duplicate, 0, 1, together::either, Means::kGate},
     // Of two gray failures, the larger drops all connections of the smaller. 100% is excluded: that is a partition.
-    ImpairmentField<double>{"gray", "gray", &Impairment::gray, 0, 0.99, together::higher,
-                            Means::kGate},
-    ImpairmentField<double>{"corrupt", "corrupt", &Impairment::corrupt, 0, 1, together::either,
-                            Means::kNetem},
-    ImpairmentField<double>{"reorder", "reorder", &Impairment::reorder, 0, 1, together::either,
-                            Means::kNetem},
-    ImpairmentField<std::uint64_t>{"rate", "rate_bps", &Impairment::rate_bps, kMinRateBps,
-                                   kMaxRateBps, together::lower, Means::kRate},
+    ImpairmentField<double>{"gray", "gray", &Impairment::gray, 0, 0.99, together::higher, Means::kGate},
+    ImpairmentField<double>{"corrupt", "corrupt", &Impairment::corrupt, 0, 1, together::either, Means::kNetem},
+    ImpairmentField<double>{"reorder", "reorder", &Impairment::reorder, 0, 1, together::either, Means::kNetem},
+    ImpairmentField<std::uint64_t>{"rate", "rate_bps", &Impairment::rate_bps, kMinRateBps, kMaxRateBps, together::lower,
+                                   Means::kRate},
 };
 
 // Calls visit(const ImpairmentField<T>&) for each row of kImpairmentFields, in order.

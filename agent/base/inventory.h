@@ -37,10 +37,10 @@ struct SeenAddress {
 };
 
 struct Inventory {
-  std::uint64_t revision = 0;           // changes with the inventory; 0 = not yet collected
-  MonoTime as_before{};                 // last poll before the inventory changed; node's clock
-  std::vector<LocalAddress> addresses;  // sorted; includes MACs, as IPv6 link-local addresses
-  std::uint64_t netns = 0;              // globally unique number of the agent's network namespace
+  std::uint64_t revision = 0;              // changes with the inventory; 0 = not yet collected
+  MonoTime as_before{};                    // last poll before the inventory changed; node's clock
+  std::vector<LocalAddress> addresses;     // sorted; includes MACs, as IPv6 link-local addresses
+  std::uint64_t netns = 0;                 // globally unique number of the agent's network namespace
   std::vector<Container> containers = {};  // sorted
   // Sorted networks that exist only inside the node, such as those of container bridges.
   std::vector<IpPrefix> inner = {};

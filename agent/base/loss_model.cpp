@@ -26,8 +26,8 @@ double four_state_loss(const std::array<double, 5>& parameters) {
 
 Status check_sum(std::string_view first, double one, std::string_view second, double two) {
   if (one + two <= 1) return {};
-  return fail(ErrorCode::kInput, "loss: {} and {} together are {}; expected at most 100%", first,
-              second, format_share(one + two));
+  return fail(ErrorCode::kInput, "loss: {} and {} together are {}; expected at most 100%", first, second,
+              format_share(one + two));
 }
 
 }  // namespace
@@ -55,8 +55,7 @@ double LossModel::expected() const {
 }
 
 std::string_view to_string(LossModel::Kind kind) {
-  static constexpr std::array<std::string_view, 4> kNames{"none", "random", "gilbert-elliott",
-                                                          "4-state"};
+  static constexpr std::array<std::string_view, 4> kNames{"none", "random", "gilbert-elliott", "4-state"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 
@@ -68,12 +67,11 @@ std::string to_string(const LossModel& loss) {
     case LossModel::Kind::kRandom:
       return "loss " + value(0) + (loss.parameters[1] > 0 ? " correlation " + value(1) : "");
     case LossModel::Kind::kGilbertElliott:
-      return fmt::format("loss gilbert-elliott p {} r {} bad {} good {} ({} in the long run)",
-                         value(0), value(1), value(2), value(3), format_share(loss.expected()));
+      return fmt::format("loss gilbert-elliott p {} r {} bad {} good {} ({} in the long run)", value(0), value(1),
+                         value(2), value(3), format_share(loss.expected()));
     case LossModel::Kind::kFourState:
-      return fmt::format("loss 4-state p13 {} p31 {} p32 {} p23 {} p14 {} ({} in the long run)",
-                         value(0), value(1), value(2), value(3), value(4),
-                         format_share(loss.expected()));
+      return fmt::format("loss 4-state p13 {} p31 {} p32 {} p23 {} p14 {} ({} in the long run)", value(0), value(1),
+                         value(2), value(3), value(4), format_share(loss.expected()));
   }
   return "";
 }

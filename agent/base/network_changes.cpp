@@ -20,7 +20,7 @@ struct Fact {
   std::string value;
   std::string detail = {};  // further settings; a change is printed only if `value` is the same
 };
-constexpr const char* kDevice = "";  // the device itself, whose value is its kind
+constexpr const char* kDevice = "";                                        // the device itself, whose value is its kind
 using NetworkFacts = std::map<std::pair<std::string, std::string>, Fact>;  // by device and name
 
 using Tokens = std::vector<std::string_view>;
@@ -59,8 +59,7 @@ std::string place_of(const std::string& parent) {
   return parent;
 }
 
-void take_link(std::span<const std::string_view> tokens, const std::string& device,
-               NetworkFacts& facts) {
+void take_link(std::span<const std::string_view> tokens, const std::string& device, NetworkFacts& facts) {
   constexpr std::uint64_t kUp = 1;  // IFF_UP
   const std::uint64_t flags = number_of(value_after(tokens, "flags"));
   facts[{device, kDevice}] = {value_after(tokens, "kind")};
@@ -71,8 +70,7 @@ void take_link(std::span<const std::string_view> tokens, const std::string& devi
   }
 }
 
-void take_qdisc(std::span<const std::string_view> tokens, const std::string& device,
-                NetworkFacts& facts) {
+void take_qdisc(std::span<const std::string_view> tokens, const std::string& device, NetworkFacts& facts) {
   const std::string parent = value_after(tokens, "parent"), options = options_of(tokens);
   Fact fact{std::string(tokens[2]), "options " + options};
   if (fact.value.ends_with("fifo") && options.size() == 8) {  // a little-endian hex number
@@ -84,8 +82,7 @@ void take_qdisc(std::span<const std::string_view> tokens, const std::string& dev
   facts[{device, hooks ? "hooks" : place_of(parent) + " qdisc"}] = std::move(fact);
 }
 
-void take_filter(std::span<const std::string_view> tokens, const std::string& device,
-                 NetworkFacts& facts) {
+void take_filter(std::span<const std::string_view> tokens, const std::string& device, NetworkFacts& facts) {
   const std::string options = options_of(tokens);
   const auto handle = std::ranges::find(tokens, "handle");
   const std::string_view kind = handle == tokens.begin() ? "" : *(handle - 1);
@@ -93,9 +90,8 @@ void take_filter(std::span<const std::string_view> tokens, const std::string& de
   for (const std::string_view option : tokens) {
     if (option.starts_with("name=")) fact.value = option.substr(5);
   }
-  const std::string name =
-      fmt::format("{} filter pref {} {} {}", place_of(value_after(tokens, "parent")),
-                  value_after(tokens, "pref"), kind, value_after(tokens, "handle"));
+  const std::string name = fmt::format("{} filter pref {} {} {}", place_of(value_after(tokens, "parent")),
+                                       value_after(tokens, "pref"), kind, value_after(tokens, "handle"));
   facts[{device, name}] = std::move(fact);
 }
 
@@ -132,8 +128,7 @@ bool is_own(const std::pair<std::string, std::string>& name, const Fact& fact) {
 }
 
 // Returns whether this is a clsact qdisc without foreign filters. Our packet filter adds one to a device without one.
-bool is_empty_clsact(const std::pair<std::string, std::string>& name, const Fact& fact,
-                     const NetworkFacts& facts) {
+bool is_empty_clsact(const std::pair<std::string, std::string>& name, const Fact& fact, const NetworkFacts& facts) {
   return fact.value == "clsact" && std::ranges::none_of(facts, [&](const auto& other) {
            const auto& [device, what] = other.first;
            return device == name.first && !is_own(other.first, other.second) &&
@@ -141,8 +136,7 @@ bool is_empty_clsact(const std::pair<std::string, std::string>& name, const Fact
          });
 }
 
-std::string text_of(const std::pair<std::string, std::string>& name, const Fact* before,
-                    const Fact* after) {
+std::string text_of(const std::pair<std::string, std::string>& name, const Fact* before, const Fact* after) {
   const auto& [device, what] = name;
   if (what == kDevice && before == nullptr) {
     return fmt::format("{}: device of kind {} added", device, after->value);
@@ -153,8 +147,7 @@ std::string text_of(const std::pair<std::string, std::string>& name, const Fact*
     if (fact == nullptr) return std::string("none");
     return same ? fact->value + " " + fact->detail : fact->value;
   };
-  return fmt::format("{}: {} {} -> {}", device, what == kDevice ? "kind" : what, reported(before),
-                     reported(after));
+  return fmt::format("{}: {} {} -> {}", device, what == kDevice ? "kind" : what, reported(before), reported(after));
 }
 
 }  // namespace
@@ -168,8 +161,7 @@ NetworkChanges changes_between(std::string_view before, std::string_view after) 
   // If a whole device was added or removed, its properties are not reported separately.
   const auto goes_with_device = [&](const auto& name, const NetworkFacts& other) {
     const std::pair<std::string, std::string> device(name.first, kDevice);
-    return name.second != kDevice && (then.contains(device) || now.contains(device)) &&
-           !other.contains(device);
+    return name.second != kDevice && (then.contains(device) || now.contains(device)) && !other.contains(device);
   };
   NetworkChanges changes;
   for (const auto& [name, fact] : now) {
@@ -177,8 +169,8 @@ NetworkChanges changes_between(std::string_view before, std::string_view after) 
     if (old != nullptr && old->value == fact.value && old->detail == fact.detail) continue;
     if (old == nullptr && goes_with_device(name, then)) continue;
     if (old == nullptr && (is_own(name, fact) || is_empty_clsact(name, fact, now))) {
-      changes.left.push_back(fmt::format(
-          "{}: {} {}", name.first, name.second == kDevice ? "device" : name.second, fact.value));
+      changes.left.push_back(
+          fmt::format("{}: {} {}", name.first, name.second == kDevice ? "device" : name.second, fact.value));
       continue;
     }
     changes.others.push_back(text_of(name, old, &fact));

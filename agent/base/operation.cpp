@@ -8,8 +8,7 @@
 namespace zq {
 namespace {
 
-constexpr std::array<std::string_view, 7> kOperationKinds{"write", "read",  "cas",   "event",
-                                                          "lock",  "renew", "unlock"};
+constexpr std::array<std::string_view, 7> kOperationKinds{"write", "read", "cas", "event", "lock", "renew", "unlock"};
 constexpr std::array<std::string_view, 3> kOperationOutcomes{"ok", "fail", "unknown"};
 
 std::ptrdiff_t index_in(const auto& names, const std::string& name) {
@@ -20,17 +19,13 @@ std::ptrdiff_t index_in(const auto& names, const std::string& name) {
 
 }  // namespace
 
-std::string_view to_string(OperationKind kind) {
-  return kOperationKinds.at(static_cast<std::size_t>(kind));
-}
+std::string_view to_string(OperationKind kind) { return kOperationKinds.at(static_cast<std::size_t>(kind)); }
 
 std::string_view to_string(OperationOutcome outcome) {
   return kOperationOutcomes.at(static_cast<std::size_t>(outcome));
 }
 
-std::string_view to_string(ClientKind client) {
-  return kClientNames.at(static_cast<std::size_t>(client));
-}
+std::string_view to_string(ClientKind client) { return kClientNames.at(static_cast<std::size_t>(client)); }
 
 void read_stored(const std::string& name, ClientKind& client) {
   client = static_cast<ClientKind>(index_in(kClientNames, name));

@@ -13,8 +13,7 @@ namespace zq {
 // The clients of a write workload. kWrites has keys of its own on each node; the others share theirs. kFlood only makes
 // the store's log grow, and is not recorded.
 enum class ClientKind { kWrites, kRegisters, kWatches, kLocks, kFlood };
-inline constexpr std::array<std::string_view, 5> kClientNames{"writes", "registers", "watches",
-                                                              "locks", "flood"};
+inline constexpr std::array<std::string_view, 5> kClientNames{"writes", "registers", "watches", "locks", "flood"};
 // kEvent is a change that a watch reported. The value of the last three is a unique name of the lock's holder, and
 // kFail means for them that this holder does not have the lock.
 enum class OperationKind { kWrite, kRead, kCas, kEvent, kLock, kRenew, kUnlock };
@@ -34,7 +33,7 @@ struct Operation {
   std::int64_t start_mono_ns = 0;
   std::optional<std::int64_t> end_mono_ns = {};
   ClientKind client = ClientKind::kWrites;
-  std::uint64_t session = 0;  // changes when the client's session or watch is replaced by a new one
+  std::uint64_t session = 0;                  // changes when the client's session or watch is replaced by a new one
   std::optional<std::int64_t> revision = {};  // the store's number for a write, an event or a lock
   // kLock, kRenew: for how long after the start the client may rely on the lock; 0 means until it unlocks.
   std::int64_t lease_ns = 0;
@@ -49,7 +48,8 @@ void read_stored(const std::string& name, OperationKind& kind);
 void read_stored(const std::string& name, ClientKind& client);
 void read_stored(const std::string& name, OperationOutcome& outcome);
 
-// These convert to and from the form in a workload's report, which lacks system and node. Malformed input gives nullopt.
+// These convert to and from the form in a workload's report, which lacks system and node. Malformed input gives
+// nullopt.
 [[nodiscard]] nlohmann::json report_operation(const Operation& operation);
 [[nodiscard]] std::optional<Operation> read_operation(const nlohmann::json& reported);
 

@@ -18,9 +18,7 @@ class Pattern {
   static Result<Pattern> compile(const std::string& text);
 
   // Returns whether the whole text matches.
-  [[nodiscard]] bool matches(const std::string& text) const {
-    return std::regex_match(text, regex_);
-  }
+  [[nodiscard]] bool matches(const std::string& text) const { return std::regex_match(text, regex_); }
 
  private:
   explicit Pattern(std::regex regex) : regex_(std::move(regex)) {}

@@ -73,8 +73,7 @@ struct FaultSchedule {
 inline constexpr std::string_view kOfManycast = " of multicast and broadcast";
 
 // Formats a scheduled fault, for example "drop of tcp ports 2181, 200ms of every 1s" or "delay 50ms, loss 1%".
-[[nodiscard]] std::string to_string(const FaultSegment& segment,
-                                    const std::vector<Impairment>& impairments);
+[[nodiscard]] std::string to_string(const FaultSegment& segment, const std::vector<Impairment>& impairments);
 // Formats one line for each time window of the fault schedule, for example "egress group 1, 0s to 10s: drop".
 [[nodiscard]] std::string to_string(const FaultSchedule& schedule);
 

@@ -27,8 +27,7 @@ std::string port_list(const std::vector<PortRange>& ranges) {
   std::string text;
   for (const PortRange& range : ranges) {
     if (!text.empty()) text += ',';
-    text += range.first == range.last ? std::to_string(range.first)
-                                      : fmt::format("{}-{}", range.first, range.last);
+    text += range.first == range.last ? std::to_string(range.first) : fmt::format("{}-{}", range.first, range.last);
   }
   return text;
 }
@@ -36,8 +35,7 @@ std::string port_list(const std::vector<PortRange>& ranges) {
 }  // namespace
 
 bool has_ports(std::uint8_t protocol) {
-  static constexpr std::array kProtocols{IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP, IPPROTO_UDPLITE,
-                                         IPPROTO_DCCP};
+  static constexpr std::array kProtocols{IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP, IPPROTO_UDPLITE, IPPROTO_DCCP};
   return std::find(kProtocols.begin(), kProtocols.end(), protocol) != kProtocols.end();
 }
 

@@ -42,8 +42,7 @@ bool is_command(std::string_view text) {
 }  // namespace
 
 std::string to_plain_text(std::string_view text) {
-  if (std::ranges::all_of(text, [](char letter) { return letter >= ' ' && letter <= '~'; }))
-    return std::string(text);
+  if (std::ranges::all_of(text, [](char letter) { return letter >= ' ' && letter <= '~'; })) return std::string(text);
   std::string plain;
   plain.reserve(text.size());
   while (!text.empty()) {
@@ -65,9 +64,7 @@ std::vector<std::string_view> split(std::string_view text, char separator) {
   return parts;
 }
 
-std::string_view trim(std::string_view text) {
-  return from_absl(absl::StripAsciiWhitespace(to_absl(text)));
-}
+std::string_view trim(std::string_view text) { return from_absl(absl::StripAsciiWhitespace(to_absl(text))); }
 
 std::string_view first_line(std::string_view text) {
   text = trim(text);
@@ -111,8 +108,7 @@ std::string format_share(double share) {
 
 std::string escape_markup(std::string_view text) {
   std::string result = absl::StrReplaceAll(
-      to_absl(text),
-      {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}, {"\n", "&#10;"}});
+      to_absl(text), {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}, {"\n", "&#10;"}});
   std::ranges::replace_if(
       result, [](char c) { return static_cast<unsigned char>(c) < 0x20; }, ' ');
   return result;

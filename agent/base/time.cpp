@@ -14,8 +14,7 @@
 namespace zq {
 
 std::int64_t wall_now_ns() {
-  return std::chrono::duration_cast<Nanos>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
+  return std::chrono::duration_cast<Nanos>(std::chrono::system_clock::now().time_since_epoch()).count();
 }
 
 std::string format_wall(std::int64_t wall_ns) {
@@ -40,8 +39,7 @@ Result<Nanos> parse_duration(std::string_view text) {
     const char* const end = left.data() + left.size();
     const auto [rest, error] = std::from_chars(left.data(), end, number, std::chars_format::fixed);
     if (error != std::errc{} || !std::isfinite(number) || number < 0) {
-      return fail(ErrorCode::kInput,
-                  "'{}' is not a duration; expected a number with a unit, like 10s or 250ms", text);
+      return fail(ErrorCode::kInput, "'{}' is not a duration; expected a number with a unit, like 10s or 250ms", text);
     }
     const char* const next = std::find_if(rest, end, [](char c) { return c >= '0' && c <= '9'; });
     const std::string_view unit(rest, static_cast<std::size_t>(next - rest));

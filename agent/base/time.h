@@ -31,9 +31,7 @@ using MonoTime = std::chrono::time_point<std::chrono::steady_clock, Nanos>;
 // Formats a duration with at most three decimals, for example "1.5s", "250ms" or "2m05s".
 [[nodiscard]] std::string format_duration(Nanos duration);
 
-[[nodiscard]] inline double to_seconds(Nanos duration) {
-  return std::chrono::duration<double>(duration).count();
-}
+[[nodiscard]] inline double to_seconds(Nanos duration) { return std::chrono::duration<double>(duration).count(); }
 [[nodiscard]] inline double to_milliseconds(Nanos duration) { return to_seconds(duration) * 1e3; }
 [[nodiscard]] inline Nanos from_seconds(double seconds) {
   return std::chrono::duration_cast<Nanos>(std::chrono::duration<double>(seconds));

@@ -20,8 +20,7 @@ struct HostPort {
 // With kOptional, the port may be 0 or missing, and an IPv6 address without a port needs no brackets.
 enum class PortRule { kRequired, kOptional };
 // Parses "10.66.1.1:2181", "[fd66::1]:2181" or "localhost:2181". Returns nullopt for any other form.
-[[nodiscard]] std::optional<HostPort> split_host_port(std::string_view text,
-                                                      PortRule rule = PortRule::kRequired);
+[[nodiscard]] std::optional<HostPort> split_host_port(std::string_view text, PortRule rule = PortRule::kRequired);
 
 // The parts of a URL. All are empty if the URL is invalid.
 struct Url {

@@ -19,9 +19,7 @@ json to_json(const Impairment& impairment) {
               {"table", impairment.table},
               {"loss_kind", static_cast<int>(impairment.loss.kind)},
               {"loss_parameters", impairment.loss.parameters}};
-  for_each_field([&](const auto& field) {
-    object[std::string(field.name)] = to_number(impairment.*field.member);
-  });
+  for_each_field([&](const auto& field) { object[std::string(field.name)] = to_number(impairment.*field.member); });
   return object;
 }
 
@@ -81,14 +79,13 @@ Status check_pairs(const WanConfig& config) {
   for (const WanLink& link : config.links) {
     for (const WanLink::Pair& pair : link.pairs) {
       if (pair.a >= config.zones.size() || pair.b >= config.zones.size() || pair.a == pair.b) {
-        return fail(
-            ErrorCode::kInput,
-            "({}, {}) is not a pair of zones; a WAN link needs the indexes of two different, existing zones",
-            pair.a, pair.b);
+        return fail(ErrorCode::kInput,
+                    "({}, {}) is not a pair of zones; a WAN link needs the indexes of two different, existing zones",
+                    pair.a, pair.b);
       }
       if (!seen.insert(std::minmax(pair.a, pair.b)).second) {
-        return fail(ErrorCode::kInput, "zones {} and {} are linked twice",
-                    config.zones[pair.a].name, config.zones[pair.b].name);
+        return fail(ErrorCode::kInput, "zones {} and {} are linked twice", config.zones[pair.a].name,
+                    config.zones[pair.b].name);
       }
     }
   }
@@ -97,8 +94,7 @@ Status check_pairs(const WanConfig& config) {
 
 Result<WanConfig> read_config(const json& value) {
   if (value.at("version") != kVersion) {
-    return fail(ErrorCode::kInput,
-                "this WAN configuration was written by another version of zonequake");
+    return fail(ErrorCode::kInput, "this WAN configuration was written by another version of zonequake");
   }
   WanConfig config;
   for (const json& entry : value.at("zones")) {
@@ -126,8 +122,7 @@ std::string to_text(const WanConfig& config) {
   for (const WanLink& link : config.links) {
     json pairs = json::array();
     for (const WanLink::Pair& pair : link.pairs) pairs.push_back({pair.a, pair.b});
-    links.push_back(
-        {{"a", link.a}, {"b", link.b}, {"impairment", to_json(link.impairment)}, {"pairs", pairs}});
+    links.push_back({{"a", link.a}, {"b", link.b}, {"impairment", to_json(link.impairment)}, {"pairs", pairs}});
   }
   return json{{"version", kVersion}, {"zones", zones}, {"links", links}}.dump(1) + "\n";
 }
@@ -135,17 +130,14 @@ std::string to_text(const WanConfig& config) {
 Result<WanConfig> parse_wan_config(std::string_view text) {
   try {
     auto config = read_config(parse_json(text));
-    if (!config)
-      return tl::unexpected(
-          std::move(config).error().with_context("invalid WAN link configuration"));
+    if (!config) return tl::unexpected(std::move(config).error().with_context("invalid WAN link configuration"));
     return config;
   } catch (const json::exception& error) {
     return fail(ErrorCode::kInput, "invalid WAN link configuration: {}", error.what());
   }
 }
 
-std::string describe_link(const std::string& a, const std::string& b,
-                          const Impairment& impairment) {
+std::string describe_link(const std::string& a, const std::string& b, const Impairment& impairment) {
   return fmt::format("{} <-> {}: {}", a, b, to_string(impairment));
 }
 

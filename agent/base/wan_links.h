@@ -46,7 +46,6 @@ struct WanConfig {
 Result<WanConfig> parse_wan_config(std::string_view text);
 
 // Formats a link, for example "a <-> b: delay 50ms, rate 100Mbit/s".
-[[nodiscard]] std::string describe_link(const std::string& a, const std::string& b,
-                                        const Impairment& impairment);
+[[nodiscard]] std::string describe_link(const std::string& a, const std::string& b, const Impairment& impairment);
 
 }  // namespace zq

@@ -43,20 +43,16 @@ def metric($name): [("\n" + . | split("\n" + $name + " ")[1] // empty)[:40] | sc
 // The functions down to become_child() run in the child. libjq's functions consume their jv arguments.
 
 bool confine() {
-  const rlim_t pages =
-      std::strtoul(read_file("/proc/self/statm").value_or("").c_str(), nullptr, 10);
+  const rlim_t pages = std::strtoul(read_file("/proc/self/statm").value_or("").c_str(), nullptr, 10);
   const rlim_t bytes = pages * static_cast<rlim_t>(::getpagesize()) + (kMemoryMib << 20);
   const rlimit memory{bytes, bytes}, none{0, 0};
   // This fails if there are no privileges to drop, or in a user namespace that maps only root.
-  if (::setgroups(0, nullptr) == 0 && ::setgid(kNobody) == 0 && ::setuid(kNobody) != 0)
-    return false;
+  if (::setgroups(0, nullptr) == 0 && ::setgid(kNobody) == 0 && ::setuid(kNobody) != 0) return false;
   return ::setrlimit(RLIMIT_AS, &memory) == 0 && ::setrlimit(RLIMIT_NOFILE, &none) == 0 &&
          ::setrlimit(RLIMIT_CORE, &none) == 0;
 }
 
-jv reply_with(const char* key, jv value) {
-  return jv_object_set(jv_object(), jv_string(key), value);
-}
+jv reply_with(const char* key, jv value) { return jv_object_set(jv_object(), jv_string(key), value); }
 
 jv compile_in(jq_state* state, jv program) {
   jv errors = jv_array();
@@ -96,8 +92,7 @@ int serve_expressions() {
   for (MonoTime idle = mono_now(); ::getline(&line, &size, stdin) > 0; idle = mono_now()) {
     budget += std::chrono::duration_cast<std::chrono::microseconds>(mono_now() - idle);
     budget = line[0] == '"' ? kCpuBudget : std::min(budget, kCpuBudget);
-    const itimerval limit{.it_interval = {},
-                          .it_value = {budget.count() / 1'000'000, budget.count() % 1'000'000}};
+    const itimerval limit{.it_interval = {}, .it_value = {budget.count() / 1'000'000, budget.count() % 1'000'000}};
     ::setitimer(ITIMER_PROF, &limit, nullptr);
     const std::clock_t began = std::clock();  // in microseconds
     const jv request = jv_parse(line);
@@ -126,14 +121,13 @@ Jq::Mistake locate(std::string message, const std::string& prefix, const std::st
   constexpr std::string_view kLine = " at <top-level>, line ";
   std::size_t offset = 0;
   if (const std::size_t at = message.find(kLine); at != std::string::npos) {
-    const auto line =
-        static_cast<std::size_t>(std::strtol(&message[at + kLine.size()], nullptr, 10) -
-                                 std::ranges::count(prefix, '\n') - 1);
+    const auto line = static_cast<std::size_t>(std::strtol(&message[at + kLine.size()], nullptr, 10) -
+                                               std::ranges::count(prefix, '\n') - 1);
     const auto lines = split(source, '\n');
     const std::size_t quoted = message.size() - message.find('\n', at) - 1;
-    offset = line >= lines.size() ? source.size()
-                                  : static_cast<std::size_t>(lines[line].data() - source.data()) +
-                                        quoted - lines[line].size();
+    offset = line >= lines.size()
+                 ? source.size()
+                 : static_cast<std::size_t>(lines[line].data() - source.data()) + quoted - lines[line].size();
     message.erase(at);
   }
   replace_all(message, "jq: error: ", "");
@@ -161,11 +155,9 @@ Result<json> Jq::send(std::string request) {
     const bool too_slow = child_->killed_by() == SIGPROF;
     child_.reset();
     if (too_slow)
-      return fail(ErrorCode::kRefused,
-                  "it is too slow: the expressions used up their {} of CPU time",
+      return fail(ErrorCode::kRefused, "it is too slow: the expressions used up their {} of CPU time",
                   format_duration(kCpuBudget));
-    return fail(ErrorCode::kRefused, "jq, which may use {} MiB, {}", kMemoryMib,
-                line.error().message);
+    return fail(ErrorCode::kRefused, "jq, which may use {} MiB, {}", kMemoryMib, line.error().message);
   }
   json reply = parse_json(*line);
   if (!reply.is_object()) return fail(ErrorCode::kInput, "its result is nested too deeply");
@@ -204,15 +196,13 @@ Result<std::optional<Jq::Mistake>> Jq::check() {
 }
 
 Result<json> Jq::evaluate(const std::string& expression, const std::string& input) {
-  if (is_stopped_)
-    return fail(ErrorCode::kInput, "stopped, because an expression exceeded a limit");
+  if (is_stopped_) return fail(ErrorCode::kInput, "stopped, because an expression exceeded a limit");
   if (const auto compiled = child_ ? Result<json>() : compile(whole_program()); !compiled) {
     is_stopped_ = true;
     return fail(ErrorCode::kRefused, "{}", compiled.error().message);
   }
   const auto index = std::ranges::find(expressions_, expression) - expressions_.begin();
-  auto result =
-      send(input == input_ ? std::to_string(index) : fmt::format("[{},{}]", index, input));
+  auto result = send(input == input_ ? std::to_string(index) : fmt::format("[{},{}]", index, input));
   input_ = input;
   is_stopped_ = !child_;
   return result;

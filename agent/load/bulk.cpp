@@ -47,9 +47,7 @@ class Stream {
 
   [[nodiscard]] bool flows() const { return flows_; }
   [[nodiscard]] MonoTime wake_at() const { return fd_ ? deadline_ : retry_at_; }
-  [[nodiscard]] pollfd wait() const {
-    return {.fd = fd_ ? fd_.get() : -1, .events = POLLOUT, .revents = 0};
-  }
+  [[nodiscard]] pollfd wait() const { return {.fd = fd_ ? fd_.get() : -1, .events = POLLOUT, .revents = 0}; }
   // Returns the number of bytes that the peer acknowledged since the last call.
   std::uint64_t take_acknowledged() {
     sample();
@@ -61,9 +59,7 @@ class Stream {
     if (!fd_) return now < retry_at_ ? Status() : noted(begin(now), now);
     if (!flows_ && !ready) {
       if (now < deadline_) return {};
-      return noted(
-          fail(ErrorCode::kTimeout, "no connection within {}", format_duration(kConnectTimeout)),
-          now);
+      return noted(fail(ErrorCode::kTimeout, "no connection within {}", format_duration(kConnectTimeout)), now);
     }
     return ready ? noted(send_more(), now) : Status();
   }
@@ -88,10 +84,9 @@ class Stream {
     static const std::array<std::uint8_t, kUnit> kZeros{};
     for (int turn = 0; turn < kTurns; ++turn) {
       const bool head = sent_ < way_.request.size();
-      const ssize_t taken =
-          head ? ::send(fd_.get(), way_.request.data() + sent_, way_.request.size() - sent_,
-                        MSG_NOSIGNAL | MSG_DONTWAIT)
-               : ::send(fd_.get(), kZeros.data(), kZeros.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+      const ssize_t taken = head ? ::send(fd_.get(), way_.request.data() + sent_, way_.request.size() - sent_,
+                                          MSG_NOSIGNAL | MSG_DONTWAIT)
+                                 : ::send(fd_.get(), kZeros.data(), kZeros.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
       if (taken < 0 && (errno == EAGAIN || errno == EINTR)) return {};
       if (taken < 0) return fail(ErrorCode::kUnavailable, "{}", std::strerror(errno));
       sent_ += static_cast<std::size_t>(taken);
@@ -131,8 +126,7 @@ class Stream {
 
 class BulkWorkload : public RunningWorkload {
  public:
-  BulkWorkload(const Stream::Way& way, unsigned streams)
-      : way_(way), streams_(streams), thread_([this] { run(); }) {}
+  BulkWorkload(const Stream::Way& way, unsigned streams) : way_(way), streams_(streams), thread_([this] { run(); }) {}
 
   ~BulkWorkload() override {
     stopping_ = true;
@@ -216,8 +210,7 @@ Result<std::unique_ptr<RunningWorkload>> start_bulk(const BulkOptions& options) 
     return fail(ErrorCode::kInput,
                 "cannot send bulk data from {} to {}, port {}, in {} streams: expected one address "
                 "family, a port and 1 to {} streams",
-                options.from.to_string(), options.to.to_string(), options.port, options.streams,
-                kMostStreams);
+                options.from.to_string(), options.to.to_string(), options.port, options.streams, kMostStreams);
   }
   Stream::Way way{.from = options.from,
                   .to = options.to,

@@ -58,8 +58,8 @@ int serve_until_stopped(CanaryOptions options) {
     return {.type = "application/json", .body = whoami_text(whoami)};
   };
   // PID 1 of a container has no default signal handlers, so it must handle these signals to be stoppable.
-  auto server = HttpServer::listen({options.bind, options.port_first, options.port_last}, answer,
-                                   std::array{SIGTERM, SIGINT});
+  auto server =
+      HttpServer::listen({options.bind, options.port_first, options.port_last}, answer, std::array{SIGTERM, SIGINT});
   if (!server) {
     fmt::print(stderr, "canary: {}\n", server.error().message);
     return server.error().code == ErrorCode::kInput ? kExitBadOptions : kExitNoPort;

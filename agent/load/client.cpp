@@ -52,8 +52,7 @@ class DescribedClient : public WriteTarget {
   }
   Status clean(const std::string& start) override {
     for (const char* const op : {"clean", "delete"}) {
-      if (contains(spec().operations(), op))
-        return call(start, {{"op", op}}).map([](const auto&) {});
+      if (contains(spec().operations(), op)) return call(start, {{"op", op}}).map([](const auto&) {});
     }
     return {};
   }
@@ -71,9 +70,8 @@ class DescribedClient : public WriteTarget {
     request["key"] = options_.prefix.substr(1) + name;
     ZQ_TRY(ClientReply reply, send(std::move(request)));
     if (reply.outcome == OperationOutcome::kOk) return reply;
-    return fail(
-        reply.outcome == OperationOutcome::kFail ? ErrorCode::kRefused : ErrorCode::kUnavailable,
-        "{}", reply.error);
+    return fail(reply.outcome == OperationOutcome::kFail ? ErrorCode::kRefused : ErrorCode::kUnavailable, "{}",
+                reply.error);
   }
 };
 
@@ -108,20 +106,17 @@ class ProgramClient final : public DescribedClient {
     }
     request["id"] = ++last_id_;
     request["timeout_ms"] = options_.timeout / std::chrono::milliseconds(1);
-    ZQ_TRY(const std::string line,
-           program_->exchange(request.dump(), options_.timeout + kReplyGrace, options_.stop));
+    ZQ_TRY(const std::string line, program_->exchange(request.dump(), options_.timeout + kReplyGrace, options_.stop));
     return parse_client_reply(line, last_id_, request["op"] == "read" || request["op"] == "event");
   }
 
   Result<Coprocess> start() {
-    SubprocessOptions child{.argv = {spec().command().begin(), spec().command().end()},
-                            .death_signal = SIGKILL};
+    SubprocessOptions child{.argv = {spec().command().begin(), spec().command().end()}, .death_signal = SIGKILL};
     // The agent passes the secret files and the program as descriptors, and their paths in the environment.
     for (char** variable = environ; *variable != nullptr; ++variable) {
       const std::string_view path = split(*variable, '=').back();
       if (!path.starts_with(kDescriptorPath)) continue;
-      if (!std::string_view(*variable).starts_with(kClientVariable))
-        learn_secrets(std::string(path));
+      if (!std::string_view(*variable).starts_with(kClientVariable)) learn_secrets(std::string(path));
       child.kept.push_back(parse_integer<int>(path.substr(kDescriptorPath.size())).value_or(0));
     }
     const char* const opened = std::getenv(kClientVariable);
@@ -154,35 +149,29 @@ class TemplateClient final : public DescribedClient {
  private:
   Result<ClientReply> send(json request) override {
     const std::string op = request["op"];
-    const auto index =
-        static_cast<int>(std::ranges::find(spec().operations(), op) - spec().operations().begin());
+    const auto index = static_cast<int>(std::ranges::find(spec().operations(), op) - spec().operations().begin());
     if (index >= std::min(spec().templates_size(), options_.given.requests_size()))
       return fail(ErrorCode::kInternal, "there is no template for '{}'", op);
     const zonequake::Client::Template& form = spec().templates(index);
     zonequake::HttpProbe http = options_.given.requests(index);
     for (const std::string name : {"key", "value", "old"}) {
-      const auto fill = [&](std::string& text) {
-        replace_all(text, "{" + name + "}", request.value(name, ""));
-      };
+      const auto fill = [&](std::string& text) { replace_all(text, "{" + name + "}", request.value(name, "")); };
       fill(*http.mutable_url());
       fill(*http.mutable_body());
       for (auto& [header, text] : *http.mutable_headers()) fill(text);
     }
-    if (const json context = parse_json(spec().context()); context.is_object())
-      request.update(context);
+    if (const json context = parse_json(spec().context()); context.is_object()) request.update(context);
     if (!form.json().empty()) {
       ZQ_TRY(const json body, evaluate(form.json(), request));
       http.set_body(body.dump());
     }
-    ZQ_TRY(ProbeResult response,
-           http_exchange(http_, http, mono_now() + options_.timeout, options_.stop));
+    ZQ_TRY(ProbeResult response, http_exchange(http_, http, mono_now() + options_.timeout, options_.stop));
     ClientReply reply{.error = fmt::format("HTTP {}: {}", response.status, response.body)};
     request.update(jq_input(observation_of(std::move(response))));
     return read_response(form, request, std::move(reply));
   }
 
-  Result<ClientReply> read_response(const zonequake::Client::Template& form, const json& input,
-                                    ClientReply reply) {
+  Result<ClientReply> read_response(const zonequake::Client::Template& form, const json& input, ClientReply reply) {
     ZQ_TRY(const json missing, evaluate(form.missing(), input));
     if (missing == true) return ClientReply{.outcome = OperationOutcome::kOk};
     ZQ_TRY(const json failed, evaluate(form.fail(), input));
@@ -212,12 +201,10 @@ class TemplateClient final : public DescribedClient {
 
 Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id, bool is_read) {
   const auto expected = [&](const std::string& what) {
-    return fail(ErrorCode::kInput, "printed '{}'; expected {}",
-                to_plain_text(line.substr(0, kQuotedReply)), what);
+    return fail(ErrorCode::kInput, "printed '{}'; expected {}", to_plain_text(line.substr(0, kQuotedReply)), what);
   };
   json object = parse_json(line);
-  if (!object.is_object() || object["id"] != id)
-    return expected(fmt::format("a JSON object with \"id\": {}", id));
+  if (!object.is_object() || object["id"] != id) return expected(fmt::format("a JSON object with \"id\": {}", id));
   ClientReply reply;
   try {
     read_stored(object["outcome"], reply.outcome);
@@ -225,9 +212,8 @@ Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id
     return expected(R"(the "outcome" "ok", "fail" or "unknown")");
   }
   if (object["error"].is_string()) object["error"].get_to(reply.error);
-  for (const auto& [key, number] : {std::pair{"revision", &reply.revision},
-                                    {"session", &reply.session},
-                                    {"lease_ms", &reply.lease_ms}}) {
+  for (const auto& [key, number] :
+       {std::pair{"revision", &reply.revision}, {"session", &reply.session}, {"lease_ms", &reply.lease_ms}}) {
     if (object[key].is_null()) continue;
     if (!object[key].is_number_unsigned() || object[key].get_to(number->emplace()) < 0)
       return expected(fmt::format("a whole number as \"{}\"", key));
@@ -240,8 +226,7 @@ Result<ClientReply> parse_client_reply(const std::string& line, std::uint64_t id
 }
 
 Result<std::unique_ptr<WriteTarget>> open_client(WriteTargetOptions options) {
-  if (options.given.client().command().empty())
-    return std::make_unique<TemplateClient>(std::move(options));
+  if (options.given.client().command().empty()) return std::make_unique<TemplateClient>(std::move(options));
   return std::make_unique<ProgramClient>(std::move(options));
 }
 

@@ -38,8 +38,7 @@ std::vector<json> take_messages(std::string& received) {
   std::istringstream stream(received);
   std::size_t taken = 0;
   try {
-    for (json message; !(stream >> std::ws).eof();
-         taken = static_cast<std::size_t>(stream.tellg())) {
+    for (json message; !(stream >> std::ws).eof(); taken = static_cast<std::size_t>(stream.tellg())) {
       stream >> message;
       messages.push_back(std::move(message));
     }
@@ -81,8 +80,8 @@ class EtcdTarget : public WriteTarget {
       case OperationKind::kRenew:
         return renew();
       case OperationKind::kUnlock:
-        return commit(has_value(key, *operation.value), {{"request_delete_range", {{"key", key}}}},
-                      operation, mono_now() + options_.timeout);
+        return commit(has_value(key, *operation.value), {{"request_delete_range", {{"key", key}}}}, operation,
+                      mono_now() + options_.timeout);
     }
     return WriteTarget::perform(operation);
   } catch (const json::exception& error) {
@@ -96,17 +95,15 @@ class EtcdTarget : public WriteTarget {
     const std::string until = to_base64(range_end(from));
     while (true) {
       // A linearizable read returns the quorum's state, not this member's possibly stale copy.
-      ZQ_TRY(const json reply, call("kv/range", {{"key", to_base64(from)},
-                                                 {"range_end", until},
-                                                 {"limit", kPage},
-                                                 {"serializable", false}}));
+      ZQ_TRY(const json reply,
+             call("kv/range",
+                  {{"key", to_base64(from)}, {"range_end", until}, {"limit", kPage}, {"serializable", false}}));
       const json entries = reply.value("kvs", json::array());
       for (const json& entry : entries) {
         const std::string key = from_base64(entry.value("key", std::string()));
         if (!key.starts_with(options_.prefix))
           return fail(ErrorCode::kUnavailable, "etcd returned the out-of-range key '{}'", key);
-        found[key.substr(options_.prefix.size())] =
-            from_base64(entry.value("value", std::string()));
+        found[key.substr(options_.prefix.size())] = from_base64(entry.value("value", std::string()));
         from = key + '\0';
       }
       if (!reply.value("more", false) || entries.empty()) return found;
@@ -115,8 +112,7 @@ class EtcdTarget : public WriteTarget {
 
   Status clean(const std::string& start) override {
     const std::string from = options_.prefix + start;
-    ZQ_RETURN_IF_ERROR(call("kv/deleterange",
-                  {{"key", to_base64(from)}, {"range_end", to_base64(range_end(from))}}));
+    ZQ_RETURN_IF_ERROR(call("kv/deleterange", {{"key", to_base64(from)}, {"range_end", to_base64(range_end(from))}}));
     if (!lease_.empty()) ZQ_RETURN_IF_ERROR(call("kv/lease/revoke", {{"ID", lease_}}));
     lease_.clear();
     return {};
@@ -127,15 +123,12 @@ class EtcdTarget : public WriteTarget {
     const std::string until = to_base64(range_end(root));
     // Fetch only the first key of each prefix, then skip to the next prefix.
     for (std::string from = root;;) {
-      ZQ_TRY(const json reply, call("kv/range", {{"key", to_base64(from)},
-                                                 {"range_end", until},
-                                                 {"limit", 1},
-                                                 {"keys_only", true}}));
+      ZQ_TRY(const json reply,
+             call("kv/range", {{"key", to_base64(from)}, {"range_end", until}, {"limit", 1}, {"keys_only", true}}));
       const json entries = reply.value("kvs", json::array());
       if (entries.empty()) return found;
       const std::string key = from_base64(entries.front().value("key", std::string()));
-      if (key < from)
-        return fail(ErrorCode::kUnavailable, "etcd returned the unexpected key '{}'", key);
+      if (key < from) return fail(ErrorCode::kUnavailable, "etcd returned the unexpected key '{}'", key);
       const std::string prefix = prefix_below(root, key);
       from = prefix.empty() ? key + '\0' : range_end(prefix);
       if (!prefix.empty()) found.insert(prefix);
@@ -171,12 +164,9 @@ class EtcdTarget : public WriteTarget {
   }
 
   // Runs a transaction, and fails with kRefused if its condition is false.
-  Status commit(const json& condition, const json& request, Operation& operation,
-                MonoTime deadline) {
-    ZQ_TRY(
-        const json reply,
-        call("kv/txn", {{"compare", json::array({condition})}, {"success", json::array({request})}},
-             deadline));
+  Status commit(const json& condition, const json& request, Operation& operation, MonoTime deadline) {
+    ZQ_TRY(const json reply,
+           call("kv/txn", {{"compare", json::array({condition})}, {"success", json::array({request})}}, deadline));
     ZQ_TRY(const std::int64_t revision, revision_of(reply));
     if (!reply.value("succeeded", false)) return fail(ErrorCode::kRefused, "the key has changed");
     operation.revision = revision;
@@ -189,12 +179,9 @@ class EtcdTarget : public WriteTarget {
       ZQ_TRY(lease_, grant(kKeptFor, deadline));
     }
     const json request{{"key", key}, {"value", to_base64(*operation.value)}, {"lease", lease_}};
-    if (operation.old)
-      return commit(has_value(key, *operation.old), {{"request_put", request}}, operation,
-                    deadline);
+    if (operation.old) return commit(has_value(key, *operation.old), {{"request_put", request}}, operation, deadline);
     const auto written = call("kv/put", request, deadline);
-    if (!written && written.error().message.find("lease not found") != std::string::npos)
-      lease_.clear();
+    if (!written && written.error().message.find("lease not found") != std::string::npos) lease_.clear();
     ZQ_TRY(operation.revision, written.and_then(revision_of));
     return {};
   }
@@ -204,10 +191,9 @@ class EtcdTarget : public WriteTarget {
     ZQ_TRY(const auto holder, get(key, true));  // saves a lease for each futile attempt
     if (holder) return fail(ErrorCode::kRefused, "{} has the lock", *holder);
     ZQ_TRY(lock_lease_, grant(Nanos{operation.lease_ns}, deadline));
-    const json request{
-        {"key", key}, {"value", to_base64(*operation.value)}, {"lease", lock_lease_}};
-    return commit({{"key", key}, {"target", "CREATE"}, {"create_revision", "0"}},
-                  {{"request_put", request}}, operation, deadline);
+    const json request{{"key", key}, {"value", to_base64(*operation.value)}, {"lease", lock_lease_}};
+    return commit({{"key", key}, {"target", "CREATE"}, {"create_revision", "0"}}, {{"request_put", request}}, operation,
+                  deadline);
   }
 
   Status renew() {
@@ -235,13 +221,11 @@ class EtcdTarget : public WriteTarget {
   void receive(WatchStream& stream, const std::string& key, std::int64_t revision) {
     if (!stream.transfer) {
       stream.received.clear();
-      const json body{
-          {"create_request", {{"key", key}, {"start_revision", std::to_string(revision)}}}};
-      stream.transfer = client_.start(request_for("watch", body), options_.timeout,
-                                      [&stream](std::string_view data) {
-                                        stream.received += data;
-                                        return true;
-                                      });
+      const json body{{"create_request", {{"key", key}, {"start_revision", std::to_string(revision)}}}};
+      stream.transfer = client_.start(request_for("watch", body), options_.timeout, [&stream](std::string_view data) {
+        stream.received += data;
+        return true;
+      });
     }
     client_.perform();
     if (stream.transfer->result()) stream.transfer.reset();
@@ -270,18 +254,14 @@ class EtcdTarget : public WriteTarget {
     return request;
   }
 
-  Result<json> call(const char* what, const json& body) {
-    return call(what, body, mono_now() + options_.timeout);
-  }
+  Result<json> call(const char* what, const json& body) { return call(what, body, mono_now() + options_.timeout); }
   Result<json> call(const char* what, const json& body, MonoTime deadline) try {
-    ZQ_TRY(const ProbeResult result,
-           http_exchange(client_, request_for(what, body), deadline, options_.stop));
+    ZQ_TRY(const ProbeResult result, http_exchange(client_, request_for(what, body), deadline, options_.stop));
     json reply = parse_json(result.body);
     if (result.status < 200 || result.status > 299)
       return fail(ErrorCode::kUnavailable, "HTTP {}: {}", result.status,
                   reply.is_object() ? reply.value("error", std::string()) : std::string());
-    if (!reply.is_object())
-      return fail(ErrorCode::kUnavailable, "etcd's response is not a JSON object");
+    if (!reply.is_object()) return fail(ErrorCode::kUnavailable, "etcd's response is not a JSON object");
     return reply;
   } catch (const json::exception& error) {
     return fail(ErrorCode::kUnavailable, "cannot parse etcd's response: {}", error.what());
@@ -314,15 +294,13 @@ Result<std::unique_ptr<WriteTarget>> open_etcd(WriteTargetOptions options) {
   }
   while (options.endpoint.ends_with('/')) options.endpoint.pop_back();
   if (parse_http_url(options.endpoint).host.empty())
-    return fail(ErrorCode::kInput,
-                "the endpoint of etcd must begin with http:// or https://, not '{}'",
+    return fail(ErrorCode::kInput, "the endpoint of etcd must begin with http:// or https://, not '{}'",
                 options.endpoint);
   return std::make_unique<EtcdTarget>(std::move(options), std::move(settings));
 }
 
 }  // namespace
 
-const WriteStore kEtcdStore = {"etcd", "http://HOST:PORT [api=v3beta] [serializable=true]",
-                               open_etcd};
+const WriteStore kEtcdStore = {"etcd", "http://HOST:PORT [api=v3beta] [serializable=true]", open_etcd};
 
 }  // namespace zq

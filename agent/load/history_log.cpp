@@ -12,8 +12,7 @@ constexpr std::size_t kReportedBytes = 500'000, kLongestText = 700;
 
 OperationOutcome outcome_of(const Status& done) {
   if (done) return OperationOutcome::kOk;
-  return done.error().code == ErrorCode::kRefused ? OperationOutcome::kFail
-                                                  : OperationOutcome::kUnknown;
+  return done.error().code == ErrorCode::kRefused ? OperationOutcome::kFail : OperationOutcome::kUnknown;
 }
 
 void HistoryLog::begin(Operation& operation) {

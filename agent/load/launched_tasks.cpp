@@ -21,8 +21,7 @@ constexpr Nanos kForget = std::chrono::minutes(5);
 
 // States that prove that a master tracks the task. The states of tasks on a lost agent are excluded, because a master
 // also reports those for unknown tasks.
-constexpr std::array<std::string_view, 4> kHeld{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING",
-                                                "TASK_KILLING"};
+constexpr std::array<std::string_view, 4> kHeld{"TASK_STAGING", "TASK_STARTING", "TASK_RUNNING", "TASK_KILLING"};
 
 const json& list_of(const json& object, const char* name) {
   static const json kNone = json::array();
@@ -32,19 +31,16 @@ const json& list_of(const json& object, const char* name) {
 
 }  // namespace
 
-void LaunchedTasks::add(const std::string& id, std::size_t agent, const std::string& agent_id,
-                        MonoTime now) {
-  std::erase_if(tasks_, [now](const auto& entry) {
-    return !entry.second.runs && now - entry.second.launched > kForget;
-  });
+void LaunchedTasks::add(const std::string& id, std::size_t agent, const std::string& agent_id, MonoTime now) {
+  std::erase_if(tasks_,
+                [now](const auto& entry) { return !entry.second.runs && now - entry.second.launched > kForget; });
   tasks_[id] = {.agent = agent, .agent_id = agent_id, .launched = now, .known = now};
 }
 
 void LaunchedTasks::take_status(const json& status, MonoTime now) {
   const auto found = tasks_.find(status.at("task_id").at("value").get<std::string>());
   if (found == tasks_.end()) return;
-  if (std::ranges::find(kHeld, status.at("state").get<std::string>()) != kHeld.end())
-    found->second.known = now;
+  if (std::ranges::find(kHeld, status.at("state").get<std::string>()) != kHeld.end()) found->second.known = now;
 }
 
 void LaunchedTasks::take_state(std::size_t agent, const std::string& body, MonoTime now) {

@@ -30,9 +30,7 @@ int finish(const Status& status) {
 struct Pace {
   unsigned interval_ms = 1000;
   void add_to(CLI::App& command, const char* what) {
-    command.add_option("--interval-ms", interval_ms, what)
-        ->check(CLI::PositiveNumber)
-        ->capture_default_str();
+    command.add_option("--interval-ms", interval_ms, what)->check(CLI::PositiveNumber)->capture_default_str();
   }
   [[nodiscard]] Nanos interval() const { return std::chrono::milliseconds(interval_ms); }
 };
@@ -46,10 +44,8 @@ Result<zonequake::WorkloadProbe> read_requests(std::size_t at_least, const char*
       static_cast<std::size_t>(given.requests_size()) >= at_least) {
     return given;
   }
-  return fail(
-      ErrorCode::kInput,
-      "expected a line of JSON on standard input: {{\"requests\":[{{\"url\":...}}, ...]}}, {}",
-      which);
+  return fail(ErrorCode::kInput,
+              "expected a line of JSON on standard input: {{\"requests\":[{{\"url\":...}}, ...]}}, {}", which);
 }
 
 Status run_writes(WriteOptions options, bool reads_access) {
@@ -67,33 +63,30 @@ void add_write(CLI::App& app, const PinnedNames& names, int& exit_code) {
     bool reads_access = false;
   };
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = app.add_subcommand(
-      "write",
-      "Writes unique values to a store until standard input ends, then reads them back and deletes "
-      "them");
+  CLI::App* command =
+      app.add_subcommand("write",
+                         "Writes unique values to a store until standard input ends, then reads them back and deletes "
+                         "them");
   command->add_option("STORE", arguments->options.store, write_stores())->required();
   command->add_option("ENDPOINT", arguments->options.endpoint, "Address of the store")->required();
-  command->add_option("--prefix", arguments->options.prefix, "Prefix of all keys, like /A/B/")
-      ->required();
+  command->add_option("--prefix", arguments->options.prefix, "Prefix of all keys, like /A/B/")->required();
   arguments->pace.add_to(*command, "Interval between the starts of two writes");
   command->add_option("--timeout-ms", arguments->timeout_ms, "Timeout of one write")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  CLI::Option* shared = command->add_option("--shared-prefix", arguments->options.shared_prefix,
-                                            "Prefix of the keys that all nodes use");
+  CLI::Option* shared =
+      command->add_option("--shared-prefix", arguments->options.shared_prefix, "Prefix of the keys that all nodes use");
   command
       ->add_option_function<std::vector<std::string>>(
           "--client",
           [arguments](const std::vector<std::string>& clients) {
-            for (const std::string& name : clients)
-              read_stored(name, arguments->options.clients.emplace_back());
+            for (const std::string& name : clients) read_stored(name, arguments->options.clients.emplace_back());
           },
           "A further client, which uses the shared keys; may be repeated")
       ->check(CLI::IsMember(std::vector<std::string>(kClientNames.begin() + 1, kClientNames.end())))
       ->needs(shared);
-  command->add_flag(
-      "--read-access", arguments->reads_access,
-      "First read the certificates for HTTPS, or the client of a system file, from standard input");
+  command->add_flag("--read-access", arguments->reads_access,
+                    "First read the certificates for HTTPS, or the client of a system file, from standard input");
   command->callback([arguments, &names, &exit_code] {
     arguments->options.names = names;
     arguments->options.interval = arguments->pace.interval();
@@ -106,16 +99,15 @@ void add_sweep(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<WriteOptions>();
   options->prefix = "/zonequake/";
   options->timeout = std::chrono::seconds(10);
-  CLI::App* command = app.add_subcommand(
-      "sweep",
-      "Deletes keys that killed write workloads left in a store. Use it only while no run is "
-      "active. The next run on the same nodes also deletes them");
+  CLI::App* command =
+      app.add_subcommand("sweep",
+                         "Deletes keys that killed write workloads left in a store. Use it only while no run is "
+                         "active. The next run on the same nodes also deletes them");
   command->add_option("STORE", options->store, write_stores())->required();
   command->add_option("ENDPOINT", options->endpoint, "Address of the store")->required();
   command->callback([options, &exit_code] {
     const auto swept = sweep_writes(*options);
-    for (const std::string& prefix : swept.value_or(std::vector<std::string>()))
-      fmt::print("{}\n", prefix);
+    for (const std::string& prefix : swept.value_or(std::vector<std::string>())) fmt::print("{}\n", prefix);
     exit_code = finish(swept.map([](const auto&) {}));
   });
 }
@@ -132,32 +124,25 @@ void add_bulk(CLI::App& app, int& exit_code) {
     std::string from, to;
   };
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command =
-      app.add_subcommand("bulk", "Sends TCP data continuously to another agent of the run");
+  CLI::App* command = app.add_subcommand("bulk", "Sends TCP data continuously to another agent of the run");
   command->add_option("--run", arguments->options.run, "The run's id")->required();
   command->add_option("--from", arguments->from, "Address of this node")->required();
   command->add_option("--to", arguments->to, "Address of the agent's node")->required();
   command->add_option("--port", arguments->options.port, "The run's probe port")->required();
-  command->add_option("--streams", arguments->options.streams, "Number of TCP connections")
+  command->add_option("--streams", arguments->options.streams, "Number of TCP connections")->capture_default_str();
+  command->add_option("--rate-bps", arguments->options.rate_bps, "Total rate limit in bits per second; 0 = no limit")
       ->capture_default_str();
-  command
-      ->add_option("--rate-bps", arguments->options.rate_bps,
-                   "Total rate limit in bits per second; 0 = no limit")
-      ->capture_default_str();
-  command->callback([arguments, &exit_code] {
-    exit_code = finish(run_bulk(arguments->options, arguments->from, arguments->to));
-  });
+  command->callback(
+      [arguments, &exit_code] { exit_code = finish(run_bulk(arguments->options, arguments->from, arguments->to)); });
 }
 
 // Standard input holds one HTTP request per Mesos agent, in the order of `agents`, then one per Mesos master.
 Status run_launches(LaunchOptions options, const std::vector<std::string>& agents,
                     const std::vector<std::string>& masters) {
   ZQ_TRY(const auto given,
-         read_requests(agents.size(),
-                       "with one HTTP request for each --agent and for each Mesos master"));
+         read_requests(agents.size(), "with one HTTP request for each --agent and for each Mesos master"));
   auto request = given.requests().begin();
-  for (const std::string& hosts : agents)
-    options.agents.push_back({CLI::detail::split(hosts, ','), *request++});
+  for (const std::string& hosts : agents) options.agents.push_back({CLI::detail::split(hosts, ','), *request++});
   for (std::size_t i = 0; request != given.requests().end(); ++i, ++request) {
     const std::string hosts = i < masters.size() ? masters[i] : std::string();
     options.masters.push_back({CLI::detail::split(hosts, ','), *request});
@@ -172,18 +157,17 @@ void add_launch(CLI::App& app, const PinnedNames& names, int& exit_code) {
     std::vector<std::string> agents, masters;
   };
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = app.add_subcommand(
-      "launch", "Launches small Mesos tasks; reads URLs and credentials from standard input");
+  CLI::App* command =
+      app.add_subcommand("launch", "Launches small Mesos tasks; reads URLs and credentials from standard input");
   command->add_option("--name", arguments->options.name, "Name of the framework")->required();
   command
       ->add_option("--agent", arguments->agents,
                    "Names and addresses of a Mesos agent to launch tasks on: HOST,HOST...")
       ->required();
-  command->add_option(
-      "--master", arguments->masters,
-      "Names and addresses that a master advertises; repeat for each master, in the order of their URLs on standard input");
-  command->add_option("--task-seconds", arguments->options.task_seconds, "How long a task runs")
-      ->capture_default_str();
+  command->add_option("--master", arguments->masters,
+                      "Names and addresses that a master advertises; repeat for each master, in the order of their "
+                      "URLs on standard input");
+  command->add_option("--task-seconds", arguments->options.task_seconds, "How long a task runs")->capture_default_str();
   arguments->pace.add_to(*command, "Interval between two launches");
   command->callback([arguments, &names, &exit_code] {
     arguments->options.names = names;
@@ -194,14 +178,12 @@ void add_launch(CLI::App& app, const PinnedNames& names, int& exit_code) {
 
 void add_canary(CLI::App& app, int& exit_code) {
   auto canary = std::make_shared<CanaryOptions>();
-  CLI::App* command = app.add_subcommand(
-      "canary", "Runs a test app that serves its name and location on GET /whoami until SIGTERM");
+  CLI::App* command =
+      app.add_subcommand("canary", "Runs a test app that serves its name and location on GET /whoami until SIGTERM");
   command->add_option("--app", canary->app, "Name of the app; default $ZQ_APP, else canary");
-  command->add_option("--instance", canary->instance,
-                      "Instance name; default $ZQ_INSTANCE, else HOST-PID");
+  command->add_option("--instance", canary->instance, "Instance name; default $ZQ_INSTANCE, else HOST-PID");
   command->add_option("--bind", canary->bind, "Address to listen on")->capture_default_str();
-  command->add_option("--port-first", canary->port_first, "First port to try")
-      ->capture_default_str();
+  command->add_option("--port-first", canary->port_first, "First port to try")->capture_default_str();
   command->add_option("--port-last", canary->port_last, "Last port to try")->capture_default_str();
   command->add_option("--zone", canary->zone, "Zone to report; default $ZQ_ZONE");
   command->callback([canary, &exit_code] { exit_code = run_canary(*canary); });
@@ -231,8 +213,9 @@ int run(int argc, char** argv) {
   add_launch(app, names, exit_code);
   add_bulk(app, exit_code);
   add_canary(app, exit_code);
-  app.add_subcommand("version", "Reports the version, which shows that the program can run here")
-      ->callback([] { fmt::print("{} {}\n", to_ns(mono_now()), ZQ_VERSION); });
+  app.add_subcommand("version", "Reports the version, which shows that the program can run here")->callback([] {
+    fmt::print("{} {}\n", to_ns(mono_now()), ZQ_VERSION);
+  });
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

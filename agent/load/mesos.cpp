@@ -154,8 +154,7 @@ class LaunchWorkload : public RunningWorkload {
       return;
     }
     // "//HOST:PORT", without a scheme.
-    std::string leader =
-        location->second.substr(std::min(location->second.find("//"), location->second.size()));
+    std::string leader = location->second.substr(std::min(location->second.find("//"), location->second.size()));
     if (leader == leader_) return;
     leader_ = std::move(leader);
     pin_leader();
@@ -231,12 +230,11 @@ class LaunchWorkload : public RunningWorkload {
   }
 
   void subscribe() {
-    json info = {
-        {"user", "nobody"},
-        {"name", options_.name},
-        {"checkpoint", true},
-        {"failover_timeout", kFailoverSeconds},
-        {"capabilities", json::array({{{"type", "PARTITION_AWARE"}}, {{"type", "REGION_AWARE"}}})}};
+    json info = {{"user", "nobody"},
+                 {"name", options_.name},
+                 {"checkpoint", true},
+                 {"failover_timeout", kFailoverSeconds},
+                 {"capabilities", json::array({{{"type", "PARTITION_AWARE"}}, {{"type", "REGION_AWARE"}}})}};
     json body = {{"type", "SUBSCRIBE"}};
     if (!framework_.is_null()) info["id"] = body["framework_id"] = framework_;
     body["subscribe"] = {{"framework_info", std::move(info)}};
@@ -262,9 +260,7 @@ class LaunchWorkload : public RunningWorkload {
       // Updates without a uuid come from the master and must not be acknowledged.
       if (status.contains("uuid"))
         call("ACKNOWLEDGE", "acknowledge",
-             {{"agent_id", status.at("agent_id")},
-              {"task_id", status.at("task_id")},
-              {"uuid", status.at("uuid")}});
+             {{"agent_id", status.at("agent_id")}, {"task_id", status.at("task_id")}, {"uuid", status.at("uuid")}});
     } else if (type == "ERROR") {
       // The master has removed this framework and closes the stream.
       last_error_ = event.at("error").value("message", "");
@@ -305,26 +301,22 @@ class LaunchWorkload : public RunningWorkload {
     launch_at_ = now + options_.interval;
     const std::string id = task_start_ + std::to_string(++launches_);
     const json& agent_id = offer.at("agent_id");
-    const json task = {
-        {"name", options_.name},
-        {"task_id", {{"value", id}}},
-        {"agent_id", agent_id},
-        {"command",
-         {{"shell", true}, {"value", fmt::format("exec sleep {}", options_.task_seconds)}}},
-        {"resources", share}};
+    const json task = {{"name", options_.name},
+                       {"task_id", {{"value", id}}},
+                       {"agent_id", agent_id},
+                       {"command", {{"shell", true}, {"value", fmt::format("exec sleep {}", options_.task_seconds)}}},
+                       {"resources", share}};
     tasks_.add(id, agent, agent_id.at("value"), now);
     call("ACCEPT", "accept",
          {{"offer_ids", json::array({offer.at("id")})},
-          {"operations",
-           json::array({{{"type", "LAUNCH"}, {"launch", {{"task_infos", json::array({task})}}}}})},
+          {"operations", json::array({{{"type", "LAUNCH"}, {"launch", {{"task_infos", json::array({task})}}}}})},
           {"filters", {{"refuse_seconds", seconds_of(options_.interval)}}}});
     calls_.back().launches = true;
   }
 
   void decline(const json& offers, double refuse_seconds) {
     if (offers.empty()) return;
-    call("DECLINE", "decline",
-         {{"offer_ids", offers}, {"filters", {{"refuse_seconds", refuse_seconds}}}});
+    call("DECLINE", "decline", {{"offer_ids", offers}, {"filters", {{"refuse_seconds", refuse_seconds}}}});
   }
 
   void call(const char* type, const char* key, json value) {
@@ -332,8 +324,7 @@ class LaunchWorkload : public RunningWorkload {
     if (!value.is_null()) body[key] = std::move(value);
     zonequake::HttpProbe request = scheduler_call(body);
     (*request.mutable_headers())[kStreamId] = stream_id_;
-    calls_.push_back(
-        {.transfer = http_.start(request, kTimeLimit), .give_up = mono_now() + kTimeLimit});
+    calls_.push_back({.transfer = http_.start(request, kTimeLimit), .give_up = mono_now() + kTimeLimit});
   }
 
   void end_calls(MonoTime now) {
@@ -403,11 +394,9 @@ class LaunchWorkload : public RunningWorkload {
 }  // namespace
 
 Result<std::unique_ptr<RunningWorkload>> start_launches(LaunchOptions options) {
-  if (options.masters.empty() || options.agents.empty() || options.name.empty() ||
-      options.task_seconds == 0) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot launch tasks: a Mesos master, a Mesos agent, --name and --task-seconds > 0 are required");
+  if (options.masters.empty() || options.agents.empty() || options.name.empty() || options.task_seconds == 0) {
+    return fail(ErrorCode::kInput,
+                "cannot launch tasks: a Mesos master, a Mesos agent, --name and --task-seconds > 0 are required");
   }
   return std::make_unique<LaunchWorkload>(std::move(options));
 }

@@ -40,8 +40,7 @@ class PostgresTarget : public WriteTarget {
       ZQ_TRY(std::vector<PostgresConnection> servers, connect(/*all=*/false));
       ZQ_RETURN_IF_ERROR(use(std::move(servers)));
     }
-    const auto written =
-        query(fmt::format("INSERT INTO {} VALUES ($1, $2)", table_), {name, value});
+    const auto written = query(fmt::format("INSERT INTO {} VALUES ($1, $2)", table_), {name, value});
     if (written) return {};
     primary_.reset();
     return tl::unexpected<Error>(written.error());
@@ -51,8 +50,7 @@ class PostgresTarget : public WriteTarget {
     deadline_ = mono_now() + options_.timeout;
     ZQ_RETURN_IF_ERROR(use_only_primary());
     ZQ_TRY(const Rows rows,
-           query(fmt::format("SELECT name, value FROM {} WHERE starts_with(name, $1)", table_),
-                 {start}));
+           query(fmt::format("SELECT name, value FROM {} WHERE starts_with(name, $1)", table_), {start}));
     std::unordered_map<std::string, std::string> found;
     for (int row = 0; row < PQntuples(rows.get()); ++row)
       found[PQgetvalue(rows.get(), row, 0)] = PQgetvalue(rows.get(), row, 1);
@@ -86,9 +84,7 @@ class PostgresTarget : public WriteTarget {
   }
 
  private:
-  Status wait(std::vector<pollfd>& sockets) const {
-    return wait_for(sockets, deadline_, options_.stop, "PostgreSQL");
-  }
+  Status wait(std::vector<pollfd>& sockets) const { return wait_for(sockets, deadline_, options_.stop, "PostgreSQL"); }
 
   PostgresConnection dial(const std::string& host) const {
     // libpq pairs the lists `host` and `hostaddr`, so repeat the host for each of its addresses.
@@ -99,8 +95,7 @@ class PostgresTarget : public WriteTarget {
       addresses += comma + address.to_string();
     }
     std::vector<const char*> names{"host", "hostaddr", "application_name"};
-    std::vector<const char*> values{hosts.empty() ? host.c_str() : hosts.c_str(), addresses.c_str(),
-                                    "zonequake"};
+    std::vector<const char*> values{hosts.empty() ? host.c_str() : hosts.c_str(), addresses.c_str(), "zonequake"};
     for (const auto& [name, value] : settings_) {
       names.push_back(name.c_str());
       values.push_back(value.c_str());
@@ -153,8 +148,7 @@ class PostgresTarget : public WriteTarget {
   Status choose(std::vector<PostgresConnection> servers) {
     primary_.reset();
     if (std::ranges::count_if(servers, takes_writes) != 1)
-      return fail(ErrorCode::kUnavailable,
-                  "expected exactly one PostgreSQL server that accepts writes");
+      return fail(ErrorCode::kUnavailable, "expected exactly one PostgreSQL server that accepts writes");
     primary_ = std::move(*std::ranges::find_if(servers, takes_writes));
     PQsetnonblocking(primary_.get(), 1);
     PQsetNoticeProcessor(
@@ -166,13 +160,11 @@ class PostgresTarget : public WriteTarget {
   Status use(std::vector<PostgresConnection> servers) {
     ZQ_RETURN_IF_ERROR(choose(std::move(servers)));
     // A failover may have lost the table.
-    ZQ_RETURN_IF_ERROR(query(
-        fmt::format("CREATE TABLE IF NOT EXISTS {} (name text PRIMARY KEY, value text)", table_),
-        {}));
+    ZQ_RETURN_IF_ERROR(
+        query(fmt::format("CREATE TABLE IF NOT EXISTS {} (name text PRIMARY KEY, value text)", table_), {}));
     // Store the workload's key prefix as the table's SQL comment, so that prefixes() finds it, even in another process.
     const std::unique_ptr<char, decltype(&PQfreemem)> comment(
-        PQescapeLiteral(primary_.get(), options_.prefix.data(), options_.prefix.size()),
-        &PQfreemem);
+        PQescapeLiteral(primary_.get(), options_.prefix.data(), options_.prefix.size()), &PQfreemem);
     if (!comment) return broken();
     ZQ_RETURN_IF_ERROR(query(fmt::format("COMMENT ON TABLE {} IS {}", table_, comment.get()), {}));
     return {};
@@ -197,8 +189,8 @@ class PostgresTarget : public WriteTarget {
     std::vector<const char*> values;
     values.reserve(parameters.size());
     for (const std::string& parameter : parameters) values.push_back(parameter.c_str());
-    if (PQsendQueryParams(primary_.get(), text.c_str(), static_cast<int>(values.size()), nullptr,
-                          values.data(), nullptr, nullptr, /*resultFormat=*/0) != 1)
+    if (PQsendQueryParams(primary_.get(), text.c_str(), static_cast<int>(values.size()), nullptr, values.data(),
+                          nullptr, nullptr, /*resultFormat=*/0) != 1)
       return broken();
     for (int left = 1; left != 0;) {
       left = PQflush(primary_.get());
@@ -235,8 +227,7 @@ Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
   const std::unique_ptr<char, decltype(&PQfreemem)> error(message, &PQfreemem);
   Settings settings;
   std::vector<std::string> hosts;
-  for (const PQconninfoOption* one = parsed.get(); one != nullptr && one->keyword != nullptr;
-       ++one) {
+  for (const PQconninfoOption* one = parsed.get(); one != nullptr && one->keyword != nullptr; ++one) {
     if (one->val == nullptr) continue;
     if (std::string_view(one->keyword) != "host") {
       settings.emplace_back(one->keyword, one->val);
@@ -251,13 +242,12 @@ Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
                 "the endpoint of PostgreSQL servers must be like 'host=10.0.0.1,10.0.0.2 "
                 "port=5432', not '{}'{}{}",
                 options.endpoint, error ? ": " : "", error ? first_line(error.get()) : "");
-  return std::make_unique<PostgresTarget>(std::move(options), std::move(settings),
-                                          std::move(hosts));
+  return std::make_unique<PostgresTarget>(std::move(options), std::move(settings), std::move(hosts));
 }
 
 }  // namespace
 
-const WriteStore kPatroniStore = {
-    "patroni", "libpq connection string: host=HOST,HOST port=PORT user=NAME", open_postgres};
+const WriteStore kPatroniStore = {"patroni", "libpq connection string: host=HOST,HOST port=PORT user=NAME",
+                                  open_postgres};
 
 }  // namespace zq

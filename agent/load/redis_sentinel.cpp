@@ -40,8 +40,7 @@ class RedisTarget : public WriteTarget {
       ZQ_TRY(server_, connect(address));
     }
     const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(kKeptFor).count();
-    auto reply =
-        call(server_, {"SET", options_.prefix + name, value, "EX", std::to_string(seconds)});
+    auto reply = call(server_, {"SET", options_.prefix + name, value, "EX", std::to_string(seconds)});
     if (reply && (*reply)->type == REDIS_REPLY_STATUS && text_of(reply->get()) == "OK") return {};
     server_.reset();  // READONLY, NOREPLICAS or a broken connection: query the sentinel again
     if (!reply) return tl::unexpected<Error>(std::move(reply).error());
@@ -84,9 +83,7 @@ class RedisTarget : public WriteTarget {
   }
 
  private:
-  Status wait(const RedisConnection& connection, short events) const {
-    return wait(connection, events, deadline_);
-  }
+  Status wait(const RedisConnection& connection, short events) const { return wait(connection, events, deadline_); }
   Status wait(const RedisConnection& connection, short events, MonoTime deadline) const {
     std::vector<pollfd> socket{{.fd = connection->fd, .events = events, .revents = 0}};
     return wait_for(socket, deadline, options_.stop, "Redis");
@@ -99,13 +96,12 @@ class RedisTarget : public WriteTarget {
   // Tries each address of the host with an equal share of the remaining time.
   Result<RedisConnection> connect(const HostPort& server) const {
     std::vector<std::string> hosts;
-    for (const IpAddress& address : options_.names.addresses_of(server.host))
-      hosts.push_back(address.to_string());
+    for (const IpAddress& address : options_.names.addresses_of(server.host)) hosts.push_back(address.to_string());
     if (hosts.empty()) hosts.push_back(server.host);
     for (std::size_t left = hosts.size(); left > 1; --left) {
       const MonoTime now = mono_now();
-      auto connection = connect({hosts[hosts.size() - left], server.port},
-                                now + (deadline_ - now) / static_cast<std::int64_t>(left));
+      auto connection =
+          connect({hosts[hosts.size() - left], server.port}, now + (deadline_ - now) / static_cast<std::int64_t>(left));
       if (connection) return connection;
     }
     return connect({hosts.back(), server.port}, deadline_);
@@ -122,8 +118,7 @@ class RedisTarget : public WriteTarget {
     return connection;
   }
 
-  Result<RedisReply> call(const RedisConnection& connection,
-                          const std::vector<std::string>& arguments) const {
+  Result<RedisReply> call(const RedisConnection& connection, const std::vector<std::string>& arguments) const {
     if (!connection) return fail(ErrorCode::kUnavailable, "not connected to Redis");
     std::vector<const char*> texts;
     std::vector<std::size_t> lengths;
@@ -131,8 +126,8 @@ class RedisTarget : public WriteTarget {
       texts.push_back(argument.data());
       lengths.push_back(argument.size());
     }
-    if (redisAppendCommandArgv(connection.get(), static_cast<int>(arguments.size()), texts.data(),
-                               lengths.data()) != REDIS_OK)
+    if (redisAppendCommandArgv(connection.get(), static_cast<int>(arguments.size()), texts.data(), lengths.data()) !=
+        REDIS_OK)
       return broken(connection);
     for (int written = 0; written == 0;) {
       ZQ_RETURN_IF_ERROR(wait(connection, POLLOUT));
@@ -149,11 +144,10 @@ class RedisTarget : public WriteTarget {
 
   Result<HostPort> query_master(const HostPort& sentinel) const {
     ZQ_TRY(const RedisConnection connection, connect(sentinel));
-    ZQ_TRY(const RedisReply reply,
-           call(connection, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master_}));
+    ZQ_TRY(const RedisReply reply, call(connection, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", master_}));
     if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2)
-      return fail(ErrorCode::kUnavailable, "the sentinel at {}:{} knows no master '{}'",
-                  sentinel.host, sentinel.port, master_);
+      return fail(ErrorCode::kUnavailable, "the sentinel at {}:{} knows no master '{}'", sentinel.host, sentinel.port,
+                  master_);
     const auto port = parse_port(text_of(reply->element[1]));
     if (!port) return fail(ErrorCode::kUnavailable, "the sentinel named a master without a port");
     return HostPort{text_of(reply->element[0]), *port};
@@ -192,9 +186,7 @@ class RedisTarget : public WriteTarget {
       if (2 * count <= sentinels.size()) continue;
       ZQ_TRY(server_, connect(master));
       ZQ_TRY(const RedisReply role, call(server_, {"ROLE"}));
-      if (role->type == REDIS_REPLY_ARRAY && role->elements > 0 &&
-          text_of(role->element[0]) == "master")
-        return {};
+      if (role->type == REDIS_REPLY_ARRAY && role->elements > 0 && text_of(role->element[0]) == "master") return {};
       server_.reset();
       return fail(ErrorCode::kUnavailable, "{}:{} is not master yet", master.host, master.port);
     }
@@ -211,8 +203,8 @@ class RedisTarget : public WriteTarget {
     std::set<std::string> keys;
     std::string cursor = "0";
     do {
-      ZQ_TRY(const RedisReply reply, call(server_, {"SCAN", cursor, "MATCH", pattern + "*", "COUNT",
-                                                    std::to_string(kBatch)}));
+      ZQ_TRY(const RedisReply reply,
+             call(server_, {"SCAN", cursor, "MATCH", pattern + "*", "COUNT", std::to_string(kBatch)}));
       if (reply->type != REDIS_REPLY_ARRAY || reply->elements != 2)
         return fail(ErrorCode::kUnavailable, "Redis: {}", text_of(reply.get()));
       cursor = text_of(reply->element[0]);
@@ -231,8 +223,7 @@ class RedisTarget : public WriteTarget {
       std::vector<std::string> arguments{command};
       while (next != keys.end() && arguments.size() <= kBatch) arguments.push_back(*next++);
       ZQ_TRY(const RedisReply reply, call(server_, arguments));
-      if (!take(arguments, *reply))
-        return fail(ErrorCode::kUnavailable, "Redis: {}", text_of(reply.get()));
+      if (!take(arguments, *reply)) return fail(ErrorCode::kUnavailable, "Redis: {}", text_of(reply.get()));
     }
     return {};
   }
@@ -248,8 +239,7 @@ Result<std::unique_ptr<WriteTarget>> open_redis_sentinel(WriteTargetOptions opti
   const auto slash = options.endpoint.find('/');
   auto sentinel = split_host_port(options.endpoint.substr(0, slash));
   if (!sentinel || slash == std::string::npos || slash + 1 == options.endpoint.size())
-    return fail(ErrorCode::kInput,
-                "the endpoint of a Redis sentinel must be host:port/master-name, not '{}'",
+    return fail(ErrorCode::kInput, "the endpoint of a Redis sentinel must be host:port/master-name, not '{}'",
                 options.endpoint);
   std::string master = options.endpoint.substr(slash + 1);
   return std::make_unique<RedisTarget>(std::move(options), std::move(*sentinel), std::move(master));
@@ -257,7 +247,6 @@ Result<std::unique_ptr<WriteTarget>> open_redis_sentinel(WriteTargetOptions opti
 
 }  // namespace
 
-const WriteStore kRedisSentinelStore = {"redis-sentinel", "HOST:PORT/MASTER of a sentinel",
-                                        open_redis_sentinel};
+const WriteStore kRedisSentinelStore = {"redis-sentinel", "HOST:PORT/MASTER of a sentinel", open_redis_sentinel};
 
 }  // namespace zq

@@ -39,8 +39,7 @@ SharedClient::~SharedClient() {
 
 Status delete_shared_keys(ClientKind kind, WriteTarget& target) {
   if (kind == ClientKind::kWatches) return {};
-  if (kind != ClientKind::kRegisters)
-    return target.clean(kind == ClientKind::kLocks ? kLockKey : kFloodKey);
+  if (kind != ClientKind::kRegisters) return target.clean(kind == ClientKind::kLocks ? kLockKey : kFloodKey);
   if (target.has_cas()) ZQ_RETURN_IF_ERROR(target.clean(kCasKey));
   return target.clean(kRegisterKey);
 }
@@ -80,8 +79,7 @@ void SharedClient::watch() {
 void SharedClient::use_lock() {
   const std::string holder = new_value();
   const auto request = [&](OperationKind kind) {
-    return perform(
-        {.kind = kind, .key = kLockKey, .value = holder, .lease_ns = kRequestedLease.count()});
+    return perform({.kind = kind, .key = kLockKey, .value = holder, .lease_ns = kRequestedLease.count()});
   };
   Operation last = request(OperationKind::kLock);
   Operation granted;

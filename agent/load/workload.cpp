@@ -36,8 +36,7 @@ void end_for_certain() {
   death.sigev_signo = SIGKILL;
   const itimerspec once{.it_interval = {}, .it_value = {.tv_sec = kLongestEndS, .tv_nsec = 0}};
   timer_t timer{};
-  if (::timer_create(CLOCK_MONOTONIC, &death, &timer) == 0)
-    (void)::timer_settime(timer, 0, &once, nullptr);
+  if (::timer_create(CLOCK_MONOTONIC, &death, &timer) == 0) (void)::timer_settime(timer, 0, &once, nullptr);
 }
 
 }  // namespace
@@ -53,8 +52,7 @@ Status run_workload(const std::function<Result<std::unique_ptr<RunningWorkload>>
   if (!stop) return fail_errno(errno, "signalfd");
 
   ZQ_TRY(const std::unique_ptr<RunningWorkload> workload, start());
-  std::array<pollfd, 2> polled{
-      {{.fd = stop.get(), .events = POLLIN, .revents = 0}, {STDIN_FILENO, POLLIN, 0}}};
+  std::array<pollfd, 2> polled{{{.fd = stop.get(), .events = POLLIN, .revents = 0}, {STDIN_FILENO, POLLIN, 0}}};
   MonoTime next = mono_now() + kReportEach;
   while (true) {
     auto left = std::chrono::ceil<std::chrono::milliseconds>(next - mono_now()).count();

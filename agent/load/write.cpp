@@ -46,9 +46,7 @@ json median_ms(std::vector<Nanos> times) {
   return std::round(to_seconds(*middle) * 1e4) / 10;
 }
 
-std::string json_line(const json& value) {
-  return value.dump(-1, ' ', false, json::error_handler_t::replace);
-}
+std::string json_line(const json& value) { return value.dump(-1, ' ', false, json::error_handler_t::replace); }
 
 std::string random_word() {
   std::random_device device;
@@ -57,8 +55,7 @@ std::string random_word() {
 
 Result<const WriteStore*> find_store(const WriteOptions& options);
 
-Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options,
-                                                 const std::string& prefix,
+Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options, const std::string& prefix,
                                                  const std::stop_token& stop) {
   ZQ_TRY(const WriteStore* const store, find_store(options));
   return store->open({.endpoint = options.endpoint,
@@ -70,8 +67,8 @@ Result<std::unique_ptr<WriteTarget>> open_target(const WriteOptions& options,
 }
 
 // Deletes the keys of all prefixes below `root`, except those for which `keep` returns true.
-Result<std::vector<std::string>> sweep(const WriteOptions& options, WriteTarget& target,
-                                       const std::string& root, const std::stop_token& stop,
+Result<std::vector<std::string>> sweep(const WriteOptions& options, WriteTarget& target, const std::string& root,
+                                       const std::stop_token& stop,
                                        const std::function<bool(const std::string&)>& keep) {
   std::vector<std::string> cleaned;
   ZQ_TRY(const std::set<std::string> prefixes, target.prefixes(root));
@@ -117,18 +114,12 @@ class Workload : public RunningWorkload {
     for (const Acknowledged& write : recent_) {
       if (write.at > second_ago) recent.push_back(write.took);
     }
-    json report = {{"attempted", acknowledged_.size()},
-                   {"acknowledged", successes_},
-                   {"failed", failed_},
-                   {"acknowledged_in_last_s", recent.size()},
-                   {"latency_ms", median_ms(recent)},
-                   {"last_error", last_error_},
-                   {"first_ack_mono_ns", first_ack_ns_},
-                   {"last_ack_mono_ns", last_ack_ns_},
-                   {"read_back", read_back_done_}};
+    json report = {
+        {"attempted", acknowledged_.size()},       {"acknowledged", successes_},       {"failed", failed_},
+        {"acknowledged_in_last_s", recent.size()}, {"latency_ms", median_ms(recent)},  {"last_error", last_error_},
+        {"first_ack_mono_ns", first_ack_ns_},      {"last_ack_mono_ns", last_ack_ns_}, {"read_back", read_back_done_}};
     report["operations"] = history_.take_report();
-    if (!reading_ && (successes_ > 0 || failed_in_a_row_ > 1))
-      report["succeeds"] = failed_in_a_row_ <= 1;
+    if (!reading_ && (successes_ > 0 || failed_in_a_row_ > 1)) report["succeeds"] = failed_in_a_row_ <= 1;
     report["flooded"] = flooded_.load();
     if (!untested_.empty()) report["untested"] = untested_;
     if (!broken_.empty()) report["broken"] = broken_;
@@ -147,8 +138,7 @@ class Workload : public RunningWorkload {
       if (!wait_until(mono_now() + kReadRetry, true)) break;
     }
     std::list<SharedClient> shared = start_shared();
-    for (MonoTime next = mono_now(); wait_until(next, true);
-         next = std::max(next + options_.interval, mono_now()))
+    for (MonoTime next = mono_now(); wait_until(next, true); next = std::max(next + options_.interval, mono_now()))
       write_one();
     std::ranges::for_each(shared, &SharedClient::request_stop);
     shared.clear();
@@ -169,13 +159,11 @@ class Workload : public RunningWorkload {
   std::list<SharedClient> start_shared() {
     std::list<SharedClient> clients;
     const std::vector<std::string_view> path = split(options_.prefix, '/');
-    const SharedClient::Shared shared{history_, flooded_,
-                                      std::bind_front(&Workload::note_error, this),
+    const SharedClient::Shared shared{history_, flooded_, std::bind_front(&Workload::note_error, this),
                                       std::string(path[path.size() - 2]), options_.interval};
     for (const ClientKind kind : options_.clients) {
       for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i)
-        clients.emplace_back(
-            kind, *open_target(options_, options_.shared_prefix, stop_.get_token()), shared);
+        clients.emplace_back(kind, *open_target(options_, options_.shared_prefix, stop_.get_token()), shared);
     }
     return clients;
   }
@@ -192,10 +180,9 @@ class Workload : public RunningWorkload {
     const auto root = last == 0 ? last : options_.prefix.rfind('/', last - 1);
     if (root == 0) return;  // the key prefix contains no run name
     const std::string node = options_.prefix.substr(last);
-    const auto swept = sweep(options_, *target_, options_.prefix.substr(0, root + 1),
-                             stop_.get_token(), [&](const std::string& prefix) {
-                               return prefix == options_.prefix || !prefix.ends_with(node);
-                             });
+    const auto swept =
+        sweep(options_, *target_, options_.prefix.substr(0, root + 1), stop_.get_token(),
+              [&](const std::string& prefix) { return prefix == options_.prefix || !prefix.ends_with(node); });
     if (swept) return;
     const std::lock_guard lock(mutex_);
     last_error_ = "cannot delete the keys of earlier runs: " + swept.error().message;
@@ -221,8 +208,7 @@ class Workload : public RunningWorkload {
   // Waits until `time`. Returns false on a stop request, or on read_back() if `while_writing` is set.
   bool wait_until(MonoTime time, bool while_writing) {
     std::unique_lock lock(mutex_);
-    const bool reading = changed_.wait_until(lock, stop_.get_token(), time,
-                                             [&] { return while_writing && reading_; });
+    const bool reading = changed_.wait_until(lock, stop_.get_token(), time, [&] { return while_writing && reading_; });
     return !reading && !stop_.stop_requested();
   }
 
@@ -265,8 +251,7 @@ class Workload : public RunningWorkload {
     return finish(write, target_->put(name, value));
   }
 
-  Status compare_and_set(const std::string& name, const std::string& old,
-                         const std::string& value) {
+  Status compare_and_set(const std::string& name, const std::string& old, const std::string& value) {
     Operation request{.kind = OperationKind::kCas, .key = name, .value = value, .old = old};
     Operation recorded = begin(name, request);
     return finish(recorded, target_->perform(request));
@@ -276,8 +261,7 @@ class Workload : public RunningWorkload {
   Result<std::optional<std::string>> get(const std::string& name) {
     const bool fetches = is_described() || !fetched_;
     if (fetches) fetched_at_ = mono_now();
-    Operation read =
-        begin(name, {.kind = OperationKind::kRead, .start_mono_ns = to_ns(fetched_at_)});
+    Operation read = begin(name, {.kind = OperationKind::kRead, .start_mono_ns = to_ns(fetched_at_)});
     if (fetches) fetched_ = target_->read(is_described() ? name : own_start_);
     if (fetched_ && fetched_->contains(name)) read.value = fetched_->at(name);
     ZQ_RETURN_IF_ERROR(finish(read, fetched_.map([](const auto&) {})));
@@ -291,12 +275,10 @@ class Workload : public RunningWorkload {
       if (!done) untested_ = fmt::format("{} failed: {}", what, done.error().message);
       return done.has_value();
     };
-    const auto expect = [&](const std::string& key,
-                            const std::optional<std::string>& wanted) -> Status {
+    const auto expect = [&](const std::string& key, const std::optional<std::string>& wanted) -> Status {
       ZQ_TRY(const auto found, get(key));
       if (found == wanted) return {};
-      return fail(ErrorCode::kInput, "it returned {:.100}, not {}", found.value_or("null"),
-                  wanted.value_or("null"));
+      return fail(ErrorCode::kInput, "it returned {:.100}, not {}", found.value_or("null"), wanted.value_or("null"));
     };
     const std::string name = test_name(), first = fmt::format("{}-{}", value_of(name), round);
     if (!step("write", put(name, first)) || !step("read after write", expect(name, first)) ||
@@ -304,8 +286,7 @@ class Workload : public RunningWorkload {
       return false;
     if (target_->has_cas()) {
       if (outcome_of(compare_and_set(name, "wrong", first + "-a")) != OperationOutcome::kFail)
-        return step("cas",
-                    fail(ErrorCode::kInput, "with a wrong old value, its outcome must be 'fail'"));
+        return step("cas", fail(ErrorCode::kInput, "with a wrong old value, its outcome must be 'fail'"));
       if (!step("cas", compare_and_set(name, first, first + "-b")) ||
           !step("read after cas", expect(name, first + "-b")))
         return false;
@@ -348,7 +329,8 @@ class Workload : public RunningWorkload {
       const std::lock_guard lock(mutex_);
       if (mono_now() > begun_ + kKeptFor) {
         last_error_ =
-            "cannot read back: the workload ran so long that its oldest writes may have expired, which would look like data loss";
+            "cannot read back: the workload ran so long that its oldest writes may have expired, which would look like "
+            "data loss";
         return false;
       }
       if (!found) {
@@ -374,8 +356,7 @@ class Workload : public RunningWorkload {
 
   // Also deletes keys that an earlier workload left under this prefix when its agent died.
   bool clean() {
-    const Status cleaned =
-        is_described() && !client_has("clean") ? delete_each() : target_->clean(kNameStart);
+    const Status cleaned = is_described() && !client_has("clean") ? delete_each() : target_->clean(kNameStart);
     const std::lock_guard lock(mutex_);
     cleaned_ = cleaned.has_value();
     if (!cleaned) last_error_ = "cannot delete the written keys: " + cleaned.error().message;
@@ -413,27 +394,22 @@ class Workload : public RunningWorkload {
   std::thread thread_;  // declared last, so that it starts after all members are initialised
 };
 
-constexpr const WriteStore* kStores[] = {&kEtcdStore, &kPatroniStore, &kRedisSentinelStore,
-                                         &kZooKeeperStore};
+constexpr const WriteStore* kStores[] = {&kEtcdStore, &kPatroniStore, &kRedisSentinelStore, &kZooKeeperStore};
 
 Result<const WriteStore*> find_store(const WriteOptions& options) {
   if (options.prefix.size() < 2 || !options.prefix.starts_with('/')) {
-    return fail(ErrorCode::kInput, "invalid --prefix '{}': expected a path like /A/B/",
-                options.prefix);
+    return fail(ErrorCode::kInput, "invalid --prefix '{}': expected a path like /A/B/", options.prefix);
   }
   static constexpr WriteStore kDescribed{"", "", open_client};
   if (options.given.has_client()) return &kDescribed;
-  const auto store =
-      std::ranges::find(kStores, options.store, [](const WriteStore* each) { return each->name; });
+  const auto store = std::ranges::find(kStores, options.store, [](const WriteStore* each) { return each->name; });
   if (store != std::end(kStores)) return *store;
-  return fail(ErrorCode::kInput, "unknown store '{}'; supported stores: {}", options.store,
-              write_stores());
+  return fail(ErrorCode::kInput, "unknown store '{}'; supported stores: {}", options.store, write_stores());
 }
 
 }  // namespace
 
-Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop,
-                const char* store) {
+Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop, const char* store) {
   while (true) {
     if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
     const Nanos left = deadline - mono_now();
@@ -445,8 +421,8 @@ Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop
   }
 }
 
-Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request,
-                                  MonoTime deadline, const std::stop_token& stop) {
+Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request, MonoTime deadline,
+                                  const std::stop_token& stop) {
   const auto transfer = client.start(request, deadline - mono_now());
   client.perform();
   while (!transfer->result() && mono_now() < deadline) {
@@ -456,8 +432,7 @@ Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe
   }
   ProbeResult result = transfer->result() ? std::move(*transfer->result()) : transfer->time_out();
   if (result.outcome == zonequake::Observation::ANSWER) return result;
-  return fail(ErrorCode::kUnavailable, "{}: {}",
-              zonequake::Observation::Outcome_Name(result.outcome), result.error);
+  return fail(ErrorCode::kUnavailable, "{}: {}", zonequake::Observation::Outcome_Name(result.outcome), result.error);
 }
 
 std::string prefix_below(const std::string& root, const std::string& name) {

@@ -3,8 +3,8 @@
 // "acknowledged_in_last_s", "latency_ms" (the median of the last second, or null), "last_error", "first_ack_mono_ns",
 // "last_ack_mono_ns" and "read_back". After reading back it also has "lost", "lost_keys", "unexpected" and "cleaned".
 // "succeeds" says that one of the last two writes was acknowledged. "flooded" counts the writes of the flood.
-// "operations" is the result of HistoryLog::take_report(). With the client of a system file, "untested" is present until
-// the client has passed its test. "broken" is present once a client cannot be trusted.
+// "operations" is the result of HistoryLog::take_report(). With the client of a system file, "untested" is present
+// until the client has passed its test. "broken" is present once a client cannot be trusted.
 #pragma once
 
 #include <poll.h>
@@ -40,11 +40,10 @@ class WriteTarget {
   // Writes `value` to the key prefix plus `name`. Succeeds only if the store acknowledged the write. After an error the
   // value may or may not be stored.
   virtual Status put(const std::string& name, const std::string& value) = 0;
-  // Performs an operation on the key prefix plus its key, which may exist, and fills in the results: the value of a read
-  // or an event, the revision, the session and the granted lease. A kEvent gets no revision if none is waiting.
+  // Performs an operation on the key prefix plus its key, which may exist, and fills in the results: the value of a
+  // read or an event, the revision, the session and the granted lease. A kEvent gets no revision if none is waiting.
   virtual Status perform(Operation& operation) {
-    return fail(ErrorCode::kInternal, "it has no operation '{}' on shared keys",
-                to_string(operation.kind));
+    return fail(ErrorCode::kInternal, "it has no operation '{}' on shared keys", to_string(operation.kind));
   }
   [[nodiscard]] virtual bool has_cas() const { return false; }
   // Returns the names and values under the prefix whose name begins with `start`, as the store's quorum has them.
@@ -72,11 +71,10 @@ inline constexpr auto kKeptFor = std::chrono::hours(24);
 // The longest time that a store's client blocks before it checks for a stop request again.
 inline constexpr Nanos kStopCheck = std::chrono::milliseconds(100);
 // Returns when one of the sockets is ready; fails when the time is up or a stop was requested.
-Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop,
-                const char* store);
+Status wait_for(std::vector<pollfd>& sockets, MonoTime deadline, const std::stop_token& stop, const char* store);
 // Sends an HTTP request and returns the response, whatever its status. Fails without a response.
-Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request,
-                                  MonoTime deadline, const std::stop_token& stop);
+Result<ProbeResult> http_exchange(HttpClient& client, const zonequake::HttpProbe& request, MonoTime deadline,
+                                  const std::stop_token& stop);
 
 // Returns "ROOT/A/B/" for the name "ROOT/A/B/C", or an empty string if the name has too few components.
 [[nodiscard]] std::string prefix_below(const std::string& root, const std::string& name);

@@ -95,8 +95,7 @@ void on_session(zhandle_t*, int type, int state, const char*, void* context) {
 void ignore_log(const char*) {}
 
 tl::unexpected<Error> fail_code(int code) {
-  return fail(code == ZNONODE ? ErrorCode::kNotFound : ErrorCode::kUnavailable, "ZooKeeper: {}",
-              zerror(code));
+  return fail(code == ZNONODE ? ErrorCode::kNotFound : ErrorCode::kUnavailable, "ZooKeeper: {}", zerror(code));
 }
 
 class ZooKeeperTarget : public WriteTarget {
@@ -152,9 +151,8 @@ class ZooKeeperTarget : public WriteTarget {
     // Delete the parent znodes too, as long as they are empty.
     parents_made_ = false;
     for (std::string path = options_.prefix; !path.empty(); path.resize(path.rfind('/'))) {
-      const auto reply = call([&path, this](PendingRef* ref) {
-        return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref);
-      });
+      const auto reply =
+          call([&path, this](PendingRef* ref) { return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref); });
       if (!reply || reply->code != ZOK) break;
     }
     return {};
@@ -173,9 +171,7 @@ class ZooKeeperTarget : public WriteTarget {
   }
 
  private:
-  [[nodiscard]] std::string path_of(const std::string& name) const {
-    return options_.prefix + "/" + name;
-  }
+  [[nodiscard]] std::string path_of(const std::string& name) const { return options_.prefix + "/" + name; }
 
   // Makes a call whose reply must be ZOK or ZNONODE.
   template <class Start>
@@ -186,15 +182,13 @@ class ZooKeeperTarget : public WriteTarget {
   }
 
   Result<ZookeeperReply> get(const std::string& path, bool watch) {
-    return call_on_key([&](PendingRef* ref) {
-      return zoo_aget(handle_.get(), path.c_str(), watch ? 1 : 0, on_data, ref);
-    });
+    return call_on_key(
+        [&](PendingRef* ref) { return zoo_aget(handle_.get(), path.c_str(), watch ? 1 : 0, on_data, ref); });
   }
 
   Result<ZookeeperReply> set(const std::string& path, const std::string& value) {
     return call_on_key([&](PendingRef* ref) {
-      return zoo_aset(handle_.get(), path.c_str(), value.data(), static_cast<int>(value.size()), -1,
-                      on_stat, ref);
+      return zoo_aset(handle_.get(), path.c_str(), value.data(), static_cast<int>(value.size()), -1, on_stat, ref);
     });
   }
 
@@ -214,29 +208,23 @@ class ZooKeeperTarget : public WriteTarget {
   // The lock is an ephemeral znode. A follower reports a session's activity to the leader only with its next ping, so
   // the client relies on half of the session timeout.
   Status use_lock(const std::string& path, Operation& operation, MonoTime deadline) {
-    operation.lease_ns =
-        Nanos(std::chrono::milliseconds(zoo_recv_timeout(handle_.get()))).count() / 2;
+    operation.lease_ns = Nanos(std::chrono::milliseconds(zoo_recv_timeout(handle_.get()))).count() / 2;
     if (operation.kind == OperationKind::kLock) {
       Status created = create_key(path, *operation.value, deadline, ZOO_EPHEMERAL);
-      if (!created && created.error().code == ErrorCode::kExists)
-        created.error().code = ErrorCode::kRefused;
+      if (!created && created.error().code == ErrorCode::kExists) created.error().code = ErrorCode::kRefused;
       return created;
     }
     ZQ_TRY(ZookeeperReply reply, get(path, false));
     if (reply.stat.ephemeralOwner == zoo_client_id(handle_.get())->client_id) {
-      const auto remove = [&](PendingRef* ref) {
-        return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref);
-      };
+      const auto remove = [&](PendingRef* ref) { return zoo_adelete(handle_.get(), path.c_str(), -1, on_void, ref); };
       // Only a write proves that the leader still knows the session.
-      ZQ_TRY(reply, operation.kind == OperationKind::kRenew ? set(path, *operation.value)
-                                                            : call_on_key(remove));
+      ZQ_TRY(reply, operation.kind == OperationKind::kRenew ? set(path, *operation.value) : call_on_key(remove));
       if (reply.code == ZOK) return {};
     }
     return fail(ErrorCode::kRefused, "this session does not have the lock");
   }
 
-  Status create_key(const std::string& path, const std::string& value, MonoTime deadline,
-                    int mode) {
+  Status create_key(const std::string& path, const std::string& value, MonoTime deadline, int mode) {
     if (!parents_made_) ZQ_RETURN_IF_ERROR(make_parents(deadline));
     Status created = create(path, value, deadline, mode);
     if (!created && created.error().code == ErrorCode::kNotFound) parents_made_ = false;
@@ -253,16 +241,11 @@ class ZooKeeperTarget : public WriteTarget {
       ++sessions_;
       zoo_set_debug_level(ZOO_LOG_LEVEL_ERROR);
       zoo_deterministic_conn_order(1);  // try the addresses in the given order
-      handle_.reset(zookeeper_init2(servers_.c_str(), on_session, kSessionMs, nullptr, &session_, 0,
-                                    ignore_log));
-      if (!handle_)
-        return fail_errno(
-            errno, fmt::format("cannot open a ZooKeeper session with {}", options_.endpoint));
+      handle_.reset(zookeeper_init2(servers_.c_str(), on_session, kSessionMs, nullptr, &session_, 0, ignore_log));
+      if (!handle_) return fail_errno(errno, fmt::format("cannot open a ZooKeeper session with {}", options_.endpoint));
     }
     std::unique_lock lock(session_.mutex);
-    if (session_.changed.wait_until(lock, options_.stop, deadline,
-                                    [this] { return session_.connected; }))
-      return {};
+    if (session_.changed.wait_until(lock, options_.stop, deadline, [this] { return session_.connected; })) return {};
     return fail(ErrorCode::kUnavailable, "cannot connect to ZooKeeper at {}", options_.endpoint);
   }
 
@@ -315,9 +298,8 @@ class ZooKeeperTarget : public WriteTarget {
   // Returns the names of the znodes that begin with `start`, after syncing with the leader.
   Result<std::vector<std::string>> list(const std::string& start) {
     ZQ_RETURN_IF_ERROR(connect(mono_now() + options_.timeout));
-    ZQ_TRY(const ZookeeperReply synced, call([this](PendingRef* ref) {
-             return zoo_async(handle_.get(), options_.prefix.c_str(), on_string, ref);
-           }));
+    ZQ_TRY(const ZookeeperReply synced,
+           call([this](PendingRef* ref) { return zoo_async(handle_.get(), options_.prefix.c_str(), on_string, ref); }));
     if (synced.code != ZOK) return fail_code(synced.code);
     ZQ_TRY(std::vector<std::string> names, children(options_.prefix));
     std::erase_if(names, [&start](const std::string& name) { return !name.starts_with(start); });
@@ -326,9 +308,8 @@ class ZooKeeperTarget : public WriteTarget {
 
   // Returns an empty list if the znode does not exist.
   Result<std::vector<std::string>> children(const std::string& path) {
-    ZQ_TRY(ZookeeperReply listed, call([&](PendingRef* ref) {
-             return zoo_aget_children(handle_.get(), path.c_str(), 0, on_children, ref);
-           }));
+    ZQ_TRY(ZookeeperReply listed,
+           call([&](PendingRef* ref) { return zoo_aget_children(handle_.get(), path.c_str(), 0, on_children, ref); }));
     if (listed.code == ZNONODE) return std::vector<std::string>();
     if (listed.code != ZOK) return fail_code(listed.code);
     return std::move(listed.children);
@@ -364,18 +345,15 @@ std::string servers_at(const WriteTargetOptions& options) {
   if (!server) return options.endpoint;
   std::string servers;
   for (const IpAddress& address : options.names.addresses_of(server->host))
-    servers +=
-        fmt::format("{}{}:{}", servers.empty() ? "" : ",", address.to_string(), server->port);
+    servers += fmt::format("{}{}:{}", servers.empty() ? "" : ",", address.to_string(), server->port);
   return servers.empty() ? options.endpoint : servers;
 }
 
 Result<std::unique_ptr<WriteTarget>> open_zookeeper(WriteTargetOptions options) {
   if (options.endpoint.empty() || options.endpoint.find("://") != std::string::npos)
-    return fail(ErrorCode::kInput, "the endpoint of ZooKeeper must be host:port, not '{}'",
-                options.endpoint);
+    return fail(ErrorCode::kInput, "the endpoint of ZooKeeper must be host:port, not '{}'", options.endpoint);
   if (options.prefix.find("//") != std::string::npos)
-    return fail(ErrorCode::kInput,
-                "the prefix '{}' has an empty component, which ZooKeeper rejects", options.prefix);
+    return fail(ErrorCode::kInput, "the prefix '{}' has an empty component, which ZooKeeper rejects", options.prefix);
   std::string servers = servers_at(options);
   return std::make_unique<ZooKeeperTarget>(std::move(options), std::move(servers));
 }

@@ -34,8 +34,8 @@ void append(const std::string& path, const std::string& line) {
   const UniqueFd fd(::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600));
   if (!fd || ::write(fd.get(), line.data(), line.size()) != static_cast<ssize_t>(line.size())) {
     // Write to stderr directly, because this thread may outlive the logger.
-    const std::string text = fmt::format("cannot write to the audit log {}: {}; the entry was: {}",
-                                         path, std::generic_category().message(errno), line);
+    const std::string text = fmt::format("cannot write to the audit log {}: {}; the entry was: {}", path,
+                                         std::generic_category().message(errno), line);
     (void)!::write(STDERR_FILENO, text.data(), text.size());
   }
 }
@@ -82,8 +82,7 @@ AuditLog::~AuditLog() {
 }
 
 void AuditLog::add(const Entry& entry) const {
-  nlohmann::ordered_json line{
-      {"at", format_wall(wall_now_ns())}, {"who", entry.who}, {"what", entry.what}};
+  nlohmann::ordered_json line{{"at", format_wall(wall_now_ns())}, {"who", entry.who}, {"what", entry.what}};
   if (!entry.run.empty()) line["run"] = entry.run;
   line["came_of_it"] = entry.came_of_it;
   const std::lock_guard lock(writer_->mutex);
@@ -92,8 +91,7 @@ void AuditLog::add(const Entry& entry) const {
     return;
   }
   if (writer_->left_out > 0) line["lines_left_out"] = std::exchange(writer_->left_out, 0);
-  writer_->lines.push_back(
-      line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n");
+  writer_->lines.push_back(line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n");
   writer_->changed.notify_all();
 }
 

@@ -45,15 +45,12 @@ std::vector<std::string> cgroups_of(const std::string& process) {
 bool tracks_processes(const Mount& mount) {
   const auto options = split(mount.options, ',');
   const bool in_pod = cgroup_of(::getpid()).find("kubepods") != std::string::npos;
-  return mount.type == "cgroup" &&
-         (contains(options, "name=systemd") ||
-          (in_pod && (contains(options, "devices") || contains(options, "freezer"))));
+  return mount.type == "cgroup" && (contains(options, "name=systemd") ||
+                                    (in_pod && (contains(options, "devices") || contains(options, "freezer"))));
 }
 
 // Moves the calling process into the cgroup.
-Status move_to(const std::string& directory) {
-  return write_control(directory + "/cgroup.procs", "0");
-}
+Status move_to(const std::string& directory) { return write_control(directory + "/cgroup.procs", "0"); }
 
 bool is_inside(const std::string& path, const std::string& name) {
   return path == "/" + name || path.starts_with("/" + name + "/");
@@ -133,8 +130,7 @@ Status join_guardian_cgroup() {
   constexpr int kAttempts = 10;
   Status joined;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST)
-      return fail_errno(errno, directory);
+    if (::mkdir(directory.c_str(), 0755) != 0 && errno != EEXIST) return fail_errno(errno, directory);
     joined = move_to(directory);
     // The last guardian (helper process) to leave the cgroup may just have removed the cgroup.
     if (joined || ::access(directory.c_str(), F_OK) == 0) break;
@@ -146,8 +142,7 @@ void leave_guardian_cgroup() {
   const auto root = cgroup2_mount();
   if (!root) return;
   if (cgroup_of(::getpid()) == fmt::format("/{}", kGuardianCgroup)) (void)move_to(*root);
-  (void)::rmdir(
-      fmt::format("{}/{}", *root, kGuardianCgroup).c_str());  // fails if the cgroup is in use
+  (void)::rmdir(fmt::format("{}/{}", *root, kGuardianCgroup).c_str());  // fails if the cgroup is in use
 }
 
 Status try_freezer() {
@@ -163,18 +158,17 @@ Status try_freezer() {
 Result<std::string> ProcessCgroup::check_name(const std::string& name) {
   ZQ_TRY(std::string normal, normalise(name));
   if (normal == kGuardianCgroup) {
-    return fail(
-        ErrorCode::kRefused,
-        "cannot use cgroup '{}': it contains the guardians, zonequake's helper processes that undo kills and pauses if an agent dies",
-        normal);
+    return fail(ErrorCode::kRefused,
+                "cannot use cgroup '{}': it contains the guardians, zonequake's helper processes that undo kills and "
+                "pauses if an agent dies",
+                normal);
   }
   for (const auto& [process, who] : {std::pair("self", "the agent"), {"1", "process 1"}}) {
     for (const auto& path : cgroups_of(process)) {
       if (is_inside(path, normal)) {
-        return fail(
-            ErrorCode::kRefused,
-            "cgroup '{}' contains {} (in '{}'); a fault there would make the node uncontrollable",
-            normal, who, path);
+        return fail(ErrorCode::kRefused,
+                    "cgroup '{}' contains {} (in '{}'); a fault there would make the node uncontrollable", normal, who,
+                    path);
       }
     }
   }
@@ -224,9 +218,7 @@ std::optional<Nanos> ProcessCgroup::cpu_time() const {
 bool ProcessCgroup::populated() const { return event("populated"); }
 bool ProcessCgroup::frozen() const { return event("frozen"); }
 
-bool ProcessCgroup::freeze_requested() const {
-  return read_file(directory_ + "/cgroup.freeze") == "1\n";
-}
+bool ProcessCgroup::freeze_requested() const { return read_file(directory_ + "/cgroup.freeze") == "1\n"; }
 
 Status ProcessCgroup::freeze(bool on) const {
   if (on) mark_paused(directory_, true);

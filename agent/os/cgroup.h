@@ -41,8 +41,7 @@ class ProcessCgroup {
   [[nodiscard]] bool freeze_requested() const;
 
  private:
-  ProcessCgroup(std::string name, std::string directory)
-      : name_(std::move(name)), directory_(std::move(directory)) {}
+  ProcessCgroup(std::string name, std::string directory) : name_(std::move(name)), directory_(std::move(directory)) {}
   [[nodiscard]] bool event(const std::string& key) const;
 
   std::string name_;       // without a leading slash
@@ -67,8 +66,8 @@ class Stall {
 // The cgroup of the guardians, which undo process faults if an agent dies (agent/processes/guardian.h). It is directly
 // below the cgroup v2 root, outside the agent's own cgroup.
 inline constexpr std::string_view kGuardianCgroup = "zonequake-guardian";
-// Moves this process into the guardian cgroup and out of its service's or container's cgroup v1, so that killing, freezing or
-// OOM-killing its original cgroup no longer affects it.
+// Moves this process into the guardian cgroup and out of its service's or container's cgroup v1, so that killing,
+// freezing or OOM-killing its original cgroup no longer affects it.
 Status join_guardian_cgroup();
 // Moves this process from the guardian cgroup to the root, and removes the guardian cgroup if it is empty.
 void leave_guardian_cgroup();

@@ -19,8 +19,7 @@ constexpr int kStopCheckMs = 50;
 Result<Coprocess> Coprocess::start(SubprocessOptions options) {
   // Unlike a pipe, a socket can be written to without the risk of SIGPIPE.
   std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return fail_errno(errno, "socketpair");
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) return fail_errno(errno, "socketpair");
   UniqueFd ours(ends[0]);
   const UniqueFd theirs(ends[1]);
   ZQ_TRY(Pipe output, pipe_from_child());
@@ -28,23 +27,17 @@ Result<Coprocess> Coprocess::start(SubprocessOptions options) {
   options.stdio = {theirs.get(), output.write.get(), errors.write.get()};
   options.group = SubprocessOptions::Group::kNew;
   ZQ_TRY(Subprocess child, Subprocess::start(options));
-  return Coprocess(std::move(child), std::move(ours), std::move(output.read),
-                   std::move(errors.read));
+  return Coprocess(std::move(child), std::move(ours), std::move(output.read), std::move(errors.read));
 }
 
 Coprocess::Coprocess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors)
-    : child_(std::move(child)),
-      input_(std::move(input)),
-      output_(std::move(output)),
-      errors_(std::move(errors)) {}
+    : child_(std::move(child)), input_(std::move(input)), output_(std::move(output)), errors_(std::move(errors)) {}
 
-Result<std::string> Coprocess::exchange(std::string line, Nanos timeout,
-                                        const std::stop_token& stop) {
+Result<std::string> Coprocess::exchange(std::string line, Nanos timeout, const std::stop_token& stop) {
   const MonoTime deadline = mono_now() + timeout;
   line += '\n';
   while (!stop.stop_requested()) {
-    const ssize_t sent =
-        ::send(input_.get(), line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    const ssize_t sent = ::send(input_.get(), line.data(), line.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent > 0) line.erase(0, static_cast<std::size_t>(sent));
     if (sent < 0 && errno == EPIPE) line.clear();
     std::array<pollfd, 4> waits{{{child_.handle(), POLLIN, 0},
@@ -54,23 +47,20 @@ Result<std::string> Coprocess::exchange(std::string line, Nanos timeout,
     (void)::poll(waits.data(), waits.size(), kStopCheckMs);
     drain(output_, printed_, kLongestReply);
     drain(errors_, error_text_, std::string::npos);
-    if (error_text_.size() > kQuotedErrors)
-      error_text_.erase(0, error_text_.size() - kQuotedErrors);
+    if (error_text_.size() > kQuotedErrors) error_text_.erase(0, error_text_.size() - kQuotedErrors);
     if (const std::size_t end = printed_.find('\n'); end != std::string::npos) {
       std::string reply = printed_.substr(0, end);
       printed_.erase(0, end + 1);
       return reply;
     }
-    if (printed_.size() >= kLongestReply)
-      return fail(ErrorCode::kUnavailable, "printed a line of more than 16 MiB");
+    if (printed_.size() >= kLongestReply) return fail(ErrorCode::kUnavailable, "printed a line of more than 16 MiB");
     if (waits[0].revents != 0) {
       child_.kill_group();
       const int status = child_.wait();
       return fail(ErrorCode::kUnavailable, "exited with status {}{}", status, last_errors());
     }
     if (mono_now() >= deadline) {
-      return fail(ErrorCode::kTimeout, "did not reply within {}{}", format_duration(timeout),
-                  last_errors());
+      return fail(ErrorCode::kTimeout, "did not reply within {}{}", format_duration(timeout), last_errors());
     }
   }
   return fail(ErrorCode::kCancelled, "was stopped");

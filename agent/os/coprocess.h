@@ -14,9 +14,9 @@ class Coprocess {
   // Starts the child in a process group of its own, ignoring `options.stdio`. Fails like Subprocess::start().
   static Result<Coprocess> start(SubprocessOptions options);
 
-  // Sends `line` and returns the reply, both without the newline. Fails with kCancelled on `stop`, with kTimeout, or with
-  // kUnavailable if the child exits or prints over 16 MiB. The message continues a sentence about the child ("exited
-  // with status 1") and quotes the end of its standard error. Do not call it again after an error.
+  // Sends `line` and returns the reply, both without the newline. Fails with kCancelled on `stop`, with kTimeout, or
+  // with kUnavailable if the child exits or prints over 16 MiB. The message continues a sentence about the child
+  // ("exited with status 1") and quotes the end of its standard error. Do not call it again after an error.
   Result<std::string> exchange(std::string line, Nanos timeout, const std::stop_token& stop = {});
   // After an error, returns the signal that killed the child, or 0.
   [[nodiscard]] int killed_by() const { return child_.killed_by(); }

@@ -16,8 +16,8 @@ namespace zq {
 namespace {
 
 tl::unexpected<Error> failed(const std::string& path, int error) {
-  return fail(error == ENOENT ? ErrorCode::kNotFound : ErrorCode::kKernel, "{}: cannot be read: {}",
-              path, std::generic_category().message(error));
+  return fail(error == ENOENT ? ErrorCode::kNotFound : ErrorCode::kKernel, "{}: cannot be read: {}", path,
+              std::generic_category().message(error));
 }
 
 // Syncs the parent directory, which makes a rename or removal durable.

@@ -23,8 +23,7 @@ Result<UniqueFd> memory_file(const char* name, std::string_view text);
 // Selects whether a call syncs to disk before it returns, so that the data survives a power loss.
 enum class Durable { kYes, kNo };
 // Replaces a file atomically. Only the owner can read the new file.
-Status replace_file(const std::string& path, std::string_view text,
-                    Durable durable = Durable::kYes);
+Status replace_file(const std::string& path, std::string_view text, Durable durable = Durable::kYes);
 // Removes a file and syncs its directory. Succeeds if the file does not exist.
 Status remove_file(const std::string& path);
 

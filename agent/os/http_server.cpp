@@ -47,8 +47,7 @@ struct HttpServer::Impl {
   }
   // Accepts a connection. Returns an invalid descriptor and sets errno if there is none.
   UniqueFd accept_client() {
-    return UniqueFd(
-        ::accept4(acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
+    return UniqueFd(::accept4(acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
   }
 
   // SO_REUSEADDR (unlike SO_REUSEPORT) only ignores connections of a previous process. Two sockets can both bind before
@@ -67,8 +66,7 @@ struct HttpServer::Impl {
   asio::awaitable<void> accept() {
     while (true) {
       boost::system::error_code error;
-      co_await acceptor.async_wait(tcp::acceptor::wait_read,
-                                   asio::redirect_error(asio::use_awaitable, error));
+      co_await acceptor.async_wait(tcp::acceptor::wait_read, asio::redirect_error(asio::use_awaitable, error));
       if (error == asio::error::operation_aborted) co_return;
       UniqueFd client = accept_client();
       if (!client && (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED)) continue;
@@ -95,14 +93,12 @@ struct HttpServer::Impl {
     while (keep_alive) {
       http::request<http::string_body> request;
       stream.expires_after(kIdle);
-      co_await http::async_read(stream, buffer, request,
-                                asio::redirect_error(asio::use_awaitable, error));
+      co_await http::async_read(stream, buffer, request, asio::redirect_error(asio::use_awaitable, error));
       if (error) break;
       http::response<http::string_body> response = respond(request);
       keep_alive = response.keep_alive();
       stream.expires_after(kIdle);  // the answer may have taken long
-      co_await http::async_write(stream, response,
-                                 asio::redirect_error(asio::use_awaitable, error));
+      co_await http::async_write(stream, response, asio::redirect_error(asio::use_awaitable, error));
       if (error) break;
     }
     stream.socket().shutdown(tcp::socket::shutdown_send, error);
@@ -139,8 +135,7 @@ HttpServer::HttpServer(HttpServer&&) noexcept = default;
 HttpServer& HttpServer::operator=(HttpServer&&) noexcept = default;
 HttpServer::~HttpServer() = default;
 
-Result<HttpServer> HttpServer::listen(const Place& place, Answer answer,
-                                      std::span<const int> until) {
+Result<HttpServer> HttpServer::listen(const Place& place, Answer answer, std::span<const int> until) {
   boost::system::error_code error;
   const asio::ip::address address = asio::ip::make_address(place.address, error);
   if (error) {
@@ -163,8 +158,8 @@ Result<HttpServer> HttpServer::listen(const Place& place, Answer answer,
     }
     if (error != asio::error::address_in_use) break;
   }
-  return fail(ErrorCode::kUnavailable, "no free port in {}-{} on {}: {}", place.first, place.last,
-              place.address, error.message());
+  return fail(ErrorCode::kUnavailable, "no free port in {}-{} on {}: {}", place.first, place.last, place.address,
+              error.message());
 }
 
 std::uint16_t HttpServer::port() const {

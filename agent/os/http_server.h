@@ -33,8 +33,7 @@ class HttpServer {
 
   // Starts listening. `answer` runs on the thread that calls serve(). The server handles the signals in `until` from
   // now on, and each ends serve(). Returns kInput for an invalid address or range, kUnavailable if no port is free.
-  static Result<HttpServer> listen(const Place& place, Answer answer,
-                                   std::span<const int> until = {});
+  static Result<HttpServer> listen(const Place& place, Answer answer, std::span<const int> until = {});
   HttpServer(HttpServer&&) noexcept;
   HttpServer& operator=(HttpServer&&) noexcept;
   ~HttpServer();

@@ -69,13 +69,11 @@ FoundName look_up_name(const std::string& name) {
   }
   for (const addrinfo* one = code == 0 ? list : nullptr; one != nullptr; one = one->ai_next) {
     sockaddr_storage storage{};
-    std::copy_n(reinterpret_cast<const char*>(one->ai_addr), one->ai_addrlen,
-                reinterpret_cast<char*>(&storage));
+    std::copy_n(reinterpret_cast<const char*>(one->ai_addr), one->ai_addrlen, reinterpret_cast<char*>(&storage));
     const IpAddress address = address_of(storage);
     // An IPv6 link-local address is usable only with an interface, which IpAddress cannot hold.
     if (!address.is_v4() && address.is_link_local()) continue;
-    if (std::ranges::find(found.addresses, address) == found.addresses.end())
-      found.addresses.push_back(address);
+    if (std::ranges::find(found.addresses, address) == found.addresses.end()) found.addresses.push_back(address);
   }
   if (found.addresses.empty() && found.error.empty()) found.error = "the name has no address";
   return found;
@@ -101,12 +99,10 @@ bool is_host_name(std::string_view text) {
 
 std::vector<FoundName> look_up_names(const std::vector<std::string>& names, Nanos timeout) {
   const auto shared = std::make_shared<NameSearch>();
-  const std::string late =
-      fmt::format("no response from the name servers within {}", format_duration(timeout));
+  const std::string late = fmt::format("no response from the name servers within {}", format_duration(timeout));
   for (const std::string& name : names) shared->names.push_back({.name = name, .error = late});
   const auto deadline = std::chrono::steady_clock::now() + timeout;
-  for (std::size_t i = 0; i < std::min(names.size(), kMostAtOnce); ++i)
-    std::thread(search, shared).detach();
+  for (std::size_t i = 0; i < std::min(names.size(), kMostAtOnce); ++i) std::thread(search, shared).detach();
   std::unique_lock lock(shared->mutex);
   shared->changed.wait_until(lock, deadline, [&] { return shared->found == names.size(); });
   shared->next = names.size();  // keeps the threads from starting more lookups
@@ -150,8 +146,7 @@ std::vector<IpAddress> PinnedNames::addresses_of(std::string_view host) const {
   const std::string name = canonical_name(host);
   if (const auto found = addresses_.find(name); found != addresses_.end()) return found->second;
   if (name != "localhost") return {};
-  return {IpAddress::from_v4(0x7f000001),
-          IpAddress::from_bytes({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1})};
+  return {IpAddress::from_v4(0x7f000001), IpAddress::from_bytes({0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1})};
 }
 
 }  // namespace zq

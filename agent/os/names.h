@@ -27,8 +27,7 @@ struct FoundName {
 [[nodiscard]] FoundName look_up_name(const std::string& name);
 // Resolves all names in parallel with the system resolver and returns the results in the order of `names`. A name that
 // is unresolved after `timeout` gets an error; libc itself would wait for up to a minute.
-[[nodiscard]] std::vector<FoundName> look_up_names(const std::vector<std::string>& names,
-                                                   Nanos timeout);
+[[nodiscard]] std::vector<FoundName> look_up_names(const std::vector<std::string>& names, Nanos timeout);
 // The default timeout for lookups. It allows for a resolver that tries its second name server after 5 s.
 inline constexpr Nanos kLookUpTimeout = std::chrono::seconds(10);
 

@@ -58,8 +58,7 @@ std::vector<std::string> orphaned_pauses() {
   for (std::vector<std::string> left{*root}; !left.empty();) {
     const std::string directory = std::move(left.back());
     left.pop_back();
-    if (directory != *root && has_orphaned_mark(directory))
-      names.push_back(directory.substr(root->size() + 1));
+    if (directory != *root && has_orphaned_mark(directory)) names.push_back(directory.substr(root->size() + 1));
     std::error_code error, gone;
     for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;
          entry.increment(error)) {

@@ -27,8 +27,7 @@ std::string unescape_mount(std::string_view field) {
 std::vector<int> list_processes() {
   std::vector<int> processes;
   std::error_code error;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
-       entry.increment(error)) {
+  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end; entry.increment(error)) {
     const auto pid = parse_integer<int>(entry->path().filename().string());
     if (pid) processes.push_back(*pid);
   }
@@ -62,8 +61,8 @@ std::vector<Mount> read_mounts(std::string_view process) {
     const auto fields = split(line, ' ');
     const auto dash = std::ranges::find(fields, "-");
     if (dash - fields.begin() < 6 || fields.end() - dash < 4) continue;
-    mounts.push_back({unescape_mount(fields[3]), unescape_mount(fields[4]), std::string(dash[1]),
-                      std::string(dash[3])});
+    mounts.push_back(
+        {unescape_mount(fields[3]), unescape_mount(fields[4]), std::string(dash[1]), std::string(dash[3])});
   }
   return mounts;
 }

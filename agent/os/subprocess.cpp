@@ -28,8 +28,8 @@ constexpr int kReadsAtOnce = 128;  // enough to empty the largest pipe or reach 
 constexpr int kCannotStart = 126;  // the shell's exit code for "cannot execute"
 constexpr Nanos kDeathTime = std::chrono::milliseconds(20);
 
-// Sets up a child between fork and exec. The child may only make system calls there, because other threads may have held
-// any lock during the fork, so the parent prepares everything.
+// Sets up a child between fork and exec. The child may only make system calls there, because other threads may have
+// held any lock during the fork, so the parent prepares everything.
 struct ChildSetup {
   const SubprocessOptions& options;
   std::string path;
@@ -40,8 +40,7 @@ struct ChildSetup {
   // Ends the child unless a system call succeeded.
   void require(bool succeeded, const char* step) const {
     if (succeeded) return;
-    for (const char* part : {step, ::strerrordesc_np(errno)})
-      (void)!::write(report, part, std::strlen(part));
+    for (const char* part : {step, ::strerrordesc_np(errno)}) (void)!::write(report, part, std::strlen(part));
     ::_exit(kCannotStart);
   }
 
@@ -60,10 +59,8 @@ struct ChildSetup {
     require(options.netns < 0 || ::setns(options.netns, CLONE_NEWNET) == 0, "setns: ");
     if (options.hosts.empty()) return;
     // A slave mount namespace receives later mounts of the host, but does not propagate its own.
-    require(::unshare(CLONE_NEWNS) == 0 &&
-                ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
-                (::mount(options.hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr) == 0 ||
-                 errno == ENOENT),
+    require(::unshare(CLONE_NEWNS) == 0 && ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) == 0 &&
+                (::mount(options.hosts.c_str(), "/etc/hosts", nullptr, MS_BIND, nullptr) == 0 || errno == ENOENT),
             "mounting /etc/hosts: ");
   }
 
@@ -92,8 +89,7 @@ struct ChildSetup {
 
   // Uses raw system calls, because the C library's wrappers try to change all threads of the process.
   void drop_privileges() const {
-    for (unsigned long capability = 0; ::prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) == 0;)
-      ++capability;
+    for (unsigned long capability = 0; ::prctl(PR_CAPBSET_DROP, capability, 0, 0, 0) == 0;) ++capability;
     require(::syscall(SYS_setgroups, 0, nullptr) == 0, "setgroups: ");
     require(::syscall(SYS_setresgid, kNobody, kNobody, kNobody) == 0, "setresgid: ");
     require(::syscall(SYS_setresuid, kNobody, kNobody, kNobody) == 0, "setresuid: ");
@@ -143,9 +139,7 @@ std::string path_of_program(const std::string& name) {
   for (const auto directory : split(directories != nullptr ? directories : "/bin:/usr/bin", ':')) {
     std::string path = fmt::format("{}/{}", directory.empty() ? "." : directory, name);
     struct stat info {};
-    if (::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) &&
-        ::access(path.c_str(), X_OK) == 0)
-      return path;
+    if (::stat(path.c_str(), &info) == 0 && S_ISREG(info.st_mode) && ::access(path.c_str(), X_OK) == 0) return path;
   }
   return {};  // execve() fails with ENOENT
 }
@@ -245,8 +239,7 @@ Subprocess::~Subprocess() {
 bool Subprocess::has_ended(MonoTime deadline) const {
   for (pollfd ended{.fd = handle_.get(), .events = POLLIN, .revents = 0};;) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - mono_now()).count();
-    if (::poll(&ended, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, 60'000))) > 0)
-      return true;
+    if (::poll(&ended, 1, static_cast<int>(std::clamp<std::int64_t>(left, 0, 60'000))) > 0) return true;
     if (left <= 0) return false;
   }
 }
@@ -272,8 +265,7 @@ std::optional<int> Subprocess::wait_until(MonoTime deadline) {
 
 int Subprocess::killed_by() const { return WIFSIGNALED(status_) ? WTERMSIG(status_) : 0; }
 
-Result<CapturedOutput> run_and_capture(SubprocessOptions options, Capture capture,
-                                       const std::stop_token& stop) {
+Result<CapturedOutput> run_and_capture(SubprocessOptions options, Capture capture, const std::stop_token& stop) {
   ZQ_TRY(Pipe output, pipe_from_child());
   options.stdio[STDOUT_FILENO] = output.write.get();
   if (capture == Capture::kOutputAndErrors) options.stdio[STDERR_FILENO] = output.write.get();

@@ -23,7 +23,7 @@ inline constexpr unsigned kNobody = 65534;  // UID and GID of the user nobody on
 struct SubprocessOptions {
   enum class Group { kInherit, kNew, kNewSession };
 
-  std::vector<std::string> argv = {};  // an argv[0] without a slash is searched in PATH
+  std::vector<std::string> argv = {};                // an argv[0] without a slash is searched in PATH
   std::optional<std::vector<std::string>> env = {};  // "NAME=value", the whole environment
   int program = -1;                                  // an open file to execute instead of argv[0]
   std::array<int, 3> stdio = {-1, -1, -1};
@@ -93,7 +93,6 @@ struct CapturedOutput {
 };
 enum class Capture { kOutput, kOutputAndErrors };
 // Runs a child to its end and returns what it printed. A stop request sends it SIGTERM.
-Result<CapturedOutput> run_and_capture(SubprocessOptions options, Capture capture,
-                                       const std::stop_token& stop = {});
+Result<CapturedOutput> run_and_capture(SubprocessOptions options, Capture capture, const std::stop_token& stop = {});
 
 }  // namespace zq

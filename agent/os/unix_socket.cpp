@@ -58,10 +58,9 @@ Result<std::optional<SocketOwner>> who_listens(const std::string& path) {
 Result<UniqueFd> listen_on_unix(const std::string& path) {
   ZQ_TRY(const auto other, who_listens(path));
   if (other) {
-    return fail(
-        ErrorCode::kRefused,
-        "cannot listen on unix:{}: {} already listens there; stop it or choose another path", path,
-        other->process > 0 ? fmt::format("process {}", other->process) : "another process");
+    return fail(ErrorCode::kRefused,
+                "cannot listen on unix:{}: {} already listens there; stop it or choose another path", path,
+                other->process > 0 ? fmt::format("process {}", other->process) : "another process");
   }
   UniqueFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd) return fail_errno(errno, "creating a unix socket");
@@ -73,8 +72,7 @@ Result<UniqueFd> listen_on_unix(const std::string& path) {
   if (::fchmod(fd.get(), 0600) != 0 ||
       ::bind(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
       ::listen(fd.get(), SOMAXCONN) != 0) {
-    return fail(ErrorCode::kInput, "cannot listen on unix:{}: {}", path,
-                std::generic_category().message(errno));
+    return fail(ErrorCode::kInput, "cannot listen on unix:{}: {}", path, std::generic_category().message(errno));
   }
   return fd;
 }

@@ -42,9 +42,8 @@ std::size_t encode_path_packet(const PathPacket& packet, std::span<std::uint8_t>
   std::uint8_t* const out = buffer.data();
   const std::string_view node = packet.node.substr(0, kPathNameMax);
   put(out, kMagic, 4);
-  out[4] =
-      static_cast<std::uint8_t>((packet.echo ? kEcho : 0) | (packet.want_echo ? kWantEcho : 0) |
-                                (packet.in_window ? kInWindow : 0) | (packet.padded ? kPadded : 0));
+  out[4] = static_cast<std::uint8_t>((packet.echo ? kEcho : 0) | (packet.want_echo ? kWantEcho : 0) |
+                                     (packet.in_window ? kInWindow : 0) | (packet.padded ? kPadded : 0));
   out[5] = static_cast<std::uint8_t>(node.size());
   put(out + 6, packet.target, 2);
   put(out + 8, packet.run, 8);
@@ -68,8 +67,7 @@ std::optional<DecodedPathPacket> decode_path_packet(std::span<const std::uint8_t
   const std::size_t name = bytes.size() - kPathHeaderSize;
   // Corruption flips only one or two bits, so a nearly correct magic number marks a damaged probe.
   if (std::popcount(get(in, 4) ^ kMagic) > 2) return std::nullopt;
-  decoded.damaged =
-      in[5] != name || get(in, 4) != kMagic || get(in + kCheckAt, 4) != check_value(bytes);
+  decoded.damaged = in[5] != name || get(in, 4) != kMagic || get(in + kCheckAt, 4) != check_value(bytes);
   PathPacket& packet = decoded.packet;
   packet.echo = (in[4] & kEcho) != 0;
   packet.want_echo = (in[4] & kWantEcho) != 0;

@@ -11,8 +11,7 @@
 
 namespace zq {
 
-Result<std::unique_ptr<PathProber>> PathProber::start(const ArmOrder& order,
-                                                      const std::string& node) {
+Result<std::unique_ptr<PathProber>> PathProber::start(const ArmOrder& order, const std::string& node) {
   std::unique_ptr<PathProber> prober(new PathProber());
   if (order.probe_port != 0) {
     for (const auto& own : order.own) {
@@ -21,8 +20,8 @@ Result<std::unique_ptr<PathProber>> PathProber::start(const ArmOrder& order,
     }
   }
   for (const bool v4 : {true, false}) {
-    const auto own = std::find_if(order.own.begin(), order.own.end(),
-                                  [v4](const auto& address) { return address.is_v4() == v4; });
+    const auto own =
+        std::find_if(order.own.begin(), order.own.end(), [v4](const auto& address) { return address.is_v4() == v4; });
     if (own == order.own.end()) continue;
     const auto is_wanted = [&](PathSocket::Kind kind) {
       return std::ranges::any_of(order.targets, [&](const PathTarget& target) {

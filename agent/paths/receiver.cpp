@@ -30,8 +30,7 @@ struct PathReceiver::Buffers {
   std::array<mmsghdr, kBatch> messages{};
 };
 
-PathReceiver::PathReceiver(const ArmOrder& order, const std::vector<PathSocket>& sockets,
-                           PathSender& sender)
+PathReceiver::PathReceiver(const ArmOrder& order, const std::vector<PathSocket>& sockets, PathSender& sender)
     : run_(short_hash(order.run)),
       sockets_(sockets),
       sender_(sender),
@@ -99,12 +98,10 @@ std::size_t PathReceiver::drain(std::size_t socket) {
     buffers.messages[i] = {header, 0};
   }
   // A failure here is the ICMP error of an earlier send, which this call has now cleared.
-  const int count =
-      ::recvmmsg(sockets_[socket].fd.get(), buffers.messages.data(), kBatch, MSG_DONTWAIT, nullptr);
+  const int count = ::recvmmsg(sockets_[socket].fd.get(), buffers.messages.data(), kBatch, MSG_DONTWAIT, nullptr);
   for (int n = 0; n < count; ++n) {
     const auto i = static_cast<std::size_t>(n);
-    take(socket, {buffers.bytes[i].data(), buffers.messages[i].msg_len},
-         buffers.messages[i].msg_hdr);
+    take(socket, {buffers.bytes[i].data(), buffers.messages[i].msg_len}, buffers.messages[i].msg_hdr);
   }
   return static_cast<std::size_t>(std::max(count, 0));
 }
@@ -118,8 +115,7 @@ void PathReceiver::take(std::size_t index, std::span<std::uint8_t> bytes, const 
     return;
   }
   if (socket.kind == PathSocket::Kind::kConnects) {
-    if (const auto answer = read_connect_answer(socket.own, bytes))
-      sender_.take_answer(*answer, from, at_ns);
+    if (const auto answer = read_connect_answer(socket.own, bytes)) sender_.take_answer(*answer, from, at_ns);
     return;
   }
   const auto decoded = decode_path_packet(bytes);
@@ -153,14 +149,14 @@ void PathReceiver::take(std::size_t index, std::span<std::uint8_t> bytes, const 
   std::array<std::uint8_t, kPathPacketMax> reply{};
   const std::size_t size = encode_path_packet(echo, reply);
   // Send errors are ignored: the probe's sender treats the echo as lost.
-  if (::sendto(socket.fd.get(), reply.data(), size, MSG_DONTWAIT,
-               static_cast<const sockaddr*>(header.msg_name), header.msg_namelen) > 0) {
+  if (::sendto(socket.fd.get(), reply.data(), size, MSG_DONTWAIT, static_cast<const sockaddr*>(header.msg_name),
+               header.msg_namelen) > 0) {
     note(from, &ProbeTraffic::sent);
   }
 }
 
-void PathReceiver::take_echo_reply(const PathSocket& socket, std::span<std::uint8_t> message,
-                                   const IpAddress& from, std::int64_t at_ns) {
+void PathReceiver::take_echo_reply(const PathSocket& socket, std::span<std::uint8_t> message, const IpAddress& from,
+                                   std::int64_t at_ns) {
   const auto decoded = decode_path_packet(echo_reply_payload(socket.own, message));
   if (!decoded || decoded->damaged || decoded->packet.run != run_) return;
   PathPacket echo = decoded->packet;  // the reply repeats our own payload
@@ -169,8 +165,7 @@ void PathReceiver::take_echo_reply(const PathSocket& socket, std::span<std::uint
   sender_.take_echo(echo, from, at_ns);
 }
 
-void PathReceiver::count(Senders& senders, const PathPacket& packet, const IpAddress& from,
-                         std::int64_t at_ns) {
+void PathReceiver::count(Senders& senders, const PathPacket& packet, const IpAddress& from, std::int64_t at_ns) {
   auto entry = senders.by_name.find(packet.node);
   if (entry == senders.by_name.end()) {
     if (senders.by_name.size() >= kMaxSenders) return;

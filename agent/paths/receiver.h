@@ -50,8 +50,8 @@ class PathReceiver {
 
   std::size_t drain(std::size_t socket);  // reads one batch; returns the number of packets
   void take(std::size_t socket, std::span<std::uint8_t> bytes, const msghdr& header);
-  void take_echo_reply(const PathSocket& socket, std::span<std::uint8_t> message,
-                       const IpAddress& from, std::int64_t at_ns);
+  void take_echo_reply(const PathSocket& socket, std::span<std::uint8_t> message, const IpAddress& from,
+                       std::int64_t at_ns);
   void note(const IpAddress& peer, std::uint64_t ProbeTraffic::*which);
   // The caller holds mutex_.
   void count(Senders& senders, const PathPacket& packet, const IpAddress& from, std::int64_t at_ns);

@@ -32,16 +32,14 @@ constexpr std::uint64_t kLargeProbeEach = 10;
 // Returns whether this entry of the fault schedule is active now and stays active for at least kWindowMargin.
 bool stays_in_force(const FaultSegment& segment, Nanos now) {
   if (!segment.in_force(now) || now >= segment.window.until - kWindowMargin) return false;
-  return segment.period == Nanos{0} ||
-         (now - segment.window.from) % segment.period < segment.on - kWindowMargin;
+  return segment.period == Nanos{0} || (now - segment.window.from) % segment.period < segment.on - kWindowMargin;
 }
 
 // Returns whether the packet filter must drop a probe that is sent now, even if it is kWindowMargin late. Ignores
 // schedule entries that match only some packets, because only the filter knows whether they match the probe.
 bool in_window(const std::vector<FaultSegment>& segments, Nanos now) {
   for (const FaultSegment& segment : segments) {
-    const bool starts_in_time =
-        segment.window.from <= now + kWindowMargin && now < segment.window.until;
+    const bool starts_in_time = segment.window.from <= now + kWindowMargin && now < segment.window.until;
     if (segment.treatment == Treatment::kImpair) {
       if (starts_in_time) return false;  // impaired, not dropped: the probe may arrive
       continue;
@@ -81,8 +79,7 @@ Result<std::unique_ptr<PathSender>> PathSender::make(const ArmOrder& order, cons
       return s.kind == socket_kind(where) && s.own.is_v4() == where.address.is_v4();
     });
     if (socket == sockets.end()) {
-      return fail(ErrorCode::kRefused,
-                  "cannot probe {} ({}): this node has no address of that IP family", where.node,
+      return fail(ErrorCode::kRefused, "cannot probe {} ({}): this node has no address of that IP family", where.node,
                   where.address.to_string());
     }
     Target target;
@@ -141,15 +138,13 @@ void PathSender::take_echo(const PathPacket& echo, const IpAddress& from, std::i
   if (target.where.address == from && echo.node == node_) count_echo(target, echo, at_ns);
 }
 
-void PathSender::take_answer(const ConnectAnswer& answer, const IpAddress& from,
-                             std::int64_t at_ns) {
+void PathSender::take_answer(const ConnectAnswer& answer, const IpAddress& from, std::int64_t at_ns) {
   const auto lock = enter();
   for (Target& target : targets_) {
     if (target.where.address != from || target.where.tcp_port != answer.port) continue;
     if (target.attempts.empty()) continue;
     const PathPacket& attempt = target.attempts[answer.number % kAttemptsKept];
-    const bool is_ours = attempt.sent_ns != 0 &&
-                         static_cast<std::uint32_t>(run_ + attempt.sequence) == answer.number;
+    const bool is_ours = attempt.sent_ns != 0 && static_cast<std::uint32_t>(run_ + attempt.sequence) == answer.number;
     if (is_ours) count_echo(target, attempt, at_ns);
   }
 }
@@ -249,20 +244,17 @@ void PathSender::send_large(Target& target, PathPacket packet, Nanos now) {
     packet.in_window = segment.treatment != Treatment::kImpair;
     // The smallest packet that the fault selects is the likeliest to fit the interface's MTU.
     const std::size_t headers = target.where.address.is_v4() ? 20 + 8 : 40 + 8;
-    std::vector<std::uint8_t> bytes(
-        std::max(kPathPacketMax + headers, scope.larger_than + std::size_t{1}) - headers);
+    std::vector<std::uint8_t> bytes(std::max(kPathPacketMax + headers, scope.larger_than + std::size_t{1}) - headers);
     encode_path_packet(packet, bytes);
     send(target, packet, bytes);
   }
 }
 
-bool PathSender::send(Target& target, const PathPacket& packet,
-                      std::span<const std::uint8_t> bytes) {
+bool PathSender::send(Target& target, const PathPacket& packet, std::span<const std::uint8_t> bytes) {
   ssize_t sent = 0;
   do {
-    sent =
-        ::sendto(sockets_[target.socket].fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT,
-                 reinterpret_cast<const sockaddr*>(&target.address.storage), target.address.length);
+    sent = ::sendto(sockets_[target.socket].fd.get(), bytes.data(), bytes.size(), MSG_DONTWAIT,
+                    reinterpret_cast<const sockaddr*>(&target.address.storage), target.address.length);
   } while (sent < 0 && errno == EINTR);
   if (sent < 0) {
     target.counts.set_send_errors(target.counts.send_errors() + 1);
@@ -291,9 +283,9 @@ std::span<const std::uint8_t> PathSender::encode(Target& target, const PathPacke
     std::copy_n(payload.begin(), size, buffer_.begin());
     return std::span(buffer_).first(size);
   }
-  return std::span(buffer_).first(encode_echo_request(
-      target.where.address, static_cast<std::uint16_t>(run_),
-      static_cast<std::uint16_t>(packet.sequence), std::span(payload).first(size), buffer_));
+  return std::span(buffer_).first(encode_echo_request(target.where.address, static_cast<std::uint16_t>(run_),
+                                                      static_cast<std::uint16_t>(packet.sequence),
+                                                      std::span(payload).first(size), buffer_));
 }
 
 }  // namespace zq

@@ -45,16 +45,12 @@ Result<UniqueFd> open_socket(const IpAddress& own, int type, int protocol, std::
     return fd;
   }
   if (errno == EADDRNOTAVAIL) {
-    return fail(
-        ErrorCode::kRefused,
-        "{}: this node does not have the address; correct the node's addresses in the cluster file",
-        name);
+    return fail(ErrorCode::kRefused,
+                "{}: this node does not have the address; correct the node's addresses in the cluster file", name);
   }
   if (errno == EADDRINUSE) {
-    return fail(
-        ErrorCode::kRefused,
-        "{}: the port is in use; choose another port for path probes (test packets between nodes)",
-        name);
+    return fail(ErrorCode::kRefused,
+                "{}: the port is in use; choose another port for path probes (test packets between nodes)", name);
   }
   return fail_errno(errno, name);
 }
@@ -70,8 +66,7 @@ std::uint16_t internet_checksum(std::span<const std::uint8_t> bytes) {
 }
 
 // Strips the IP header, which a raw IPv4 socket includes and a raw IPv6 socket does not.
-std::span<const std::uint8_t> without_ip_header(const IpAddress& own,
-                                                std::span<const std::uint8_t> message) {
+std::span<const std::uint8_t> without_ip_header(const IpAddress& own, std::span<const std::uint8_t> message) {
   if (!own.is_v4()) return message;
   const std::size_t header = message.empty() ? 0 : std::size_t{message[0] & 0x0fU} * 4;
   if (header < sizeof(iphdr) || message.size() < header) return {};
@@ -153,8 +148,7 @@ Result<PathSocket> open_connect_socket(const IpAddress& own, std::uint16_t port)
 
 std::int64_t ReceiveClock::time_of(const msghdr& message, std::int64_t now_ns) {
   auto* const header = const_cast<msghdr*>(&message);  // CMSG_NXTHDR needs non-const but only reads
-  for (cmsghdr* control = CMSG_FIRSTHDR(header); control != nullptr;
-       control = CMSG_NXTHDR(header, control)) {
+  for (cmsghdr* control = CMSG_FIRSTHDR(header); control != nullptr; control = CMSG_NXTHDR(header, control)) {
     if (control->cmsg_level != SOL_SOCKET || control->cmsg_type != SO_TIMESTAMPNS) continue;
     timespec stamp{};
     std::memcpy(&stamp, CMSG_DATA(control), sizeof stamp);
@@ -173,9 +167,8 @@ std::int64_t ReceiveClock::time_of_stamp(std::int64_t real_ns, Nanos ahead, std:
   return at_ns <= now_ns && at_ns > set_at_ns_ ? at_ns : now_ns;
 }
 
-std::size_t encode_echo_request(const IpAddress& own, std::uint16_t identifier,
-                                std::uint16_t sequence, std::span<const std::uint8_t> payload,
-                                std::span<std::uint8_t> buffer) {
+std::size_t encode_echo_request(const IpAddress& own, std::uint16_t identifier, std::uint16_t sequence,
+                                std::span<const std::uint8_t> payload, std::span<std::uint8_t> buffer) {
   icmphdr header{};  // ICMPv6 has the same layout
   header.type = own.is_v4() ? ICMP_ECHO : ICMP6_ECHO_REQUEST;
   header.un.echo = {htons(identifier), htons(sequence)};
@@ -192,8 +185,7 @@ std::size_t encode_echo_request(const IpAddress& own, std::uint16_t identifier,
 
 std::span<std::uint8_t> echo_reply_payload(const IpAddress& own, std::span<std::uint8_t> message) {
   message = message.last(without_ip_header(own, message).size());
-  if (message.size() < kEchoHeaderSize ||
-      message[0] != (own.is_v4() ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY)) {
+  if (message.size() < kEchoHeaderSize || message[0] != (own.is_v4() ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY)) {
     return {};
   }
   return message.subspan(kEchoHeaderSize);
@@ -221,8 +213,7 @@ void encode_connect(const ConnectPacket& packet, std::span<std::uint8_t, kConnec
   write_big_endian(internet_checksum(summed), buffer.subspan(16, 2));
 }
 
-std::optional<ConnectAnswer> read_connect_answer(const IpAddress& own,
-                                                 std::span<const std::uint8_t> message) {
+std::optional<ConnectAnswer> read_connect_answer(const IpAddress& own, std::span<const std::uint8_t> message) {
   const std::span<const std::uint8_t> segment = without_ip_header(own, message);
   if (segment.size() < sizeof(tcphdr)) return std::nullopt;
   const unsigned flags = segment[13] & (TH_SYN | TH_RST | TH_ACK);

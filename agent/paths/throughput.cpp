@@ -31,8 +31,8 @@ constexpr int kTurns = 16;
 // keeps each unit small relative to the total that it has sent.
 constexpr std::size_t kLeastUnit = 4 << 10;
 constexpr std::size_t kUnitsSent = 256;
-// The receiver polls every kPollIntervalMs. A gap above kMachineStall means that it had no CPU. If the whole machine stalled,
-// no data could arrive and the rate limiter's tokens for that time are lost.
+// The receiver polls every kPollIntervalMs. A gap above kMachineStall means that it had no CPU. If the whole machine
+// stalled, no data could arrive and the rate limiter's tokens for that time are lost.
 constexpr int kPollIntervalMs = 10;  // ms
 constexpr Nanos kMachineStall = std::chrono::milliseconds(25);
 
@@ -51,17 +51,14 @@ class Arrivals {
   [[nodiscard]] int fd() const { return fd_.get(); }
   [[nodiscard]] bool is_of_the_run() const { return begun_; }
   // Returns the time at which the measurement ends even if no more data arrives, or max() if none is running.
-  [[nodiscard]] MonoTime until() const {
-    return reported_ || !begun_ || endless_ ? MonoTime::max() : until_;
-  }
+  [[nodiscard]] MonoTime until() const { return reported_ || !begun_ || endless_ ? MonoTime::max() : until_; }
 
   // Reads the available data. Returns false when the connection should be closed.
   bool take(std::uint64_t run) {
     // Limit the reads of an endless transfer, so that it cannot starve other connections.
     for (int turn = 0; turn < kTurns || !endless_; ++turn) {
       const ssize_t got = begun_ ? ::recv(fd_.get(), nullptr, kChunk, MSG_TRUNC | MSG_DONTWAIT)
-                                 : ::recv(fd_.get(), request_.data() + have_,
-                                          request_.size() - have_, MSG_DONTWAIT);
+                                 : ::recv(fd_.get(), request_.data() + have_, request_.size() - have_, MSG_DONTWAIT);
       if (got < 0) return errno == EAGAIN || errno == EINTR;
       if (got == 0) {
         if (!endless_) report();
@@ -129,8 +126,7 @@ class Arrivals {
     reported_ = true;
     end_stretch();
     if (counted_.took == Nanos{0}) counted_ = {total_, mono_now() - first_};
-    const Reply reply{htobe64(counted_.bytes),
-                      htobe64(static_cast<std::uint64_t>(counted_.took.count()))};
+    const Reply reply{htobe64(counted_.bytes), htobe64(static_cast<std::uint64_t>(counted_.took.count()))};
     (void)::send(fd_.get(), reply.data(), sizeof reply, MSG_NOSIGNAL | MSG_DONTWAIT);
     (void)::shutdown(fd_.get(), SHUT_WR);
   }
@@ -152,8 +148,7 @@ class Arrivals {
 
 Result<UniqueFd> listen_on(const IpAddress& own, std::uint16_t port) {
   const std::string name = fmt::format("throughput {} port {}", own.to_string(), port);
-  UniqueFd fd(
-      ::socket(own.is_v4() ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  UniqueFd fd(::socket(own.is_v4() ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd) return fail_errno(errno, name);
   const int on = 1;
   // Connections of the previous run may still be closing.
@@ -176,8 +171,7 @@ Result<UniqueFd> listen_on(const IpAddress& own, std::uint16_t port) {
 
 }  // namespace
 
-Result<std::unique_ptr<Throughput>> Throughput::start(const std::string& run,
-                                                      const std::vector<IpAddress>& own,
+Result<std::unique_ptr<Throughput>> Throughput::start(const std::string& run, const std::vector<IpAddress>& own,
                                                       std::uint16_t port) {
   UniqueFd stopped(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   UniqueFd cancelled(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
@@ -194,13 +188,9 @@ Result<std::unique_ptr<Throughput>> Throughput::start(const std::string& run,
   return self;
 }
 
-Throughput::Throughput(std::uint64_t run, std::vector<IpAddress> own, std::uint16_t port,
-                       UniqueFd stopped, UniqueFd cancelled)
-    : run_(run),
-      own_(std::move(own)),
-      port_(port),
-      stopped_(std::move(stopped)),
-      cancelled_(std::move(cancelled)) {}
+Throughput::Throughput(std::uint64_t run, std::vector<IpAddress> own, std::uint16_t port, UniqueFd stopped,
+                       UniqueFd cancelled)
+    : run_(run), own_(std::move(own)), port_(port), stopped_(std::move(stopped)), cancelled_(std::move(cancelled)) {}
 
 Throughput::~Throughput() { stop(); }
 
@@ -229,8 +219,7 @@ void Throughput::accept_all() {
   while (true) {
     polled.assign(1, {stopped_.get(), POLLIN, 0});
     // Any host can connect, so only connections that have sent this run's header count towards the limit.
-    const bool room =
-        std::ranges::count_if(connections, &Arrivals::is_of_the_run) < kMaxConnections;
+    const bool room = std::ranges::count_if(connections, &Arrivals::is_of_the_run) < kMaxConnections;
     for (const auto& listener : listeners_) {
       polled.push_back({listener.get(), static_cast<short>(room ? POLLIN : 0), 0});
     }
@@ -239,11 +228,10 @@ void Throughput::accept_all() {
       polled.push_back({connection.fd(), POLLIN, 0});
       until = std::min(until, connection.until());
     }
-    const bool measuring = std::ranges::any_of(
-        connections, [](const Arrivals& each) { return each.until() != MonoTime::max(); });
+    const bool measuring =
+        std::ranges::any_of(connections, [](const Arrivals& each) { return each.until() != MonoTime::max(); });
     const int time_limit = milliseconds_until(until);
-    (void)::poll(polled.data(), polled.size(),
-                 measuring ? std::min(time_limit, kPollIntervalMs) : time_limit);
+    (void)::poll(polled.data(), polled.size(), measuring ? std::min(time_limit, kPollIntervalMs) : time_limit);
     if (polled[0].revents != 0) return;
     std::size_t at = 1 + listeners_.size();
     for (auto it = connections.begin(); it != connections.end(); ++at) {
@@ -268,20 +256,18 @@ Result<Goodput> Throughput::measure(const IpAddress& peer, Nanos length) {
     return fail(ErrorCode::kInput, "throughput: {} is outside {} to {}", format_duration(length),
                 format_duration(kShortest), format_duration(kLongest));
   }
-  const auto from = std::find_if(own_.begin(), own_.end(),
-                                 [&](const IpAddress& own) { return own.is_v4() == peer.is_v4(); });
+  const auto from =
+      std::find_if(own_.begin(), own_.end(), [&](const IpAddress& own) { return own.is_v4() == peer.is_v4(); });
   if (port_ == 0 || from == own_.end()) {
-    return fail(ErrorCode::kRefused, "cannot measure throughput to {}: this node has no {}",
-                peer.to_string(), port_ == 0 ? "probe port" : "address of that IP family");
+    return fail(ErrorCode::kRefused, "cannot measure throughput to {}: this node has no {}", peer.to_string(),
+                port_ == 0 ? "probe port" : "address of that IP family");
   }
   {
     const std::lock_guard lock(mutex_);
     if (ended_)
-      return fail(ErrorCode::kCancelled, "cannot measure throughput to {}: the run is ending",
-                  peer.to_string());
+      return fail(ErrorCode::kCancelled, "cannot measure throughput to {}: the run is ending", peer.to_string());
     if (!under_way_.insert(peer).second) {
-      return fail(ErrorCode::kRefused, "throughput to {}: a measurement is already running",
-                  peer.to_string());
+      return fail(ErrorCode::kRefused, "throughput to {}: a measurement is already running", peer.to_string());
     }
   }
   auto result = send_to(peer, *from, length);
@@ -289,14 +275,12 @@ Result<Goodput> Throughput::measure(const IpAddress& peer, Nanos length) {
   under_way_.erase(peer);
   idle_.notify_all();
   if (!result) {
-    return tl::unexpected(
-        std::move(result).error().with_context("throughput to " + peer.to_string()));
+    return tl::unexpected(std::move(result).error().with_context("throughput to " + peer.to_string()));
   }
   return result;
 }
 
-Result<Goodput> Throughput::send_to(const IpAddress& peer, const IpAddress& from,
-                                    Nanos length) const {
+Result<Goodput> Throughput::send_to(const IpAddress& peer, const IpAddress& from, Nanos length) const {
   UniqueFd fd;
   ZQ_RETURN_IF_ERROR(in_netns(netns_.get(), [&]() -> Status {
     ZQ_TRY(fd, connect_bulk(from, peer, port_));
@@ -324,25 +308,23 @@ Result<Goodput> Throughput::send_to(const IpAddress& peer, const IpAddress& from
   Reply reply{};
   for (std::size_t have = 0; have < sizeof reply;) {
     const bool sending = mono_now() < end;
-    ZQ_TRY(const bool going, wait(static_cast<short>(sending ? POLLIN | POLLOUT : POLLIN),
-                                  sending ? end : time_limit));
+    ZQ_TRY(const bool going, wait(static_cast<short>(sending ? POLLIN | POLLOUT : POLLIN), sending ? end : time_limit));
     if (!going && !sending) {
       return fail(ErrorCode::kTimeout, "the peer reported no result within {} after the transfer",
                   format_duration(kReplyTimeout));
     }
     if (sending) {
       const std::size_t unit = std::clamp(sent / kUnitsSent, kLeastUnit, data.size());
-      const ssize_t taken =
-          ::send(fd.get(), data.data(), unit, MSG_NOSIGNAL | MSG_DONTWAIT | MSG_EOR);
+      const ssize_t taken = ::send(fd.get(), data.data(), unit, MSG_NOSIGNAL | MSG_DONTWAIT | MSG_EOR);
       if (taken > 0) sent += static_cast<std::size_t>(taken);
     }
-    const ssize_t got = ::recv(fd.get(), reinterpret_cast<char*>(reply.data()) + have,
-                               sizeof reply - have, MSG_DONTWAIT);
+    const ssize_t got =
+        ::recv(fd.get(), reinterpret_cast<char*>(reply.data()) + have, sizeof reply - have, MSG_DONTWAIT);
     if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
-      return fail(
-          ErrorCode::kUnavailable,
-          "the peer closed the connection ({}); check that the peer's agent is armed for the same run (prepared for it by the controller)",
-          got == 0 ? "end of stream" : std::strerror(errno));
+      return fail(ErrorCode::kUnavailable,
+                  "the peer closed the connection ({}); check that the peer's agent is armed for the same run "
+                  "(prepared for it by the controller)",
+                  got == 0 ? "end of stream" : std::strerror(errno));
     }
     if (got > 0) have += static_cast<std::size_t>(got);
   }

@@ -31,8 +31,7 @@ class Throughput {
 
   // Listens on `port` at every address in `own`, or nowhere if the port is 0. Uses the calling thread's network
   // namespace, also for measure(). Returns kRefused if an address is not local or the port is in use.
-  static Result<std::unique_ptr<Throughput>> start(const std::string& run,
-                                                   const std::vector<IpAddress>& own,
+  static Result<std::unique_ptr<Throughput>> start(const std::string& run, const std::vector<IpAddress>& own,
                                                    std::uint16_t port);
   ~Throughput();  // calls stop()
   Throughput(const Throughput&) = delete;
@@ -48,8 +47,7 @@ class Throughput {
   void stop();
 
  private:
-  Throughput(std::uint64_t run, std::vector<IpAddress> own, std::uint16_t port, UniqueFd stopped,
-             UniqueFd cancelled);
+  Throughput(std::uint64_t run, std::vector<IpAddress> own, std::uint16_t port, UniqueFd stopped, UniqueFd cancelled);
   Result<Goodput> send_to(const IpAddress& peer, const IpAddress& from, Nanos length) const;
   void accept_all();
 

@@ -47,17 +47,15 @@ Observation::Outcome outcome_of_errno(int error_number) {
 
 ProbeResult result_of_errno(int error_number) {
   const Observation::Outcome outcome = outcome_of_errno(error_number);
-  const bool is_shortage = error_number == EMFILE || error_number == ENFILE ||
-                           error_number == ENOMEM || error_number == ENOBUFS;
+  const bool is_shortage =
+      error_number == EMFILE || error_number == ENFILE || error_number == ENOMEM || error_number == ENOBUFS;
   return {.outcome = outcome,
           .error = std::generic_category().message(error_number),
           .clients_fail_too = outcome == Observation::FAILED && !is_shortage,
           .was_accepted = error_number == ECONNRESET || error_number == EPIPE};
 }
 
-ProbeResult failed_result(std::string why) {
-  return {.outcome = Observation::FAILED, .error = std::move(why)};
-}
+ProbeResult failed_result(std::string why) { return {.outcome = Observation::FAILED, .error = std::move(why)}; }
 
 Observation observation_of(ProbeResult result) {
   Observation observation;
@@ -67,18 +65,14 @@ Observation observation_of(ProbeResult result) {
   observation.set_body(std::move(result.body));
   observation.set_error(to_plain_text(result.error));
   observation.mutable_addresses()->Add(result.addresses.begin(), result.addresses.end());
-  for (const auto& [name, value] : result.headers)
-    (*observation.mutable_headers())[name] = to_plain_text(value);
+  for (const auto& [name, value] : result.headers) (*observation.mutable_headers())[name] = to_plain_text(value);
   return observation;
 }
 
-std::unique_ptr<Attempt> start_known(ProbeResult result) {
-  return std::make_unique<KnownAttempt>(std::move(result));
-}
+std::unique_ptr<Attempt> start_known(ProbeResult result) { return std::make_unique<KnownAttempt>(std::move(result)); }
 
 std::unique_ptr<Attempt> start_attempt(const zonequake::Probe& probe, HttpClient& http) {
-  if (probe.as_client() && (probe.has_http() || probe.has_tcp()))
-    return start_as_client(probe, http);
+  if (probe.as_client() && (probe.has_http() || probe.has_tcp())) return start_as_client(probe, http);
   switch (probe.what_case()) {
     case zonequake::Probe::kHttp:
       return http.start(probe.http(), std::chrono::milliseconds(probe.timeout_ms()));
@@ -101,8 +95,7 @@ ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline) {
   return attempt_until(probe, deadline, PinnedNames());
 }
 
-ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline,
-                          const PinnedNames& names) {
+ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline, const PinnedNames& names) {
   HttpClient client;
   client.set_names(names);
   zonequake::Probe with_deadline = probe;

@@ -18,9 +18,9 @@ class PinnedNames;
 
 struct ProbeResult {
   zonequake::Observation::Outcome outcome = zonequake::Observation::FAILED;
-  int status = 0;       // HTTP status, exit code
-  std::string body{};   // the complete response
-  std::string error{};  // why there is no response; the same cause gives the same text
+  int status = 0;                                // HTTP status, exit code
+  std::string body{};                            // the complete response
+  std::string error{};                           // why there is no response; the same cause gives the same text
   std::map<std::string, std::string> headers{};  // the requested response headers
   std::string redirect{};                        // the absolute target URL of an HTTP redirect
   // With FAILED: the cause is the server or the network, not the probe.
@@ -57,11 +57,9 @@ class Attempt {
 
 // Each of these starts one attempt. `names` must stay valid only during the call.
 std::unique_ptr<Attempt> start_tcp(const zonequake::TcpProbe& probe, const PinnedNames& names);
-std::unique_ptr<Attempt> start_four_letter(const zonequake::FourLetterProbe& probe,
-                                           const PinnedNames& names);
+std::unique_ptr<Attempt> start_four_letter(const zonequake::FourLetterProbe& probe, const PinnedNames& names);
 std::unique_ptr<Attempt> start_exec(const zonequake::ExecProbe& probe, const PinnedNames& names);
-std::unique_ptr<Attempt> start_canary(const zonequake::CanaryProbe& probe,
-                                      const PinnedNames& names);
+std::unique_ptr<Attempt> start_canary(const zonequake::CanaryProbe& probe, const PinnedNames& names);
 std::unique_ptr<Attempt> start_instances(const zonequake::InstancesProbe& probe, HttpClient& http);
 // Returns an attempt with a fixed result, for probes that cannot run.
 std::unique_ptr<Attempt> start_known(ProbeResult result);
@@ -72,8 +70,7 @@ std::unique_ptr<Attempt> start_attempt(const zonequake::Probe& probe, HttpClient
 
 // Runs one attempt on the calling thread and blocks until it ends or the deadline passes.
 ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline);
-ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline,
-                          const PinnedNames& names);
+ProbeResult attempt_until(const zonequake::Probe& probe, MonoTime deadline, const PinnedNames& names);
 
 // Converts an errno of connect, send or recv to a result with the kernel's error text.
 ProbeResult result_of_errno(int error_number);

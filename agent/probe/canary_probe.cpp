@@ -21,20 +21,17 @@ constexpr std::uint32_t kMaxPorts = 1024;
 constexpr std::size_t kLargestAnswer = std::size_t{16} << 10;
 
 // With HTTP/1.0 the server closes the connection after the response and does not use chunked encoding.
-constexpr const char* kRequest =
-    "GET /whoami HTTP/1.0\r\nHost: canary\r\nConnection: close\r\n\r\n";
+constexpr const char* kRequest = "GET /whoami HTTP/1.0\r\nHost: canary\r\nConnection: close\r\n\r\n";
 
 std::optional<json> parse_whoami(const std::string& raw) {
   constexpr std::string_view kOk = "HTTP/1.1 200";  // or 1.0
   const std::size_t head = raw.find("\r\n\r\n");
-  if (head == std::string::npos || !raw.starts_with(kOk.substr(0, 7)) ||
-      raw.compare(8, 4, kOk.substr(8)) != 0)
+  if (head == std::string::npos || !raw.starts_with(kOk.substr(0, 7)) || raw.compare(8, 4, kOk.substr(8)) != 0)
     return std::nullopt;
   json answer = parse_json(raw.substr(head + 4));
   if (!answer.is_object()) return std::nullopt;
   for (const char* key : {"app", "instance", "host"})
-    if (const auto found = answer.find(key); found == answer.end() || !found->is_string())
-      return std::nullopt;
+    if (const auto found = answer.find(key); found == answer.end() || !found->is_string()) return std::nullopt;
   return answer;
 }
 
@@ -42,10 +39,7 @@ class CanaryAttempt : public Attempt {
  public:
   CanaryAttempt(const zonequake::CanaryProbe& probe, const PinnedNames& names) : app_(probe.app()) {
     for (std::uint32_t port = probe.port_first(); port <= probe.port_last(); ++port)
-      ports_.push_back(
-          {port,
-           std::make_unique<TcpExchange>(probe.host(), port, kRequest, names, kLargestAnswer),
-           {}});
+      ports_.push_back({port, std::make_unique<TcpExchange>(probe.host(), port, kRequest, names, kLargestAnswer), {}});
   }
 
   void collect(std::vector<DescriptorWait>& waits) const override {
@@ -76,11 +70,10 @@ class CanaryAttempt : public Attempt {
     // full accept queue.
     bool host_answers = false;
     for (const Port& port : ports_)
-      host_answers = host_answers || port.exchange->connected() ||
-                     (port.result && port.result->outcome != Observation::TIMED_OUT);
+      host_answers =
+          host_answers || port.exchange->connected() || (port.result && port.result->outcome != Observation::TIMED_OUT);
     if (!host_answers)
-      return {.outcome = Observation::TIMED_OUT,
-              .error = "no port in the test app's port range answered in time"};
+      return {.outcome = Observation::TIMED_OUT, .error = "no port in the test app's port range answered in time"};
     for (Port& port : ports_)
       if (!port.result) port.result = port.exchange->time_out();
     return summary();
@@ -114,13 +107,11 @@ class CanaryAttempt : public Attempt {
     }
     std::sort(found.begin(), found.end(), [](const json& a, const json& b) {
       const auto key = [](const json& entry) {
-        return std::tuple(entry.value("instance", std::string()),
-                          entry.at("port").get<std::uint32_t>());
+        return std::tuple(entry.value("instance", std::string()), entry.at("port").get<std::uint32_t>());
       };
       return key(a) < key(b);
     });
-    return {.outcome = Observation::ANSWER,
-            .body = found.dump(-1, ' ', false, json::error_handler_t::replace)};
+    return {.outcome = Observation::ANSWER, .body = found.dump(-1, ' ', false, json::error_handler_t::replace)};
   }
 
   void add_answer(json& found, const Port& port) const {
@@ -131,8 +122,7 @@ class CanaryAttempt : public Attempt {
                   {"instance", answer->at("instance")},
                   {"host", answer->at("host")},
                   {"port", port.number}};
-    if (const auto zone = answer->find("zone"); zone != answer->end() && zone->is_string())
-      entry["zone"] = *zone;
+    if (const auto zone = answer->find("zone"); zone != answer->end() && zone->is_string()) entry["zone"] = *zone;
     found.push_back(std::move(entry));
   }
 
@@ -142,13 +132,11 @@ class CanaryAttempt : public Attempt {
 
 }  // namespace
 
-std::unique_ptr<Attempt> start_canary(const zonequake::CanaryProbe& probe,
-                                      const PinnedNames& names) {
-  if (probe.port_first() == 0 || probe.port_last() > 65535 ||
-      probe.port_first() > probe.port_last() || probe.port_last() - probe.port_first() >= kMaxPorts)
-    return start_known(
-        failed_result(fmt::format("{}-{} is not a range of at most {} ports", probe.port_first(),
-                                  probe.port_last(), kMaxPorts)));
+std::unique_ptr<Attempt> start_canary(const zonequake::CanaryProbe& probe, const PinnedNames& names) {
+  if (probe.port_first() == 0 || probe.port_last() > 65535 || probe.port_first() > probe.port_last() ||
+      probe.port_last() - probe.port_first() >= kMaxPorts)
+    return start_known(failed_result(
+        fmt::format("{}-{} is not a range of at most {} ports", probe.port_first(), probe.port_last(), kMaxPorts)));
   return std::make_unique<CanaryAttempt>(probe, names);
 }
 

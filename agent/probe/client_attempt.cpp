@@ -36,22 +36,19 @@ struct PendingName {
   PendingName& operator=(const PendingName&) = delete;
 };
 
-ProbeResult client_error(std::string why) {
-  return {.outcome = Observation::CLIENT_ERROR, .error = std::move(why)};
-}
+ProbeResult client_error(std::string why) { return {.outcome = Observation::CLIENT_ERROR, .error = std::move(why)}; }
 
 bool is_same_origin(const zonequake::HttpProbe& a, const zonequake::HttpProbe& b) {
   const Url one = parse_url(a.url()), other = parse_url(b.url());
-  return one.scheme == other.scheme && one.port == other.port &&
-         lower_case(one.host) == lower_case(other.host);
+  return one.scheme == other.scheme && one.port == other.port && lower_case(one.host) == lower_case(other.host);
 }
 
 // Returns the request that follows a redirect (RFC 9110, section 15.4).
 zonequake::HttpProbe redirected(const zonequake::HttpProbe& request, const ProbeResult& answer) {
   zonequake::HttpProbe next = request;
   next.set_url(answer.redirect);
-  const bool becomes_get = answer.status == 303 ? request.method() != "HEAD"
-                                                : answer.status < 303 && request.method() == "POST";
+  const bool becomes_get =
+      answer.status == 303 ? request.method() != "HEAD" : answer.status < 303 && request.method() == "POST";
   if (becomes_get) {
     next.clear_method();
     next.clear_body();
@@ -78,25 +75,21 @@ class ClientAttempt : public Attempt {
     if (pending_) return waits.push_back({.fd = pending_->wake.get()});
     request_->collect(waits);
   }
-  [[nodiscard]] MonoTime wake_at() const override {
-    return pending_ ? MonoTime::max() : request_->wake_at();
-  }
+  [[nodiscard]] MonoTime wake_at() const override { return pending_ ? MonoTime::max() : request_->wake_at(); }
 
   std::optional<ProbeResult> advance() override {
     while (true) {
       if (pending_) {
         if (!pending_->done) return std::nullopt;
         const FoundName found = std::exchange(pending_, nullptr)->found;
-        if (found.addresses.empty())
-          return client_error(fmt::format("cannot resolve {}: {}", found.name, found.error));
+        if (found.addresses.empty()) return client_error(fmt::format("cannot resolve {}: {}", found.name, found.error));
         send(found.addresses);
       }
       std::optional<ProbeResult> result = request_->advance();
       if (!result) return std::nullopt;
       if (result->clients_fail_too) return client_error(std::move(result->error));
       if (!follows(*result)) return result;
-      if (++redirects_ > kMostRedirects)
-        return client_error(fmt::format("more than {} redirects", kMostRedirects));
+      if (++redirects_ > kMostRedirects) return client_error(fmt::format("more than {} redirects", kMostRedirects));
       *probe_.mutable_http() = redirected(probe_.http(), *result);
       resolve();
     }
@@ -106,8 +99,7 @@ class ClientAttempt : public Attempt {
 
   ProbeResult time_out() override {
     if (!pending_) return request_->time_out();
-    return {.outcome = Observation::TIMED_OUT,
-            .error = fmt::format("cannot resolve {}: no answer in time", host())};
+    return {.outcome = Observation::TIMED_OUT, .error = fmt::format("cannot resolve {}: no answer in time", host())};
   }
 
  private:
@@ -117,8 +109,7 @@ class ClientAttempt : public Attempt {
 
   // Redirects on a unix socket are not followed, because they could bypass the node's list of allowed paths.
   [[nodiscard]] bool follows(const ProbeResult& result) const {
-    return !result.redirect.empty() && probe_.http().follow_redirects() &&
-           probe_.http().unix_socket().empty();
+    return !result.redirect.empty() && probe_.http().follow_redirects() && probe_.http().unix_socket().empty();
   }
 
   void resolve() {
@@ -166,8 +157,7 @@ class ClientAttempt : public Attempt {
 }  // namespace
 
 std::unique_ptr<Attempt> start_as_client(const zonequake::Probe& probe, HttpClient& http) {
-  return std::make_unique<ClientAttempt>(probe, http,
-                                         std::chrono::milliseconds(probe.timeout_ms()));
+  return std::make_unique<ClientAttempt>(probe, http, std::chrono::milliseconds(probe.timeout_ms()));
 }
 
 }  // namespace zq

@@ -39,8 +39,7 @@ constexpr const char* kTooFast =
 
 // Returns whether a running probe can continue: its new definition is the same, or only turns `read_back` on.
 bool is_same_work(const zonequake::Probe& old, const zonequake::Probe& wanted) {
-  if (!wanted.has_workload() || !wanted.workload().read_back())
-    return MessageDifferencer::Equals(old, wanted);
+  if (!wanted.has_workload() || !wanted.workload().read_back()) return MessageDifferencer::Equals(old, wanted);
   zonequake::Probe reading = old;
   reading.mutable_workload()->set_read_back(true);
   return MessageDifferencer::Equals(reading, wanted);
@@ -122,8 +121,7 @@ class ProbeEngine::Impl {
           slot.workload->collect(waits);
         } else if (slot.attempt) {
           slot.attempt->collect(waits);
-          wake_at = std::min({wake_at, slot.started + or_default(slot.probe.timeout_ms()),
-                              slot.attempt->wake_at()});
+          wake_at = std::min({wake_at, slot.started + or_default(slot.probe.timeout_ms()), slot.attempt->wake_at()});
         } else if (slot.stream) {
           wake_at = std::min(wake_at, slot.stream->wake_at());
           if (slot.stream->lives()) wake_at = std::min(wake_at, slot.alive_at);
@@ -175,7 +173,8 @@ class ProbeEngine::Impl {
       if (!slot.ended.empty()) continue;
       retire(slot);
       slot.ended =
-          "the workload (test load) was stopped because the run released the node (ended on it), or a user ran 'zonequake halt'";
+          "the workload (test load) was stopped because the run released the node (ended on it), or a user ran "
+          "'zonequake halt'";
       slot.next = mono_now();
     }
     return true;
@@ -221,8 +220,7 @@ class ProbeEngine::Impl {
       }
       // The interval runs from start to start. A late probe skips the missed attempts and returns to its original
       // phase, because results that drift apart would reach the controller in more and more messages.
-      const Nanos interval =
-          slot.probe.has_workload() ? kReportInterval : or_default(slot.probe.interval_ms());
+      const Nanos interval = slot.probe.has_workload() ? kReportInterval : or_default(slot.probe.interval_ms());
       slot.next += interval * ((now - slot.next) / interval + 1);
     }
   }
@@ -231,12 +229,10 @@ class ProbeEngine::Impl {
     if (slot.probe.has_stream()) {
       // Report that events were dropped before the reopened stream delivers a new one.
       if (slot.too_fast)
-        slot.too_fast =
-            !emit(slot, ProbeNews::kEvent, slot.started, mono_now(), failed_result(kTooFast));
+        slot.too_fast = !emit(slot, ProbeNews::kEvent, slot.started, mono_now(), failed_result(kTooFast));
       if (slot.too_fast) return;
       slot.alive_at = {};
-      slot.stream = std::make_unique<EventStream>(slot.probe.stream(),
-                                                  or_default(slot.probe.timeout_ms()), http_);
+      slot.stream = std::make_unique<EventStream>(slot.probe.stream(), or_default(slot.probe.timeout_ms()), http_);
       return;
     }
     if (slot.probe.has_workload()) {
@@ -251,10 +247,9 @@ class ProbeEngine::Impl {
   // Returns why the probe may not connect to its host's pre-resolved addresses, or "". HttpClient checks HTTP probes.
   [[nodiscard]] std::string forbidden(const zonequake::Probe& probe) const {
     if (probe.as_client() && probe.has_tcp()) return {};  // checked after the DNS lookup
-    for (const std::string& host : {probe.tcp().host(), probe.four_letter().host(),
-                                    probe.exec().host(), probe.canary().host()}) {
-      if (std::string why = http_.forbids(http_.names().addresses_of(host)); !why.empty())
-        return why;
+    for (const std::string& host :
+         {probe.tcp().host(), probe.four_letter().host(), probe.exec().host(), probe.canary().host()}) {
+      if (std::string why = http_.forbids(http_.names().addresses_of(host)); !why.empty()) return why;
     }
     return {};
   }
@@ -265,8 +260,8 @@ class ProbeEngine::Impl {
       slot.attempt = start_known(failed_result(slot.ended));
     } else if (probe.read_back()) {
       // A new workload process does not know which writes were acknowledged, so it would wrongly report no loss.
-      slot.attempt = start_known(failed_result(
-          "cannot read writes back: the write workload is not running on this agent"));
+      slot.attempt =
+          start_known(failed_result("cannot read writes back: the write workload is not running on this agent"));
     } else if (auto started = WorkloadProcess::start(load_program_, probe, http_.names())) {
       slot.workload = std::move(*started);
     } else {
@@ -280,15 +275,14 @@ class ProbeEngine::Impl {
     if (slot.stream) go_on_stream(slot, now);
     if (!slot.attempt) return;
     std::optional<ProbeResult> result = slot.attempt->advance();
-    if (!result && now >= slot.started + or_default(slot.probe.timeout_ms()))
-      result = slot.attempt->time_out();
+    if (!result && now >= slot.started + or_default(slot.probe.timeout_ms())) result = slot.attempt->time_out();
     if (!result) return;
     result->addresses = slot.attempt->addresses();
     slot.attempt.reset();
     if (const Nanos pause = back_off(slot.probe, now - slot.started); pause > Nanos{0})
       slot.next = std::max(slot.next, now + pause);
-    emit(slot, slot.probe.timed() ? ProbeNews::kTimed : ProbeNews::kResult, slot.started,
-         mono_now(), std::move(*result));
+    emit(slot, slot.probe.timed() ? ProbeNews::kTimed : ProbeNews::kResult, slot.started, mono_now(),
+         std::move(*result));
   }
 
   void go_on_workload(Slot& slot) {
@@ -307,14 +301,12 @@ class ProbeEngine::Impl {
     const Nanos interval = or_default(slot.probe.interval_ms());
     const auto close = [&](bool in_vain) {
       slot.stream.reset();
-      slot.pause =
-          in_vain ? std::min(std::max(2 * slot.pause, interval), kMaxStreamPause) : interval;
+      slot.pause = in_vain ? std::min(std::max(2 * slot.pause, interval), kMaxStreamPause) : interval;
       slot.next = now + slot.pause;
     };
     for (StreamEvent& event : slot.stream->take_events()) {
       busy_until_ += kBusyEventGap;
-      ProbeResult result{
-          .outcome = zonequake::Observation::ANSWER, .status = 200, .body = std::move(event.body)};
+      ProbeResult result{.outcome = zonequake::Observation::ANSWER, .status = 200, .body = std::move(event.body)};
       if (emit(slot, ProbeNews::kEvent, opened, event.at, std::move(result))) continue;
       slot.too_fast = true;
       close(true);
@@ -361,10 +353,9 @@ class ProbeEngine::Impl {
   std::thread thread_;  // declared last, so that all other members exist when it starts
 };
 
-ProbeEngine::ProbeEngine(Sink sink, std::string load_program, ConnectRule rule,
-                         std::stop_token no_workloads)
-    : impl_(std::make_unique<Impl>(std::move(sink), std::move(load_program), std::move(rule),
-                                   std::move(no_workloads))) {}
+ProbeEngine::ProbeEngine(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_workloads)
+    : impl_(
+          std::make_unique<Impl>(std::move(sink), std::move(load_program), std::move(rule), std::move(no_workloads))) {}
 ProbeEngine::~ProbeEngine() = default;
 void ProbeEngine::set_probes(const zonequake::ProbeSet& set) { impl_->set_probes(set); }
 void ProbeEngine::stop() { impl_->stop(); }

@@ -38,9 +38,7 @@ class EventStream {
   // Returns whether the stream has delivered at least one event.
   [[nodiscard]] bool lives() const { return had_event_; }
   // Returns whether a LIST_AND_WATCH stream has finished its list, and its watch is open.
-  [[nodiscard]] bool watches() const {
-    return flows_ && kind_ == zonequake::StreamProbe::LIST_AND_WATCH;
-  }
+  [[nodiscard]] bool watches() const { return flows_ && kind_ == zonequake::StreamProbe::LIST_AND_WATCH; }
   // Returns whether the response was unusable: wrong content type, invalid framing or an oversized event.
   [[nodiscard]] bool in_vain() const { return !trouble_.empty(); }
   [[nodiscard]] MonoTime opened() const { return opened_; }

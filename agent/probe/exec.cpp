@@ -54,8 +54,7 @@ class ExecAttempt : public Attempt {
     ProbeResult result{.outcome = Observation::ANSWER, .body = std::move(output_)};
     result.status = child_.wait();
     if (result.status != 0) result.error = std::move(error_text_);
-    if (child_.killed_by() != 0)
-      result.error = fmt::format("killed by signal {}", child_.killed_by());
+    if (child_.killed_by() != 0) result.error = fmt::format("killed by signal {}", child_.killed_by());
     return result;
   }
 
@@ -67,8 +66,7 @@ class ExecAttempt : public Attempt {
 };
 
 Result<std::unique_ptr<Attempt>> start_command(const std::vector<std::string>& command_line) {
-  if (command_line.empty() || command_line.front().empty())
-    return fail(ErrorCode::kInput, "the probe has no command");
+  if (command_line.empty() || command_line.front().empty()) return fail(ErrorCode::kInput, "the probe has no command");
   ZQ_TRY(const UniqueFd input, open_file("/dev/null", O_RDONLY));
   ZQ_TRY(Pipe out, pipe_from_child());
   ZQ_TRY(Pipe errors, pipe_from_child());
@@ -76,8 +74,7 @@ Result<std::unique_ptr<Attempt>> start_command(const std::vector<std::string>& c
                                   .stdio = {input.get(), out.write.get(), errors.write.get()},
                                   .group = SubprocessOptions::Group::kNew};
   ZQ_TRY(Subprocess child, Subprocess::start(options));
-  return std::make_unique<ExecAttempt>(std::move(child), std::move(out.read),
-                                       std::move(errors.read));
+  return std::make_unique<ExecAttempt>(std::move(child), std::move(out.read), std::move(errors.read));
 }
 
 std::unique_ptr<Attempt> run_command(const std::vector<std::string>& command_line) {
@@ -85,8 +82,7 @@ std::unique_ptr<Attempt> run_command(const std::vector<std::string>& command_lin
   return attempt ? std::move(*attempt) : start_known(failed_result(attempt.error().message));
 }
 
-std::unique_ptr<Attempt> run_command_at(const zonequake::ExecProbe& probe,
-                                        const IpAddress& address) {
+std::unique_ptr<Attempt> run_command_at(const zonequake::ExecProbe& probe, const IpAddress& address) {
   std::vector<std::string> command_line{probe.argv().begin(), probe.argv().end()};
   for (std::string& word : command_line) replace_all(word, "{address}", address.to_string());
   return run_command(command_line);
@@ -102,9 +98,7 @@ class ExecAtHost : public Attempt {
   void collect(std::vector<DescriptorWait>& waits) const override {
     command_ ? command_->collect(waits) : dial_.collect(waits);
   }
-  [[nodiscard]] MonoTime wake_at() const override {
-    return command_ ? command_->wake_at() : dial_.wake_at();
-  }
+  [[nodiscard]] MonoTime wake_at() const override { return command_ ? command_->wake_at() : dial_.wake_at(); }
   std::optional<ProbeResult> advance() override {
     if (!command_) {
       if (!dial_.advance()) return std::nullopt;

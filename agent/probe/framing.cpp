@@ -45,16 +45,14 @@ class RecordIo : public Framing {
       return {};
     }
     if (byte < '0' || byte > '9')
-      return fail(ErrorCode::kInput,
-                  "the stream is not RecordIO: expected a record length, but got the byte 0x{:02x}",
+      return fail(ErrorCode::kInput, "the stream is not RecordIO: expected a record length, but got the byte 0x{:02x}",
                   static_cast<unsigned char>(byte));
     announced_ = announced_ * 10 + static_cast<std::size_t>(byte - '0');
     ++digits_;
     if (announced_ > kMaxEventBytes) return too_large(announced_);
     // A length of endless zeros would never exceed the size limit, so limit the number of digits too.
     if (digits_ > 20)
-      return fail(ErrorCode::kInput,
-                  "the stream is not RecordIO: the record length has more than 20 digits");
+      return fail(ErrorCode::kInput, "the stream is not RecordIO: the record length has more than 20 digits");
     return {};
   }
 
@@ -91,8 +89,7 @@ class ServerSent : public Framing {
       after_return_ = false;
       const std::size_t end = std::min(bytes.find_first_of("\r\n"), bytes.size());
       line_.append(bytes.substr(0, end));
-      if (line_.size() + data_.size() > kMaxEventBytes)
-        return too_large(line_.size() + data_.size());
+      if (line_.size() + data_.size() > kMaxEventBytes) return too_large(line_.size() + data_.size());
       if (end == bytes.size()) return {};
       after_return_ = bytes[end] == '\r';
       bytes.remove_prefix(end + 1);
@@ -126,8 +123,7 @@ class ServerSent : public Framing {
 
   Status dispatch(const Sink& sink) {
     if (has_data_) {
-      const nlohmann::json event = {{"event", event_.empty() ? "message" : event_},
-                                    {"data", data_}};
+      const nlohmann::json event = {{"event", event_.empty() ? "message" : event_}, {"data", data_}};
       std::string body = event.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
       // JSON escaping may have pushed the event over the limit.
       if (body.size() > kMaxEventBytes) return too_large(body.size());

@@ -32,8 +32,8 @@ void init_curl_once() {
 // Returns this distribution's file of trusted certificates, or null. The libcurl bundled with zonequake's releases
 // knows only Debian's path.
 const char* system_ca_bundle() {
-  for (const char* const path : {"/etc/ssl/certs/ca-certificates.crt",
-                                 "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"}) {
+  for (const char* const path :
+       {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem"}) {
     if (::access(path, R_OK) == 0) return path;
   }
   return nullptr;
@@ -54,9 +54,8 @@ bool is_token(std::string_view text) {
 }  // namespace
 
 bool has_header(const zonequake::HttpProbe& request, const char* name) {
-  return std::ranges::any_of(request.headers(), [name](const auto& header) {
-    return strcasecmp(header.first.c_str(), name) == 0;
-  });
+  return std::ranges::any_of(request.headers(),
+                             [name](const auto& header) { return strcasecmp(header.first.c_str(), name) == 0; });
 }
 
 HttpTransfer::~HttpTransfer() {
@@ -66,8 +65,7 @@ HttpTransfer::~HttpTransfer() {
 std::size_t HttpTransfer::take_body(char* data, std::size_t size, std::size_t count, void* self) {
   auto& transfer = *static_cast<HttpTransfer*>(self);
   const std::size_t length = size * count;
-  if (transfer.on_body_ && transfer.status() == 200)
-    return transfer.on_body_({data, length}) ? length : 0;
+  if (transfer.on_body_ && transfer.status() == 200) return transfer.on_body_({data, length}) ? length : 0;
   if (transfer.body_.size() + length > kMaxBody) {
     transfer.too_large_ = true;
     return 0;  // libcurl ends the transfer with an error
@@ -93,18 +91,14 @@ curl_socket_t HttpTransfer::open_socket(void* self, curlsocktype, curl_sockaddr*
 Status HttpTransfer::prepare(const PinnedNames& names, Nanos time_limit) {
   const std::string& path = request_.unix_socket();
   if (path.size() > kMaxUnixPath)
-    return fail(ErrorCode::kInput,
-                "the unix socket path has {} bytes, above the kernel's limit of {}: {}",
-                path.size(), kMaxUnixPath, path);
+    return fail(ErrorCode::kInput, "the unix socket path has {} bytes, above the kernel's limit of {}: {}", path.size(),
+                kMaxUnixPath, path);
   easy_.reset(curl_easy_init());
-  if (!easy_)
-    return fail(ErrorCode::kInternal, "cannot create a request: libcurl is out of memory");
+  if (!easy_) return fail(ErrorCode::kInternal, "cannot create a request: libcurl is out of memory");
   const std::string& method = request_.method();
   if (!method.empty() && !is_token(method))
-    return fail(ErrorCode::kInput, "'{}' is not a valid HTTP method; use a single word, like GET",
-                method);
-  const bool with_body =
-      !request_.body().empty() || method == "POST" || method == "PUT" || method == "PATCH";
+    return fail(ErrorCode::kInput, "'{}' is not a valid HTTP method; use a single word, like GET", method);
+  const bool with_body = !request_.body().empty() || method == "POST" || method == "PUT" || method == "PATCH";
   if (with_body && !has_header(request_, "content-type"))
     ZQ_RETURN_IF_ERROR(add_header("Content-Type", "application/json"));
   for (const auto& [name, value] : request_.headers()) ZQ_RETURN_IF_ERROR(add_header(name, value));
@@ -118,19 +112,16 @@ Status HttpTransfer::pin_host(const PinnedNames& names, Nanos time_limit) {
   if (!request_.unix_socket().empty() || IpAddress::parse(host.host)) return {};
   std::vector<std::string> addresses;
   for (const IpAddress& address : names.addresses_of(host.host))
-    addresses.push_back(
-        fmt::format(fmt::runtime(address.is_v4() ? "{}" : "[{}]"), address.to_string()));
+    addresses.push_back(fmt::format(fmt::runtime(address.is_v4() ? "{}" : "[{}]"), address.to_string()));
   if (addresses.empty()) return {};
   const std::string line = fmt::format("{}:{}:{}", host.host, host.port, fmt::join(addresses, ","));
   resolved_.reset(curl_slist_append(nullptr, line.c_str()));
-  bool ok =
-      resolved_ && curl_easy_setopt(easy_.get(), CURLOPT_RESOLVE, resolved_.get()) == CURLE_OK;
+  bool ok = resolved_ && curl_easy_setopt(easy_.get(), CURLOPT_RESOLVE, resolved_.get()) == CURLE_OK;
   has_several_addresses_ = addresses.size() > 1;
   if (has_several_addresses_) {
     const auto limit = std::chrono::ceil<std::chrono::milliseconds>(
         time_limit > Nanos(0) ? time_limit : Nanos(std::chrono::seconds(1)));
-    ok = ok && curl_easy_setopt(easy_.get(), CURLOPT_CONNECTTIMEOUT_MS,
-                                static_cast<long>(limit.count())) == CURLE_OK;
+    ok = ok && curl_easy_setopt(easy_.get(), CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(limit.count())) == CURLE_OK;
   }
   if (!ok) return fail(ErrorCode::kInternal, "libcurl rejected the addresses of {}", host.host);
   return {};
@@ -139,17 +130,13 @@ Status HttpTransfer::pin_host(const PinnedNames& names, Nanos time_limit) {
 Status HttpTransfer::add_header(const std::string& name, const std::string& value) {
   // A line-based server such as Redis would execute a header name like "SET x" as a command.
   if (!is_token(name))
-    return fail(
-        ErrorCode::kInput,
-        "'{}' is not a valid header name; write it without spaces or a colon, like Content-Type",
-        name);
+    return fail(ErrorCode::kInput,
+                "'{}' is not a valid header name; write it without spaces or a colon, like Content-Type", name);
   // "Name;" is libcurl's syntax for a header with an empty value.
   const std::string line = value.empty() ? name + ";" : fmt::format("{}: {}", name, value);
-  if (line.find_first_of("\r\n") != std::string::npos)
-    return fail(ErrorCode::kInput, "a header contains a line break");
+  if (line.find_first_of("\r\n") != std::string::npos) return fail(ErrorCode::kInput, "a header contains a line break");
   curl_slist* longer = curl_slist_append(headers_.get(), line.c_str());
-  if (longer == nullptr)
-    return fail(ErrorCode::kInternal, "cannot add a header: libcurl is out of memory");
+  if (longer == nullptr) return fail(ErrorCode::kInternal, "cannot add a header: libcurl is out of memory");
   (void)headers_.release();
   headers_.reset(longer);
   return {};
@@ -158,9 +145,7 @@ Status HttpTransfer::add_header(const std::string& name, const std::string& valu
 Status HttpTransfer::set_options(bool with_body) {
   CURL* easy = easy_.get();
   bool ok = true;
-  const auto set = [&](CURLoption option, auto value) {
-    ok = curl_easy_setopt(easy, option, value) == CURLE_OK && ok;
-  };
+  const auto set = [&](CURLoption option, auto value) { ok = curl_easy_setopt(easy, option, value) == CURLE_OK && ok; };
   set(CURLOPT_NOSIGNAL, 1L);
   set(CURLOPT_PROXY, "");  // ignore proxy environment variables
   set(CURLOPT_PROTOCOLS_STR, "http,https");
@@ -170,21 +155,18 @@ Status HttpTransfer::set_options(bool with_body) {
   set(CURLOPT_QUICK_EXIT, 1L);  // do not wait for a DNS lookup when cancelling
   set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set(CURLOPT_URL, request_.url().c_str());
-  if (const Url target = parse_url(request_.url());
-      !request_.server_name().empty() && target.scheme == "https") {
+  if (const Url target = parse_url(request_.url()); !request_.server_name().empty() && target.scheme == "https") {
     // libcurl verifies the URL's host, so the name goes there, and the connection is redirected.
     const std::string& url = request_.url();
     const std::string rest = url.substr(std::min(url.find('/', sizeof("https://")), url.size()));
     const bool is_v6 = target.host.find(':') != std::string::npos;
-    const std::string route =
-        fmt::format(fmt::runtime(is_v6 ? "::[{}]:{}" : "::{}:{}"), target.host, target.port);
+    const std::string route = fmt::format(fmt::runtime(is_v6 ? "::[{}]:{}" : "::{}:{}"), target.host, target.port);
     connect_to_.reset(curl_slist_append(nullptr, route.c_str()));
     ok = ok && connect_to_ && is_token(request_.server_name());
     set(CURLOPT_CONNECT_TO, connect_to_.get());
     set(CURLOPT_URL, ("https://" + request_.server_name() + rest).c_str());
   }
-  if (!request_.unix_socket().empty())
-    set(CURLOPT_UNIX_SOCKET_PATH, request_.unix_socket().c_str());
+  if (!request_.unix_socket().empty()) set(CURLOPT_UNIX_SOCKET_PATH, request_.unix_socket().c_str());
   if (rule_) {
     set(CURLOPT_OPENSOCKETFUNCTION, &HttpTransfer::open_socket);
     set(CURLOPT_OPENSOCKETDATA, static_cast<void*>(this));
@@ -248,8 +230,7 @@ std::map<std::string, std::string> HttpTransfer::headers() const {
     std::size_t amount = 1;
     for (std::size_t i = 0; i < amount; ++i) {
       curl_header* header = nullptr;
-      if (curl_easy_header(easy_.get(), name.c_str(), i, CURLH_HEADER, -1, &header) != CURLHE_OK)
-        break;
+      if (curl_easy_header(easy_.get(), name.c_str(), i, CURLH_HEADER, -1, &header) != CURLHE_OK) break;
       amount = header->amount;
       std::string& value = found[name];
       value += (i == 0 ? "" : ", ") + std::string(header->value);
@@ -279,8 +260,7 @@ ProbeResult HttpTransfer::broken(CURLcode code) {
   curl_easy_getinfo(easy_.get(), CURLINFO_OS_ERRNO, &os_error);
   const int error_number = static_cast<int>(os_error);
   if (!forbidden_.empty() && !dialled_) return failed_result(forbidden_);
-  if (too_large_)
-    return failed_result(fmt::format("the answer is larger than {} MiB", kMaxBody >> 20));
+  if (too_large_) return failed_result(fmt::format("the answer is larger than {} MiB", kMaxBody >> 20));
   if (!request_.unix_socket().empty() && code == CURLE_COULDNT_CONNECT &&
       (error_number == 0 || error_number == EAGAIN)) {
     // If the accept queue is full, connect() returns EAGAIN. libcurl treats that as a pending connection and then finds
@@ -344,9 +324,8 @@ HttpClient::HttpClient(ConnectRule rule) : rule_(std::move(rule)) {
 
 HttpClient::~HttpClient() { curl_multi_cleanup(multi_); }
 
-std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpProbe& request,
-                                                const PinnedNames& pinned, Nanos time_limit,
-                                                BodySink on_body) {
+std::unique_ptr<HttpTransfer> HttpClient::start(const zonequake::HttpProbe& request, const PinnedNames& pinned,
+                                                Nanos time_limit, BodySink on_body) {
   std::unique_ptr<HttpTransfer> transfer(new HttpTransfer(request, std::move(on_body), rule_));
   if (const Status prepared = transfer->prepare(pinned, time_limit); !prepared) {
     transfer->result_ = failed_result(prepared.error().message);
@@ -384,10 +363,9 @@ void HttpClient::wait(const std::vector<DescriptorWait>& others, MonoTime until)
   std::vector<curl_waitfd> waits;
   waits.reserve(others.size());
   for (const DescriptorWait& other : others)
-    waits.push_back(
-        {.fd = other.fd,
-         .events = static_cast<short>(other.writable ? CURL_WAIT_POLLOUT : CURL_WAIT_POLLIN),
-         .revents = 0});
+    waits.push_back({.fd = other.fd,
+                     .events = static_cast<short>(other.writable ? CURL_WAIT_POLLOUT : CURL_WAIT_POLLIN),
+                     .revents = 0});
   // Round up, because waking too early would cause a busy loop.
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - mono_now()).count();
   const int timeout_ms = static_cast<int>(std::clamp<long>(left, 0, 60'000));

@@ -90,13 +90,11 @@ class HttpClient {
   // Starts a request. A body is sent as application/json unless a header overrides that. An invalid request has a
   // FAILED result immediately. `time_limit` (0 = one second) is how long the caller will wait: each of the host's
   // addresses gets half of the remaining time to connect, and the last gets all of it.
-  std::unique_ptr<HttpTransfer> start(const zonequake::HttpProbe& request, Nanos time_limit,
-                                      BodySink on_body = {}) {
+  std::unique_ptr<HttpTransfer> start(const zonequake::HttpProbe& request, Nanos time_limit, BodySink on_body = {}) {
     return start(request, names_, time_limit, std::move(on_body));
   }
   // Starts a request that takes its host's fixed addresses from `pinned` instead of names().
-  std::unique_ptr<HttpTransfer> start(const zonequake::HttpProbe& request,
-                                      const PinnedNames& pinned, Nanos time_limit,
+  std::unique_ptr<HttpTransfer> start(const zonequake::HttpProbe& request, const PinnedNames& pinned, Nanos time_limit,
                                       BodySink on_body = {});
   // Returns why the client's address filter (ConnectRule) forbids one of the addresses; empty if it allows all.
   [[nodiscard]] std::string forbids(const std::vector<IpAddress>& addresses) const;

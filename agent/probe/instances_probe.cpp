@@ -9,8 +9,7 @@
 namespace zq {
 namespace {
 
-std::unique_ptr<Attempt> query_instance(const zonequake::InstancesProbe::Instance& instance,
-                                        HttpClient& http) {
+std::unique_ptr<Attempt> query_instance(const zonequake::InstancesProbe::Instance& instance, HttpClient& http) {
   constexpr std::string_view kTcpScheme = "tcp://";
   if (!instance.url().starts_with(kTcpScheme)) {
     zonequake::HttpProbe request;
@@ -19,8 +18,7 @@ std::unique_ptr<Attempt> query_instance(const zonequake::InstancesProbe::Instanc
     request.set_insecure(true);
     return http.start(request, Nanos{0});
   }
-  const HostPort target =
-      split_host_port(instance.url().substr(kTcpScheme.size())).value_or(HostPort{});
+  const HostPort target = split_host_port(instance.url().substr(kTcpScheme.size())).value_or(HostPort{});
   if (std::string why = http.forbids(http.names().addresses_of(target.host)); !why.empty())
     return start_known(failed_result(std::move(why)));
   zonequake::TcpProbe connect;
@@ -32,8 +30,7 @@ std::unique_ptr<Attempt> query_instance(const zonequake::InstancesProbe::Instanc
 class InstancesAttempt : public Attempt {
  public:
   InstancesAttempt(const zonequake::InstancesProbe& probe, HttpClient& http) {
-    for (const auto& instance : probe.instances())
-      open_[instance.name()] = query_instance(instance, http);
+    for (const auto& instance : probe.instances()) open_[instance.name()] = query_instance(instance, http);
   }
 
   void collect(std::vector<DescriptorWait>& waits) const override {
@@ -43,18 +40,14 @@ class InstancesAttempt : public Attempt {
   std::optional<ProbeResult> advance() override {
     for (auto query = open_.begin(); query != open_.end();) {
       std::optional<ProbeResult> result = query->second->advance();
-      if (result && result->outcome == zonequake::Observation::FAILED && !result->clients_fail_too)
-        return result;
-      if (result && result->outcome == zonequake::Observation::ANSWER)
-        answered_[query->first] = result->status;
+      if (result && result->outcome == zonequake::Observation::FAILED && !result->clients_fail_too) return result;
+      if (result && result->outcome == zonequake::Observation::ANSWER) answered_[query->first] = result->status;
       query = result ? open_.erase(query) : std::next(query);
     }
     return open_.empty() ? std::optional(time_out()) : std::nullopt;
   }
 
-  ProbeResult time_out() override {
-    return {.outcome = zonequake::Observation::ANSWER, .body = answered_.dump()};
-  }
+  ProbeResult time_out() override { return {.outcome = zonequake::Observation::ANSWER, .body = answered_.dump()}; }
 
  private:
   std::map<std::string, std::unique_ptr<Attempt>> open_;  // by instance

@@ -25,15 +25,13 @@ bool is_connected_to_itself(int fd) {
   ours.length = theirs.length = sizeof(sockaddr_storage);
   return getsockname(fd, reinterpret_cast<sockaddr*>(&ours.storage), &ours.length) == 0 &&
          getpeername(fd, reinterpret_cast<sockaddr*>(&theirs.storage), &theirs.length) == 0 &&
-         ours.length == theirs.length &&
-         std::memcmp(&ours.storage, &theirs.storage, ours.length) == 0;
+         ours.length == theirs.length && std::memcmp(&ours.storage, &theirs.storage, ours.length) == 0;
 }
 
 }  // namespace
 
-TcpExchange::TcpExchange(const std::string& host, std::uint32_t port,
-                         std::optional<std::string> request, const PinnedNames& names,
-                         std::size_t largest)
+TcpExchange::TcpExchange(const std::string& host, std::uint32_t port, std::optional<std::string> request,
+                         const PinnedNames& names, std::size_t largest)
     : request_(std::move(request)), largest_(largest) {
   if (port == 0 || port > 65535) {
     failure_ = failed_result(fmt::format("{} is not a TCP port", port));
@@ -42,8 +40,8 @@ TcpExchange::TcpExchange(const std::string& host, std::uint32_t port,
   for (const IpAddress& address : names.addresses_of(host))
     left_.push_back(socket_address(address, static_cast<std::uint16_t>(port)));
   if (left_.empty())
-    failure_ = failed_result(fmt::format(
-        "'{}' is neither an IP address nor a name that was resolved before the run", host));
+    failure_ =
+        failed_result(fmt::format("'{}' is neither an IP address nor a name that was resolved before the run", host));
   dial_next();
 }
 
@@ -56,10 +54,8 @@ void TcpExchange::dial_next() {
   while (!left_.empty()) {
     const SocketAddress address = left_.front();
     left_.pop_front();
-    UniqueFd socket(
-        ::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    if (socket && (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address.storage),
-                             address.length) == 0 ||
+    UniqueFd socket(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (socket && (::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address.storage), address.length) == 0 ||
                    errno == EINPROGRESS)) {
       dialling_.push_back(std::move(socket));
       next_at_ = mono_now() + kNextAddress;
@@ -95,8 +91,7 @@ std::optional<ProbeResult> TcpExchange::finish_connect() {
 
 std::optional<ProbeResult> TcpExchange::send_request() {
   while (sent_ < request_->size()) {
-    const ssize_t sent =
-        ::send(socket_.get(), request_->data() + sent_, request_->size() - sent_, MSG_NOSIGNAL);
+    const ssize_t sent = ::send(socket_.get(), request_->data() + sent_, request_->size() - sent_, MSG_NOSIGNAL);
     if (sent >= 0)
       sent_ += static_cast<std::size_t>(sent);
     else if (errno == EAGAIN)
@@ -167,11 +162,9 @@ std::unique_ptr<Attempt> start_tcp(const zonequake::TcpProbe& probe, const Pinne
   return std::make_unique<TcpExchange>(probe.host(), probe.port(), std::nullopt, names);
 }
 
-std::unique_ptr<Attempt> start_four_letter(const zonequake::FourLetterProbe& probe,
-                                           const PinnedNames& names) {
+std::unique_ptr<Attempt> start_four_letter(const zonequake::FourLetterProbe& probe, const PinnedNames& names) {
   if (probe.word().empty())
-    return start_known(
-        failed_result("the probe has no four-letter command (such as 'srvr') to send"));
+    return start_known(failed_result("the probe has no four-letter command (such as 'srvr') to send"));
   return std::make_unique<TcpExchange>(probe.host(), probe.port(), probe.word(), names);
 }
 

@@ -24,8 +24,8 @@ class TcpExchange : public Attempt {
 
   // Starts connecting. Without `request`, the probe succeeds once it is connected. With `request`, the result is all
   // data until the peer closes, or FAILED if that exceeds `largest` bytes.
-  TcpExchange(const std::string& host, std::uint32_t port, std::optional<std::string> request,
-              const PinnedNames& names, std::size_t largest = kLargestAnswer);
+  TcpExchange(const std::string& host, std::uint32_t port, std::optional<std::string> request, const PinnedNames& names,
+              std::size_t largest = kLargestAnswer);
 
   // The result is REFUSED if the peer resets the connection or closes it before sending a byte.
   std::optional<ProbeResult> advance() override;

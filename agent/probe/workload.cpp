@@ -55,8 +55,9 @@ Result<std::string> settings_of(const zonequake::WorkloadProbe& probe) {
 
 }  // namespace
 
-Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(
-    const std::string& program, const zonequake::WorkloadProbe& probe, const PinnedNames& names) {
+Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(const std::string& program,
+                                                                const zonequake::WorkloadProbe& probe,
+                                                                const PinnedNames& names) {
   UniqueFd binary(::open(program.c_str(), O_RDONLY | O_CLOEXEC));
   if (!binary) {
     return fail(ErrorCode::kUnavailable,
@@ -93,9 +94,8 @@ Result<std::unique_ptr<WorkloadProcess>> WorkloadProcess::start(
   ZQ_TRY(Pipe errors, pipe_from_child());
   options.stdio = {input.read.get(), output.write.get(), errors.write.get()};
   ZQ_TRY(Subprocess child, Subprocess::start(options));
-  return std::unique_ptr<WorkloadProcess>(
-      new WorkloadProcess(std::move(child), std::move(input.write), std::move(output.read),
-                          std::move(errors.read), std::move(settings)));
+  return std::unique_ptr<WorkloadProcess>(new WorkloadProcess(
+      std::move(child), std::move(input.write), std::move(output.read), std::move(errors.read), std::move(settings)));
 }
 
 WorkloadProcess::WorkloadProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors,
@@ -141,8 +141,7 @@ std::vector<WorkloadReport> WorkloadProcess::advance() {
   send_settings();
   drain(output_, printed_, kMostOfLine);
   drain(errors_, error_text_, std::string::npos);
-  if (error_text_.size() > kMaxWorkloadError)
-    error_text_.erase(0, error_text_.size() - kMaxWorkloadError);
+  if (error_text_.size() > kMaxWorkloadError) error_text_.erase(0, error_text_.size() - kMaxWorkloadError);
   for (std::size_t line; !end_ && (line = printed_.find('\n')) != std::string::npos;) {
     take_line(printed_.substr(0, line), reports);
     printed_.erase(0, line + 1);
@@ -163,8 +162,7 @@ void WorkloadProcess::take_line(std::string line, std::vector<WorkloadReport>& r
   const std::size_t blank = line.find(' ');
   const auto at = parse_integer<std::int64_t>(std::string_view(line).substr(0, blank));
   if (!at || blank == std::string::npos) {
-    end_ = fmt::format("zonequake-load printed an invalid report: {}",
-                       line.substr(0, kMaxWorkloadError));
+    end_ = fmt::format("zonequake-load printed an invalid report: {}", line.substr(0, kMaxWorkloadError));
     return;
   }
   reports.push_back({mono_from_ns(*at), line.substr(blank + 1)});
@@ -176,9 +174,7 @@ void WorkloadProcess::request_stop() {
   child_.signal(SIGTERM);
 }
 
-bool WorkloadProcess::finished() const {
-  return end_ || child_.has_ended() || mono_now() >= stop_deadline_;
-}
+bool WorkloadProcess::finished() const { return end_ || child_.has_ended() || mono_now() >= stop_deadline_; }
 
 Status try_load_program(const std::string& program) {
   zonequake::WorkloadProbe probe;
@@ -195,11 +191,10 @@ Status try_load_program(const std::string& program) {
   }
   if (version == ZQ_VERSION) return {};
   if (!version.empty()) {
-    return fail(ErrorCode::kUnavailable, "{} has version {}, but the agent has version {}", program,
-                version, ZQ_VERSION);
+    return fail(ErrorCode::kUnavailable, "{} has version {}, but the agent has version {}", program, version,
+                ZQ_VERSION);
   }
-  return fail(ErrorCode::kUnavailable, "{}: {}", program,
-              process->end().value_or("the version check timed out"));
+  return fail(ErrorCode::kUnavailable, "{}: {}", program, process->end().value_or("the version check timed out"));
 }
 
 }  // namespace zq

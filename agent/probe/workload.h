@@ -52,8 +52,7 @@ class WorkloadProcess {
   [[nodiscard]] MonoTime stop_deadline() const { return stop_deadline_; }
 
  private:
-  WorkloadProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors,
-                  std::string settings);
+  WorkloadProcess(Subprocess child, UniqueFd input, UniqueFd output, UniqueFd errors, std::string settings);
   void send_settings();
   void take_line(std::string line, std::vector<WorkloadReport>& reports);
 

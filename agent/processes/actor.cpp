@@ -24,9 +24,7 @@ constexpr Nanos kKillTimeout = std::chrono::seconds(5);
 constexpr Nanos kStopTimeout = std::chrono::seconds(100);
 
 // Returns whether the action targets the whole node.
-bool is_on_node(const ProcessAction& action) {
-  return action.unit.empty() && action.cgroup.empty();
-}
+bool is_on_node(const ProcessAction& action) { return action.unit.empty() && action.cgroup.empty(); }
 
 // Returns whether the action leaves its cgroup frozen.
 bool freezes(const ProcessAction& action) {
@@ -35,8 +33,7 @@ bool freezes(const ProcessAction& action) {
 
 bool needs_cgroup(const ProcessAction& action) {
   if (!action.cgroup.empty()) return true;
-  return action.verb == ProcessVerb::kKill || action.verb == ProcessVerb::kPause ||
-         action.verb == ProcessVerb::kResume;
+  return action.verb == ProcessVerb::kKill || action.verb == ProcessVerb::kPause || action.verb == ProcessVerb::kResume;
 }
 
 std::vector<ProcessCgroup> cgroups_killed_by(const PreparedAction& prepared) {
@@ -54,8 +51,7 @@ ProcessActor::ProcessActor(std::string state_dir, std::string program)
   if (auto boot_id = current_boot_id()) boot_id_ = std::move(*boot_id);
 }
 
-Status ProcessActor::prepare_unit(const ProcessAction& action, PreparedAction& prepared,
-                                  std::string& cgroup) {
+Status ProcessActor::prepare_unit(const ProcessAction& action, PreparedAction& prepared, std::string& cgroup) {
   const bool ends = action.verb == ProcessVerb::kStop || action.verb == ProcessVerb::kKill;
   if (ends && action.unit.ends_with(".scope")) {
     return fail(ErrorCode::kRefused,
@@ -71,14 +67,12 @@ Status ProcessActor::prepare_unit(const ProcessAction& action, PreparedAction& p
   const bool ends_it = action.verb == ProcessVerb::kStop || action.verb == ProcessVerb::kRestart;
   const bool is_away = !state.runs() && !state.starts() && !ran_before_[action.unit];
   if ((ends_it && is_away) || (cgroup.empty() && needs_cgroup(action))) {
-    return fail(ErrorCode::kRefused, "unit {} has no processes: it is {}", action.unit,
-                state.active);
+    return fail(ErrorCode::kRefused, "unit {} has no processes: it is {}", action.unit, state.active);
   }
   // The unit name may be an alias. The cgroup path has the real name.
   if (!cgroup.empty()) prepared.touched.push_back(cgroup.substr(cgroup.rfind('/') + 1));
   if (action.verb == ProcessVerb::kRestart) {
-    ZQ_TRY(const auto along,
-           units_.query([&](Units& all) { return all.dependants(action.unit, true); }));
+    ZQ_TRY(const auto along, units_.query([&](Units& all) { return all.dependants(action.unit, true); }));
     prepared.touched.insert(prepared.touched.end(), along.begin(), along.end());
   }
   if (ends && action.unit.ends_with(".service")) prepared.services.push_back(action.unit);
@@ -135,18 +129,15 @@ Result<PreparedAction> ProcessActor::prepare(const ProcessAction& action) {
     ZQ_TRY(cgroup, find_pod_cgroup(action.cgroup));
     prepared.touched.push_back(cgroup.substr(1));
   } else if (action.verb == ProcessVerb::kStart || action.verb == ProcessVerb::kRestart) {
-    return fail(ErrorCode::kInput,
-                "{}: only systemd's units can be started or restarted, but the target is a cgroup",
+    return fail(ErrorCode::kInput, "{}: only systemd's units can be started or restarted, but the target is a cgroup",
                 to_string(action));
   }
   if (!needs_cgroup(action)) return prepared;
   ZQ_TRY(prepared.cgroup, ProcessCgroup::find(cgroup));
-  const ProcessUndoRecord pause{ProcessUndoRecord::What::kPaused, prepared.cgroup->name(),
-                                action.at};
+  const ProcessUndoRecord pause{ProcessUndoRecord::What::kPaused, prepared.cgroup->name(), action.at};
   const bool freezer = freezes(action) || action.verb == ProcessVerb::kResume;
   if (freezer && !has_paused(*prepared.cgroup) && prepared.cgroup->freeze_requested()) {
-    return fail(ErrorCode::kRefused, "{}: the cgroup is frozen already, but not by this run",
-                to_string(action));
+    return fail(ErrorCode::kRefused, "{}: the cgroup is frozen already, but not by this run", to_string(action));
   }
   // A kill freezes its cgroups first, so like a pause it needs an undo record, which thaws them after an agent crash.
   if (freezes(action) || action.verb == ProcessVerb::kKill) {
@@ -177,8 +168,7 @@ Status ProcessActor::record_undo(const std::vector<PreparedAction>& actions) {
   // `actions` replaces all pending actions, so drop the undo records of those that have not begun.
   std::erase_if(undo_records_, [](const UndoRecord& undo_record) { return !undo_record.begun; });
   for (const auto& prepared : actions) {
-    for (const ProcessUndoRecord& undo_record : prepared.undo_records)
-      undo_records_.push_back({undo_record, false});
+    for (const ProcessUndoRecord& undo_record : prepared.undo_records) undo_records_.push_back({undo_record, false});
   }
   ZQ_RETURN_IF_ERROR(keep_guardian());
   return write_journal();
@@ -242,8 +232,7 @@ std::vector<BegunAction> ProcessActor::kill(const std::vector<const PreparedActi
     for (std::size_t j = 0; j < targets[i].cgroups.size(); ++j) {
       const std::string& name = targets[i].cgroups[j].name();
       const bool is_unit = !action.unit.empty() || name.ends_with(".service");
-      if (!is_unit && action.pod.empty() && !targets[i].processes[j].empty())
-        killed_[name] = targets[i].commands[j];
+      if (!is_unit && action.pod.empty() && !targets[i].processes[j].empty()) killed_[name] = targets[i].commands[j];
     }
     BegunAction& begun = all.emplace_back();
     begun.processes = targets[i].count();
@@ -295,8 +284,7 @@ BegunAction ProcessActor::begin_cgroup(const PreparedAction& prepared) {
   begun.processes = before.size();
   begun.poll_interval = kCgroupEach;
   if (before.empty() && prepared.action.verb != ProcessVerb::kResume) {
-    begun.status =
-        fail(ErrorCode::kNotFound, "{}: there is no process", to_string(prepared.action));
+    begun.status = fail(ErrorCode::kNotFound, "{}: there is no process", to_string(prepared.action));
     return begun;
   }
   if (!prepared.action.pod.empty() && !cgroup.exists()) {  // deleted during the fault
@@ -319,8 +307,7 @@ BegunAction ProcessActor::begin_cgroup(const PreparedAction& prepared) {
       begun.progress = [cgroup]() -> Result<bool> {
         if (cgroup.frozen()) return true;
         if (cgroup.freeze_requested()) return false;
-        return fail(ErrorCode::kCancelled, "cgroup {} was resumed before it was completely frozen",
-                    cgroup.name());
+        return fail(ErrorCode::kCancelled, "cgroup {} was resumed before it was completely frozen", cgroup.name());
       };
       break;
     default:
@@ -355,8 +342,7 @@ BegunAction ProcessActor::begin_node() {
   begun.progress = [this, alive = find_node_containers()]() -> Result<bool> {
     ZQ_TRY(const bool started, start_dependants(""));
     if (!started || !alive || alive->empty()) return started;
-    return fail(ErrorCode::kUnavailable,
-                "containers ran on the node during its simulated power loss: {}",
+    return fail(ErrorCode::kUnavailable, "containers ran on the node during its simulated power loss: {}",
                 fmt::join(*alive, ", "));
   };
   return begun;
@@ -370,14 +356,12 @@ BegunAction ProcessActor::begin_unit(const ProcessAction& action) {
   if (action.verb == ProcessVerb::kStop) {
     const auto state = units_.state(action.unit);
     // If this run also stopped a unit that this one depends on, this one has two undo records (pending restarts).
-    const auto stops_of_it =
-        std::ranges::count_if(undo_records_, [&](const UndoRecord& undo_record) {
-          return undo_record.begun && undo_record.what.what == ProcessUndoRecord::What::kStopped &&
-                 undo_record.what.name == action.unit;
-        });
+    const auto stops_of_it = std::ranges::count_if(undo_records_, [&](const UndoRecord& undo_record) {
+      return undo_record.begun && undo_record.what.what == ProcessUndoRecord::What::kStopped &&
+             undo_record.what.name == action.unit;
+    });
     if (state && !state->runs() && !state->starts() && stops_of_it < 2) {
-      begun.status =
-          fail(ErrorCode::kNotFound, "{}: it is {} already", to_string(action), state->active);
+      begun.status = fail(ErrorCode::kNotFound, "{}: it is {} already", to_string(action), state->active);
     } else if (auto stopping = units_.stop(action.unit)) {
       begun.processes = stopping->processes;
       begun.progress = std::move(stopping->done);
@@ -395,8 +379,7 @@ BegunAction ProcessActor::begin_unit(const ProcessAction& action) {
     ZQ_TRY(const UnitState state, units_.state(action.unit));
     if (state.job) return false;
     if (state.active == "failed") {
-      return fail(ErrorCode::kKernel,
-                  "{}: systemd reports that the unit is {}; see journalctl -u {}",
+      return fail(ErrorCode::kKernel, "{}: systemd reports that the unit is {}; see journalctl -u {}",
                   to_string(action), state.active, action.unit);
     }
     return action.verb == ProcessVerb::kStart ? start_dependants(action.unit) : Result<bool>(true);
@@ -408,8 +391,7 @@ void ProcessActor::finished(const PreparedAction& prepared) {
   const ProcessVerb verb = prepared.action.verb;
   const std::string& unit = prepared.action.unit;
   const auto before = undo_records_.size();
-  if (freezes(prepared.action))
-    return pauses_.add(*prepared.cgroup, /*may_end=*/!prepared.action.pod.empty());
+  if (freezes(prepared.action)) return pauses_.add(*prepared.cgroup, /*may_end=*/!prepared.action.pod.empty());
   if (verb == ProcessVerb::kStart) {
     std::vector<std::string> started{unit};
     for (const auto& [name, reported] : dependants_[unit]) started.push_back(name);
@@ -429,8 +411,7 @@ void ProcessActor::finished(const PreparedAction& prepared) {
   } else if (verb == ProcessVerb::kKill) {
     // The kill's cgroups no longer need thawing. Remove only one undo record: a simultaneous pause has the same one.
     for (const ProcessCgroup& cgroup : cgroups_killed_by(prepared)) {
-      const UndoRecord still{{ProcessUndoRecord::What::kPaused, cgroup.name(), prepared.action.at},
-                             true};
+      const UndoRecord still{{ProcessUndoRecord::What::kPaused, cgroup.name(), prepared.action.at}, true};
       const auto owed = std::find(undo_records_.begin(), undo_records_.end(), still);
       if (owed != undo_records_.end()) undo_records_.erase(owed);
     }
@@ -446,8 +427,7 @@ BegunAction ProcessActor::expect_running(const std::string& unit) {
     ZQ_TRY(const UnitState state, units_.state(unit));
     if (state.job || state.starts() || state.active == "deactivating") return false;
     if (state.runs()) return true;
-    return fail(ErrorCode::kKernel,
-                "the unit was started again after the fault, but is {}; see journalctl -u {}",
+    return fail(ErrorCode::kKernel, "the unit was started again after the fault, but is {}; see journalctl -u {}",
                 state.active, unit);
   };
   return begun;
@@ -479,8 +459,7 @@ std::vector<ProcessResult> ProcessActor::settle_all() {
     result.began = result.done = mono_now();
     if (!line) result.error = line.error().message;
     if (!line) rest.push_back(undo_record);
-    spdlog::log(line ? spdlog::level::info : spdlog::level::err, "{}",
-                line ? *line : line.error().message);
+    spdlog::log(line ? spdlog::level::info : spdlog::level::err, "{}", line ? *line : line.error().message);
   }
   undo_records_ = std::move(rest);
   if (auto written = write_journal(); !written) spdlog::error("{}", written.error().message);

@@ -135,9 +135,7 @@ IpAddress far_end(const Orphan& orphan) {
 }
 
 Status end_orphan(NetlinkSocket& socket, const Orphan& orphan) {
-  return socket.request(diag_message(SOCK_DESTROY, NLM_F_ACK, orphan))
-      .removed("ending a connection")
-      .map([](bool) {});
+  return socket.request(diag_message(SOCK_DESTROY, NLM_F_ACK, orphan)).removed("ending a connection").map([](bool) {});
 }
 
 Status end_orphans_to(const NodeAddresses& addresses) {
@@ -148,12 +146,11 @@ Status end_orphans_to(const NodeAddresses& addresses) {
     return of_node == nullptr || !*of_node;
   });
   if (!orphans.empty() && !can_end_orphans()) {
-    return fail(
-        ErrorCode::kKernel,
-        "cannot abort {} recently closed connections to other nodes, so they will deliver their "
-        "remaining data after the fault ends; use Linux 6.11 or newer, or a recent long-term kernel from "
-        "6.1 on",
-        orphans.size());
+    return fail(ErrorCode::kKernel,
+                "cannot abort {} recently closed connections to other nodes, so they will deliver their "
+                "remaining data after the fault ends; use Linux 6.11 or newer, or a recent long-term kernel from "
+                "6.1 on",
+                orphans.size());
   }
   for (const Orphan& orphan : orphans) ZQ_RETURN_IF_ERROR(end_orphan(socket, orphan));
   return {};
@@ -177,9 +174,8 @@ Status try_to_end_orphan() {
   (void)::setsockopt(listening.get(), SOL_SOCKET, SO_RCVBUF, &least, sizeof least);
   (void)::setsockopt(closed.get(), SOL_SOCKET, SO_SNDBUF, &least, sizeof least);
   auto* const any = reinterpret_cast<sockaddr*>(&address);
-  if (!listening || !closed || ::bind(listening.get(), any, size) != 0 ||
-      ::listen(listening.get(), 1) != 0 || ::getsockname(listening.get(), any, &size) != 0 ||
-      ::connect(closed.get(), any, size) != 0) {
+  if (!listening || !closed || ::bind(listening.get(), any, size) != 0 || ::listen(listening.get(), 1) != 0 ||
+      ::getsockname(listening.get(), any, &size) != 0 || ::connect(closed.get(), any, size) != 0) {
     return fail_errno(errno, "connecting");
   }
   // The peer never reads, so some of the data stays undelivered.

@@ -30,13 +30,12 @@ ProcessControl::~ProcessControl() {
   changed_.notify_all();
 }
 
-Status ProcessControl::schedule(const std::vector<ProcessAction>& actions,
-                                const PowerLoss& power_loss, const UnitRule& rule) {
+Status ProcessControl::schedule(const std::vector<ProcessAction>& actions, const PowerLoss& power_loss,
+                                const UnitRule& rule) {
   return add(actions, true, power_loss, rule);
 }
 
-Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos time_limit,
-                           const UnitRule& rule) {
+Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos time_limit, const UnitRule& rule) {
   ZQ_RETURN_IF_ERROR(add(actions, false, {}, rule));
   std::unique_lock lock(mutex_);
   changed_.wait_for(lock, time_limit, [this] {
@@ -47,8 +46,8 @@ Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos time
   return {};
 }
 
-Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool replace,
-                           const PowerLoss& power_loss, const UnitRule& rule) {
+Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool replace, const PowerLoss& power_loss,
+                           const UnitRule& rule) {
   const std::lock_guard acting(acting_);
   if (std::string why = actor_.guardian().intervention(); !why.empty()) {
     return fail(ErrorCode::kRefused, "cannot act on processes for the rest of the run: {}", why);
@@ -66,9 +65,8 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
   for (const auto& action : actions) {
     const bool begun = replace && [&] {
       const std::lock_guard lock(mutex_);
-      return std::any_of(items_.begin(), items_.end(), [&](const Item& item) {
-        return !item.waits() && item.result.action == action;
-      });
+      return std::any_of(items_.begin(), items_.end(),
+                         [&](const Item& item) { return !item.waits() && item.result.action == action; });
     }();
     if (begun) continue;
     ZQ_TRY(auto prepared, actor_.prepare(action));
@@ -119,8 +117,7 @@ void ProcessControl::update_guardian() {
   MonoTime next = MonoTime::max();
   for (const Item& item : items_) {
     const ProcessAction& action = item.result.action;
-    if (item.waits() && undoes(action.verb))
-      next = std::min(next, std::max(action.at, now) + kLateUndo);
+    if (item.waits() && undoes(action.verb)) next = std::min(next, std::max(action.at, now) + kLateUndo);
   }
   actor_.guardian().expect_undone_by(next);
 }
@@ -230,8 +227,7 @@ void ProcessControl::begin(std::unique_lock<std::mutex>& lock) {
   const ProcessAction& action = first->result.action;
   for (Item& item : items_) {
     const bool dies_with_it = action.verb == ProcessVerb::kKill && &item != first && item.waits() &&
-                              item.result.action.verb == action.verb &&
-                              item.result.action.at == action.at;
+                              item.result.action.verb == action.verb && item.result.action.at == action.at;
     if (dies_with_it) items.push_back(&item);
   }
   std::vector<const PreparedAction*> prepared;

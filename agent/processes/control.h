@@ -43,8 +43,7 @@ class ProcessControl {
                   const UnitRule& rule = {});
   // Adds actions to the scheduled ones, and waits up to `time_limit` for those without a time. A failed action has its
   // error in results().
-  Status act(const std::vector<ProcessAction>& actions, Nanos time_limit,
-             const UnitRule& rule = {});
+  Status act(const std::vector<ProcessAction>& actions, Nanos time_limit, const UnitRule& rule = {});
   // Returns the results in the order in which the actions were added. Those of undo() come last.
   [[nodiscard]] std::vector<ProcessResult> results() const;
 

@@ -50,12 +50,10 @@ constexpr int kMostTries = 5;
 constexpr int kSettingsFd = 3;
 
 // Runs between fork and exec, so it may only make system calls.
-[[noreturn]] void become_guardian(const char* program, int pipe, int memory,
-                                  char* const* arguments) {
+[[noreturn]] void become_guardian(const char* program, int pipe, int memory, char* const* arguments) {
   (void)::setsid();  // avoid signals sent to the agent's process group or terminal
   // The order matters: `pipe` may have the descriptor number kSettingsFd.
-  if (::dup2(pipe, STDIN_FILENO) >= 0 && ::dup2(memory, kSettingsFd) >= 0 &&
-      ::fcntl(kSettingsFd, F_SETFD, 0) == 0) {
+  if (::dup2(pipe, STDIN_FILENO) >= 0 && ::dup2(memory, kSettingsFd) >= 0 && ::fcntl(kSettingsFd, F_SETFD, 0) == 0) {
     // The agent's sockets and locks must not outlive it.
     (void)::syscall(SYS_close_range, kSettingsFd + 1, ~0U, 0);
     sigset_t none;
@@ -67,8 +65,7 @@ constexpr int kSettingsFd = 3;
 }
 
 GuardianSettings* map_settings(int memory) {
-  void* const mapped =
-      ::mmap(nullptr, sizeof(GuardianSettings), PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
+  void* const mapped = ::mmap(nullptr, sizeof(GuardianSettings), PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
   return mapped == MAP_FAILED ? nullptr : static_cast<GuardianSettings*>(mapped);
 }
 
@@ -123,8 +120,7 @@ class AgentWatch {
   void take_over() {
     const MonoTime now = mono_now();
     const Nanos lapsed = now - instant(settings_.held_until_ns);
-    const std::string why =
-        lapsed >= Nanos{0} ? kLapsed : "the agent did not revert the fault at its planned end";
+    const std::string why = lapsed >= Nanos{0} ? kLapsed : "the agent did not revert the fault at its planned end";
     why.copy(settings_.why.data(), settings_.why.size() - 1);
     // Set this before reverting anything, so that an agent that resumes now begins no new action.
     settings_.taken_over = true;
@@ -200,11 +196,9 @@ bool Guardian::runs() {
 Status Guardian::keep() {
   if (runs()) return {};
   if (!settings_)
-    return fail(
-        ErrorCode::kKernel,
-        "cannot start the guardian process, which reverts process faults: cannot allocate shared memory");
-  if (pipe_)
-    spdlog::warn("the guardian process, which reverts process faults, exited; restarting it");
+    return fail(ErrorCode::kKernel,
+                "cannot start the guardian process, which reverts process faults: cannot allocate shared memory");
+  if (pipe_) spdlog::warn("the guardian process, which reverts process faults, exited; restarting it");
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return fail_errno(errno, "making the guardian's pipe");
   const UniqueFd reading(ends[0]);
@@ -236,8 +230,7 @@ std::string Guardian::objection() const {
 
 std::string Guardian::intervention() const {
   if (!settings_ || !settings_->taken_over) return {};
-  return fmt::format("the agent's guardian process has reverted the process faults: {}",
-                     settings_->why.data());
+  return fmt::format("the agent's guardian process has reverted the process faults: {}", settings_->why.data());
 }
 
 Guardian::~Guardian() {
@@ -259,9 +252,10 @@ Status run_guardian(const std::string& state_dir, const std::string& life) {
   (void)::prctl(PR_SET_NAME, "zq-guardian");
   (void)survive_shortages();
   if (const Status joined = join_guardian_cgroup(); !joined) {
-    say(fmt::format(
-        "cannot leave the agent's cgroup, so killing that cgroup also kills the guardian process, which reverts process faults: {}",
-        joined.error().message));
+    say(
+        fmt::format("cannot leave the agent's cgroup, so killing that cgroup also kills the guardian process, which "
+                    "reverts process faults: {}",
+                    joined.error().message));
   }
   give_up_capabilities();
   GuardianSettings* const settings = map_settings(kSettingsFd);

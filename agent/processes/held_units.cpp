@@ -43,8 +43,7 @@ Result<std::vector<std::string>> HeldUnits::with_users(std::vector<std::string> 
     ZQ_TRY(const auto users, query([&](Units& units) { return units.users(service); }));
     for (const std::string& user : users) {
       ZQ_TRY(const UnitState now, state(user));
-      if (const auto cgroup = ProcessCgroup::check_name(now.cgroup))
-        add_once(node_containers, *cgroup);
+      if (const auto cgroup = ProcessCgroup::check_name(now.cgroup)) add_once(node_containers, *cgroup);
     }
   }
   return node_containers;
@@ -82,18 +81,16 @@ Result<HeldUnits::Stopping> HeldUnits::stop(const std::string& unit) {
     ZQ_TRY(const UnitState now, state(unit));
     if (now.job) return false;
     if (now.runs()) {
-      return fail(ErrorCode::kKernel,
-                  "unit {} is {} again, although the run has just stopped it; see journalctl -u {}",
+      return fail(ErrorCode::kKernel, "unit {} is {} again, although the run has just stopped it; see journalctl -u {}",
                   unit, now.active, unit);
     }
     if (leader == 0 || !cgroup || !contains(cgroup->processes(), leader)) return true;
     give_up = std::min(give_up, mono_now() + kStragglerTimeout);
     if (mono_now() < give_up) return false;
-    return fail(
-        ErrorCode::kKernel,
-        "systemd reports unit {} as stopped, but its main process {} still runs; check its KillMode= "
-        "and ExecStop=, or kill it instead",
-        unit, leader);
+    return fail(ErrorCode::kKernel,
+                "systemd reports unit {} as stopped, but its main process {} still runs; check its KillMode= "
+                "and ExecStop=, or kill it instead",
+                unit, leader);
   };
   return Stopping{processes, std::move(done)};
 }

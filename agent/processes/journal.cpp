@@ -94,22 +94,19 @@ Status write_process_journal(const std::string& state_dir, const ProcessJournal&
   if (journal.undo_records.empty()) return remove_file(journal_path(state_dir));
   nlohmann::json undo_records = nlohmann::json::array();
   for (const auto& undo_record : journal.undo_records) {
-    undo_records.push_back(
-        {{"what", undo_record.what == ProcessUndoRecord::What::kPaused ? "paused" : "stopped"},
-         {"name", undo_record.name},
-         {"from_mono_ns", to_ns(undo_record.from)}});
+    undo_records.push_back({{"what", undo_record.what == ProcessUndoRecord::What::kPaused ? "paused" : "stopped"},
+                            {"name", undo_record.name},
+                            {"from_mono_ns", to_ns(undo_record.from)}});
   }
-  const nlohmann::json document{{"life", journal.life},
-                                {"boot_id", journal.boot_id},
-                                {"debts", std::move(undo_records)}};  // former name
+  const nlohmann::json document{
+      {"life", journal.life}, {"boot_id", journal.boot_id}, {"debts", std::move(undo_records)}};  // former name
   return replace_file(journal_path(state_dir), document.dump(2) + "\n");
 }
 
 Result<std::string> settle(const ProcessUndoRecord& undo_record) {
   if (mono_now() < undo_record.from) return std::string();
-  return undo_record.what == ProcessUndoRecord::What::kPaused
-             ? resume(undo_record.name)
-             : start(undo_record.name, undo_record.from);
+  return undo_record.what == ProcessUndoRecord::What::kPaused ? resume(undo_record.name)
+                                                              : start(undo_record.name, undo_record.from);
 }
 
 Result<std::vector<std::string>> settle_process_journal(const std::string& state_dir,
@@ -137,8 +134,7 @@ Result<std::vector<std::string>> settle_process_journal(const std::string& state
     }
     if (!failed) {
       ZQ_RETURN_IF_ERROR(write_process_journal(state_dir, rest));
-      return fail(failed.error().code,
-                  "cannot revert a process fault: {}; revert it manually, then delete {}",
+      return fail(failed.error().code, "cannot revert a process fault: {}; revert it manually, then delete {}",
                   failed.error().message, journal_path(state_dir));
     }
   }

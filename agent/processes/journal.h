@@ -42,7 +42,7 @@ Result<std::string> settle(const ProcessUndoRecord& undo_record);
 
 // Reverts all process faults and removes the journal. Does nothing if `life` is set and another agent process wrote the
 // journal. A file lock serialises concurrent callers.
-Result<std::vector<std::string>> settle_process_journal(
-    const std::string& state_dir, const std::optional<std::string>& life = std::nullopt);
+Result<std::vector<std::string>> settle_process_journal(const std::string& state_dir,
+                                                        const std::optional<std::string>& life = std::nullopt);
 
 }  // namespace zq

@@ -43,11 +43,11 @@ void add_newcomers(KillTarget& targets, const std::vector<std::string>& known) {
     if (contains(known, name)) continue;
     if (name.ends_with(".service")) {
       // The service is not in the journal of faults to revert, so the agent would not restart it after a kill.
-      targets.status = fail(
-          ErrorCode::kUnavailable,
-          "service {} was not killed in the node's simulated power loss, because the agent would not restart it: it started its first container after the fault was "
-          "prepared",
-          name);
+      targets.status = fail(ErrorCode::kUnavailable,
+                            "service {} was not killed in the node's simulated power loss, because the agent would not "
+                            "restart it: it started its first container after the fault was "
+                            "prepared",
+                            name);
     } else if (const auto cgroup = ProcessCgroup::find(name)) {
       targets.cgroups.push_back(*cgroup);
     }
@@ -56,17 +56,16 @@ void add_newcomers(KillTarget& targets, const std::vector<std::string>& known) {
 
 // Failing to close the connections silently is an error: peers would see a crash (FIN or RST), not a power loss.
 void silence(const std::vector<int>& processes, std::vector<KillTarget>& targets) {
-  const auto first = std::find_if(targets.begin(), targets.end(),
-                                  [](const KillTarget& part) { return part.powerless != nullptr; });
+  const auto first =
+      std::find_if(targets.begin(), targets.end(), [](const KillTarget& part) { return part.powerless != nullptr; });
   if (first == targets.end()) return;
   const Status silenced = silence_connections(processes, *first->powerless);
   if (silenced) return;
   for (KillTarget& part : targets) {
     if (!part.powerless || !part.status) continue;
-    part.status = tl::unexpected(
-        Error(silenced.error())
-            .with_context(
-                "the processes were killed, but their connections could not be closed silently, so the power loss could not be simulated"));
+    part.status = tl::unexpected(Error(silenced.error())
+                                     .with_context("the processes were killed, but their connections could not be "
+                                                   "closed silently, so the power loss could not be simulated"));
   }
 }
 

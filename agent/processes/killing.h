@@ -35,7 +35,6 @@ void kill_together(std::vector<KillTarget>& targets, const std::function<void()>
 
 // Returns one line for each command in `killed` (cgroup to command line) that no longer runs on the node. Compares
 // command lines, because a container may have restarted in another cgroup.
-[[nodiscard]] std::vector<std::string> find_missing(
-    const std::map<std::string, std::string>& killed);
+[[nodiscard]] std::vector<std::string> find_missing(const std::map<std::string, std::string>& killed);
 
 }  // namespace zq

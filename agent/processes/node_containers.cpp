@@ -20,24 +20,20 @@ namespace {
 constexpr int kInit = 1;
 constexpr const char* kTestbeds = "/zonequake";  // controller/testbed/layout.h
 
-bool is_below(const std::string& path, const std::string& top) {
-  return path == top || path.starts_with(top + "/");
-}
+bool is_below(const std::string& path, const std::string& top) { return path == top || path.starts_with(top + "/"); }
 
 // Returns whether `text` has 64 consecutive hexadecimal digits: a container ID of Docker, containerd, CRI-O or Podman.
 bool has_container_id(std::string_view text) {
   constexpr std::ptrdiff_t kDigits = 64;
   const auto is_digit = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
-  return std::search_n(text.begin(), text.end(), kDigits, true,
-                       [&](char c, bool) { return is_digit(c); }) != text.end();
+  return std::search_n(text.begin(), text.end(), kDigits, true, [&](char c, bool) { return is_digit(c); }) !=
+         text.end();
 }
 
 bool is_service(std::string_view name) { return name.ends_with(".service"); }
 bool is_unit(std::string_view name) {
-  constexpr std::array<std::string_view, 6> kKinds{".service", ".scope", ".slice",
-                                                   ".mount",   ".swap",  ".socket"};
-  return std::any_of(kKinds.begin(), kKinds.end(),
-                     [&](std::string_view kind) { return name.ends_with(kind); });
+  constexpr std::array<std::string_view, 6> kKinds{".service", ".scope", ".slice", ".mount", ".swap", ".socket"};
+  return std::any_of(kKinds.begin(), kKinds.end(), [&](std::string_view kind) { return name.ends_with(kind); });
 }
 
 // Returns the outermost cgroup in `path` whose name satisfies `fits`, or an empty string.
@@ -93,9 +89,7 @@ class ContainerSearch {
     }
     if (one.contained) return service_of(one.cgroup);
     if (is_below(one.cgroup, "/machine.slice")) {
-      return find_group(one.cgroup, [](std::string_view name) {
-        return is_unit(name) && !name.ends_with(".slice");
-      });
+      return find_group(one.cgroup, [](std::string_view name) { return is_unit(name) && !name.ends_with(".slice"); });
     }
     const std::string top = find_group(one.cgroup, [](std::string_view) { return true; });
     return systemd_ && !is_unit(top) ? top : std::string();
@@ -104,8 +98,7 @@ class ContainerSearch {
   [[nodiscard]] bool comes_from_login(const NodeProcess& one) const {
     // The process list is not an atomic snapshot, so reused PIDs may form a cycle.
     std::size_t steps = 0;
-    for (const NodeProcess* at = &one; at != nullptr && steps < by_pid_.size();
-         at = find(at->parent)) {
+    for (const NodeProcess* at = &one; at != nullptr && steps < by_pid_.size(); at = find(at->parent)) {
       ++steps;
       if (is_below(at->cgroup, "/user.slice")) return true;
       // Without PAM, SSH sessions stay in the cgroup of sshd.
@@ -122,10 +115,8 @@ std::optional<NodeProcess> read_resident(int pid) {
   const auto stat = read_process_stat(pid);
   const auto cgroups = read_file(fmt::format("/proc/{}/cgroup", pid));
   if (!stat || stat->has_exited || !cgroups) return std::nullopt;
-  NodeProcess resident{.pid = pid,
-                       .name = stat->name,
-                       .cgroup = cgroup_of(pid),
-                       .contained = has_container_id(*cgroups)};
+  NodeProcess resident{
+      .pid = pid, .name = stat->name, .cgroup = cgroup_of(pid), .contained = has_container_id(*cgroups)};
   resident.parent = stat->parent;
   return resident;
 }
@@ -147,19 +138,17 @@ bool is_whole_machine() {
 
 }  // namespace
 
-Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProcess>& residents,
-                                                      int agent) {
+Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProcess>& residents, int agent) {
   std::vector<std::string> node_containers;
   for (const NodeProcess& one : residents) {
     if (!one.contained || one.cgroup != "/") continue;
-    return fail(
-        ErrorCode::kRefused,
-        "cannot kill process {} ({}) together with the node: its container uses only cgroup v1, "
-        "and cgroup v2 is required",
-        one.pid, one.name);
+    return fail(ErrorCode::kRefused,
+                "cannot kill process {} ({}) together with the node: its container uses only cgroup v1, "
+                "and cgroup v2 is required",
+                one.pid, one.name);
   }
-  const auto self = std::find_if(residents.begin(), residents.end(),
-                                 [&](const NodeProcess& one) { return one.pid == agent; });
+  const auto self =
+      std::find_if(residents.begin(), residents.end(), [&](const NodeProcess& one) { return one.pid == agent; });
   for (const std::string& group : ContainerSearch(residents).groups()) {
     if (self != residents.end() && is_below(self->cgroup, group)) {
       return fail(ErrorCode::kRefused,

@@ -65,8 +65,7 @@ bool Pauses::Pause::ran_elsewhere() {
 
 void Pauses::add(const ProcessCgroup& cgroup, bool may_end) {
   if (!writes_) writes_.reset(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
-  const std::string file =
-      fmt::format("{}/{}/cgroup.freeze", cgroup2_mount().value_or(""), cgroup.name());
+  const std::string file = fmt::format("{}/{}/cgroup.freeze", cgroup2_mount().value_or(""), cgroup.name());
   const int watch = writes_ ? ::inotify_add_watch(writes_.get(), file.c_str(), IN_MODIFY) : -1;
   if (watch < 0) {
     const std::string why = std::generic_category().message(errno);
@@ -90,12 +89,10 @@ std::vector<std::string> Pauses::take_disturbed() {
   return std::exchange(unreported_, {});
 }
 
-void Pauses::check_pauses(const std::function<bool(const ProcessCgroup&)>& which,
-                          bool for_the_last_time) {
+void Pauses::check_pauses(const std::function<bool(const ProcessCgroup&)>& which, bool for_the_last_time) {
   const std::set<int> written = take_written(writes_);
   for (Pause& pause : pauses_) {
-    pause.has_run |=
-        written.contains(pause.watch) || (which(pause.cgroup) && pause.ran_elsewhere());
+    pause.has_run |= written.contains(pause.watch) || (which(pause.cgroup) && pause.ran_elsewhere());
   }
   std::erase_if(pauses_, [&](const Pause& pause) {
     const ProcessCgroup& cgroup = pause.cgroup;
@@ -103,9 +100,9 @@ void Pauses::check_pauses(const std::function<bool(const ProcessCgroup&)>& which
     // An empty cgroup is no error in the last check: another action of this run may have just ended its processes.
     if (cgroup.populated() ? pause.has_run || !cgroup.freeze_requested() || pause.has_lost_one()
                            : !for_the_last_time && !pause.may_end) {
-      unreported_.push_back(fmt::format(
-          "cgroup {} did not stay paused: another program resumed, moved, ended or restarted its processes",
-          cgroup.name()));
+      unreported_.push_back(
+          fmt::format("cgroup {} did not stay paused: another program resumed, moved, ended or restarted its processes",
+                      cgroup.name()));
     } else if (!for_the_last_time) {
       return false;
     }

@@ -14,9 +14,7 @@
 namespace zq {
 namespace {
 
-bool is_in_pod_cgroup(int process) {
-  return cgroup_of(process).find("kubepods") != std::string::npos;
-}
+bool is_in_pod_cgroup(int process) { return cgroup_of(process).find("kubepods") != std::string::npos; }
 
 }  // namespace
 
@@ -29,17 +27,15 @@ Result<std::string> find_pod_cgroup(const std::string& uid) {
   std::vector<fs::path> cgroups{root};
   for (std::size_t i = 0; i < cgroups.size(); ++i) {
     const std::string name = cgroups[i].filename();
-    if (name == "pod" + uid || name.ends_with("-" + slice))
-      return cgroups[i].string().substr(root.size());
+    if (name == "pod" + uid || name.ends_with("-" + slice)) return cgroups[i].string().substr(root.size());
     std::error_code code, ignored;
     for (fs::directory_iterator it(cgroups[i], code), end; !code && it != end; it.increment(code)) {
       if (it->is_directory(ignored)) cgroups.push_back(it->path());
     }
   }
-  return fail(
-      ErrorCode::kRefused,
-      "cannot find the pod with UID {} below {}: it has ended, or its runtime does not use cgroup v2",
-      uid, root);
+  return fail(ErrorCode::kRefused,
+              "cannot find the pod with UID {} below {}: it has ended, or its runtime does not use cgroup v2", uid,
+              root);
 }
 
 bool handles_sigterm(int process) {
@@ -62,12 +58,11 @@ Status check_guardian_survives() {
   // The runtime ends a container by killing its PID namespace, or else the processes in its cgroups.
   const bool sees_host = is_in_pod_cgroup(::getpid()) && !is_in_pod_cgroup(1);
   if (sees_host &&
-      ::access(fmt::format("{}{}", cgroup2_mount().value_or(""), cgroup_of(::getpid())).c_str(),
-               W_OK) == 0)
+      ::access(fmt::format("{}{}", cgroup2_mount().value_or(""), cgroup_of(::getpid())).c_str(), W_OK) == 0)
     return {};
-  return fail(
-      ErrorCode::kRefused,
-      "the agent's pod does not share the node's PIDs and cgroups, so the guardian, which undoes process faults, would die with the agent");
+  return fail(ErrorCode::kRefused,
+              "the agent's pod does not share the node's PIDs and cgroups, so the guardian, which undoes process "
+              "faults, would die with the agent");
 }
 
 }  // namespace zq

@@ -37,12 +37,10 @@ class BusError {
   sd_bus_error error_{};
 };
 
-Result<std::string> text_property(sd_bus* bus, const std::string& path, const char* interface,
-                                  const char* name) {
+Result<std::string> text_property(sd_bus* bus, const std::string& path, const char* interface, const char* name) {
   BusError error;
   char* raw = nullptr;
-  const int code =
-      sd_bus_get_property_string(bus, kService, path.c_str(), interface, name, error.get(), &raw);
+  const int code = sd_bus_get_property_string(bus, kService, path.c_str(), interface, name, error.get(), &raw);
   const std::unique_ptr<char, FreedBy<std::free>> text(raw);
   if (code < 0) return fail(ErrorCode::kUnavailable, "systemd: {}: {}", name, error.text(code));
   return std::string(raw);
@@ -55,12 +53,10 @@ struct FreeStrings {
   }
 };
 
-Result<std::vector<std::string>> list_property(sd_bus* bus, const std::string& path,
-                                               const char* name) {
+Result<std::vector<std::string>> list_property(sd_bus* bus, const std::string& path, const char* name) {
   BusError error;
   char** raw = nullptr;
-  const int code =
-      sd_bus_get_property_strv(bus, kService, path.c_str(), kUnit, name, error.get(), &raw);
+  const int code = sd_bus_get_property_strv(bus, kService, path.c_str(), kUnit, name, error.get(), &raw);
   if (code < 0) return fail(ErrorCode::kUnavailable, "systemd: {}: {}", name, error.text(code));
   const std::unique_ptr<char*, FreeStrings> strings(raw);
   std::vector<std::string> list;
@@ -89,8 +85,7 @@ const char* interface_of(const std::string& unit) {
 
 // Returns kInput unless `unit` is the full name of a service, scope, slice or trigger unit.
 Status check_unit_name(const std::string& unit) {
-  const bool kind =
-      unit.ends_with(".service") || unit.ends_with(".scope") || unit.ends_with(".slice");
+  const bool kind = unit.ends_with(".service") || unit.ends_with(".scope") || unit.ends_with(".slice");
   const bool signs = std::all_of(unit.begin(), unit.end(), [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
            std::string_view(":-_.\\@").find(c) != std::string_view::npos;
@@ -111,8 +106,7 @@ Result<Units::Bus> Units::open_bus(const std::string& address, bool is_bus) {
   Bus bus(raw);
   if (code >= 0) code = sd_bus_set_address(raw, address.c_str());
   if (code >= 0) code = sd_bus_set_bus_client(raw, is_bus ? 1 : 0);
-  if (code >= 0)
-    code = sd_bus_set_method_call_timeout(raw, kCallTimeout / std::chrono::microseconds(1));
+  if (code >= 0) code = sd_bus_set_method_call_timeout(raw, kCallTimeout / std::chrono::microseconds(1));
   if (code >= 0) code = sd_bus_start(raw);
   if (code < 0) {
     return fail(ErrorCode::kUnavailable, "systemd at {}: {}", address, std::strerror(-code));
@@ -136,17 +130,15 @@ Result<Units> Units::connect() {
   return units;
 }
 
-Result<std::string> Units::version() {
-  return text_property(bus_.get(), kManagerPath, kManager, "Version");
-}
+Result<std::string> Units::version() { return text_property(bus_.get(), kManagerPath, kManager, "Version"); }
 
 Result<UnitState> Units::state(const std::string& unit) {
   ZQ_RETURN_IF_ERROR(check_unit_name(unit));
   sd_bus* const bus = bus_.get();
   BusError error;
   sd_bus_message* raw = nullptr;
-  int code = sd_bus_call_method(bus, kService, kManagerPath, kManager, "LoadUnit", error.get(),
-                                &raw, "s", unit.c_str());
+  int code =
+      sd_bus_call_method(bus, kService, kManagerPath, kManager, "LoadUnit", error.get(), &raw, "s", unit.c_str());
   const Message reply(raw);
   const char* object = nullptr;
   if (code >= 0) code = sd_bus_message_read(raw, "o", &object);
@@ -155,14 +147,12 @@ Result<UnitState> Units::state(const std::string& unit) {
 
   ZQ_TRY(const std::string loaded, text_property(bus, path, kUnit, "LoadState"));
   if (loaded != "loaded") {
-    return fail(ErrorCode::kRefused, "unit {} is {} on this node: see systemctl status {}", unit,
-                loaded, unit);
+    return fail(ErrorCode::kRefused, "unit {} is {} on this node: see systemctl status {}", unit, loaded, unit);
   }
   UnitState state;
   // Read the unit's pending job first: if it has just ended, the properties read afterwards reflect its result.
   sd_bus_message* raw_job = nullptr;
-  code =
-      sd_bus_get_property(bus, kService, path.c_str(), kUnit, "Job", error.get(), &raw_job, "(uo)");
+  code = sd_bus_get_property(bus, kService, path.c_str(), kUnit, "Job", error.get(), &raw_job, "(uo)");
   const Message job(raw_job);
   std::uint32_t id = 0;
   if (code >= 0) code = sd_bus_message_read(raw_job, "(uo)", &id, nullptr);
@@ -179,8 +169,8 @@ Status Units::queue(const char* method, const std::string& unit, const char* mod
   ZQ_RETURN_IF_ERROR(check_unit_name(unit));
   BusError error;
   sd_bus_message* raw = nullptr;
-  const int code = sd_bus_call_method(bus_.get(), kService, kManagerPath, kManager, method,
-                                      error.get(), &raw, "ss", unit.c_str(), mode);
+  const int code = sd_bus_call_method(bus_.get(), kService, kManagerPath, kManager, method, error.get(), &raw, "ss",
+                                      unit.c_str(), mode);
   const Message reply(raw);
   if (code < 0) {
     return fail(ErrorCode::kUnavailable, "unit {}: {}: {}", unit, method, error.text(code));
@@ -190,8 +180,8 @@ Status Units::queue(const char* method, const std::string& unit, const char* mod
 
 void Units::forget_starts(const std::string& unit) {
   BusError error;
-  (void)sd_bus_call_method(bus_.get(), kService, kManagerPath, kManager, "ResetFailedUnit",
-                           error.get(), nullptr, "s", unit.c_str());
+  (void)sd_bus_call_method(bus_.get(), kService, kManagerPath, kManager, "ResetFailedUnit", error.get(), nullptr, "s",
+                           unit.c_str());
 }
 
 Status Units::start(const std::string& unit) {
@@ -203,17 +193,14 @@ Status Units::restart(const std::string& unit) {
   forget_starts(unit);
   return queue("RestartUnit", unit);
 }
-Status Units::stay_down(const std::string& unit) {
-  return queue("StopUnit", unit, "ignore-dependencies");
-}
+Status Units::stay_down(const std::string& unit) { return queue("StopUnit", unit, "ignore-dependencies"); }
 
 Result<MonoTime> Units::started_at(const std::string& service) {
   ZQ_TRY(const std::string path, path_of(service));
   BusError error;
   std::uint64_t microseconds = 0;
-  const int code = sd_bus_get_property_trivial(
-      bus_.get(), kService, path.c_str(), "org.freedesktop.systemd1.Service",
-      "ExecMainStartTimestampMonotonic", error.get(), 't', &microseconds);
+  const int code = sd_bus_get_property_trivial(bus_.get(), kService, path.c_str(), "org.freedesktop.systemd1.Service",
+                                               "ExecMainStartTimestampMonotonic", error.get(), 't', &microseconds);
   if (code < 0) return fail(ErrorCode::kUnavailable, "unit {}: {}", service, error.text(code));
   return MonoTime{} + std::chrono::microseconds(microseconds);
 }
@@ -222,8 +209,8 @@ Result<int> Units::main_process(const std::string& service) {
   ZQ_TRY(const std::string path, path_of(service));
   BusError error;
   std::uint32_t pid = 0;
-  const int code = sd_bus_get_property_trivial(
-      bus_.get(), kService, path.c_str(), interface_of(service), "MainPID", error.get(), 'u', &pid);
+  const int code = sd_bus_get_property_trivial(bus_.get(), kService, path.c_str(), interface_of(service), "MainPID",
+                                               error.get(), 'u', &pid);
   if (code < 0) return fail(ErrorCode::kUnavailable, "unit {}: {}", service, error.text(code));
   return static_cast<int>(pid);
 }
@@ -258,8 +245,7 @@ Result<std::vector<std::string>> Units::dependants(const std::string& unit, bool
   for (std::size_t next = 0; next < found.size(); ++next) {
     // A kill propagates only along BoundBy, a stop along all four lists. Dependants (next > 0) are always stopped.
     const bool all = stopped || next > 0;
-    ZQ_TRY(const auto more, all ? running_services(found[next], {"BoundBy", "RequiredBy",
-                                                                 "RequisiteOf", "ConsistsOf"})
+    ZQ_TRY(const auto more, all ? running_services(found[next], {"BoundBy", "RequiredBy", "RequisiteOf", "ConsistsOf"})
                                 : running_services(found[next], {"BoundBy"}));
     for (const std::string& name : more) add_once(found, name);
   }

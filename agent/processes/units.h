@@ -61,8 +61,7 @@ class Units {
   // count towards it.
   void forget_starts(const std::string& unit);
   // Returns the running services that are listed in one of the unit's dependency properties `lists`.
-  Result<std::vector<std::string>> running_services(const std::string& unit,
-                                                    std::initializer_list<const char*> lists);
+  Result<std::vector<std::string>> running_services(const std::string& unit, std::initializer_list<const char*> lists);
   Status queue(const char* method, const std::string& unit, const char* mode = "replace");
 
   Bus bus_;

@@ -13,8 +13,7 @@ constexpr std::size_t kOfAProbe = 4;  // a probe's cost, in file descriptors
 
 std::size_t whole() {
   rlimit files{};
-  return ::getrlimit(RLIMIT_NOFILE, &files) == 0 ? std::min<std::size_t>(kWhole, files.rlim_cur / 4)
-                                                 : kWhole;
+  return ::getrlimit(RLIMIT_NOFILE, &files) == 0 ? std::min<std::size_t>(kWhole, files.rlim_cur / 4) : kWhole;
 }
 
 std::size_t need_of(const zonequake::ProbeSet& probes) {

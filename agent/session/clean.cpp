@@ -21,8 +21,7 @@ std::vector<std::string> remove_empty_cgroups() {
   const auto root = cgroup2_mount();
   if (!root) return removed;
   std::error_code error;
-  for (fs::directory_iterator entry(*root, error), end; !error && entry != end;
-       entry.increment(error)) {
+  for (fs::directory_iterator entry(*root, error), end; !error && entry != end; entry.increment(error)) {
     const std::string name = entry->path().filename();
     if (name.starts_with("zonequake-") && ::rmdir(entry->path().c_str()) == 0) {
       removed.push_back("cgroup " + name);
@@ -47,10 +46,9 @@ Cleaned put_processes_back(const std::string& state_dir) {
     cleaned.add(settle_process_journal(state_dir));
   }
   for (const std::string& name : orphaned_pauses()) {
-    cleaned.add(
-        settle({ProcessUndoRecord::What::kPaused, name, MonoTime{}}).map([](std::string line) {
-          return std::vector{std::move(line)};
-        }));
+    cleaned.add(settle({ProcessUndoRecord::What::kPaused, name, MonoTime{}}).map([](std::string line) {
+      return std::vector{std::move(line)};
+    }));
   }
   std::erase(cleaned.lines, "");
   return cleaned;

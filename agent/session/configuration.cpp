@@ -41,8 +41,7 @@ NodeLimits read_limits(TomlTable& table) {
 }
 
 std::optional<Identity> read_controller(TomlTable& table, const std::vector<Identity>& earlier) {
-  const auto name =
-      table.required_string("name", "the name in the controller's certificate, like \"alice\"");
+  const auto name = table.required_string("name", "the name in the controller's certificate, like \"alice\"");
   const auto role = table.required_string("role", "\"observer\" or \"operator\"");
   table.finish();
   if (!name || !role) return std::nullopt;
@@ -51,9 +50,7 @@ std::optional<Identity> read_controller(TomlTable& table, const std::vector<Iden
   }
   if (std::ranges::find(earlier, name->value, &Identity::name) != earlier.end()) {
     table.report().add_in(
-        *name, 0,
-        "{} is named twice in [[controller]] tables; keep only the one with the intended role",
-        name->value);
+        *name, 0, "{} is named twice in [[controller]] tables; keep only the one with the intended role", name->value);
   }
   const auto known = find_role(role->value);
   if (known && *known != Role::kAgent) return Identity{*known, name->value};
@@ -75,10 +72,9 @@ Status check_folder_of(const std::string& path) {
   struct stat found {};
   if (::stat(folder.c_str(), &found) != 0) return fail_errno(errno, folder);
   if (is_closed(found, (found.st_mode & S_ISVTX) != 0 ? 0 : S_IWOTH)) return {};
-  return fail(
-      ErrorCode::kInput,
-      "{0}: users other than root can replace it; fix it with: chown root: {1} && chmod go-w {1}",
-      path, folder);
+  return fail(ErrorCode::kInput,
+              "{0}: users other than root can replace it; fix it with: chown root: {1} && chmod go-w {1}", path,
+              folder);
 }
 
 }  // namespace
@@ -89,10 +85,8 @@ Status check_guarded(const std::string& path, Content content) {
   if (!S_ISREG(file.st_mode)) return {};  // for example /dev/null
   const bool is_secret = content == Content::kSecret;
   if (is_closed(file, is_secret ? S_IWOTH | S_IROTH : S_IWOTH)) return check_folder_of(path);
-  return fail(ErrorCode::kInput,
-              "{0}: users other than root can {1}; fix it with: chown root: {0} && chmod {2} {0}",
-              path, is_secret ? "read or change this key" : "change this configuration",
-              is_secret ? 600 : 644);
+  return fail(ErrorCode::kInput, "{0}: users other than root can {1}; fix it with: chown root: {0} && chmod {2} {0}",
+              path, is_secret ? "read or change this key" : "change this configuration", is_secret ? 600 : 644);
 }
 
 Result<Configuration> read_configuration(const std::string& path) {

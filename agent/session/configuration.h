@@ -34,7 +34,7 @@ inline constexpr const char* kDefaultSocket = "unix:/run/zonequake/agent.sock";
 inline constexpr const char* kDefaultStateDir = "/var/lib/zonequake-agent";
 
 struct Configuration {
-  std::string node;  // name in the cluster file; empty = the host name
+  std::string node;                                      // name in the cluster file; empty = the host name
   std::vector<std::string> listen = {kDefaultSocket};    // may include "HOST:PORT"
   std::string identity = "/etc/zonequake/identity.pem";  // for TCP
   std::string state_dir = kDefaultStateDir;

@@ -20,8 +20,7 @@ class Machine {
 
   Containers containers() {
     for (const Link& container_port : links_) {
-      if (!is_container_port(container_port) || container_port.away_netns == own_ ||
-          !leads_in(container_port))
+      if (!is_container_port(container_port) || container_port.away_netns == own_ || !leads_in(container_port))
         continue;
       containers_.container_ports.insert(container_port.index);
       containers_.by.emplace(container_port.away_netns, joined_by(links_, container_port.index));
@@ -53,13 +52,11 @@ class Machine {
   }
 
   [[nodiscard]] bool leads_in(const Link& container_port) const {
-    if (!gates_.empty() && way_out(links_, gates_, container_port.index) == WayOut::kUngated)
-      return true;
+    if (!gates_.empty() && way_out(links_, gates_, container_port.index) == WayOut::kUngated) return true;
     // If the node is itself a container, its uplink looks like a device to a container, except that it ends at a bridge
     // or has a gateway. The other such devices lead to containers, but only if an uplink was recognised in this way.
-    return !leads_out(container_port) && std::ranges::any_of(links_, [&](const Link& link) {
-      return is_container_port(link) && leads_out(link);
-    });
+    return !leads_out(container_port) &&
+           std::ranges::any_of(links_, [&](const Link& link) { return is_container_port(link) && leads_out(link); });
   }
 
   // Returns the node's device that carries the namespace's packets, if there is one.
@@ -69,8 +66,7 @@ class Machine {
       if (!is_pair_end(link) && link.away_netns == own_) return link.away_index;
       const auto host = containers_.by.find(link.away_netns);
       if (host == containers_.by.end()) continue;
-      const bool behind_a_port =
-          link.master == 0 && is_port_there(link.away_netns, link.away_index);
+      const bool behind_a_port = link.master == 0 && is_port_there(link.away_netns, link.away_index);
       if (!is_pair_end(link) || behind_a_port) return host->second;
     }
     return std::nullopt;
@@ -86,13 +82,11 @@ class Machine {
 
 }  // namespace
 
-Containers find_containers(const Surroundings& around, int own,
-                           const std::vector<OtherNetns>& others) {
+Containers find_containers(const Surroundings& around, int own, const std::vector<OtherNetns>& others) {
   return Machine(around, own, others).containers();
 }
 
-std::set<unsigned> find_own_nics(const OtherNetns& container, int own,
-                                 const Containers& containers) {
+std::set<unsigned> find_own_nics(const OtherNetns& container, int own, const Containers& containers) {
   const Surroundings inside{.links = container.links, .routes = {}, .ways = {}, .nodes = {}};
   std::set<unsigned> nics = find_ways_out(inside);
   std::erase_if(nics, [&](unsigned nic) {

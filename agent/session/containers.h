@@ -22,12 +22,10 @@ struct Containers {
 };
 // Returns which of the network namespaces in `others` are containers of this node. `own` is the ID of the node's own
 // namespace. Ignores `around.ways` and `around.nodes`.
-[[nodiscard]] Containers find_containers(const Surroundings& around, int own,
-                                         const std::vector<OtherNetns>& others);
+[[nodiscard]] Containers find_containers(const Surroundings& around, int own, const std::vector<OtherNetns>& others);
 
 // Returns the container's own NICs, whose traffic passes no device of the node.
-[[nodiscard]] std::set<unsigned> find_own_nics(const OtherNetns& container, int own,
-                                               const Containers& containers);
+[[nodiscard]] std::set<unsigned> find_own_nics(const OtherNetns& container, int own, const Containers& containers);
 
 // Returns the bridges that connect only containers and no uplink.
 [[nodiscard]] std::set<unsigned> find_inner_bridges(const Surroundings& around);

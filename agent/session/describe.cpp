@@ -32,8 +32,7 @@ namespace {
 constexpr Nanos kTryAgainAfter = std::chrono::seconds(10);
 
 // `tried` describes the capability or why it is missing. `loss` is the consequence if it is missing.
-Capability capability_of(const char* name, const Result<std::string>& tried,
-                         std::string_view loss) {
+Capability capability_of(const char* name, const Result<std::string>& tried, std::string_view loss) {
   if (tried) return {name, true, *tried};
   return {name, false, fmt::format("{}: {}", tried.error().message, loss)};
 }
@@ -46,40 +45,33 @@ struct Abilities {
 Abilities try_all(const std::string& load_program) {
   // Most nodes lack some capability for good, such as systemd. That is no reason to create test devices again.
   static std::vector<Capability> of_kernel;  // guarded by the mutex of abilities()
-  if (of_kernel.empty() || !std::ranges::all_of(of_kernel, &Capability::present))
-    of_kernel = capability_report();
+  if (of_kernel.empty() || !std::ranges::all_of(of_kernel, &Capability::present)) of_kernel = capability_report();
   Abilities tried{of_kernel, missing_capabilities()};
   std::vector<Capability>& all = tried.capabilities;
-  all.push_back(capability_of(
-      capability::kLoadProgram, try_load_program(load_program).map([&] {
-        return load_program + ": write, launch and bulk workloads";
-      }),
-      "this node cannot run workloads (test writes, task launches or bulk TCP traffic)"));
-  all.push_back(capability_of(capability::kFreezer, try_freezer().map([] {
-    return std::string("cgroup 2: processes can be paused");
+  all.push_back(capability_of(capability::kLoadProgram, try_load_program(load_program).map([&] {
+    return load_program + ": write, launch and bulk workloads";
   }),
+                              "this node cannot run workloads (test writes, task launches or bulk TCP traffic)"));
+  all.push_back(capability_of(capability::kFreezer,
+                              try_freezer().map([] { return std::string("cgroup 2: processes can be paused"); }),
                               "processes of this node cannot be paused"));
   auto units = Units::connect();
   const auto version = units ? units->version() : tl::unexpected(units.error());
-  all.push_back(
-      capability_of(capability::kSystemd, version.map([](const std::string& number) {
-        return fmt::format("systemd {}: units", number);
-      }),
-                    "process faults on this node can target cgroups, but not systemd units"));
-  all.push_back(capability_of(capability::kPodNetwork,
-                              list_translated_connections().map([](const auto&) {
-                                return std::string("network faults can select pods");
-                              }),
+  all.push_back(capability_of(capability::kSystemd, version.map([](const std::string& number) {
+    return fmt::format("systemd {}: units", number);
+  }),
+                              "process faults on this node can target cgroups, but not systemd units"));
+  all.push_back(capability_of(capability::kPodNetwork, list_translated_connections().map([](const auto&) {
+    return std::string("network faults can select pods");
+  }),
                               "network faults cannot select pods"));
-  all.push_back(capability_of(capability::kPodProcesses,
-                              check_guardian_survives().and_then(try_freezer).map([] {
-                                return std::string("pods can be killed, stopped and paused");
-                              }),
+  all.push_back(capability_of(capability::kPodProcesses, check_guardian_survives().and_then(try_freezer).map([] {
+    return std::string("pods can be killed, stopped and paused");
+  }),
                               "pods cannot be killed, stopped or paused"));
-  all.push_back(capability_of(
-      capability::kHost,
-      check_on_host().map([] { return std::string("the agent does not run in a pod"); }),
-      "it cannot act on the kubelet, the container runtime or the whole node"));
+  all.push_back(capability_of(capability::kHost,
+                              check_on_host().map([] { return std::string("the agent does not run in a pod"); }),
+                              "it cannot act on the kubelet, the container runtime or the whole node"));
   return tried;
 }
 
@@ -105,11 +97,9 @@ Status add_virtual_machines(const std::vector<Uplink>& uplinks, const std::vecto
   ZQ_TRY(const auto nodes, find_container_nodes(uplinks, peers));
   for (const auto& [address, container_port] : nodes) {
     const bool known = std::ranges::any_of(inventory.containers, [&](const Container& container) {
-      return std::ranges::any_of(container.addresses,
-                                 [&](const LocalAddress& one) { return one.address == address; });
+      return std::ranges::any_of(container.addresses, [&](const LocalAddress& one) { return one.address == address; });
     });
-    if (!known)
-      inventory.containers.push_back({.netns = 0, .addresses = {{address, container_port.device}}});
+    if (!known) inventory.containers.push_back({.netns = 0, .addresses = {{address, container_port.device}}});
   }
   std::ranges::sort(inventory.containers);
   return {};
@@ -119,8 +109,8 @@ Status add_virtual_machines(const std::vector<Uplink>& uplinks, const std::vecto
 
 void postpone_capability_tests() { next_capability_test = mono_now() + kTryAgainAfter; }
 
-Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& peers,
-                                               const std::string& load_program, Nanos listen) {
+Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& peers, const std::string& load_program,
+                                               Nanos listen) {
   zonequake::DescribeReply reply;
   utsname name{};
   if (::uname(&name) != 0) return fail_errno(errno, "uname");

@@ -12,8 +12,8 @@ constexpr std::int64_t kFarthestNs = std::numeric_limits<std::int64_t>::max() / 
 
 }  // namespace
 
-Result<std::optional<DisconnectionPlan>> DisconnectionPlan::read(
-    const zonequake::Disconnection& message, const std::string& node, MonoTime start) {
+Result<std::optional<DisconnectionPlan>> DisconnectionPlan::read(const zonequake::Disconnection& message,
+                                                                 const std::string& node, MonoTime start) {
   DisconnectionPlan plan;
   plan.start_ = start;
   plan.until_ = mono_from_ns(message.until_mono_ns());
@@ -22,16 +22,14 @@ Result<std::optional<DisconnectionPlan>> DisconnectionPlan::read(
     instants.push_back(count.at_ns());
     plan.requested_.push_back({Nanos{count.at_ns()}, count.begins_stage()});
   }
-  if (std::ranges::any_of(instants,
-                          [](std::int64_t ns) { return ns < -kFarthestNs || ns > kFarthestNs; })) {
-    return fail(
-        ErrorCode::kInput,
-        "invalid plan for the node's disconnection from the controller: a time is out of range");
+  if (std::ranges::any_of(instants, [](std::int64_t ns) { return ns < -kFarthestNs || ns > kFarthestNs; })) {
+    return fail(ErrorCode::kInput,
+                "invalid plan for the node's disconnection from the controller: a time is out of range");
   }
   if (!std::ranges::is_sorted(plan.requested_, {}, &DueCount::at)) {
-    return fail(
-        ErrorCode::kInput,
-        "invalid plan for the node's disconnection from the controller: the connectivity measurements are not sorted by time");
+    return fail(ErrorCode::kInput,
+                "invalid plan for the node's disconnection from the controller: the connectivity measurements are not "
+                "sorted by time");
   }
   if (std::ranges::find(message.nodes(), node) == message.nodes().end()) return std::nullopt;
   return plan;

@@ -28,8 +28,8 @@ class DisconnectionPlan {
  public:
   // Parses the message; `start` is the start of the fault schedule. Returns nullopt if the message does not list
   // `node`, and kInput if a time is out of order or out of range.
-  static Result<std::optional<DisconnectionPlan>> read(const zonequake::Disconnection& message,
-                                                       const std::string& node, MonoTime start);
+  static Result<std::optional<DisconnectionPlan>> read(const zonequake::Disconnection& message, const std::string& node,
+                                                       MonoTime start);
 
   [[nodiscard]] MonoTime until() const { return until_; }
   // Starts the schedule for recording path probe counters: at the requested times, and at every full second.

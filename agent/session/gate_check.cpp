@@ -18,8 +18,7 @@ std::map<IpAddress, ProbeTraffic> begin_count(Gate& gate, PathProber& prober, st
 
 }  // namespace
 
-GateCheck::GateCheck(Gate& gate, PathProber& prober, const ArmOrder& order,
-                     std::vector<Uplink> uplinks)
+GateCheck::GateCheck(Gate& gate, PathProber& prober, const ArmOrder& order, std::vector<Uplink> uplinks)
     : gate_(gate),
       prober_(prober),
       order_(order),
@@ -38,25 +37,23 @@ Status GateCheck::result() const {
   for (const Imbalance& one : find_imbalances(traffic, counts)) {
     const auto target = std::ranges::find(order_.targets, one.peer, &PathTarget::address);
     const std::string probes =
-        fmt::format("path probes {} {} ({})", one.direction == Direction::kEgress ? "to" : "from",
-                    target->node, one.peer.to_string());
+        fmt::format("path probes {} {} ({})", one.direction == Direction::kEgress ? "to" : "from", target->node,
+                    one.peer.to_string());
     std::vector<std::string> gates;
     for (const Uplink& uplink : uplinks_) {
-      if (one.devices.empty() || contains(one.devices, uplink.index))
-        gates.push_back(uplink.device);
+      if (one.devices.empty() || contains(one.devices, uplink.index)) gates.push_back(uplink.device);
     }
     if (!one.devices.empty()) {
-      return fail(
-          ErrorCode::kRefused,
-          "{} pass the gate twice, on {}, so the gate (zonequake's packet filter) would apply a fault twice",
-          probes, fmt::join(gates, " and on "));
+      return fail(ErrorCode::kRefused,
+                  "{} pass the gate twice, on {}, so the gate (zonequake's packet filter) would apply a fault twice",
+                  probes, fmt::join(gates, " and on "));
     }
     ZQ_TRY(const bool hidden, is_in_tunnel(uplinks_, one.peer));
     if (hidden) continue;
-    return fail(
-        ErrorCode::kRefused,
-        "{} do not pass the gate on {}, so the gate (zonequake's packet filter) cannot inject a fault into this traffic",
-        probes, fmt::join(gates, " or on "));
+    return fail(ErrorCode::kRefused,
+                "{} do not pass the gate on {}, so the gate (zonequake's packet filter) cannot inject a fault into "
+                "this traffic",
+                probes, fmt::join(gates, " or on "));
   }
   return {};
 }

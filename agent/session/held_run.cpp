@@ -56,15 +56,14 @@ Result<std::vector<IpAddress>> list_peers(const ArmOrder& order, const Inventory
   for (const PathTarget& target : order.targets) peers.insert(target.address);
   for (const IpAddress& own : order.own) peers.erase(own);
   if (peers.empty()) {
-    return fail(
-        ErrorCode::kInput,
-        "address_map: cannot find the interface that leads to other nodes: no other node has a host address (a single IP address that is not link-local)");
+    return fail(ErrorCode::kInput,
+                "address_map: cannot find the interface that leads to other nodes: no other node has a host address (a "
+                "single IP address that is not link-local)");
   }
   return std::vector<IpAddress>(peers.begin(), peers.end());
 }
 
-std::shared_ptr<const NodeAddresses> addresses_of(const std::vector<MappedPrefix>& address_map,
-                                                  const ArmOrder& order) {
+std::shared_ptr<const NodeAddresses> addresses_of(const std::vector<MappedPrefix>& address_map, const ArmOrder& order) {
   auto addresses = std::make_shared<NodeAddresses>();
   for (const auto& [prefix, group, network] : address_map) {
     addresses->set(prefix, group != order.group && !order.external.contains(group));
@@ -73,8 +72,7 @@ std::shared_ptr<const NodeAddresses> addresses_of(const std::vector<MappedPrefix
 }
 
 // Returns whether the fault schedule isolates the node from all peers at `at`. A kill at that time is a power loss.
-bool is_cut_off(const FaultSchedule& schedule, const std::vector<PathTarget>& targets,
-                MonoTime at) {
+bool is_cut_off(const FaultSchedule& schedule, const std::vector<PathTarget>& targets, MonoTime at) {
   const auto is_cut = [&](const PathTarget& target) {
     return std::ranges::any_of(schedule.entries, [&](const ScheduleEntry& entry) {
       return entry.direction == Direction::kEgress && entry.peer == target.group &&
@@ -89,8 +87,8 @@ bool is_cut_off(const FaultSchedule& schedule, const std::vector<PathTarget>& ta
 
 }  // namespace
 
-HeldRun::HeldRun(ArmOrder order_in, const zonequake::ArmRequest& request, const OwnNetwork& network,
-                 Gate gate_in, const std::string& state_dir)
+HeldRun::HeldRun(ArmOrder order_in, const zonequake::ArmRequest& request, const OwnNetwork& network, Gate gate_in,
+                 const std::string& state_dir)
     : order(std::move(order_in)),
       gate(std::move(gate_in)),
       processes(std::make_shared<ProcessControl>(state_dir)),
@@ -98,11 +96,9 @@ HeldRun::HeldRun(ArmOrder order_in, const zonequake::ArmRequest& request, const 
       network_(network),
       address_map_(order.address_map) {}
 
-Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
-                                                const zonequake::ArmRequest& request,
+Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order, const zonequake::ArmRequest& request,
                                                 const std::string& node, const OwnNetwork& network,
-                                                InventoryKeeper& inventory,
-                                                const std::string& state_dir) {
+                                                InventoryKeeper& inventory, const std::string& state_dir) {
   ZQ_TRY(const auto local, inventory.poll());
   ZQ_TRY(const auto peers, list_peers(order, *local));
   ZQ_TRY(auto uplinks, resolve_uplinks(peers));
@@ -119,8 +115,7 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
                           .exempt = order.exempt,
                           .uplinks = uplinks};
   ZQ_TRY(auto gate, Gate::attach(config, state_dir));
-  std::unique_ptr<HeldRun> run(
-      new HeldRun(std::move(order), request, network, std::move(gate), state_dir));
+  std::unique_ptr<HeldRun> run(new HeldRun(std::move(order), request, network, std::move(gate), state_dir));
   ZQ_TRY(run->monitor_, FilterMonitor::open(uplinks, run->gate.is_filter()));
   const ArmOrder& armed = run->order;
   ZQ_TRY(run->route_watch_, RouteWatch::open(uplinks, armed, {peers.begin(), peers.end()}));
@@ -135,10 +130,9 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
   run->gate_check_.emplace(run->gate, *run->prober, armed, uplinks);
   ZQ_TRY(run->throughput, Throughput::start(armed.run, armed.own, armed.probe_port));
   // The lease (the timeout that ends faults unless it is renewed) covers both packet and process faults.
-  ZQ_TRY(run->keeper,
-         LeaseKeeper::start(
-             run->gate, armed.lease, armed.orphan,
-             [held = run->processes](MonoTime until) { held->hold_until(until); }, /*idle=*/true));
+  ZQ_TRY(run->keeper, LeaseKeeper::start(
+                          run->gate, armed.lease, armed.orphan,
+                          [held = run->processes](MonoTime until) { held->hold_until(until); }, /*idle=*/true));
   run->reply.set_address_map_hash(hash_address_map(armed.address_map));
   for (const auto& uplink : uplinks) *run->reply.add_uplinks() = to_wire(uplink);
   run->reply.set_dump(dump);
@@ -149,19 +143,16 @@ Result<std::unique_ptr<HeldRun>> HeldRun::begin(ArmOrder order,
 
 Status HeldRun::check_open(const std::string& node) const {
   if (!violations_.empty()) {
-    return fail(ErrorCode::kRefused, "run {} is no longer valid on node {}: {}", name(), node,
-                violations_.front());
+    return fail(ErrorCode::kRefused, "run {} is no longer valid on node {}: {}", name(), node, violations_.front());
   }
   if (healed_at_) {
-    return fail(ErrorCode::kRefused,
-                "run {} is already healed on node {}; start a new run to inject another fault",
+    return fail(ErrorCode::kRefused, "run {} is already healed on node {}; start a new run to inject another fault",
                 name(), node);
   }
   return {};
 }
 
-bool HeldRun::loses_power(const FaultSchedule& schedule,
-                          const std::vector<ProcessAction>& actions) const {
+bool HeldRun::loses_power(const FaultSchedule& schedule, const std::vector<ProcessAction>& actions) const {
   return std::ranges::any_of(actions, [&](const ProcessAction& action) {
     return action.verb == ProcessVerb::kKill && is_cut_off(schedule, order.targets, action.at);
   });
@@ -179,11 +170,10 @@ Status HeldRun::begin_load(const FaultSchedule& schedule, MonoTime deadline) {
   return keeper->tighten();
 }
 
-PowerLoss HeldRun::power_loss(const FaultSchedule& schedule,
-                              const std::vector<ProcessAction>& actions) const {
+PowerLoss HeldRun::power_loss(const FaultSchedule& schedule, const std::vector<ProcessAction>& actions) const {
   if (!loses_power(schedule, actions)) return {};
-  return [schedule, targets = order.targets, addresses = addresses_of(address_map_, order)](
-             MonoTime at) -> std::shared_ptr<const NodeAddresses> {
+  return [schedule, targets = order.targets,
+          addresses = addresses_of(address_map_, order)](MonoTime at) -> std::shared_ptr<const NodeAddresses> {
     return is_cut_off(schedule, targets, at) ? addresses : nullptr;
   };
 }
@@ -198,12 +188,10 @@ Status HeldRun::load(FaultSchedule schedule) {
   prober->set_schedule(schedule);
   pod_faults_ = schedule.entries;
   std::erase_if(pod_faults_, [](const ScheduleEntry& entry) {
-    return std::ranges::all_of(entry.segments,
-                               [](const auto& one) { return one.scope.pod_set == 0; });
+    return std::ranges::all_of(entry.segments, [](const auto& one) { return one.scope.pod_set == 0; });
   });
   const MonoTime earlier = std::exchange(schedule_, std::move(schedule)).start;
-  if (postpones_ && mono_now() >= earlier)
-    heal_for({"the request to postpone the fault came after its start"});
+  if (postpones_ && mono_now() >= earlier) heal_for({"the request to postpone the fault came after its start"});
   return {};
 }
 
@@ -227,8 +215,7 @@ Status HeldRun::continue_disconnected(std::shared_ptr<ProbeSession> probe_sessio
 
 MonoTime HeldRun::next_when_disconnected() const {
   if (!is_disconnected_) return MonoTime::max();
-  const MonoTime end =
-      mono_now() < disconnection_plan_->until() ? disconnection_plan_->until() : MonoTime::max();
+  const MonoTime end = mono_now() < disconnection_plan_->until() ? disconnection_plan_->until() : MonoTime::max();
   return probe_session_ ? std::min(end, disconnection_plan_->next_count()) : end;
 }
 
@@ -250,8 +237,8 @@ Status HeldRun::change_address_map(const AddressMapChange& change, const std::st
   if (const std::string made = hash_address_map(wanted); made != hash) {
     return fail(
         ErrorCode::kInput,
-        "address_map_hash: the controller sent {}, but the agent's updated map of node addresses has the hash {}",
-        hash, made);
+        "address_map_hash: the controller sent {}, but the agent's updated map of node addresses has the hash {}", hash,
+        made);
   }
   AddressMapChange step = change_between(address_map_, wanted);
   step.pods = change.pods;
@@ -271,8 +258,7 @@ Status HeldRun::heal() {
   evidence_ = gate.evidence();
   if (!evidence_) {
     evidence_.error().message.insert(
-        0,
-        "cannot read the gate's counters (packet filter statistics) when the fault was healed: ");
+        0, "cannot read the gate's counters (packet filter statistics) when the fault was healed: ");
     spdlog::error("run {}: {}", name(), evidence_.error().message);
   }
   keeper->stop();
@@ -304,14 +290,11 @@ Result<RunLeftovers> HeldRun::let_go() {
   route_watch_.reset();
   device_watch_.reset();
   if (auto detached = gate.detach(); !detached) {
-    return tl::unexpected(std::move(detached).error().with_context(fmt::format(
-        "run {}: the faults are healed, but zonequake's packet filter cannot be removed", name())));
+    return tl::unexpected(std::move(detached).error().with_context(
+        fmt::format("run {}: the faults are healed, but zonequake's packet filter cannot be removed", name())));
   }
-  RunLeftovers remains{.by_others = {},
-                       .of_ours = {},
-                       .dead = processes->missing(),
-                       .evidence = {},
-                       .healed_at = healed_at_};
+  RunLeftovers remains{
+      .by_others = {}, .of_ours = {}, .dead = processes->missing(), .evidence = {}, .healed_at = healed_at_};
   if (evidence) remains.evidence = std::move(*evidence);
   if (const auto after = dump_surroundings(order.targets)) {
     remains.by_others = changes_between(everything_before_, *after).others;
@@ -330,17 +313,16 @@ Status HeldRun::follow_devices() {
   for (const Uplink& device : fresh.uplinks) {
     if (auto added = gate.add_uplink(device); !added) {
       if (has_gone(device)) continue;
-      return tl::unexpected(std::move(added).error().with_context(fmt::format(
-          "cannot attach zonequake's packet filter to the new interface {}", device.device)));
+      return tl::unexpected(std::move(added).error().with_context(
+          fmt::format("cannot attach zonequake's packet filter to the new interface {}", device.device)));
     }
     ZQ_RETURN_IF_ERROR(monitor_->add(device));
     route_watch_->add(device);
     seen_containers_->add(device);
     inspect_at_ = mono_now();
     uplinks.push_back(device);
-    spdlog::info(
-        "run {}: the gate is on {}: zonequake's packet filter now covers this new interface",
-        name(), device.device);
+    spdlog::info("run {}: the gate is on {}: zonequake's packet filter now covers this new interface", name(),
+                 device.device);
   }
   return add_backstops(fresh.backstops);
 }
@@ -354,9 +336,8 @@ Status HeldRun::add_backstops(const std::vector<Backstop>& backstops) {
           fmt::format("cannot attach zonequake's packet filter to the tunnel {}", tunnel.device)));
     }
     ZQ_RETURN_IF_ERROR(monitor_->add(tunnel));
-    spdlog::info(
-        "run {}: the gate is on the tunnel {}, where this packet filter can only drop packets",
-        name(), tunnel.device);
+    spdlog::info("run {}: the gate is on the tunnel {}, where this packet filter can only drop packets", name(),
+                 tunnel.device);
   }
   return {};
 }
@@ -365,12 +346,10 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
   std::vector<std::string> found;
   if (auto failure = keeper->failure()) {
     found.push_back(std::move(*failure));
-  } else if (const Nanos still = std::max(keeper->longest_stall(),
-                                          ahead_of_mono(CLOCK_BOOTTIME) - suspended_before_);
+  } else if (const Nanos still = std::max(keeper->longest_stall(), ahead_of_mono(CLOCK_BOOTTIME) - suspended_before_);
              still > kMachineStall) {
-    found.push_back(
-        fmt::format("the machine or its agent stalled for {}, which may distort the results",
-                    format_duration(std::chrono::duration_cast<std::chrono::milliseconds>(still))));
+    found.push_back(fmt::format("the machine or its agent stalled for {}, which may distort the results",
+                                format_duration(std::chrono::duration_cast<std::chrono::milliseconds>(still))));
   }
   for (std::string& violation : processes->violations()) found.push_back(std::move(violation));
   if (!monitor_) return found;
@@ -382,23 +361,22 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
   bool is_notified = false;
   bool inspects = false;
   // These checks for deviations from the requested fault run in order. A check that cannot run counts as a deviation.
-  const std::function<Violations()> monitors[] = {
-      [&] { return follow_devices().map(none); },
-      [&] {
-        const MonoTime now = mono_now();
-        is_notified = monitor_->relevant_change().value_or(true);
-        inspects = is_notified || at_once || now >= inspect_at_;
-        if (inspects) inspect_at_ = now + kInspectEach;
-        return inspects ? gate.violations() : Violations();
-      },
-      [&]() -> Violations {
-        ZQ_TRY(const auto sightings, gate.sightings());
-        return seen_containers_->take(sightings).map(none);
-      },
-      [&] { return inspects ? find_escaped_pods(at_once) : Violations(); },
-      [&] { return gate.stay_ahead(); },
-      [&] { return route_watch_->poll(at_once); },
-      [&] { return monitor_->violations(); }};
+  const std::function<Violations()> monitors[] = {[&] { return follow_devices().map(none); },
+                                                  [&] {
+                                                    const MonoTime now = mono_now();
+                                                    is_notified = monitor_->relevant_change().value_or(true);
+                                                    inspects = is_notified || at_once || now >= inspect_at_;
+                                                    if (inspects) inspect_at_ = now + kInspectEach;
+                                                    return inspects ? gate.violations() : Violations();
+                                                  },
+                                                  [&]() -> Violations {
+                                                    ZQ_TRY(const auto sightings, gate.sightings());
+                                                    return seen_containers_->take(sightings).map(none);
+                                                  },
+                                                  [&] { return inspects ? find_escaped_pods(at_once) : Violations(); },
+                                                  [&] { return gate.stay_ahead(); },
+                                                  [&] { return route_watch_->poll(at_once); },
+                                                  [&] { return monitor_->violations(); }};
   for (const auto& check : monitors) {
     const Violations some = check();
     if (some) found.insert(found.end(), some->begin(), some->end());
@@ -406,8 +384,7 @@ std::vector<std::string> HeldRun::find_violations(bool at_once) {
   }
   if (inspects || !found.empty()) {
     // If the network namespace is gone, that explains all other violations. Check last: it may have gone meanwhile.
-    const Status here =
-        is_notified || at_once || !found.empty() ? network_.check() : network_.check_name();
+    const Status here = is_notified || at_once || !found.empty() ? network_.check() : network_.check_name();
     if (!here) return {here.error().message};
   }
   return found;
@@ -418,18 +395,17 @@ Result<std::vector<std::string>> HeldRun::find_escaped_pods(bool at_once) {
   if (pod_faults_.empty()) return Violations();
   ZQ_TRY(const auto late, gate.late_pods());
   if (!late.empty()) {
-    return Violations{fmt::format(
-        "packets of the selected pod at {} passed the fault before its address was confirmed; run the experiment while no selected pod starts or ends",
-        late.front().to_string())};
+    return Violations{
+        fmt::format("packets of the selected pod at {} passed the fault before its address was confirmed; run the "
+                    "experiment while no selected pod starts or ends",
+                    late.front().to_string())};
   }
   // A busy node's connections take too long to list under the session's lock, except after the heal.
-  if (const MonoTime now = mono_now();
-      at_once || (!translated_.valid() && !healed_at_ && now >= list_translated_at_)) {
+  if (const MonoTime now = mono_now(); at_once || (!translated_.valid() && !healed_at_ && now >= list_translated_at_)) {
     translated_ = std::async(std::launch::async, list_translated_connections);
     list_translated_at_ = now + kConnectionsEach;
   }
-  if (!translated_.valid() ||
-      (!at_once && translated_.wait_for(Nanos{0}) != std::future_status::ready))
+  if (!translated_.valid() || (!at_once && translated_.wait_for(Nanos{0}) != std::future_status::ready))
     return Violations();
   ZQ_TRY(const auto connections, translated_.get());
   return find_masqueraded(connections, order, address_map_, pods_, pod_faults_);
@@ -470,8 +446,7 @@ void HeldRun::bound_fault(MonoTime now, std::optional<Nanos> longest) {
   }
   if (!faulty_since_) faulty_since_ = now;
   if (now - *faulty_since_ > *longest + kEndsByItself) {
-    heal_for(
-        {"the fault lasted longer than this node allows ('longest_fault' in the agent's configuration)"});
+    heal_for({"the fault lasted longer than this node allows ('longest_fault' in the agent's configuration)"});
   }
 }
 

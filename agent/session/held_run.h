@@ -47,36 +47,28 @@ class HeldRun {
  public:
   // Attaches the packet filter without faults, and starts the probes and lease renewal. `state_dir` has the journals.
   // Takes seconds with a large address map.
-  static Result<std::unique_ptr<HeldRun>> begin(ArmOrder order,
-                                                const zonequake::ArmRequest& request,
+  static Result<std::unique_ptr<HeldRun>> begin(ArmOrder order, const zonequake::ArmRequest& request,
                                                 const std::string& node, const OwnNetwork& network,
-                                                InventoryKeeper& inventory,
-                                                const std::string& state_dir);
+                                                InventoryKeeper& inventory, const std::string& state_dir);
 
   // Returns kRefused if the run accepts no more faults, because it is healed or a fault did not go as requested.
   [[nodiscard]] Status check_open(const std::string& node) const;
   // Returns whether an action is a kill while the fault schedule isolates the node. That simulates a power loss and
   // kills everything that the node runs.
-  [[nodiscard]] bool loses_power(const FaultSchedule& schedule,
-                                 const std::vector<ProcessAction>& actions) const;
+  [[nodiscard]] bool loses_power(const FaultSchedule& schedule, const std::vector<ProcessAction>& actions) const;
   // Prepares for load(). Fails if packets do not pass the gate (the packet filter) exactly once, or if the controller's
   // `deadline` (zero = none) has passed.
   Status begin_load(const FaultSchedule& schedule, MonoTime deadline);
   // Returns the callback that says whether a kill is a power loss. It copies its data, as it is used without the lock.
-  [[nodiscard]] PowerLoss power_loss(const FaultSchedule& schedule,
-                                     const std::vector<ProcessAction>& actions) const;
+  [[nodiscard]] PowerLoss power_loss(const FaultSchedule& schedule, const std::vector<ProcessAction>& actions) const;
   // Activates the fault schedule. Changes nothing on error.
   Status load(FaultSchedule schedule);
   // Records whether the controller will disconnect, and until when.
-  void plan_disconnection(std::optional<DisconnectionPlan> plan) {
-    disconnection_plan_ = std::move(plan);
-  }
+  void plan_disconnection(std::optional<DisconnectionPlan> plan) { disconnection_plan_ = std::move(plan); }
   // Enters disconnected mode and keeps the controller's probes running. Returns kRefused if this was not planned.
   Status continue_disconnected(std::shared_ptr<ProbeSession> probe_session);
   // Hands over the probes that kept running while the controller was disconnected; null if there are none.
-  [[nodiscard]] std::shared_ptr<ProbeSession> give_probe_session() {
-    return std::move(probe_session_);
-  }
+  [[nodiscard]] std::shared_ptr<ProbeSession> give_probe_session() { return std::move(probe_session_); }
   // Returns when tend_disconnected() is due next, or MonoTime::max() if the controller has not disconnected.
   [[nodiscard]] MonoTime next_when_disconnected() const;
   // While disconnected, records the path probe counts and heals at the planned end.
@@ -101,9 +93,7 @@ class HeldRun {
   [[nodiscard]] const std::string& name() const { return order.run; }
   [[nodiscard]] std::optional<MonoTime> healed_at() const { return healed_at_; }
   [[nodiscard]] const std::vector<std::string>& violations() const { return violations_; }
-  [[nodiscard]] std::vector<SeenAddress> seen_containers() const {
-    return seen_containers_->reported();
-  }
+  [[nodiscard]] std::vector<SeenAddress> seen_containers() const { return seen_containers_->reported(); }
 
   ArmOrder order;
   zonequake::ArmReply reply;
@@ -116,8 +106,8 @@ class HeldRun {
   std::shared_ptr<ProcessControl> processes;
 
  private:
-  HeldRun(ArmOrder order_in, const zonequake::ArmRequest& request, const OwnNetwork& network,
-          Gate gate_in, const std::string& state_dir);
+  HeldRun(ArmOrder order_in, const zonequake::ArmRequest& request, const OwnNetwork& network, Gate gate_in,
+          const std::string& state_dir);
   [[nodiscard]] std::vector<std::string> find_violations(bool at_once);
   // Reports traffic of selected pods that the gate did not recognise as theirs.
   Result<std::vector<std::string>> find_escaped_pods(bool at_once);
@@ -153,8 +143,8 @@ class HeldRun {
   Result<std::vector<WindowEvidence>> evidence_;
   MonoTime inspect_at_{};
   std::optional<DisconnectionPlan> disconnection_plan_;  // the planned disconnection
-  bool is_disconnected_ = false;                 // the controller has disconnected; never reset
-  std::shared_ptr<ProbeSession> probe_session_;  // set until the controller reconnects
+  bool is_disconnected_ = false;                         // the controller has disconnected; never reset
+  std::shared_ptr<ProbeSession> probe_session_;          // set until the controller reconnects
 };
 
 }  // namespace zq

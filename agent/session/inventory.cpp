@@ -38,13 +38,12 @@ Result<std::unique_ptr<InventoryKeeper>> InventoryKeeper::open() {
   ZQ_TRY(auto routes, Notices::open(RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE));
   ZQ_TRY(auto socket, NetlinkSocket::open_for_all());
   ZQ_TRY(const KnownNetns own, find_own_namespace(socket));
-  std::unique_ptr<InventoryKeeper> keeper(new InventoryKeeper(
-      std::move(socket), std::move(addresses), std::move(links), std::move(routes), own));
+  std::unique_ptr<InventoryKeeper> keeper(
+      new InventoryKeeper(std::move(socket), std::move(addresses), std::move(links), std::move(routes), own));
   return keeper;
 }
 
-InventoryKeeper::InventoryKeeper(NetlinkSocket socket, Notices addresses, Notices links,
-                                 Notices routes, KnownNetns own)
+InventoryKeeper::InventoryKeeper(NetlinkSocket socket, Notices addresses, Notices links, Notices routes, KnownNetns own)
     : socket_(std::move(socket)),
       address_notices_(std::move(addresses)),
       link_notices_(std::move(links)),
@@ -71,8 +70,7 @@ Result<std::shared_ptr<const Inventory>> InventoryKeeper::poll() {
     found.addresses.clear();
     for (const AssignedAddress& one : own) {
       // Skip link-local addresses of node-internal devices: other nodes may use the same ones, such as fe80::1.
-      if (one.address.is_link_local() && (leads_in(one.device) || leads_nowhere(links, one.device)))
-        continue;
+      if (one.address.is_link_local() && (leads_in(one.device) || leads_nowhere(links, one.device))) continue;
       found.addresses.push_back({one.address, name_of(links, one.device)});
     }
     // Other nodes identify this node's frames by the IPv6 address derived from the MAC, even if that is not assigned.
@@ -88,8 +86,7 @@ Result<std::shared_ptr<const Inventory>> InventoryKeeper::poll() {
     // IPv6 sends a notification whenever an address lifetime is renewed, so check for a real change.
     if (!newest_ || *newest_ != found) {
       found.revision = static_cast<std::uint64_t>(to_ns(mono_now()));
-      const bool same =
-          newest_ && newest_->containers == found.containers && newest_->inner == found.inner;
+      const bool same = newest_ && newest_->containers == found.containers && newest_->inner == found.inner;
       found.as_before = same ? looked_at_ : looked_at_containers_;
       for (const SeenAddress& seen : found.seen) {
         const bool is_new = !newest_ || !contains(newest_->seen, seen);
@@ -123,9 +120,8 @@ Status InventoryKeeper::take_notices() {
   ZQ_TRY(const std::set<int> of_links, link_notices_.changed_namespaces());
   // Ignore changes in namespaces that are not containers of this node.
   const auto concern_us = [this](const std::set<int>& changed_namespaces) {
-    return std::ranges::any_of(changed_namespaces, [this](int teller) {
-      return teller == kNoNetns || containers_.contains(teller);
-    });
+    return std::ranges::any_of(changed_namespaces,
+                               [this](int teller) { return teller == kNoNetns || containers_.contains(teller); });
   };
   const bool links = concern_us(of_links);
   own_changed_ = own_changed_ || of_addresses.contains(kNoNetns) || of_links.contains(kNoNetns);
@@ -139,8 +135,8 @@ Status InventoryKeeper::take_notices() {
   return {};
 }
 
-Status InventoryKeeper::read_containers(const std::vector<Link>& links,
-                                        const std::vector<AssignedAddress>& own, Inventory& found) {
+Status InventoryKeeper::read_containers(const std::vector<Link>& links, const std::vector<AssignedAddress>& own,
+                                        Inventory& found) {
   if (may_have_new_containers_) {
     ZQ_TRY(known_, find_namespaces(socket_));
   }

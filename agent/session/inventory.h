@@ -30,12 +30,10 @@ class InventoryKeeper {
   void set_seen(std::vector<SeenAddress> seen);
 
  private:
-  InventoryKeeper(NetlinkSocket socket, Notices addresses, Notices links, Notices routes,
-                  KnownNetns own);
+  InventoryKeeper(NetlinkSocket socket, Notices addresses, Notices links, Notices routes, KnownNetns own);
   Status take_notices();
   [[nodiscard]] bool leads_in(unsigned device) const;  // true if it leads only to containers
-  Status read_containers(const std::vector<Link>& links, const std::vector<AssignedAddress>& own,
-                         Inventory& found);
+  Status read_containers(const std::vector<Link>& links, const std::vector<AssignedAddress>& own, Inventory& found);
 
   std::mutex mutex_;
   NetlinkSocket socket_;

@@ -10,8 +10,7 @@ Nanos LeaseSettings::silence(MonoTime now, MonoTime last_beat) const {
   return now - std::max(last_beat, std::min(now, disconnected_until.value_or(last_beat)));
 }
 
-std::optional<Nanos> LeaseSettings::renewal(MonoTime now, MonoTime last_beat,
-                                            MonoTime held_until) const {
+std::optional<Nanos> LeaseSettings::renewal(MonoTime now, MonoTime last_beat, MonoTime held_until) const {
   if (silence(now, last_beat) > orphan) return std::nullopt;
   if (!disconnected_until) return lease;
   // Do not renew a lease that already lasts until the disconnection ends: a late renewal would find it expired.
@@ -23,22 +22,17 @@ MonoTime LeaseSettings::processes_until(MonoTime held_until) const {
   return disconnected_until && held_until >= *disconnected_until ? held_until + lease : held_until;
 }
 
-Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease, Nanos orphan,
-                                                        Renewed renewed, bool idle) {
+Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed,
+                                                        bool idle) {
   std::unique_ptr<LeaseKeeper> keeper(new LeaseKeeper(gate, lease, orphan, std::move(renewed)));
   if (idle) keeper->idle_until_ = MonoTime::max();
   ZQ_RETURN_IF_ERROR(keeper->renew(lease));
-  keeper->thread_ =
-      std::jthread([self = keeper.get()](const std::stop_token& stop) { self->run(stop); });
+  keeper->thread_ = std::jthread([self = keeper.get()](const std::stop_token& stop) { self->run(stop); });
   return keeper;
 }
 
 LeaseKeeper::LeaseKeeper(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed)
-    : gate_(gate),
-      lease_(lease),
-      orphan_(orphan),
-      renewed_(std::move(renewed)),
-      last_beat_(mono_now()) {}
+    : gate_(gate), lease_(lease), orphan_(orphan), renewed_(std::move(renewed)), last_beat_(mono_now()) {}
 
 LeaseKeeper::~LeaseKeeper() { stop(); }
 
@@ -79,11 +73,11 @@ Status LeaseKeeper::renew(Nanos length) {
   ZQ_TRY(const bool renewed, gate_.renew_lease(is_idle ? length + orphan_ : length));
   if (!renewed) {
     const Nanos late = before - held_until;
-    return fail(
-        ErrorCode::kRefused,
-        "lease lapsed: the agent could not renew the lease that keeps faults active for {} ({} past its expiry); the agent was "
-        "stopped, or the machine was too busy to run it",
-        format_duration(lease_ + late), format_duration(std::max(late, Nanos{})));
+    return fail(ErrorCode::kRefused,
+                "lease lapsed: the agent could not renew the lease that keeps faults active for {} ({} past its "
+                "expiry); the agent was "
+                "stopped, or the machine was too busy to run it",
+                format_duration(lease_ + late), format_duration(std::max(late, Nanos{})));
   }
   held_until_ = before + length;
   if (renewed_) renewed_(settings().processes_until(held_until_));

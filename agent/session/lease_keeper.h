@@ -28,8 +28,7 @@ struct LeaseSettings {
   // Returns how long the controller has been silent, not counting a planned disconnection.
   [[nodiscard]] Nanos silence(MonoTime now, MonoTime last_beat) const;
   // Returns the length of the renewed lease from `now`, or nullopt if it must not be renewed.
-  [[nodiscard]] std::optional<Nanos> renewal(MonoTime now, MonoTime last_beat,
-                                             MonoTime held_until) const;
+  [[nodiscard]] std::optional<Nanos> renewal(MonoTime now, MonoTime last_beat, MonoTime held_until) const;
   // Returns when the lease on process faults expires. At the end of a planned disconnection it lasts one lease longer,
   // so that the agent restores the processes before the guardian intervenes.
   [[nodiscard]] MonoTime processes_until(MonoTime held_until) const;
@@ -42,8 +41,8 @@ class LeaseKeeper {
   // Starts the keeper and renews the lease once; this counts as a heartbeat. `gate` must outlive the keeper. `idle`
   // means that there is no fault yet: until tighten(), the lease is longer by the orphan timeout and stalls are
   // ignored.
-  static Result<std::unique_ptr<LeaseKeeper>> start(Gate& gate, Nanos lease, Nanos orphan,
-                                                    Renewed renewed = {}, bool idle = false);
+  static Result<std::unique_ptr<LeaseKeeper>> start(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed = {},
+                                                    bool idle = false);
   ~LeaseKeeper();
   LeaseKeeper(const LeaseKeeper&) = delete;
   LeaseKeeper& operator=(const LeaseKeeper&) = delete;

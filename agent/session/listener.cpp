@@ -48,8 +48,8 @@ Status check_identity(const std::string& identity) {
   auto certificate = read_certificate(*pem);
   if (!certificate) return tl::unexpected(std::move(certificate).error().with_context(identity));
   if (certificate->identity.role != Role::kAgent) {
-    return fail(ErrorCode::kInput, "{}: the certificate belongs to {}, an {}; expected an agent's",
-                identity, certificate->identity.name, to_string(certificate->identity.role));
+    return fail(ErrorCode::kInput, "{}: the certificate belongs to {}, an {}; expected an agent's", identity,
+                certificate->identity.name, to_string(certificate->identity.role));
   }
   return check_guarded(identity, Content::kSecret);
 }
@@ -105,20 +105,17 @@ Status Listener::serve(grpc::Service& service, int& port) {
   if (!tcp_.empty()) builder.AddListeningPort(tcp_, credentials_, &port);
   if (!unix_sockets_.empty()) {
     acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
-        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-        grpc::InsecureServerCredentials());
+        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, grpc::InsecureServerCredentials());
   }
   builder.RegisterService(&service);
   server_ = builder.BuildAndStart();
   if (!server_) {
-    return fail(ErrorCode::kInput,
-                "cannot listen on {}: is it an address of this machine, and is the port free?",
+    return fail(ErrorCode::kInput, "cannot listen on {}: is it an address of this machine, and is the port free?",
                 tcp_);
   }
   if (!tcp_.empty()) spdlog::info("listening on TCP port {}", port);
   if (acceptor_) {
-    accept_thread_ =
-        std::jthread([this](const std::stop_token& stop) { accept_connections(stop); });
+    accept_thread_ = std::jthread([this](const std::stop_token& stop) { accept_connections(stop); });
   }
   return {};
 }
@@ -127,18 +124,15 @@ Listener::~Listener() {
   accept_thread_ = {};
   for (const UnixSocket& unix_socket : unix_sockets_) (void)::unlink(unix_socket.path.c_str());
   if (server_) {
-    server_->Shutdown(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
-                                   gpr_time_from_millis(kLastAnswersMs, GPR_TIMESPAN)));
+    server_->Shutdown(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(kLastAnswersMs, GPR_TIMESPAN)));
   }
 }
 
 void Listener::accept_connections(const std::stop_token& stop) {
   std::vector<pollfd> polled;
-  for (const UnixSocket& unix_socket : unix_sockets_)
-    polled.push_back({unix_socket.socket.get(), POLLIN, 0});
+  for (const UnixSocket& unix_socket : unix_sockets_) polled.push_back({unix_socket.socket.get(), POLLIN, 0});
   // Shutting a listening socket down ends poll().
-  const std::stop_callback wake(
-      stop, [this] { (void)::shutdown(unix_sockets_.front().socket.get(), SHUT_RDWR); });
+  const std::stop_callback wake(stop, [this] { (void)::shutdown(unix_sockets_.front().socket.get(), SHUT_RDWR); });
   while (!stop.stop_requested()) {
     if (::poll(polled.data(), polled.size(), -1) < 1) continue;
     for (const pollfd& socket : polled) {
@@ -149,8 +143,7 @@ void Listener::accept_connections(const std::stop_token& stop) {
       socklen_t size = sizeof peer;
       if (::getsockopt(connection.get(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 ||
           (peer.uid != 0 && peer.uid != ::geteuid())) {
-        spdlog::warn("refused a connection to the agent's socket from user {} (process {})",
-                     peer.uid, peer.pid);
+        spdlog::warn("refused a connection to the agent's socket from user {} (process {})", peer.uid, peer.pid);
         continue;
       }
       grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;

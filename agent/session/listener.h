@@ -20,8 +20,7 @@ class Listener {
   // Opens the addresses without serving yet: any number of "unix:/PATH" and at most one "HOST:PORT". TCP requires
   // `identity` (see agent/api/tls.h), even on loopback. Returns kInput for an invalid or unusable address or a missing
   // identity, and kRefused if another process listens there.
-  static Result<std::unique_ptr<Listener>> open(const std::vector<std::string>& addresses,
-                                                const std::string& identity);
+  static Result<std::unique_ptr<Listener>> open(const std::vector<std::string>& addresses, const std::string& identity);
   // Validates the addresses and the identity like open(), but opens nothing.
   static Status check(const std::vector<std::string>& addresses, const std::string& identity);
   ~Listener();  // cancels calls in progress

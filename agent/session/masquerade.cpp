@@ -11,12 +11,9 @@ namespace {
 
 // Ignores the direction of the scope's ports, its network and its size, so it errs towards a match.
 bool may_select(const Scope& scope, const TranslatedConnection& connection) {
-  const int protocol =
-      connection.protocol == IPPROTO_ICMPV6 ? int{IPPROTO_ICMP} : int{connection.protocol};
+  const int protocol = connection.protocol == IPPROTO_ICMPV6 ? int{IPPROTO_ICMP} : int{connection.protocol};
   const auto has_port = [&](const PortRange& range) {
-    const auto is_inside = [&](std::uint16_t port) {
-      return range.first <= port && port <= range.last;
-    };
+    const auto is_inside = [&](std::uint16_t port) { return range.first <= port && port <= range.last; };
     return is_inside(connection.client.port) || is_inside(connection.server.port);
   };
   for (const auto* ports : {&scope.ports, &scope.source_ports, &scope.destination_ports}) {
@@ -36,10 +33,8 @@ bool is_exempt_connection(const ArmOrder& order, const TranslatedConnection& con
 
 }  // namespace
 
-std::vector<std::string> find_masqueraded(const std::vector<TranslatedConnection>& connections,
-                                          const ArmOrder& order,
-                                          const std::vector<MappedPrefix>& address_map,
-                                          const PodAddresses& pods,
+std::vector<std::string> find_masqueraded(const std::vector<TranslatedConnection>& connections, const ArmOrder& order,
+                                          const std::vector<MappedPrefix>& address_map, const PodAddresses& pods,
                                           const std::vector<ScheduleEntry>& faults) {
   PrefixMap<std::uint32_t> groups;
   for (const MappedPrefix& entry : address_map) groups.set(entry.prefix, entry.group);
@@ -47,12 +42,9 @@ std::vector<std::string> find_masqueraded(const std::vector<TranslatedConnection
     const std::uint32_t* const found = groups.find(address);
     return found != nullptr ? *found == group : group != 0 && group == order.external.outside;
   };
-  const auto sets_of = [&](const IpAddress& address) {
-    return pods.contains(address) ? pods.at(address) : 0;
-  };
+  const auto sets_of = [&](const IpAddress& address) { return pods.contains(address) ? pods.at(address) : 0; };
   for (const TranslatedConnection& one : connections) {
-    for (const auto& [pod, other] :
-         {std::pair(one.client, one.server), std::pair(one.server, one.client)}) {
+    for (const auto& [pod, other] : {std::pair(one.client, one.server), std::pair(one.server, one.client)}) {
       const int hidden = sets_of(pod.address) & ~sets_of(other.address) & ~sets_of(other.peer);
       if (hidden == 0 || is_exempt_connection(order, one)) continue;
       // A local client's packets to a Service get the pod's address before they leave the node.
@@ -61,12 +53,11 @@ std::vector<std::string> find_masqueraded(const std::vector<TranslatedConnection
         return (pod_set_bit(segment.scope.pod_set) & hidden) != 0 && may_select(segment.scope, one);
       };
       for (const ScheduleEntry& entry : faults) {
-        if (!is_in(other.address, entry.peer) || std::ranges::none_of(entry.segments, escapes))
-          continue;
+        if (!is_in(other.address, entry.peer) || std::ranges::none_of(entry.segments, escapes)) continue;
         return {fmt::format(
-            "cannot apply the fault to the connection from {} to {} port {}: the node translates the pod's address to {} (NAT); exempt the connection ([[exempt]] in the cluster file), or apply the fault to whole nodes",
-            one.client.address.to_string(), one.server.address.to_string(), one.server.port,
-            other.peer.to_string())};
+            "cannot apply the fault to the connection from {} to {} port {}: the node translates the pod's address to "
+            "{} (NAT); exempt the connection ([[exempt]] in the cluster file), or apply the fault to whole nodes",
+            one.client.address.to_string(), one.server.address.to_string(), one.server.port, other.peer.to_string())};
       }
     }
   }

@@ -13,9 +13,10 @@ namespace zq {
 
 // Describes the first connection that a fault should affect, but on whose packets no address of the fault's pods
 // appears. Returns an empty list if there is none.
-[[nodiscard]] std::vector<std::string> find_masqueraded(
-    const std::vector<TranslatedConnection>& connections, const ArmOrder& order,
-    const std::vector<MappedPrefix>& address_map, const PodAddresses& pods,
-    const std::vector<ScheduleEntry>& faults);
+[[nodiscard]] std::vector<std::string> find_masqueraded(const std::vector<TranslatedConnection>& connections,
+                                                        const ArmOrder& order,
+                                                        const std::vector<MappedPrefix>& address_map,
+                                                        const PodAddresses& pods,
+                                                        const std::vector<ScheduleEntry>& faults);
 
 }  // namespace zq

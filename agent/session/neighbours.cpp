@@ -57,8 +57,7 @@ Result<std::set<std::uint32_t>> find_routed_groups(const ArmOrder& order) {
   return groups;
 }
 
-Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks,
-                                                Nanos duration) {
+Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplinks, Nanos duration) {
   const UniqueFd fd(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, htons(ETH_P_ALL)));
   if (!fd) return fail_errno(errno, "cannot capture packets on the node's interfaces");
   std::set<IpAddress> far_ends;
@@ -70,8 +69,8 @@ Result<std::set<IpAddress>> listen_for_far_ends(const std::vector<Uplink>& uplin
     IpHeader header{};
     sockaddr_ll link{};
     socklen_t size = sizeof link;
-    if (::recvfrom(fd.get(), header.data(), header.size(), MSG_DONTWAIT,
-                   reinterpret_cast<sockaddr*>(&link), &size) < 0 ||
+    if (::recvfrom(fd.get(), header.data(), header.size(), MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&link), &size) <
+            0 ||
         std::ranges::count(uplinks, static_cast<unsigned>(link.sll_ifindex), &Uplink::index) == 0) {
       continue;
     }

@@ -16,9 +16,7 @@ std::size_t size_of(const zonequake::Observation& observation) {
   return 128 + observation.probe().size() + observation.body().size() + observation.error().size();
 }
 
-std::size_t size_of(const zonequake::Confirmation& confirmation) {
-  return 64 + confirmation.probe().size();
-}
+std::size_t size_of(const zonequake::Confirmation& confirmation) { return 64 + confirmation.probe().size(); }
 
 std::size_t size_of(const zonequake::PathsReply& counts) { return counts.SpaceUsedLong(); }
 
@@ -91,8 +89,7 @@ void Observer::confirm(Probe& probe, const zonequake::Observation& again) {
 void Observer::keep(const std::string& id, Probe& probe, std::int64_t at_ns) {
   probe.reported_at_ns = at_ns;
   const auto known = pauses_ns_.find(id);
-  const std::int64_t pause =
-      known == pauses_ns_.end() ? stale_after(zonequake::Probe()).count() : known->second;
+  const std::int64_t pause = known == pauses_ns_.end() ? stale_after(zonequake::Probe()).count() : known->second;
   if (probe.kept != nullptr && at_ns - probe.kept->at_mono_ns() <= pause) {
     probe.kept->set_at_mono_ns(at_ns);
     probe.kept->set_took_ns(probe.took_ns);
@@ -103,9 +100,7 @@ void Observer::keep(const std::string& id, Probe& probe, std::int64_t at_ns) {
   confirmation.set_at_mono_ns(at_ns);
   confirmation.set_since_mono_ns(at_ns);
   confirmation.set_took_ns(probe.took_ns);
-  probe.kept = wait_with(std::move(confirmation))
-                   ? &std::get<zonequake::Confirmation>(waiting_.back())
-                   : nullptr;
+  probe.kept = wait_with(std::move(confirmation)) ? &std::get<zonequake::Confirmation>(waiting_.back()) : nullptr;
 }
 
 bool Observer::wait_with(Waiting one) {
@@ -123,8 +118,7 @@ void Observer::keep_all() {
   const std::lock_guard lock(mutex_);
   keeps_all_ = true;
   for (auto& [id, probe] : probes_) {
-    if (const std::int64_t at_ns = std::exchange(probe.confirmed_at_ns, 0); at_ns != 0)
-      keep(id, probe, at_ns);
+    if (const std::int64_t at_ns = std::exchange(probe.confirmed_at_ns, 0); at_ns != 0) keep(id, probe, at_ns);
   }
   confirmations_ = 0;
 }
@@ -163,17 +157,15 @@ void Observer::keep_only(const zonequake::ProbeSet& set) {
 zonequake::ObservationBatch Observer::take(const std::stop_token& stop) {
   zonequake::ObservationBatch batch;
   std::unique_lock lock(mutex_);
-  if (!wake_.wait(lock, stop, [this] {
-        return !waiting_.empty() || confirmations_ > 0 || dropped_ > 0 || keeps_all_;
-      })) {
+  if (!wake_.wait(lock, stop,
+                  [this] { return !waiting_.empty() || confirmations_ > 0 || dropped_ > 0 || keeps_all_; })) {
     return batch;
   }
   std::set<std::string> confirmed;
   std::size_t bytes = 0;
   while (!waiting_.empty()) {
     const Waiting& first = waiting_.front();
-    const std::size_t size =
-        std::visit([](const auto& message) { return size_of(message); }, first);
+    const std::size_t size = std::visit([](const auto& message) { return size_of(message); }, first);
     if (bytes > 0 && bytes + size > kBatchBytes) break;
     // The controller applies a batch's "result unchanged" messages last, so a newer result goes into the next batch.
     const auto* const seen = std::get_if<zonequake::Observation>(&first);
@@ -224,8 +216,7 @@ ProbeSession::ProbeSession(const std::string& load_program, ConnectRule rule)
                     ProbeNews news) { return observer.add(std::move(observation), news); },
              load_program, std::move(rule), workloads.get_token()) {}
 
-void ProbeSessions::add(const std::string& run,
-                        const std::shared_ptr<ProbeSession>& probe_session) {
+void ProbeSessions::add(const std::string& run, const std::shared_ptr<ProbeSession>& probe_session) {
   std::erase_if(known_, [](const Known& known) { return known.probe_session.expired(); });
   known_.push_back({run, probe_session, probe_session->workloads});
 }

@@ -50,8 +50,7 @@ class Observer {
     // This probe's queued "result unchanged" message. Later equal results update it while no newer entry follows it.
     zonequake::Confirmation* kept = nullptr;
   };
-  using Waiting =
-      std::variant<zonequake::Observation, zonequake::Confirmation, zonequake::PathsReply>;
+  using Waiting = std::variant<zonequake::Observation, zonequake::Confirmation, zonequake::PathsReply>;
 
   void confirm(Probe& probe, const zonequake::Observation& again);
   void keep(const std::string& id, Probe& probe, std::int64_t at_ns);

@@ -35,8 +35,7 @@ bool is_anothers(const std::string& path) {
 }
 
 Status refuse(const std::string& why) {
-  return fail(ErrorCode::kRefused,
-              "the agent's network namespace is no longer in use; restart the agent ({})", why);
+  return fail(ErrorCode::kRefused, "the agent's network namespace is no longer in use; restart the agent ({})", why);
 }
 
 }  // namespace

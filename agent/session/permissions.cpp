@@ -17,9 +17,8 @@ namespace zq {
 namespace {
 
 bool matches(const std::vector<std::string>& patterns, const std::string& name) {
-  return std::ranges::any_of(patterns, [&](const std::string& pattern) {
-    return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
-  });
+  return std::ranges::any_of(
+      patterns, [&](const std::string& pattern) { return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0; });
 }
 
 bool covers(const IpPrefix& outer, const IpPrefix& inner) {
@@ -34,16 +33,15 @@ bool is_exempt(const IpPrefix& address, const std::vector<GateExemption>& exempt
 
 // A GET on Docker's socket can read any container's files. These paths only return the state of a cluster.
 bool queries_state(const zonequake::HttpProbe& request) {
-  constexpr std::array<std::string_view, 9> kPaths{"/_ping",    "/containers/json", "/health",
-                                                   "/info",     "/metrics",         "/nodes",
-                                                   "/services", "/tasks",           "/version"};
+  constexpr std::array<std::string_view, 9> kPaths{"/_ping", "/containers/json", "/health", "/info",   "/metrics",
+                                                   "/nodes", "/services",        "/tasks",  "/version"};
   return std::ranges::find(kPaths, parse_url(request.url()).path) != kPaths.end();
 }
 
 // These headers could smuggle a second request into the body, or override the method on some servers.
 bool has_misleading_header(const zonequake::HttpProbe& request) {
-  constexpr std::array kHeaders{"content-length", "transfer-encoding", "x-http-method",
-                                "x-http-method-override", "x-method-override"};
+  constexpr std::array kHeaders{"content-length", "transfer-encoding", "x-http-method", "x-http-method-override",
+                                "x-method-override"};
   return std::ranges::any_of(kHeaders, [&](const char* name) { return has_header(request, name); });
 }
 
@@ -65,9 +63,8 @@ std::string command_of(const zonequake::HttpProbe& request, Role role) {
 }
 
 std::string not_let(const std::string& command) {
-  return fmt::format(
-      "this node does not let controllers use {}: add it to 'commands' under [limits] in its {}",
-      command, kConfigurationPath);
+  return fmt::format("this node does not let controllers use {}: add it to 'commands' under [limits] in its {}",
+                     command, kConfigurationPath);
 }
 
 // Returns whether a ZooKeeper four-letter command only reads the server's state.
@@ -95,8 +92,7 @@ std::vector<std::string> commands_of(const zonequake::Probe& probe, Role role) {
         commands.push_back(command_of(request, role));
       }
       for (const auto& [variable, path] : probe.workload().secret_files()) commands.push_back(path);
-      if (const auto& program = probe.workload().client().command(); !program.empty())
-        commands.push_back(program[0]);
+      if (const auto& program = probe.workload().client().command(); !program.empty()) commands.push_back(program[0]);
       break;
     case zonequake::Probe::kFourLetter:
       if (!is_harmless(probe.four_letter().word())) commands.push_back(probe.four_letter().word());
@@ -124,8 +120,7 @@ std::string_view operator_only_action(const zonequake::Probe& probe) {
   if (is_reading(request)) return "";
   if (!request.unix_socket().empty())
     return "send a Unix socket anything but the known read-only queries of cluster state";
-  if (has_misleading_header(request))
-    return "override an HTTP request's body length or method by a header";
+  if (has_misleading_header(request)) return "override an HTTP request's body length or method by a header";
   if (request.follow_redirects()) return "follow redirects with methods other than GET and HEAD";
   // The caller controls name resolution, so an allowed name could point to any host.
   return IpAddress::parse(parse_url(request.url()).host)
@@ -136,11 +131,10 @@ std::string_view operator_only_action(const zonequake::Probe& probe) {
 // Formats a request for the audit log: "POST http://db.example/put at 10.0.0.1".
 std::string describe_request(const zonequake::HttpProbe& request, const PinnedNames& names) {
   const Url target = parse_url(request.url());
-  std::string deed = fmt::format("{} {}{}", request.method().empty() ? "GET" : request.method(),
-                                 target.server, target.path);
+  std::string deed =
+      fmt::format("{} {}{}", request.method().empty() ? "GET" : request.method(), target.server, target.path);
   if (!request.unix_socket().empty() || IpAddress::parse(target.host)) return deed;
-  for (const IpAddress& address : names.addresses_of(target.host))
-    deed += " at " + address.to_string();
+  for (const IpAddress& address : names.addresses_of(target.host)) deed += " at " + address.to_string();
   return deed;
 }
 
@@ -181,8 +175,7 @@ std::vector<std::string> audit_entries_of(const zonequake::ProbeSet& probes) {
       add_once(deeds, fmt::format("workload {}", fmt::join(arguments, " ")));
     }
     const zonequake::HttpProbe& request = request_of(probe);
-    if (!is_reading(request))
-      add_once(deeds, describe_request(request, probe.as_client() ? PinnedNames() : names));
+    if (!is_reading(request)) add_once(deeds, describe_request(request, probe.as_client() ? PinnedNames() : names));
     if (!request.unix_socket().empty()) add_once(deeds, request.unix_socket());
     for (const std::string& command : commands_of(probe, Role::kOperator)) add_once(deeds, command);
   }
@@ -199,9 +192,8 @@ void Permissions::replace(NodeLimits limits) {
   replaced_.notify_all();
 }
 
-std::shared_ptr<const NodeLimits> Permissions::await_limits(
-    const std::shared_ptr<const NodeLimits>& known, Nanos timeout,
-    const std::stop_token& stop) const {
+std::shared_ptr<const NodeLimits> Permissions::await_limits(const std::shared_ptr<const NodeLimits>& known,
+                                                            Nanos timeout, const std::stop_token& stop) const {
   std::unique_lock lock(mutex_);
   replaced_.wait_for(lock, stop, timeout, [&] { return limits_ != known; });
   return limits_;
@@ -218,8 +210,7 @@ Result<Caller> Caller::of(const grpc::ServerContextBase& context) {
   if (caller.address.starts_with("unix:")) return caller;
   caller.is_local = false;
   std::optional<Identity> shown;
-  for (const grpc::string_ref& uri :
-       context.auth_context()->FindPropertyValues(GRPC_PEER_URI_PROPERTY_NAME)) {
+  for (const grpc::string_ref& uri : context.auth_context()->FindPropertyValues(GRPC_PEER_URI_PROPERTY_NAME)) {
     if (!shown) shown = read_identity({uri.data(), uri.size()});
   }
   if (!shown) {
@@ -234,15 +225,13 @@ Result<Caller> Permissions::admit(const grpc::ServerContextBase& context, Role l
   if (caller.is_local) return caller;
   const auto role = role_of(caller.identity, *limits());
   if (!role) {
-    return fail(ErrorCode::kRefused,
-                "{} is not an authorised controller of this node; add a [[controller]] to its {}",
+    return fail(ErrorCode::kRefused, "{} is not an authorised controller of this node; add a [[controller]] to its {}",
                 caller.identity.name, kConfigurationPath);
   }
   caller.identity.role = *role;
   if (caller.identity.role >= least) return caller;
   return fail(ErrorCode::kRefused, "permission denied for {}: this requires an {}, and {} is an {}",
-              caller.identity.name, zq::to_string(least), caller.identity.name,
-              zq::to_string(caller.identity.role));
+              caller.identity.name, zq::to_string(least), caller.identity.name, zq::to_string(caller.identity.role));
 }
 
 bool Permissions::lets_hold(const std::string& name) const {
@@ -253,12 +242,10 @@ Status Permissions::check(const Caller& caller, const zonequake::ProbeSet& probe
   if (caller.is_local) return {};
   const auto limits = this->limits();
   for (const zonequake::Probe& probe : probes.probes()) {
-    if (const std::string_view deed = operator_only_action(probe);
-        !deed.empty() && !caller.is_operator()) {
-      return fail(
-          ErrorCode::kRefused,
-          "permission denied: {} has the read-only role 'observer', and the agent requires an operator to {}",
-          caller.identity.name, deed);
+    if (const std::string_view deed = operator_only_action(probe); !deed.empty() && !caller.is_operator()) {
+      return fail(ErrorCode::kRefused,
+                  "permission denied: {} has the read-only role 'observer', and the agent requires an operator to {}",
+                  caller.identity.name, deed);
     }
     for (const std::string& command : commands_of(probe, caller.identity.role)) {
       if (std::ranges::find(limits->commands, command) != limits->commands.end()) continue;
@@ -272,8 +259,7 @@ ConnectRule Permissions::connect_rule(const Caller& caller) const {
   if (caller.is_local) return {};
   const bool is_observer = !caller.is_operator();
   return [this, is_observer](const IpAddress& address) -> std::string {
-    if (!is_cloud_metadata_address(address) && !(is_observer && address.means_this_machine()))
-      return {};
+    if (!is_cloud_metadata_address(address) && !(is_observer && address.means_this_machine())) return {};
     const auto limits = this->limits();
     if (std::ranges::find(limits->commands, address.to_string()) != limits->commands.end()) {
       return {};
@@ -285,15 +271,13 @@ ConnectRule Permissions::connect_rule(const Caller& caller) const {
 Status Permissions::check(const ArmOrder& order) const {
   for (const IpPrefix& spared : limits()->spared) {
     if (is_exempt(spared, order.exempt)) continue;
-    const auto meant = std::ranges::find_if(order.address_map, [&](const MappedPrefix& entry) {
-      return entry.prefix.overlaps(spared);
-    });
+    const auto meant = std::ranges::find_if(order.address_map,
+                                            [&](const MappedPrefix& entry) { return entry.prefix.overlaps(spared); });
     if (meant == order.address_map.end() && order.external.outside == 0) continue;
-    return fail(
-        ErrorCode::kRefused,
-        "this node protects {} ('spare' under [limits]), which the run could affect; add [[exempt]] "
-        "with prefix = \"{}\" to the cluster file",
-        spared.to_string(), spared.to_string());
+    return fail(ErrorCode::kRefused,
+                "this node protects {} ('spare' under [limits]), which the run could affect; add [[exempt]] "
+                "with prefix = \"{}\" to the cluster file",
+                spared.to_string(), spared.to_string());
   }
   return {};
 }
@@ -306,18 +290,15 @@ Status Permissions::check(const FaultSchedule& schedule, const std::vector<Proce
       limits->longest_fault && length > *limits->longest_fault) {
     return fail(ErrorCode::kRefused,
                 "faults would last {}, and this node allows {} at most ('longest_fault' in its {})",
-                format_duration(length), format_duration(*limits->longest_fault),
-                kConfigurationPath);
+                format_duration(length), format_duration(*limits->longest_fault), kConfigurationPath);
   }
   if (limits->units.empty()) return {};
   for (const ProcessAction& action : actions) {
     if (!action.pod.empty() && !power_is_lost) continue;  // unit_rule() checks the pod's cgroup
     const std::string name = power_is_lost ? "" : action.unit.empty() ? action.cgroup : action.unit;
     if (matches(limits->units, name)) continue;
-    return fail(ErrorCode::kRefused,
-                "this node does not allow {}; 'units' under [limits] in its {} must list {}",
-                to_string(action), kConfigurationPath,
-                name.empty() ? "\"*\", because the whole node is killed" : name);
+    return fail(ErrorCode::kRefused, "this node does not allow {}; 'units' under [limits] in its {} must list {}",
+                to_string(action), kConfigurationPath, name.empty() ? "\"*\", because the whole node is killed" : name);
   }
   return {};
 }
@@ -325,11 +306,10 @@ Status Permissions::check(const FaultSchedule& schedule, const std::vector<Proce
 UnitRule Permissions::unit_rule() const {
   return [limits = limits()](const ProcessAction& action, const std::string& unit) -> Status {
     if (limits->units.empty() || matches(limits->units, unit)) return {};
-    return fail(
-        ErrorCode::kRefused,
-        "this node does not allow {}, which would also affect {}; add that unit to 'units' under "
-        "[limits] in its {}",
-        to_string(action), unit, kConfigurationPath);
+    return fail(ErrorCode::kRefused,
+                "this node does not allow {}, which would also affect {}; add that unit to 'units' under "
+                "[limits] in its {}",
+                to_string(action), unit, kConfigurationPath);
   };
 }
 
@@ -338,11 +318,10 @@ Status Permissions::check_disconnection(const FaultSchedule& schedule, MonoTime 
   const auto faults = span_of(schedule, {});
   const Nanos length = until - (faults ? faults->first : mono_now());
   if (length <= most) return {};
-  return fail(
-      ErrorCode::kRefused,
-      "the faults would disconnect this node from the controller for {}, and it allows {} at most; "
-      "shorten them, or raise 'longest_fault' in its {}",
-      format_duration(length), format_duration(most), kConfigurationPath);
+  return fail(ErrorCode::kRefused,
+              "the faults would disconnect this node from the controller for {}, and it allows {} at most; "
+              "shorten them, or raise 'longest_fault' in its {}",
+              format_duration(length), format_duration(most), kConfigurationPath);
 }
 
 std::optional<Nanos> Permissions::longest_fault() const { return limits()->longest_fault; }

@@ -56,8 +56,7 @@ class Permissions {
   [[nodiscard]] ConnectRule connect_rule(const Caller& caller) const;
   Status check(const ArmOrder& order) const;
   // Checks faults against the limits. `power_is_lost` means that the whole node is killed, whatever the actions name.
-  Status check(const FaultSchedule& schedule, const std::vector<ProcessAction>& actions,
-               bool power_is_lost) const;
+  Status check(const FaultSchedule& schedule, const std::vector<ProcessAction>& actions, bool power_is_lost) const;
   // Returns a check for the units that only systemd can name: the target of an alias, and a unit's dependants.
   [[nodiscard]] UnitRule unit_rule() const;
   // Checks whether the node may run the faults until `until` while disconnected, when they cannot be halted remotely.
@@ -67,9 +66,8 @@ class Permissions {
   // Returns the node's current safety limits. The pointer changes with each replace().
   [[nodiscard]] std::shared_ptr<const NodeLimits> limits() const;
   // Returns limits() once they are no longer `known`, after `timeout`, or upon `stop`.
-  [[nodiscard]] std::shared_ptr<const NodeLimits> await_limits(
-      const std::shared_ptr<const NodeLimits>& known, Nanos timeout,
-      const std::stop_token& stop) const;
+  [[nodiscard]] std::shared_ptr<const NodeLimits> await_limits(const std::shared_ptr<const NodeLimits>& known,
+                                                               Nanos timeout, const std::stop_token& stop) const;
 
  private:
   mutable std::mutex mutex_;

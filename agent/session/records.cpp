@@ -8,8 +8,8 @@
 namespace zq {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Uplink, device, index)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LastRun, run, epoch, uplinks, ended, by, earlier,
-                                                operator_name, disarmed)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LastRun, run, epoch, uplinks, ended, by, earlier, operator_name,
+                                                disarmed)
 // Missing fields get their defaults, so an incomplete record of `zonequake halt` still blocks new runs.
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Halt, why, by, at_wall_ns, is_lifted)
 
@@ -32,15 +32,12 @@ std::optional<Record> read_record(const std::string& path) {
 }
 
 Status write_record(const std::string& path, const nlohmann::json& record, Durable durable) {
-  return replace_file(
-      path, record.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n", durable);
+  return replace_file(path, record.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n", durable);
 }
 
 }  // namespace
 
-std::string LastRun::to_string() const {
-  return by.empty() ? run : fmt::format("{} of {}", run, by);
-}
+std::string LastRun::to_string() const { return by.empty() ? run : fmt::format("{} of {}", run, by); }
 
 LastRun LastRun::followed_by(LastRun next) const {
   next.earlier = earlier;
@@ -49,21 +46,15 @@ LastRun LastRun::followed_by(LastRun next) const {
   return next;
 }
 
-std::string Halt::to_string() const {
-  return fmt::format("halted by {} at {}: {}", by, format_wall(at_wall_ns), why);
-}
+std::string Halt::to_string() const { return fmt::format("halted by {} at {}: {}", by, format_wall(at_wall_ns), why); }
 
-std::optional<LastRun> read_last_run(const std::string& state_dir) {
-  return read_record<LastRun>(run_path(state_dir));
-}
+std::optional<LastRun> read_last_run(const std::string& state_dir) { return read_record<LastRun>(run_path(state_dir)); }
 
 Status write_last_run(const std::string& state_dir, const LastRun& run, Durable durable) {
   return write_record(run_path(state_dir), run, durable);
 }
 
-std::optional<Halt> read_last_halt(const std::string& state_dir) {
-  return read_record<Halt>(halt_path(state_dir));
-}
+std::optional<Halt> read_last_halt(const std::string& state_dir) { return read_record<Halt>(halt_path(state_dir)); }
 
 Status write_last_halt(const std::string& state_dir, const Halt& halt) {
   return write_record(halt_path(state_dir), halt, Durable::kYes);

@@ -18,8 +18,8 @@ struct LastRun {
   std::string run;
   std::uint64_t epoch = 0;
   std::vector<Uplink> uplinks;
-  std::string ended;  // why the run was released; empty = still active, or the agent died
-  std::string by;     // the caller that prepared (armed) the node for the run
+  std::string ended;                 // why the run was released; empty = still active, or the agent died
+  std::string by;                    // the caller that prepared (armed) the node for the run
   std::vector<std::string> earlier;  // previous runs on this node, oldest first
   std::string operator_name = {};    // name in the certificate of `by`; empty for local root
   bool disarmed = false;             // the controller ended the run and may set it up again

@@ -6,9 +6,7 @@
 namespace zq {
 namespace {
 
-zonequake::FlowDirection to_wire(Direction direction) {
-  return static_cast<zonequake::FlowDirection>(direction);
-}
+zonequake::FlowDirection to_wire(Direction direction) { return static_cast<zonequake::FlowDirection>(direction); }
 
 }  // namespace
 
@@ -110,8 +108,7 @@ Result<zonequake::EvidenceReply> make_evidence_reply(HeldRun& run) {
   return reply;
 }
 
-zonequake::HaltReply make_halt_reply(HeldRun* run, const zonequake::Disconnection& disconnection,
-                                     MonoTime now) {
+zonequake::HaltReply make_halt_reply(HeldRun* run, const zonequake::Disconnection& disconnection, MonoTime now) {
   zonequake::HaltReply reply;
   if (run != nullptr) {
     reply.set_drained_ns(run->gate.longest_drain().count());

@@ -13,8 +13,7 @@ namespace zq {
 Result<zonequake::EvidenceReply> make_evidence_reply(HeldRun& run);
 // Builds the reply to a halt, without the run's name. It says how long the faults of `run` (if any) may still last, and
 // lists the disconnected nodes whose faults continue because the halt may not reach them.
-[[nodiscard]] zonequake::HaltReply make_halt_reply(HeldRun* run,
-                                                   const zonequake::Disconnection& disconnection,
+[[nodiscard]] zonequake::HaltReply make_halt_reply(HeldRun* run, const zonequake::Disconnection& disconnection,
                                                    MonoTime now);
 
 // Adds the run's leftovers to the reply of a call that ends the run.
@@ -29,7 +28,6 @@ void add_leftovers(const RunLeftovers& remains, auto& reply) {
 [[nodiscard]] zonequake::QueueEvidence to_wire(const QueueState& state);
 [[nodiscard]] zonequake::Unattributed to_wire(const UnattributedPackets& traffic);
 // `exemption` is the index in the packet filter's list of traffic that is exempt from faults.
-[[nodiscard]] zonequake::ExemptionEvidence to_wire(const zq_exempted& exempted,
-                                                   std::uint32_t exemption);
+[[nodiscard]] zonequake::ExemptionEvidence to_wire(const zq_exempted& exempted, std::uint32_t exemption);
 
 }  // namespace zq

@@ -7,8 +7,8 @@ namespace {
 
 constexpr Nanos kCheckInterval = std::chrono::milliseconds(500);
 // All changes that can reroute packets. linux/rtnetlink.h has no RTMGRP mask for IPv6 rules.
-constexpr unsigned kChanges = RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE |
-                              RTMGRP_IPV4_RULE | 1U << (RTNLGRP_IPV6_RULE - 1);
+constexpr unsigned kChanges =
+    RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE | RTMGRP_IPV4_RULE | 1U << (RTNLGRP_IPV6_RULE - 1);
 
 }  // namespace
 
@@ -34,8 +34,8 @@ Result<std::vector<std::string>> RouteWatch::poll(bool at_once) {
   for (const PathTarget& target : targets_) {
     const auto way = ungated.find(target.address);
     if (way == ungated.end()) continue;
-    found.push_back(fmt::format("the route to {} ({}) moved to {}, which has no packet filter",
-                                target.node, target.address.to_string(), way->second));
+    found.push_back(fmt::format("the route to {} ({}) moved to {}, which has no packet filter", target.node,
+                                target.address.to_string(), way->second));
   }
   return found;
 }

@@ -28,8 +28,7 @@ class RouteWatch {
   [[nodiscard]] Result<std::vector<std::string>> poll(bool at_once);
 
  private:
-  RouteWatch(Notices notices, WireguardWatch wireguard, std::vector<Uplink> uplinks,
-             const ArmOrder& order)
+  RouteWatch(Notices notices, WireguardWatch wireguard, std::vector<Uplink> uplinks, const ArmOrder& order)
       : notices_(std::move(notices)),
         wireguard_(std::move(wireguard)),
         uplinks_(std::move(uplinks)),

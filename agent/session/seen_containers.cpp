@@ -26,14 +26,13 @@ bool can_be_reached(const IpAddress& address) {
     return first != 0 && first != 127 && first < 224;
   }
   const auto& bytes = address.bytes();
-  return bytes[0] != 0xff &&
-         std::any_of(bytes.begin(), bytes.end() - 1, [](unsigned byte) { return byte != 0; });
+  return bytes[0] != 0xff && std::any_of(bytes.begin(), bytes.end() - 1, [](unsigned byte) { return byte != 0; });
 }
 
 }  // namespace
 
-SeenContainers::SeenContainers(const std::vector<Uplink>& uplinks,
-                               const std::set<unsigned>& container_ports, std::uint32_t own_group)
+SeenContainers::SeenContainers(const std::vector<Uplink>& uplinks, const std::set<unsigned>& container_ports,
+                               std::uint32_t own_group)
     : own_group_(own_group) {
   for (const Uplink& uplink : uplinks) {
     if (!container_ports.contains(uplink.index)) gates_.insert(uplink.index);
@@ -47,8 +46,7 @@ Status SeenContainers::take(const std::vector<Sighting>& sightings) {
       if (containers_.size() >= kMostSeen || !can_be_reached(sighting.address)) continue;
       ZQ_TRY(const std::string container_port, find_container_port(sighting.from));
       if (container_port.empty()) continue;
-      containers_.emplace(sighting.address,
-                          Container{.device = container_port, .since = sighting.at, .lost = {}});
+      containers_.emplace(sighting.address, Container{.device = container_port, .since = sighting.at, .lost = {}});
       continue;
     }
     Container& container = known->second;
@@ -70,18 +68,15 @@ Result<std::string> SeenContainers::find_container_port(unsigned device) {
   return container_port->second;
 }
 
-std::string SeenContainers::name_container_port(const std::vector<Link>& links,
-                                                unsigned device) const {
+std::string SeenContainers::name_container_port(const std::vector<Link>& links, unsigned device) const {
   if (device == 0) {
-    const auto direct = std::ranges::find_if(
-        links, [](const Link& link) { return contains(kDirectKinds, link.kind); });
+    const auto direct = std::ranges::find_if(links, [](const Link& link) { return contains(kDirectKinds, link.kind); });
     return direct == links.end() ? "" : direct->name;
   }
   const Link* container_port = find_link(links, device);
   if (container_port == nullptr) return "";
   // A tap device counts as a VM's NIC if it is a bridge port, or if our packet filter is not attached to it.
-  const bool is_tap =
-      container_port->kind == "tun" && container_port->framing == Framing::kEthernet;
+  const bool is_tap = container_port->kind == "tun" && container_port->framing == Framing::kEthernet;
   const bool is_machine = is_tap && (container_port->master != 0 || !gates_.contains(device));
   if (!is_machine && way_out(links, gates_, device) != WayOut::kUngated) return "";
   return find_link(links, joined_by(links, device))->name;
@@ -91,8 +86,7 @@ void SeenContainers::settle(const std::vector<MappedPrefix>& address_map, MonoTi
   for (auto& [address, container] : containers_) {
     const IpPrefix host = IpPrefix::host(address);
     const auto entry = std::ranges::lower_bound(address_map, host, {}, &MappedPrefix::prefix);
-    const bool counted =
-        entry != address_map.end() && entry->prefix == host && entry->group == own_group_;
+    const bool counted = entry != address_map.end() && entry->prefix == host && entry->group == own_group_;
     if (container.counted && !counted && !container.shared) container.lost = now;
     container.counted = counted;
   }

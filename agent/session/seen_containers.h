@@ -44,8 +44,7 @@ class SeenContainers {
 
   // Returns the container port for packets that entered through `device`, or an empty string if there is none.
   Result<std::string> find_container_port(unsigned device);
-  [[nodiscard]] std::string name_container_port(const std::vector<Link>& links,
-                                                unsigned device) const;
+  [[nodiscard]] std::string name_container_port(const std::vector<Link>& links, unsigned device) const;
 
   std::set<unsigned> gates_;
   const std::uint32_t own_group_;

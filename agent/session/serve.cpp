@@ -36,8 +36,7 @@ std::string host_name() {
 void read_limits_again(const std::string& path, Permissions& permissions) {
   auto configuration = read_configuration(path);
   if (!configuration) {
-    spdlog::error("cannot reload the configuration, keeping the previous one: {}",
-                  configuration.error().message);
+    spdlog::error("cannot reload the configuration, keeping the previous one: {}", configuration.error().message);
     return;
   }
   permissions.replace(std::move(configuration->limits));
@@ -45,8 +44,7 @@ void read_limits_again(const std::string& path, Permissions& permissions) {
 }
 
 // Returns upon SIGTERM or SIGINT.
-void wait_for_end(const UniqueFd& signals, const std::string& configured_by,
-                  Permissions& permissions) {
+void wait_for_end(const UniqueFd& signals, const std::string& configured_by, Permissions& permissions) {
   pollfd polled{signals.get(), POLLIN, 0};
   signalfd_siginfo signal{};
   while (true) {
@@ -73,10 +71,8 @@ Result<UniqueFd> lock_state_dir(const std::string& state_dir) {
   if (!lock) return fail_errno(errno, path);
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK) return fail_errno(errno, path);
-    return fail(
-        ErrorCode::kRefused,
-        "--state-dir {}: an agent is running there; stop it first, or use another directory",
-        state_dir);
+    return fail(ErrorCode::kRefused,
+                "--state-dir {}: an agent is running there; stop it first, or use another directory", state_dir);
   }
   return lock;
 }
@@ -106,8 +102,7 @@ Status serve(const ServeOptions& options) {
   ZQ_TRY(auto listener, Listener::open(configuration.listen, configuration.identity));
 
   const auto permissions = std::make_shared<Permissions>(configuration.limits);
-  ZQ_TRY(const auto session,
-         Session::open(node, configuration.state_dir, OwnNetwork(options.netns), permissions));
+  ZQ_TRY(const auto session, Session::open(node, configuration.state_dir, OwnNetwork(options.netns), permissions));
   int port = 0;
   const auto service = make_service(*session, {.node = node,
                                                .load_program = options.load_program,
@@ -115,8 +110,7 @@ Status serve(const ServeOptions& options) {
                                                .permissions = permissions,
                                                .control_port = &port});
   ZQ_RETURN_IF_ERROR(listener->serve(*service, port));
-  spdlog::info("node {}: zonequake-agent {} listens on {}", node, ZQ_VERSION,
-               fmt::join(configuration.listen, " and "));
+  spdlog::info("node {}: zonequake-agent {} listens on {}", node, ZQ_VERSION, fmt::join(configuration.listen, " and "));
 
   wait_for_end(signals, options.configured_by, *permissions);
   spdlog::info("node {}: shutting down", node);

@@ -84,8 +84,7 @@ std::string in_one_line(std::string text) {
 std::string with_faults(std::string_view command, int entries, const auto& actions) {
   std::vector<std::string> faults;
   if (entries > 0) faults.push_back(fmt::format("{} packet faults", entries));
-  for (const ProcessAction& action :
-       read_process_actions(actions).value_or(std::vector<ProcessAction>{})) {
+  for (const ProcessAction& action : read_process_actions(actions).value_or(std::vector<ProcessAction>{})) {
     add_once(faults, to_string(action));
   }
   return fmt::format("{}{}{}", command, faults.empty() ? "" : ": ", fmt::join(faults, ", "));
@@ -100,17 +99,14 @@ enum class Effect {
 
 class AgentService final : public zonequake::Agent::Service {
  public:
-  AgentService(Session& session, ServiceSettings settings)
-      : session_(session), settings_(std::move(settings)) {}
+  AgentService(Session& session, ServiceSettings settings) : session_(session), settings_(std::move(settings)) {}
 
   grpc::Status Describe(grpc::ServerContext* context, const zonequake::DescribeRequest* request,
                         zonequake::DescribeReply* reply) override {
     if (match_protocols(kProtocol, request->protocol()) == ProtocolMatch::kControllerTooOld) {
-      return {
-          grpc::StatusCode::INVALID_ARGUMENT,
-          fmt::format(
-              "cannot serve a controller of protocol {}: this agent (version {}) uses protocol {}; upgrade the controller",
-              request->protocol(), ZQ_VERSION, kProtocol)};
+      return {grpc::StatusCode::INVALID_ARGUMENT, fmt::format("cannot serve a controller of protocol {}: this agent "
+                                                              "(version {}) uses protocol {}; upgrade the controller",
+                                                              request->protocol(), ZQ_VERSION, kProtocol)};
     }
     std::vector<IpAddress> peers;
     for (const auto& bytes : request->peers()) {
@@ -141,10 +137,9 @@ class AgentService final : public zonequake::Agent::Service {
   grpc::Status LookUp(grpc::ServerContext* context, const zonequake::LookUpRequest* request,
                       zonequake::LookUpReply* reply) override {
     if (request->names_size() > kMostNames || request->timeout_ms() > kLongestLookUpMs) {
-      return {
-          grpc::StatusCode::INVALID_ARGUMENT,
-          fmt::format("cannot resolve {} names within {} ms: a request may have {} names, {} ms",
-                      request->names_size(), request->timeout_ms(), kMostNames, kLongestLookUpMs)};
+      return {grpc::StatusCode::INVALID_ARGUMENT,
+              fmt::format("cannot resolve {} names within {} ms: a request may have {} names, {} ms",
+                          request->names_size(), request->timeout_ms(), kMostNames, kLongestLookUpMs)};
     }
     return read_only(
         *context, [&] { return look_up(*request); }, reply);
@@ -165,14 +160,12 @@ class AgentService final : public zonequake::Agent::Service {
     const auto arm = [&](const Caller& caller) {
       return session_.arm(
           *request,
-          request->control_is_cut() ? std::nullopt
-                                    : control_exemption(context->peer(), *settings_.control_port),
+          request->control_is_cut() ? std::nullopt : control_exemption(context->peer(), *settings_.control_port),
           caller.is_local ? "" : caller.to_string(), caller.is_local ? "" : caller.identity.name);
     };
     return command(*context, "arm", request->run().run(), arm, reply);
   }
-  grpc::Status ChangeAddressMap(grpc::ServerContext* context,
-                                const zonequake::AddressMapRequest* request,
+  grpc::Status ChangeAddressMap(grpc::ServerContext* context, const zonequake::AddressMapRequest* request,
                                 zonequake::AddressMapReply* reply) override {
     const auto change = [&](const Caller&) { return session_.change_address_map(*request); };
     return command(*context, "change the address map", request->run().run(), change, reply);
@@ -180,10 +173,8 @@ class AgentService final : public zonequake::Agent::Service {
   grpc::Status Load(grpc::ServerContext* context, const zonequake::LoadRequest* request,
                     zonequake::LoadReply* reply) override {
     const auto load = [&](const Caller&) { return session_.load(*request); };
-    return command(
-        *context,
-        with_faults("load faults", request->schedule().entries_size(), request->processes()),
-        request->run().run(), load, reply);
+    return command(*context, with_faults("load faults", request->schedule().entries_size(), request->processes()),
+                   request->run().run(), load, reply);
   }
   grpc::Status Heal(grpc::ServerContext* context, const zonequake::HealRequest* request,
                     zonequake::HealReply* reply) override {
@@ -198,22 +189,20 @@ class AgentService final : public zonequake::Agent::Service {
     };
     return command(*context, "disarm", request->run().run(), disarm, reply, Effect::kEndsRun);
   }
-  grpc::Status MeasureThroughput(grpc::ServerContext* context,
-                                 const zonequake::ThroughputRequest* request,
+  grpc::Status MeasureThroughput(grpc::ServerContext* context, const zonequake::ThroughputRequest* request,
                                  zonequake::ThroughputReply* reply) override {
     const auto measure = [&](const Caller&) { return session_.measure_throughput(*request); };
     return command(*context, "measure throughput", request->run().run(), measure, reply);
   }
-  grpc::Status ControlProcesses(grpc::ServerContext* context,
-                                const zonequake::ProcessRequest* request,
+  grpc::Status ControlProcesses(grpc::ServerContext* context, const zonequake::ProcessRequest* request,
                                 zonequake::ProcessReply* reply) override {
     const auto control = [&](const Caller&) { return session_.control_processes(*request); };
     if (request->actions().empty()) {
       return read_only(
           *context, [&] { return session_.control_processes(*request); }, reply);
     }
-    return command(*context, with_faults("control processes", 0, request->actions()),
-                   request->run().run(), control, reply);
+    return command(*context, with_faults("control processes", 0, request->actions()), request->run().run(), control,
+                   reply);
   }
   grpc::Status Halt(grpc::ServerContext* context, const zonequake::HaltRequest* request,
                     zonequake::HaltReply* reply) override {
@@ -228,12 +217,10 @@ class AgentService final : public zonequake::Agent::Service {
     return command(*context, "resume: " + request->why(), "", resume, reply);
   }
 
-  grpc::Status Heartbeat(
-      grpc::ServerContext* context,
-      grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
+  grpc::Status Heartbeat(grpc::ServerContext* context,
+                         grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
     Allowance::Share share(of_observers_);
-    if (const auto caller = admit_to_read(*context, share); !caller)
-      return to_status(caller.error());
+    if (const auto caller = admit_to_read(*context, share); !caller) return to_status(caller.error());
     zonequake::Beat beat;
     PathCounter paths(std::bind_front(&Session::measure_paths, &session_));
     while (stream->Read(&beat)) {
@@ -250,9 +237,8 @@ class AgentService final : public zonequake::Agent::Service {
     return grpc::Status::OK;
   }
 
-  grpc::Status Observe(
-      grpc::ServerContext* context,
-      grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
+  grpc::Status Observe(grpc::ServerContext* context,
+                       grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
     Allowance::Share share(of_observers_);
     const auto limits = settings_.permissions->limits();
     const auto caller = admit_to_read(*context, share);
@@ -309,20 +295,18 @@ class AgentService final : public zonequake::Agent::Service {
     // A controller that no longer reads may still keep its side of the stream open.
     if (!ended.stop_requested()) context->TryCancel();
     reader.join();
-    if (refused && set.hangs_up())
-      refused = session_.begin_disconnection(set.run(), std::move(*probe_session));
+    if (refused && set.hangs_up()) refused = session_.begin_disconnection(set.run(), std::move(*probe_session));
     return refused ? grpc::Status::OK : to_status(refused.error());
   }
 
  private:
   // Returns a new ProbeSession, or the existing one if the controller reconnects after a planned disconnection.
   Result<std::shared_ptr<ProbeSession>> take_probe_session(const grpc::ServerContext& context,
-                                                           const zonequake::ProbeSet& set,
-                                                           Allowance::Share& share) {
+                                                           const zonequake::ProbeSet& set, Allowance::Share& share) {
     ZQ_TRY(const Caller caller, may_observe(context, set, share));
     if (set.resumes()) return session_.end_disconnection(set.run());
-    auto probe_session = std::make_shared<ProbeSession>(
-        settings_.load_program, settings_.permissions->connect_rule(caller));
+    auto probe_session =
+        std::make_shared<ProbeSession>(settings_.load_program, settings_.permissions->connect_rule(caller));
     session_.track_workloads(set.run(), probe_session);
     return probe_session;
   }
@@ -351,12 +335,10 @@ class AgentService final : public zonequake::Agent::Service {
   // TLS verifies a certificate only in the handshake, but a connection may outlive the certificate or its CA.
   [[nodiscard]] Status check_trust(const grpc::ServerContext& context) const {
     std::string shown;
-    for (const char* name :
-         {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME}) {
+    for (const char* name : {GRPC_X509_PEM_CERT_PROPERTY_NAME, GRPC_X509_PEM_CERT_CHAIN_PROPERTY_NAME}) {
       const auto peer = context.auth_context();
       if (!peer) break;
-      for (const grpc::string_ref& pem : peer->FindPropertyValues(name))
-        shown.append(pem.data(), pem.size());
+      for (const grpc::string_ref& pem : peer->FindPropertyValues(name)) shown.append(pem.data(), pem.size());
     }
     if (shown.empty()) return {};  // a unix socket
     // Like gRPC, keep trusting the peer while the identity file cannot be read.
@@ -402,9 +384,8 @@ class AgentService final : public zonequake::Agent::Service {
   }
   // Handles a request that requires an operator, and records it in the audit log.
   template <class Reply>
-  grpc::Status command(const grpc::ServerContext& context, std::string_view what,
-                       const std::string& run, const auto& obey, Reply* reply,
-                       Effect effect = Effect::kHarms) {
+  grpc::Status command(const grpc::ServerContext& context, std::string_view what, const std::string& run,
+                       const auto& obey, Reply* reply, Effect effect = Effect::kHarms) {
     const auto caller = admit(context, run, effect);
     grpc::Status status = caller ? answer(obey(*caller), reply) : to_status(caller.error());
     audit(context, what, run, status);

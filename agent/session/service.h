@@ -26,7 +26,6 @@ std::unique_ptr<grpc::Service> make_service(Session& session, ServiceSettings se
 
 // Returns the packet filter rule that exempts a TCP control connection from faults, or nullopt for a Unix socket.
 // `peer` is in gRPC's format: "ipv4:10.0.0.1:4711", "ipv6:%5Bfd66::1%5D:4711".
-[[nodiscard]] std::optional<GateExemption> control_exemption(const std::string& peer,
-                                                             int control_port);
+[[nodiscard]] std::optional<GateExemption> control_exemption(const std::string& peer, int control_port);
 
 }  // namespace zq

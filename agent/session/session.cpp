@@ -25,32 +25,28 @@ constexpr Nanos kReleaseRetry = std::chrono::seconds(5);
 
 }  // namespace
 
-Result<std::unique_ptr<Session>> Session::open(const std::string& node,
-                                               const std::string& state_dir, OwnNetwork network,
-                                               std::shared_ptr<const Permissions> permissions) {
+Result<std::unique_ptr<Session>> Session::open(const std::string& node, const std::string& state_dir,
+                                               OwnNetwork network, std::shared_ptr<const Permissions> permissions) {
   ZQ_TRY(auto removed, clean_leftovers(state_dir));
   const Cleaned undone = put_processes_back(state_dir);
-  if (!undone.status)
-    spdlog::error("cannot revert a previous agent's faults: {}", undone.status.error().message);
+  if (!undone.status) spdlog::error("cannot revert a previous agent's faults: {}", undone.status.error().message);
   removed.insert(removed.end(), undone.lines.begin(), undone.lines.end());
   for (const auto& line : removed) spdlog::warn("removed leftover of a previous agent: {}", line);
   ZQ_TRY(auto inventory, InventoryKeeper::open());
-  std::unique_ptr<Session> session(new Session(node, state_dir, std::move(network),
-                                               std::move(permissions), std::move(inventory)));
+  std::unique_ptr<Session> session(
+      new Session(node, state_dir, std::move(network), std::move(permissions), std::move(inventory)));
   session->last_ = read_last_run(state_dir);
   session->halt_ = read_last_halt(state_dir);
   if (session->last_ && session->last_->ended.empty()) {
     session->last_->ended = "the agent exited during the run and was started again";
     session->remember(*session->last_);
   }
-  session->watcher_ =
-      std::jthread([self = session.get()](const std::stop_token& stop) { self->watch(stop); });
+  session->watcher_ = std::jthread([self = session.get()](const std::stop_token& stop) { self->watch(stop); });
   return session;
 }
 
 Session::Session(std::string node, std::string state_dir, OwnNetwork network,
-                 std::shared_ptr<const Permissions> permissions,
-                 std::unique_ptr<InventoryKeeper> inventory)
+                 std::shared_ptr<const Permissions> permissions, std::unique_ptr<InventoryKeeper> inventory)
     : node_(std::move(node)),
       state_dir_(std::move(state_dir)),
       network_(std::move(network)),
@@ -66,35 +62,34 @@ Session::~Session() {
 
 Status Session::check_epoch(const zonequake::RunRef& ref, std::uint64_t newest) const {
   if (ref.epoch() >= newest) return {};
-  return fail(
-      ErrorCode::kRefused,
-      "run {}: epoch {} is outdated on node {}, epoch {} has taken over: a newer controller process now controls the run",
-      ref.run(), ref.epoch(), node_, newest);
+  return fail(ErrorCode::kRefused,
+              "run {}: epoch {} is outdated on node {}, epoch {} has taken over: a newer controller process now "
+              "controls the run",
+              ref.run(), ref.epoch(), node_, newest);
 }
 
 Status Session::check_fence(const zonequake::RunRef& ref) {
   if (ref.run().empty())
-    return fail(ErrorCode::kInput,
-                "run: the controller's request does not say which run it belongs to");
+    return fail(ErrorCode::kInput, "run: the controller's request does not say which run it belongs to");
   // A controller that was suspended during another run does not know that its own run is over.
   if (last_ && std::ranges::find(last_->earlier, ref.run()) != last_->earlier.end()) {
-    return fail(ErrorCode::kRefused, "run {} is over: node {} has since been used by run {}",
-                ref.run(), node_, last_->to_string());
+    return fail(ErrorCode::kRefused, "run {} is over: node {} has since been used by run {}", ref.run(), node_,
+                last_->to_string());
   }
   if (!run_) return last_ && last_->run == ref.run() ? check_epoch(ref, last_->epoch) : Status{};
   if (run_->order.run != ref.run()) {
-    return fail(
-        ErrorCode::kRefused,
-        "node {} is held by run {} (controller epoch {}); wait until it has ended, or end all runs with 'zonequake halt'",
-        node_, last_->to_string(), run_->order.epoch);
+    return fail(ErrorCode::kRefused,
+                "node {} is held by run {} (controller epoch {}); wait until it has ended, or end all runs with "
+                "'zonequake halt'",
+                node_, last_->to_string(), run_->order.epoch);
   }
   return check_epoch(ref, run_->order.epoch);
 }
 
 void Session::take_over(const zonequake::RunRef& ref) {
   if (ref.epoch() <= run_->order.epoch) return;
-  spdlog::info("run {}: a newer controller process (epoch {}) takes over from epoch {}", ref.run(),
-               ref.epoch(), run_->order.epoch);
+  spdlog::info("run {}: a newer controller process (epoch {}) takes over from epoch {}", ref.run(), ref.epoch(),
+               run_->order.epoch);
   last_->epoch = run_->order.epoch = ref.epoch();
   remember(*last_);
 }
@@ -104,17 +99,14 @@ Result<HeldRun*> Session::held_by(const zonequake::RunRef& ref) {
   if (run_) return run_.get();
   if (last_ && last_->run == ref.run()) {
     if (is_halted()) return fail(ErrorCode::kCancelled, "node {} was {}", node_, last_->ended);
-    return fail(ErrorCode::kRefused, "node {} no longer holds run {}: {}", node_, ref.run(),
-                last_->ended);
+    return fail(ErrorCode::kRefused, "node {} no longer holds run {}: {}", node_, ref.run(), last_->ended);
   }
-  return fail(
-      ErrorCode::kRefused,
-      "node {} does not hold run {}: the controller must first prepare (arm) the node for this run",
-      node_, ref.run());
+  return fail(ErrorCode::kRefused,
+              "node {} does not hold run {}: the controller must first prepare (arm) the node for this run", node_,
+              ref.run());
 }
 
-Status Session::begin_disconnection(const zonequake::RunRef& run,
-                                    std::shared_ptr<ProbeSession> probe_session) {
+Status Session::begin_disconnection(const zonequake::RunRef& run, std::shared_ptr<ProbeSession> probe_session) {
   const std::lock_guard lock(mutex_);
   ZQ_TRY(HeldRun* const held, held_by(run));
   ZQ_RETURN_IF_ERROR(held->check_open(node_));
@@ -125,10 +117,9 @@ Result<std::shared_ptr<ProbeSession>> Session::end_disconnection(const zonequake
   const std::lock_guard lock(mutex_);
   ZQ_TRY(HeldRun* const held, held_by(run));
   if (auto probe_session = held->give_probe_session()) return probe_session;
-  return fail(
-      ErrorCode::kRefused,
-      "run {}: cannot reconnect: node {} is not waiting for the controller after a planned disconnection",
-      run.run(), node_);
+  return fail(ErrorCode::kRefused,
+              "run {}: cannot reconnect: node {} is not waiting for the controller after a planned disconnection",
+              run.run(), node_);
 }
 
 void Session::name_holder(zonequake::DescribeReply& reply) {
@@ -149,8 +140,8 @@ void Session::remember(LastRun run) {
 // ---- commands
 
 Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
-                                         const std::optional<GateExemption>& control,
-                                         const std::string& by, const std::string& operator_name) {
+                                         const std::optional<GateExemption>& control, const std::string& by,
+                                         const std::string& operator_name) {
   ZQ_TRY(auto order, read_arm(request));
   ZQ_RETURN_IF_ERROR(permissions_->check(order));
   if (control) order.exempt.push_back(*control);
@@ -174,8 +165,8 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
           order.run, node_);
     }
     if (last_ && last_->run == order.run && last_->epoch == order.epoch && !last_->disarmed) {
-      return fail(ErrorCode::kRefused, "run {} has already ended on node {}: {}; start a new run",
-                  order.run, node_, last_->ended);
+      return fail(ErrorCode::kRefused, "run {} has already ended on node {}: {}; start a new run", order.run, node_,
+                  last_->ended);
     }
   }
   // Preparing the node can take seconds, so hold only the lock turn_, which keeps other calls from preparing it too.
@@ -184,8 +175,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   removed.insert(removed.end(), undone.begin(), undone.end());
   for (const auto& line : removed) spdlog::warn("removed leftover of a previous run: {}", line);
   ZQ_RETURN_IF_ERROR(network_.check());
-  ZQ_TRY(auto run,
-         HeldRun::begin(std::move(order), request, node_, network_, *inventory_, state_dir_));
+  ZQ_TRY(auto run, HeldRun::begin(std::move(order), request, node_, network_, *inventory_, state_dir_));
   // The record of the run must be on disk before any fault begins. Only the thread that holds turn_ changes last_.
   LastRun held{run->order.run, run->order.epoch, run->uplinks, "", by, {}, operator_name};
   if (last_) held = last_->followed_by(std::move(held));
@@ -197,13 +187,13 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   last_remains_ = {};
   last_ = std::move(held);
   spdlog::info(
-      "run {}: armed (ready for faults): {} addresses in {} groups that faults can separate, {} uplinks (interfaces to other nodes)",
+      "run {}: armed (ready for faults): {} addresses in {} groups that faults can separate, {} uplinks (interfaces to "
+      "other nodes)",
       run_->order.run, run_->order.address_map.size(), run_->order.groups, run_->uplinks.size());
   return run_->reply;
 }
 
-Result<zonequake::AddressMapReply> Session::change_address_map(
-    const zonequake::AddressMapRequest& request) {
+Result<zonequake::AddressMapReply> Session::change_address_map(const zonequake::AddressMapRequest& request) {
   const std::lock_guard lock(mutex_);
   ZQ_TRY(HeldRun* const run, held_by(request.run()));
   ZQ_TRY(const AddressMapChange change, read_address_map_change(request, run->order.groups));
@@ -240,8 +230,7 @@ Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request
   ZQ_TRY(run, held_by(request.run()));
   ZQ_RETURN_IF_ERROR(run->check_open(node_));
   if (run->processes != processes) {
-    return fail(ErrorCode::kRefused,
-                "run {} was set up (armed) again on node {} while this request was in progress",
+    return fail(ErrorCode::kRefused, "run {} was set up (armed) again on node {} while this request was in progress",
                 run->name(), node_);
   }
   const std::size_t entries = schedule.entries.size();
@@ -258,8 +247,7 @@ Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request
   return reply;
 }
 
-Result<zonequake::BeatReply> Session::beat(const zonequake::Beat& beat, MonoTime received,
-                                           bool may_hold) {
+Result<zonequake::BeatReply> Session::beat(const zonequake::Beat& beat, MonoTime received, bool may_hold) {
   ZQ_TRY(const auto inventory, inventory_->poll());
   const std::lock_guard lock(mutex_);
   ZQ_RETURN_IF_ERROR(check_fence(beat.run()));
@@ -275,10 +263,9 @@ Result<zonequake::BeatReply> Session::beat(const zonequake::Beat& beat, MonoTime
   if (!run_ && !is_over(beat.run())) return reply;
   ZQ_TRY(HeldRun* const run, held_by(beat.run()));
   if (!may_hold)
-    return fail(
-        ErrorCode::kRefused,
-        "run {}: only the operator who started the run may renew the lease that keeps its faults active",
-        run->name());
+    return fail(ErrorCode::kRefused,
+                "run {}: only the operator who started the run may renew the lease that keeps its faults active",
+                run->name());
   run->keeper->beat(received);
   reply.set_lease_held(run->keeper->held());
   for (const auto& violation : run->violations()) reply.add_violations(violation);
@@ -289,8 +276,7 @@ Result<zonequake::PathsReply> Session::measure_paths(const zonequake::PathsReque
   const std::lock_guard lock(mutex_);
   ZQ_TRY(HeldRun* const run, held_by(request.run()));
   if (!run->prober) {
-    return fail(ErrorCode::kRefused, "run {} is ending and being cleaned up on node {}",
-                run->order.run, node_);
+    return fail(ErrorCode::kRefused, "run {} is ending and being cleaned up on node {}", run->order.run, node_);
   }
   if (request.begin_stage()) run->prober->begin_stage(request.stage());
   auto reply = run->prober->measure();
@@ -298,8 +284,7 @@ Result<zonequake::PathsReply> Session::measure_paths(const zonequake::PathsReque
   return reply;
 }
 
-Result<zonequake::ThroughputReply> Session::measure_throughput(
-    const zonequake::ThroughputRequest& request) {
+Result<zonequake::ThroughputReply> Session::measure_throughput(const zonequake::ThroughputRequest& request) {
   ZQ_TRY(const IpAddress peer, read_address(request.address(), "throughput"));
   std::shared_ptr<Throughput> throughput;
   {
@@ -307,16 +292,14 @@ Result<zonequake::ThroughputReply> Session::measure_throughput(
     ZQ_TRY(HeldRun* const run, held_by(request.run()));
     throughput = run->throughput;
   }
-  ZQ_TRY(const Goodput goodput,
-         throughput->measure(peer, std::chrono::milliseconds(request.milliseconds())));
+  ZQ_TRY(const Goodput goodput, throughput->measure(peer, std::chrono::milliseconds(request.milliseconds())));
   zonequake::ThroughputReply reply;
   reply.set_bytes(goodput.bytes);
   reply.set_took_ns(goodput.took.count());
   return reply;
 }
 
-Result<zonequake::ProcessReply> Session::control_processes(
-    const zonequake::ProcessRequest& request) {
+Result<zonequake::ProcessReply> Session::control_processes(const zonequake::ProcessRequest& request) {
   ZQ_TRY(const auto actions, read_process_actions(request.actions()));
   ZQ_RETURN_IF_ERROR(permissions_->check({}, actions, /*power_is_lost=*/false));
   std::shared_ptr<ProcessControl> processes;
@@ -365,8 +348,7 @@ Result<zonequake::DisarmReply> Session::disarm(const zonequake::DisarmRequest& r
   const bool known = is_over(request.run());
   ZQ_TRY(*reply.mutable_dump(), dump_network(known ? last_->uplinks : std::vector<Uplink>{}));
   if (known) {
-    reply.mutable_other_changes()->Add(last_remains_.by_others.begin(),
-                                       last_remains_.by_others.end());
+    reply.mutable_other_changes()->Add(last_remains_.by_others.begin(), last_remains_.by_others.end());
     add_leftovers(last_remains_, reply);
   }
   return reply;
@@ -441,8 +423,7 @@ void Session::watch(const std::stop_token& stop) {
     }
     // Leaving the idle state costs a CPU more than the checks do, so agents that share a machine wake together.
     const MonoTime tick{(mono_now().time_since_epoch() / kTick + 1) * kTick};
-    wake_.wait_until(lock, stop, std::min(tick, run_->next_when_disconnected()),
-                     [] { return false; });
+    wake_.wait_until(lock, stop, std::min(tick, run_->next_when_disconnected()), [] { return false; });
     if (stop.stop_requested()) return;
     const MonoTime now = mono_now();
     if (run_) {
@@ -471,9 +452,8 @@ void Session::check_controller(Nanos stalled) {
   const bool is_obeyed = permissions_->lets_hold(last_->operator_name);
   if ((is_obeyed && run_->keeper->silence(now) <= orphan) || now < release_at_) return;
   release_at_ = now + kReleaseRetry;
-  const std::string why =
-      is_obeyed ? fmt::format("no heartbeat from its controller for {}", format_duration(orphan))
-                : "the run's operator is no longer authorised";
+  const std::string why = is_obeyed ? fmt::format("no heartbeat from its controller for {}", format_duration(orphan))
+                                    : "the run's operator is no longer authorised";
   if (auto released = let_go(why); !released) spdlog::error("{}", released.error().message);
 }
 

@@ -39,20 +39,15 @@ class Session {
   // These methods return kRefused if another run holds the node, the epoch (the controller's creation time) is
   // outdated, or the state does not allow the call. A higher epoch of the same run takes over. `control` exempts a TCP
   // control connection from faults, and `by` names the caller.
-  Result<zonequake::ArmReply> arm(const zonequake::ArmRequest& request,
-                                  const std::optional<GateExemption>& control,
-                                  const std::string& by = "",
-                                  const std::string& operator_name = "");
-  Result<zonequake::AddressMapReply> change_address_map(
-      const zonequake::AddressMapRequest& request);
+  Result<zonequake::ArmReply> arm(const zonequake::ArmRequest& request, const std::optional<GateExemption>& control,
+                                  const std::string& by = "", const std::string& operator_name = "");
+  Result<zonequake::AddressMapReply> change_address_map(const zonequake::AddressMapRequest& request);
   Result<zonequake::LoadReply> load(const zonequake::LoadRequest& request);
   // Handles a heartbeat. `may_hold` says whether the caller may keep a run alive or only compare clocks.
-  Result<zonequake::BeatReply> beat(const zonequake::Beat& beat, MonoTime received,
-                                    bool may_hold = true);
+  Result<zonequake::BeatReply> beat(const zonequake::Beat& beat, MonoTime received, bool may_hold = true);
   Result<zonequake::PathsReply> measure_paths(const zonequake::PathsRequest& request);
   // Blocks for the requested duration, without blocking other calls.
-  Result<zonequake::ThroughputReply> measure_throughput(
-      const zonequake::ThroughputRequest& request);
+  Result<zonequake::ThroughputReply> measure_throughput(const zonequake::ThroughputRequest& request);
   // Waits for the process faults that are due at once, without blocking other calls.
   Result<zonequake::ProcessReply> control_processes(const zonequake::ProcessRequest& request);
   Result<zonequake::EvidenceReply> read_evidence(const zonequake::EvidenceRequest& request);
@@ -75,15 +70,13 @@ class Session {
   }
   // Registers the workloads of a ProbeSession, so that they stop when the agent ends the run or the node is halted,
   // even if the controller hangs. A Disarm request does not stop them; the controller decides then.
-  void track_workloads(const zonequake::RunRef& run,
-                       const std::shared_ptr<ProbeSession>& probe_session) {
+  void track_workloads(const zonequake::RunRef& run, const std::shared_ptr<ProbeSession>& probe_session) {
     const std::lock_guard lock(mutex_);
     probe_sessions_.add(run.run(), probe_session);
     if (is_halted()) probe_session->workloads.request_stop();
   }
   // Starts the planned disconnection of the run's controller; see disconnection.h.
-  Status begin_disconnection(const zonequake::RunRef& run,
-                             std::shared_ptr<ProbeSession> probe_session);
+  Status begin_disconnection(const zonequake::RunRef& run, std::shared_ptr<ProbeSession> probe_session);
   // Returns the probes that kept running during a planned disconnection of the controller, or kRefused if none did.
   Result<std::shared_ptr<ProbeSession>> end_disconnection(const zonequake::RunRef& run);
   // Sets the fields of the reply that name the run that holds the node, if there is one.
@@ -101,15 +94,12 @@ class Session {
   void release(const std::string& why);
 
  private:
-  Session(std::string node, std::string state_dir, OwnNetwork network,
-          std::shared_ptr<const Permissions> permissions,
+  Session(std::string node, std::string state_dir, OwnNetwork network, std::shared_ptr<const Permissions> permissions,
           std::unique_ptr<InventoryKeeper> inventory);
   // The caller holds mutex_.
   [[nodiscard]] bool is_halted() const { return halt_ && !halt_->is_lifted; }
   // Returns whether this run was the last to hold the node and has ended.
-  [[nodiscard]] bool is_over(const zonequake::RunRef& ref) const {
-    return !run_ && last_ && last_->run == ref.run();
-  }
+  [[nodiscard]] bool is_over(const zonequake::RunRef& ref) const { return !run_ && last_ && last_->run == ref.run(); }
   Result<HeldRun*> held_by(const zonequake::RunRef& ref);
   Status check_fence(const zonequake::RunRef& ref);
   // Lets the controller process that sent `ref` take over the run if its epoch (creation time) is newer.

@@ -87,8 +87,7 @@ Status keep_up(const Gate& gate, const LeaseKeeper& keeper, const UniqueFd& sign
     ZQ_TRY(auto found, gate.violations());
     if (auto failure = keeper.failure()) found.push_back(std::move(*failure));
     if (found.empty()) continue;
-    return fail(ErrorCode::kUnavailable, "cannot keep emulating the WAN links: {}",
-                fmt::join(found, "; "));
+    return fail(ErrorCode::kUnavailable, "cannot keep emulating the WAN links: {}", fmt::join(found, "; "));
   }
   return {};
 }

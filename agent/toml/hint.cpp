@@ -67,14 +67,12 @@ std::string_view nearest_name(std::string_view word, std::span<const std::string
   return best;
 }
 
-std::string nearest_hint(std::string_view word, std::span<const std::string> candidates,
-                         std::string_view choice) {
+std::string nearest_hint(std::string_view word, std::span<const std::string> candidates, std::string_view choice) {
   if (candidates.empty()) return "";
   const std::string_view nearest = nearest_name(word, candidates);
   if (!nearest.empty()) return fmt::format("; did you mean '{}'?", nearest);
   const auto shown = candidates.first(std::min(candidates.size(), kMostListed));
-  return fmt::format("; {}: {}{}", choice, fmt::join(shown, ", "),
-                     candidates.size() > kMostListed ? ", ..." : "");
+  return fmt::format("; {}: {}{}", choice, fmt::join(shown, ", "), candidates.size() > kMostListed ? ", ..." : "");
 }
 
 std::string join_first(std::vector<std::string> all, std::size_t shown) {

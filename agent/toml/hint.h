@@ -11,12 +11,10 @@ namespace zq {
 
 // Returns the candidate with the smallest edit distance (swapping neighbours counts as one edit), or "" if none is
 // close enough to be a typo. The first candidate wins a tie.
-[[nodiscard]] std::string_view nearest_name(std::string_view word,
-                                            std::span<const std::string> candidates);
+[[nodiscard]] std::string_view nearest_name(std::string_view word, std::span<const std::string> candidates);
 
 // Returns "; did you mean 'x'?" for a close candidate, otherwise "; CHOICE: a, b, c", or "" without candidates.
-[[nodiscard]] std::string nearest_hint(std::string_view word,
-                                       std::span<const std::string> candidates,
+[[nodiscard]] std::string nearest_hint(std::string_view word, std::span<const std::string> candidates,
                                        std::string_view choice);
 
 // Joins the first `shown` items, for example "a; b; and 7 more".

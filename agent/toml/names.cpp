@@ -13,8 +13,7 @@ constexpr std::size_t kLongestHost = 63, kLongestOther = 40;
 }  // namespace
 
 bool is_name(std::string_view text, NameRule rule) {
-  if (text.empty() || text.size() > (rule == NameRule::kHost ? kLongestHost : kLongestOther))
-    return false;
+  if (text.empty() || text.size() > (rule == NameRule::kHost ? kLongestHost : kLongestOther)) return false;
   const bool starts_with_letter = rule == NameRule::kWord || rule == NameRule::kSignal;
   const auto inside = [&](char c) {
     return is_letter(c) || is_digit(c) || (c == '-' && rule != NameRule::kSignal) ||
@@ -58,15 +57,13 @@ void check_name(const TomlString& name, NameRule rule, std::string_view what, To
   if (name.value == kToFillIn) {
     return report.add(name.position, "the name of this {} is still to be filled in", what);
   }
-  report.add(name.position, "'{}' is not a valid {} name; expected {}", name.value, what,
-             describe(rule));
+  report.add(name.position, "'{}' is not a valid {} name; expected {}", name.value, what, describe(rule));
 }
 
 void UniqueNames::add(const TomlString& name, TomlReport& report) {
   const auto [first, added] = first_.emplace(name.value, name.position);
   if (!added) {
-    report.add(name.position, "duplicate {} '{}'; the first is on line {}", what_, name.value,
-               first->second.line);
+    report.add(name.position, "duplicate {} '{}'; the first is on line {}", what_, name.value, first->second.line);
   }
 }
 

@@ -14,9 +14,7 @@ struct Position {
   std::uint32_t column = 0;  // from 1
 
   // Returns "FILE:LINE:COLUMN", or "FILE" if the line is unknown.
-  [[nodiscard]] std::string to_string() const {
-    return line == 0 ? file : fmt::format("{}:{}:{}", file, line, column);
-  }
+  [[nodiscard]] std::string to_string() const { return line == 0 ? file : fmt::format("{}:{}:{}", file, line, column); }
 };
 
 }  // namespace zq

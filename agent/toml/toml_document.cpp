@@ -223,8 +223,7 @@ class Converter {
     TomlEntries result;
     result.reserve(table.size());
     for (const auto& [key, value] : table) {
-      result.push_back(TomlEntry{std::string(key.str()), to_position(key.source().begin, path_),
-                                 convert(value)});
+      result.push_back(TomlEntry{std::string(key.str()), to_position(key.source().begin, path_), convert(value)});
     }
     std::sort(result.begin(), result.end(), [](const TomlEntry& a, const TomlEntry& b) {
       return std::pair(a.key_position.line, a.key_position.column) <
@@ -259,8 +258,7 @@ TextPlace TextIndex::find(std::uint32_t line, std::uint32_t column) const {
 
 std::string_view TomlValue::type_name() const {
   static constexpr std::array<std::string_view, 7> kNames{
-      "true or false", "an integer", "a fractional number", "a string", "a date",
-      "an array",      "a table"};
+      "true or false", "an integer", "a fractional number", "a string", "a date", "an array", "a table"};
   return kNames[data.index()];
 }
 
@@ -288,8 +286,7 @@ Result<std::string> read_text_file(const std::string& path) {
     return fail(ErrorCode::kInput, "{}: is a directory; expected a TOML file", path);
   }
   // Reject devices, because reading one like /dev/zero never ends.
-  if (std::filesystem::is_character_file(path, error) && path != "/dev/null" &&
-      path != "/dev/stdin") {
+  if (std::filesystem::is_character_file(path, error) && path != "/dev/null" && path != "/dev/stdin") {
     return fail(ErrorCode::kInput, "{}: is a device; expected a file", path);
   }
   auto text = read_file(path);

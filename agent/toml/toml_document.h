@@ -77,7 +77,6 @@ Result<std::string> read_text_file(const std::string& path);
 
 // Returns the file position of byte `offset` of a string's value, accounting for escapes, multi-line strings and
 // multi-byte characters. `first` is the position of the string's first character, as in TomlValue.
-[[nodiscard]] Position position_in_string(const TextIndex& text, const Position& first,
-                                          std::size_t offset);
+[[nodiscard]] Position position_in_string(const TextIndex& text, const Position& first, std::size_t offset);
 
 }  // namespace zq

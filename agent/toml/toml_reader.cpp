@@ -99,8 +99,7 @@ Status TomlReport::status() const {
   if (problems_.empty()) return {};
   std::vector<Problem> sorted = problems_;
   std::stable_sort(sorted.begin(), sorted.end(), [](const Problem& a, const Problem& b) {
-    return std::tie(a.position.line, a.position.column) <
-           std::tie(b.position.line, b.position.column);
+    return std::tie(a.position.line, a.position.column) < std::tie(b.position.line, b.position.column);
   });
   std::string text;
   for (std::size_t i = 0; i < sorted.size() && i < kMostProblems; ++i) {
@@ -108,8 +107,7 @@ Status TomlReport::status() const {
     text += fmt::format("{}: {}", sorted[i].position.to_string(), sorted[i].message);
   }
   if (sorted.size() > kMostProblems) {
-    text += fmt::format("\n{}: and {} more problems", sorted.front().position.file,
-                        sorted.size() - kMostProblems);
+    text += fmt::format("\n{}: and {} more problems", sorted.front().position.file, sorted.size() - kMostProblems);
   }
   return tl::unexpected<Error>(Error{ErrorCode::kInput, std::move(text)});
 }
@@ -136,8 +134,7 @@ const TomlValue* TomlTable::read_key(std::string_view key) {
   return entry == nullptr ? nullptr : &entry->value;
 }
 
-void TomlTable::report_type(std::string_view key, const TomlValue& value,
-                            std::string_view expected) {
+void TomlTable::report_type(std::string_view key, const TomlValue& value, std::string_view expected) {
   report_->add(value.position, "'{}' must be {}, but is {}", key, expected, value.type_name());
 }
 
@@ -160,16 +157,14 @@ const Position& TomlTable::value_position(std::string_view key) const {
   return entry == nullptr ? position() : entry->value.position;
 }
 
-std::optional<TomlString> TomlTable::required_string(std::string_view key,
-                                                     std::string_view expected) {
+std::optional<TomlString> TomlTable::required_string(std::string_view key, std::string_view expected) {
   const TomlValue* const value = read_key(key);
   if (value == nullptr) {
     add_missing(key, expected);
     return std::nullopt;
   }
   if (!std::holds_alternative<std::string>(value->data)) {
-    report_->add(value->position, "'{}' must be a string, but is {}; expected {}", key,
-                 value->type_name(), expected);
+    report_->add(value->position, "'{}' must be a string, but is {}; expected {}", key, value->type_name(), expected);
     return std::nullopt;
   }
   auto result = string(key);
@@ -210,8 +205,7 @@ std::optional<unsigned> TomlTable::integer(std::string_view key, IntegerRange ra
   const auto* number = read_key_as<std::int64_t>(key, "an integer");
   if (number == nullptr) return std::nullopt;
   if (*number < range.min || *number > range.max) {
-    report_->add(value_position(key), "'{}' is {}; expected {} to {}", key, *number, range.min,
-                 range.max);
+    report_->add(value_position(key), "'{}' is {}; expected {} to {}", key, *number, range.min, range.max);
     return std::nullopt;
   }
   return static_cast<unsigned>(*number);
@@ -220,8 +214,7 @@ std::optional<unsigned> TomlTable::integer(std::string_view key, IntegerRange ra
 std::optional<double> TomlTable::number(std::string_view key) {
   const TomlValue* const value = read_key(key);
   if (value == nullptr) return std::nullopt;
-  if (const auto* whole = std::get_if<std::int64_t>(&value->data))
-    return static_cast<double>(*whole);
+  if (const auto* whole = std::get_if<std::int64_t>(&value->data)) return static_cast<double>(*whole);
   const auto* const real = std::get_if<double>(&value->data);
   if (real != nullptr && std::isfinite(*real)) return *real;
   report_type(key, *value, "a number");
@@ -298,8 +291,7 @@ std::map<std::string, std::string> TomlTable::scalars(std::string_view key) {
     if (auto text = scalar_text(entry.value)) {
       result.emplace(entry.key, std::move(*text));
     } else {
-      report_->add(entry.value.position,
-                   "'{}.{}' must be a string, a number, true or false, but is {}", key, entry.key,
+      report_->add(entry.value.position, "'{}.{}' must be a string, a number, true or false, but is {}", key, entry.key,
                    entry.value.type_name());
     }
   }
@@ -322,9 +314,8 @@ void TomlTable::add_missing(std::string_view key, std::string_view expected) {
 
 bool TomlTable::has_wrong_key() const {
   const auto& entries = std::get<TomlEntries>(value_->data);
-  return has_refused_ || std::ranges::any_of(entries, [&](const TomlEntry& entry) {
-           return !contains(requested_, entry.key);
-         });
+  return has_refused_ ||
+         std::ranges::any_of(entries, [&](const TomlEntry& entry) { return !contains(requested_, entry.key); });
 }
 
 void TomlTable::finish() const {
@@ -334,18 +325,15 @@ void TomlTable::finish() const {
                [&](const std::string& key) { return !has(key); });
   for (const TomlEntry& entry : std::get<TomlEntries>(value_->data)) {
     if (contains(requested_, entry.key)) continue;
-    const std::string_view elsewhere =
-        holds_tables(entry.value) ? report_->find_table(entry.key) : std::string_view{};
+    const std::string_view elsewhere = holds_tables(entry.value) ? report_->find_table(entry.key) : std::string_view{};
     if (!elsewhere.empty()) {
-      report_->add(entry.key_position, "unknown key '{}' in {}; did you mean {}?", entry.key,
-                   title_, elsewhere);
+      report_->add(entry.key_position, "unknown key '{}' in {}; did you mean {}?", entry.key, title_, elsewhere);
       continue;
     }
     const std::string meant(nearest_name(entry.key, absent));
     std::erase_if(missing, [&](const Missing& one) { return one.key == meant; });
-    report_->add(
-        entry.key_position, "unknown key '{}' in {}{}", entry.key, title_,
-        nearest_hint(entry.key, meant.empty() ? requested_ : std::vector{meant}, "known keys"));
+    report_->add(entry.key_position, "unknown key '{}' in {}{}", entry.key, title_,
+                 nearest_hint(entry.key, meant.empty() ? requested_ : std::vector{meant}, "known keys"));
   }
   for (const Missing& one : missing) {
     report_->add(position(), "{} has no '{}'; expected {}", title_, one.key, one.expected);

@@ -48,8 +48,7 @@ class TomlReport {
   }
   // Reports an error at byte `offset` of the string's value.
   template <class... Args>
-  void add_in(const TomlString& string, std::size_t offset, fmt::format_string<Args...> format,
-              Args&&... args) {
+  void add_in(const TomlString& string, std::size_t offset, fmt::format_string<Args...> format, Args&&... args) {
     add_message(position_in_string(file_index(), string.position, offset),
                 fmt::format(format, std::forward<Args>(args)...));
   }

@@ -21,8 +21,7 @@ struct Quantity {
 std::optional<Quantity> split(std::string_view text) {
   Quantity result;
   const char* const end = text.data() + text.size();
-  const auto [rest, error] =
-      std::from_chars(text.data(), end, result.number, std::chars_format::fixed);
+  const auto [rest, error] = std::from_chars(text.data(), end, result.number, std::chars_format::fixed);
   if (error != std::errc{} || !std::isfinite(result.number)) return std::nullopt;
   result.unit = {rest, static_cast<std::size_t>(end - rest)};
   while (result.unit.starts_with(' ')) result.unit.remove_prefix(1);
@@ -31,8 +30,7 @@ std::optional<Quantity> split(std::string_view text) {
 
 // Stores a parsed value in `into`, or reports the parse error. Returns whether it succeeded.
 template <class T>
-bool take_parsed(const Result<T>& parsed, const TomlValue& value, std::string_view key,
-                 TomlReport& report, T& into) {
+bool take_parsed(const Result<T>& parsed, const TomlValue& value, std::string_view key, TomlReport& report, T& into) {
   if (parsed) {
     into = *parsed;
   } else {
@@ -59,12 +57,10 @@ Result<std::uint64_t> parse_rate(std::string_view text) {
     std::string_view name;
     double bits;
   };
-  static constexpr std::array kUnits{Unit{"bit", 1}, Unit{"kbit", 1e3}, Unit{"mbit", 1e6},
-                                     Unit{"gbit", 1e9}};
+  static constexpr std::array kUnits{Unit{"bit", 1}, Unit{"kbit", 1e3}, Unit{"mbit", 1e6}, Unit{"gbit", 1e9}};
   const auto quantity = split(text);
   if (!quantity) {
-    return fail(ErrorCode::kInput, "'{}' is not a rate; expected a value like 100mbit or 1.5gbit",
-                text);
+    return fail(ErrorCode::kInput, "'{}' is not a rate; expected a value like 100mbit or 1.5gbit", text);
   }
   for (const Unit& known : kUnits) {
     if (quantity->unit != known.name) continue;
@@ -72,8 +68,7 @@ Result<std::uint64_t> parse_rate(std::string_view text) {
     if (bits >= static_cast<double>(kMinRateBps) && bits <= static_cast<double>(kMaxRateBps)) {
       return static_cast<std::uint64_t>(std::llround(bits));
     }
-    return fail(ErrorCode::kInput, "the rate '{}' is out of range; expected 8kbit to 100gbit",
-                text);
+    return fail(ErrorCode::kInput, "the rate '{}' is out of range; expected 8kbit to 100gbit", text);
   }
   return fail(ErrorCode::kInput,
               "'{}' has no known unit of bits per second; use bit, kbit, mbit "
@@ -84,8 +79,7 @@ Result<std::uint64_t> parse_rate(std::string_view text) {
 std::optional<PortRange> parse_port_range(std::string_view text) {
   const std::size_t dash = text.find('-');
   const auto first = parse_port(trim(text.substr(0, dash)));
-  const auto last =
-      dash == std::string_view::npos ? first : parse_port(trim(text.substr(dash + 1)));
+  const auto last = dash == std::string_view::npos ? first : parse_port(trim(text.substr(dash + 1)));
   if (!first || !last) return std::nullopt;
   return PortRange{*first, *last};
 }
@@ -94,8 +88,7 @@ bool read_value(const TomlValue& value, std::string_view key, TomlReport& report
   if (const auto* text = std::get_if<std::string>(&value.data)) {
     return take_parsed(parse_duration(*text), value, key, report, duration);
   }
-  report.add(value.position, "'{}' must be a duration in quotes, like \"10ms\", but is {}", key,
-             value.type_name());
+  report.add(value.position, "'{}' must be a duration in quotes, like \"10ms\", but is {}", key, value.type_name());
   return false;
 }
 
@@ -103,18 +96,15 @@ bool read_value(const TomlValue& value, std::string_view key, TomlReport& report
   if (const auto* text = std::get_if<std::string>(&value.data)) {
     return take_parsed(parse_probability(*text), value, key, report, share);
   }
-  report.add(value.position, "'{}' must be a percentage in quotes, like \"1%\", but is {}", key,
-             value.type_name());
+  report.add(value.position, "'{}' must be a percentage in quotes, like \"1%\", but is {}", key, value.type_name());
   return false;
 }
 
-bool read_value(const TomlValue& value, std::string_view key, TomlReport& report,
-                std::uint64_t& rate_bps) {
+bool read_value(const TomlValue& value, std::string_view key, TomlReport& report, std::uint64_t& rate_bps) {
   if (const auto* text = std::get_if<std::string>(&value.data)) {
     return take_parsed(parse_rate(*text), value, key, report, rate_bps);
   }
-  report.add(value.position, "'{}' must be a rate in quotes, like \"100mbit\", but is {}", key,
-             value.type_name());
+  report.add(value.position, "'{}' must be a rate in quotes, like \"100mbit\", but is {}", key, value.type_name());
   return false;
 }
 

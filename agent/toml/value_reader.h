@@ -22,7 +22,6 @@ std::optional<PortRange> parse_port_range(std::string_view text);
 // Each overload parses the value of `key`. On error it adds a message to the report and returns false.
 bool read_value(const TomlValue& value, std::string_view key, TomlReport& report, Nanos& duration);
 bool read_value(const TomlValue& value, std::string_view key, TomlReport& report, double& share);
-bool read_value(const TomlValue& value, std::string_view key, TomlReport& report,
-                std::uint64_t& rate_bps);
+bool read_value(const TomlValue& value, std::string_view key, TomlReport& report, std::uint64_t& rate_bps);
 
 }  // namespace zq

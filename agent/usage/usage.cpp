@@ -23,15 +23,13 @@ Usage::Entry entry_of(const CLI::Option& option) {
   Usage::Entry entry{placeholder_of(option), option.get_description()};
   if (!option.get_positional()) {
     const auto& letters = option.get_snames();
-    entry.term = fmt::format("{}--{}{}", letters.empty() ? "" : "-" + letters.front() + ", ",
-                             option.get_single_name(),
+    entry.term = fmt::format("{}--{}{}", letters.empty() ? "" : "-" + letters.front() + ", ", option.get_single_name(),
                              option.get_items_expected_max() == 0 ? "" : " " + entry.term);
     if (option.get_required()) entry.text += " (required)";
   }
   if (const auto choices = choices_of(option); !choices.empty())
     entry.text += fmt::format(" (one of: {})", fmt::join(choices, ", "));
-  if (!option.get_default_str().empty())
-    entry.text += fmt::format(" (default: {})", option.get_default_str());
+  if (!option.get_default_str().empty()) entry.text += fmt::format(" (default: {})", option.get_default_str());
   return entry;
 }
 
@@ -55,17 +53,15 @@ std::string roff(std::string_view line) {
 // Returns everything but the page's header. `heading` is the macro that starts a section.
 std::string man_body(const CLI::App& command, std::string_view heading) {
   const Usage usage = usage_of(command);
-  std::string text = fmt::format(".B {}\n{}\n.PP\n{}\n", roff(usage.name), roff(usage.synopsis),
-                                 roff(command.get_description()));
+  std::string text =
+      fmt::format(".B {}\n{}\n.PP\n{}\n", roff(usage.name), roff(usage.synopsis), roff(command.get_description()));
   for (const auto& [title, entries] : usage.sections) {
     text += fmt::format("{} {}\n", heading, roff(absl::AsciiStrToUpper(title)));
-    for (const auto& entry : entries)
-      text += fmt::format(".TP\n.B {}\n{}\n", roff(entry.term), roff(entry.text));
+    for (const auto& entry : entries) text += fmt::format(".TP\n.B {}\n{}\n", roff(entry.term), roff(entry.text));
   }
   const std::string footer = command.get_footer();
   if (!footer.empty()) text += fmt::format("{} NOTES\n", heading);
-  for (const std::string& line :
-       std::vector<std::string>(absl::StrSplit(footer, '\n', absl::SkipEmpty())))
+  for (const std::string& line : std::vector<std::string>(absl::StrSplit(footer, '\n', absl::SkipEmpty())))
     text += roff(line) + "\n.PP\n";
   return text;
 }
@@ -96,8 +92,7 @@ Usage usage_of(const CLI::App& command) {
     // A subcommand inherits its parent's CLI11 group (the heading in the help) unless it has its own.
     add_entry(usage, inner->get_group() == command.get_group() ? "Commands" : inner->get_group(),
               {inner->get_name(), inner->get_description()});
-    usage.synopsis =
-        command.get_require_subcommand_min() > 0 ? "COMMAND [OPTIONS]" : "[COMMAND] [OPTIONS]";
+    usage.synopsis = command.get_require_subcommand_min() > 0 ? "COMMAND [OPTIONS]" : "[COMMAND] [OPTIONS]";
   }
   for (const CLI::Option* option : visible_options(command)) {
     if (!option->get_positional()) continue;
@@ -113,10 +108,9 @@ Usage usage_of(const CLI::App& command) {
 
 std::string man_page(const CLI::App& command, int section, Subcommands subcommands) {
   const std::string name = absl::StrReplaceAll(usage_of(command).name, {{" ", "-"}});
-  std::string text = fmt::format(".TH {} {} \"\" \"zonequake " ZQ_VERSION
-                                 "\"\n.nh\n.ad l\n.SH NAME\n{} \\- {}\n.SH SYNOPSIS\n{}",
-                                 absl::AsciiStrToUpper(name), section, name,
-                                 roff(command.get_description()), man_body(command, ".SH"));
+  std::string text = fmt::format(
+      ".TH {} {} \"\" \"zonequake " ZQ_VERSION "\"\n.nh\n.ad l\n.SH NAME\n{} \\- {}\n.SH SYNOPSIS\n{}",
+      absl::AsciiStrToUpper(name), section, name, roff(command.get_description()), man_body(command, ".SH"));
   std::vector<std::string> related;
   if (name != "zonequake") related.emplace_back("zonequake");
   for (const CLI::App* inner : visible_commands(command)) {

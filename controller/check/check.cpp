@@ -62,7 +62,8 @@ const std::vector<Entry> kEntries{
      rules::zone_level_resources,
      "loosen the constraints or move the volumes of the apps named above, or accept that they "
      "are down while their zone is",
-     "use storage that spans zones and loosen the node selectors, or make sure that the pods in the other zones suffice"},
+     "use storage that spans zones and loosen the node selectors, or make sure that the pods in the other zones "
+     "suffice"},
     {"P-04",
      "spare capacity",
      "Also ensure there is enough spare capacity in each zone to handle failover workload.",
@@ -135,22 +136,26 @@ const std::vector<Entry> kEntries{
      "available. For example, AWS Direct Connect or Azure Express Route.",
      {kT3, kT4},
      rules::dedicated_links,
-     "if dedicated links connect the regions, label the nodes of each region in the cluster file (labels = { link = \"dedicated\" }), and "
-     "give all masters the same region in their fault domain, or none; `zonequake limits` measures which latency, loss and bandwidth this cluster needs"},
+     "if dedicated links connect the regions, label the nodes of each region in the cluster file (labels = { link = "
+     "\"dedicated\" }), and "
+     "give all masters the same region in their fault domain, or none; `zonequake limits` measures which latency, loss "
+     "and bandwidth this cluster needs"},
     {"P-13",
      "spread over zones",
      "",
      {},
      rules::spread,
      nullptr,
-     "give these apps a topology spread constraint on topology.kubernetes.io/zone with nodeTaintsPolicy: Honor and no minDomains, or with whenUnsatisfiable: ScheduleAnyway"},
+     "give these apps a topology spread constraint on topology.kubernetes.io/zone with nodeTaintsPolicy: Honor and no "
+     "minDomains, or with whenUnsatisfiable: ScheduleAnyway"},
     {"P-14",
      "admission webhooks",
      "",
      {},
      rules::webhooks,
      nullptr,
-     "run each webhook in at least two zones, or set failurePolicy: Ignore; a lost webhook can block the pods that should replace it"},
+     "run each webhook in at least two zones, or set failurePolicy: Ignore; a lost webhook can block the pods that "
+     "should replace it"},
     {"P-15",
      "cluster DNS",
      "",
@@ -161,12 +166,10 @@ const std::vector<Entry> kEntries{
 };
 
 // Without masters in the cluster file, these checks would find nothing wrong.
-constexpr std::array kNeedMasters{rules::scheduler_place, rules::quorum_placement,
-                                  rules::scheduler_quorum, rules::masters_in_zones, rules::latency};
+constexpr std::array kNeedMasters{rules::scheduler_place, rules::quorum_placement, rules::scheduler_quorum,
+                                  rules::masters_in_zones, rules::latency};
 
-bool hides_masters(const Cluster& cluster) {
-  return rules::runs_pods(cluster) && rules::master_nodes(cluster).empty();
-}
+bool hides_masters(const Cluster& cluster) { return rules::runs_pods(cluster) && rules::master_nodes(cluster).empty(); }
 
 void settle(const char* remedy, CheckResult& result) {
   if (!result.wrong.empty()) {
@@ -249,8 +252,7 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
   const std::vector<std::string> known = check_ids();
   for (const std::string& id : only) {
     if (contains(known, id)) continue;
-    return fail(ErrorCode::kInput, "there is no check '{}'{}", id,
-                nearest_hint(id, known, "known checks"));
+    return fail(ErrorCode::kInput, "there is no check '{}'{}", id, nearest_hint(id, known, "known checks"));
   }
   CheckReport report;
   report.topology = input.topology;
@@ -290,8 +292,7 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
     }
     entry.rule(input, result);
     // A check's function sets kNotApplicable itself if the cluster has nothing for it to check.
-    if (result.status != CheckStatus::kNotApplicable)
-      settle(for_pods ? entry.to_do_for_pods : entry.to_do, result);
+    if (result.status != CheckStatus::kNotApplicable) settle(for_pods ? entry.to_do_for_pods : entry.to_do, result);
   }
   return report;
 }
@@ -300,9 +301,8 @@ std::vector<ZonePrediction> predict_losses(const Cluster& cluster, const Facts& 
   std::vector<ZonePrediction> losses;
   if (facts.apps.empty()) return losses;
   for (const Zone& zone : cluster.zones) {
-    const bool has_members = std::ranges::any_of(facts.members, [&](const MemberFacts& member) {
-      return zone_of_member(cluster, member) == zone.name;
-    });
+    const bool has_members = std::ranges::any_of(
+        facts.members, [&](const MemberFacts& member) { return zone_of_member(cluster, member) == zone.name; });
     if (has_members) losses.push_back({zone.name, predict_loss(cluster, facts, {zone.name})});
   }
   return losses;

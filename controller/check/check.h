@@ -68,7 +68,6 @@ struct CheckReport {
 // Runs the checks whose ids are in `only`, or all checks if it is empty. Fails with kInput for an unknown id.
 Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::string>& only = {});
 
-[[nodiscard]] std::vector<ZonePrediction> predict_losses(const Cluster& cluster,
-                                                         const Facts& facts);
+[[nodiscard]] std::vector<ZonePrediction> predict_losses(const Cluster& cluster, const Facts& facts);
 
 }  // namespace zq

@@ -107,8 +107,8 @@ class Packing {
       by_any_id_.emplace(member.id, Known{&member, lost});
       if (lost || !member.active) continue;
       if (!member.unused) {
-        result_.unknown.push_back(fmt::format("{} does not report the free resources of {}",
-                                              member.system, member.hostname));
+        result_.unknown.push_back(
+            fmt::format("{} does not report the free resources of {}", member.system, member.hostname));
         continue;
       }
       room_.emplace_back(&member, *member.unused);
@@ -157,8 +157,7 @@ class Packing {
       const auto found = find(app, id);
       if (found.member == nullptr) {
         result_.unknown.push_back(fmt::format(
-            "app {} runs on a node with the id '{}', which no scheduler or master lists among its nodes",
-            app.id, id));
+            "app {} runs on a node with the id '{}', which no scheduler or master lists among its nodes", app.id, id));
         continue;
       }
       if (!found.lost) {
@@ -168,8 +167,7 @@ class Packing {
       ++predicted.lost;
       if (!app.reschedules || (app.local_volumes && app.bound_to_volumes)) {
         ++predicted.left;
-        predicted.why =
-            app.reschedules ? "its local volumes are on the failed nodes" : "it is not rescheduled";
+        predicted.why = app.reschedules ? "its local volumes are on the failed nodes" : "it is not rescheduled";
         if (!app.stays_because.empty()) predicted.why = app.stays_because;
         continue;
       }
@@ -200,8 +198,7 @@ class Packing {
       const unsigned fewest = has_enough ? std::ranges::min(std::views::values(domains)) : 0;
       for (const auto& [member, room] : room_) {
         const auto own = domains.find(attribute_of(*member, rule.field));
-        if (own == domains.end() || own->second >= fewest + rule.max_skew)
-          closed.insert(member->id);
+        if (own == domains.end() || own->second >= fewest + rule.max_skew) closed.insert(member->id);
       }
     }
     return closed;
@@ -224,11 +221,10 @@ class Packing {
       return;
     }
     ++predicted.waiting;
-    predicted.why =
-        allowed ? "no node that the app's constraints allow has enough free resources"
-        : home.empty()
-            ? "its constraints exclude all remaining nodes"
-            : "its constraints, or its restriction to the masters' region, exclude all remaining nodes";
+    predicted.why = allowed ? "no node that the app's constraints allow has enough free resources"
+                    : home.empty()
+                        ? "its constraints exclude all remaining nodes"
+                        : "its constraints, or its restriction to the masters' region, exclude all remaining nodes";
   }
 
   const Cluster& cluster_;
@@ -262,11 +258,9 @@ std::string field_of(const Cluster& cluster, const MemberFacts& member, const st
   return attribute_of(member, field);
 }
 
-bool allows(const Cluster& cluster, const AppFacts& app, const Placed& placed,
-            const MemberFacts& candidate) {
-  return std::ranges::all_of(app.constraints, [&](const PlacementConstraint& one) {
-    return allows_one(cluster, one, placed, candidate);
-  });
+bool allows(const Cluster& cluster, const AppFacts& app, const Placed& placed, const MemberFacts& candidate) {
+  return std::ranges::all_of(
+      app.constraints, [&](const PlacementConstraint& one) { return allows_one(cluster, one, placed, candidate); });
 }
 
 unsigned Prediction::waiting() const {
@@ -275,8 +269,7 @@ unsigned Prediction::waiting() const {
   return sum;
 }
 
-Prediction predict_loss(const Cluster& cluster, const Facts& facts,
-                        const std::set<std::string>& zones) {
+Prediction predict_loss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones) {
   return Packing(cluster, facts, zones).pack();
 }
 
@@ -291,14 +284,12 @@ AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts, cons
   return predict_loss(cluster, roomy, {zone}).apps.at({app.system, app.id});
 }
 
-std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app,
-                      const std::string& zone) {
+std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts& app, const std::string& zone) {
   if (!app.stays_because.empty()) return app.stays_because;
   if (!app.reschedules) return "the app's scheduler is configured not to replace lost instances";
   if (app.local_volumes) {
-    return app.bound_to_volumes
-               ? "its instances are bound to local volumes on the lost nodes"
-               : "the app's volumes stay on the lost nodes: new instances start without them";
+    return app.bound_to_volumes ? "its instances are bound to local volumes on the lost nodes"
+                                : "the app's volumes stay on the lost nodes: new instances start without them";
   }
   AppFacts unspread = app;
   unspread.spread.clear();
@@ -306,14 +297,13 @@ std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts
   if (predicted.waiting == 0) return "";
   std::string list = app.excluded.empty() ? "" : "node selection or taints";
   for (const PlacementConstraint& one : app.constraints) {
-    list += fmt::format("{}{} {}{}{}", list.empty() ? "" : ", ", one.field, one.op,
-                        one.value.empty() ? "" : " ", one.value);
+    list += fmt::format("{}{} {}{}{}", list.empty() ? "" : ", ", one.field, one.op, one.value.empty() ? "" : " ",
+                        one.value);
   }
   if (list.empty() && !app.home_region_only) return "no other zone has an active node";
-  if (list.empty())
-    return "the app stays in its scheduler's own region: it has no constraint on @region";
-  return fmt::format("its constraints prevent {} of {} instances from running in another zone ({})",
-                     predicted.waiting, predicted.lost, list);
+  if (list.empty()) return "the app stays in its scheduler's own region: it has no constraint on @region";
+  return fmt::format("its constraints prevent {} of {} instances from running in another zone ({})", predicted.waiting,
+                     predicted.lost, list);
 }
 
 }  // namespace zq

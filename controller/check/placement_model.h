@@ -16,14 +16,12 @@ namespace zq {
 [[nodiscard]] std::string region_of_member(const Cluster& cluster, const MemberFacts& member);
 
 // Returns the node's value for the field of a placement constraint, or an empty string if it has none.
-[[nodiscard]] std::string field_of(const Cluster& cluster, const MemberFacts& member,
-                                   const std::string& field);
+[[nodiscard]] std::string field_of(const Cluster& cluster, const MemberFacts& member, const std::string& field);
 
 // Returns whether the app's constraints allow one more instance on `candidate`, given the instances on `placed`. The
 // rules follow Marathon's Constraints.scala (1.10), where an invalid regular expression matches nothing. IS_NOT is
 // Swarm's "!=".
-[[nodiscard]] bool allows(const Cluster& cluster, const AppFacts& app,
-                          const std::vector<const MemberFacts*>& placed,
+[[nodiscard]] bool allows(const Cluster& cluster, const AppFacts& app, const std::vector<const MemberFacts*>& placed,
                           const MemberFacts& candidate);
 
 struct AppPrediction {
@@ -45,12 +43,11 @@ struct Prediction {
 // of the remaining active members, honouring constraints. A running instance counts with the resources that its app
 // declares, even if the scheduler allocated less. The result is exact if all moved instances have the same size.
 // Otherwise an optimal packing may place more instances than this greedy, single-pass one.
-[[nodiscard]] Prediction predict_loss(const Cluster& cluster, const Facts& facts,
-                                      const std::set<std::string>& zones);
+[[nodiscard]] Prediction predict_loss(const Cluster& cluster, const Facts& facts, const std::set<std::string>& zones);
 
 // Like predict_loss(), for one app on members with unlimited resources, so that only its rules prevent a placement.
-[[nodiscard]] AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts,
-                                              const AppFacts& app, const std::string& zone);
+[[nodiscard]] AppPrediction predict_with_room(const Cluster& cluster, const Facts& facts, const AppFacts& app,
+                                              const std::string& zone);
 
 // Returns why the app's instances in `zone` could not move even with unlimited resources. Empty if they could.
 // It ignores spread limits, which have a check of their own.

@@ -30,8 +30,7 @@ std::map<NodeId, std::set<std::uint16_t>> ports_by_node(const Cluster& cluster) 
     if (!nodes || kind == nullptr) continue;
     for (const NodeId id : *nodes) {
       const Node& node = cluster.nodes[id];
-      if (const auto port = endpoint_port(system.endpoint);
-          port != 0 && kind->all_answer_endpoint) {
+      if (const auto port = endpoint_port(system.endpoint); port != 0 && kind->all_answer_endpoint) {
         ports[id].insert(port);
       }
       for (const PeerPort& one : kind->ports) {
@@ -53,9 +52,7 @@ std::vector<PortFacts> ports_to_try(const Cluster& cluster) {
     for (const auto& [to, open] : ports) {
       const Node& target = cluster.nodes[to];
       const auto address = target.host(true) ? target.host(true) : target.host(false);
-      if (to == i || !address ||
-          (!rules::coordinates_others(from) && !rules::coordinates_others(target)))
-        continue;
+      if (to == i || !address || (!rules::coordinates_others(from) && !rules::coordinates_others(target))) continue;
       for (const std::uint16_t port : open) {
         PortFacts& one = list.emplace_back();
         one.from = static_cast<NodeId>(i);

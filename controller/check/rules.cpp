@@ -10,8 +10,7 @@
 
 namespace zq::rules {
 
-std::map<std::string, std::vector<std::string>> by_zone(const Cluster& cluster,
-                                                        const std::vector<NodeId>& nodes) {
+std::map<std::string, std::vector<std::string>> by_zone(const Cluster& cluster, const std::vector<NodeId>& nodes) {
   std::map<std::string, std::vector<std::string>> zones;
   for (const NodeId id : nodes) zones[cluster.nodes[id].zone].push_back(cluster.nodes[id].name);
   return zones;
@@ -40,8 +39,7 @@ std::set<std::string> places_of(const CheckInput& input, const AppFacts& app, bo
   std::set<std::string> places;
   for (const MemberFacts& member : input.facts.members) {
     if (!contains(app.running_on, member.id)) continue;
-    places.insert(regions ? region_of_member(input.cluster, member)
-                          : zone_of_member(input.cluster, member));
+    places.insert(regions ? region_of_member(input.cluster, member) : zone_of_member(input.cluster, member));
   }
   return places;
 }
@@ -51,25 +49,21 @@ bool coordinates_others(const Node& node) {
 }
 
 bool is_unroutable(const IpAddress& address) {
-  static const std::array<IpPrefix, 8> kUseless{
-      *IpPrefix::parse("127.0.0.0/8"), *IpPrefix::parse("169.254.0.0/16"),
-      *IpPrefix::parse("224.0.0.0/4"), *IpPrefix::parse("0.0.0.0/8"),
-      *IpPrefix::parse("::1"),         *IpPrefix::parse("fe80::/10"),
-      *IpPrefix::parse("ff00::/8"),    *IpPrefix::parse("::")};
-  return std::ranges::any_of(kUseless,
-                             [&](const IpPrefix& prefix) { return prefix.contains(address); });
+  static const std::array<IpPrefix, 8> kUseless{*IpPrefix::parse("127.0.0.0/8"), *IpPrefix::parse("169.254.0.0/16"),
+                                                *IpPrefix::parse("224.0.0.0/4"), *IpPrefix::parse("0.0.0.0/8"),
+                                                *IpPrefix::parse("::1"),         *IpPrefix::parse("fe80::/10"),
+                                                *IpPrefix::parse("ff00::/8"),    *IpPrefix::parse("::")};
+  return std::ranges::any_of(kUseless, [&](const IpPrefix& prefix) { return prefix.contains(address); });
 }
 
 bool is_external(const Cluster& cluster, const std::vector<IpAddress>& addresses) {
   return std::ranges::any_of(cluster.externals, [&](const External& one) {
-    return std::ranges::find_first_of(one.addresses, addresses, &IpPrefix::contains) !=
-           one.addresses.end();
+    return std::ranges::find_first_of(one.addresses, addresses, &IpPrefix::contains) != one.addresses.end();
   });
 }
 
 bool runs_pods(const Cluster& cluster) {
-  return std::ranges::any_of(cluster.systems,
-                             [](const SystemSpec& one) { return one.traits.pods; });
+  return std::ranges::any_of(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
 }
 
 void blame(CheckResult& result, const std::string& line) { expect(result, false, line); }
@@ -79,8 +73,8 @@ void expect(CheckResult& result, bool holds, const std::string& line) {
   if (!holds) result.wrong.push_back(line);
 }
 
-void report_missing_input(const CheckInput& input, CheckResult& result, bool expected,
-                          const char* unknown, const char* none) {
+void report_missing_input(const CheckInput& input, CheckResult& result, bool expected, const char* unknown,
+                          const char* none) {
   if (expected || !input.facts.missing.empty()) {
     result.unknown.emplace_back(unknown);
     copy_missing(input, result);

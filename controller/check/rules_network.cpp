@@ -53,10 +53,8 @@ void judge_path(const CheckInput& input, CheckResult& result, const PathFacts& p
     return;
   }
   if (missing > kSlackProbes + kLoss * static_cast<double>(path.sent)) {
-    blame(result,
-          fmt::format("{}: {} of {} probes were not answered, {:.2g}% (at most 0.1% may be lost)",
-                      name, path.sent - path.received, path.sent,
-                      100 * missing / static_cast<double>(path.sent)));
+    blame(result, fmt::format("{}: {} of {} probes were not answered, {:.2g}% (at most 0.1% may be lost)", name,
+                              path.sent - path.received, path.sent, 100 * missing / static_cast<double>(path.sent)));
   }
   if (!path.rtt_p99_ms) {
     if (path.received > 0) {
@@ -67,8 +65,8 @@ void judge_path(const CheckInput& input, CheckResult& result, const PathFacts& p
   if (*path.rtt_p99_ms > limit * (1 + kMeasuringShare) + kMeasuringMs) {
     blame(result, fmt::format("{}: RTT p50 {:.2f} ms, p99 {:.2f} ms, above the limit of {:g} ms "
                               "for {}",
-                              name, path.rtt_p50_ms.value_or(*path.rtt_p99_ms), *path.rtt_p99_ms,
-                              limit, one_region ? "a region" : "links between regions"));
+                              name, path.rtt_p50_ms.value_or(*path.rtt_p99_ms), *path.rtt_p99_ms, limit,
+                              one_region ? "a region" : "links between regions"));
   }
 }
 
@@ -99,9 +97,8 @@ class AddressCheck {
     for (const AppFacts& app : input_.facts.apps) {
       for (const IpAddress& address : app.addresses) {
         if (is_unroutable(address)) {
-          blame(result_,
-                fmt::format("{} has an instance at {}, an address which other nodes cannot reach",
-                            app.id, address.to_string()));
+          blame(result_, fmt::format("{} has an instance at {}, an address which other nodes cannot reach", app.id,
+                                     address.to_string()));
         }
         instances_[address].push_back("an instance of " + app.id);
       }
@@ -118,57 +115,52 @@ class AddressCheck {
     for (const IpAddress& address : addresses) {
       add(address, name);
       if (is_unroutable(address)) {
-        blame(result_, fmt::format("{}: {} advertises {}, which other nodes cannot reach", system,
-                                   name, address.to_string()));
+        blame(result_,
+              fmt::format("{}: {} advertises {}, which other nodes cannot reach", system, name, address.to_string()));
         continue;
       }
       if (!node) continue;
       const Node& known = input_.cluster.nodes[*node];
-      const bool own = std::ranges::any_of(
-          known.addresses, [&](const IpPrefix& prefix) { return prefix.contains(address); });
+      const bool own =
+          std::ranges::any_of(known.addresses, [&](const IpPrefix& prefix) { return prefix.contains(address); });
       if (own) continue;
-      blame(result_,
-            fmt::format("{}: {} advertises {}, but is reached at {}: it seems to be behind "
-                        "address translation",
-                        system, name, address.to_string(), known.addresses.front().to_string()));
+      blame(result_, fmt::format("{}: {} advertises {}, but is reached at {}: it seems to be behind "
+                                 "address translation",
+                                 system, name, address.to_string(), known.addresses.front().to_string()));
     }
   }
 
   void report_overlaps() {
-    std::multimap<IpPrefix, std::string>
-        subnets;  // sorted, so a subnet directly precedes one that it contains
+    std::multimap<IpPrefix, std::string> subnets;  // sorted, so a subnet directly precedes one that it contains
     for (const MemberFacts& member : input_.facts.members) {
       for (const IpPrefix& subnet : member.subnets) subnets.emplace(subnet, member.hostname);
     }
     for (auto one = subnets.begin(); one != subnets.end(); ++one) {
       const auto next = std::next(one);
       if (next == subnets.end() || !one->first.overlaps(next->first)) continue;
-      blame(result_, fmt::format("the subnet {} of {} overlaps {} of {}", one->first.to_string(),
-                                 one->second, next->first.to_string(), next->second));
+      blame(result_, fmt::format("the subnet {} of {} overlaps {} of {}", one->first.to_string(), one->second,
+                                 next->first.to_string(), next->second));
     }
   }
 
   void report_duplicates() {
     for (const auto& [address, owners] : owners_) {
       if (owners.size() > 1) {
-        blame(result_, fmt::format("{} is the address of {}", address.to_string(),
-                                   fmt::join(owners, " and of ")));
+        blame(result_, fmt::format("{} is the address of {}", address.to_string(), fmt::join(owners, " and of ")));
       }
     }
     // An instance's address must not be shared with a node or another instance.
     for (const auto& [address, names] : instances_) {
       const auto node = owners_.find(address);
       if (node != owners_.end()) {
-        blame(result_, fmt::format("{} is the address of {} and of {}", address.to_string(),
-                                   *node->second.begin(), names.front()));
+        blame(result_, fmt::format("{} is the address of {} and of {}", address.to_string(), *node->second.begin(),
+                                   names.front()));
       } else if (names.size() > 1) {
-        blame(result_, fmt::format("{} is the address of {}", address.to_string(),
-                                   fmt::join(names, " and of ")));
+        blame(result_, fmt::format("{} is the address of {}", address.to_string(), fmt::join(names, " and of ")));
       }
     }
-    result_.seen.push_back(
-        fmt::format("{} addresses of nodes and app instances were checked for duplicates",
-                    owners_.size() + instances_.size()));
+    result_.seen.push_back(fmt::format("{} addresses of nodes and app instances were checked for duplicates",
+                                       owners_.size() + instances_.size()));
   }
 
   const CheckInput& input_;
@@ -197,33 +189,30 @@ void ports(const CheckInput& input, CheckResult& result) {
       ++answered;
     } else if (!port.to) {
       blame(result, fmt::format("{} -> an instance of {} at {}: port {} cannot be reached: {}",
-                                input.cluster.nodes[port.from].name, port.app, port.address,
-                                port.port, port.error));
+                                input.cluster.nodes[port.from].name, port.app, port.address, port.port, port.error));
     } else {
       const bool back = reached.contains({*port.to, port.from});
       const bool there = reached.contains({port.from, *port.to});
-      blame(result, fmt::format("{}: port {} cannot be reached: {}{}",
-                                ends(input, port.from, *port.to), port.port, port.error,
-                                back && !there ? "; the reverse direction works, which suggests "
-                                                 "NAT or a firewall in between"
-                                               : ""));
+      blame(result,
+            fmt::format("{}: port {} cannot be reached: {}{}", ends(input, port.from, *port.to), port.port, port.error,
+                        back && !there ? "; the reverse direction works, which suggests "
+                                         "NAT or a firewall in between"
+                                       : ""));
     }
   }
-  result.seen.push_back(
-      fmt::format("{} of {} connections succeeded, {} were refused by a closed port", open,
-                  input.facts.ports.size(), answered));
+  result.seen.push_back(fmt::format("{} of {} connections succeeded, {} were refused by a closed port", open,
+                                    input.facts.ports.size(), answered));
   if (!instances.empty()) {
     result.seen.push_back(fmt::format(
-        "app connections were tried from every zone to {} instances with addresses of their own",
-        instances.size()));
+        "app connections were tried from every zone to {} instances with addresses of their own", instances.size()));
   }
   if (input.facts.ports.empty() && !input.cluster.systems.empty()) {
     result.unknown.push_back(
-        "no connection was tried: the cluster file has no masters, or zonequake knows the ports of no [[system]] in it");
+        "no connection was tried: the cluster file has no masters, or zonequake knows the ports of no [[system]] in "
+        "it");
   }
   for (const auto& [node, why] : input.facts.unchecked) {
-    result.unknown.push_back(
-        fmt::format("{} was not checked: {}", input.cluster.nodes[node].name, why));
+    result.unknown.push_back(fmt::format("{} was not checked: {}", input.cluster.nodes[node].name, why));
   }
 }
 
@@ -236,9 +225,9 @@ void measured_bandwidth(const CheckInput& input, CheckResult& result) {
     if (from.zone == to.zone) continue;
     const char* const link = link_between(from, to);
     const double least = preset_mbps(link);
-    const std::string line = fmt::format(
-        "{} ({} -> {}): {:.0f} Mbit/s, the DC/OS guide expects at least {:.0f} for {} links",
-        ends(input, path.from, path.to), from.zone, to.zone, *path.throughput_mbps, least, link);
+    const std::string line =
+        fmt::format("{} ({} -> {}): {:.0f} Mbit/s, the DC/OS guide expects at least {:.0f} for {} links",
+                    ends(input, path.from, path.to), from.zone, to.zone, *path.throughput_mbps, least, link);
     const bool suffices = *path.throughput_mbps >= least * (1 - kMeasuringShare);
     const bool is_far = std::ranges::any_of(input.facts.paths, [&](const PathFacts& other) {
       return input.cluster.nodes[other.from].region == from.region &&
@@ -246,8 +235,7 @@ void measured_bandwidth(const CheckInput& input, CheckResult& result) {
              other.rtt_p50_ms > kSlowStartRttMs;
     });
     if (!suffices && is_far) {
-      result.unknown.push_back(
-          line + ", but at this RTT the measurement is too short for TCP to leave slow start");
+      result.unknown.push_back(line + ", but at this RTT the measurement is too short for TCP to leave slow start");
     } else {
       expect(result, suffices, line);
     }
@@ -255,9 +243,8 @@ void measured_bandwidth(const CheckInput& input, CheckResult& result) {
     known = std::max(known, *path.throughput_mbps);
   }
   if (best.empty()) {
-    result.unknown.push_back(input.throughput_requested
-                                 ? "no throughput between zones could be measured"
-                                 : "throughput was not measured; pass --throughput");
+    result.unknown.push_back(input.throughput_requested ? "no throughput between zones could be measured"
+                                                        : "throughput was not measured; pass --throughput");
     return;
   }
   // A rejoining ZooKeeper follower must download the whole snapshot within initLimit.
@@ -292,21 +279,18 @@ void latency(const CheckInput& input, CheckResult& result) {
     p99 = std::max(p99, path.rtt_p99_ms.value_or(0));
   }
   for (const auto& [link, rtt] : worst) {
-    result.seen.push_back(
-        fmt::format("{}: worst RTT p50 {:.2f} ms, p99 {:.2f} ms", link, rtt.first, rtt.second));
+    result.seen.push_back(fmt::format("{}: worst RTT p50 {:.2f} ms, p99 {:.2f} ms", link, rtt.first, rtt.second));
   }
   const auto coordinating = std::ranges::count_if(input.cluster.nodes, coordinates_others);
   if (measured == 0) {
     report_missing_input(input, result, coordinating > 1, "no network path could be measured",
                          "no two masters, schedulers or coordinators to measure latency between");
   } else {
-    result.seen.push_back(
-        fmt::format("measured {} paths between masters, schedulers and coordinators", measured));
+    result.seen.push_back(fmt::format("measured {} paths between masters, schedulers and coordinators", measured));
   }
   for (const auto& [node, why] : input.facts.unchecked) {
     if (!coordinates_others(input.cluster.nodes[node])) continue;
-    result.unknown.push_back(
-        fmt::format("{} was not checked: {}", input.cluster.nodes[node].name, why));
+    result.unknown.push_back(fmt::format("{} was not checked: {}", input.cluster.nodes[node].name, why));
   }
 }
 
@@ -320,8 +304,8 @@ void bandwidth(const CheckInput& input, CheckResult& result) {
   for (const AppFacts& app : input.facts.apps) {
     if (!app.io_intensive) continue;
     const std::set<std::string> places = places_of(input, app, regions);
-    const std::string line = fmt::format("{} is data-intensive and runs in {} {}", app.id,
-                                         regions ? "region" : "zone", fmt::join(places, ", "));
+    const std::string line = fmt::format("{} is data-intensive and runs in {} {}", app.id, regions ? "region" : "zone",
+                                         fmt::join(places, ", "));
     expect(result, places.size() <= 1, line);
   }
   measured_bandwidth(input, result);
@@ -339,9 +323,10 @@ void dedicated_links(const CheckInput& input, CheckResult& result) {
     } else if (kinds == std::set<std::string>{""}) {
       // The DC/OS guide requires dedicated links only where masters span regions.
       if (input.topology != Topology::kT4) continue;
-      result.unknown.push_back(fmt::format(
-          "region {}: its nodes do not declare the kind of their links to other regions (the label 'link' in the cluster file)",
-          region));
+      result.unknown.push_back(
+          fmt::format("region {}: its nodes do not declare the kind of their links to other regions (the label 'link' "
+                      "in the cluster file)",
+                      region));
     } else {
       std::set<std::string> shown;
       for (const std::string& kind : kinds) shown.insert(kind.empty() ? "nothing" : kind);
@@ -360,8 +345,7 @@ void dedicated_links(const CheckInput& input, CheckResult& result) {
     }
   }
   for (const auto& [system, reported] : regions) {
-    result.seen.push_back(
-        fmt::format("{}: masters' own regions: {}", system, zones_text(reported)));
+    result.seen.push_back(fmt::format("{}: masters' own regions: {}", system, zones_text(reported)));
     if (reported.size() > 1) {
       blame(result, fmt::format("{}: the masters' fault domains name different regions, which "
                                 "makes masters exit",

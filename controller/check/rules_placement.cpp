@@ -14,8 +14,7 @@ namespace {
 
 bool runs_members(const CheckInput& input, CheckResult& result) {
   if (!input.facts.members.empty()) return true;
-  const bool any = std::ranges::any_of(input.cluster.nodes,
-                                       [](const Node& node) { return node.has_role("agent"); });
+  const bool any = std::ranges::any_of(input.cluster.nodes, [](const Node& node) { return node.has_role("agent"); });
   report_missing_input(input, result, any, "no scheduler or master reported agents that run apps",
                        "no node of this cluster runs apps");
   return false;
@@ -46,35 +45,29 @@ void check_system(const CheckInput& input, CheckResult& result, const std::strin
   const auto zones = by_zone(input.cluster, voters);
   const std::size_t n = voters.size();
   std::size_t quorum = n / 2 + 1;
-  result.seen.push_back(
-      fmt::format("{}: {} voters, quorum {} ({})", system, n, quorum, zones_text(zones)));
+  result.seen.push_back(fmt::format("{}: {} voters, quorum {} ({})", system, n, quorum, zones_text(zones)));
   for (const VoterFacts& voter : input.facts.voters) {
     if (voter.system != system || !voter.quorum || *voter.quorum == quorum) continue;
-    blame(result,
-          fmt::format("{}: {} is set to a quorum of {}, but the majority of {} voters is {}",
-                      system, input.cluster.nodes[voter.node].name, *voter.quorum, n, quorum));
+    blame(result, fmt::format("{}: {} is set to a quorum of {}, but the majority of {} voters is {}", system,
+                              input.cluster.nodes[voter.node].name, *voter.quorum, n, quorum));
     quorum = std::max<std::size_t>(quorum, *voter.quorum);
   }
   if (n % 2 == 0) {
-    blame(result, fmt::format("{}: {} voters are an even number: one adds no failure tolerance",
-                              system, n));
+    blame(result, fmt::format("{}: {} voters are an even number: one adds no failure tolerance", system, n));
   }
   for (const auto& [zone, names] : zones) {
     if (names.size() >= quorum) {
-      blame(result, fmt::format("{}: zone {} holds a full quorum ({})", system, zone,
-                                fmt::join(names, " ")));
+      blame(result, fmt::format("{}: zone {} holds a full quorum ({})", system, zone, fmt::join(names, " ")));
     }
     if (n - names.size() < quorum) {
-      blame(result,
-            fmt::format("{}: losing zone {} leaves {} of {} voters, fewer than the quorum of {}",
-                        system, zone, n - names.size(), n, quorum));
+      blame(result, fmt::format("{}: losing zone {} leaves {} of {} voters, fewer than the quorum of {}", system, zone,
+                                n - names.size(), n, quorum));
     }
   }
 }
 
 // Returns, by framework, the zones (or regions) of the framework schedulers that run as apps.
-std::map<std::string, std::set<std::string>> framework_places(const CheckInput& input,
-                                                              bool regions) {
+std::map<std::string, std::set<std::string>> framework_places(const CheckInput& input, bool regions) {
   std::map<std::string, std::set<std::string>> frameworks;
   for (const AppFacts& app : input.facts.apps) {
     if (!app.framework.empty()) frameworks[app.framework].merge(places_of(input, app, regions));
@@ -84,10 +77,9 @@ std::map<std::string, std::set<std::string>> framework_places(const CheckInput& 
 
 bool none_reported(const CheckInput& input, CheckResult& result) {
   if (!input.facts.schedulers.empty()) return false;
-  const bool any = std::ranges::any_of(
-      input.cluster.systems, [](const SystemSpec& system) { return system.traits.scheduler; });
-  report_missing_input(input, result, any,
-                       "no [[system]] of the cluster file reported its schedulers",
+  const bool any =
+      std::ranges::any_of(input.cluster.systems, [](const SystemSpec& system) { return system.traits.scheduler; });
+  report_missing_input(input, result, any, "no [[system]] of the cluster file reported its schedulers",
                        "no [[system]] of the cluster file schedules apps");
   return true;
 }
@@ -116,12 +108,10 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
   for (const TopologyClaim& claim : input.facts.topology_labels) {
     if (!claim.where.zone.empty()) with_zone.emplace(claim.system, claim.node);
   }
-  const std::vector<Misplaced> misplaced =
-      find_misplaced(input.cluster, input.facts.topology_labels);
+  const std::vector<Misplaced> misplaced = find_misplaced(input.cluster, input.facts.topology_labels);
   std::map<NodeOfSystem, const TopologyLabels*> wrong_zones;
   for (const Misplaced& one : misplaced) {
-    if (one.what == "zone")
-      wrong_zones.try_emplace({one.claim.system, one.claim.node}, &one.claim.where);
+    if (one.what == "zone") wrong_zones.try_emplace({one.claim.system, one.claim.node}, &one.claim.where);
   }
   std::size_t right = 0;
   bool domains = false;
@@ -130,8 +120,7 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
     const std::string name = name_of(input, member);
     if (!member.node) {
       if (!is_external(input.cluster, member.advertised))
-        blame(result,
-              fmt::format("{}: its node {} is not in the cluster file", member.system, name));
+        blame(result, fmt::format("{}: its node {} is not in the cluster file", member.system, name));
       continue;
     }
     reported.insert(*member.node);
@@ -145,8 +134,8 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
     if (!with_zone.contains(its)) {
       blame(result, fmt::format("{} in zone {} has no zone attribute", name, zone));
     } else if (wrong != wrong_zones.end()) {
-      blame(result, fmt::format("{} is in zone {}, but its {} says {}", name, zone,
-                                wrong->second->by, wrong->second->zone));
+      blame(result,
+            fmt::format("{} is in zone {}, but its {} says {}", name, zone, wrong->second->by, wrong->second->zone));
     } else {
       ++right;
     }
@@ -160,14 +149,12 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
   }
   // A Mesos master without a fault domain rejects agents that have one.
   for (const VoterFacts& voter : input.facts.voters) {
-    const bool with_domains =
-        std::ranges::any_of(input.facts.members, [&](const MemberFacts& member) {
-          return member.system == voter.system && member.zone.has_value();
-        });
+    const bool with_domains = std::ranges::any_of(input.facts.members, [&](const MemberFacts& member) {
+      return member.system == voter.system && member.zone.has_value();
+    });
     if (domains && with_domains && !voter.zone) {
-      blame(result,
-            fmt::format("master {} has no fault domain, so it rejects the agents that have one",
-                        input.cluster.nodes[voter.node].name));
+      blame(result, fmt::format("master {} has no fault domain, so it rejects the agents that have one",
+                                input.cluster.nodes[voter.node].name));
     }
   }
 }
@@ -183,12 +170,11 @@ void zone_level_resources(const CheckInput& input, CheckResult& result) {
     }
     if (bound.empty() && app.unknown.empty()) ++free;
     for (const auto& [why, where] : bound) {
-      blame(result, fmt::format("{} does not move when zone {} is lost: {}", app.id,
-                                fmt::join(where, ", or zone "), why));
+      blame(result,
+            fmt::format("{} does not move when zone {} is lost: {}", app.id, fmt::join(where, ", or zone "), why));
     }
   }
-  result.seen.push_back(
-      fmt::format("{} of {} apps can move out of any zone", free, input.facts.apps.size()));
+  result.seen.push_back(fmt::format("{} of {} apps can move out of any zone", free, input.facts.apps.size()));
 }
 
 void spare_capacity(const CheckInput& input, CheckResult& result) {
@@ -202,17 +188,16 @@ void spare_capacity(const CheckInput& input, CheckResult& result) {
     for (const std::string& unknown : loss.prediction.unknown) {
       result.unknown.push_back(fmt::format("loss of zone {}: {}", loss.zone, unknown));
     }
-    result.seen.push_back(fmt::format("loss of zone {}: {} of {} instances can be rescheduled",
-                                      loss.zone, moved, lost));
+    result.seen.push_back(
+        fmt::format("loss of zone {}: {} of {} instances can be rescheduled", loss.zone, moved, lost));
     for (const auto& [key, app] : loss.prediction.apps) {
       if (app.left > 0) {
-        result.seen.push_back(
-            fmt::format("loss of zone {}: {} instances of {} are not replaced: {}", loss.zone,
-                        app.left, key.second, app.why));
+        result.seen.push_back(fmt::format("loss of zone {}: {} instances of {} are not replaced: {}", loss.zone,
+                                          app.left, key.second, app.why));
       }
       if (app.waiting == 0) continue;
-      blame(result, fmt::format("loss of zone {}: {} instances of {} cannot be placed: {}",
-                                loss.zone, app.waiting, key.second, app.why));
+      blame(result, fmt::format("loss of zone {}: {} instances of {} cannot be placed: {}", loss.zone, app.waiting,
+                                key.second, app.why));
     }
   }
 }
@@ -237,8 +222,7 @@ void scheduler_place(const CheckInput& input, CheckResult& result) {
                       name, one.system));
     }
     if (!one.node) {
-      result.unknown.push_back(
-          fmt::format("{} ({}): its host is not in the cluster file", name, one.system));
+      result.unknown.push_back(fmt::format("{} ({}): its host is not in the cluster file", name, one.system));
       continue;
     }
     const Node& node = input.cluster.nodes[*one.node];
@@ -263,7 +247,8 @@ void quorum_placement(const CheckInput& input, CheckResult& result) {
   const auto systems = voters_by_system(input);
   if (systems.empty() && runs_pods(input.cluster)) {
     result.unknown.emplace_back(
-        "the members of the control plane's store are not visible as static pods; if you run them, add them as a [[system]]");
+        "the members of the control plane's store are not visible as static pods; if you run them, add them as a "
+        "[[system]]");
     return;
   }
   if (systems.empty()) {
@@ -288,24 +273,20 @@ void scheduler_quorum(const CheckInput& input, CheckResult& result) {
     for (const SchedulerFacts* one : all) {
       const SystemSpec* const system = input.cluster.find_system(one->system);
       // A Mesos master reports only the registered instance of a framework, not its standbys.
-      is_registered_framework =
-          is_registered_framework || (system != nullptr && !system->traits.scheduler);
+      is_registered_framework = is_registered_framework || (system != nullptr && !system->traits.scheduler);
       if (one->node) nodes.push_back(*one->node);
     }
     if (is_registered_framework) {
       result.seen.push_back(fmt::format(
-          "{}: the master reports only this scheduler's active instance; standbys cannot be checked",
-          name));
+          "{}: the master reports only this scheduler's active instance; standbys cannot be checked", name));
       continue;
     }
     const auto zones = by_zone(input.cluster, nodes);
-    result.seen.push_back(
-        fmt::format("{}: {} instances ({})", name, nodes.size(), zones_text(zones)));
-    const bool lopsided = std::ranges::any_of(
-        zones, [&](const auto& zone) { return 2 * zone.second.size() > nodes.size(); });
+    result.seen.push_back(fmt::format("{}: {} instances ({})", name, nodes.size(), zones_text(zones)));
+    const bool lopsided =
+        std::ranges::any_of(zones, [&](const auto& zone) { return 2 * zone.second.size() > nodes.size(); });
     if (nodes.size() < 2) {
-      blame(result,
-            fmt::format("{}: a single instance does not survive the loss of its zone", name));
+      blame(result, fmt::format("{}: a single instance does not survive the loss of its zone", name));
     } else if (lopsided) {
       blame(result, fmt::format("{}: more than half of its instances are in one zone", name));
     }
@@ -316,12 +297,10 @@ void masters_in_zones(const CheckInput& input, CheckResult& result) {
   const std::vector<NodeId> masters = master_nodes(input.cluster);
   const auto zones = by_zone(input.cluster, masters);
   const std::size_t quorum = masters.size() / 2 + 1;
-  result.seen.push_back(
-      fmt::format("{} masters in {} zones ({})", masters.size(), zones.size(), zones_text(zones)));
+  result.seen.push_back(fmt::format("{} masters in {} zones ({})", masters.size(), zones.size(), zones_text(zones)));
   for (const auto& [zone, names] : zones) {
     if (names.size() < quorum) continue;
-    blame(result, fmt::format("zone {} holds a full quorum of {} masters ({})", zone, quorum,
-                              fmt::join(names, " ")));
+    blame(result, fmt::format("zone {} holds a full quorum of {} masters ({})", zone, quorum, fmt::join(names, " ")));
   }
 }
 

@@ -11,8 +11,7 @@ namespace zq::rules {
 namespace {
 
 // Returns the zones of the pods if there are several. Otherwise records why not. A node without a label proves no zone.
-std::set<std::string> expect_several_zones(const CheckInput& input, CheckResult& result,
-                                           const std::string& name,
+std::set<std::string> expect_several_zones(const CheckInput& input, CheckResult& result, const std::string& name,
                                            const std::vector<std::string>& running_on) {
   std::set<std::string> zones;
   for (const std::string& id : running_on) {
@@ -24,8 +23,7 @@ std::set<std::string> expect_several_zones(const CheckInput& input, CheckResult&
   if (has_unknown) {
     result.unknown.push_back(name + " runs on a node whose zone is unknown");
   } else {
-    blame(result,
-          name + (zones.empty() ? " has no ready pod" : " runs only in zone " + *zones.begin()));
+    blame(result, name + (zones.empty() ? " has no ready pod" : " runs only in zone " + *zones.begin()));
   }
   return {};
 }
@@ -38,9 +36,7 @@ void check_services(const CheckInput& input, CheckResult& result, ServiceFacts::
       continue;
     }
     const auto zones = expect_several_zones(input, result, service.name, service.running_on);
-    if (!zones.empty())
-      result.seen.push_back(
-          fmt::format("{} runs in zones {}", service.name, fmt::join(zones, ", ")));
+    if (!zones.empty()) result.seen.push_back(fmt::format("{} runs in zones {}", service.name, fmt::join(zones, ", ")));
   }
 }
 
@@ -63,12 +59,10 @@ void spread(const CheckInput& input, CheckResult& result) {
              predict_with_room(input.cluster, input.facts, unlimited, zone).waiting;
     });
     if (blocked.empty()) continue;
-    blame(result,
-          fmt::format("{}: its spread constraint leaves new pods Pending when zone {} is lost",
-                      app.id, fmt::join(blocked, " or ")));
+    blame(result, fmt::format("{}: its spread constraint leaves new pods Pending when zone {} is lost", app.id,
+                              fmt::join(blocked, " or ")));
   }
-  result.seen.push_back(
-      fmt::format("{} of {} apps with several pods run in several zones", wide, replicated));
+  result.seen.push_back(fmt::format("{} of {} apps with several pods run in several zones", wide, replicated));
 }
 
 void webhooks(const CheckInput& input, CheckResult& result) {

@@ -16,14 +16,12 @@ constexpr double kMostSkew = 1;
 constexpr double kBeatsPerElection = 5;
 
 // Returns a system's timeout in seconds. Use it only for timeouts that users configure, not limits computed from them.
-std::optional<double> timeout_of(const CheckInput& input, const std::string& system,
-                                 const std::string& name) {
+std::optional<double> timeout_of(const CheckInput& input, const std::string& system, const std::string& name) {
   const auto found = input.facts.bounds.find({system, name});
   return found == input.facts.bounds.end() ? std::nullopt : std::optional(found->second);
 }
 
-void session(const CheckInput& input, CheckResult& result, const std::string& system,
-             double timeout) {
+void session(const CheckInput& input, CheckResult& result, const std::string& system, double timeout) {
   if (const auto deadline = timeout_of(input, system, "ping_deadline")) {
     expect(result, *deadline > timeout,
            fmt::format("{}: agents are marked unreachable after {:g}s, coordinator sessions expire "
@@ -45,18 +43,16 @@ void system_timeouts(const CheckInput& input, CheckResult& result, const SystemS
     session(input, result, system.name, *timeout);
   }
   if (const auto reregister = timeout_of(input, system.name, "agent_reregister_timeout")) {
-    expect(
-        result, *reregister >= kLeastReregister,
-        fmt::format("{}: agents have {:g}s to register with a new leader; must be at least {:g}s",
-                    system.name, *reregister, kLeastReregister));
+    expect(result, *reregister >= kLeastReregister,
+           fmt::format("{}: agents have {:g}s to register with a new leader; must be at least {:g}s", system.name,
+                       *reregister, kLeastReregister));
   }
   for (const VoterFacts& voter : input.facts.voters) {
     if (voter.system != system.name || !voter.heartbeat_s || !voter.election_timeout_s) continue;
-    expect(
-        result, *voter.election_timeout_s >= kBeatsPerElection * *voter.heartbeat_s,
-        fmt::format(
-            "{}: election timeout {:g}s, heartbeats every {:g}s; the timeout must span at least {:g} heartbeats",
-            system.name, *voter.election_timeout_s, *voter.heartbeat_s, kBeatsPerElection));
+    expect(result, *voter.election_timeout_s >= kBeatsPerElection * *voter.heartbeat_s,
+           fmt::format(
+               "{}: election timeout {:g}s, heartbeats every {:g}s; the timeout must span at least {:g} heartbeats",
+               system.name, *voter.election_timeout_s, *voter.heartbeat_s, kBeatsPerElection));
     break;  // all voters of a system report the same timeouts, so check only one
   }
 }
@@ -65,18 +61,13 @@ void frameworks(const CheckInput& input, CheckResult& result) {
   for (const SchedulerFacts& one : input.facts.schedulers) {
     const std::string name = fmt::format("{} ({})", one.name, one.system);
     if (one.checkpoint == false) {
-      blame(result,
-            fmt::format("{} does not checkpoint: its tasks die with the agent's process", name));
+      blame(result, fmt::format("{} does not checkpoint: its tasks die with the agent's process", name));
     }
     if (one.failover_timeout_s && *one.failover_timeout_s <= 0) {
-      blame(
-          result,
-          fmt::format("{} has no failover timeout: its tasks are killed as soon as it disconnects",
-                      name));
+      blame(result, fmt::format("{} has no failover timeout: its tasks are killed as soon as it disconnects", name));
     }
     if (one.partition_aware == false) {
-      blame(result,
-            fmt::format("{} is not PARTITION_AWARE: tasks that come back are killed", name));
+      blame(result, fmt::format("{} is not PARTITION_AWARE: tasks that come back are killed", name));
     }
   }
 }
@@ -96,9 +87,8 @@ void bounds(const CheckInput& input, CheckResult& result) {
   for (const auto& [node, skew] : input.facts.clock_offset_s) {
     worst = std::max(worst.value_or(0), std::abs(skew));
     if (std::abs(skew) < kMostSkew) continue;
-    blame(result, fmt::format("the clock of {} is {:.3f}s {} this machine's",
-                              input.cluster.nodes[node].name, std::abs(skew),
-                              skew > 0 ? "ahead of" : "behind"));
+    blame(result, fmt::format("the clock of {} is {:.3f}s {} this machine's", input.cluster.nodes[node].name,
+                              std::abs(skew), skew > 0 ? "ahead of" : "behind"));
   }
   if (worst) {
     result.seen.push_back(fmt::format("clocks of {} nodes, at most {:.3f}s off this machine's",

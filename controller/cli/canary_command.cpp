@@ -35,12 +35,10 @@ Result<std::unique_ptr<Opened>> open(const CanaryArguments& arguments, bool to_r
   ZQ_TRY(opened->testbed, running_testbed(opened->cluster));
   if (kubernetes::pod_system(opened->cluster) != nullptr) {
     if (to_remove) return opened;
-    return fail(
-        ErrorCode::kInput,
-        "on Kubernetes, `zonequake run` deploys the canaries itself and removes them afterwards");
+    return fail(ErrorCode::kInput,
+                "on Kubernetes, `zonequake run` deploys the canaries itself and removes them afterwards");
   }
-  ZQ_TRY(opened->canaries,
-         Canaries::make(opened->cluster, opened->testbed.get(), arguments.app, interrupt_token()));
+  ZQ_TRY(opened->canaries, Canaries::make(opened->cluster, opened->testbed.get(), arguments.app, interrupt_token()));
   return opened;
 }
 
@@ -51,10 +49,8 @@ std::string describe_canary(const CanaryState& state) {
   else
     text += "not deployed";
   text += fmt::format("; {} of {} respond", state.answering(), state.requested);
-  for (const auto& [zone, count] : state.answers)
-    text += fmt::format(", {} in zone {}", count, zone);
-  if (!state.silent.empty())
-    text += fmt::format("; unreachable agents: {}", fmt::join(state.silent, ", "));
+  for (const auto& [zone, count] : state.answers) text += fmt::format(", {} in zone {}", count, zone);
+  if (!state.silent.empty()) text += fmt::format("; unreachable agents: {}", fmt::join(state.silent, ", "));
   return text;
 }
 
@@ -74,8 +70,7 @@ nlohmann::json as_json(const CanaryState& state) {
 }
 
 bool is_whole(const CanaryState& state) {
-  return state.counted && state.counted->wanted == state.requested &&
-         state.answering() == state.requested;
+  return state.counted && state.counted->wanted == state.requested && state.answering() == state.requested;
 }
 bool is_gone(const CanaryState& state) { return !state.counted && state.answering() == 0; }
 
@@ -100,8 +95,7 @@ Result<int> wait_for(Canaries& canaries, const CanaryArguments& arguments,
       if (arguments.json) fmt::print("{}\n", nlohmann::json{{"apps", list}}.dump(2));
       return done ? kExitPassed : kExitFailed;
     }
-    if (interrupt_token().stop_requested())
-      return fail(ErrorCode::kCancelled, "stopped by the user");
+    if (interrupt_token().stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
     std::this_thread::sleep_for(kCanaryPollInterval);
   }
 }
@@ -112,10 +106,8 @@ Status check_path(const std::string& path) {
            std::string_view("/._-+").find(static_cast<char>(letter)) != std::string_view::npos;
   });
   if (plain && path.starts_with('/') && !path.ends_with('/')) return {};
-  return fail(
-      ErrorCode::kInput,
-      "--load-program: '{}' must be an absolute path that contains only letters, digits and ._-+",
-      path);
+  return fail(ErrorCode::kInput,
+              "--load-program: '{}' must be an absolute path that contains only letters, digits and ._-+", path);
 }
 
 Result<int> deploy(const CanaryArguments& arguments) {
@@ -135,8 +127,7 @@ Status tidy(Canaries& canaries) {
     ZQ_TRY(const bool gone, canaries.tidy());
     if (gone) return {};
     if (mono_now() > deadline) {
-      fmt::print(stderr,
-                 "zonequake: the canary image was not removed because other containers use it\n");
+      fmt::print(stderr, "zonequake: the canary image was not removed because other containers use it\n");
       return {};
     }
     std::this_thread::sleep_for(kCanaryPollInterval);
@@ -146,8 +137,7 @@ Status tidy(Canaries& canaries) {
 Result<int> remove(const CanaryArguments& arguments) {
   ZQ_TRY(const auto opened, open(arguments, /*to_remove=*/true));
   if (!opened->canaries) {
-    ZQ_TRY(const auto objects,
-           unused_run_objects(opened->cluster, opened->testbed.get(), interrupt_token()));
+    ZQ_TRY(const auto objects, unused_run_objects(opened->cluster, opened->testbed.get(), interrupt_token()));
     ZQ_RETURN_IF_ERROR(objects.remove());
     fmt::print("{}\n", arguments.json ? R"({"apps": []})" : "all canaries are deleted");
     return kExitPassed;
@@ -172,8 +162,7 @@ Result<int> status(const CanaryArguments& arguments) {
 
 void add_canary_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<CanaryArguments>();
-  CLI::App* canary =
-      app.add_subcommand("canary", "Manage canary apps for the [[app]] tables of a cluster file");
+  CLI::App* canary = app.add_subcommand("canary", "Manage canary apps for the [[app]] tables of a cluster file");
   canary->require_subcommand(1);
   canary->footer(
       "Canaries are small servers that report their identity and location. Experiments that test app scheduling "
@@ -188,37 +177,32 @@ void add_canary_command(CLI::App& app, int& exit_code) {
     on_call(command, arguments, exit_code, work);
   };
 
-  CLI::App* make = canary->add_subcommand(
-      "deploy", "Deploy the canaries, or update them to match the cluster file");
+  CLI::App* make = canary->add_subcommand("deploy", "Deploy the canaries, or update them to match the cluster file");
   std::string places;
   for (const SystemKind* kind : system_kinds()) {
     if (kind->make_scheduler != nullptr) {
       places += fmt::format("{}: {}.\n\n", kind->software, kind->canaries);
     }
   }
-  make->footer(
-      places +
-      "Every node needs zonequake-load, which runs the canaries and ships with the agent; 'zonequake fleet install' installs it as "
-      "/opt/zonequake-agent/bin/zonequake-load.\n\n"
-      "Exit code: 0 all canaries respond, 1 timed out, 2 cluster unreachable, 3 stopped, 64 bad input, 70 "
-      "internal error.");
-  make->add_option("--load-program", arguments->deploy.load_program,
-                   "Path of zonequake-load on the nodes")
+  make->footer(places +
+               "Every node needs zonequake-load, which runs the canaries and ships with the agent; 'zonequake fleet "
+               "install' installs it as "
+               "/opt/zonequake-agent/bin/zonequake-load.\n\n"
+               "Exit code: 0 all canaries respond, 1 timed out, 2 cluster unreachable, 3 stopped, 64 bad input, 70 "
+               "internal error.");
+  make->add_option("--load-program", arguments->deploy.load_program, "Path of zonequake-load on the nodes")
       ->capture_default_str();
   make->add_option("--zone-field", arguments->deploy.zone_field,
                    "What to spread the canaries over: @zone, a node attribute, or none")
       ->capture_default_str();
-  make->add_option(
-      "--constraint", arguments->deploy.constraint,
-      "Placement constraint FIELD:OPERATOR[:VALUE], such as @zone:MAX_PER:2; default: spread over zones");
+  make->add_option("--constraint", arguments->deploy.constraint,
+                   "Placement constraint FIELD:OPERATOR[:VALUE], such as @zone:MAX_PER:2; default: spread over zones");
   make->add_option("--image", arguments->deploy.image,
                    "Container image for the canaries; the nodes must be able to pull it");
-  make->add_option("--wait", arguments->wait, "How long to wait until all canaries respond")
-      ->capture_default_str();
+  make->add_option("--wait", arguments->wait, "How long to wait until all canaries respond")->capture_default_str();
   runs(make, deploy);
 
-  CLI::App* gone =
-      canary->add_subcommand("remove", "Remove the apps with the label zonequake=canary");
+  CLI::App* gone = canary->add_subcommand("remove", "Remove the apps with the label zonequake=canary");
   gone->footer(
       "Exit code: 0 all canaries are gone, 1 timed out, 2 cluster unreachable, 3 stopped, 64 bad input, 70 "
       "internal error.");
@@ -226,8 +210,8 @@ void add_canary_command(CLI::App& app, int& exit_code) {
       ->capture_default_str();
   runs(gone, remove);
 
-  CLI::App* inspect = canary->add_subcommand(
-      "status", "Show the scheduler's instance counts and how many canaries respond");
+  CLI::App* inspect =
+      canary->add_subcommand("status", "Show the scheduler's instance counts and how many canaries respond");
   inspect->footer(
       "Exit code: 0 all canaries respond, 1 some do not, 2 cluster unreachable, 64 bad input, 70 internal error.");
   runs(inspect, status);

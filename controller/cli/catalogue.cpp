@@ -56,8 +56,7 @@ Result<CatalogueEntry> entry_of(Experiment experiment, std::map<std::string, dou
 }
 
 // Plans the experiment on the cluster and fills in its blast radius. An error explains why it cannot run there.
-Status plan_there(CatalogueEntry& entry, const Cluster& cluster,
-                  const std::map<std::string, double>& timers) {
+Status plan_there(CatalogueEntry& entry, const Cluster& cluster, const std::map<std::string, double>& timers) {
   ZQ_RETURN_IF_ERROR(check_against(entry.experiment, cluster));
   ZQ_TRY(OfflinePlan planned, plan_for_any_leader(entry.experiment, cluster, timers));
   for (const PlannedPhase& phase : planned.plan.phases) {
@@ -83,9 +82,8 @@ InjectedKinds fault_kinds_of(const Experiment& experiment) {
       if (fault.kind == FaultKind::kPartition || fault.kind == FaultKind::kOneWay) {
         kinds.cuts = true;
       } else {
-        others[{fault.kind, fault.verb}] = fault.kind == FaultKind::kImpair
-                                               ? "impairs links"
-                                               : fmt::format("{}s", kind_name(fault));
+        others[{fault.kind, fault.verb}] =
+            fault.kind == FaultKind::kImpair ? "impairs links" : fmt::format("{}s", kind_name(fault));
       }
     }
   }
@@ -112,8 +110,7 @@ Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, d
         data_dir());
   }
   std::sort(entries.begin(), entries.end(), [](const CatalogueEntry& a, const CatalogueEntry& b) {
-    return std::tie(a.topology, a.experiment.caveat, a.name) <
-           std::tie(b.topology, b.experiment.caveat, b.name);
+    return std::tie(a.topology, a.experiment.caveat, a.name) < std::tie(b.topology, b.experiment.caveat, b.name);
   });
   return entries;
 }
@@ -126,14 +123,12 @@ Result<CatalogueEntry> plan_entry(Experiment experiment, const Cluster& cluster)
 
 bool is_selected(const Experiment& experiment, const std::vector<std::string>& selection) {
   return selection.empty() || std::ranges::any_of(selection, [&](const std::string& word) {
-           return !word.empty() &&
-                  (word == experiment.caveat || word == topology_of(experiment.caveat) ||
-                   contains(experiment.tags, word));
+           return !word.empty() && (word == experiment.caveat || word == topology_of(experiment.caveat) ||
+                                    contains(experiment.tags, word));
          });
 }
 
-Status check_selection(const std::vector<CatalogueEntry>& entries,
-                       const std::vector<std::string>& selection) {
+Status check_selection(const std::vector<CatalogueEntry>& entries, const std::vector<std::string>& selection) {
   std::vector<std::string> known;
   for (const CatalogueEntry& entry : entries) {
     add_once(known, entry.topology);
@@ -142,8 +137,7 @@ Status check_selection(const std::vector<CatalogueEntry>& entries,
   }
   for (const std::string& word : selection) {
     if (contains(known, word)) continue;
-    return fail(ErrorCode::kInput,
-                "no experiment in the catalogue has the topology, caveat or tag '{}'{}", word,
+    return fail(ErrorCode::kInput, "no experiment in the catalogue has the topology, caveat or tag '{}'{}", word,
                 nearest_hint(word, known, "valid values"));
   }
   return {};
@@ -165,8 +159,7 @@ std::string describe_blast(const CatalogueEntry& entry) {
   const BlastRadius& blast = *entry.blast;
   std::string where = fmt::format("{}", fmt::join(blast.zones_cut, " and "));
   if (!entry.leaders.empty()) {
-    where += fmt::format(" if {} lead{}", fmt::join(entry.leaders, " and "),
-                         entry.leaders.size() == 1 ? "s" : "");
+    where += fmt::format(" if {} lead{}", fmt::join(entry.leaders, " and "), entry.leaders.size() == 1 ? "s" : "");
   }
   const auto [cuts, others] = fault_kinds_of(entry.experiment);
   std::string text = plural(blast.nodes_impaired.size(), "node");
@@ -216,17 +209,16 @@ struct CatalogueArguments {
 };
 
 // Prints how many experiments cannot run on the cluster, grouped by the first reason of each.
-void print_unsupported(const std::vector<CatalogueEntry>& entries, const Cluster& cluster,
-                       std::size_t width) {
+void print_unsupported(const std::vector<CatalogueEntry>& entries, const Cluster& cluster, std::size_t width) {
   std::map<std::string, std::size_t> reasons;
   for (const CatalogueEntry& entry : entries) {
     if (!entry.blast) ++reasons[entry.why_not.front()];
   }
   if (reasons.empty()) return;
   if (std::ranges::none_of(entries, [](const auto& entry) { return entry.blast.has_value(); })) {
-    print_paragraph(fmt::format(
-        "No experiment in the catalogue can run on {}. See `zonequake help experiment` to write your own.",
-        cluster.name));
+    print_paragraph(
+        fmt::format("No experiment in the catalogue can run on {}. See `zonequake help experiment` to write your own.",
+                    cluster.name));
   }
   fmt::print("\nCannot run on {}:\n", cluster.name);
   for (const auto& [reason, count] : reasons) {
@@ -243,22 +235,18 @@ void print_entries(const std::vector<CatalogueEntry>& entries, const Cluster* cl
     if (cluster != nullptr && !entry.blast) continue;
     const Experiment& experiment = entry.experiment;
     if (experiment.caveat != caveat) {
-      fmt::print("{}{}\n", caveat.empty() ? "" : "\n",
-                 styled(experiment.caveat, Style::kStrong, color));
+      fmt::print("{}{}\n", caveat.empty() ? "" : "\n", styled(experiment.caveat, Style::kStrong, color));
     }
     caveat = experiment.caveat;
     const std::string does = entry.blast ? describe_blast(entry) : describe_fault_kinds(experiment);
     fmt::print(
         "  {}\n{}", entry.name,
-        hanging("    ",
-                fmt::format("{} ({}; {})", experiment.title, format_duration(entry.lasts), does),
-                width));
+        hanging("    ", fmt::format("{} ({}; {})", experiment.title, format_duration(entry.lasts), does), width));
     assumes = assumes || !entry.assumed_bounds.empty();
   }
   if (cluster != nullptr) print_unsupported(entries, *cluster, width);
   fmt::print("\n");
-  print_paragraph(
-      fmt::format("Files to copy: {0}/catalogue/NAME.toml; more in {0}/examples", data_dir()));
+  print_paragraph(fmt::format("Files to copy: {0}/catalogue/NAME.toml; more in {0}/examples", data_dir()));
   if (!assumes) return;
   fmt::print("\n");
   print_paragraph(fmt::format(
@@ -277,18 +265,13 @@ std::string tested_by(const PageStatement& statement) {
 }
 
 nlohmann::json as_json(const PageStatement& statement) {
-  return {{"id", statement.id},
-          {"topology", statement.topology},
-          {"kind", statement.kind},
-          {"text", statement.text},
-          {"experiments", statement.experiments},
-          {"checks", statement.checks},
+  return {{"id", statement.id},     {"topology", statement.topology},       {"kind", statement.kind},
+          {"text", statement.text}, {"experiments", statement.experiments}, {"checks", statement.checks},
           {"note", statement.note}};
 }
 
 Result<int> print_guide(const CatalogueArguments& arguments) {
-  ZQ_TRY(const PageTable page,
-         load_page((std::filesystem::path(data_dir()) / "page" / "page.toml").string()));
+  ZQ_TRY(const PageTable page, load_page((std::filesystem::path(data_dir()) / "page" / "page.toml").string()));
   auto document = nlohmann::json::array();
   Table table;
   for (const PageStatement& statement : page.statements) {
@@ -298,8 +281,8 @@ Result<int> print_guide(const CatalogueArguments& arguments) {
                {"the DC/OS guide says", statement.text},
                {"tested by", tested_by(statement)}});
   }
-  fmt::print("{}", arguments.json ? document.dump(2) + "\n"
-                                  : table.render(terminal_width(), wants_color(STDOUT_FILENO)));
+  fmt::print("{}",
+             arguments.json ? document.dump(2) + "\n" : table.render(terminal_width(), wants_color(STDOUT_FILENO)));
   return kExitPassed;
 }
 
@@ -335,27 +318,21 @@ Result<int> print_catalogue(const CatalogueArguments& arguments) {
 
 void add_catalogue_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<CatalogueArguments>();
-  CLI::App* catalogue = app.add_subcommand(
-      "catalogue", "List the built-in experiments with their duration and faults");
+  CLI::App* catalogue = app.add_subcommand("catalogue", "List the built-in experiments with their duration and faults");
   catalogue->footer(
       "Does not contact any cluster. With --cluster, shows which experiments can run on that cluster, which "
       "nodes they affect, and why the others cannot run. With --guide, shows every caveat and recommendation of "
       "the DC/OS multi-datacenter guide and what tests it.\n"
       "Exit code: 0, 64 bad input, 70 internal error.");
-  catalogue->add_option("--cluster,-c", arguments->cluster,
-                        "Cluster file to plan the experiments for");
-  catalogue
-      ->add_option("--topology", arguments->topology,
-                   "Only experiments for this topology of the DC/OS guide")
+  catalogue->add_option("--cluster,-c", arguments->cluster, "Cluster file to plan the experiments for");
+  catalogue->add_option("--topology", arguments->topology, "Only experiments for this topology of the DC/OS guide")
       ->check(CLI::IsMember({"T1", "T2", "T3", "T4", "control"}));
   catalogue
-      ->add_option(
-          "--select", arguments->select,
-          "Only experiments with this tag, or this topology or caveat of the DC/OS guide (see --guide)")
+      ->add_option("--select", arguments->select,
+                   "Only experiments with this tag, or this topology or caveat of the DC/OS guide (see --guide)")
       ->allow_extra_args(false);
   catalogue->add_option(kBoundOption, arguments->timers, kBoundHelp)->allow_extra_args(false);
-  catalogue->add_flag("--guide,--page", arguments->page,
-                      "List the statements of the DC/OS guide and what tests each");
+  catalogue->add_flag("--guide,--page", arguments->page, "List the statements of the DC/OS guide and what tests each");
   catalogue->add_flag("--json", arguments->json, "Print as a JSON array");
   on_call(catalogue, arguments, exit_code, print_catalogue);
 }

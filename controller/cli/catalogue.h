@@ -31,18 +31,15 @@ struct CatalogueEntry {
 
 // Reads data_dir()/catalogue, sorted by topology, caveat and name. `timers` has the --bound time limits in seconds;
 // missing ones default to kAssumedBound. Fails with the error of the first unreadable file.
-Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, double>& timers,
-                                                   const Cluster* cluster);
+Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, double>& timers, const Cluster* cluster);
 
 // Builds the catalogue entry of one experiment on a cluster. Fails like check_against() and make_plan().
 Result<CatalogueEntry> plan_entry(Experiment experiment, const Cluster& cluster);
 
 // Returns whether `selection` is empty or contains the experiment's topology ("T2"), caveat ("T2-C6") or a tag of it.
-[[nodiscard]] bool is_selected(const Experiment& experiment,
-                               const std::vector<std::string>& selection);
+[[nodiscard]] bool is_selected(const Experiment& experiment, const std::vector<std::string>& selection);
 // Fails with kInput if an element of `selection` selects no entry, and suggests the closest valid value.
-Status check_selection(const std::vector<CatalogueEntry>& entries,
-                       const std::vector<std::string>& selection);
+Status check_selection(const std::vector<CatalogueEntry>& entries, const std::vector<std::string>& selection);
 
 // Summarises the faults and limits of an experiment: "partitions up to 1 zone, kills, causes quorum loss".
 [[nodiscard]] std::string describe_fault_kinds(const Experiment& experiment);

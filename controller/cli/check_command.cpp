@@ -31,8 +31,7 @@ Style style_of(CheckStatus status) {
 // "P-04  failed          spare capacity"
 std::string status_line(const CheckResult& result, bool color) {
   const std::string status = fmt::format("{:<14}", to_string(result.status));
-  return fmt::format("{}  {}  {}\n", result.id, styled(status, style_of(result.status), color),
-                     result.title);
+  return fmt::format("{}  {}  {}\n", result.id, styled(status, style_of(result.status), color), result.title);
 }
 
 std::string details(const CheckResult& result, const Digest& digest, bool color) {
@@ -44,8 +43,7 @@ std::string details(const CheckResult& result, const Digest& digest, bool color)
   if (!result.recommendation.empty()) text += fmt::format("      \"{}\"\n", result.recommendation);
   const std::set<std::string_view> wrong(result.wrong.begin(), result.wrong.end());
   std::vector<NodeMessage> lines;
-  for (const std::string& line : result.seen)
-    lines.push_back({(wrong.contains(line) ? "! " : "- ") + line});
+  for (const std::string& line : result.seen) lines.push_back({(wrong.contains(line) ? "! " : "- ") + line});
   for (const std::string& line : result.unknown) lines.push_back({"? " + line});
   for (const std::string& line : digest.texts(lines)) text += fmt::format("      {}\n", line);
   if (!result.to_do.empty()) text += fmt::format("      fix: {}\n", result.to_do);
@@ -55,9 +53,8 @@ std::string details(const CheckResult& result, const Digest& digest, bool color)
 std::string summary(const CheckReport& report) {
   std::map<CheckStatus, unsigned> counts;
   for (const CheckResult& result : report.checks) ++counts[result.status];
-  return fmt::format("{} passed, {} failed, {} unknown, {} not applicable\n",
-                     counts[CheckStatus::kPassed], counts[CheckStatus::kFailed],
-                     counts[CheckStatus::kUnknown], counts[CheckStatus::kNotApplicable]);
+  return fmt::format("{} passed, {} failed, {} unknown, {} not applicable\n", counts[CheckStatus::kPassed],
+                     counts[CheckStatus::kFailed], counts[CheckStatus::kUnknown], counts[CheckStatus::kNotApplicable]);
 }
 
 nlohmann::json prediction_json(const ZonePrediction& loss) {
@@ -83,10 +80,9 @@ nlohmann::json or_null(const std::optional<T>& value) {
 }
 
 // Renders the report as text. With `table` (for a terminal), a one-line status of each check comes first.
-std::string render_checks(const CheckReport& report, const Cluster& cluster, const Facts& facts,
-                          bool table, bool color) {
-  std::string text = fmt::format("{}: {} ({})\n", cluster.name, to_string(report.topology),
-                                 describe(report.topology));
+std::string render_checks(const CheckReport& report, const Cluster& cluster, const Facts& facts, bool table,
+                          bool color) {
+  std::string text = fmt::format("{}: {} ({})\n", cluster.name, to_string(report.topology), describe(report.topology));
   if (table) {
     text += "\n";
     for (const CheckResult& result : report.checks) text += "  " + status_line(result, color);
@@ -101,8 +97,7 @@ std::string render_checks(const CheckReport& report, const Cluster& cluster, con
   for (const std::string& warning : report.warnings) text += fmt::format("warning: {}\n", warning);
   for (const CheckResult& result : report.checks) text += details(result, digest, color);
   if (facts.unchecked.size() == cluster.nodes.size())
-    return text + fmt::format("no agent answers: {}\n", facts.unchecked.begin()->second) +
-           summary(report);
+    return text + fmt::format("no agent answers: {}\n", facts.unchecked.begin()->second) + summary(report);
   for (const auto& [node, why] : facts.unchecked) {
     const std::string& name = cluster.nodes[node].name;
     unchecked.push_back({fmt::format("not checked: {}: {}", name, why), name});
@@ -126,8 +121,7 @@ std::string checks_json(const CheckReport& report, const Cluster& cluster, const
                       {"unknown", result.unknown},
                       {"to_do", result.to_do}});
   }
-  nlohmann::json losses = nlohmann::json::array(), paths = nlohmann::json::array(),
-                 unchecked = nlohmann::json::array();
+  nlohmann::json losses = nlohmann::json::array(), paths = nlohmann::json::array(), unchecked = nlohmann::json::array();
   for (const ZonePrediction& loss : report.losses) losses.push_back(prediction_json(loss));
   for (const PathFacts& path : facts.paths) {
     paths.push_back({{"from", cluster.nodes[path.from].name},
@@ -142,12 +136,11 @@ std::string checks_json(const CheckReport& report, const Cluster& cluster, const
   for (const auto& [node, why] : facts.unchecked) {
     unchecked.push_back({{"node", cluster.nodes[node].name}, {"why", why}});
   }
-  const nlohmann::json document = {
-      {"cluster", cluster.name},       {"topology", to_string(report.topology)},
-      {"misplaced", report.misplaced}, {"warnings", report.warnings},
-      {"checks", std::move(checks)},   {"losses", std::move(losses)},
-      {"paths", std::move(paths)},     {"unchecked", std::move(unchecked)},
-      {"missing", facts.missing}};
+  const nlohmann::json document = {{"cluster", cluster.name},       {"topology", to_string(report.topology)},
+                                   {"misplaced", report.misplaced}, {"warnings", report.warnings},
+                                   {"checks", std::move(checks)},   {"losses", std::move(losses)},
+                                   {"paths", std::move(paths)},     {"unchecked", std::move(unchecked)},
+                                   {"missing", facts.missing}};
   return document.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 
@@ -169,8 +162,7 @@ int exit_code_of(const CheckReport& report) {
 Result<int> check_cluster(const CheckArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   // Report mistakes in the arguments before any agent is contacted.
-  const auto reported =
-      arguments.topology.empty() ? detect_topology(cluster) : parse_topology(arguments.topology);
+  const auto reported = arguments.topology.empty() ? detect_topology(cluster) : parse_topology(arguments.topology);
   ZQ_TRY(const Topology topology, reported);
   const std::set<std::string> only(arguments.only.begin(), arguments.only.end());
   const Facts nothing;
@@ -182,15 +174,13 @@ Result<int> check_cluster(const CheckArguments& arguments) {
   if (arguments.no_paths) options.paths = Nanos{0};
   options.stop = interrupt_token();
   ZQ_TRY(const Facts facts, gather_facts(cluster, testbed.get(), options));
-  ZQ_TRY(const CheckReport report, run_checks({.cluster = cluster,
-                                               .facts = facts,
-                                               .topology = topology,
-                                               .throughput_requested = arguments.throughput},
-                                              only));
+  ZQ_TRY(const CheckReport report,
+         run_checks(
+             {.cluster = cluster, .facts = facts, .topology = topology, .throughput_requested = arguments.throughput},
+             only));
   const bool terminal = ::isatty(STDOUT_FILENO) == 1;
   fmt::print("{}", arguments.json ? checks_json(report, cluster, facts)
-                                  : fold(render_checks(report, cluster, facts, terminal,
-                                                       wants_color(STDOUT_FILENO)),
+                                  : fold(render_checks(report, cluster, facts, terminal, wants_color(STDOUT_FILENO)),
                                          terminal_width()));
   return exit_code_of(report);
 }
@@ -199,17 +189,15 @@ Result<int> check_cluster(const CheckArguments& arguments) {
 
 void add_check_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<CheckArguments>();
-  CLI::App* check =
-      app.add_subcommand("check", "Check a cluster against the DC/OS multi-datacenter guide");
+  CLI::App* check = app.add_subcommand("check", "Check a cluster against the DC/OS multi-datacenter guide");
   check->footer(
       "Injects no fault. Queries the systems for their configuration, tests ports, and probes the network paths "
       "for a few seconds. On Kubernetes, only the checks of the network and the timeouts need agents.\n"
       "Exit code: 0 all checks passed or do not apply, 1 a check failed or a system reports a different zone for "
       "a node than the cluster file, 2 a result is unknown, 64 bad input, 70 internal error.");
   check->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
-  check->add_option(
-      "--topology", arguments->topology,
-      "Topology of the DC/OS guide, T1 to T4; default: derived from where the masters are");
+  check->add_option("--topology", arguments->topology,
+                    "Topology of the DC/OS guide, T1 to T4; default: derived from where the masters are");
   check->add_option("--only", arguments->only, "Only these checks, like P-04");
   check->add_flag("--throughput", arguments->throughput,
                   "Also measure the throughput between zones: 3 s at full speed for each pair");

@@ -20,11 +20,9 @@ struct CompareArguments {
 
 Result<int> compare(const CompareArguments& arguments) {
   ZQ_TRY(const Store store, open_results(arguments.database, arguments.sides));
-  ZQ_TRY(const comparison::Comparison found,
-         comparison::compare_runs(store, arguments.sides, arguments.strict));
+  ZQ_TRY(const comparison::Comparison found, comparison::compare_runs(store, arguments.sides, arguments.strict));
   fmt::print("{}", arguments.json ? comparison::comparison_json(found)
-                                  : comparison::render_comparison(found, terminal_width(),
-                                                                  wants_color(STDOUT_FILENO)));
+                                  : comparison::render_comparison(found, terminal_width(), wants_color(STDOUT_FILENO)));
   if (arguments.fail_on.empty()) return kExitPassed;
   return exit_code_of(found.verdict(arguments.fail_on == "failure"));
 }
@@ -33,8 +31,8 @@ Result<int> compare(const CompareArguments& arguments) {
 
 void add_compare_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<CompareArguments>();
-  CLI::App* command = app.add_subcommand(
-      "compare", "Find statistically significant differences between groups of runs");
+  CLI::App* command =
+      app.add_subcommand("compare", "Find statistically significant differences between groups of runs");
   command->footer(
       "A and B each select a group of runs:\n"
       "release=7    by label (run --label), or by the version of a system or agent\n"
@@ -43,31 +41,31 @@ void add_compare_command(CLI::App& app, int& exit_code) {
       "2026-12-01..2026-12-07    by start date (UTC)\n\n"
       "Only runs of an identical experiment file are compared. Runs that were invalid, aborted, interrupted or "
       "short of CPU are counted but excluded. With 10 runs in each group, a 33 % slowdown is detected if "
-      "variance is low. Interleave the runs, as `zonequake run --variant` does; otherwise drift over time cannot be distinguished from a "
+      "variance is low. Interleave the runs, as `zonequake run --variant` does; otherwise drift over time cannot be "
+      "distinguished from a "
       "version change.\n\n"
       "Examples:\n"
       "zonequake compare release=6 release=7\n"
       "zonequake compare release=6 last:10 --fail-on regression\n\n"
       "Exit code: 0, 64 bad input, 70 internal error or results unreachable. With --fail-on: 1 if there is a "
-      "regression or such a failure, and 2 if one may have been missed. That is the case if there are too few usable or conclusive runs, "
+      "regression or such a failure, and 2 if one may have been missed. That is the case if there are too few usable "
+      "or conclusive runs, "
       "abort_if or a guard ended a run of a newer group, the newest group lacks an experiment or has a different "
       "version of it, or a quantity is no longer measured or is judged by a different expectation. The last "
       "lines of the output give the reason.");
   command
-      ->add_option(
-          "runs", arguments->sides,
-          "Groups of runs, baseline first; each is compared with the one before it, and three or more are also tested for a trend")
+      ->add_option("runs", arguments->sides,
+                   "Groups of runs, baseline first; each is compared with the one before it, and three or more are "
+                   "also tested for a trend")
       ->required()
       ->expected(-2)  // or more
       ->option_text("A B [C]...");
   command
-      ->add_option(
-          "--fail-on", arguments->fail_on,
-          "Exit with 1 on a regression; with 'failure', also if a run of the last group failed")
+      ->add_option("--fail-on", arguments->fail_on,
+                   "Exit with 1 on a regression; with 'failure', also if a run of the last group failed")
       ->check(CLI::IsMember({"regression", "failure"}));
-  command->add_flag(
-      "--strict", arguments->strict,
-      "Report only differences that are proven to exceed 10 %; needs twice as many runs");
+  command->add_flag("--strict", arguments->strict,
+                    "Report only differences that are proven to exceed 10 %; needs twice as many runs");
   command->add_option("--db", arguments->database, kResultsHelp);
   command->add_flag("--json", arguments->json, "Print as JSON, with the values of every run");
   on_call(command, arguments, exit_code, compare, report_results_error);

@@ -52,8 +52,7 @@ fs::path find_defaults() {
 
 Status add_trusted_systems(const fs::path& folder) {
   std::error_code error;
-  for (const auto& entry : fs::directory_iterator(folder, error))
-    ZQ_RETURN_IF_ERROR(check_with_directory(entry));
+  for (const auto& entry : fs::directory_iterator(folder, error)) ZQ_RETURN_IF_ERROR(check_with_directory(entry));
   return add_system_folder(folder);
 }
 
@@ -71,10 +70,8 @@ Result<Defaults> read_defaults() {
   const std::vector<TomlString> folders = root.strings("system_folders");
   root.finish();
   ZQ_RETURN_IF_ERROR(report.status());
-  for (const TomlString& folder : folders)
-    ZQ_RETURN_IF_ERROR(add_trusted_systems(file.parent_path() / folder.value));
-  if (!found.db.empty() && !ResultsServer::is_address(found.db))
-    found.db = file.parent_path() / found.db;
+  for (const TomlString& folder : folders) ZQ_RETURN_IF_ERROR(add_trusted_systems(file.parent_path() / folder.value));
+  if (!found.db.empty() && !ResultsServer::is_address(found.db)) found.db = file.parent_path() / found.db;
   // A built-in name becomes a path too, so that a file of that name in the current directory cannot replace it.
   const auto built_in = shipped_files("clusters");
   if (built_in.contains(found.cluster)) {
@@ -91,12 +88,11 @@ Status take_cluster(CLI::Option& option) {
   if (found.cluster.empty()) {
     std::set<std::string> names{option.get_name()};
     for (const CLI::Option* other : option.get_excludes()) names.insert(other->get_name());
-    return fail(ErrorCode::kInput, "no cluster selected; pass {}, or set 'cluster' in {}",
-                fmt::join(names, " or "), kDefaultsFile);
+    return fail(ErrorCode::kInput, "no cluster selected; pass {}, or set 'cluster' in {}", fmt::join(names, " or "),
+                kDefaultsFile);
   }
   fmt::print(stderr, "zonequake: using cluster {} from {}\n", found.cluster, found.file);
-  if (!found.cluster.starts_with(data_dir() + "/clusters/"))
-    ZQ_RETURN_IF_ERROR(check_with_directory(found.cluster));
+  if (!found.cluster.starts_with(data_dir() + "/clusters/")) ZQ_RETURN_IF_ERROR(check_with_directory(found.cluster));
   option.add_result(found.cluster)->run_callback();
   return {};
 }
@@ -112,14 +108,11 @@ void relax_cluster(CLI::App& command, std::set<CLI::Option*>& relaxed) {
 }
 
 Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) {
-  if (const auto called = command.get_subcommands(); !called.empty())
-    return apply_defaults(*called.front(), relaxed);
+  if (const auto called = command.get_subcommands(); !called.empty()) return apply_defaults(*called.front(), relaxed);
   // Reading the defaults adds their system files, without which built-in ones of the same names would apply.
-  if (std::error_code error;
-      !defaults() && fs::is_regular_file(find_defaults(), error) &&
-      read_text_file(find_defaults()).value_or("").find("system_folder") != std::string::npos)
-    fmt::print(stderr, "zonequake: warning: ignoring system_folders: {}\n",
-               defaults().error().message);
+  if (std::error_code error; !defaults() && fs::is_regular_file(find_defaults(), error) &&
+                             read_text_file(find_defaults()).value_or("").find("system_folder") != std::string::npos)
+    fmt::print(stderr, "zonequake: warning: ignoring system_folders: {}\n", defaults().error().message);
   // default_db() ignores an invalid zonequake.toml, so fail here rather than silently use the wrong results file.
   const CLI::Option* const db = command.get_option_no_throw("--db");
   if (db != nullptr && db->empty() && std::getenv("ZONEQUAKE_DB") == nullptr && !defaults())
@@ -129,8 +122,7 @@ Status apply_defaults(CLI::App& command, const std::set<CLI::Option*>& relaxed) 
   if (!std::ranges::all_of(cluster->get_excludes(), &CLI::Option::empty)) return {};
   // Variants can name their own clusters.
   const CLI::Option* const variant = command.get_option_no_throw("--variant");
-  if (variant != nullptr && !variant->empty() && defaults() && defaults()->cluster.empty())
-    return {};
+  if (variant != nullptr && !variant->empty() && defaults() && defaults()->cluster.empty()) return {};
   return take_cluster(*cluster);
 }
 
@@ -146,19 +138,16 @@ Status check_trusted(const fs::path& path) {
   if (::stat(path.c_str(), &file) != 0)
     return fail(ErrorCode::kInput, "cannot read {}: {}", path.string(), std::strerror(errno));
   const char* const caller = ::geteuid() == 0 ? std::getenv("SUDO_UID") : nullptr;
-  if (file.st_uid != 0 && file.st_uid != ::geteuid() &&
-      (caller == nullptr || std::to_string(file.st_uid) != caller)) {
+  if (file.st_uid != 0 && file.st_uid != ::geteuid() && (caller == nullptr || std::to_string(file.st_uid) != caller)) {
     return fail(ErrorCode::kRefused,
                 "cannot take defaults from {}: it belongs to user {}, who is neither root nor you; "
                 "change its owner, or pass --cluster and --db",
                 path.string(), file.st_uid);
   }
-  if ((file.st_mode & S_IWOTH) == 0 && ((file.st_mode & S_IWGRP) == 0 || has_private_group(file)))
-    return {};
-  return fail(ErrorCode::kRefused, "cannot take defaults from {}: other users can write to it; {}",
-              path.string(),
-              (file.st_mode & S_ISVTX) != 0 ? "use a directory of your own"
-                                            : "run: chmod go-w " + shell_word(path.string()));
+  if ((file.st_mode & S_IWOTH) == 0 && ((file.st_mode & S_IWGRP) == 0 || has_private_group(file))) return {};
+  return fail(
+      ErrorCode::kRefused, "cannot take defaults from {}: other users can write to it; {}", path.string(),
+      (file.st_mode & S_ISVTX) != 0 ? "use a directory of your own" : "run: chmod go-w " + shell_word(path.string()));
 }
 
 void use_defaults(CLI::App& app) {

@@ -57,8 +57,8 @@ inline constexpr int kExitInternal = 70;
 inline constexpr std::array kWorstFirst{kExitInternal, kExitBadInput,  kExitAborted,
                                         kExitFailed,   kExitUndecided, kExitPassed};
 [[nodiscard]] inline int worse_exit_code(int a, int b) {
-  return *std::min({std::find(kWorstFirst.begin(), kWorstFirst.end(), a),
-                    std::find(kWorstFirst.begin(), kWorstFirst.end(), b)});
+  return *std::min(
+      {std::find(kWorstFirst.begin(), kWorstFirst.end(), a), std::find(kWorstFirst.begin(), kWorstFirst.end(), b)});
 }
 
 }  // namespace zq

@@ -45,11 +45,7 @@ std::vector<Explanation> explanations() {
 }
 
 nlohmann::json explanation_json(const Explanation& one) {
-  return {{"code", one.name},
-          {"of", one.of},
-          {"effect", one.effect},
-          {"cause", one.cause},
-          {"remedy", one.remedy}};
+  return {{"code", one.name}, {"of", one.of}, {"effect", one.effect}, {"cause", one.cause}, {"remedy", one.remedy}};
 }
 
 Result<int> explain_code(const ExplainArguments& arguments) {
@@ -60,9 +56,7 @@ Result<int> explain_code(const ExplainArguments& arguments) {
     Table table;
     for (const Explanation& one : all) {
       list.push_back(explanation_json(one));
-      table.add({{"code", std::string(one.name)},
-                 {"of", std::string(one.of)},
-                 {"effect", std::string(one.effect)}});
+      table.add({{"code", std::string(one.name)}, {"of", std::string(one.of)}, {"effect", std::string(one.effect)}});
     }
     fmt::print("{}\n", arguments.json ? list.dump(2)
                                       : table.render(width, wants_color(STDOUT_FILENO)) +
@@ -74,8 +68,7 @@ Result<int> explain_code(const ExplainArguments& arguments) {
     const std::vector<std::string> names = names_of(all);
     const std::string_view near = nearest_name(arguments.code, names);
     return fail(ErrorCode::kInput, "cannot explain '{}': there is no such code; {}", arguments.code,
-                near.empty() ? "'zonequake explain' lists all codes"
-                             : fmt::format("did you mean '{}'?", near));
+                near.empty() ? "'zonequake explain' lists all codes" : fmt::format("did you mean '{}'?", near));
   }
   if (arguments.json) {
     fmt::print("{}\n", explanation_json(*one).dump(2));
@@ -91,10 +84,8 @@ Result<int> explain_code(const ExplainArguments& arguments) {
 
 void add_explain_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<ExplainArguments>();
-  CLI::App* explain =
-      app.add_subcommand("explain", "Explain the cause and remedy of a code in a report");
-  explain->add_option("code", arguments->code,
-                      "A code such as probe-leak; default: list all codes");
+  CLI::App* explain = app.add_subcommand("explain", "Explain the cause and remedy of a code in a report");
+  explain->add_option("code", arguments->code, "A code such as probe-leak; default: list all codes");
   explain->add_flag("--json", arguments->json, "Print as JSON: an array, or with CODE an object");
   on_call(explain, arguments, exit_code, explain_code);
 }

@@ -17,14 +17,12 @@ constexpr std::size_t kWidestTerm = 22;  // a longer option or command name gets
 
 }  // namespace
 
-std::string HelpFormatter::make_help(const CLI::App* command, std::string /*name*/,
-                                     CLI::AppFormatMode mode) const {
+std::string HelpFormatter::make_help(const CLI::App* command, std::string /*name*/, CLI::AppFormatMode mode) const {
   const std::size_t width = std::min(terminal_width(), kHelpWidth);
   const Usage usage = usage_of(*command);
   std::size_t column = 0;
   for (const Usage::Section& section : usage.sections) {
-    for (const Usage::Entry& entry : section.entries)
-      column = std::clamp(entry.term.size(), column, kWidestTerm);
+    for (const Usage::Entry& entry : section.entries) column = std::clamp(entry.term.size(), column, kWidestTerm);
   }
   std::string text = hanging("", command->get_description(), width) + "\n" +
                      hanging("Usage: ", usage.name + " " + usage.synopsis, width);
@@ -53,16 +51,14 @@ std::string describe_mistake(const CLI::App* app, const CLI::Error& error) {
   if (!known.empty() && unknown.empty()) return command->help();
   // CLI11 reports an unknown command as a missing one.
   const std::string fallback =
-      known.empty() ? error.what()
-                    : fmt::format("there is no command or option '{}'", unknown.front());
+      known.empty() ? error.what() : fmt::format("there is no command or option '{}'", unknown.front());
   for (const CLI::Option* option : visible_options(*command)) {
     if (!option->get_positional()) known.push_back("--" + option->get_single_name());
   }
   std::string mistakes;
   for (const std::string& word : unknown) {
     const std::string_view meant = nearest_name(word, known);
-    if (!meant.empty())
-      mistakes += fmt::format("zonequake: there is no '{}'; did you mean '{}'?\n", word, meant);
+    if (!meant.empty()) mistakes += fmt::format("zonequake: there is no '{}'; did you mean '{}'?\n", word, meant);
   }
   if (mistakes.empty()) mistakes = fmt::format("zonequake: {}\n", fallback);
   return mistakes + fmt::format("See '{} --help'.\n", usage_of(*command).name);

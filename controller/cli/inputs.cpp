@@ -42,9 +42,8 @@ Result<std::string> find_experiment(const std::string& name) {
   if (const auto exact = known.find(name); exact != known.end()) return exact->second;
   const auto all = std::views::keys(known);
   std::vector<std::string> near;
-  std::ranges::copy_if(all, std::back_inserter(near), [&](const std::string& stem) {
-    return stem.find(name) != std::string::npos;
-  });
+  std::ranges::copy_if(all, std::back_inserter(near),
+                       [&](const std::string& stem) { return stem.find(name) != std::string::npos; });
   if (near.size() == 1) return known.at(near.front());
   if (near.empty()) near.assign(all.begin(), all.end());
   if (fs::is_regular_file(name + ".toml", error)) near = {name + ".toml"};
@@ -52,8 +51,7 @@ Result<std::string> find_experiment(const std::string& name) {
   const std::string hint = !meant.empty()     ? fmt::format("; did you mean '{}'?", meant)
                            : near.size() < 10 ? fmt::format("; candidates: {}", join_or(near))
                                               : "; `zonequake catalogue` lists them";
-  return fail(ErrorCode::kInput, "'{}' is neither a file nor an experiment of the catalogue{}",
-              name, hint);
+  return fail(ErrorCode::kInput, "'{}' is neither a file nor an experiment of the catalogue{}", name, hint);
 }
 
 Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed) {
@@ -66,8 +64,7 @@ Result<Experiment> read_experiment(const std::string& name, std::optional<std::u
 Result<Cluster> find_cluster(const std::string& name, HostNames names) {
   const auto warn = [](Cluster cluster) {
     for (const std::string& warning : cluster.warnings) {
-      fmt::print(stderr, "{}",
-                 fold("zonequake: warning: " + warning + "\n", terminal_width(STDERR_FILENO)));
+      fmt::print(stderr, "{}", fold("zonequake: warning: " + warning + "\n", terminal_width(STDERR_FILENO)));
     }
     return cluster;
   };
@@ -79,8 +76,7 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names) {
       return (is_urgent ? with_last_nodes(text, name) : with_current_nodes(text, name)).map(warn);
     if (is_urgent) return parse_cluster_offline(std::move(text), name).map(warn);
   }
-  if (fs::is_regular_file(name, error) || name.find('/') != std::string::npos ||
-      name.ends_with(".toml")) {
+  if (fs::is_regular_file(name, error) || name.find('/') != std::string::npos || name.ends_with(".toml")) {
     return load_cluster(name, shipped_files("recipes")).map(warn);
   }
   const auto known = shipped_files("clusters");
@@ -88,19 +84,15 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names) {
     return load_cluster(shipped->second);
   }
   const auto all = std::views::keys(known);
-  return fail(
-      ErrorCode::kInput, "'{}' is neither a cluster file nor the name of one in {}/clusters{}",
-      name, data_dir(),
-      nearest_hint(name, std::vector<std::string>(all.begin(), all.end()), "built-in clusters"));
+  return fail(ErrorCode::kInput, "'{}' is neither a cluster file nor the name of one in {}/clusters{}", name,
+              data_dir(), nearest_hint(name, std::vector<std::string>(all.begin(), all.end()), "built-in clusters"));
 }
 
-Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster,
-                                                 const std::string& advice) {
+Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster, const std::string& advice) {
   if (!cluster.testbed) return nullptr;
   auto running = Testbed::open(cluster);
   if (!running && running.error().code == ErrorCode::kNotFound) {
-    return fail(ErrorCode::kInput,
-                "the testbed '{}' is not up; {}start it with: zonequake testbed up --cluster {}",
+    return fail(ErrorCode::kInput, "the testbed '{}' is not up; {}start it with: zonequake testbed up --cluster {}",
                 cluster.testbed_name(), advice, shell_word(cluster.path));
   }
   ZQ_TRY(Testbed testbed, std::move(running));
@@ -115,8 +107,7 @@ std::string default_agent() {
 Result<std::string> find_agent(const std::string& path) {
   std::error_code error;
   if (fs::exists(path, error)) return fs::absolute(path, error).string();
-  return fail(ErrorCode::kInput, "{} does not exist; build zonequake-agent, or pass --agent PATH",
-              path);
+  return fail(ErrorCode::kInput, "{} does not exist; build zonequake-agent, or pass --agent PATH", path);
 }
 
 Result<std::vector<Deviation>> known_deviations() {
@@ -164,10 +155,8 @@ Status report_interrupted(const Store& store, const std::vector<RunRecord>& inte
     ZQ_TRY(const std::vector<std::string> undos, undos_due(store, run.id));
     for (const std::string& due : undos) fmt::print(stderr, "zonequake: {}\n", due);
     if (testbeds && contains(*testbeds, run.cluster_name)) {
-      fmt::print(
-          stderr,
-          "zonequake: its testbed is still up; remove it with: zonequake testbed down --name {}\n",
-          run.cluster_name);
+      fmt::print(stderr, "zonequake: its testbed is still up; remove it with: zonequake testbed down --name {}\n",
+                 run.cluster_name);
     }
   }
   return {};
@@ -188,8 +177,7 @@ Result<Store> open_file_to_read(const std::string& path) {
 }
 
 bool matches(const RunRecord& run, const RunFilter& filter) {
-  return run.caveat == filter.caveat.value_or(run.caveat) &&
-         std::ranges::includes(run.labels, filter.labels);
+  return run.caveat == filter.caveat.value_or(run.caveat) && std::ranges::includes(run.labels, filter.labels);
 }
 
 }  // namespace
@@ -281,8 +269,7 @@ Result<RunId> parse_run_id(const Store& store, const std::string& text) {
 Status confirm(bool yes, const std::string& question, const std::string& otherwise) {
   if (yes) return {};
   if (::isatty(STDIN_FILENO) != 1) {
-    return fail(ErrorCode::kRefused,
-                "{}: cannot prompt for confirmation without a terminal; pass --yes", otherwise);
+    return fail(ErrorCode::kRefused, "{}: cannot prompt for confirmation without a terminal; pass --yes", otherwise);
   }
   fmt::print(stderr, "{} [y/N] ", question);
   std::string answer;

@@ -29,10 +29,8 @@ Result<std::string> find_experiment(const std::string& name);
 Result<Experiment> load_with_warnings(const std::string& path);
 // Finds and reads an experiment. `seed`, the value of --seed, replaces the experiment's own.
 Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed);
-inline constexpr const char* kSeedHelp =
-    "Seed of random() in selectors, to select the same nodes again";
-inline constexpr const char* kClusterHelp =
-    "Cluster file, or the name of a built-in one such as bare-3-zones";
+inline constexpr const char* kSeedHelp = "Seed of random() in selectors, to select the same nodes again";
+inline constexpr const char* kClusterHelp = "Cluster file, or the name of a built-in one such as bare-3-zones";
 // Whether host names in node addresses are resolved. Commands that only need the agents skip this, because a fault may
 // have made DNS unreachable. They also accept secrets written in the cluster file, as they do not store it.
 enum class HostNames { kLookUp, kLeaveOpen };
@@ -41,8 +39,7 @@ Result<Cluster> find_cluster(const std::string& name, HostNames names = HostName
 
 // Opens the cluster's testbed, or returns null for a real cluster. If the testbed is not up, fails with kInput and a
 // message that has `advice` before the command that starts it.
-Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster,
-                                                 const std::string& advice = "");
+Result<std::unique_ptr<Testbed>> running_testbed(const Cluster& cluster, const std::string& advice = "");
 // Returns the default of --agent: zonequake-agent in the directory of this binary.
 std::string default_agent();
 // Returns the agent's absolute path; kInput when there is no such file.

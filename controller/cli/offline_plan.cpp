@@ -23,8 +23,7 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
   for (const AppSpec& app : cluster.apps) {
     const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
     if (kind == nullptr || kind->file == nullptr || !uses_predicted_waiting(experiment)) continue;
-    return fail(ErrorCode::kInput,
-                "{}: {} needs the capacity of the nodes, which {} cannot report from a system file",
+    return fail(ErrorCode::kInput, "{}: {} needs the capacity of the nodes, which {} cannot report from a system file",
                 experiment.path, kPredictedWaiting, app.system);
   }
   OfflinePlan result;
@@ -46,12 +45,10 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
   return result;
 }
 
-Result<NodeId> named_leader(const Cluster& cluster, const PlanAssumptions& given,
-                            const std::string& system) {
+Result<NodeId> named_leader(const Cluster& cluster, const PlanAssumptions& given, const std::string& system) {
   const auto named = given.leaders.find(system);
   if (named == given.leaders.end()) {
-    return fail(ErrorCode::kInput,
-                "cannot determine the leader of {} without the live cluster; pass --leader {}=NODE",
+    return fail(ErrorCode::kInput, "cannot determine the leader of {} without the live cluster; pass --leader {}=NODE",
                 system, system);
   }
   const Node* node = cluster.find_node(named->second);
@@ -65,27 +62,23 @@ Result<NodeSet> voters_of(const Cluster& cluster, const std::string& system) {
   ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, system));
   ZQ_TRY(NodeSet voters, possible_leaders(cluster, *spec));
   if (voters.empty()) {
-    return fail(ErrorCode::kInput,
-                "{}: no node in the cluster file can be the leader of this system", system);
+    return fail(ErrorCode::kInput, "{}: no node in the cluster file can be the leader of this system", system);
   }
   return voters;
 }
 
 // Like plan_for_each_leader(), but returns at most `most` plans.
-Result<std::vector<OfflinePlan>> plan_for_leaders(const Experiment& experiment,
-                                                  const Cluster& cluster,
-                                                  const std::map<std::string, double>& timers,
-                                                  std::size_t most) {
+Result<std::vector<OfflinePlan>> plan_for_leaders(const Experiment& experiment, const Cluster& cluster,
+                                                  const std::map<std::string, double>& timers, std::size_t most) {
   std::vector<OfflinePlan> plans;
   std::optional<Error> first;
   std::size_t choices = 1;  // number of leader candidates to try; 1 until a plan needs a leader
   for (std::size_t n = 0; n < choices && plans.size() < most; ++n) {
-    auto planned =
-        plan_with(experiment, cluster, timers, [&](const std::string& system) -> Result<NodeId> {
-          ZQ_TRY(const NodeSet voters, voters_of(cluster, system));
-          choices = std::max(choices, voters.size());
-          return *std::next(voters.begin(), static_cast<std::ptrdiff_t>(n % voters.size()));
-        });
+    auto planned = plan_with(experiment, cluster, timers, [&](const std::string& system) -> Result<NodeId> {
+      ZQ_TRY(const NodeSet voters, voters_of(cluster, system));
+      choices = std::max(choices, voters.size());
+      return *std::next(voters.begin(), static_cast<std::ptrdiff_t>(n % voters.size()));
+    });
     if (planned) {
       plans.push_back(std::move(*planned));
     } else if (!first) {
@@ -105,22 +98,19 @@ Status check_systems(const Cluster& cluster) {
   return {};
 }
 
-Status check_bound_names(const std::map<std::string, double>& given,
-                         const std::set<std::string>& used) {
+Status check_bound_names(const std::map<std::string, double>& given, const std::set<std::string>& used) {
   for (const auto& [name, seconds] : given) {
     if (used.contains(name)) continue;
-    return fail(ErrorCode::kInput, "--bound: no phase or expectation uses '{}'; bounds in use: {}",
-                name, used.empty() ? "none" : fmt::format("{}", fmt::join(used, ", ")));
+    return fail(ErrorCode::kInput, "--bound: no phase or expectation uses '{}'; bounds in use: {}", name,
+                used.empty() ? "none" : fmt::format("{}", fmt::join(used, ", ")));
   }
   return {};
 }
 
-Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cluster,
-                                 const PlanAssumptions& given) {
+Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cluster, const PlanAssumptions& given) {
   return plan_with(
       experiment, cluster, given.timers,
-      [&](const std::string& system) { return named_leader(cluster, given, system); },
-      given.inventories, given.pods);
+      [&](const std::string& system) { return named_leader(cluster, given, system); }, given.inventories, given.pods);
 }
 
 Result<OfflinePlan> plan_for_any_leader(const Experiment& experiment, const Cluster& cluster,
@@ -129,8 +119,7 @@ Result<OfflinePlan> plan_for_any_leader(const Experiment& experiment, const Clus
   return std::move(plans.front());
 }
 
-Result<std::vector<OfflinePlan>> plan_for_each_leader(const Experiment& experiment,
-                                                      const Cluster& cluster) {
+Result<std::vector<OfflinePlan>> plan_for_each_leader(const Experiment& experiment, const Cluster& cluster) {
   return plan_for_leaders(experiment, cluster, {}, cluster.nodes.size());
 }
 

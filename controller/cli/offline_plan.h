@@ -31,12 +31,10 @@ struct OfflinePlan {
 inline constexpr double kAssumedBound = 30;
 
 // Fails with kInput if a bound (time limit) `given` with --bound is not among those `used` by the experiment.
-Status check_bound_names(const std::map<std::string, double>& given,
-                         const std::set<std::string>& used);
+Status check_bound_names(const std::map<std::string, double>& given, const std::set<std::string>& used);
 
 // Plans with the given assumptions. Fails like make_plan(), or with kInput if a --leader is missing or unknown.
-Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cluster,
-                                 const PlanAssumptions& given);
+Result<OfflinePlan> plan_offline(const Experiment& experiment, const Cluster& cluster, const PlanAssumptions& given);
 
 // Tries each voting member of a system as its leader, in file order, and returns the first valid plan. If there is
 // none, returns the error for the first member.
@@ -44,7 +42,6 @@ Result<OfflinePlan> plan_for_any_leader(const Experiment& experiment, const Clus
                                         const std::map<std::string, double>& timers);
 
 // Returns the valid plan for each voting member as leader, or a single plan if it does not depend on a leader.
-Result<std::vector<OfflinePlan>> plan_for_each_leader(const Experiment& experiment,
-                                                      const Cluster& cluster);
+Result<std::vector<OfflinePlan>> plan_for_each_leader(const Experiment& experiment, const Cluster& cluster);
 
 }  // namespace zq

@@ -53,10 +53,9 @@ Result<Cluster> with_parameters(Cluster cluster, const std::vector<std::string>&
                                              const std::function<void(const std::string&)>& print);
 
 // Validates the testbed options, and opens the running testbed unless one is to be created. Fails with kInput.
-Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster,
-                     OwnedTestbed& testbed);
+Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster, OwnedTestbed& testbed);
 // Creates the testbed. Fails like Testbed::up().
-Status make_testbed(const TestbedArguments& arguments, const Cluster& cluster,
-                    OwnedTestbed& testbed, const std::function<void(const std::string&)>& print);
+Status make_testbed(const TestbedArguments& arguments, const Cluster& cluster, OwnedTestbed& testbed,
+                    const std::function<void(const std::string&)>& print);
 
 }  // namespace zq

@@ -33,8 +33,7 @@ struct PlanArguments {
 };
 
 // Lists the bounds (time limits) that the experiment uses and whose values are known, with their derivation.
-std::string describe_bounds(const Experiment& experiment,
-                            const std::map<std::string, double>& values,
+std::string describe_bounds(const Experiment& experiment, const std::map<std::string, double>& values,
                             const std::map<std::string, std::string>& derivations) {
   std::string text;
   for (const std::string& name : bounds_of(experiment)) {
@@ -48,15 +47,14 @@ std::string describe_bounds(const Experiment& experiment,
 }
 
 // Returns warnings about where a real run may differ from the plan, one paragraph each.
-std::string describe_doubts(const OfflinePlan& offline, const Experiment& experiment,
-                            const Cluster& cluster, const PlanAssumptions& given) {
+std::string describe_doubts(const OfflinePlan& offline, const Experiment& experiment, const Cluster& cluster,
+                            const PlanAssumptions& given) {
   std::string text;
   for (const std::string& bound : find_late_bounds(offline.plan, experiment, given.timers)) {
     text += fmt::format("\n{}\n", bound);
   }
   const Limits& limits = experiment.limits;
-  if (const auto broken =
-          limits.abort_if ? LimitGuard(limits).foresee(cluster, offline.plan) : std::nullopt) {
+  if (const auto broken = limits.abort_if ? LimitGuard(limits).foresee(cluster, offline.plan) : std::nullopt) {
     text += fmt::format("\nthe run will abort {}: its own faults make abort_if = \"{}\" true\n",
                         LimitGuard::describe_delay(*broken), limits.abort_if->text());
   }
@@ -66,7 +64,8 @@ std::string describe_doubts(const OfflinePlan& offline, const Experiment& experi
   }
   if (!offline.assumed_bounds.empty()) {
     text += fmt::format(
-        "\nbounds assumed to be {}s (a run derives these time limits from the live cluster; set one with --bound NAME=DURATION): "
+        "\nbounds assumed to be {}s (a run derives these time limits from the live cluster; set one with --bound "
+        "NAME=DURATION): "
         "{}\n",
         kAssumedBound, fmt::join(offline.assumed_bounds, ", "));
   }
@@ -87,8 +86,7 @@ nlohmann::json undeclared_json(const Cluster& cluster, const std::vector<Undecla
   auto list = nlohmann::json::array();
   for (const UndeclaredAddress& one : found) {
     list.push_back({{"address", one.address.to_string()},
-                    {"nodes", nlohmann::json::array(
-                                  {cluster.nodes[one.one].name, cluster.nodes[one.other].name})},
+                    {"nodes", nlohmann::json::array({cluster.nodes[one.one].name, cluster.nodes[one.other].name})},
                     {"prevents_pass", targets.contains(one.address)}});
   }
   return list;
@@ -105,8 +103,7 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
     if (!system) return tl::unexpected(std::move(system).error().with_context(kOption));
     ZQ_TRY(const NodeSet able, possible_leaders(cluster, **system));
     if (std::ranges::none_of(able, [&](NodeId id) { return cluster.nodes[id].name == node; })) {
-      return fail(ErrorCode::kInput,
-                  "{}: node '{}' cannot be the leader of {}; possible leaders: {}", kOption, node,
+      return fail(ErrorCode::kInput, "{}: node '{}' cannot be the leader of {}; possible leaders: {}", kOption, node,
                   (*system)->name, list_nodes(cluster, {able.begin(), able.end()}, kNodesShown));
     }
     leaders[leader_name(**system, name)] = node;
@@ -118,8 +115,7 @@ Result<std::map<std::string, std::string>> parse_leaders(const std::vector<std::
 // checked, because the run may happen on another.
 Status check_nodes_of_recipe(const Cluster& cluster) {
   if (!cluster.testbed) return {};
-  ZQ_TRY(const testbed::Recipe recipe,
-         testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
+  ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
   for (const testbed::ProcessRecipe& process : recipe.processes) {
     if (!process.on_core) ZQ_RETURN_IF_ERROR(process.on.resolve(cluster, {}, nullptr));
   }
@@ -157,20 +153,17 @@ Result<int> print_plan(const PlanArguments& arguments) {
   }
   ZQ_TRY(const OfflinePlan offline, plan_offline(experiment, cluster, given));
   ZQ_RETURN_IF_ERROR(check_control_path(cluster, offline.plan, reading.control));
-  const auto undeclared =
-      find_undeclared(cluster, offline.plan, reading.inventories, reading.far_ends);
+  const auto undeclared = find_undeclared(cluster, offline.plan, reading.inventories, reading.far_ends);
   if (arguments.json) {
     auto document = parse_json(plan_to_json(offline.plan, cluster));
-    if (arguments.live)
-      document["undeclared"] = undeclared_json(cluster, undeclared, reading.targets);
+    if (arguments.live) document["undeclared"] = undeclared_json(cluster, undeclared, reading.targets);
     fmt::print("{}\n", document.dump(2));
     return 0;
   }
-  const std::string text =
-      describe_plan(offline.plan, cluster, experiment) +
-      describe_bounds(experiment, given.timers, reading.derivations) +
-      describe_doubts(offline, experiment, cluster, given) +
-      describe_undeclared(assess_undeclared(cluster, undeclared, reading.targets));
+  const std::string text = describe_plan(offline.plan, cluster, experiment) +
+                           describe_bounds(experiment, given.timers, reading.derivations) +
+                           describe_doubts(offline, experiment, cluster, given) +
+                           describe_undeclared(assess_undeclared(cluster, undeclared, reading.targets));
   fmt::print("{}", fold(text, terminal_width()));
   return 0;
 }
@@ -179,26 +172,23 @@ Result<int> print_plan(const PlanArguments& arguments) {
 
 void add_plan_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<PlanArguments>();
-  CLI::App* plan =
-      app.add_subcommand("plan", "Show an experiment's faults, their targets and the blast radius");
+  CLI::App* plan = app.add_subcommand("plan", "Show an experiment's faults, their targets and the blast radius");
   plan->footer(
       "Changes nothing, and contacts the cluster only with --live. Bounds (time limits derived from a system's "
       "timeouts) that the phases need are assumed to be 30s unless given.\n"
       "Exit code: 0 planned, 2 cluster unreachable, 64 bad input or the experiment exceeds its limits, 70 "
       "internal error.");
-  plan->add_option("experiment", arguments->experiment,
-                   "Experiment file, or a name from the catalogue")
-      ->required();
+  plan->add_option("experiment", arguments->experiment, "Experiment file, or a name from the catalogue")->required();
   plan->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
   plan->add_option(kBoundOption, arguments->timers, kBoundHelp)->allow_extra_args(false);
   plan->add_option("--leader", arguments->leaders,
                    "SYSTEM=NODE: the node to assume as leader, for faults that target a leader")
       ->allow_extra_args(false);
   plan->add_option("--seed", arguments->seed, kSeedHelp);
-  plan->add_flag(
-      "--live", arguments->live,
-      "Read bounds and leaders from the live cluster, as a run does, and list addresses outside the cluster file that talk to "
-      "both sides of a fault; --bound and --leader override the live values");
+  plan->add_flag("--live", arguments->live,
+                 "Read bounds and leaders from the live cluster, as a run does, and list addresses outside the cluster "
+                 "file that talk to "
+                 "both sides of a fault; --bound and --leader override the live values");
   plan->add_flag("--json", arguments->json, "Print the plan as JSON");
   on_call(plan, arguments, exit_code, print_plan);
 }

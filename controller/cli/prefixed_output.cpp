@@ -5,16 +5,14 @@
 
 namespace zq {
 
-PrefixedOutput::PrefixedOutput(std::FILE* to, std::string prefix)
-    : to_(to), prefix_(std::move(prefix)) {
-  const cookie_io_functions_t functions = {
-      .read = nullptr,
-      .write = [](void* self, const char* text, std::size_t size) -> ssize_t {
-        static_cast<PrefixedOutput*>(self)->take(text, size);
-        return static_cast<ssize_t>(size);
-      },
-      .seek = nullptr,
-      .close = nullptr};
+PrefixedOutput::PrefixedOutput(std::FILE* to, std::string prefix) : to_(to), prefix_(std::move(prefix)) {
+  const cookie_io_functions_t functions = {.read = nullptr,
+                                           .write = [](void* self, const char* text, std::size_t size) -> ssize_t {
+                                             static_cast<PrefixedOutput*>(self)->take(text, size);
+                                             return static_cast<ssize_t>(size);
+                                           },
+                                           .seek = nullptr,
+                                           .close = nullptr};
   stream_ = ::fopencookie(this, "w", functions);
 }
 

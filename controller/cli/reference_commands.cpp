@@ -48,8 +48,7 @@ Result<int> print_help(const HelpArguments& arguments) {
     fmt::print("{}", render(*topic, color));
     return kExitPassed;
   }
-  const auto commands =
-      app.get_subcommands([&](const CLI::App* command) { return command->get_name() == name; });
+  const auto commands = app.get_subcommands([&](const CLI::App* command) { return command->get_name() == name; });
   if (!commands.empty()) {
     fmt::print("{}", commands.front()->help(app.get_name()));
     return kExitPassed;
@@ -61,17 +60,15 @@ Result<int> print_help(const HelpArguments& arguments) {
 std::string signals_json() {
   auto document = nlohmann::json::array();
   for (const SignalInfo& signal : known_signals()) {
-    document.push_back(
-        {{"name", signal.name},
-         {"labels", std::vector<std::string>(signal.labels.begin(), signal.labels.end())},
-         {"meaning", signal.meaning}});
+    document.push_back({{"name", signal.name},
+                        {"labels", std::vector<std::string>(signal.labels.begin(), signal.labels.end())},
+                        {"meaning", signal.meaning}});
   }
   return document.dump(2) + "\n";
 }
 
 Result<int> print_signals(const bool& json) {
-  fmt::print(
-      "{}", json ? signals_json() : describe_signals(terminal_width(), wants_color(STDOUT_FILENO)));
+  fmt::print("{}", json ? signals_json() : describe_signals(terminal_width(), wants_color(STDOUT_FILENO)));
   return kExitPassed;
 }
 
@@ -112,8 +109,7 @@ std::string ports(const SystemKind& kind) {
   NameList words;
   if (kind.all_answer_endpoint) words.emplace_back("the endpoint's");
   for (const PeerPort& one : kind.ports) {
-    words.push_back(one.role.empty() ? std::to_string(one.port)
-                                     : fmt::format("{} of each {}", one.port, one.role));
+    words.push_back(one.role.empty() ? std::to_string(one.port) : fmt::format("{} of each {}", one.port, one.role));
   }
   return fmt::format("{}", fmt::join(words, ", "));
 }
@@ -159,10 +155,7 @@ std::string help_overview(std::size_t width, bool color) {
     text += lines;
   }
   return text + "\n" +
-         hanging(
-             "",
-             "'zonequake --help' lists the commands, and 'zonequake COMMAND --help' explains one.",
-             width);
+         hanging("", "'zonequake --help' lists the commands, and 'zonequake COMMAND --help' explains one.", width);
 }
 
 std::string render(const HelpTopic& topic, bool color) {
@@ -184,8 +177,7 @@ std::string render(const HelpTopic& topic, bool color) {
 
 void add_help_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<HelpArguments>(HelpArguments{app});
-  CLI::App* help = app.add_subcommand(
-      "help", "Show the reference for cluster and experiment files, with examples");
+  CLI::App* help = app.add_subcommand("help", "Show the reference for cluster and experiment files, with examples");
   help->add_option("topic", arguments->topic, "A topic that 'zonequake help' lists, or a command");
   on_call(help, arguments, exit_code, print_help);
 }
@@ -210,8 +202,8 @@ std::string describe_signals(std::size_t width, bool color) {
 
 void add_signals_command(CLI::App& app, int& exit_code) {
   auto json = std::make_shared<bool>(false);
-  CLI::App* signals = app.add_subcommand(
-      "signals", "List the signals (metrics) that expectations can use, with their labels");
+  CLI::App* signals =
+      app.add_subcommand("signals", "List the signals (metrics) that expectations can use, with their labels");
   signals->footer("See 'zonequake help expressions' for how to write conditions on signals.");
   signals->add_flag("--json", *json, "Print as JSON");
   on_call(signals, json, exit_code, print_signals);
@@ -238,17 +230,14 @@ std::string system_page(const SystemKind& kind, std::size_t width) {
   line("meets", fmt::format("{}", fmt::join(needs_met(kind), ", ")));
   line("quorum", quorum(kind));
   line("workloads", fmt::format("{}", fmt::join(workloads(kind), ", ")));
-  line("canaries",
-       kind.make_scheduler != nullptr ? "can run canary apps; see `zonequake canary`" : "");
+  line("canaries", kind.make_scheduler != nullptr ? "can run canary apps; see `zonequake canary`" : "");
   line("ports", ports(kind));
   if (kind.file != nullptr) line("file", kind.file->path);
   if (!kind.notes.empty()) page += "\n" + hanging("", fmt::format("{}.", kind.notes), width);
   if (!kind.options.empty()) page += "\noptions = { ... } of its [[system]]:\n";
   for (const Option& option : kind.options) {
-    const std::string standard =
-        option.standard.empty() ? "" : fmt::format(", {} by default", option.standard);
-    page += hanging("  ", fmt::format("{} ({}{})", option.key, to_string(option.type), standard),
-                    width);
+    const std::string standard = option.standard.empty() ? "" : fmt::format(", {} by default", option.standard);
+    page += hanging("  ", fmt::format("{} ({}{})", option.key, to_string(option.type), standard), width);
     page += hanging("      ", option.meaning, width);
   }
   return page;
@@ -278,10 +267,8 @@ nlohmann::json as_json(const SystemKind& kind) {
 
 void add_systems_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<SystemsArguments>();
-  CLI::App* systems =
-      app.add_subcommand("systems", "List the supported kinds of systems and their options");
-  systems->footer(
-      "To add a kind, see 'zonequake help system'.\nExit code: 0, 64 for an unknown kind.");
+  CLI::App* systems = app.add_subcommand("systems", "List the supported kinds of systems and their options");
+  systems->footer("To add a kind, see 'zonequake help system'.\nExit code: 0, 64 for an unknown kind.");
   systems->add_option("KIND", arguments->kind, "Show the details of this kind");
   systems->add_flag("--json", arguments->json, "Print as JSON: an array, or with KIND an object");
   systems->require_subcommand(0, 1)->callback([systems, arguments, &exit_code] {

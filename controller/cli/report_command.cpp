@@ -31,9 +31,8 @@ struct Page {
 Result<Page> page_of_run(const Store& store, const std::string& text) {
   ZQ_TRY(const RunId run, parse_run_id(store, text));
   ZQ_TRY(std::string html, render_html(store, run));
-  return Page{.html = std::move(html),
-              .what = fmt::format("run {}", run),
-              .name = fmt::format("zonequake-run-{}", run)};
+  return Page{
+      .html = std::move(html), .what = fmt::format("run {}", run), .name = fmt::format("zonequake-run-{}", run)};
 }
 
 Result<Page> page_of_runs(const Store& store, const std::vector<std::string>& sides) {
@@ -62,8 +61,7 @@ Result<int> write_site(const ReportArguments& arguments) {
       page = error_page(page.error());
     }
     (*page)["has_comparison"] = compares;
-    ZQ_RETURN_IF_ERROR(write_results(arguments.site + "/" + name,
-                           site_html(std::move(*page), /*is_served=*/false)));
+    ZQ_RETURN_IF_ERROR(write_results(arguments.site + "/" + name, site_html(std::move(*page), /*is_served=*/false)));
     if (++done % kProgressEach == 0) fmt::print(stderr, "  {} of {} pages\n", done, names.size());
   }
   fmt::print("wrote {} pages; open {}/index.html in a browser\n", names.size(), arguments.site);
@@ -75,8 +73,7 @@ Result<int> write_report(const ReportArguments& arguments) {
   const auto runs = arguments.runs.empty() ? std::vector<std::string>{"last"} : arguments.runs;
   ZQ_TRY(const Store store, open_results(arguments.database, runs));
   const std::string& first = runs.front();
-  const bool one_run =
-      runs.size() == 1 && (first == "last" || first.find_first_not_of("0123456789") == first.npos);
+  const bool one_run = runs.size() == 1 && (first == "last" || first.find_first_not_of("0123456789") == first.npos);
   ZQ_TRY(const Page page, one_run ? page_of_run(store, first) : page_of_runs(store, runs));
   if (arguments.file == "-") {
     fmt::print("{}", page.html);
@@ -92,11 +89,11 @@ Result<int> write_report(const ReportArguments& arguments) {
 
 void add_report_command(CLI::App& app, int& exit_code) {
   const auto arguments = std::make_shared<ReportArguments>();
-  CLI::App* command =
-      app.add_subcommand("report", "Write a run or a comparison as a web page that opens offline");
+  CLI::App* command = app.add_subcommand("report", "Write a run or a comparison as a web page that opens offline");
   command->footer(
       "For one run, the report shows a summary, the evidence that the fault was in effect, a timeline, each "
-      "expectation with its bound, and violated invariants. For two or more groups of runs, it shows each difference with "
+      "expectation with its bound, and violated invariants. For two or more groups of runs, it shows each difference "
+      "with "
       "the runs behind it; see `zonequake compare --help` for how to select groups. The HTML file needs no "
       "network and hides home directories.\n\n"
       "Examples:\n"
@@ -105,17 +102,15 @@ void add_report_command(CLI::App& app, int& exit_code) {
       "zonequake report release=6 release=7   a comparison\n"
       "zonequake report --site public         all runs, as linked pages");
   command
-      ->add_option("runs", arguments->runs,
-                   "A run number or 'last'; or the groups of runs to compare, baseline first")
+      ->add_option("runs", arguments->runs, "A run number or 'last'; or the groups of runs to compare, baseline first")
       ->expected(-1)
       ->option_text("[RUN | A [B]...]");
-  command->add_option(
-      "--html", arguments->file,
-      "Output file, or - for stdout; default: zonequake-*.html in the current directory");
+  command->add_option("--html", arguments->file,
+                      "Output file, or - for stdout; default: zonequake-*.html in the current directory");
   command
-      ->add_option(
-          "--site", arguments->site,
-          "Write the site of `zonequake serve` into this directory: all runs, or the given groups with their comparison")
+      ->add_option("--site", arguments->site,
+                   "Write the site of `zonequake serve` into this directory: all runs, or the given groups with their "
+                   "comparison")
       ->excludes("--html")
       ->option_text("DIR");
   command->add_option("--db", arguments->database, kResultsHelp);

@@ -30,11 +30,9 @@ Status spare_databases(const std::string& path) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error)) return {};
   std::string head(kMagic.size(), ' ');
-  std::ifstream(path, std::ios::binary)
-      .read(head.data(), static_cast<std::streamsize>(head.size()));
+  std::ifstream(path, std::ios::binary).read(head.data(), static_cast<std::streamsize>(head.size()));
   if (head != kMagic) return {};
-  return fail(ErrorCode::kInput,
-              "cannot overwrite {}: it is a database and may contain results; choose another name",
+  return fail(ErrorCode::kInput, "cannot overwrite {}: it is a database and may contain results; choose another name",
               path);
 }
 
@@ -124,8 +122,7 @@ int write_to(const std::string& path, std::string_view text) {
     if (!found) return errno;
   }
   if (!found) return replace_with(path, text, status);
-  const auto real =
-      std::filesystem::read_symlink(fmt::format("/proc/self/fd/{}", found.get()), error);
+  const auto real = std::filesystem::read_symlink(fmt::format("/proc/self/fd/{}", found.get()), error);
   return error ? error.value() : replace_with(real, text, status);
 }
 
@@ -139,24 +136,18 @@ Status write_results(const std::string& path, std::string_view text) {
 }
 
 void ResultFiles::add_options(CLI::App& command) {
-  command.add_option("--junit", junit_, "Write the results as JUnit XML, for CI test reports")
-      ->option_text("FILE");
-  command
-      .add_option("--markdown", markdown_,
-                  "Append a Markdown summary to this file, such as $GITHUB_STEP_SUMMARY")
+  command.add_option("--junit", junit_, "Write the results as JUnit XML, for CI test reports")->option_text("FILE");
+  command.add_option("--markdown", markdown_, "Append a Markdown summary to this file, such as $GITHUB_STEP_SUMMARY")
       ->option_text("FILE");
 }
 
 Status ResultFiles::check() const {
   std::error_code ignored;
-  const bool is_file = !std::filesystem::exists(junit_, ignored) ||
-                       std::filesystem::is_regular_file(junit_, ignored);
-  if (!junit_.empty() && is_file &&
-      (junit_ == markdown_ || std::filesystem::equivalent(junit_, markdown_, ignored))) {
+  const bool is_file = !std::filesystem::exists(junit_, ignored) || std::filesystem::is_regular_file(junit_, ignored);
+  if (!junit_.empty() && is_file && (junit_ == markdown_ || std::filesystem::equivalent(junit_, markdown_, ignored))) {
     return fail(ErrorCode::kInput, "--junit and --markdown name the same file, {}", junit_);
   }
-  for (const auto& [path, mode] :
-       {std::pair(junit_, std::ios::trunc), {markdown_, std::ios::app}}) {
+  for (const auto& [path, mode] : {std::pair(junit_, std::ios::trunc), {markdown_, std::ios::app}}) {
     std::error_code error;
     // Do not open and close a FIFO here: its reader would see end of file.
     if (path.empty() || std::filesystem::is_fifo(path, error)) continue;
@@ -183,18 +174,16 @@ void ResultFiles::add(const Error& error) {
 void ResultFiles::add_comparison(RunVerdict verdict, const std::string& text) {
   suites_.push_back(junit_comparison(verdict, text));
   // Unlike a fenced code block, an indented one cannot be ended by its content.
-  sections_.push_back(fmt::format("### Comparison: {}\n\n    {}\n", to_string(verdict),
-                                  fmt::join(lines_of(text), "\n    ")));
+  sections_.push_back(
+      fmt::format("### Comparison: {}\n\n    {}\n", to_string(verdict), fmt::join(lines_of(text), "\n    ")));
 }
 
 void ResultFiles::write_so_far() {
   ResultFiles unfinished = *this;
   if (!is_plain_file(junit_)) unfinished.junit_.clear();
   if (!is_plain_file(markdown_)) unfinished.markdown_.clear();
-  unfinished.add(Error{ErrorCode::kCancelled,
-                       "zonequake was killed before its last run ended, or is still running"});
-  if (unfinished.write() && !unfinished.markdown_.empty())
-    so_far_ = markdown_document(unfinished.sections_);
+  unfinished.add(Error{ErrorCode::kCancelled, "zonequake was killed before its last run ended, or is still running"});
+  if (unfinished.write() && !unfinished.markdown_.empty()) so_far_ = markdown_document(unfinished.sections_);
 }
 
 Status ResultFiles::write() const {

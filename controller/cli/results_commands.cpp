@@ -54,8 +54,7 @@ Result<int> print_runs(const ResultsArguments& arguments) {
   if (!arguments.caveat.empty()) filter.caveat = arguments.caveat;
   ZQ_TRY(filter.labels, parse_pairs(arguments.labels, "--label"));
   ZQ_TRY(const std::vector<RunRecord> runs, list_runs(arguments.database, filter));
-  fmt::print("{}",
-             arguments.json ? runs_json(runs) : render_runs(runs, wants_color(STDOUT_FILENO)));
+  fmt::print("{}", arguments.json ? runs_json(runs) : render_runs(runs, wants_color(STDOUT_FILENO)));
   return kExitPassed;
 }
 
@@ -63,11 +62,9 @@ Result<std::string> run_text(const Store& store, RunId run, const ResultsArgumen
   if (arguments.json) return run_json(store, run);
   if (arguments.junit || arguments.markdown) {
     ZQ_TRY(const RunReport report, RunReport::load(store, run));
-    return arguments.markdown ? render_markdown(report)
-                              : junit_document(std::vector{junit_suite(report)});
+    return arguments.markdown ? render_markdown(report) : junit_document(std::vector{junit_suite(report)});
   }
-  return render_run(store, run, arguments.sections, own_invocation(arguments.database),
-                    wants_color(STDOUT_FILENO));
+  return render_run(store, run, arguments.sections, own_invocation(arguments.database), wants_color(STDOUT_FILENO));
 }
 
 Status print_run(const Store& store, RunId run, const ResultsArguments& arguments) {
@@ -108,8 +105,8 @@ EventRecord judged_event(const RunRecord& before, const Experiment& experiment, 
                          ? to_ns(mono_now())
                          : before.started_mono_ns + (wall_now_ns() - before.started_wall_ns);
   event.kind = EventKind::kJudged;
-  event.text = fmt::format("judged again under {}: {} -> {}", experiment.path,
-                           to_string(before.verdict), to_string(verdict));
+  event.text =
+      fmt::format("judged again under {}: {} -> {}", experiment.path, to_string(before.verdict), to_string(verdict));
   event.detail = "sha256 " + sha256(experiment.text);
   if (verdict != judged.verdict) {
     event.text += fmt::format(" (by its expectations only: {})", to_string(judged.verdict));
@@ -139,20 +136,18 @@ Result<NewVerdict> judge_in(Store store, const RunRecord& record, const Experime
   return NewVerdict{verdict, std::move(store)};
 }
 
-Result<NewVerdict> judge_recorded_run(const std::string& db, const RunRecord& record,
-                                      const Experiment& experiment) {
+Result<NewVerdict> judge_recorded_run(const std::string& db, const RunRecord& record, const Experiment& experiment) {
   if (ResultsServer::is_address(db)) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot change a run on a PostgreSQL server; run 'zonequake judge' on the SQLite file that recorded it, then 'zonequake push'");
+    return fail(ErrorCode::kInput,
+                "cannot change a run on a PostgreSQL server; run 'zonequake judge' on the SQLite file that recorded "
+                "it, then 'zonequake push'");
   }
   ZQ_TRY(Store store, Store::open(db));
   return judge_in(std::move(store), record, experiment);
 }
 
 // Re-evaluates an in-memory copy of the run, so the new verdict is not saved.
-Result<NewVerdict> judge_copy(const Store& recorded, const RunRecord& record,
-                              const Experiment& experiment) {
+Result<NewVerdict> judge_copy(const Store& recorded, const RunRecord& record, const Experiment& experiment) {
   ZQ_TRY(Store copy, Store::in_memory());
   ZQ_RETURN_IF_ERROR(copy_run(recorded, record.id, copy, record.id));
   return judge_in(std::move(copy), record, experiment);
@@ -165,15 +160,13 @@ bool uses_own_signal(const Expectation& expectation) {
 }
 
 // Rejects expectations that could never fail in the recorded phases, as planning the run would have.
-Status check_refutable_by(const Store& store, const RunRecord& record,
-                          const Experiment& experiment) {
+Status check_refutable_by(const Store& store, const RunRecord& record, const Experiment& experiment) {
   ZQ_TRY(const std::vector<PhaseRecord> recorded, store.phases(record.id));
   std::vector<PlannedPhase> phases;
   phases.reserve(recorded.size());
   for (const PhaseRecord& phase : recorded) {
-    phases.push_back({.name = phase.name,
-                      .from = Nanos{phase.planned_from_ns},
-                      .until = Nanos{phase.planned_until_ns}});
+    phases.push_back(
+        {.name = phase.name, .from = Nanos{phase.planned_from_ns}, .until = Nanos{phase.planned_until_ns}});
   }
   // An old run's cluster file may no longer parse, so read it only if an expectation uses one of its [[signal]]s.
   Cluster cluster;
@@ -194,8 +187,7 @@ Result<int> judge_again(const ResultsArguments& arguments) {
   }
   Experiment experiment;
   if (arguments.experiment.empty()) {
-    ZQ_TRY(experiment,
-           parse_experiment(record.experiment_text, record.experiment_path, record.cluster_text));
+    ZQ_TRY(experiment, parse_experiment(record.experiment_text, record.experiment_path, record.cluster_text));
   } else {
     ZQ_TRY(experiment, read_experiment(arguments.experiment, std::nullopt));
     if (const auto place = find_action_difference(record.experiment_text, experiment)) {
@@ -227,21 +219,17 @@ Result<int> judge_again(const ResultsArguments& arguments) {
 
 void add_results_commands(CLI::App& app, int& exit_code) {
   const auto arguments = std::make_shared<ResultsArguments>();
-  const auto add = [&](const char* name, const char* what,
-                       Result<int> (*work)(const ResultsArguments&)) {
+  const auto add = [&](const char* name, const char* what, Result<int> (*work)(const ResultsArguments&)) {
     CLI::App* command = app.add_subcommand(name, what);
     command->add_option("--db", arguments->database, kResultsHelp);
     on_call(command, arguments, exit_code, work, report_results_error);
     return command;
   };
   CLI::App* runs = add("runs", "List recorded runs, newest first", print_runs);
-  runs->footer(
-      "Clusters and labels are shown if the terminal is wide enough; --json always includes them.");
-  runs->add_option("--label,-l", arguments->labels,
-                   "KEY=VALUE: only runs with this label; several must all match")
+  runs->footer("Clusters and labels are shown if the terminal is wide enough; --json always includes them.");
+  runs->add_option("--label,-l", arguments->labels, "KEY=VALUE: only runs with this label; several must all match")
       ->allow_extra_args(false);
-  runs->add_option("--caveat", arguments->caveat,
-                   "Only runs that test this caveat of the DC/OS guide, such as T1-C2");
+  runs->add_option("--caveat", arguments->caveat, "Only runs that test this caveat of the DC/OS guide, such as T1-C2");
   runs->add_option("--limit", arguments->limit, "Maximum number of runs to list")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
@@ -262,16 +250,13 @@ void add_results_commands(CLI::App& app, int& exit_code) {
         for (const SectionInfo& one : sections()) arguments->sections.insert(one.section);
       },
       "Show all sections");
-  CLI::Option* const json = show->add_flag(
-      "--json", arguments->json, "Print as JSON, without samples and input files (see export)");
-  CLI::Option* const junit =
-      show->add_flag("--junit", arguments->junit, "Print as JUnit XML, for CI test reports");
-  show->add_flag("--markdown", arguments->markdown, "Print as Markdown, for pull requests")
-      ->excludes(json, junit);
+  CLI::Option* const json =
+      show->add_flag("--json", arguments->json, "Print as JSON, without samples and input files (see export)");
+  CLI::Option* const junit = show->add_flag("--junit", arguments->junit, "Print as JUnit XML, for CI test reports");
+  show->add_flag("--markdown", arguments->markdown, "Print as Markdown, for pull requests")->excludes(json, junit);
   junit->excludes(json);
 
-  CLI::App* exported =
-      add("export", "Write a whole run as JSON or CSV, samples included", print_export);
+  CLI::App* exported = add("export", "Write a whole run as JSON or CSV, samples included", print_export);
   exported->footer(
       "--csv writes one file each for observations, expectations, measurements, paths, phases and events. "
       "Columns that end in _utc are timestamps. Columns that end in _s are seconds: durations, or offsets from "
@@ -281,8 +266,7 @@ void add_results_commands(CLI::App& app, int& exit_code) {
       "zonequake export last --csv run/");
   exported->add_option("run", arguments->run, "Number of the run, or 'last'")->required();
   exported->add_option("--csv", arguments->csv, "Write CSV files to this directory")
-      ->excludes(
-          exported->add_flag("--json", arguments->json, "Write JSON to stdout (the default)"));
+      ->excludes(exported->add_flag("--json", arguments->json, "Write JSON to stdout (the default)"));
 
   CLI::App* judge = add("judge", "Re-evaluate the expectations of a recorded run", judge_again);
   judge->footer(

@@ -72,13 +72,11 @@ struct Part {
 };
 
 // Fills part.runs with the whole experiment list once for each repetition, minus the runs that --resume finds.
-Status divide_runs(const RunArguments& arguments, const Store& store, const RunOptions& options,
-                   Part& part) {
+Status divide_runs(const RunArguments& arguments, const Store& store, const RunOptions& options, Part& part) {
   std::vector<std::size_t> done(part.experiments.size(), 0);
   for (std::size_t i = 0; i < done.size() && arguments.resume; ++i) {
     const Experiment& experiment = part.experiments[i];
-    ZQ_TRY(std::vector<RunRecord> runs,
-           runs_done(store, experiment, part.cluster, options.labels, arguments.repeat));
+    ZQ_TRY(std::vector<RunRecord> runs, runs_done(store, experiment, part.cluster, options.labels, arguments.repeat));
     done[i] = runs.size();
     for (RunRecord& run : runs) part.done.emplace_back(&experiment, std::move(run));
   }
@@ -105,9 +103,8 @@ Result<std::vector<Experiment>> load_named(const RunArguments& arguments, const 
 
 // Returns the selected catalogue experiments that can run on the cluster and are not in `taken`, and adds them to it.
 // Adds those that cannot run there to `unfit`.
-Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments,
-                                               const Cluster& cluster, std::set<std::string>& taken,
-                                               std::vector<CatalogueEntry>& unfit) {
+Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments, const Cluster& cluster,
+                                               std::set<std::string>& taken, std::vector<CatalogueEntry>& unfit) {
   std::vector<Experiment> experiments;
   ZQ_TRY(std::vector<CatalogueEntry> entries, read_catalogue({}, &cluster));
   ZQ_RETURN_IF_ERROR(check_selection(entries, arguments.select));
@@ -123,10 +120,8 @@ Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments,
 }
 
 Status check_arguments(const RunArguments& arguments) {
-  if (arguments.all ? !arguments.experiments.empty()
-                    : arguments.experiments.empty() && arguments.select.empty()) {
-    return fail(ErrorCode::kInput,
-                "cannot determine what to run; pass either experiment names, --select or --all");
+  if (arguments.all ? !arguments.experiments.empty() : arguments.experiments.empty() && arguments.select.empty()) {
+    return fail(ErrorCode::kInput, "cannot determine what to run; pass either experiment names, --select or --all");
   }
   if (!arguments.testbed_name.empty() && arguments.clusters.size() > 1) {
     return fail(ErrorCode::kInput, "--testbed-name cannot be used with more than one --cluster");
@@ -148,16 +143,14 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
     part.variant = variant;
     ZQ_TRY(part.cluster, find_cluster(variant.cluster));
     if (part.cluster.testbed) part.cluster.testbed->name = arguments.testbed_name;
-    ZQ_TRY(part.experiments, arguments.from_catalogue()
-                                 ? load_catalogue(arguments, part.cluster, taken, unfit)
-                                 : load_named(arguments, part.cluster));
+    ZQ_TRY(part.experiments, arguments.from_catalogue() ? load_catalogue(arguments, part.cluster, taken, unfit)
+                                                        : load_named(arguments, part.cluster));
     ZQ_RETURN_IF_ERROR(check_systems(part.cluster));
     for (const Experiment& experiment : part.experiments) chosen.push_back(&experiment);
   }
   ZQ_RETURN_IF_ERROR(check_all_selected_run(arguments.select, arguments.clusters, chosen, unfit));
   for (Part& part : parts) {
-    if (!part.experiments.empty())
-      ZQ_RETURN_IF_ERROR(check_testbed(part.variant.testbed, part.cluster, part.testbed));
+    if (!part.experiments.empty()) ZQ_RETURN_IF_ERROR(check_testbed(part.variant.testbed, part.cluster, part.testbed));
     ZQ_RETURN_IF_ERROR(check_variant(part.variant, part.cluster));
   }
   return parts;
@@ -167,8 +160,8 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
 class ExperimentSeries {
  public:
   // `page` may be null. Runs are added to `files`.
-  ExperimentSeries(const RunArguments& arguments, const RunOptions& options, WebServer* page,
-                   std::size_t planned, ResultFiles& files)
+  ExperimentSeries(const RunArguments& arguments, const RunOptions& options, WebServer* page, std::size_t planned,
+                   ResultFiles& files)
       : arguments_(arguments), options_(options), page_(page), runs_(planned), files_(files) {}
 
   // Counts the recorded runs as if they had just run, so that with --resume the results cover all requested runs.
@@ -256,8 +249,7 @@ Result<int> ExperimentSeries::compare(std::list<Part>& parts, const Store& store
                        .run = run_turn,
                        .stop = interrupt_token(),
                        .out = arguments_.out()};
-  for (const Part& part : parts)
-    series.sides.push_back({part.cluster, part.variant.labels_with(options_.labels)});
+  for (const Part& part : parts) series.sides.push_back({part.cluster, part.variant.labels_with(options_.labels)});
   files_.write_so_far();
   ZQ_TRY(const ComparedVariants compared, compare_variants(series, store));
   if (arguments_.json) {
@@ -283,14 +275,12 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
       const std::lock_guard lock(mutex_);
       worst_ = worse_exit_code(worst_, kExitAborted);
       files_.add(
-          Error{ErrorCode::kCancelled,
-                fmt::format("stopped before all runs on {} had started", part.cluster.name)});
+          Error{ErrorCode::kCancelled, fmt::format("stopped before all runs on {} had started", part.cluster.name)});
       break;
     }
     if (Testbed* testbed = part.testbed.get()) {
       // If preparing the testbed fails, run anyway: the run's steady-state check then fails and records that.
-      const Status prepared =
-          testbed->prepare_run(part.cluster, testbed_options(arguments_.testbed, printing_to(out)));
+      const Status prepared = testbed->prepare_run(part.cluster, testbed_options(arguments_.testbed, printing_to(out)));
       if (!prepared && prepared.error().code == ErrorCode::kInput) return prepared;
       if (!prepared) fmt::print(out, "  {}\n", prepared.error().message);
     }
@@ -299,8 +289,7 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
   return part.testbed.take_down();
 }
 
-Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store& store,
-                                 std::FILE* out) {
+Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store& store, std::FILE* out) {
   std::string place;
   {
     const std::lock_guard lock(mutex_);
@@ -313,20 +302,20 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
   RunOutcome& outcome = part.last;
   {
     const std::string caveat = experiment.caveat.empty() ? "" : experiment.caveat + ": ";
-    TerminalListener terminal(out, fmt::format("{}{}{}", place.empty() ? "" : "[" + place + "] ",
-                                               caveat, experiment.title));
+    TerminalListener terminal(out,
+                              fmt::format("{}{}{}", place.empty() ? "" : "[" + place + "] ", caveat, experiment.title));
     std::optional<LiveListener> live;
     if (page_ != nullptr) live.emplace(page_->runs(), experiment, cluster, terminal);
     RunListener& listener = live ? static_cast<RunListener&>(*live) : terminal;
-    ZQ_TRY(outcome, run_experiment(experiment, cluster, part.testbed.get(), store, options,
-                                   listener, interrupt_token()));
+    ZQ_TRY(outcome,
+           run_experiment(experiment, cluster, part.testbed.get(), store, options, listener, interrupt_token()));
     if (live) live->over(outcome);
   }
   const Nanos took = mono_now() - began;
   std::FILE* const whole = arguments_.out();  // no line prefix: the report names its cluster
   const int fd = ::fileno(whole);
-  ZQ_TRY(const std::string report, render_run(store, outcome.id, {}, own_invocation(arguments_.db),
-                                              wants_color(fd), terminal_width(fd)));
+  ZQ_TRY(const std::string report,
+         render_run(store, outcome.id, {}, own_invocation(arguments_.db), wants_color(fd), terminal_width(fd)));
   print_now(whole, "\n" + report + (place.empty() ? "" : "\n"));
   nlohmann::json document;
   if (arguments_.json) {
@@ -351,8 +340,8 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
 Result<Nanos> duration_up_to(Nanos most, const std::string& text, std::string_view option) {
   ZQ_TRY(const Nanos value, parse_duration_of(option, text));
   if (value >= kShortestLease && value <= most) return value;
-  return fail(ErrorCode::kInput, "{}: '{}' is not between {} and {}", option, text,
-              format_duration(kShortestLease), format_duration(most));
+  return fail(ErrorCode::kInput, "{}: '{}' is not between {} and {}", option, text, format_duration(kShortestLease),
+              format_duration(most));
 }
 
 Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
@@ -377,8 +366,7 @@ Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
   }
 
   if (missing < requested) {
-    fmt::print(arguments.out(), "{} of {} runs are already recorded\n", requested - missing,
-               requested);
+    fmt::print(arguments.out(), "{} of {} runs are already recorded\n", requested - missing, requested);
   }
   // It must be destroyed before the experiments in `parts`.
   ZQ_TRY(const auto page, WebServer::open_live(arguments.listen, arguments.db, arguments.out()));
@@ -410,8 +398,7 @@ Result<int> run_and_write(const RunArguments& arguments) {
 
 void add_run_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<RunArguments>();
-  CLI::App* run = app.add_subcommand(
-      "run", "Run experiments against a cluster and evaluate their expectations");
+  CLI::App* run = app.add_subcommand("run", "Run experiments against a cluster and evaluate their expectations");
   run->footer(fmt::format(
       "Exit code: 0 passed, 1 failed, 2 invalid or inconclusive, 3 aborted, 64 bad input or the experiment "
       "exceeds its limits, 70 internal error; several runs exit with the worst, in the order {}.\n"
@@ -419,8 +406,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
       "Ctrl-C heals every node and records the run as aborted. Nodes that the experiment disconnects from the "
       "controller heal automatically at the planned end, which is printed.",
       fmt::join(kWorstFirst, ", ")));
-  run->add_option("experiment", arguments->experiments,
-                  "Experiment files, or names from the catalogue");
+  run->add_option("experiment", arguments->experiments, "Experiment files, or names from the catalogue");
   run->add_flag("--all", arguments->all,
                 "Run the whole catalogue, each experiment on the first cluster that supports it");
   run->add_option(
@@ -436,12 +422,10 @@ void add_run_command(CLI::App& app, int& exit_code) {
       ->check(CLI::Range(1U, 64U))
       ->capture_default_str();
   arguments->testbed.add_options(*run);
-  run->add_option(
-      "--testbed-name", arguments->testbed_name,
-      "Name of the testbed (default: the cluster's name), so that one cluster file can have several");
+  run->add_option("--testbed-name", arguments->testbed_name,
+                  "Name of the testbed (default: the cluster's name), so that one cluster file can have several");
   run->add_option("--db", arguments->db, kDbHelp);
-  run->add_option("--label,-l", arguments->labels,
-                  "KEY=VALUE label for finding and comparing runs; may be repeated")
+  run->add_option("--label,-l", arguments->labels, "KEY=VALUE label for finding and comparing runs; may be repeated")
       ->allow_extra_args(false);
   run->add_option("--repeat", arguments->repeat, "Run the whole list this many times")
       ->check(CLI::Range(1U, 10000U))
@@ -459,15 +443,13 @@ void add_run_command(CLI::App& app, int& exit_code) {
       "from the controller, or if its writes are counted later. Recovery is then tested after a shorter fault, "
       "and `compare` omits quantities that depend on the fault's duration");
   run->add_option("--seed", arguments->seed, kSeedHelp);
-  run->add_option(
-         "--probe-rate", arguments->probe_rate,
-         fmt::format(
-             "Path probes per second from each node to each of its targets "
-             "(default: {0}, divided by the number of testbeds that run at once; fewer for partitions of large clusters)",
-             kProbeRate))
+  run->add_option("--probe-rate", arguments->probe_rate,
+                  fmt::format("Path probes per second from each node to each of its targets "
+                              "(default: {0}, divided by the number of testbeds that run at once; fewer for partitions "
+                              "of large clusters)",
+                              kProbeRate))
       ->check(CLI::Range(1.0, 5000.0));
-  run->add_option("--lease", arguments->lease,
-                  "Faults expire this long after the agent stops renewing them")
+  run->add_option("--lease", arguments->lease, "Faults expire this long after the agent stops renewing them")
       ->option_text("DURATION")
       ->capture_default_str();
   run->add_option("--orphan", arguments->orphan,
@@ -475,8 +457,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
       ->option_text("DURATION")
       ->capture_default_str();
   arguments->listen.add_options(*run);
-  run->add_flag("--json", arguments->json,
-                "Print the results as JSON on stdout, progress on stderr");
+  run->add_flag("--json", arguments->json, "Print the results as JSON on stdout, progress on stderr");
   arguments->files.add_options(*run);
   on_call(run, arguments, exit_code, run_and_write);
 }

@@ -11,14 +11,11 @@
 namespace zq {
 namespace {
 
-std::string name_of(const Experiment& experiment) {
-  return std::filesystem::path(experiment.path).stem().string();
-}
+std::string name_of(const Experiment& experiment) { return std::filesystem::path(experiment.path).stem().string(); }
 
 }  // namespace
 
-Result<std::vector<RunRecord>> runs_alike(const Store& store, const Experiment& experiment,
-                                          const Cluster& cluster,
+Result<std::vector<RunRecord>> runs_alike(const Store& store, const Experiment& experiment, const Cluster& cluster,
                                           const std::map<std::string, std::string>& labels) {
   const RunFilter filter{.labels = labels, .caveat = {}, .limit = RunFilter::kAll};
   ZQ_TRY(const std::vector<RunRecord> runs, store.runs(filter));
@@ -26,16 +23,13 @@ Result<std::vector<RunRecord>> runs_alike(const Store& store, const Experiment& 
   for (const RunRecord& listed : runs) {
     if (listed.title != experiment.title || listed.cluster_name != cluster.name) continue;
     ZQ_TRY(RunRecord run, store.run(listed.id));
-    if (run.experiment_text == experiment.text && run.cluster_text == cluster.text)
-      alike.push_back(std::move(run));
+    if (run.experiment_text == experiment.text && run.cluster_text == cluster.text) alike.push_back(std::move(run));
   }
   return alike;
 }
 
-Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& experiment,
-                                         const Cluster& cluster,
-                                         const std::map<std::string, std::string>& labels,
-                                         std::size_t most) {
+Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& experiment, const Cluster& cluster,
+                                         const std::map<std::string, std::string>& labels, std::size_t most) {
   ZQ_TRY(std::vector<RunRecord> runs, runs_alike(store, experiment, cluster, labels));
   std::vector<RunRecord> done;
   for (RunRecord& run : runs) {
@@ -47,10 +41,8 @@ Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& e
   return done;
 }
 
-Status check_all_selected_run(const std::vector<std::string>& selection,
-                              const std::vector<std::string>& clusters,
-                              const std::vector<const Experiment*>& chosen,
-                              const std::vector<CatalogueEntry>& unfit) {
+Status check_all_selected_run(const std::vector<std::string>& selection, const std::vector<std::string>& clusters,
+                              const std::vector<const Experiment*>& chosen, const std::vector<CatalogueEntry>& unfit) {
   // An empty selection matches every experiment.
   const auto check = [&](const std::vector<std::string>& word) -> Status {
     const auto is_meant = [&](const Experiment* one) { return is_selected(*one, word); };
@@ -60,8 +52,8 @@ Status check_all_selected_run(const std::vector<std::string>& selection,
       if (is_meant(&entry.experiment)) add_once(lacks, entry.why_not.front());
     }
     return fail(ErrorCode::kInput, "{}no selected experiment can run on {}{}{}",
-                word.empty() ? "" : fmt::format("--select {}: ", word.front()),
-                fmt::join(clusters, " or "), lacks.empty() ? "" : ": ", fmt::join(lacks, "; "));
+                word.empty() ? "" : fmt::format("--select {}: ", word.front()), fmt::join(clusters, " or "),
+                lacks.empty() ? "" : ": ", fmt::join(lacks, "; "));
   };
   for (const std::string& word : selection) ZQ_RETURN_IF_ERROR(check({word}));
   return check({});
@@ -78,12 +70,10 @@ void RunSeries::leave_out(const Experiment& experiment, const Cluster& cluster) 
   left_out_.push_back(fmt::format("{} cannot run on {}", name_of(experiment), cluster.name));
 }
 
-void RunSeries::add(const Experiment& experiment, const Cluster& cluster, RunVerdict verdict,
-                    Nanos took) {
+void RunSeries::add(const Experiment& experiment, const Cluster& cluster, RunVerdict verdict, Nanos took) {
   const std::string name = name_of(experiment);
-  auto row = std::find_if(rows_.begin(), rows_.end(), [&](const Row& known) {
-    return known.name == name && known.cluster == cluster.name;
-  });
+  auto row = std::find_if(rows_.begin(), rows_.end(),
+                          [&](const Row& known) { return known.name == name && known.cluster == cluster.name; });
   if (row == rows_.end()) {
     rows_.push_back({.cluster = cluster.name, .name = name, .verdicts = {}, .took = {}});
     row = std::prev(rows_.end());
@@ -101,9 +91,7 @@ Status RunSeries::check_tried() const {
 std::string RunSeries::summary(Nanos elapsed, std::size_t width, bool color) const {
   if (planned_ < 2) return "";
   Table table;
-  const auto whole = [](Nanos time) {
-    return format_duration(std::chrono::duration_cast<std::chrono::seconds>(time));
-  };
+  const auto whole = [](Nanos time) { return format_duration(std::chrono::duration_cast<std::chrono::seconds>(time)); };
   for (const Row& row : rows_) {
     std::vector<std::string> verdicts;
     Style style = Style::kGood;

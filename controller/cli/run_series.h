@@ -14,21 +14,16 @@
 namespace zq {
 
 // Returns the recorded runs, newest first, that have identical experiment and cluster files and all of `labels`.
-Result<std::vector<RunRecord>> runs_alike(const Store& store, const Experiment& experiment,
-                                          const Cluster& cluster,
+Result<std::vector<RunRecord>> runs_alike(const Store& store, const Experiment& experiment, const Cluster& cluster,
                                           const std::map<std::string, std::string>& labels);
 // Returns the newest `most` of runs_alike() that `compare` would not exclude, oldest first.
-Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& experiment,
-                                         const Cluster& cluster,
-                                         const std::map<std::string, std::string>& labels,
-                                         std::size_t most);
+Result<std::vector<RunRecord>> runs_done(const Store& store, const Experiment& experiment, const Cluster& cluster,
+                                         const std::map<std::string, std::string>& labels, std::size_t most);
 
 // Fails with kInput if `chosen` is empty or a --select value matches none of it, so that a CI job cannot pass without
 // running what it selected. The message says why the matching experiments in `unfit` cannot run on `clusters`.
-Status check_all_selected_run(const std::vector<std::string>& selection,
-                              const std::vector<std::string>& clusters,
-                              const std::vector<const Experiment*>& chosen,
-                              const std::vector<CatalogueEntry>& unfit);
+Status check_all_selected_run(const std::vector<std::string>& selection, const std::vector<std::string>& clusters,
+                              const std::vector<const Experiment*>& chosen, const std::vector<CatalogueEntry>& unfit);
 
 class RunSeries {
  public:

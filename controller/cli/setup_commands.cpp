@@ -23,8 +23,7 @@ namespace fs = std::filesystem;
 constexpr auto kReadableByAll = static_cast<fs::perms>(0644);
 
 // The scripts only pass the command line to `zonequake __complete`; see print_candidates().
-const std::map<std::string, std::string> kCompletionScripts{
-    {"bash", R"sh(_zonequake() {
+const std::map<std::string, std::string> kCompletionScripts{{"bash", R"sh(_zonequake() {
   local found
   if found=$("$1" __complete -- "${COMP_WORDS[@]:0:COMP_CWORD}" "$2" 2>/dev/null); then
     compopt -o filenames
@@ -34,7 +33,7 @@ const std::map<std::string, std::string> kCompletionScripts{
 }
 complete -F _zonequake zonequake
 )sh"},
-    {"zsh", R"sh(#compdef zonequake
+                                                            {"zsh", R"sh(#compdef zonequake
 _zonequake() {
   local -a found
   found=(${(f)"$(${(Q)words[1]} __complete -- "${(@Q)words[1,CURRENT]}")"}) && _files
@@ -44,7 +43,7 @@ _zonequake() {
 }
 if [[ $funcstack[1] == _zonequake ]]; then _zonequake; else compdef _zonequake zonequake; fi
 )sh"},
-    {"fish", R"sh(function __zonequake_complete
+                                                            {"fish", R"sh(function __zonequake_complete
   set -l words (commandline -opc)
   set -l current (commandline -ct)
   $words[1] __complete -- $words "$current"; and __fish_complete_path "$current"
@@ -64,14 +63,12 @@ Result<int> write_first_files(const SetupArguments& /*arguments*/) {
   std::error_code error;
   for (const char* const name : kFiles) {
     if (!fs::exists(fs::symlink_status(name, error))) continue;
-    return fail(ErrorCode::kExists, "cannot write {}: it exists; run init in an empty directory",
-                name);
+    return fail(ErrorCode::kExists, "cannot write {}: it exists; run init in an empty directory", name);
   }
   for (const char* const name : kFiles) {
     const fs::path source = fs::path(data_dir()) / "init" / name;
     if (fs::copy_file(source, name, error)) fs::permissions(name, kReadableByAll, error);
-    if (error)
-      return fail(ErrorCode::kInput, "cannot copy {} here: {}", source.string(), error.message());
+    if (error) return fail(ErrorCode::kInput, "cannot copy {} here: {}", source.string(), error.message());
   }
   const std::string program = own_invocation(default_db()).program;
   fmt::print(R"(Wrote three files:
@@ -111,8 +108,7 @@ Result<int> print_candidates(const SetupArguments& arguments) {
   const auto offer = [&current](const std::string& word, const std::string& description) {
     if (word.starts_with(current)) fmt::print("{}\t{}\n", word, description);
   };
-  for (const CLI::App* inner : visible_commands(*command))
-    offer(inner->get_name(), inner->get_description());
+  for (const CLI::App* inner : visible_commands(*command)) offer(inner->get_name(), inner->get_description());
   for (const CLI::Option* option : visible_options(*command)) {
     if (current.starts_with('-') && !option->get_positional())
       offer("--" + option->get_single_name(), option->get_description());
@@ -129,11 +125,9 @@ Result<int> print_candidates(const SetupArguments& arguments) {
 }
 
 Result<int> write_man_pages(const SetupArguments& arguments) {
-  std::map<std::string, std::string> pages{
-      {"zonequake.1", man_page(arguments.app, 1, Subcommands::kSeparate)}};
+  std::map<std::string, std::string> pages{{"zonequake.1", man_page(arguments.app, 1, Subcommands::kSeparate)}};
   for (const CLI::App* command : visible_commands(arguments.app))
-    pages["zonequake-" + command->get_name() + ".1"] =
-        man_page(*command, 1, Subcommands::kIncluded);
+    pages["zonequake-" + command->get_name() + ".1"] = man_page(*command, 1, Subcommands::kIncluded);
   std::error_code error;  // replace_file() reports a directory that could not be created
   fs::create_directories(arguments.directory, error);
   for (const auto& [name, text] : pages) {
@@ -151,8 +145,7 @@ void add_init_command(CLI::App& app, int& exit_code) {
   init->footer(
       "Writes cluster.toml, experiment.toml and zonequake.toml to the current directory, or nothing if one of "
       "them exists. They partition a three-zone etcd on this machine, which needs root and /usr/bin/etcd.");
-  on_call(init, std::make_shared<SetupArguments>(SetupArguments{app}), exit_code,
-          write_first_files);
+  on_call(init, std::make_shared<SetupArguments>(SetupArguments{app}), exit_code, write_first_files);
 }
 
 void add_shell_commands(CLI::App& app, int& exit_code) {
@@ -163,9 +156,7 @@ void add_shell_commands(CLI::App& app, int& exit_code) {
       "source <(zonequake completion bash)\n"
       "source <(zonequake completion zsh)\n"
       "zonequake completion fish | source");
-  completion->add_option("shell", arguments->shell, "Your shell")
-      ->required()
-      ->check(CLI::IsMember(kCompletionScripts));
+  completion->add_option("shell", arguments->shell, "Your shell")->required()->check(CLI::IsMember(kCompletionScripts));
   on_call(completion, arguments, exit_code, print_script);
 
   CLI::App* complete = app.add_subcommand("__complete")->group("");
@@ -173,8 +164,7 @@ void add_shell_commands(CLI::App& app, int& exit_code) {
   on_call(complete, arguments, exit_code, print_candidates);
 
   CLI::App* man = app.add_subcommand("man", "Write the man pages to a directory");
-  man->add_option("directory", arguments->directory, "For example /usr/local/share/man/man1")
-      ->required();
+  man->add_option("directory", arguments->directory, "For example /usr/local/share/man/man1")->required();
   on_call(man, arguments, exit_code, write_man_pages);
 }
 

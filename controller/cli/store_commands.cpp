@@ -25,8 +25,7 @@ namespace {
 // Opens results for a command that does not support a PostgreSQL server.
 Result<Store> open_file(const std::string& db) {
   if (!ResultsServer::is_address(db)) return open_results(db, {});
-  return fail(ErrorCode::kInput,
-              "this command needs an SQLite results file; for a PostgreSQL server, use SQL");
+  return fail(ErrorCode::kInput, "this command needs an SQLite results file; for a PostgreSQL server, use SQL");
 }
 
 struct StoreArguments {
@@ -43,18 +42,15 @@ struct StoreArguments {
 };
 
 // Returns the runs that match all arguments, so that adding an argument never makes `prune` remove more runs.
-Result<std::set<RunId>> named_runs(const std::vector<std::string>& arguments,
-                                   const std::vector<RunRecord>& all) {
+Result<std::set<RunId>> named_runs(const std::vector<std::string>& arguments, const std::vector<RunRecord>& all) {
   std::vector<RunRecord> named = all;
   for (const std::string& argument : arguments) {
     ZQ_TRY(const std::vector<RunRecord> chosen, comparison::select_runs(argument, all));
-    std::erase_if(named, [&](const RunRecord& run) {
-      return std::ranges::find(chosen, run.id, &RunRecord::id) == chosen.end();
-    });
+    std::erase_if(
+        named, [&](const RunRecord& run) { return std::ranges::find(chosen, run.id, &RunRecord::id) == chosen.end(); });
   }
   if (named.empty()) {
-    return fail(ErrorCode::kInput,
-                "no run matches all of {}; to select several numbers, write 3,5,7..9",
+    return fail(ErrorCode::kInput, "no run matches all of {}; to select several numbers, write 3,5,7..9",
                 fmt::join(arguments, " and "));
   }
   const auto ids = named | std::views::transform(&RunRecord::id);
@@ -90,24 +86,20 @@ Result<std::vector<RunRecord>> runs_to_remove(const Store& store, const StoreArg
   return runs;
 }
 
-std::string megabytes(std::uint64_t bytes) {
-  return fmt::format("{:.1f} MB", static_cast<double>(bytes) / 1e6);
-}
+std::string megabytes(std::uint64_t bytes) { return fmt::format("{:.1f} MB", static_cast<double>(bytes) / 1e6); }
 
 // Fails if a run is in progress. A run writes several times a second, and would lose data behind a long transaction.
 Status check_idle(const Store& store) {
   ZQ_TRY(const std::vector<RunRecord> runs, all_runs(store));
   const auto running = std::ranges::find_if(runs, &RunRecord::goes_on);
   if (running == runs.end()) return {};
-  return fail(ErrorCode::kRefused,
-              "run {} is in progress and writes to the same file; try again when it has ended",
+  return fail(ErrorCode::kRefused, "run {} is in progress and writes to the same file; try again when it has ended",
               running->id);
 }
 
 Result<int> prune(const StoreArguments& arguments) {
   if (arguments.runs.empty() && !arguments.older_than && !arguments.keep_last) {
-    return fail(ErrorCode::kInput,
-                "no runs selected; name them, or pass --older-than or --keep-last");
+    return fail(ErrorCode::kInput, "no runs selected; name them, or pass --older-than or --keep-last");
   }
   std::vector<RunRecord> runs;
   {
@@ -125,10 +117,9 @@ Result<int> prune(const StoreArguments& arguments) {
   }
   ZQ_TRY(Store store, Store::open(arguments.database));
   ZQ_RETURN_IF_ERROR(check_idle(store));
-  ZQ_RETURN_IF_ERROR(
-      confirm(arguments.yes,
-              fmt::format("Permanently remove {}?", runs.size() == 1 ? "this run" : "these runs"),
-              "nothing was removed"));
+  ZQ_RETURN_IF_ERROR(confirm(arguments.yes,
+                             fmt::format("Permanently remove {}?", runs.size() == 1 ? "this run" : "these runs"),
+                             "nothing was removed"));
 
   for (const RunRecord& run : runs) ZQ_RETURN_IF_ERROR(remove_run(store, run.id));
   fmt::print("{} removed\n", plural(runs.size(), "run"));
@@ -142,8 +133,7 @@ Result<int> back_up(const StoreArguments& arguments) {
   ZQ_RETURN_IF_ERROR(copy_results(arguments.database, arguments.file));
   std::error_code error;
   fmt::print("copied {} to {} ({}); read it with --db {}\n", arguments.database, arguments.file,
-             megabytes(std::filesystem::file_size(arguments.file, error)),
-             shell_word(arguments.file));
+             megabytes(std::filesystem::file_size(arguments.file, error)), shell_word(arguments.file));
   return kExitPassed;
 }
 
@@ -166,8 +156,7 @@ std::string describe_merge(MergeOutcome outcome) {
 // Returns a table row with the run's number in the source and in the destination.
 std::vector<Table::Cell> row_of(const MergedRun& run) {
   return {{"Run", run.from},
-          {"is now", run.into == 0 ? "" : std::to_string(run.into), Style::kPlain,
-           Table::Align::kRight},
+          {"is now", run.into == 0 ? "" : std::to_string(run.into), Style::kPlain, Table::Align::kRight},
           {"", describe_merge(run.outcome)}};
 }
 
@@ -194,9 +183,8 @@ Result<int> merge(const StoreArguments& arguments) {
     ZQ_TRY(const std::size_t merged_days, merge_game_days(sources[i], store));
     days += merged_days;
   }
-  fmt::print("{}{}{} added to {}\n", table.render(terminal_width(), wants_color(STDOUT_FILENO)),
-             plural(added, "run"), days == 0 ? "" : " and " + plural(days, "game day"),
-             arguments.database);
+  fmt::print("{}{}{} added to {}\n", table.render(terminal_width(), wants_color(STDOUT_FILENO)), plural(added, "run"),
+             days == 0 ? "" : " and " + plural(days, "game day"), arguments.database);
   return disputed ? kExitUndecided : kExitPassed;
 }
 
@@ -225,8 +213,8 @@ Result<int> push(const StoreArguments& arguments) {
     table.add(row_of(*pushed));
   }
   // Report the runs that were copied even if a later one failed.
-  fmt::print("{}{} added to the server\n",
-             table.render(terminal_width(), wants_color(STDOUT_FILENO)), plural(added, "run"));
+  fmt::print("{}{} added to the server\n", table.render(terminal_width(), wants_color(STDOUT_FILENO)),
+             plural(added, "run"));
   ZQ_RETURN_IF_ERROR(status);
   return kExitPassed;
 }
@@ -256,8 +244,7 @@ CLI::App* add_prune(CLI::App& app, const std::shared_ptr<StoreArguments>& argume
 }
 
 CLI::App* add_backup(CLI::App& app, const std::shared_ptr<StoreArguments>& arguments) {
-  CLI::App* command =
-      app.add_subcommand("backup", "Copy all results to a new file, even during a run");
+  CLI::App* command = app.add_subcommand("backup", "Copy all results to a new file, even during a run");
   command->footer(
       "The copy is a consistent snapshot that only its owner can read. An existing file is never overwritten.\n\n"
       "Example:\n"
@@ -280,8 +267,7 @@ CLI::App* add_merge(CLI::App& app, const std::shared_ptr<StoreArguments>& argume
 }
 
 CLI::App* add_push(CLI::App& app, const std::shared_ptr<StoreArguments>& arguments) {
-  CLI::App* command =
-      app.add_subcommand("push", "Copy runs to a PostgreSQL server that many controllers share");
+  CLI::App* command = app.add_subcommand("push", "Copy runs to a PostgreSQL server that many controllers share");
   command->footer(
       "Copies the runs that the server lacks or that were re-evaluated since, so it is safe to repeat, even "
       "after a failure. The commands runs, show, compare, report and export read from the server with --db; for "
@@ -290,8 +276,7 @@ CLI::App* add_push(CLI::App& app, const std::shared_ptr<StoreArguments>& argumen
       "Examples:\n"
       "zonequake push --to postgresql://quake@db.example/results\n"
       "zonequake compare release=6 release=7 --db postgresql://quake@db.example/results");
-  command
-      ->add_option("runs", arguments->runs, "Only these runs, selected as for prune; default: all")
+  command->add_option("runs", arguments->runs, "Only these runs, selected as for prune; default: all")
       ->option_text("RUNS...");
   command->add_option("--to", arguments->server, "postgresql://USER@HOST/DATABASE")->required();
   return command;

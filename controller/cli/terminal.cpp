@@ -35,8 +35,7 @@ Summary summarise(const SignalCounts& counts) {
     parts.push_back(fmt::format("{} for {} of {}", signal, count.first, count.second));
   }
   Summary summary{.state = together(), .all = {}};
-  for (const auto& [what, totals] :
-       {std::pair("acknowledged", &counts.written), {"launched", &counts.launched}}) {
+  for (const auto& [what, totals] : {std::pair("acknowledged", &counts.written), {"launched", &counts.launched}}) {
     if (totals->empty()) continue;
     std::string part = what;
     for (const auto& [zone, count] : *totals) part += fmt::format(" {}={}", zone, count);
@@ -58,9 +57,7 @@ void print_now(std::FILE* out, const std::string& text) {
   std::fflush(out);
 }
 
-void print_paragraph(const std::string& text) {
-  fmt::print("{}", hanging("", text, terminal_width()));
-}
+void print_paragraph(const std::string& text) { fmt::print("{}", hanging("", text, terminal_width())); }
 
 SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
   // Listing a system's leading scheduler beside its leading master would look like a split brain.
@@ -70,8 +67,7 @@ SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
   }
   SignalCounts counts;
   for (const Series& one : series) {
-    if (one.signal == "scheduler.leads" && contains(with_masters, label_of(one, "system")))
-      continue;
+    if (one.signal == "scheduler.leads" && contains(with_masters, label_of(one, "system"))) continue;
     const auto value = one.at(now);
     if (one.signal == "app.answers") {
       SignalCounts::Count& count = counts.answers[label_of(one, "zone")];
@@ -94,10 +90,7 @@ SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
 }
 
 TerminalListener::TerminalListener(std::FILE* out, std::string title)
-    : out_(out),
-      title_(std::move(title)),
-      live_(::isatty(::fileno(out)) == 1),
-      color_(wants_color(::fileno(out))) {}
+    : out_(out), title_(std::move(title)), live_(::isatty(::fileno(out)) == 1), color_(wants_color(::fileno(out))) {}
 
 TerminalListener::~TerminalListener() { clear_status(); }
 
@@ -122,9 +115,8 @@ void TerminalListener::planned(const Plan& plan) {
     line("  plan: no fault (control run)");
     return;
   }
-  line(fmt::format("  plan: {} impaired, {} of {} node pairs{}{}",
-                   plural(blast.nodes_impaired.size(), "node"), blast.pairs_impaired,
-                   blast.pairs_total,
+  line(fmt::format("  plan: {} impaired, {} of {} node pairs{}{}", plural(blast.nodes_impaired.size(), "node"),
+                   blast.pairs_impaired, blast.pairs_total,
                    blast.zones_cut.empty()   ? ""
                    : !plan.processes.empty() ? ", affects "
                                              : ", partitions ",
@@ -137,12 +129,10 @@ void TerminalListener::phase(const std::string& name, Nanos planned) {
   last_printed_ = Nanos{};
 }
 
-void TerminalListener::tick(const std::string& phase, Nanos elapsed, Nanos planned,
-                            const std::vector<Series>& series) {
+void TerminalListener::tick(const std::string& phase, Nanos elapsed, Nanos planned, const std::vector<Series>& series) {
   const auto [state, all] = summarise(count_signals(series, mono_now()));
   const auto whole = [](Nanos time) { return std::chrono::floor<std::chrono::seconds>(time); };
-  std::string text = fmt::format("  {} {:>3}s/{}s  {}", phase, whole(elapsed).count(),
-                                 whole(planned).count(), all);
+  std::string text = fmt::format("  {} {:>3}s/{}s  {}", phase, whole(elapsed).count(), whole(planned).count(), all);
   if (live_) {
     const std::size_t width = terminal_width(::fileno(out_));
     if (text.size() >= width) text.resize(width - 1);
@@ -157,8 +147,6 @@ void TerminalListener::tick(const std::string& phase, Nanos elapsed, Nanos plann
   line(text);
 }
 
-void TerminalListener::trouble(const std::string& text) {
-  line("  " + styled(text, Style::kBad, color_));
-}
+void TerminalListener::trouble(const std::string& text) { line("  " + styled(text, Style::kBad, color_)); }
 
 }  // namespace zq

@@ -41,8 +41,7 @@ class TerminalListener final : public RunListener {
   void step(const std::string& text) override;
   void planned(const Plan& plan) override;
   void phase(const std::string& name, Nanos planned) override;
-  void tick(const std::string& phase, Nanos elapsed, Nanos planned,
-            const std::vector<Series>& series) override;
+  void tick(const std::string& phase, Nanos elapsed, Nanos planned, const std::vector<Series>& series) override;
   void trouble(const std::string& text) override;
 
  private:

@@ -71,8 +71,7 @@ Result<int> take_down(const TestbedCommandArguments& arguments) {
     Status status = arguments.force ? Status{} : Testbed::check_unused(name);
     if (status) status = Testbed::down_by_name(name);
     if (status) {
-      fmt::print("{}\n",
-                 contains(known, name) ? name + " is down" : "there was no testbed " + name);
+      fmt::print("{}\n", contains(known, name) ? name + " is down" : "there was no testbed " + name);
     } else if (first_error) {
       first_error = status;
     } else {
@@ -111,8 +110,7 @@ Result<int> show_status(const TestbedCommandArguments& arguments) {
                       {"netns", testbed.netns(process.node)},
                       {"directory", testbed.node_dir(process.node)}});
     }
-    const nlohmann::json document{
-        {"processes", list}, {"environment", environment}, {"all_alive", all_alive}};
+    const nlohmann::json document{{"processes", list}, {"environment", environment}, {"all_alive", all_alive}};
     fmt::print("{}\n", document.dump(2));
   } else {
     fmt::print("{:<16} {:<24} {:>8}  STATE\n", "NODE", "PROCESS", "PID");
@@ -132,8 +130,7 @@ Result<int> execute(const TestbedCommandArguments& arguments) {
 }
 
 // Adds the mutually exclusive options --cluster and --name, which select a testbed.
-std::pair<CLI::Option*, CLI::Option*> add_choice(CLI::App* command,
-                                                 TestbedCommandArguments& arguments) {
+std::pair<CLI::Option*, CLI::Option*> add_choice(CLI::App* command, TestbedCommandArguments& arguments) {
   CLI::Option* by_file = command->add_option("--cluster,-c", arguments.cluster, kClusterHelp);
   CLI::Option* by_name = command->add_option("--name", arguments.name, "The testbed's name");
   by_file->excludes(by_name);
@@ -144,8 +141,7 @@ std::pair<CLI::Option*, CLI::Option*> add_choice(CLI::App* command,
 
 void add_testbed_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<TestbedCommandArguments>();
-  CLI::App* testbed =
-      app.add_subcommand("testbed", "Manage test clusters in network namespaces on this machine");
+  CLI::App* testbed = app.add_subcommand("testbed", "Manage test clusters in network namespaces on this machine");
   testbed->require_subcommand(1);
 
   CLI::App* up = testbed->add_subcommand("up", "Build a cluster and start its processes");
@@ -153,32 +149,25 @@ void add_testbed_command(CLI::App& app, int& exit_code) {
       "Requires root. Ctrl-C removes what was built so far and exits with 3.\n"
       "Exit code: 0 up, 2 a process did not become ready, 3 stopped, 64 bad input, 70 internal error.");
   up->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
-  up->add_option("--agent", arguments->agent,
-                 "Path of the agent binary (default: next to zonequake)");
-  up->add_option(
-      "--bin-dir", arguments->bin_dir,
-      "A directory with another version of the programs that the testbed runs; later runs use it too");
-  up->add_option("--set", arguments->settings,
-                 "KEY=VALUE for a parameter of the recipe; may be repeated")
+  up->add_option("--agent", arguments->agent, "Path of the agent binary (default: next to zonequake)");
+  up->add_option("--bin-dir", arguments->bin_dir,
+                 "A directory with another version of the programs that the testbed runs; later runs use it too");
+  up->add_option("--set", arguments->settings, "KEY=VALUE for a parameter of the recipe; may be repeated")
       ->allow_extra_args(false);
   up->add_option("--name", arguments->name, "The testbed's name (default: the cluster's name)");
   up->add_flag("--no-agents", arguments->no_agents,
                "Start no agents, so that you can install them as on a real cluster");
   on_call(up, arguments, exit_code, bring_up);
 
-  CLI::App* down =
-      testbed->add_subcommand("down", "Remove a testbed with its processes, namespaces and files");
+  CLI::App* down = testbed->add_subcommand("down", "Remove a testbed with its processes, namespaces and files");
   const auto [by_file, by_name] = add_choice(down, *arguments);
   by_file->required();  // use_defaults() waives this if --name or --all is given
-  down->add_flag("--all", arguments->all, "Every testbed on this machine")
-      ->excludes(by_file)
-      ->excludes(by_name);
+  down->add_flag("--all", arguments->all, "Every testbed on this machine")->excludes(by_file)->excludes(by_name);
   down->add_flag("--force", arguments->force, "Remove the testbed even while a run uses it");
   down->footer("Requires root, and one of --cluster, --name and --all.");
   on_call(down, arguments, exit_code, take_down);
 
-  CLI::App* status =
-      testbed->add_subcommand("status", "Show the processes of a testbed, or list the testbeds");
+  CLI::App* status = testbed->add_subcommand("status", "Show the processes of a testbed, or list the testbeds");
   status->footer(
       "With neither --cluster nor --name, lists the testbeds.\n"
       "Exit code: 0 all processes are running, 1 a process is dead, 64 bad input, 70 internal error.");
@@ -193,9 +182,7 @@ void add_testbed_command(CLI::App& app, int& exit_code) {
       "The command gets ZQ_NODE (the node's name) and ZQ_DIR (its directory) in its environment. zonequake exits "
       "with the command's exit code.");
   add_choice(exec, *arguments).first->required();  // use_defaults() waives this with --name
-  exec->add_option("node", arguments->node,
-                   "Name of the node, or core for a host outside all zones")
-      ->required();
+  exec->add_option("node", arguments->node, "Name of the node, or core for a host outside all zones")->required();
   exec->add_option("command", arguments->command, "Program and arguments, after --")->required();
   on_call(exec, arguments, exit_code, execute);
 }

@@ -47,13 +47,12 @@ struct Tried {
 Result<SystemSpec> system_of(const Cluster& cluster, const SystemKind& kind) {
   const auto found = std::ranges::find(cluster.systems, kind.name, &SystemSpec::kind);
   if (found != cluster.systems.end()) return *found;
-  return fail(ErrorCode::kInput,
-              "{} has no [[system]] with kind = \"{}\", the name of the system file", cluster.path,
+  return fail(ErrorCode::kInput, "{} has no [[system]] with kind = \"{}\", the name of the system file", cluster.path,
               kind.name);
 }
 
-Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* testbed,
-                                       const SystemSpec& system, std::vector<NodeProbe> probes) {
+Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* testbed, const SystemSpec& system,
+                                       std::vector<NodeProbe> probes) {
   ZQ_TRY(const Access access, resolve_access(system));
   std::erase_if(probes, [&](const NodeProbe& one) { return !cluster.nodes[one.node].has_agent(); });
   for (NodeProbe& one : probes) access.attach(one.probe);
@@ -74,23 +73,19 @@ Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* te
 }
 
 Status test_client(Tried& tried, const Testbed* testbed, const SystemSpec& system) {
-  ZQ_TRY(const auto workload,
-         make_write_workload(tried.cluster, system, "try", {.every = std::chrono::seconds(1)}));
+  ZQ_TRY(const auto workload, make_write_workload(tried.cluster, system, "try", {.every = std::chrono::seconds(1)}));
   std::vector<NodeProbe> probes = workload->probes(false);
   for (NodeProbe& one : probes) one.probe.set_timeout_ms(kClientTestMs);
   ZQ_TRY(std::vector<Answer> reports, query_once(tried.cluster, testbed, system, probes));
   for (Answer& report : reports) {
     // Only the last report was kept, so its operations would look like a history with a gap.
-    if (json body = parse_json(report.observation.body());
-        body.is_object() && body.erase("operations") > 0)
+    if (json body = parse_json(report.observation.body()); body.is_object() && body.erase("operations") > 0)
       report.observation.set_body(body.dump());
     workload->interpret(report);
   }
-  for (const ObserverProblem& problem : workload->problems())
-    tried.problems.push_back(problem.text);
-  tried.client = workload->problems().empty()
-                     ? "passed its test on " + plural(reports.size(), "node")
-                     : "failed its test";
+  for (const ObserverProblem& problem : workload->problems()) tried.problems.push_back(problem.text);
+  tried.client =
+      workload->problems().empty() ? "passed its test on " + plural(reports.size(), "node") : "failed its test";
   return {};
 }
 
@@ -142,8 +137,7 @@ std::set<std::string> lacking_for(const Experiment& experiment, const described:
     }
   }
   for (const Workload& workload : experiment.workloads) {
-    if (workload.kind == WorkloadKind::kWrites && file.kind.write_clients == nullptr)
-      names.insert("[client]");
+    if (workload.kind == WorkloadKind::kWrites && file.kind.write_clients == nullptr) names.insert("[client]");
   }
   for (const Phase& phase : experiment.phases) {
     if (file.liveness_probes.empty() && std::ranges::any_of(phase.faults, &Fault::of_processes))
@@ -160,19 +154,15 @@ Status compare_with_catalogue(Tried& tried, const SystemKind& kind) {
   ZQ_TRY(const auto catalogue, read_catalogue({}, nullptr));
   for (const CatalogueEntry& entry : catalogue) {
     const std::vector<std::string>& needs = entry.experiment.needs.systems;
-    const auto is_met = [&](const std::string& need) {
-      return meets_need(kind.name, kind.traits, need);
-    };
-    if (!needs.empty() && std::ranges::all_of(needs, is_met) &&
-        !uses_predicted_waiting(entry.experiment))
+    const auto is_met = [&](const std::string& need) { return meets_need(kind.name, kind.traits, need); };
+    if (!needs.empty() && std::ranges::all_of(needs, is_met) && !uses_predicted_waiting(entry.experiment))
       tried.lacking[entry.name] = lacking_for(entry.experiment, *kind.file);
   }
   return {};
 }
 
 // Shows a signal about other nodes or apps as the series that result, "a1=1 b1=unknown", and anything else as JSON.
-std::string result_text(const std::string& name, const json& result,
-                        const std::vector<Sample>& samples) {
+std::string result_text(const std::string& name, const json& result, const std::vector<Sample>& samples) {
   std::vector<std::string> series;
   for (const Sample& sample : samples) {
     Labels labels = sample.labels;
@@ -181,8 +171,8 @@ std::string result_text(const std::string& name, const json& result,
     labels.erase(labels.contains("node") ? "zone" : "source");
     std::vector<std::string> values;
     for (const auto& [label, value] : labels) values.push_back(value);
-    series.push_back(fmt::format("{}={}", fmt::join(values, "/"),
-                                 sample.value ? short_number(*sample.value) : "unknown"));
+    series.push_back(
+        fmt::format("{}={}", fmt::join(values, "/"), sample.value ? short_number(*sample.value) : "unknown"));
   }
   return series.empty() ? result.dump() : fmt::to_string(fmt::join(series, " "));
 }
@@ -200,8 +190,7 @@ void print_answers(const Tried& tried, bool full) {
     if (answer.probe.ends_with("/tcp")) continue;  // not a probe of the file
     const zonequake::Observation& seen = answer.observation;
     const bool is_answer = seen.outcome() == zonequake::Observation::ANSWER;
-    fmt::print("{} on {}: {}\n", styled(answer.probe, Style::kStrong, color),
-               tried.cluster.nodes[answer.node].name,
+    fmt::print("{} on {}: {}\n", styled(answer.probe, Style::kStrong, color), tried.cluster.nodes[answer.node].name,
                is_answer ? fmt::format("status {}", seen.status()) : "no answer");
     const json input = jq_input(seen);
     for (const std::string key : {"headers", "body", "error"}) {
@@ -210,8 +199,7 @@ void print_answers(const Tried& tried, bool full) {
     }
     for (const auto& [name, result] : results) {
       fmt::print("{}", result ? row(name, result_text(name, *result, samples), full)
-                              : styled(row(name, "unknown: " + result.error().message, true),
-                                       Style::kWarning, color));
+                              : styled(row(name, "unknown: " + result.error().message, true), Style::kWarning, color));
     }
   }
 }
@@ -226,9 +214,8 @@ void print_summary(const Tried& tried) {
   title("System");
   for (const char* const name : {"version", "leader", "members"}) {
     const json& fact = tried.trial.facts[name];
-    row(name, fact.empty() ? "unknown"
-                           : fmt::to_string(fmt::join(
-                                 std::vector<std::string>(fact.begin(), fact.end()), ", ")));
+    row(name,
+        fact.empty() ? "unknown" : fmt::to_string(fmt::join(std::vector<std::string>(fact.begin(), fact.end()), ", ")));
   }
   if (!tried.client.empty()) row("client", tried.client);
   if (!tried.bounds.empty()) title("Timeouts and bounds");
@@ -244,18 +231,15 @@ void print_summary(const Tried& tried) {
              plural(tried.lacking.size(), "experiment"), by_lack.empty() ? "" : " It lacks:");
   for (const auto& [lack, experiments] : by_lack) row(lack, "for " + join_first(experiments, 2));
   if (!tried.problems.empty()) title("Problems", Style::kBad);
-  for (const std::string& problem : tried.problems)
-    fmt::print("{}", hanging("- ", problem, terminal_width()));
+  for (const std::string& problem : tried.problems) fmt::print("{}", hanging("- ", problem, terminal_width()));
 }
 
 Result<int> try_system(const TryArguments& arguments) {
   const SystemKind* const named = find_kind(arguments.file);
-  const std::string path =
-      named != nullptr && named->file != nullptr ? named->file->path : arguments.file;
+  const std::string path = named != nullptr && named->file != nullptr ? named->file->path : arguments.file;
   ZQ_TRY(const SystemKind* const kind, add_system_file(path));
   ZQ_RETURN_IF_ERROR(compile(*kind->file));
-  ZQ_TRY(Tried tried, arguments.answers.empty() ? try_live(arguments, path)
-                                                : try_recorded(arguments.answers, *kind));
+  ZQ_TRY(Tried tried, arguments.answers.empty() ? try_live(arguments, path) : try_recorded(arguments.answers, *kind));
   ZQ_RETURN_IF_ERROR(compare_with_catalogue(tried, *kind));
   for (std::string& problem : tried.problems) problem = redact_line(problem);
   json document = test_case_json(tried.cluster, tried.trial);
@@ -279,27 +263,19 @@ void add_try_command(CLI::App& systems, int& exit_code) {
   auto arguments = std::make_shared<TryArguments>();
   CLI::App* command =
       systems
-          .add_subcommand(
-              "try",
-              "Show what a system file reads from live or recorded answers, and what it still lacks")
+          .add_subcommand("try", "Show what a system file reads from live or recorded answers, and what it still lacks")
           ->group("Commands");
   command->footer(
       "Injects no fault. See 'zonequake help system' for the format.\n"
       "Exit code: 0, 1 if it found problems, 64 for an invalid file.");
-  command->add_option("FILE", arguments->file, "System file, or the name of a built-in one")
-      ->required();
-  auto* const cluster =
-      command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
-  command->add_option("--testbed-name", arguments->testbed_name,
-                      "Name of the testbed (default: the cluster's name)");
-  auto* const write =
-      command->add_flag("--write", arguments->write,
-                        "Also test the client and the probe \"update\", which change the system");
+  command->add_option("FILE", arguments->file, "System file, or the name of a built-in one")->required();
+  auto* const cluster = command->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
+  command->add_option("--testbed-name", arguments->testbed_name, "Name of the testbed (default: the cluster's name)");
+  auto* const write = command->add_flag("--write", arguments->write,
+                                        "Also test the client and the probe \"update\", which change the system");
   command->add_option("--save", arguments->save,
                       "Save the unmasked answers and their results in this file, as a test case");
-  command
-      ->add_option("--answers", arguments->answers,
-                   "Replay this test case, and compare the results")
+  command->add_option("--answers", arguments->answers, "Replay this test case, and compare the results")
       ->excludes(cluster, write);
   command->add_flag("--full", arguments->full, "Do not shorten answers and results");
   command->add_flag("--json", arguments->json, "Print as JSON");

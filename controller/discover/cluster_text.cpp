@@ -14,8 +14,7 @@
 namespace zq {
 namespace {
 
-constexpr std::array<std::string_view, 6> kOfTheTable{"credentials", "auth",       "ca",
-                                                      "unit",        "kubeconfig", "context"};
+constexpr std::array<std::string_view, 6> kOfTheTable{"credentials", "auth", "ca", "unit", "kubeconfig", "context"};
 constexpr std::string_view kVerify = "tls_verify";  // setting written as a boolean, not a string
 
 std::string toml_string(std::string_view text) {
@@ -50,9 +49,8 @@ std::string node_line(const DraftNode& node) {
   for (const IpAddress& address : node.candidates) {
     choice += (choice.empty() ? "  # its own address is " : " or ") + address.to_string();
   }
-  return fmt::format("  {{ name = {}, roles = {}, addresses = {}, agent = {} }},{}\n",
-                     or_to_fill_in(node.name), list(node.roles), list(addresses),
-                     or_to_fill_in(node.agent), choice);
+  return fmt::format("  {{ name = {}, roles = {}, addresses = {}, agent = {} }},{}\n", or_to_fill_in(node.name),
+                     list(node.roles), list(addresses), or_to_fill_in(node.agent), choice);
 }
 
 // Returns a selector for the system's nodes: a minimal set of roles if one matches exactly, else the node names.
@@ -60,8 +58,8 @@ std::string selector_of(const Draft& draft, const DraftSystem& system) {
   if (system.nodes.size() == draft.nodes.size()) return "all";
   const auto selects_them = [&](const std::set<std::string>& roles) {
     for (std::size_t i = 0; i < draft.nodes.size(); ++i) {
-      const bool selected = std::ranges::any_of(
-          draft.nodes[i].roles, [&](const std::string& role) { return roles.contains(role); });
+      const bool selected =
+          std::ranges::any_of(draft.nodes[i].roles, [&](const std::string& role) { return roles.contains(role); });
       if (selected != system.nodes.contains(i)) return false;
     }
     return true;
@@ -83,11 +81,9 @@ std::string selector_of(const Draft& draft, const DraftSystem& system) {
 
 std::string system_table(const Draft& draft, const DraftSystem& system) {
   const SystemSource& source = system.source;
-  std::string text =
-      fmt::format("\n[[system]]\nname = {}\nkind = {}\nnodes = {}\n", toml_string(source.name),
-                  toml_string(source.kind), toml_string(selector_of(draft, system)));
-  if (!source.endpoint.empty())
-    text += fmt::format("endpoint = {}\n", toml_string(source.endpoint));
+  std::string text = fmt::format("\n[[system]]\nname = {}\nkind = {}\nnodes = {}\n", toml_string(source.name),
+                                 toml_string(source.kind), toml_string(selector_of(draft, system)));
+  if (!source.endpoint.empty()) text += fmt::format("endpoint = {}\n", toml_string(source.endpoint));
   std::vector<std::string> options;
   for (const auto& [key, value] : source.settings) {
     if (key == kVerify) {
@@ -122,8 +118,7 @@ std::string topology_text(const Draft& draft) {
   for (const External& external : draft.externals) {
     std::vector<std::string> addresses;
     for (const IpPrefix& prefix : external.addresses) addresses.push_back(prefix.to_string());
-    text += fmt::format("\n[[external]]\nname = {}\naddresses = {}\n", toml_string(external.name),
-                        list(addresses));
+    text += fmt::format("\n[[external]]\nname = {}\naddresses = {}\n", toml_string(external.name), list(addresses));
     if (!external.zone.empty()) text += fmt::format("zone = {}\n", toml_string(external.zone));
   }
   return text;
@@ -135,9 +130,8 @@ std::string cluster_text(const Draft& draft, const std::string& name, const std:
       "# See `zonequake help cluster` for more keys, such as the apps to observe.\n\n"
       "name = {}\n",
       origin, toml_string(name));
-  text += draft.nodes_from.empty()
-              ? topology_text(draft)
-              : fmt::format("nodes_from = {}\n", toml_string(draft.nodes_from));
+  text +=
+      draft.nodes_from.empty() ? topology_text(draft) : fmt::format("nodes_from = {}\n", toml_string(draft.nodes_from));
   for (const DraftSystem& system : draft.systems) text += system_table(draft, system);
   return text +
          "\n# Faults never affect this traffic. Remove it only if you do not need SSH to nodes and agents.\n"

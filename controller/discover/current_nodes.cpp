@@ -34,16 +34,13 @@ Result<NodeSource> read_node_source(const std::string& text, const std::string& 
   NodeSource source;
   source.hints.pod_cidrs = root.boolean("pod_cidrs").value_or(false);
   for (TomlTable& system : root.tables("system")) {
-    if (system.optional_text("name", "a name") != name ||
-        system.optional_text("kind", "a kind") != "kubernetes")
+    if (system.optional_text("name", "a name") != name || system.optional_text("kind", "a kind") != "kubernetes")
       continue;
     read_kubeconfig(system, path, source.access);
-    source.name_space =
-        system.scalars("options").try_emplace("namespace", kOwnNamespace).first->second;
+    source.name_space = system.scalars("options").try_emplace("namespace", kOwnNamespace).first->second;
   }
   if (source.access.kubeconfig.empty())
-    report.add(root.value_position("nodes_from"),
-               "no [[system]] of kind kubernetes has the name '{}'", name);
+    report.add(root.value_position("nodes_from"), "no [[system]] of kind kubernetes has the name '{}'", name);
   for (TomlTable& external : root.tables("external")) {
     for (const TomlString& address : external.strings("addresses")) {
       if (const auto prefix = IpPrefix::parse(address.value)) source.externals.push_back(*prefix);
@@ -65,8 +62,7 @@ std::string saved_nodes_path(const std::string& path) {
   std::error_code error;
   return std::filesystem::path(audit_path())
       .replace_filename(
-          fmt::format("nodes-{:016x}.toml",
-                      short_hash(std::filesystem::weakly_canonical(path, error).string())));
+          fmt::format("nodes-{:016x}.toml", short_hash(std::filesystem::weakly_canonical(path, error).string())));
 }
 
 }  // namespace
@@ -83,40 +79,36 @@ Result<Cluster> with_current_nodes(const std::string& text, const std::string& p
   ZQ_TRY(Cluster cluster, parse_cluster(text + kListedHeading + topology_text(draft), path));
   cluster.warnings.insert(cluster.warnings.end(), draft.notes.begin(), draft.notes.end());
   if (const Status saved = testbed::write_file(saved_nodes_path(path), cluster.text); !saved) {
-    cluster.warnings.push_back(fmt::format(
-        "cannot save the nodes for `zonequake halt`: {}; set XDG_STATE_HOME to a writable directory",
-        saved.error().message));
+    cluster.warnings.push_back(
+        fmt::format("cannot save the nodes for `zonequake halt`: {}; set XDG_STATE_HOME to a writable directory",
+                    saved.error().message));
   }
   return cluster;
 }
 
 Result<Cluster> with_last_nodes(const std::string& text, const std::string& path) {
   ZQ_TRY(const NodeSource source, read_node_source(text, path));
-  Result<Cluster> current =
-      query_nodes(source, /*is_urgent=*/true).and_then([&](const Draft& draft) {
-        return parse_cluster(text + kListedHeading + topology_text(draft), path);
-      });
+  Result<Cluster> current = query_nodes(source, /*is_urgent=*/true).and_then([&](const Draft& draft) {
+    return parse_cluster(text + kListedHeading + topology_text(draft), path);
+  });
   if (current) return current;
   const std::string saved_path = saved_nodes_path(path);
   const auto saved = read_text_file(saved_path);
   if (!saved) {
-    return fail(
-        ErrorCode::kUnavailable,
-        "{}\nThis machine has no saved nodes of {}. To heal without the API, repeat the command as the user "
-        "and on the machine that started the run, or end that run's zonequake process (in a pod: `crictl "
-        "stop` on its node). Every node then heals itself.",
-        current.error().message, path);
+    return fail(ErrorCode::kUnavailable,
+                "{}\nThis machine has no saved nodes of {}. To heal without the API, repeat the command as the user "
+                "and on the machine that started the run, or end that run's zonequake process (in a pod: `crictl "
+                "stop` on its node). Every node then heals itself.",
+                current.error().message, path);
   }
   ZQ_TRY(Cluster cluster, parse_cluster_offline(*saved, path));
-  cluster.warnings.push_back(
-      fmt::format("using the nodes saved in {}: {}", saved_path, current.error().message));
+  cluster.warnings.push_back(fmt::format("using the nodes saved in {}: {}", saved_path, current.error().message));
   return cluster;
 }
 
 Result<Cluster> refresh_nodes(const Cluster& cluster) {
   if (!has_nodes_from(cluster.text)) return cluster;
-  return with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)),
-                            cluster.path);
+  return with_current_nodes(cluster.text.substr(0, cluster.text.rfind(kListedHeading)), cluster.path);
 }
 
 }  // namespace zq

@@ -19,8 +19,7 @@ namespace {
 
 class Joiner {
  public:
-  Joiner(const std::vector<AgentNode>& agents, const DraftHints& hints)
-      : agents_(agents), hints_(hints) {
+  Joiner(const std::vector<AgentNode>& agents, const DraftHints& hints) : agents_(agents), hints_(hints) {
     for (const AgentNode& agent : agents) {
       const std::size_t node = draft_.nodes.size();
       DraftNode& added = draft_.nodes.emplace_back();
@@ -116,25 +115,23 @@ class Joiner {
     return !std::ranges::all_of(addresses, rules::is_unroutable);
   }
   [[nodiscard]] bool has_address(std::size_t node) const {
-    return !draft_.nodes[node].addresses.empty() ||
-           (node < agents_.size() && !agents_[node].addresses.empty());
+    return !draft_.nodes[node].addresses.empty() || (node < agents_.size() && !agents_[node].addresses.empty());
   }
 
   // Applies --zone, which overrides what the systems report. The address at which systems reach the node takes
   // precedence over its other addresses, which may belong to containers.
   void place(DraftNode& node, std::size_t index) {
     std::vector<IpAddress> all = node.addresses;
-    if (index < agents_.size())
-      std::ranges::copy(agents_[index].addresses, std::back_inserter(all));
+    if (index < agents_.size()) std::ranges::copy(agents_[index].addresses, std::back_inserter(all));
     std::optional<IpAddress> placed_by;
     for (const IpAddress& address : all) {
-      const auto hint = std::ranges::find_if(
-          hints_.zones, [&](const auto& one) { return one.first.contains(address); });
+      const auto hint =
+          std::ranges::find_if(hints_.zones, [&](const auto& one) { return one.first.contains(address); });
       if (hint == hints_.zones.end() || (placed_by && hint->second == node.zone)) continue;
       if (placed_by) {
-        draft_.notes.push_back(fmt::format(
-            "{} is placed in zone {} by its address {}, although its address {} matches zone {}",
-            node.name, node.zone, placed_by->to_string(), address.to_string(), hint->second));
+        draft_.notes.push_back(
+            fmt::format("{} is placed in zone {} by its address {}, although its address {} matches zone {}", node.name,
+                        node.zone, placed_by->to_string(), address.to_string(), hint->second));
         return;
       }
       placed_by = address;
@@ -201,10 +198,9 @@ Result<SystemSource> parse_source(const std::string& argument) {
   SystemSource source;
   source.kind = argument.substr(0, equals);
   if (equals == std::string::npos || !contains(known, source.kind)) {
-    return fail(
-        ErrorCode::kInput,
-        "'{}' does not start with a known system kind; expected KIND=ENDPOINT with one of the kinds {}",
-        argument, fmt::join(known, ", "));
+    return fail(ErrorCode::kInput,
+                "'{}' does not start with a known system kind; expected KIND=ENDPOINT with one of the kinds {}",
+                argument, fmt::join(known, ", "));
   }
   source.name = source.kind;
   const std::string rest = argument.substr(equals + 1);
@@ -219,8 +215,7 @@ Result<SystemSource> parse_source(const std::string& argument) {
     }
   }
   if (source.endpoint.empty()) {
-    return fail(ErrorCode::kInput, "'{}' has no endpoint; expected {}", argument,
-                find_kind(source.kind)->endpoint);
+    return fail(ErrorCode::kInput, "'{}' has no endpoint; expected {}", argument, find_kind(source.kind)->endpoint);
   }
   return source;
 }
@@ -229,8 +224,7 @@ AgentNode agent_node(const std::string& name, const std::string& agent, const In
                      const std::set<std::string>& uplinks) {
   std::vector<std::pair<bool, LocalAddress>> found;
   for (const LocalAddress& local : inventory.addresses) {
-    if (!rules::is_unroutable(local.address))
-      found.emplace_back(!uplinks.contains(local.device), local);
+    if (!rules::is_unroutable(local.address)) found.emplace_back(!uplinks.contains(local.device), local);
   }
   // Addresses on interfaces that connect to other nodes come first, and IPv4 before IPv6.
   std::ranges::sort(found, {}, [](const auto& entry) {

@@ -33,8 +33,7 @@ struct AgentNode {
   std::vector<IpAddress> rivals = {};
 };
 // Builds an AgentNode from an agent's inventory. `uplinks` names the interfaces that connect to other nodes.
-[[nodiscard]] AgentNode agent_node(const std::string& name, const std::string& agent,
-                                   const Inventory& inventory,
+[[nodiscard]] AgentNode agent_node(const std::string& name, const std::string& agent, const Inventory& inventory,
                                    const std::set<std::string>& uplinks);
 
 struct DraftNode {
@@ -58,15 +57,14 @@ struct Draft {
   std::vector<DraftSystem> systems;
   std::vector<std::string> notes = {};  // warnings, such as conflicting --zone hints
   std::vector<External> externals = {};
-  std::string nodes_from =
-      {};  // the system that lists the nodes and externals at each run; may be empty
+  std::string nodes_from = {};  // the system that lists the nodes and externals at each run; may be empty
 };
 
 // Zones and the region that the user gave on the command line.
 struct DraftHints {
   std::vector<std::pair<IpPrefix, std::string>> zones;  // address prefix and its zone
   std::string region;                                   // default region
-  bool pod_cidrs = false;  // pods get addresses from their Node's spec.podCIDRs
+  bool pod_cidrs = false;                               // pods get addresses from their Node's spec.podCIDRs
 };
 
 struct ListedSystem {
@@ -76,16 +74,14 @@ struct ListedSystem {
 
 // Merges the agents and the systems' members into one list of nodes. Two are the same node if they share an address, or
 // share a name and one has no address. The first system that reports a node's zone or region wins.
-[[nodiscard]] Draft make_draft(const std::vector<AgentNode>& agents,
-                               const std::vector<ListedSystem>& systems, const DraftHints& hints);
+[[nodiscard]] Draft make_draft(const std::vector<AgentNode>& agents, const std::vector<ListedSystem>& systems,
+                               const DraftHints& hints);
 
 // Replaces the host by "{ip}" or "{name}", if it is the first address or the name of a node.
-[[nodiscard]] std::string general_endpoint(const std::string& endpoint,
-                                           const std::vector<DraftNode>& nodes);
+[[nodiscard]] std::string general_endpoint(const std::string& endpoint, const std::vector<DraftNode>& nodes);
 
 // Returns a warning for each system that may have more servers than the draft lists. `single_servers` holds the
 // systems of which only the server at the endpoint was queried.
-[[nodiscard]] std::vector<std::string> note_unknown_servers(
-    const std::vector<SystemSource>& single_servers);
+[[nodiscard]] std::vector<std::string> note_unknown_servers(const std::vector<SystemSource>& single_servers);
 
 }  // namespace zq

@@ -31,8 +31,7 @@ class Comparer {
     }
     for (NodeId id = 0; id < cluster_.nodes.size(); ++id) compare_addresses(id);
     for (const auto& [system, why] : roll.silent) {
-      found_.push_back(
-          {"silent", system, fmt::format("{} did not report its members: {}", system, why)});
+      found_.push_back({"silent", system, fmt::format("{} did not report its members: {}", system, why)});
     }
     return std::move(found_);
   }
@@ -61,9 +60,9 @@ class Comparer {
       if (!member.name.empty()) names.push_back(member.name);
       for (const IpAddress& address : member.addresses) names.push_back(address.to_string());
       if (names.empty() || !newcomers_.insert(names.front()).second) continue;
-      found_.push_back({"added", names.front(),
-                        fmt::format("{} lists {}, which {} does not have", system,
-                                    fmt::join(names, " at "), cluster_.path)});
+      found_.push_back(
+          {"added", names.front(),
+           fmt::format("{} lists {}, which {} does not have", system, fmt::join(names, " at "), cluster_.path)});
     }
     const SystemSpec* const spec = cluster_.find_system(system);
     const auto nodes = spec->nodes.resolve(cluster_, {}, nullptr);
@@ -74,8 +73,7 @@ class Comparer {
       if (listed.contains(id) || !node.has_agent()) continue;
       if (spec->traits.pods && !node.has_role("agent")) continue;  // a master needs no kubelet
       found_.push_back({"removed", node.name,
-                        fmt::format("{} does not list {}, but {} does", system, node.name,
-                                    node.position.to_string())});
+                        fmt::format("{} does not list {}, but {} does", system, node.name, node.position.to_string())});
     }
   }
 
@@ -86,8 +84,8 @@ class Comparer {
     for (const IpAddress& address : member.addresses) {
       const auto holders = holders_.find(address);
       if (holders == holders_.end() || !holders->second.contains(id)) continue;
-      const bool is_listed = std::ranges::any_of(
-          node.addresses, [&](const IpPrefix& prefix) { return prefix.contains(address); });
+      const bool is_listed =
+          std::ranges::any_of(node.addresses, [&](const IpPrefix& prefix) { return prefix.contains(address); });
       if (is_listed) return;
       reached.push_back(address.to_string());
     }
@@ -103,9 +101,8 @@ class Comparer {
       const auto holders = prefix.is_host() ? holders_.find(prefix.address()) : holders_.end();
       if (holders == holders_.end() || holders->second.contains(id)) continue;
       found_.push_back({"address", node.name,
-                        fmt::format("{} is not on {}, although {} says so; it is on {}",
-                                    prefix.to_string(), node.name, node.position.to_string(),
-                                    cluster_.nodes[*holders->second.begin()].name)});
+                        fmt::format("{} is not on {}, although {} says so; it is on {}", prefix.to_string(), node.name,
+                                    node.position.to_string(), cluster_.nodes[*holders->second.begin()].name)});
     }
   }
 
@@ -118,8 +115,7 @@ class Comparer {
 
 }  // namespace
 
-std::vector<Drift> find_drift(const Cluster& cluster, const RollCall& roll,
-                              const Attribution& reported) {
+std::vector<Drift> find_drift(const Cluster& cluster, const RollCall& roll, const Attribution& reported) {
   return Comparer(cluster, reported).compare(roll);
 }
 

@@ -17,7 +17,6 @@ struct Drift {
 };
 
 // Returns the differences. An address in the file that no node reports is ignored: it may be NATed or a VM's.
-[[nodiscard]] std::vector<Drift> find_drift(const Cluster& cluster, const RollCall& roll,
-                                            const Attribution& reported);
+[[nodiscard]] std::vector<Drift> find_drift(const Cluster& cluster, const RollCall& roll, const Attribution& reported);
 
 }  // namespace zq

@@ -53,13 +53,13 @@ std::vector<std::string> node_roles(const json& node, bool serves_api) {
   return {"master", "scheduler", "agent"};
 }
 
-// Returns the agents' ports by Node. A DaemonSet names the Node in the pod's affinity, even before the pod is scheduled.
+// Returns the agents' ports by Node. A DaemonSet names the Node in the pod's affinity, even before the pod is
+// scheduled.
 std::map<std::string, double> agent_ports(const json& pods) {
   std::map<std::string, double> ports;
   for (const json& pod : pods) {
     const json& container = first_at(pod, {"spec", "containers"});
-    const json& term =
-        first_at(pod, {"spec", "affinity", "nodeAffinity", kRequired, "nodeSelectorTerms"});
+    const json& term = first_at(pod, {"spec", "affinity", "nodeAffinity", kRequired, "nodeSelectorTerms"});
     ports[text_at(first_at(first_at(term, {"matchFields"}), {"values"}), {})] =
         json_number(first_at(container, {"ports"}), {"containerPort"}).value_or(kChartPort);
   }
@@ -71,8 +71,7 @@ class Drafter {
   Drafter(const Listing& listing, const std::vector<IpPrefix>& declared)
       : listing_(listing), taken_(declared), ports_(agent_ports(listing.agents.value_or(json()))) {
     system_.source.name = system_.source.kind = "kubernetes";
-    if (listing.name_space != kOwnNamespace)
-      system_.source.settings["namespace"] = listing.name_space;
+    if (listing.name_space != kOwnNamespace) system_.source.settings["namespace"] = listing.name_space;
     const json slice = listing.api_servers.value_or(json());
     for (const json& endpoint : json_list(slice, {"endpoints"})) {
       if (const auto address = IpAddress::parse(text_at(first_at(endpoint, {"addresses"}), {})))
@@ -98,9 +97,8 @@ class Drafter {
     if (addresses.empty()) return noted_["have no address and are left out"].push_back(name);
     for (const IpAddress& address : addresses) taken_.push_back(IpPrefix::host(address));
     const IpAddress& own = addresses.front();
-    std::string agent =
-        fmt::format(fmt::runtime(own.is_v4() ? "{}:{:g}" : "[{}]:{:g}"), own.to_string(),
-                    ports_.contains(name) ? ports_[name] : kChartPort);
+    std::string agent = fmt::format(fmt::runtime(own.is_v4() ? "{}:{:g}" : "[{}]:{:g}"), own.to_string(),
+                                    ports_.contains(name) ? ports_[name] : kChartPort);
     if (!can_run_agent(node) || !is_name(name, NameRule::kHost)) {
       agent.clear();
     } else if (!ports_.empty() && !ports_.contains(name)) {
@@ -123,8 +121,7 @@ class Drafter {
     std::map<std::string, std::vector<IpPrefix>> prefixes;
     for (const json& node : listing_.nodes) {
       for (const json& text : json_list(node, {"spec", "podCIDRs"})) {
-        if (const auto prefix = IpPrefix::parse(text_at(text, {})))
-          prefixes[object_name(node)].push_back(*prefix);
+        if (const auto prefix = IpPrefix::parse(text_at(text, {}))) prefixes[object_name(node)].push_back(*prefix);
       }
     }
     for (DraftNode& node : draft_.nodes) node.pod_prefixes = prefixes[node.name];
@@ -137,8 +134,7 @@ class Drafter {
       if (node.agent.empty()) continue;
       if (node.zone.empty()) {
         node.zone = plain_name("no-zone-" + node.region, NameRule::kPlain);
-        noted_[fmt::format("are in zone {}; give them the label {}", node.zone, kZoneKey)]
-            .push_back(node.name);
+        noted_[fmt::format("are in zone {}; give them the label {}", node.zone, kZoneKey)].push_back(node.name);
       }
       zones.insert(node.zone);
     }
@@ -154,8 +150,7 @@ class Drafter {
       }
     }
     std::erase_if(draft_.nodes, [](const DraftNode& node) { return node.agent.empty(); });
-    std::erase_if(draft_.systems.front().nodes,
-                  [&](std::size_t i) { return i >= draft_.nodes.size(); });
+    std::erase_if(draft_.systems.front().nodes, [&](std::size_t i) { return i >= draft_.nodes.size(); });
   }
 
   void add_external(const std::string& kind, const std::string& zone, const IpAddress& address) {
@@ -163,8 +158,7 @@ class Drafter {
     if (rules::is_unroutable(address) || std::ranges::any_of(taken_, covers)) return;
     const std::string name = plain_name(kind + "-" + zone, NameRule::kPlain);
     auto found = std::ranges::find(draft_.externals, name, &External::name);
-    if (found == draft_.externals.end())
-      found = draft_.externals.insert(found, {.name = name, .zone = zone});
+    if (found == draft_.externals.end()) found = draft_.externals.insert(found, {.name = name, .zone = zone});
     found->addresses.push_back(taken_.emplace_back(IpPrefix::host(address)));
     std::ranges::sort(found->addresses);  // DNS rotates its answers
   }
@@ -172,22 +166,18 @@ class Drafter {
   void add_api(const DraftHints& hints) {
     for (const IpAddress& address : api_servers_) {
       const auto hint = std::ranges::find_if(hints.zones, [&](const auto& one) {
-        return one.first.contains(address) &&
-               std::ranges::count(draft_.nodes, one.second, &DraftNode::zone) > 0;
+        return one.first.contains(address) && std::ranges::count(draft_.nodes, one.second, &DraftNode::zone) > 0;
       });
       add_external("api-servers", hint == hints.zones.end() ? "" : hint->second, address);
     }
     std::vector<std::string> causes;
     bool knows_host = false;
     for (const FoundName& host : listing_.api_hosts) {
-      if (!host.error.empty())
-        causes.push_back(fmt::format("cannot resolve {}: {}", host.name, host.error));
-      for (const IpAddress& address : host.addresses)
-        add_external("api-load-balancer", "", address);
+      if (!host.error.empty()) causes.push_back(fmt::format("cannot resolve {}: {}", host.name, host.error));
+      for (const IpAddress& address : host.addresses) add_external("api-load-balancer", "", address);
       knows_host |= !std::ranges::all_of(host.addresses, rules::is_unroutable);
     }
-    if (!knows_host && causes.empty())
-      causes.emplace_back("zonequake reaches it through a tunnel or a Service");
+    if (!knows_host && causes.empty()) causes.emplace_back("zonequake reaches it through a tunnel or a Service");
     if (!listing_.api_servers) causes.push_back(listing_.api_servers.error().message);
     for (const std::string& cause : causes) {
       draft_.notes.push_back(fmt::format(
@@ -199,15 +189,13 @@ class Drafter {
 
   void add_notes() {
     for (const auto& [what, names] : noted_)
-      draft_.notes.push_back(
-          fmt::format("some nodes ({}) {}", join_first(names, kNamedNodes), what));
+      draft_.notes.push_back(fmt::format("some nodes ({}) {}", join_first(names, kNamedNodes), what));
     if (!ports_.empty()) return;
-    draft_.notes.push_back(fmt::format(
-        "cannot find the agents in namespace {0}: {1}; runs need them: `helm install zonequake "
-        "zonequake-chart.tar.gz --namespace {0} --create-namespace`, or name the namespace of your release",
-        listing_.name_space,
-        listing_.agents ? "DaemonSet zonequake-agent has no pods there"
-                        : listing_.agents.error().message));
+    draft_.notes.push_back(
+        fmt::format("cannot find the agents in namespace {0}: {1}; runs need them: `helm install zonequake "
+                    "zonequake-chart.tar.gz --namespace {0} --create-namespace`, or name the namespace of your release",
+                    listing_.name_space,
+                    listing_.agents ? "DaemonSet zonequake-agent has no pods there" : listing_.agents.error().message));
   }
 
   const Listing& listing_;
@@ -225,47 +213,40 @@ class Drafter {
 
 Result<Listing> list_nodes(const Client& client, const std::string& name_space) {
   ZQ_TRY(json nodes, client.list("/api/v1/nodes"));
-  return Listing{
-      .name_space = name_space,
-      .nodes = std::move(nodes),
-      .agents = client.list(fmt::format(
-          "/api/v1/namespaces/{}/pods?labelSelector=app.kubernetes.io/name=zonequake-agent",
-          percent_encoded(name_space)))};
+  return Listing{.name_space = name_space,
+                 .nodes = std::move(nodes),
+                 .agents = client.list(
+                     fmt::format("/api/v1/namespaces/{}/pods?labelSelector=app.kubernetes.io/name=zonequake-agent",
+                                 percent_encoded(name_space)))};
 }
 
 void find_api(const Client& client, Listing& listing) {
-  listing.api_servers =
-      client.get("/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes");
+  listing.api_servers = client.get("/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes");
   std::vector<std::string> hosts;
   // A pod uses the Service's address, which its node translates before the packet leaves.
   const Context& context = client.credentials().context();
   if (!context.name.empty()) hosts.push_back(parse_http_url(context.server).host);
   // kubeadm and EKS publish the nodes' own server there. It may differ from the user's.
-  for (const char* const path :
-       {"kube-public/configmaps/cluster-info", "kube-system/configmaps/kube-proxy"}) {
+  for (const char* const path : {"kube-public/configmaps/cluster-info", "kube-system/configmaps/kube-proxy"}) {
     const json map = client.get(fmt::format("/api/v1/namespaces/{}", path)).value_or(json());
-    for (const auto& [key, text] : json_texts(map, {"data"}))
-      add_once(hosts, parse_http_url(first_server(text)).host);
+    for (const auto& [key, text] : json_texts(map, {"data"})) add_once(hosts, parse_http_url(first_server(text)).host);
   }
   std::erase(hosts, "");
   listing.api_hosts = look_up_names(hosts, kLookUpTimeout);
 }
 
-Result<Draft> draft_of(const Listing& listing, DraftHints hints,
-                       const std::vector<IpPrefix>& declared) {
+Result<Draft> draft_of(const Listing& listing, DraftHints hints, const std::vector<IpPrefix>& declared) {
   if (hints.region.empty()) {
     // A second region would change the topology, so nodes without the label join the others.
     for (const json& node : listing.nodes)
-      hints.region =
-          std::max(hints.region, plain_name(node_topology(node).region, NameRule::kPlain));
+      hints.region = std::max(hints.region, plain_name(node_topology(node).region, NameRule::kPlain));
     if (hints.region.empty()) hints.region = "default";
   }
   Draft draft = Drafter(listing, declared).draft(hints);
   if (!draft.nodes.empty()) return draft;
-  return fail(
-      ErrorCode::kUnavailable,
-      "cannot use this Kubernetes cluster: none of its {} Nodes can run an agent; add Linux nodes",
-      listing.nodes.size());
+  return fail(ErrorCode::kUnavailable,
+              "cannot use this Kubernetes cluster: none of its {} Nodes can run an agent; add Linux nodes",
+              listing.nodes.size());
 }
 
 std::string apps_text(const Draft& draft) {

@@ -27,8 +27,7 @@ void find_api(const Client& client, Listing& listing);
 
 // Returns the nodes, the external addresses and one system. It omits the external addresses in `declared`. Fails with
 // kUnavailable if no Node can run an agent. Does no I/O.
-Result<Draft> draft_of(const Listing& listing, DraftHints hints,
-                       const std::vector<IpPrefix>& declared = {});
+Result<Draft> draft_of(const Listing& listing, DraftHints hints, const std::vector<IpPrefix>& declared = {});
 
 // Returns the [[app]] table of a canary with two pods in each zone, and an example for the user's own pods.
 [[nodiscard]] std::string apps_text(const Draft& draft);

@@ -73,8 +73,7 @@ Result<std::vector<AgentNode>> describe_agents(const std::vector<std::string>& a
     const bool is_another = reported.node != kUnnamed && reported.node != reply.node();
     const bool is_compatible = match_protocols(reply.protocol()) == ProtocolMatch::kCompatible;
     if (reply.node().empty() || !is_compatible || is_another) {
-      notes.push_back(fmt::format("the agent at {} did not describe its node: {}", reported.address,
-                                  reported.error));
+      notes.push_back(fmt::format("the agent at {} did not describe its node: {}", reported.address, reported.error));
       continue;
     }
     if (!is_name(reply.node(), NameRule::kHost)) {
@@ -84,8 +83,7 @@ Result<std::vector<AgentNode>> describe_agents(const std::vector<std::string>& a
           reported.address, reply.node(), plain_name(reply.node(), NameRule::kHost));
     }
     if (!names.insert(reply.node()).second) {
-      return fail(ErrorCode::kInput,
-                  "two agents report the node name {}; start each with a unique --node",
+      return fail(ErrorCode::kInput, "two agents report the node name {}; start each with a unique --node",
                   reply.node());
     }
     std::set<std::string> uplinks;
@@ -100,15 +98,13 @@ Result<std::vector<AgentNode>> describe_agents(const std::vector<std::string>& a
     std::erase_if(node.addresses, is_shared);
     std::erase_if(node.rivals, is_shared);
     if (!node.addresses.empty()) continue;
-    return fail(ErrorCode::kUnavailable,
-                "{} has no address of its own that other nodes could reach", node.name);
+    return fail(ErrorCode::kUnavailable, "{} has no address of its own that other nodes could reach", node.name);
   }
   return nodes;
 }
 
 // Queries a system at its endpoint, through the agent `through` or, if that is null, from this machine.
-Result<RollCall> query_endpoint(const SystemSource& source, const AgentNode* through,
-                                const std::stop_token& stop) {
+Result<RollCall> query_endpoint(const SystemSource& source, const AgentNode* through, const std::stop_token& stop) {
   const std::string host = host_of_address(source.endpoint);
   const auto address = IpAddress::parse(host);
   const bool known = address && !rules::is_unroutable(*address);
@@ -120,8 +116,7 @@ Result<RollCall> query_endpoint(const SystemSource& source, const AgentNode* thr
   if (through != nullptr) agent_cluster.nodes[0].name = through->name;
   FleetSession fleet(agent_cluster, {through == nullptr ? "" : through->agent}, "discover");
   ZQ_TRY(RollCall roll, call_roll(cluster, nullptr, [&](const std::vector<NodeProbe>& probes) {
-           return through == nullptr ? probe_from_controller(probes)
-                                     : probe_once(fleet, agent_cluster, probes, stop);
+           return through == nullptr ? probe_from_controller(probes) : probe_once(fleet, agent_cluster, probes, stop);
          }));
   for (auto& [system, members] : roll.members) {
     for (Member& member : members) {
@@ -134,21 +129,19 @@ Result<RollCall> query_endpoint(const SystemSource& source, const AgentNode* thr
 }
 
 // Queries a system through every agent, because any of their nodes may be a member.
-Result<RollCall> query_through_agents(const std::vector<AgentNode>& nodes,
-                                      const SystemSource& source, const std::stop_token& stop) {
+Result<RollCall> query_through_agents(const std::vector<AgentNode>& nodes, const SystemSource& source,
+                                      const std::stop_token& stop) {
   ZQ_TRY(const Cluster cluster, cluster_for_query(nodes, source));
   std::vector<std::string> addresses;
   for (const AgentNode& node : nodes) addresses.push_back(node.agent);
   FleetSession fleet(cluster, addresses, "discover");
-  return call_roll(cluster, nullptr, [&](const std::vector<NodeProbe>& probes) {
-    return probe_once(fleet, cluster, probes, stop);
-  });
+  return call_roll(cluster, nullptr,
+                   [&](const std::vector<NodeProbe>& probes) { return probe_once(fleet, cluster, probes, stop); });
 }
 
 // Queries a system for its members. Adds it to `single_servers` if only the server at the endpoint is queried.
 Result<RollCall> query_system(SystemSource source, const std::vector<AgentNode>& nodes,
-                              std::vector<SystemSource>& single_servers,
-                              const std::stop_token& stop) {
+                              std::vector<SystemSource>& single_servers, const std::stop_token& stop) {
   std::vector<DraftNode> known;
   for (const AgentNode& node : nodes) {
     DraftNode& one = known.emplace_back();
@@ -164,17 +157,16 @@ Result<RollCall> query_system(SystemSource source, const std::vector<AgentNode>&
     single_servers.push_back(source);
     return query_endpoint(source, nodes.empty() ? nullptr : nodes.data(), stop);
   }
-  return fail(
-      ErrorCode::kInput,
-      "'{}={}' has a per-node placeholder in its endpoint, which requires --agents; pass --agents, or write the address of one server in the endpoint",
-      source.kind, source.endpoint);
+  return fail(ErrorCode::kInput,
+              "'{}={}' has a per-node placeholder in its endpoint, which requires --agents; pass --agents, or write "
+              "the address of one server in the endpoint",
+              source.kind, source.endpoint);
 }
 
 }  // namespace
 
-Result<Survey> survey(const std::vector<SystemSource>& systems,
-                      const std::vector<std::string>& agents, const DraftHints& hints,
-                      const std::stop_token& stop) {
+Result<Survey> survey(const std::vector<SystemSource>& systems, const std::vector<std::string>& agents,
+                      const DraftHints& hints, const std::stop_token& stop) {
   Survey result;
   ZQ_TRY(const std::vector<AgentNode> nodes, describe_agents(agents, result.notes));
   std::vector<ListedSystem> listed;
@@ -182,8 +174,7 @@ Result<Survey> survey(const std::vector<SystemSource>& systems,
   for (const SystemSource& source : systems) {
     ZQ_TRY(RollCall roll, query_system(source, nodes, single_servers, stop));
     for (const auto& [system, why] : roll.silent) {
-      result.notes.push_back(
-          fmt::format("{} at {} reported no node: {}", system, source.endpoint, why));
+      result.notes.push_back(fmt::format("{} at {} reported no node: {}", system, source.endpoint, why));
     }
     for (auto& [system, members] : roll.members) listed.push_back({source, std::move(members)});
   }
@@ -191,8 +182,7 @@ Result<Survey> survey(const std::vector<SystemSource>& systems,
   result.draft = make_draft(nodes, listed, hints);
   std::ranges::move(result.draft.notes, std::back_inserter(result.notes));
   if (!result.draft.nodes.empty()) return result;
-  return fail(ErrorCode::kUnavailable, "no agent or system reported a node: {}",
-              fmt::join(result.notes, "; "));
+  return fail(ErrorCode::kUnavailable, "no agent or system reported a node: {}", fmt::join(result.notes, "; "));
 }
 
 }  // namespace zq

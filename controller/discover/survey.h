@@ -17,8 +17,7 @@ struct Survey {
 // Discovers a cluster. Each of `agents` is "unix:/PATH", "/PATH" or "HOST:PORT". Systems are queried through the agents
 // if there are any, else from this machine. Fails with kUnavailable if no node was found, with kInput for settings that
 // are invalid in a cluster file, and otherwise like resolve_access().
-Result<Survey> survey(const std::vector<SystemSource>& systems,
-                      const std::vector<std::string>& agents, const DraftHints& hints,
-                      const std::stop_token& stop);
+Result<Survey> survey(const std::vector<SystemSource>& systems, const std::vector<std::string>& agents,
+                      const DraftHints& hints, const std::stop_token& stop);
 
 }  // namespace zq

@@ -17,19 +17,15 @@ void assess(Discovery& finding, std::span<const TrialRecord> records) {
   if (finding.seen_in.empty()) finding.certainty = Certainty::kWithoutFault;
   for (const std::string& trial : finding.seen_in) {
     const Confirmation tried = confirmation_of(records, trial, finding.signature);
-    const auto strength = [](const Confirmation& one) {
-      return std::pair(-one.p(), one.faulty.shown);
-    };
-    if (tried.faulty.usable == 0 ||
-        (finding.confirmation && strength(tried) <= strength(*finding.confirmation)))
+    const auto strength = [](const Confirmation& one) { return std::pair(-one.p(), one.faulty.shown); };
+    if (tried.faulty.usable == 0 || (finding.confirmation && strength(tried) <= strength(*finding.confirmation)))
       continue;
     finding.confirmation = tried;
     finding.reproducer = trial;
   }
   const auto& best = finding.confirmation;
   if (best && best->has_succeeded()) finding.certainty = Certainty::kConfirmed;
-  if (best && best->faulty.shown == 0 && best->faulty.usable >= kMostMisses &&
-      finding.seen_in.size() == 1)
+  if (best && best->faulty.shown == 0 && best->faulty.usable >= kMostMisses && finding.seen_in.size() == 1)
     finding.certainty = Certainty::kNotReproduced;
 }
 
@@ -74,8 +70,8 @@ Confirmation confirmation_of(std::span<const TrialRecord> records, const std::st
 }
 
 std::string_view to_string(Certainty certainty) {
-  static constexpr std::string_view kNames[] = {"proven", "confirmed", "without-fault",
-                                                "unconfirmed", "not-reproduced"};
+  static constexpr std::string_view kNames[] = {"proven", "confirmed", "without-fault", "unconfirmed",
+                                                "not-reproduced"};
   return kNames[static_cast<std::size_t>(certainty)];
 }
 
@@ -87,19 +83,16 @@ std::vector<Discovery> findings_of(std::span<const TrialRecord> records) {
     elapsed += record.took;
     for (const auto& [signature, violation] : record.violations) {
       auto known = std::ranges::find(findings, signature, &Discovery::signature);
-      if (known == findings.end())
-        known = findings.insert(known, {signature, violation, record.run, i + 1, elapsed});
-      if (record.key.purpose != Purpose::kControl && !record.crashed_before)
-        add_once(known->seen_in, record.key.trial);
+      if (known == findings.end()) known = findings.insert(known, {signature, violation, record.run, i + 1, elapsed});
+      if (record.key.purpose != Purpose::kControl && !record.crashed_before) add_once(known->seen_in, record.key.trial);
     }
   }
   for (Discovery& finding : findings) {
     assess(finding, records);
     measure_reproducer(finding, records);
   }
-  std::ranges::stable_sort(findings, {}, [](const Discovery& one) {
-    return std::pair(one.certainty, one.violation.code);
-  });
+  std::ranges::stable_sort(findings, {},
+                           [](const Discovery& one) { return std::pair(one.certainty, one.violation.code); });
   return findings;
 }
 

@@ -15,8 +15,8 @@ struct Confirmation {
   [[nodiscard]] bool has_succeeded() const { return p() < 0.01; }
   [[nodiscard]] bool has_failed() const;
 };
-[[nodiscard]] Confirmation confirmation_of(std::span<const TrialRecord> records,
-                                           const std::string& trial, const std::string& signature);
+[[nodiscard]] Confirmation confirmation_of(std::span<const TrialRecord> records, const std::string& trial,
+                                           const std::string& signature);
 
 enum class Certainty {
   kProven,         // one witness proves a violation of safety

@@ -8,24 +8,20 @@
 namespace zq::explore {
 namespace {
 
-constexpr std::array<std::string_view, 7> kPurposes{"survey", "control", "search", "confirm",
-                                                    "shrink", "rate",    "rung"};
+constexpr std::array<std::string_view, 7> kPurposes{"survey", "control", "search", "confirm", "shrink", "rate", "rung"};
 
 std::string why_unusable(const RunReport& report, std::span<const FaultProof> proofs) {
   if (!says_something(report.run.verdict))
     return fmt::format("{}: {}", to_string(report.run.verdict), report.run.reason);
   const auto doubts = findings_in(report.events).texts(FindingEffect::kUnproven);
   if (!doubts.empty()) return doubts.front();
-  if (std::ranges::count(proofs, ProofStatus::kUnproven, &FaultProof::status) > 0)
-    return "a fault is unproven";
-  return ran_short_of_cpu(report.run, report.phases, report.series) ? "the testbed was short of CPU"
-                                                                    : "";
+  if (std::ranges::count(proofs, ProofStatus::kUnproven, &FaultProof::status) > 0) return "a fault is unproven";
+  return ran_short_of_cpu(report.run, report.phases, report.series) ? "the testbed was short of CPU" : "";
 }
 
 std::string find_damage(const RunReport& report, const Invariants& found) {
   for (const InvariantViolation& one : found.violations) {
-    if (one.code == Invariant::kProcessCrashed || type_of(one.code).of == InvariantClass::kDamage)
-      return one.text;
+    if (one.code == Invariant::kProcessCrashed || type_of(one.code).of == InvariantClass::kDamage) return one.text;
   }
   constexpr std::array kSigns{FindingCode::kNotSteady,  FindingCode::kSystemNotReady,
                               FindingCode::kHealFailed, FindingCode::kNotRestored,
@@ -39,9 +35,7 @@ std::string find_damage(const RunReport& report, const Invariants& found) {
 
 }  // namespace
 
-std::string_view to_string(Purpose purpose) {
-  return kPurposes.at(static_cast<std::size_t>(purpose));
-}
+std::string_view to_string(Purpose purpose) { return kPurposes.at(static_cast<std::size_t>(purpose)); }
 
 std::map<std::string, std::string> TrialKey::labels() const {
   std::map<std::string, std::string> all{
@@ -59,15 +53,13 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   const Invariants found = check_invariants(report, proofs);
   const std::int64_t started = report.run.started_wall_ns;
   TrialRecord record{.run = run,
-                     .key = {static_cast<Purpose>(purpose - kPurposes.begin()), labels["trial"],
-                             labels["signature"]},
+                     .key = {static_cast<Purpose>(purpose - kPurposes.begin()), labels["trial"], labels["signature"]},
                      .took = Nanos{report.run.ended_wall_ns.value_or(started) - started},
                      .unusable = why_unusable(report, proofs),
                      .held = found.held,
                      .damage = find_damage(report, found)};
   // The history of a broken client may have gaps, and an interrupted run may not have stored all of it.
-  if (report.run.is_cut_short() ||
-      contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
+  if (report.run.is_cut_short() || contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
     return record;
   record.crashed_before = std::ranges::any_of(found.violations, [&](const InvariantViolation& one) {
     const auto& fault = report.run.fault_mono_ns;
@@ -76,15 +68,11 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   if (record.crashed_before) record.unusable = "a server had exited before the fault";
   for (const InvariantViolation& one : found.violations) {
     const InvariantClass of = type_of(one.code).of;
-    if (of == InvariantClass::kNote || (of != InvariantClass::kSafety && !record.unusable.empty()))
-      continue;
-    const auto is_healed = [&](const FaultProof& fault) {
-      return fault.until_mono_ns <= one.from_mono_ns;
-    };
-    const bool after_heal =
-        of == InvariantClass::kOutage && !proofs.empty() && std::ranges::all_of(proofs, is_healed);
-    record.violations.emplace(fmt::format("{}{}{}{}", one.system, one.system.empty() ? "" : "-",
-                                          to_string(one.code), after_heal ? "-after-heal" : ""),
+    if (of == InvariantClass::kNote || (of != InvariantClass::kSafety && !record.unusable.empty())) continue;
+    const auto is_healed = [&](const FaultProof& fault) { return fault.until_mono_ns <= one.from_mono_ns; };
+    const bool after_heal = of == InvariantClass::kOutage && !proofs.empty() && std::ranges::all_of(proofs, is_healed);
+    record.violations.emplace(fmt::format("{}{}{}{}", one.system, one.system.empty() ? "" : "-", to_string(one.code),
+                                          after_heal ? "-after-heal" : ""),
                               one);
   }
   if (record.unusable.empty() && !report.verdicts.empty() &&

@@ -17,7 +17,8 @@ namespace zq::explore {
 inline constexpr const char* kSetupLabel = "setup";
 inline constexpr const char* kSubjectLabel = "subject";
 
-// kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake limits`.
+// kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake
+// limits`.
 enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung };
 [[nodiscard]] std::string_view to_string(Purpose purpose);
 

@@ -41,8 +41,7 @@ class Climber {
       if (std::max(from.value / to.value, to.value / from.value) > ladder_.dimension.resolution) {
         // The middle may stay undecided, when it is right at the limit.
         const double middle = geometric_middle(from.value, to.value);
-        values.insert(values.end(), {middle, geometric_middle(from.value, middle),
-                                     geometric_middle(middle, to.value)});
+        values.insert(values.end(), {middle, geometric_middle(from.value, middle), geometric_middle(middle, to.value)});
       }
       for (const double value : values) {
         if (!settled.contains(value)) return value;
@@ -53,8 +52,7 @@ class Climber {
 
   Status measure(double value, std::size_t agreeing) {
     const Dimension& dimension = ladder_.dimension;
-    const TrialKey key{Purpose::kRung,
-                       fmt::format("{}/{:g}{}", dimension.name, value, dimension.suffix)};
+    const TrialKey key{Purpose::kRung, fmt::format("{}/{:g}{}", dimension.name, value, dimension.suffix)};
     while (true) {
       LadderPoint point{value};
       for (const TrialRecord& record : lab_.records()) {
@@ -64,11 +62,9 @@ class Climber {
       }
       std::erase_if(ladder_.points, [value](const LadderPoint& one) { return one.value == value; });
       if (!point.runs.empty()) ladder_.points.push_back(point);
-      std::ranges::sort(ladder_.points, {}, [&](const LadderPoint& one) {
-        return std::abs(one.value - dimension.rungs.front());
-      });
-      if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided)
-        return {};
+      std::ranges::sort(ladder_.points, {},
+                        [&](const LadderPoint& one) { return std::abs(one.value - dimension.rungs.front()); });
+      if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided) return {};
       ZQ_RETURN_IF_ERROR(lab_.check(file(value)));
       ZQ_RETURN_IF_ERROR(lab_.run(key, file(value), false));
     }
@@ -76,8 +72,7 @@ class Climber {
 
   [[nodiscard]] std::string file(double value) const {
     const Dimension& dimension = ladder_.dimension;
-    const std::string phase =
-        fmt::format(R"([[phase]]
+    const std::string phase = fmt::format(R"([[phase]]
 name  = "impaired"
 lasts = "{}"
 [[phase.fault]]
@@ -86,8 +81,8 @@ between = ["{}"]
 {:7} = "{:g}{}"
 
 )",
-                    format_duration(rung_length(subject_)), fmt::join(sides_, "\", \""),
-                    dimension.key, value, dimension.suffix);
+                                          format_duration(rung_length(subject_)), fmt::join(sides_, "\", \""),
+                                          dimension.key, value, dimension.suffix);
     const std::string expectations = fmt::format(R"([[expect]]
 id       = "clients-are-served"
 during   = "impaired"
@@ -98,8 +93,8 @@ tolerate = "{}%"
 invariant = "not-recovered"
 )",
                                                  toml_string(subject_.serves), kToleratedPercent);
-    const std::string title = fmt::format("A {} of {:g} {} between {}", dimension.name, value,
-                                          dimension.unit, fmt::join(sides_, ", "));
+    const std::string title =
+        fmt::format("A {} of {:g} {} between {}", dimension.name, value, dimension.unit, fmt::join(sides_, ", "));
     return experiment_file(subject_, {title, "", phase, expectations});
   }
 
@@ -112,37 +107,33 @@ invariant = "not-recovered"
 }  // namespace
 
 const std::vector<Dimension>& dimensions() {
-  static const std::vector<Dimension> kAll{
-      {"latency",
-       "ms",
-       "rtt",
-       "ms",
-       {10, 30, 100, 250, 500, 1000, 2000},
-       1.1,
-       {{"zones", 10}, {"near regions", 100}, {"far regions", 500}}},
-      {"loss", "%", "loss", "%", {1, 3, 10, 20, 40}, 1.5},
-      {"bandwidth", "Mbit/s", "rate", "mbit", {100, 10, 3, 1, 0.3}, 1.5}};
+  static const std::vector<Dimension> kAll{{"latency",
+                                            "ms",
+                                            "rtt",
+                                            "ms",
+                                            {10, 30, 100, 250, 500, 1000, 2000},
+                                            1.1,
+                                            {{"zones", 10}, {"near regions", 100}, {"far regions", 500}}},
+                                           {"loss", "%", "loss", "%", {1, 3, 10, 20, 40}, 1.5},
+                                           {"bandwidth", "Mbit/s", "rate", "mbit", {100, 10, 3, 1, 0.3}, 1.5}};
   return kAll;
 }
 
 Nanos rung_length(const Subject& subject) {
-  return std::chrono::ceil<std::chrono::seconds>(
-      std::max<Nanos>({std::chrono::seconds(10), 5 * subject.client_timeout,
-                       from_seconds(2 * subject.bounds.at("election_max"))}));
+  return std::chrono::ceil<std::chrono::seconds>(std::max<Nanos>(
+      {std::chrono::seconds(10), 5 * subject.client_timeout, from_seconds(2 * subject.bounds.at("election_max"))}));
 }
 
 std::string criterion_of(const Subject& subject) {
-  const std::string what =
-      subject.traits.writes
-          ? fmt::format("on every node at least each second write succeeds within {},",
-                        format_duration(subject.client_timeout))
-          : fmt::format("'{}' holds", subject.serves);
-  return fmt::format("Clients count as served if {} for at least {}% of {}", what,
-                     100 - kToleratedPercent, format_duration(rung_length(subject)));
+  const std::string what = subject.traits.writes
+                               ? fmt::format("on every node at least each second write succeeds within {},",
+                                             format_duration(subject.client_timeout))
+                               : fmt::format("'{}' holds", subject.serves);
+  return fmt::format("Clients count as served if {} for at least {}% of {}", what, 100 - kToleratedPercent,
+                     format_duration(rung_length(subject)));
 }
 
-Status climb(const Subject& subject, const std::vector<std::string>& sides, Lab& lab,
-             Ladder& ladder) {
+Status climb(const Subject& subject, const std::vector<std::string>& sides, Lab& lab, Ladder& ladder) {
   return Climber(subject, sides, lab, ladder).run();
 }
 
@@ -160,15 +151,15 @@ std::vector<std::pair<LadderPoint, LadderPoint>> Ladder::changes() const {
 std::string Ladder::sentence() const {
   std::vector<std::string> parts;
   for (const auto& [from, to] : changes())
-    parts.push_back(fmt::format("{} between {:g} and {:g} {}", *to.serves() ? "resumes" : "stops",
-                                from.value, to.value, dimension.unit));
+    parts.push_back(fmt::format("{} between {:g} and {:g} {}", *to.serves() ? "resumes" : "stops", from.value, to.value,
+                                dimension.unit));
   if (!parts.empty()) return fmt::format("Service {}", fmt::join(parts, ", and "));
   std::vector<LadderPoint> decided = points;
   std::erase_if(decided, [](const LadderPoint& one) { return !one.serves().has_value(); });
   if (decided.empty()) return "No run was decided";
   return fmt::format("Clients were served at {} decided point from {:g} to {:g} {}",
-                     *decided.front().serves() ? "every" : "no", decided.front().value,
-                     decided.back().value, dimension.unit);
+                     *decided.front().serves() ? "every" : "no", decided.front().value, decided.back().value,
+                     dimension.unit);
 }
 
 std::string Ladder::text(std::size_t width, bool color) const {
@@ -207,8 +198,7 @@ nlohmann::json Ladder::json() const {
   for (const auto& [label, value] : dimension.guide) {
     const auto point = std::ranges::find(points, value, &LadderPoint::value);
     const auto serves = point == points.end() ? std::nullopt : point->serves();
-    guide.push_back(
-        {{"label", label}, {"value", value}, {"serves", serves ? Json(*serves) : Json()}});
+    guide.push_back({{"label", label}, {"value", value}, {"serves", serves ? Json(*serves) : Json()}});
   }
   return {{"name", dimension.name}, {"unit", dimension.unit}, {"text", sentence()},
           {"points", all},          {"changes", changed},     {"guide", guide}};

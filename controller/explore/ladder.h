@@ -10,11 +10,10 @@ namespace zq::explore {
 
 struct Dimension {
   std::string name, unit;
-  std::string key, suffix;    // of the impairment in an experiment file
-  std::vector<double> rungs;  // from mild to severe
-  double resolution;          // bisection ends at this ratio between an interval's ends
-  std::vector<std::pair<std::string, double>> guide =
-      {};  // the DC/OS guide's figures, which are rungs
+  std::string key, suffix;                                 // of the impairment in an experiment file
+  std::vector<double> rungs;                               // from mild to severe
+  double resolution;                                       // bisection ends at this ratio between an interval's ends
+  std::vector<std::pair<std::string, double>> guide = {};  // the DC/OS guide's figures, which are rungs
 };
 [[nodiscard]] const std::vector<Dimension>& dimensions();
 
@@ -46,7 +45,6 @@ struct Ladder {
 
 // Runs every rung, because harm is not monotonic, and then bisects each change. Both ends of a change need two runs
 // that agree, out of three. `sides` are selectors. The ladder has the points so far even after an error.
-Status climb(const Subject& subject, const std::vector<std::string>& sides, Lab& lab,
-             Ladder& ladder);
+Status climb(const Subject& subject, const std::vector<std::string>& sides, Lab& lab, Ladder& ladder);
 
 }  // namespace zq::explore

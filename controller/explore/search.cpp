@@ -15,9 +15,7 @@ constexpr std::size_t kMostTriggers = 3;  // trials with which a finding is trie
 constexpr std::size_t kRateRuns = 10;
 
 // Laplace's estimate, which is never 0 or 1.
-double estimate(const Rate& rate) {
-  return static_cast<double>(rate.shown + 1) / static_cast<double>(rate.usable + 2);
-}
+double estimate(const Rate& rate) { return static_cast<double>(rate.shown + 1) / static_cast<double>(rate.usable + 2); }
 
 // Returns how many runs show a finding of this rate with a probability of 95 %.
 std::size_t runs_to_see(const Rate& rate) {
@@ -32,17 +30,15 @@ class Search {
   Status run() {
     const bool repeats = !options_.only.empty();
     ZQ_RETURN_IF_ERROR(repeat({Purpose::kControl, {}}, end_,
-                    [&](const Rate& rate) { return !repeats && rate.usable < kFirstControls; }));
-    const std::vector<Trial> order =
-        repeats ? options_.only : search_order(subject_, options_.seed);
-    for (std::size_t i = options_.shard; (repeats || i < order.size()) && !is_done_;
-         i += options_.shards) {
+                              [&](const Rate& rate) { return !repeats && rate.usable < kFirstControls; }));
+    const std::vector<Trial> order = repeats ? options_.only : search_order(subject_, options_.seed);
+    for (std::size_t i = options_.shard; (repeats || i < order.size()) && !is_done_; i += options_.shards) {
       const Trial& trial = order[i % order.size()];
       if (!check_allowed(subject_, lab_, trial)) continue;
       if (!fits(trial, end_)) break;
       const Task task{trial.empty() ? Purpose::kControl : Purpose::kSearch, trial};
       ZQ_RETURN_IF_ERROR(repeats ? run_once(task)
-                       : repeat(task, end_, [](const Rate& rate) { return rate.usable == 0; }));
+                                 : repeat(task, end_, [](const Rate& rate) { return rate.usable == 0; }));
       if (options_.until || lab_.now() >= end_ - options_.time / 3) ZQ_RETURN_IF_ERROR(follow_up_all());
     }
     return is_done_ ? Status() : follow_up_all();
@@ -65,22 +61,16 @@ class Search {
   }
 
   Status run_once(const Task& task) {
-    const Invariant expected =
-        task.finding == nullptr ? Invariant::kNotRecovered : task.finding->violation.code;
+    const Invariant expected = task.finding == nullptr ? Invariant::kNotRecovered : task.finding->violation.code;
     // Haste may be why the previous trial was unusable.
-    const bool brisk =
-        !impairs(task.trial) && (lab_.records().empty() || lab_.records().back().unusable.empty());
-    return lab_.run(task.key(),
-                    trial_file(subject_, task.trial, expected, task.purpose != Purpose::kControl),
-                    brisk);
+    const bool brisk = !impairs(task.trial) && (lab_.records().empty() || lab_.records().back().unusable.empty());
+    return lab_.run(task.key(), trial_file(subject_, task.trial, expected, task.purpose != Purpose::kControl), brisk);
   }
 
   // Runs the task while its rate so far `needs_more` runs.
-  Status repeat(const Task& task, MonoTime deadline,
-                const std::function<bool(const Rate&)>& needs_more) {
+  Status repeat(const Task& task, MonoTime deadline, const std::function<bool(const Rate&)>& needs_more) {
     for (Rate now = rate(task);
-         needs_more(now) && now.unusable < kMostUnusable + now.usable && fits(task.trial, deadline);
-         now = rate(task))
+         needs_more(now) && now.unusable < kMostUnusable + now.usable && fits(task.trial, deadline); now = rate(task))
       ZQ_RETURN_IF_ERROR(run_once(task));
     return {};
   }
@@ -105,8 +95,7 @@ class Search {
     std::vector<Discovery> all = findings_of(lab_.records());
     std::erase_if(all, [this](const Discovery& one) {
       const Invariant code = one.violation.code;
-      return one.seen_in.empty() || shrunk_.contains(one.signature) ||
-             options_.until.value_or(code) != code ||
+      return one.seen_in.empty() || shrunk_.contains(one.signature) || options_.until.value_or(code) != code ||
              (!options_.may_damage && type_of(code).of != InvariantClass::kOutage);
     });
     return all;
@@ -119,16 +108,13 @@ class Search {
   }
 
   Status confirm(const Discovery& finding) {
-    for (const std::string& name :
-         std::span(finding.seen_in).first(std::min(finding.seen_in.size(), kMostTriggers))) {
+    for (const std::string& name : std::span(finding.seen_in).first(std::min(finding.seen_in.size(), kMostTriggers))) {
       for (const auto trial = allowed_trial(name); trial && fits(*trial, end_);) {
         const Confirmation so_far = confirmation_of(lab_.records(), name, finding.signature);
         if (so_far.has_succeeded()) return {};
         if (so_far.has_failed()) break;
-        const bool needs_control =
-            so_far.control.usable < so_far.faulty.usable && so_far.faulty.shown > 0;
-        ZQ_RETURN_IF_ERROR(
-            run_once({needs_control ? Purpose::kControl : Purpose::kConfirm, *trial, &finding}));
+        const bool needs_control = so_far.control.usable < so_far.faulty.usable && so_far.faulty.shown > 0;
+        ZQ_RETURN_IF_ERROR(run_once({needs_control ? Purpose::kControl : Purpose::kConfirm, *trial, &finding}));
       }
     }
     return {};
@@ -143,9 +129,8 @@ class Search {
       for (const Trial& smaller : smaller_than(subject_, path.back())) {
         if (!check_allowed(subject_, lab_, smaller)) continue;
         const Task task{Purpose::kShrink, smaller, &finding};
-        ZQ_RETURN_IF_ERROR(repeat(task, halfway, [&](const Rate& now) {
-          return now.shown == 0 && now.usable < runs_to_see(finding.rate);
-        }));
+        ZQ_RETURN_IF_ERROR(repeat(
+            task, halfway, [&](const Rate& now) { return now.shown == 0 && now.usable < runs_to_see(finding.rate); }));
         if (rate(task).shown == 0) continue;
         path.push_back(smaller);
         break;
@@ -177,8 +162,7 @@ Status check_allowed(const Subject& subject, const Lab& lab, const Trial& trial)
       return fail(ErrorCode::kRefused, "--kinds does not allow '{}'", step.kind);
   }
   if (const Nanos length = length_of(subject, trial); length > allowed.longest_fault)
-    return fail(ErrorCode::kRefused, "it lasts {}, more than --longest-fault",
-                format_duration(length));
+    return fail(ErrorCode::kRefused, "it lasts {}, more than --longest-fault", format_duration(length));
   // These impairments are severe enough to act like partitions, but the planner's limits do not count them.
   Trial worst = trial;
   for (Step& step : worst) {
@@ -191,8 +175,7 @@ Status check_allowed(const Subject& subject, const Lab& lab, const Trial& trial)
 Status search(const Subject& subject, const SearchOptions& options, Lab& lab) {
   for (const Trial& trial : options.only) {
     if (const Status allowed = check_allowed(subject, lab, trial); !allowed)
-      return fail(ErrorCode::kInput, "cannot run the trial '{}': {}", name_of(trial),
-                  allowed.error().message);
+      return fail(ErrorCode::kInput, "cannot run the trial '{}': {}", name_of(trial), allowed.error().message);
   }
   return Search(subject, options, lab).run();
 }

@@ -41,11 +41,8 @@ std::vector<Trial> search_order(const Subject& subject, std::uint32_t seed) {
     if (step.kind == "drop" && step.length == "election") add({step});
   }
   // 88 % of partition failures need only one isolated node (Alquraan et al., OSDI 2018).
-  for (const auto& [kind, length] : {std::pair{"drop", "long"},
-                                     {"flap", "long"},
-                                     {"pause", "election"},
-                                     {"kill", "election"},
-                                     {"flood", "long"}}) {
+  for (const auto& [kind, length] :
+       {std::pair{"drop", "long"}, {"flap", "long"}, {"pause", "election"}, {"kill", "election"}, {"flood", "long"}}) {
     for (const char* shape : {"leader", "follower", "worker"}) {
       if (contains(steps, Step{shape, kind, length})) add({{shape, kind, length}});
     }
@@ -56,8 +53,7 @@ std::vector<Trial> search_order(const Subject& subject, std::uint32_t seed) {
       add({{"follower", "drop", "brief"}, {shape.name, "drop", "long"}});
   }
   const Step failover{"leader", "drop", "failover"};
-  for (const char* kind : {"drop", "kill", "pause"})
-    add({failover, {"successor", kind, "election"}});
+  for (const char* kind : {"drop", "kill", "pause"}) add({failover, {"successor", kind, "election"}});
 
   // The standard's distributions differ between libraries, but its engines do not.
   std::mt19937 random(seed);
@@ -93,15 +89,13 @@ std::vector<Trial> smaller_than(const Subject& subject, const Trial& trial) {
   };
   const std::vector<Shape> shapes = shapes_of(subject);
   for (std::size_t i = 0; i < trial.size(); ++i) {
-    for (const std::string& simpler :
-         std::ranges::find(shapes, trial[i].shape, &Shape::name)->simpler)
+    for (const std::string& simpler : std::ranges::find(shapes, trial[i].shape, &Shape::name)->simpler)
       replace(i, &Step::shape, simpler);
   }
   for (std::size_t i = 0; i < trial.size(); ++i) replace(i, &Step::kind, "drop");
   for (std::size_t i = 0; i < trial.size(); ++i) {
     if (trial[i].kind == "flood" || trial[i].length == "failover") continue;
-    replace(i, &Step::length,
-            fmt::format("{}s", std::ceil(to_seconds(length_of(subject, {trial[i]})) / 2)));
+    replace(i, &Step::length, fmt::format("{}s", std::ceil(to_seconds(length_of(subject, {trial[i]})) / 2)));
   }
   return all;
 }

@@ -44,8 +44,7 @@ struct Subject {
 Result<Subject> choose_subject(const Cluster& cluster, const std::string& system);
 // Completes the subject from the survey. It keeps conditions that are already in `steady`. Fails with kInput if the
 // system lacks a necessary bound.
-Status take_survey(Subject& subject, std::map<std::string, double> bounds,
-                   std::span<const Series> series);
+Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::span<const Series> series);
 
 // The parts of a generated experiment file, as TOML.
 struct ExperimentParts {

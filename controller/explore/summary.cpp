@@ -19,46 +19,38 @@ std::vector<std::string> gaps_of(const Summary& summary) {
         "The cluster was not healthy in run {}, and no finding explains that; the trial before may have damaged it",
         fmt::join(summary.unhealthy, ", ")));
   }
-  if (const auto untried = std::ranges::count(summary.cells, 0U, &CoverageCell::trials);
-      untried > 0)
-    gaps.push_back(fmt::format("{} of {} combinations of shape and kind were not tried", untried,
-                               summary.cells.size()));
-  gaps.push_back(
-      fmt::format("Sequences of faults were sampled with {}", plural(summary.sequences, "trial")));
+  if (const auto untried = std::ranges::count(summary.cells, 0U, &CoverageCell::trials); untried > 0)
+    gaps.push_back(
+        fmt::format("{} of {} combinations of shape and kind were not tried", untried, summary.cells.size()));
+  gaps.push_back(fmt::format("Sequences of faults were sampled with {}", plural(summary.sequences, "trial")));
   std::vector<std::string_view> unchecked;
   for (const InvariantType& type : invariant_types()) {
     if (type.of != InvariantClass::kNote && !summary.checked.contains(*find_invariant(type.name)))
       unchecked.push_back(type.name);
   }
-  if (!unchecked.empty())
-    gaps.push_back(fmt::format("No trial could check {}", fmt::join(unchecked, ", ")));
-  gaps.emplace_back(
-      "The search runs each trial once, so it can miss a defect that depends on timing");
+  if (!unchecked.empty()) gaps.push_back(fmt::format("No trial could check {}", fmt::join(unchecked, ", ")));
+  gaps.emplace_back("The search runs each trial once, so it can miss a defect that depends on timing");
   gaps.emplace_back("It injects no faults of disks, clocks or memory, and changes no membership");
   return gaps;
 }
 
-comparison::Shift interval_of(const Rate& rate) {
-  return comparison::share_interval({rate.shown, rate.usable});
-}
+comparison::Shift interval_of(const Rate& rate) { return comparison::share_interval({rate.shown, rate.usable}); }
 
 std::string describe_rate(const Rate& rate) {
   return fmt::format("{} of {} runs (95% interval: {:.0f} to {:.0f}%)", rate.shown, rate.usable,
                      100 * interval_of(rate).low, 100 * interval_of(rate).high);
 }
 
-std::string describe_finding(const Subject& subject, const Discovery& finding,
-                             const std::string& folder, std::size_t width) {
+std::string describe_finding(const Subject& subject, const Discovery& finding, const std::string& folder,
+                             std::size_t width) {
   const auto line = [width](const std::string& text) { return hanging("    ", text, width); };
   std::string text = line(fmt::format("{} (run {}).", finding.violation.full_text(), finding.run));
   if (const auto& tried = finding.confirmation) {
-    text += line(fmt::format("Repeated: {} of {} with the fault, {} of {} without (p = {:.2g}).",
-                             tried->faulty.shown, tried->faulty.usable, tried->control.shown,
-                             tried->control.usable, tried->p()));
+    text += line(fmt::format("Repeated: {} of {} with the fault, {} of {} without (p = {:.2g}).", tried->faulty.shown,
+                             tried->faulty.usable, tried->control.shown, tried->control.usable, tried->p()));
   }
   if (const auto trial = parse_trial(subject, finding.reproducer)) {
-    text += line(
-        fmt::format("{} showed it in {}:", title_of(subject, *trial), describe_rate(finding.rate)));
+    text += line(fmt::format("{} showed it in {}:", title_of(subject, *trial), describe_rate(finding.rate)));
     text += fmt::format("    {}/{}.toml\n", folder, finding.signature);
   }
   return text;
@@ -70,15 +62,12 @@ std::string coverage_map(const Summary& summary, bool color) {
   for (const Shape& shape : shapes) {
     std::string row = fmt::format("  {:19}", shape.name);
     for (const std::string_view kind : kKinds) {
-      const auto cell = std::ranges::find_if(summary.cells, [&](const auto& one) {
-        return one.shape == shape.name && one.kind == kind;
-      });
+      const auto cell = std::ranges::find_if(
+          summary.cells, [&](const auto& one) { return one.shape == shape.name && one.kind == kind; });
       if (cell == summary.cells.end()) break;  // the kinds that need an isolated node come last
       const bool found = !cell->signatures.empty();
-      const std::string mark =
-          cell->trials == 0 ? "-" : fmt::format("{}{}", found ? "!" : "", cell->trials);
-      row += styled(fmt::format(" {:>{}}", mark, kind.size()), found ? Style::kBad : Style::kPlain,
-                    color);
+      const std::string mark = cell->trials == 0 ? "-" : fmt::format("{}{}", found ? "!" : "", cell->trials);
+      row += styled(fmt::format(" {:>{}}", mark, kind.size()), found ? Style::kBad : Style::kPlain, color);
     }
     text += row + "\n";
   }
@@ -129,10 +118,8 @@ Summary summarise(const Subject& subject, std::span<const TrialRecord> records) 
   }
   for (const TrialRecord& record : records) {
     summary.took += record.took;
-    if (!record.damage.empty() && record.violations.empty())
-      summary.unhealthy.push_back(record.run);
-    for (const auto& [signature, violation] : record.violations)
-      summary.checked.insert(violation.code);
+    if (!record.damage.empty() && record.violations.empty()) summary.unhealthy.push_back(record.run);
+    for (const auto& [signature, violation] : record.violations) summary.checked.insert(violation.code);
     if (!record.unusable.empty()) {
       ++summary.unusable;
       continue;
@@ -143,11 +130,9 @@ Summary summarise(const Subject& subject, std::span<const TrialRecord> records) 
     const Trial trial = parse_trial(subject, record.key.trial).value_or(Trial());
     if (trial.size() > 1) ++summary.sequences;
     for (CoverageCell& cell : summary.cells) {
-      if (trial.empty() || trial.back().shape != cell.shape || trial.back().kind != cell.kind)
-        continue;
+      if (trial.empty() || trial.back().shape != cell.shape || trial.back().kind != cell.kind) continue;
       ++cell.trials;
-      for (const auto& [signature, violation] : record.violations)
-        cell.signatures.insert(signature);
+      for (const auto& [signature, violation] : record.violations) cell.signatures.insert(signature);
     }
   }
   summary.not_covered = gaps_of(summary);
@@ -158,49 +143,41 @@ std::string Summary::reproducer_file(const Discovery& finding) const {
   const auto trial = parse_trial(subject, finding.reproducer);
   if (!trial) return "";
   constexpr std::size_t kCommentWidth = 98;
-  const std::string comment = fmt::format(
-      "Found by zonequake explore ({}): {}. This experiment showed it in {}.",
-      to_string(finding.certainty), finding.violation.full_text(), describe_rate(finding.rate));
+  const std::string comment =
+      fmt::format("Found by zonequake explore ({}): {}. This experiment showed it in {}.", to_string(finding.certainty),
+                  finding.violation.full_text(), describe_rate(finding.rate));
   std::string head;
-  for (const std::string& line : wrap(to_plain_text(first_line(comment)), kCommentWidth))
-    head += "# " + line + "\n";
+  for (const std::string& line : wrap(to_plain_text(first_line(comment)), kCommentWidth)) head += "# " + line + "\n";
   return head + trial_file(subject, *trial, finding.violation.code);
 }
 
 std::string Summary::text(const std::string& folder, std::size_t width, bool color) const {
-  std::string text = hanging(
-      "",
-      fmt::format("{} in {} of {} in {} ({} without a fault, {} unusable)",
-                  findings.empty() ? "No finding" : plural(findings.size(), "finding"),
-                  plural(trials, "trial"), subject.system, rounded(took), controls, unusable),
-      width);
+  std::string text = hanging("",
+                             fmt::format("{} in {} of {} in {} ({} without a fault, {} unusable)",
+                                         findings.empty() ? "No finding" : plural(findings.size(), "finding"),
+                                         plural(trials, "trial"), subject.system, rounded(took), controls, unusable),
+                             width);
   for (const Discovery& finding : findings) {
-    const bool is_defect =
-        finding.certainty <= Certainty::kWithoutFault && finding.violation.documented.empty();
+    const bool is_defect = finding.certainty <= Certainty::kWithoutFault && finding.violation.documented.empty();
     text +=
-        fmt::format("\n  {} ({}, {})\n",
-                    styled(finding.signature, is_defect ? Style::kBad : Style::kWarning, color),
+        fmt::format("\n  {} ({}, {})\n", styled(finding.signature, is_defect ? Style::kBad : Style::kWarning, color),
                     to_string(type_of(finding.violation.code).of), to_string(finding.certainty));
     text += describe_finding(subject, finding, folder, width);
   }
-  text += "\nTrials of the search, by their last step (! finding, - not tried)\n" +
-          coverage_map(*this, color) + "\nNot covered\n";
+  text += "\nTrials of the search, by their last step (! finding, - not tried)\n" + coverage_map(*this, color) +
+          "\nNot covered\n";
   for (const std::string& gap : not_covered) text += hanging("  - ", gap + ".", width);
   return text;
 }
 
 nlohmann::json Summary::json() const {
   using Json = nlohmann::json;
-  Json found = Json::array(), shapes = Json::array(), covered = Json::array(),
-       codes = Json::array();
+  Json found = Json::array(), shapes = Json::array(), covered = Json::array(), codes = Json::array();
   for (const Discovery& finding : findings) found.push_back(finding_json(*this, finding));
-  for (const Shape& shape : shapes_of(subject))
-    shapes.push_back({{"name", shape.name}, {"title", shape.title}});
+  for (const Shape& shape : shapes_of(subject)) shapes.push_back({{"name", shape.name}, {"title", shape.title}});
   for (const CoverageCell& cell : cells)
-    covered.push_back({{"shape", cell.shape},
-                       {"kind", cell.kind},
-                       {"trials", cell.trials},
-                       {"signatures", cell.signatures}});
+    covered.push_back(
+        {{"shape", cell.shape}, {"kind", cell.kind}, {"trials", cell.trials}, {"signatures", cell.signatures}});
   for (const Invariant code : checked) codes.push_back(to_string(code));
   return {{"format", "zonequake-exploration"},
           {"seconds", to_seconds(took)},

@@ -22,8 +22,8 @@ struct Summary {
   std::size_t trials = 0, controls = 0, unusable = 0,
               sequences = 0;  // the first includes the others
   Nanos took{};
-  std::vector<RunId> unhealthy = {};  // trials with signs of damage that no finding explains
-  std::set<Invariant> checked = {};   // decided in some trial
+  std::vector<RunId> unhealthy = {};          // trials with signs of damage that no finding explains
+  std::set<Invariant> checked = {};           // decided in some trial
   std::vector<std::string> not_covered = {};  // sentences
 
   // Returns a finding's experiment file, or an empty string if it has no reproducer.

@@ -14,9 +14,7 @@ namespace {
 constexpr double kSlowestFlood = 50;  // writes per second
 constexpr double kFloodMargin = 1.3;  // a log is truncated only from time to time
 
-std::string voter(std::size_t index) {
-  return index == 0 ? "lead" : fmt::format("follower{}", index);
-}
+std::string voter(std::size_t index) { return index == 0 ? "lead" : fmt::format("follower{}", index); }
 
 Shape::Sides voters_from(std::size_t first, std::size_t end) {
   Shape::Sides all;
@@ -32,8 +30,7 @@ std::vector<Shape::Sides> ring_links(std::size_t voters) {
   std::vector<Shape::Sides> links;
   for (std::size_t one = 0; one < voters; ++one) {
     for (std::size_t other = one + 1; other < voters; ++other) {
-      if (std::min(other - one, voters + one - other) > reach)
-        links.push_back({voter(one), voter(other)});
+      if (std::min(other - one, voters + one - other) > reach) links.push_back({voter(one), voter(other)});
     }
   }
   return links;
@@ -58,19 +55,14 @@ double seconds_of(const Subject& subject, StepLength length) {
 // The constants are the time that an outage needs to show, after the time that the invariants allow for it.
 std::optional<StepLength> step_length(const Subject& subject, const Step& step) {
   if (step.kind == "flood")
-    return StepLength{
-        {"election_max"},
-        std::ceil(kFloodMargin * subject.traits.promises.log_entries / kSlowestFlood)};
+    return StepLength{{"election_max"}, std::ceil(kFloodMargin * subject.traits.promises.log_entries / kSlowestFlood)};
   if (step.length == "brief") return StepLength{{}, kShortestStep};
-  if (step.length == "election" || step.length == "failover")
-    return StepLength{{"election_max"}, 3};
+  if (step.length == "election" || step.length == "failover") return StepLength{{"election_max"}, 3};
   if (step.length == "long") {
-    const StepLength rejoin{{"reregister_max", "election_max"}, 4},
-        replace{{"unreachable_max", "reschedule_max"}, 4};
-    const bool replaces = std::ranges::all_of(
-        replace.bounds, [&](auto& name) { return subject.bounds.contains(name); });
-    return replaces && seconds_of(subject, replace) > seconds_of(subject, rejoin) ? replace
-                                                                                  : rejoin;
+    const StepLength rejoin{{"reregister_max", "election_max"}, 4}, replace{{"unreachable_max", "reschedule_max"}, 4};
+    const bool replaces =
+        std::ranges::all_of(replace.bounds, [&](auto& name) { return subject.bounds.contains(name); });
+    return replaces && seconds_of(subject, replace) > seconds_of(subject, rejoin) ? replace : rejoin;
   }
   const auto time = parse_duration(step.length);
   if (!time || to_seconds(*time) < kShortestStep) return std::nullopt;
@@ -81,8 +73,7 @@ std::optional<StepLength> step_length(const Subject& subject, const Step& step) 
 std::string settings_of(const Subject& subject, const Step& step) {
   const double election = subject.bounds.at("election_max");
   if (step.kind == "reject") return "reject  = true\n";
-  if (step.kind == "delay")
-    return fmt::format("delay   = \"{:.0f}ms\"\n", std::min(election / 8, 1.0) * 1000);
+  if (step.kind == "delay") return fmt::format("delay   = \"{:.0f}ms\"\n", std::min(election / 8, 1.0) * 1000);
   if (step.kind == "loss") return "loss    = \"30%\"\n";
   if (step.kind == "rate") return "rate    = \"500kbit\"\n";
   if (step.kind == "gray") return "gray    = \"50%\"\n";
@@ -94,16 +85,15 @@ std::string settings_of(const Subject& subject, const Step& step) {
 std::string faults_of(const Subject& subject, const Step& step) {
   const Shape shape = shape_of(subject, step);
   if (step.kind == "pause" || step.kind == "kill") {
-    return fmt::format("[[phase.fault]]\nkind  = \"{}\"\nnodes = \"{}\"\n", step.kind,
-                       shape.links[0][0]);
+    return fmt::format("[[phase.fault]]\nkind  = \"{}\"\nnodes = \"{}\"\n", step.kind, shape.links[0][0]);
   }
   std::string text;
   if (step.kind == "flood") {
     text = fmt::format("until = \"sum(write.flooded) >= baseline + {:.0f}\"\n",
                        kFloodMargin * subject.traits.promises.log_entries);
   } else if (step.length == "failover") {
-    text = fmt::format("until = \"count({} == 1) == 1 and max({}) == 0\"\n", subject.leads(),
-                       subject.leads("node=lead"));
+    text =
+        fmt::format("until = \"count({} == 1) == 1 and max({}) == 0\"\n", subject.leads(), subject.leads("node=lead"));
   }
   for (const Shape::Sides& sides : shape.links) {
     text += fmt::format("[[phase.fault]]\nkind    = \"{}\"\n", impairs({step}) ? "impair"
@@ -111,8 +101,7 @@ std::string faults_of(const Subject& subject, const Step& step) {
                                                                                : "partition");
     text += shape.one_way ? fmt::format("from    = \"{}\"\nto      = \"{}\"\n", sides[0], sides[1])
                           : fmt::format("between = [\"{}\"]\n", fmt::join(sides, "\", \""));
-    if (shape.port != 0)
-      text += fmt::format("protocol = \"tcp\"\nside_ports = [\"{}\", \"\"]\n", shape.port);
+    if (shape.port != 0) text += fmt::format("protocol = \"tcp\"\nside_ports = [\"{}\", \"\"]\n", shape.port);
     text += settings_of(subject, step);
   }
   return text;
@@ -127,8 +116,7 @@ std::string selections_for(const Subject& subject, const std::string& phases) {
       {"successor", leader},
       {"worker", "one(!voters)"}};
   for (std::size_t i = 1; i < subject.voters; ++i)
-    all.emplace_back(voter(i),
-                     fmt::format("one(voters & !{})", fmt::join(voters_from(0, i), " & !")));
+    all.emplace_back(voter(i), fmt::format("one(voters & !{})", fmt::join(voters_from(0, i), " & !")));
   std::string text, used = phases;
   for (auto entry = all.rbegin(); entry != all.rend(); ++entry) {
     if (used.find(entry->first) == std::string::npos) continue;
@@ -148,34 +136,25 @@ std::vector<Shape> shapes_of(const Subject& subject) {
     shape.simpler = std::move(simpler);
     if (fits) all.push_back(std::move(shape));
   };
-  add(voters > 2,
-      {"bridge", "the link between the leader and a follower", {{"lead", "follower1"}}});
-  add(subject.has_shared_zones, {"leader-zone", "the leader's zone", {isolating("zone_of(lead)")}},
-      {"leader"});
+  add(voters > 2, {"bridge", "the link between the leader and a follower", {{"lead", "follower1"}}});
+  add(subject.has_shared_zones, {"leader-zone", "the leader's zone", {isolating("zone_of(lead)")}}, {"leader"});
   add(subject.has_shared_zones,
-      {"other-zone", "a zone without the leader", {isolating("zone_of(one(!zone_of(lead)))")}},
-      {"follower", "worker"});
+      {"other-zone", "a zone without the leader", {isolating("zone_of(one(!zone_of(lead)))")}}, {"follower", "worker"});
   add(subject.has_workers, {"worker", "a node that does not vote", {isolating("worker")}});
-  add(subject.has_workers, {"worker-bridge",
-                            "the link between the leader and a node that does not vote",
-                            {{"lead", "worker"}}});
-  const std::string minority =
-      fmt::format("({})", fmt::join(voters_from(0, (voters - 1) / 2), " | "));
+  add(subject.has_workers,
+      {"worker-bridge", "the link between the leader and a node that does not vote", {{"lead", "worker"}}});
+  const std::string minority = fmt::format("({})", fmt::join(voters_from(0, (voters - 1) / 2), " | "));
   add(voters > 4, {"halves", "a minority that has the leader", {isolating(minority)}}, {"leader"});
   Shape::Sides spokes = voters_from(2, voters);
   add(voters > 4,
-      {"star-without-leader",
-       "the leader, and all links but those of one follower",
-       {isolating("lead"), spokes}},
+      {"star-without-leader", "the leader, and all links but those of one follower", {isolating("lead"), spokes}},
       {"leader", "star"});
   spokes.emplace_back("lead");
   add(voters > 3, {"star", "all links but those of one follower", {spokes}}, {"bridge"});
   add(voters > 2, {"leader-star", "all links between followers", {voters_from(1, voters)}});
-  add(voters > 3, {"ring", "all links but those of a ring of majorities", ring_links(voters)},
-      {"bridge"});
+  add(voters > 3, {"ring", "all links but those of a ring of majorities", ring_links(voters)}, {"bridge"});
   for (const auto& [name, title, node] :
-       {std::array<std::string, 3>{"leader", "the leader", "lead"},
-        {"follower", "a follower", "follower1"}}) {
+       {std::array<std::string, 3>{"leader", "the leader", "lead"}, {"follower", "a follower", "follower1"}}) {
     add(true, {"to-" + name, "the packets to " + title, {{"!" + node, node}}, true});
     add(true, {"from-" + name, "the packets from " + title, {isolating(node)}, true});
     add(subject.peer_port != 0, {name + "-port",
@@ -184,23 +163,20 @@ std::vector<Shape> shapes_of(const Subject& subject) {
                                  false,
                                  subject.peer_port});
   }
-  add(true, {"all", "all links between the voters", {voters_from(0, voters)}},
-      {"leader", "follower"});
+  add(true, {"all", "all links between the voters", {voters_from(0, voters)}}, {"leader", "follower"});
   add(true, {"successor", "the new leader", {isolating("successor")}});
   return all;
 }
 
 bool applies(const Subject& subject, const Shape& shape, std::string_view kind) {
   const Promises& promises = subject.traits.promises;
-  if (kind == "flood")
-    return shape.isolates() && promises.log_entries > 0 && promises.supports(ClientKind::kFlood);
+  if (kind == "flood") return shape.isolates() && promises.log_entries > 0 && promises.supports(ClientKind::kFlood);
   return shape.isolates() || (kind != "pause" && kind != "kill");
 }
 
 std::string name_of(const Trial& trial) {
   std::vector<std::string> steps;
-  for (const Step& step : trial)
-    steps.push_back(fmt::format("{}/{}/{}", step.shape, step.kind, step.length));
+  for (const Step& step : trial) steps.push_back(fmt::format("{}/{}/{}", step.shape, step.kind, step.length));
   return steps.empty() ? "none" : fmt::to_string(fmt::join(steps, "+"));
 }
 
@@ -218,12 +194,9 @@ Result<Trial> parse_trial(const Subject& subject, std::string_view name) {
     const Step step{std::string(words[0]), std::string(words[1]), std::string(words[2])};
     const auto shape = std::ranges::find(shapes, step.shape, &Shape::name);
     if (shape == shapes.end())
-      return invalid(
-          fmt::format("the shapes of this cluster are {}", fmt::join(names_of(shapes), ", ")));
-    if (!contains(kKinds, step.kind))
-      return invalid(fmt::format("the kinds are {}", fmt::join(kKinds, ", ")));
-    if (!applies(subject, *shape, step.kind))
-      return invalid("its kind does not apply to its shape on this system");
+      return invalid(fmt::format("the shapes of this cluster are {}", fmt::join(names_of(shapes), ", ")));
+    if (!contains(kKinds, step.kind)) return invalid(fmt::format("the kinds are {}", fmt::join(kKinds, ", ")));
+    if (!applies(subject, *shape, step.kind)) return invalid("its kind does not apply to its shape on this system");
     if (!step_length(subject, step))
       return invalid("a length is brief, election, long, failover, or a duration of at least 2s");
     trial.push_back(step);
@@ -244,14 +217,12 @@ std::string title_of(const Subject& subject, const Trial& trial) {
                                                                  "partition of"};
   std::vector<std::string> steps;
   for (const Step& step : trial) {
-    const std::string length =
-        step.kind == "flood" ? "until it needs a snapshot"
-        : step.length == "failover"
-            ? "until there is a new leader"
-            : fmt::format("for {:.0f} s", to_seconds(length_of(subject, {step})));
-    steps.push_back(fmt::format(
-        "{} {} {}", *(kWords.begin() + (std::ranges::find(kKinds, step.kind) - kKinds.begin())),
-        shape_of(subject, step).title, length));
+    const std::string length = step.kind == "flood" ? "until it needs a snapshot"
+                               : step.length == "failover"
+                                   ? "until there is a new leader"
+                                   : fmt::format("for {:.0f} s", to_seconds(length_of(subject, {step})));
+    steps.push_back(fmt::format("{} {} {}", *(kWords.begin() + (std::ranges::find(kKinds, step.kind) - kKinds.begin())),
+                                shape_of(subject, step).title, length));
   }
   return steps.empty() ? "No fault" : fmt::format("A {}", fmt::join(steps, ", then a "));
 }
@@ -268,27 +239,23 @@ bool impairs(const Trial& trial) {
   });
 }
 
-std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected,
-                       bool faults) {
+std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected, bool faults) {
   if (trial.empty()) return trial_file(subject, {{"leader", "drop", "election"}}, expected, false);
   std::string phases;
   for (std::size_t i = 0; i < trial.size(); ++i) {
     auto [terms, seconds] = *step_length(subject, trial[i]);
     terms.push_back(short_number(seconds) + "s");
-    phases += fmt::format("[[phase]]\nname  = \"step-{}\"\nlasts = \"{}\"\n{}\n", i + 1,
-                          fmt::join(terms, " + "), faults ? faults_of(subject, trial[i]) : "");
+    phases += fmt::format("[[phase]]\nname  = \"step-{}\"\nlasts = \"{}\"\n{}\n", i + 1, fmt::join(terms, " + "),
+                          faults ? faults_of(subject, trial[i]) : "");
   }
-  ExperimentParts parts{
-      .title = title_of(subject, faults ? trial : Trial()),
-      .select = selections_for(subject, phases),
-      .phases = phases,
-      .expectations = fmt::format("[[expect]]\ninvariant = \"{}\"\n", to_string(expected))};
-  for (const ClientKind client :
-       {ClientKind::kRegisters, ClientKind::kWatches, ClientKind::kLocks}) {
+  ExperimentParts parts{.title = title_of(subject, faults ? trial : Trial()),
+                        .select = selections_for(subject, phases),
+                        .phases = phases,
+                        .expectations = fmt::format("[[expect]]\ninvariant = \"{}\"\n", to_string(expected))};
+  for (const ClientKind client : {ClientKind::kRegisters, ClientKind::kWatches, ClientKind::kLocks}) {
     if (subject.traits.promises.supports(client)) parts.clients.push_back(client);
   }
-  if (std::ranges::count(trial, "flood", &Step::kind) > 0)
-    parts.clients.push_back(ClientKind::kFlood);
+  if (std::ranges::count(trial, "flood", &Step::kind) > 0) parts.clients.push_back(ClientKind::kFlood);
   parts.kills = faults && std::ranges::count(trial, "kill", &Step::kind) > 0;
   return experiment_file(subject, parts);
 }

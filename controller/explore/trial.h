@@ -27,8 +27,8 @@ struct Shape {
 [[nodiscard]] std::vector<Shape> shapes_of(const Subject& subject);
 
 // The kind "flood" drops packets until the others have written more than the system's log keeps.
-inline constexpr std::array<std::string_view, 10> kKinds{
-    "drop", "reject", "flap", "delay", "loss", "rate", "gray", "pause", "kill", "flood"};
+inline constexpr std::array<std::string_view, 10> kKinds{"drop", "reject", "flap",  "delay", "loss",
+                                                         "rate", "gray",   "pause", "kill",  "flood"};
 [[nodiscard]] bool applies(const Subject& subject, const Shape& shape, std::string_view kind);
 
 // `length` is "brief", "election", "long", "failover" (until there is a new leader) or a duration.

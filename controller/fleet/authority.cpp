@@ -38,9 +38,8 @@ std::string text_of(const Memory& memory) {
 
 Result<std::string> to_pem(const Key& key) {
   const Memory memory(BIO_new(BIO_s_mem()));
-  ZQ_RETURN_IF_ERROR(done(
-      PEM_write_bio_PrivateKey(memory.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1,
-      "writing a key"));
+  ZQ_RETURN_IF_ERROR(done(PEM_write_bio_PrivateKey(memory.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1,
+                          "writing a key"));
   return text_of(memory);
 }
 
@@ -64,8 +63,7 @@ Result<Signer> read_signer(const std::string& pem) {
     signer.certificates.push_back(std::move(next));
   }
   if (signer.key && !signer.certificates.empty()) return signer;
-  return fail(ErrorCode::kInput,
-              "cannot read the certificate authority: it does not contain a key and a certificate");
+  return fail(ErrorCode::kInput, "cannot read the certificate authority: it does not contain a key and a certificate");
 }
 
 Status add_extension(X509* certificate, X509* issuer, int nid, const std::string& value) {
@@ -88,11 +86,10 @@ Result<Cert> sign(const Wanted& wanted, const Key& subject_key, X509* issuer, co
   Cert certificate(X509_new());
   X509* const made = certificate.get();
   std::array<unsigned char, 16> serial{};
-  ZQ_RETURN_IF_ERROR(done(made != nullptr && RAND_bytes(serial.data(), serial.size()) == 1,
-                "generating a serial number"));
+  ZQ_RETURN_IF_ERROR(
+      done(made != nullptr && RAND_bytes(serial.data(), serial.size()) == 1, "generating a serial number"));
   serial[0] &= 0x7f;
-  const std::unique_ptr<BIGNUM, FreedBy<BN_free>> number(
-      BN_bin2bn(serial.data(), serial.size(), nullptr));
+  const std::unique_ptr<BIGNUM, FreedBy<BN_free>> number(BN_bin2bn(serial.data(), serial.size(), nullptr));
   BN_to_ASN1_INTEGER(number.get(), X509_get_serialNumber(made));
   X509_set_version(made, 2);
   // The certificate is backdated by a day, because a node's clock may be behind.
@@ -102,12 +99,12 @@ Result<Cert> sign(const Wanted& wanted, const Key& subject_key, X509* issuer, co
   X509_set_pubkey(made, subject_key.get());
   X509_NAME* const name = X509_get_subject_name(made);
   const auto* const text = reinterpret_cast<const unsigned char*>(wanted.name.c_str());
-  ZQ_RETURN_IF_ERROR(done(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1,
-                "naming a certificate"));
+  ZQ_RETURN_IF_ERROR(
+      done(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, text, -1, -1, 0) == 1, "naming a certificate"));
   X509_set_issuer_name(made, issuer == nullptr ? name : X509_get_subject_name(issuer));
   ZQ_RETURN_IF_ERROR(add_extension(made, made, NID_subject_key_identifier, "hash"));
-  ZQ_RETURN_IF_ERROR(add_extension(made, issuer == nullptr ? made : issuer, NID_authority_key_identifier,
-                         "keyid:always"));
+  ZQ_RETURN_IF_ERROR(
+      add_extension(made, issuer == nullptr ? made : issuer, NID_authority_key_identifier, "keyid:always"));
   for (const auto& [nid, value] : wanted.extensions) {
     ZQ_RETURN_IF_ERROR(add_extension(made, issuer, nid, value));
   }
@@ -116,13 +113,12 @@ Result<Cert> sign(const Wanted& wanted, const Key& subject_key, X509* issuer, co
 }
 
 // Creates a CA certificate, which is self-signed or signed by another CA.
-Result<Cert> sign_authority(const std::string& name, const Key& subject_key, X509* issuer,
-                            const Key& key) {
-  return sign({name,
-               kAuthorityValid,
-               {{NID_basic_constraints, "critical,CA:TRUE,pathlen:1"},
-                {NID_key_usage, "critical,keyCertSign,cRLSign"}}},
-              subject_key, issuer, key);
+Result<Cert> sign_authority(const std::string& name, const Key& subject_key, X509* issuer, const Key& key) {
+  return sign(
+      {name,
+       kAuthorityValid,
+       {{NID_basic_constraints, "critical,CA:TRUE,pathlen:1"}, {NID_key_usage, "critical,keyCertSign,cRLSign"}}},
+      subject_key, issuer, key);
 }
 
 std::string folder_of(Role role) { return fmt::format("{}s", to_string(role)); }
@@ -143,11 +139,10 @@ Status make_folder(const std::string& path) {
 Result<Authority> Authority::create(const std::string& folder) {
   Authority authority(folder);
   if (std::filesystem::exists(authority.path())) {
-    return fail(
-        ErrorCode::kExists,
-        "{} already has a certificate authority; use 'zonequake pki issue' to issue certificates, "
-        "or 'zonequake pki rotate' to replace its key",
-        folder);
+    return fail(ErrorCode::kExists,
+                "{} already has a certificate authority; use 'zonequake pki issue' to issue certificates, "
+                "or 'zonequake pki rotate' to replace its key",
+                folder);
   }
   ZQ_RETURN_IF_ERROR(make_folder(folder));
   ZQ_RETURN_IF_ERROR(authority.rotate(Old::kDropped));
@@ -157,8 +152,7 @@ Result<Authority> Authority::create(const std::string& folder) {
 Result<Authority> Authority::open(const std::string& folder) {
   Authority authority(folder);
   if (std::filesystem::exists(authority.path())) return authority;
-  return fail(ErrorCode::kNotFound,
-              "{} has no certificate authority; create one with 'zonequake pki init'", folder);
+  return fail(ErrorCode::kNotFound, "{} has no certificate authority; create one with 'zonequake pki init'", folder);
 }
 
 Status Authority::rotate(Old old) {
@@ -191,8 +185,8 @@ Result<std::string> issue_identity(const std::string& authority_pem, const Ident
   ZQ_RETURN_IF_ERROR(done(key != nullptr, "generating a key"));
   const bool serves = identity.role == Role::kAgent;
   // Controllers verify the node's name as a DNS name. The key usage keeps agents and controllers from swapping roles.
-  const std::string names = fmt::format("URI:{}{}", to_uri(identity),
-                                        serves ? fmt::format(",DNS:{}", identity.name) : "");
+  const std::string names =
+      fmt::format("URI:{}{}", to_uri(identity), serves ? fmt::format(",DNS:{}", identity.name) : "");
   ZQ_TRY(const Cert certificate, sign({identity.name,
                                        valid,
                                        {{NID_basic_constraints, "critical,CA:FALSE"},
@@ -210,8 +204,7 @@ Result<std::string> issue_identity(const std::string& authority_pem, const Ident
   return pem;
 }
 
-Result<Authority::Issued> Authority::issue(const Identity& identity,
-                                           std::chrono::days valid) const {
+Result<Authority::Issued> Authority::issue(const Identity& identity, std::chrono::days valid) const {
   ZQ_TRY(const std::string authority_pem, read_file(path()));
   ZQ_TRY(const std::string pem, issue_identity(authority_pem, identity, valid));
   const std::string folder = folder_ + "/" + folder_of(identity.role);
@@ -227,8 +220,7 @@ Result<std::vector<Authority::Issued>> Authority::issued() const {
   for (const std::string_view role : kRoles) {
     std::vector<std::string> paths;
     std::error_code error;
-    for (const auto& entry :
-         std::filesystem::directory_iterator(folder_ + "/" + folder_of(*find_role(role)), error)) {
+    for (const auto& entry : std::filesystem::directory_iterator(folder_ + "/" + folder_of(*find_role(role)), error)) {
       if (entry.path().extension() == ".pem") paths.push_back(entry.path());
     }
     std::ranges::sort(paths);

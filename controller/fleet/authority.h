@@ -14,9 +14,9 @@
 
 namespace zq {
 
-// Returns the text of a new identity file. `authority_pem` has a CA's key and then its certificates, the key's own last.
-Result<std::string> issue_identity(const std::string& authority_pem, const Identity& identity,
-                                   std::chrono::days valid);
+// Returns the text of a new identity file. `authority_pem` has a CA's key and then its certificates, the key's own
+// last.
+Result<std::string> issue_identity(const std::string& authority_pem, const Identity& identity, std::chrono::days valid);
 
 class Authority {
  public:

@@ -17,10 +17,9 @@ inline void add_batches(const std::vector<std::size_t>& nodes, std::size_t size,
   }
 }
 
-// Adds batches of nodes that lose packets while the gate is attached or detached. Plain workers go together up to 1 % of
-// the cluster. Any other node goes alone, as it may be part of a quorum.
-inline void add_disturbing_batches(const Cluster& cluster, const std::vector<std::size_t>& nodes,
-                                   Batches& batches) {
+// Adds batches of nodes that lose packets while the gate is attached or detached. Plain workers go together up to 1 %
+// of the cluster. Any other node goes alone, as it may be part of a quorum.
+inline void add_disturbing_batches(const Cluster& cluster, const std::vector<std::size_t>& nodes, Batches& batches) {
   constexpr std::size_t kNodesPerDisturbed = 100;
   std::vector<std::size_t> workers, others;
   for (const std::size_t node : nodes) {
@@ -28,8 +27,7 @@ inline void add_disturbing_batches(const Cluster& cluster, const std::vector<std
     (roles.size() == 1 && *roles.begin() == "agent" ? workers : others).push_back(node);
   }
   add_batches(others, 1, batches);
-  add_batches(workers, std::max<std::size_t>(1, cluster.nodes.size() / kNodesPerDisturbed),
-              batches);
+  add_batches(workers, std::max<std::size_t>(1, cluster.nodes.size() / kNodesPerDisturbed), batches);
 }
 
 }  // namespace zq

@@ -63,21 +63,18 @@ struct FleetSession::Connection {
     if (!stub) return fail(ErrorCode::kNotFound, "{} has no agent", node);
     if (dropped) return fail(ErrorCode::kUnavailable, "the agent of {} is lost", node);
     if (away) {
-      return fail(ErrorCode::kUnavailable,
-                  "{} is disconnected from the controller by the run's faults", node);
+      return fail(ErrorCode::kUnavailable, "{} is disconnected from the controller by the run's faults", node);
     }
     return {};
   }
 
-  [[nodiscard]] tl::unexpected<Error> failure(const grpc::Status& status,
-                                              const CallOptions& options) const {
+  [[nodiscard]] tl::unexpected<Error> failure(const grpc::Status& status, const CallOptions& options) const {
     if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "{}: {}", node, kStopped);
     if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
-      return fail(ErrorCode::kTimeout, "the agent of {} at {} did not answer within {}", node,
-                  address, format_duration(options.timeout));
+      return fail(ErrorCode::kTimeout, "the agent of {} at {} did not answer within {}", node, address,
+                  format_duration(options.timeout));
     }
-    return fail(code_of(status), "{}: {}{}", node, status.error_message(),
-                connector->forwarding_failure(node));
+    return fail(code_of(status), "{}: {}{}", node, status.error_message(), connector->forwarding_failure(node));
   }
 
   // Returns the results of agents that have not been called, for call_some() to fill in.
@@ -86,9 +83,8 @@ struct FleetSession::Connection {
     PerAgent<Reply> results;
     for (const Connection& agent : agents) {
       const Status callable = agent.check_callable();
-      results.emplace_back(
-          callable ? fail(ErrorCode::kNotFound, "the agent of {} was not queried", agent.node)
-                   : tl::unexpected(callable.error()));
+      results.emplace_back(callable ? fail(ErrorCode::kNotFound, "the agent of {} was not queried", agent.node)
+                                    : tl::unexpected(callable.error()));
     }
     return results;
   }
@@ -96,9 +92,9 @@ struct FleetSession::Connection {
   // Calls an RPC on the agents of `nodes` in parallel, waits for them and replaces their `results`. `answered` is
   // called from gRPC's threads as each reply arrives.
   template <class Reply>
-  static void call_some(std::span<const Connection> agents, std::span<const std::size_t> nodes,
-                        Rpc<Reply> rpc, const RequestFor& request_for, CallOptions options,
-                        PerAgent<Reply>& results, const Answered<Reply>& answered = nullptr) {
+  static void call_some(std::span<const Connection> agents, std::span<const std::size_t> nodes, Rpc<Reply> rpc,
+                        const RequestFor& request_for, CallOptions options, PerAgent<Reply>& results,
+                        const Answered<Reply>& answered = nullptr) {
     struct Slot {
       grpc::ClientContext context;
       grpc::ByteBuffer request;
@@ -109,8 +105,8 @@ struct FleetSession::Connection {
     std::latch open(std::ssize(nodes));
     const std::string path = fmt::format("/{}/{}", zonequake::Agent::service_full_name(), rpc.name);
     options.timeout += fan_out_time(nodes.size());
-    const gpr_timespec deadline = gpr_time_add(
-        gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(options.timeout.count(), GPR_TIMESPAN));
+    const gpr_timespec deadline =
+        gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(options.timeout.count(), GPR_TIMESPAN));
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       const Connection& agent = agents[nodes[i]];
       if (!agent.check_callable() || options.stop.stop_requested()) {
@@ -147,8 +143,8 @@ struct FleetSession::Connection {
 
   // Like call_some(), for all agents or for those that `is_called` selects.
   template <class Reply>
-  static PerAgent<Reply> call_all(std::span<const Connection> agents, Rpc<Reply> rpc,
-                                  const RequestFor& request_for, const CallOptions& options,
+  static PerAgent<Reply> call_all(std::span<const Connection> agents, Rpc<Reply> rpc, const RequestFor& request_for,
+                                  const CallOptions& options,
                                   const std::function<bool(std::size_t)>& is_called = nullptr,
                                   const Answered<Reply>& answered = nullptr) {
     std::vector<std::size_t> nodes;

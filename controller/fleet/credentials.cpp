@@ -48,8 +48,7 @@ Result<Provider> own_identity() {
 
 // Without a `verifier`, the agent's certificate must match the channel's target name.
 std::shared_ptr<grpc::ChannelCredentials> make_credentials(
-    const Provider& identity,
-    std::shared_ptr<grpc::experimental::CertificateVerifier> verifier = nullptr) {
+    const Provider& identity, std::shared_ptr<grpc::experimental::CertificateVerifier> verifier = nullptr) {
   grpc::experimental::TlsChannelCredentialsOptions options;
   options.set_certificate_provider(identity);
   options.watch_root_certs();
@@ -63,8 +62,7 @@ grpc::ChannelArguments channel_arguments() {
   const auto on_new = [](void* connection, void*, CRYPTO_EX_DATA*, int, long, void*) {
     SSL_set_mode(static_cast<SSL*>(connection), SSL_MODE_RELEASE_BUFFERS);
   };
-  [[maybe_unused]] static const int kHook =
-      SSL_get_ex_new_index(0, nullptr, on_new, nullptr, nullptr);
+  [[maybe_unused]] static const int kHook = SSL_get_ex_new_index(0, nullptr, on_new, nullptr, nullptr);
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(kMaxReplyBytes);
   // Channels to different agents must not share a connection, which gRPC would do if their arguments are equal.
@@ -96,8 +94,7 @@ class AnyAgent final : public grpc::experimental::ExternalCertificateVerifier {
 
   bool Verify(grpc::experimental::TlsCustomVerificationCheckRequest* request,
               std::function<void(grpc::Status)> /*async_callback*/, grpc::Status* status) override {
-    *status = grpc::Status(grpc::StatusCode::UNAUTHENTICATED,
-                           "the certificate is not an agent certificate");
+    *status = grpc::Status(grpc::StatusCode::UNAUTHENTICATED, "the certificate is not an agent certificate");
     for (const grpc::string_ref& uri : request->uri_names()) {
       auto identity = read_identity({uri.data(), uri.size()});
       if (!identity || identity->role != Role::kAgent) continue;
@@ -118,38 +115,32 @@ class AnyAgent final : public grpc::experimental::ExternalCertificateVerifier {
 std::string identity_path() {
   if (const char* named = std::getenv("ZONEQUAKE_IDENTITY"); named != nullptr) return named;
   const char* const home = std::getenv("HOME");
-  const std::string own =
-      fmt::format("{}/.config/zonequake/identity.pem", home == nullptr ? "" : home);
+  const std::string own = fmt::format("{}/.config/zonequake/identity.pem", home == nullptr ? "" : home);
   std::error_code hidden;  // an inaccessible folder counts as having no identity
-  return !std::filesystem::exists(own, hidden) && std::filesystem::exists(kSystemWide, hidden)
-             ? kSystemWide
-             : own;
+  return !std::filesystem::exists(own, hidden) && std::filesystem::exists(kSystemWide, hidden) ? kSystemWide : own;
 }
 
 Result<Certificate> own_certificate() {
   const std::string path = identity_path();
   const auto pem = read_file(path);
   if (!pem) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot connect to the agent over TCP without a client certificate: {}; create one with "
-        "'zonequake pki issue operator NAME' and set $ZONEQUAKE_IDENTITY to its path",
-        pem.error().message);
+    return fail(ErrorCode::kInput,
+                "cannot connect to the agent over TCP without a client certificate: {}; create one with "
+                "'zonequake pki issue operator NAME' and set $ZONEQUAKE_IDENTITY to its path",
+                pem.error().message);
   }
   auto certificate = read_certificate(*pem);
   if (!certificate) return tl::unexpected(std::move(certificate).error().with_context(path));
   const auto& [role, name] = certificate->identity;
   if (role == Role::kAgent) {
-    return fail(ErrorCode::kInput,
-                "cannot use {} as the controller's identity: it belongs to the agent of {}", path,
+    return fail(ErrorCode::kInput, "cannot use {} as the controller's identity: it belongs to the agent of {}", path,
                 name);
   }
   if (certificate->until_ns < wall_now_ns()) {
-    return fail(
-        ErrorCode::kInput,
-        "{}: your certificate expired at {}, so agents reject it over TCP; create a new one with "
-        "'zonequake pki issue {} {}'",
-        path, format_wall(certificate->until_ns), to_string(role), name);
+    return fail(ErrorCode::kInput,
+                "{}: your certificate expired at {}, so agents reject it over TCP; create a new one with "
+                "'zonequake pki issue {} {}'",
+                path, format_wall(certificate->until_ns), to_string(role), name);
   }
   return certificate;
 }
@@ -171,9 +162,8 @@ std::string own_identity_name() {
 std::string audit_path() {
   const char* const state = std::getenv("XDG_STATE_HOME");
   const char* const home = std::getenv("HOME");
-  const std::string folder = state != nullptr
-                                 ? std::string(state)
-                                 : fmt::format("{}/.local/state", home == nullptr ? "" : home);
+  const std::string folder =
+      state != nullptr ? std::string(state) : fmt::format("{}/.local/state", home == nullptr ? "" : home);
   return folder + "/zonequake/audit.log";
 }
 
@@ -181,8 +171,8 @@ struct Connector::Kubernetes {
   Result<kubernetes::Client> client;
   std::string name_space;
   std::set<std::uint16_t> agent_ports;
-  Result<HelmRelease> release = client.and_then(
-      [this](const kubernetes::Client& api) { return read_release(api, name_space); });
+  Result<HelmRelease> release =
+      client.and_then([this](const kubernetes::Client& api) { return read_release(api, name_space); });
   std::unique_ptr<PortForwarder> forwarder = nullptr;
 
   // Returns the node's agent pod, or why there is none.
@@ -195,8 +185,8 @@ struct Connector::Kubernetes {
                   node, name_space);
     }
     const ErrorCode code = release.error().code;
-    return fail(ErrorCode::kInput, "cannot get access to the agents in namespace {}: {}{}",
-                name_space, release.error().message,
+    return fail(ErrorCode::kInput, "cannot get access to the agents in namespace {}: {}{}", name_space,
+                release.error().message,
                 code == ErrorCode::kNotFound  ? "; install zonequake's Helm chart there"
                 : code == ErrorCode::kRefused ? "; add your user to the chart's value 'operators'"
                                               : "");
@@ -212,14 +202,13 @@ Connector::Connector(const Cluster& cluster, const std::vector<std::string>& add
   if (system == nullptr || ports.empty()) return;
   const auto named = system->options.find("namespace");
   kubernetes_.reset(new Kubernetes{kubernetes::Client::connect(cluster, nullptr),
-                                   named == system->options.end() ? kOwnNamespace : named->second,
-                                   std::move(ports)});
+                                   named == system->options.end() ? kOwnNamespace : named->second, std::move(ports)});
   if (!kubernetes_->release || kubernetes_->release->agents.empty()) return;
   const kubernetes::Credentials& credentials = kubernetes_->client->credentials();
   const bool is_service_account = credentials.context().name.empty();
   if (is_service_account || reaches_pods(cluster, addresses)) return;
-  kubernetes_->forwarder = std::make_unique<PortForwarder>(
-      credentials.context(), [&credentials] { return credentials.current(); });
+  kubernetes_->forwarder =
+      std::make_unique<PortForwarder>(credentials.context(), [&credentials] { return credentials.current(); });
 }
 
 Connector::~Connector() = default;
@@ -257,15 +246,14 @@ Result<ControlPath> Connector::control_path() const {
   ZQ_TRY(ControlPath path, kubernetes_->forwarder ? read_api_path(client) : ControlPath{});
   if (std::getenv("KUBERNETES_SERVICE_HOST") == nullptr) return path;
   // A pod's host name is its name by default. A pod that cannot be read counts as one without tolerations.
-  const auto own = client.get(fmt::format(
-      "/api/v1/namespaces/{}/pods/{}", client.credentials().context().name_space, own_host_name()));
+  const auto own = client.get(
+      fmt::format("/api/v1/namespaces/{}/pods/{}", client.credentials().context().name_space, own_host_name()));
   path.pod = own ? controller_pod(*own) : ControllerPod{};
   path.ports.insert(kubernetes_->agent_ports.begin(), kubernetes_->agent_ports.end());
   return path;
 }
 
-Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& node,
-                                                          const std::string& address) {
+Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& node, const std::string& address) {
   configure_grpc();
   grpc::ChannelArguments arguments = channel_arguments();
   if (unix_path(address)) {
@@ -276,16 +264,14 @@ Result<std::shared_ptr<grpc::Channel>> Connector::connect(const std::string& nod
   arguments.SetString(GRPC_SSL_TARGET_NAME_OVERRIDE_ARG, node);
   // A node without an agent pod may have an agent that was installed from a package.
   std::error_code hidden;
-  if (kubernetes_ &&
-      (kubernetes_->pod_on(node) || !std::filesystem::exists(identity_path(), hidden))) {
+  if (kubernetes_ && (kubernetes_->pod_on(node) || !std::filesystem::exists(identity_path(), hidden))) {
     ZQ_TRY(const AgentPod pod, kubernetes_->pod_on(node));
     std::string target = address;
     if (const auto endpoint = split_host_port(address); endpoint && kubernetes_->forwarder) {
       ZQ_TRY(target, kubernetes_->forwarder->forward(pod.path, endpoint->port));
     }
     const std::string& own = kubernetes_->release->identity_pem;
-    return grpc::CreateCustomChannel(target, grpc::SslCredentials({pod.trusted_pem, own, own}),
-                                     arguments);
+    return grpc::CreateCustomChannel(target, grpc::SslCredentials({pod.trusted_pem, own, own}), arguments);
   }
   if (!tls_) {
     auto identity = own_identity();
@@ -306,10 +292,8 @@ std::vector<std::string> names_of_agents(const std::vector<std::string>& address
     if (!identity) identity = own_identity().value_or(nullptr);
     if (!identity) return names;
     shown[i] = std::make_shared<ShownName>();
-    const auto verifier =
-        grpc::experimental::ExternalCertificateVerifier::Create<AnyAgent>(shown[i]);
-    channels[i] = grpc::CreateCustomChannel(addresses[i], make_credentials(identity, verifier),
-                                            channel_arguments());
+    const auto verifier = grpc::experimental::ExternalCertificateVerifier::Create<AnyAgent>(shown[i]);
+    channels[i] = grpc::CreateCustomChannel(addresses[i], make_credentials(identity, verifier), channel_arguments());
     (void)channels[i]->GetState(/*try_to_connect=*/true);
   }
   const auto deadline = std::chrono::system_clock::now() + timeout;
@@ -334,11 +318,10 @@ Status check_listener(const std::string& address) {
   // Under sudo, a forwarded socket belongs to the user who called sudo.
   const char* const caller = ::geteuid() == 0 ? std::getenv("SUDO_UID") : nullptr;
   if (caller != nullptr && listener->user && std::to_string(*listener->user) == caller) return {};
-  return fail(
-      ErrorCode::kRefused,
-      "cannot trust the agent socket {}: it belongs to {}, who is neither root nor you; put "
-      "agent sockets in a folder that only root can write to",
-      address, listener->user ? fmt::format("user {}", *listener->user) : "an unknown user");
+  return fail(ErrorCode::kRefused,
+              "cannot trust the agent socket {}: it belongs to {}, who is neither root nor you; put "
+              "agent sockets in a folder that only root can write to",
+              address, listener->user ? fmt::format("user {}", *listener->user) : "an unknown user");
 }
 
 }  // namespace zq

@@ -38,8 +38,7 @@ class Connector {
 
   // Connects to the agent of `node` at "unix:/PATH" or "HOST:PORT". Over TCP, the agent's certificate must name the
   // node, and the call fails with kInput if the controller has no valid identity.
-  Result<std::shared_ptr<grpc::Channel>> connect(const std::string& node,
-                                                 const std::string& address);
+  Result<std::shared_ptr<grpc::Channel>> connect(const std::string& node, const std::string& address);
 
   // Returns why the API server did not forward the latest connection to the node, as "; CAUSE"; else an empty string.
   [[nodiscard]] std::string forwarding_failure(const std::string& node) const;

@@ -82,8 +82,7 @@ class AgentStreams {
 
   // Opens the observation streams and sends each agent its probes. `sink` receives the node's index with each batch.
   using ObservationSink = std::function<void(std::size_t, const zonequake::ObservationBatch&)>;
-  virtual void start_observing(std::vector<zonequake::ProbeSet> probes,
-                               const ObservationSink& sink) = 0;
+  virtual void start_observing(std::vector<zonequake::ProbeSet> probes, const ObservationSink& sink) = 0;
   // Replaces a node's probe set after start_observing().
   virtual void update_probes(std::size_t node, const zonequake::ProbeSet& probes) = 0;
   virtual void stop_observing() = 0;
@@ -110,10 +109,8 @@ class FaultControl {
                                             const std::stop_token& stop) = 0;
   // Sends every agent the changes since arming to the address map, which assigns IP addresses to node groups.
   virtual PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
-                                                                  const std::string& hash,
-                                                                  Nanos timeout) = 0;
-  virtual PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests,
-                                              Nanos timeout) = 0;
+                                                                  const std::string& hash, Nanos timeout) = 0;
+  virtual PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) = 0;
   virtual PerAgent<zonequake::HealReply> heal() = 0;
   // Disarms all nodes; an unreachable agent disarms itself. Faults end on all nodes at once, but nodes where disarming
   // drops packets are disarmed in small batches.
@@ -138,10 +135,9 @@ class FaultMeters {
   // Returns the pushed counters since the last call, by the instant at which the agents read them. It never waits.
   virtual std::map<MonoTime, PathSnapshot> take_pushed_paths() { return {}; }
   // Measures TCP throughput in bit/s from each node in `targets` to its address, in parallel.
-  virtual PerAgent<double> measure_throughput(const std::map<std::size_t, IpAddress>& targets,
-                                              Nanos length, const std::stop_token& stop = {}) = 0;
-  virtual PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout,
-                                                           const std::stop_token& stop = {}) = 0;
+  virtual PerAgent<double> measure_throughput(const std::map<std::size_t, IpAddress>& targets, Nanos length,
+                                              const std::stop_token& stop = {}) = 0;
+  virtual PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout, const std::stop_token& stop = {}) = 0;
   virtual PerAgent<zonequake::ProcessReply> read_process_results(Nanos timeout) = 0;
 };
 
@@ -158,11 +154,10 @@ class Fleet {
   [[nodiscard]] virtual bool has_agent(std::size_t node) const = 0;
   // Queries every agent's version and capabilities. For the duration `listen`, which is part of `timeout`, each agent
   // also records the addresses that its node talks to.
-  virtual std::vector<NodeDiagnosis> describe(Nanos timeout,
-                                              std::chrono::milliseconds listen = {}) = 0;
+  virtual std::vector<NodeDiagnosis> describe(Nanos timeout, std::chrono::milliseconds listen = {}) = 0;
   // Resolves host names on the nodes that use them. `names` is indexed by node. Takes `timeout` plus 3 s at most.
-  virtual PerAgent<zonequake::LookUpReply> look_up(
-      const std::vector<std::vector<std::string>>& names, Nanos timeout) = 0;
+  virtual PerAgent<zonequake::LookUpReply> look_up(const std::vector<std::vector<std::string>>& names,
+                                                   Nanos timeout) = 0;
   // Returns what the controller and its connections depend on. It may query the Kubernetes API, and fail like that.
   [[nodiscard]] virtual Result<ControlPath> control_path() const { return ControlPath{}; }
   // Adds an action of this user in this run, and its result, to the controller's audit log.

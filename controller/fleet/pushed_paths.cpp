@@ -29,8 +29,7 @@ std::map<MonoTime, PathSnapshot> PushedPaths::take(MonoTime now, std::size_t age
     lock.unlock();  // heartbeats must not wait
     std::ranges::sort(all, {}, &Pushed::node);
     for (const Pushed& one : all) {
-      if (reply.ParseFromString(one.reply))
-        taken[due].add(nodes_, one.node, reply, one.at, one.clock);
+      if (reply.ParseFromString(one.reply)) taken[due].add(nodes_, one.node, reply, one.at, one.clock);
     }
   }
   return taken;

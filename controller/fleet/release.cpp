@@ -22,12 +22,10 @@ constexpr Nanos kTimeoutWithCopy = std::chrono::seconds(3);
 Result<HelmRelease> fetch_release(const kubernetes::Client& client, const std::string& name_space) {
   const std::string base = "/api/v1/namespaces/" + name_space;
   ZQ_TRY(const json secret, client.get(base + "/secrets/zonequake-operator"));
-  ZQ_TRY(const json pods,
-         client.list(base + "/pods?labelSelector=app.kubernetes.io/name%3Dzonequake-agent"));
+  ZQ_TRY(const json pods, client.list(base + "/pods?labelSelector=app.kubernetes.io/name%3Dzonequake-agent"));
   auto data = json_texts(secret, {"data"});
-  ZQ_TRY(std::string identity,
-         issue_identity(from_base64(data["tls.key"]) + "\n" + from_base64(data["tls.crt"]),
-                        {Role::kOperator, own_identity_name()}, kOperatorValid));
+  ZQ_TRY(std::string identity, issue_identity(from_base64(data["tls.key"]) + "\n" + from_base64(data["tls.crt"]),
+                                              {Role::kOperator, own_identity_name()}, kOperatorValid));
   return HelmRelease{std::move(identity), agent_pods(pods)};
 }
 
@@ -74,9 +72,7 @@ std::map<std::string, AgentPod> agent_pods(const json& pods) {
     for (const json& status : json_list(pod, {"status", "initContainerStatuses"})) {
       const auto message = json_string(status, {"state", "terminated", "message"});
       if (!message || json_string(status, {"name"}) != "identity") continue;
-      agents[*node] = {
-          fmt::format("/api/v1/namespaces/{}/pods/{}", metadata["namespace"], metadata["name"]),
-          *message};
+      agents[*node] = {fmt::format("/api/v1/namespaces/{}/pods/{}", metadata["namespace"], metadata["name"]), *message};
     }
   }
   return agents;
@@ -90,10 +86,9 @@ ControllerPod controller_pod(const json& pod) {
 
 Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space) {
   const kubernetes::Context& context = client.credentials().context();
-  const auto file =
-      std::filesystem::path(audit_path())
-          .replace_filename(fmt::format("release-{:016x}.json",
-                                        short_hash(context.server + context.ca_pem + name_space)));
+  const auto file = std::filesystem::path(audit_path())
+                        .replace_filename(fmt::format("release-{:016x}.json",
+                                                      short_hash(context.server + context.ca_pem + name_space)));
   const auto saved = read_file(file).map(saved_release);
   if (saved) client.set_timeout(kTimeoutWithCopy);
   auto release = fetch_release(client, name_space);
@@ -114,12 +109,9 @@ Result<ControlPath> read_api_path(const kubernetes::Client& client) {
     if (port >= 1 && port <= UINT16_MAX) path.ports.insert(static_cast<std::uint16_t>(*port));
   }
   for (const char* const label : {"k8s-app", "app"}) {
-    ZQ_TRY(
-        const json pods,
-        client.list(fmt::format(
-            "/api/v1/namespaces/kube-system/pods?labelSelector={}%3Dkonnectivity-agent", label)));
-    for (const json& pod : pods)
-      path.relays.insert(json_string(pod, {"spec", "nodeName"}).value_or(""));
+    ZQ_TRY(const json pods, client.list(fmt::format(
+                                "/api/v1/namespaces/kube-system/pods?labelSelector={}%3Dkonnectivity-agent", label)));
+    for (const json& pod : pods) path.relays.insert(json_string(pod, {"spec", "nodeName"}).value_or(""));
   }
   return path;
 }

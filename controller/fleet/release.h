@@ -23,8 +23,8 @@ struct HelmRelease {
   std::map<std::string, AgentPod> agents;  // by node
 };
 
-// Reads the release and saves it in the user's state directory. While the API is unavailable, it returns the saved copy,
-// so that `zonequake halt` works during a fault. Fails like the client.
+// Reads the release and saves it in the user's state directory. While the API is unavailable, it returns the saved
+// copy, so that `zonequake halt` works during a fault. Fails like the client.
 Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space);
 
 // Returns the agents in an array of Pods, by node. It skips pods that have not published a certificate or have ended.

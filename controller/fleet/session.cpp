@@ -43,7 +43,8 @@ constexpr Rpc<zonequake::HaltReply> kHalt{"Halt"};
 constexpr Rpc<zonequake::ResumeReply> kResume{"Resume"};
 
 constexpr std::uint32_t kFirstProtocolThatPushes = 10;
-// A large fleet's heartbeats go out in this many steps. In one burst they would queue, which spoils the clock estimates.
+// A large fleet's heartbeats go out in this many steps. In one burst they would queue, which spoils the clock
+// estimates.
 constexpr std::size_t kBeatSteps = 200;
 // A round of heartbeats starts this long after the agents have read the path counters that it fetches.
 constexpr Nanos kCountingTime = std::chrono::milliseconds(50);
@@ -80,25 +81,21 @@ Request request_of(const zonequake::RunRef& run) {
 }
 
 // Joins serialised messages without copying them. The receiver reads them as one merged message.
-grpc::ByteBuffer buffer_of(std::initializer_list<grpc::Slice> parts) {
-  return {parts.begin(), parts.size()};
-}
+grpc::ByteBuffer buffer_of(std::initializer_list<grpc::Slice> parts) { return {parts.begin(), parts.size()}; }
 
 // The same request for all nodes, or one for each node.
 RequestFor to_all(const google::protobuf::Message& request) {
   return [bytes = buffer_of({request.SerializeAsString()})](std::size_t) { return bytes; };
 }
 RequestFor to_each(const auto& requests) {
-  return
-      [&requests](std::size_t node) { return buffer_of({requests.at(node).SerializeAsString()}); };
+  return [&requests](std::size_t node) { return buffer_of({requests.at(node).SerializeAsString()}); };
 }
 
 // Returns whether the address is a Unix socket that does not exist.
 bool lacks_socket(const std::string& address) {
   const auto path = unix_path(address);
   std::error_code error;
-  return path &&
-         std::filesystem::status(*path, error).type() == std::filesystem::file_type::not_found;
+  return path && std::filesystem::status(*path, error).type() == std::filesystem::file_type::not_found;
 }
 
 }  // namespace
@@ -123,8 +120,7 @@ class FleetSession::Streams final : public AgentStreams {
       beater_.request_stop();
       beater_.join();
     }
-    if (connections_.size() < kLargeFleet)
-      return Connection::end(connections_, &Connection::heartbeat);
+    if (connections_.size() < kLargeFleet) return Connection::end(connections_, &Connection::heartbeat);
     // Closing thousands of connections takes seconds, in which the run can be judged.
     closer_ = std::jthread([open = std::exchange(connections_, {})]() mutable {
       Connection::end(open, &Connection::heartbeat);
@@ -143,16 +139,14 @@ class FleetSession::Streams final : public AgentStreams {
     agent.dropped = true;
     if (agent.observe) agent.observe->cancel();
     // If only the connection broke, the agent would keep its faults until its orphan timeout.
-    agent.disarming =
-        std::jthread([channel = agent.channel, run = session_.run_](const std::stop_token& stop) {
-          grpc::ClientContext context;
-          context.set_wait_for_ready(true);
-          context.set_deadline(std::chrono::system_clock::now() + FaultControl::kDisarmTimeout);
-          const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
-          zonequake::DisarmReply reply;
-          (void)zonequake::Agent::NewStub(channel)->Disarm(
-              &context, request_of<zonequake::DisarmRequest>(run), &reply);
-        });
+    agent.disarming = std::jthread([channel = agent.channel, run = session_.run_](const std::stop_token& stop) {
+      grpc::ClientContext context;
+      context.set_wait_for_ready(true);
+      context.set_deadline(std::chrono::system_clock::now() + FaultControl::kDisarmTimeout);
+      const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
+      zonequake::DisarmReply reply;
+      (void)zonequake::Agent::NewStub(channel)->Disarm(&context, request_of<zonequake::DisarmRequest>(run), &reply);
+    });
   }
 
   std::vector<AgentHealth> health() const override {
@@ -160,15 +154,13 @@ class FleetSession::Streams final : public AgentStreams {
     std::vector<AgentHealth> result;
     result.reserve(connections_.size());
     for (const Connection& agent : connections_) {
-      AgentHealth& one =
-          result.emplace_back(agent.heartbeat ? agent.heartbeat->health() : AgentHealth{});
+      AgentHealth& one = result.emplace_back(agent.heartbeat ? agent.heartbeat->health() : AgentHealth{});
       if (agent.away) {
         one.last_reply.reset();
         one.error.reset();
       } else if (agent.observe && agent.observe->is_broken()) {
         const auto end = agent.observe->end();
-        one.blind =
-            end && !end->ok() ? end->error_message() : "cannot parse a message from the agent";
+        one.blind = end && !end->ok() ? end->error_message() : "cannot parse a message from the agent";
       }
     }
     return result;
@@ -180,15 +172,13 @@ class FleetSession::Streams final : public AgentStreams {
     return heartbeat ? heartbeat->health().clock : std::nullopt;
   }
 
-  void start_observing(std::vector<zonequake::ProbeSet> probes,
-                       const ObservationSink& sink) override {
+  void start_observing(std::vector<zonequake::ProbeSet> probes, const ObservationSink& sink) override {
     sink_ = sink;
     for (std::size_t i = 0; i < connections_.size(); ++i) {
       Connection& agent = connections_[i];
       if (!agent.stub) continue;
       agent.probes = std::move(probes[i]);
-      if (connections_.size() < kLargeFleet || !agent.probes.probes().empty())
-        open_observations(i, /*resumes=*/false);
+      if (connections_.size() < kLargeFleet || !agent.probes.probes().empty()) open_observations(i, /*resumes=*/false);
     }
   }
 
@@ -241,8 +231,7 @@ class FleetSession::Streams final : public AgentStreams {
       agent.away = false;
       called.insert(i);
     }
-    auto replies = Connection::call_all(connections_, kHeal,
-                                        to_all(request_of<zonequake::HealRequest>(session_.run_)),
+    auto replies = Connection::call_all(connections_, kHeal, to_all(request_of<zonequake::HealRequest>(session_.run_)),
                                         {.timeout = timeout, .wait_for_ready = true},
                                         [&](std::size_t node) { return called.contains(node); });
     for (const std::size_t node : called) {
@@ -254,8 +243,7 @@ class FleetSession::Streams final : public AgentStreams {
       }
       session_.decider_.end_fault(node);
       agent.heartbeat->wait_done();
-      auto next = start_beating(
-          agent, std::make_unique<HeartbeatStream>(settings_of(node), *agent.heartbeat));
+      auto next = start_beating(agent, std::make_unique<HeartbeatStream>(settings_of(node), *agent.heartbeat));
       {
         const std::lock_guard lock(calling_back_);
         std::swap(next, agent.heartbeat);
@@ -320,13 +308,11 @@ class FleetSession::Faults final : public FaultControl {
  public:
   explicit Faults(FleetSession& session) : session_(session), connections_(session.connections_) {}
 
-  PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool needs_all,
-                                    const std::stop_token& stop) override {
+  PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool needs_all, const std::stop_token& stop) override {
     armed_ = true;
     zonequake::ArmRequest shared = requests.common;
     if (session_.pushed_) compress_address_map(shared);  // all agents have protocol 10
-    const auto request_for = [&,
-                              common = grpc::Slice(shared.SerializeAsString())](std::size_t node) {
+    const auto request_for = [&, common = grpc::Slice(shared.SerializeAsString())](std::size_t node) {
       return buffer_of({common, requests.own[node].SerializeAsString()});
     };
     auto replies = Connection::not_called<zonequake::ArmReply>(connections_);
@@ -335,25 +321,21 @@ class FleetSession::Faults final : public FaultControl {
       if (stop.stop_requested()) why_not = kStopped;
       if (why_not != nullptr) {
         for (const std::size_t node : batch) {
-          replies[node] =
-              fail(ErrorCode::kCancelled, "{} was not armed: {}", connections_[node].node, why_not);
+          replies[node] = fail(ErrorCode::kCancelled, "{} was not armed: {}", connections_[node].node, why_not);
         }
         continue;
       }
-      Connection::call_some(connections_, batch, kArm, request_for,
-                            {.timeout = kArmTimeout, .stop = stop}, replies);
+      Connection::call_some(connections_, batch, kArm, request_for, {.timeout = kArmTimeout, .stop = stop}, replies);
       for (const std::size_t node : batch) {
         connections_[node].may_be_armed = true;
-        if (needs_all && !replies[node])
-          why_not = "skipped, because another node could not be prepared for the run";
+        if (needs_all && !replies[node]) why_not = "skipped, because another node could not be prepared for the run";
       }
     }
     ::malloc_trim(0);  // handshakes and address maps leave much freed memory behind
     return session_.noted("arm", std::move(replies));
   }
 
-  PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change,
-                                                          const std::string& hash,
+  PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange& change, const std::string& hash,
                                                           Nanos timeout) override {
     zonequake::AddressMapRequest request = to_wire(change);
     *request.mutable_run() = session_.run_;
@@ -361,20 +343,17 @@ class FleetSession::Faults final : public FaultControl {
     return Connection::call_all(connections_, kChangeAddressMap, to_all(request), {timeout});
   }
 
-  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests,
-                                      Nanos timeout) override {
+  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) override {
     session_.decider_.give(timeout);
     for (std::size_t i = 0; i < requests.size(); ++i) {
       if (!connections_[i].dropped) session_.decider_.begin_fault(i);
     }
-    return session_.noted("load faults",
-                          Connection::call_all(connections_, kLoad, to_each(requests), {timeout}));
+    return session_.noted("load faults", Connection::call_all(connections_, kLoad, to_each(requests), {timeout}));
   }
 
   PerAgent<zonequake::HealReply> heal() override {
     session_.decider_.give(kHealTimeout);
-    auto replies = Connection::call_all(connections_, kHeal,
-                                        to_all(request_of<zonequake::HealRequest>(session_.run_)),
+    auto replies = Connection::call_all(connections_, kHeal, to_all(request_of<zonequake::HealRequest>(session_.run_)),
                                         {kHealTimeout});
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (replies[i] || !session_.has_agent(i)) session_.decider_.end_fault(i);
@@ -385,9 +364,7 @@ class FleetSession::Faults final : public FaultControl {
   PerAgent<zonequake::DisarmReply> disarm(Nanos timeout) override {
     const RequestFor request = to_all(request_of<zonequake::DisarmRequest>(session_.run_));
     std::vector<std::size_t> in_turn;
-    const auto drops_packets = [](const Connection& agent) {
-      return agent.arming_drops_packets && agent.may_be_armed;
-    };
+    const auto drops_packets = [](const Connection& agent) { return agent.arming_drops_packets && agent.may_be_armed; };
     if (std::ranges::any_of(connections_, drops_packets)) {
       // An agent that does not answer the heal is disarmed in the parallel call, so that it does not delay the others.
       const auto healed = heal();
@@ -395,9 +372,8 @@ class FleetSession::Faults final : public FaultControl {
         if (drops_packets(connections_[i]) && healed[i]) in_turn.push_back(i);
       }
     }
-    auto replies = Connection::call_all(
-        connections_, kDisarm, request, {timeout + local_queueing(session_.cluster_)},
-        [&](std::size_t node) { return !std::ranges::binary_search(in_turn, node); });
+    auto replies = Connection::call_all(connections_, kDisarm, request, {timeout + local_queueing(session_.cluster_)},
+                                        [&](std::size_t node) { return !std::ranges::binary_search(in_turn, node); });
     Batches batches;
     add_disturbing_batches(session_.cluster_, in_turn, batches);
     for (const std::vector<std::size_t>& batch : batches)
@@ -449,14 +425,14 @@ class FleetSession::Meters final : public FaultMeters {
     auto request = request_of<zonequake::PathsRequest>(session_.run_);
     request.set_begin_stage(begins_stage.has_value());
     request.set_stage(begins_stage.value_or(0));
-    const auto replies = Connection::call_all(connections_, kMeasurePaths, to_all(request),
-                                              {.timeout = timeout, .stop = stop});
+    const auto replies =
+        Connection::call_all(connections_, kMeasurePaths, to_all(request), {.timeout = timeout, .stop = stop});
     PathSnapshot snapshot;
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (!replies[i]) continue;
       const ClockEstimate known = session_.streams().clock(i).value_or(ClockEstimate{});
-      snapshot.add(nodes_, static_cast<NodeId>(i), *replies[i],
-                   mono_from_ns(replies[i]->at_mono_ns()) - known.offset, known);
+      snapshot.add(nodes_, static_cast<NodeId>(i), *replies[i], mono_from_ns(replies[i]->at_mono_ns()) - known.offset,
+                   known);
     }
     return snapshot;
   }
@@ -475,13 +451,12 @@ class FleetSession::Meters final : public FaultMeters {
     for (const auto& [node, address] : targets) {
       auto& request = requests[node] = request_of<zonequake::ThroughputRequest>(session_.run_);
       request.set_address(to_wire(address));
-      request.set_milliseconds(static_cast<std::uint32_t>(
-          std::chrono::duration_cast<std::chrono::milliseconds>(length).count()));
+      request.set_milliseconds(
+          static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(length).count()));
     }
-    const auto replies =
-        Connection::call_all(connections_, kMeasureThroughput, to_each(requests),
-                             {.timeout = length + kThroughputAnswer, .stop = stop},
-                             [&](std::size_t node) { return requests.contains(node); });
+    const auto replies = Connection::call_all(connections_, kMeasureThroughput, to_each(requests),
+                                              {.timeout = length + kThroughputAnswer, .stop = stop},
+                                              [&](std::size_t node) { return requests.contains(node); });
     PerAgent<double> results;
     for (const auto& reply : replies) {
       if (!reply) {
@@ -489,15 +464,13 @@ class FleetSession::Meters final : public FaultMeters {
       } else if (reply->took_ns() <= 0) {
         results.emplace_back(fail(ErrorCode::kUnavailable, "no data was sent"));
       } else {
-        results.emplace_back(static_cast<double>(reply->bytes()) * 8e9 /
-                             static_cast<double>(reply->took_ns()));
+        results.emplace_back(static_cast<double>(reply->bytes()) * 8e9 / static_cast<double>(reply->took_ns()));
       }
     }
     return results;
   }
 
-  PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout,
-                                                   const std::stop_token& stop) override {
+  PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout, const std::stop_token& stop) override {
     return Connection::call_all(connections_, kReadEvidence,
                                 to_all(request_of<zonequake::EvidenceRequest>(session_.run_)),
                                 {.timeout = timeout, .stop = stop});
@@ -505,8 +478,7 @@ class FleetSession::Meters final : public FaultMeters {
 
   PerAgent<zonequake::ProcessReply> read_process_results(Nanos timeout) override {
     return Connection::call_all(connections_, kControlProcesses,
-                                to_all(request_of<zonequake::ProcessRequest>(session_.run_)),
-                                {timeout});
+                                to_all(request_of<zonequake::ProcessRequest>(session_.run_)), {timeout});
   }
 
  private:
@@ -515,8 +487,7 @@ class FleetSession::Meters final : public FaultMeters {
   const NodeIndex nodes_;
 };
 
-FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses,
-                           const std::string& name)
+FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses, const std::string& name)
     : cluster_(cluster),
       audit_(audit_path()),
       connector_(std::make_unique<Connector>(cluster, addresses)),
@@ -529,8 +500,8 @@ FleetSession::FleetSession(const Cluster& cluster, const std::vector<std::string
   run_.set_run(fmt::format("{}-{}-{}", name, ::getpid(), now));
   run_.set_epoch(static_cast<std::uint64_t>(now));
   for (std::size_t i = 0; i < addresses.size(); ++i) {
-    Connection& agent = connections_.emplace_back(Connection{
-        .node = cluster.nodes[i].name, .address = addresses[i], .connector = connector_.get()});
+    Connection& agent = connections_.emplace_back(
+        Connection{.node = cluster.nodes[i].name, .address = addresses[i], .connector = connector_.get()});
     if (agent.address.empty()) continue;
     if (const auto channel = connector_->connect(agent.node, agent.address)) {
       agent.use(*channel);
@@ -586,15 +557,14 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
   const bool is_large = connections_.size() >= kLargeFleet;
   if (is_large) timeout += std::ssize(connections_) * kConnectTime;
   if (!faults().may_be_armed()) timeout += local_queueing(cluster_);
-  auto replies = Connection::call_all(connections_, kDescribe, to_all(request),
-                                      {.timeout = timeout, .wait_for_ready = true},
-                                      [&](std::size_t node) { return !absent[node]; });
+  auto replies =
+      Connection::call_all(connections_, kDescribe, to_all(request), {.timeout = timeout, .wait_for_ready = true},
+                           [&](std::size_t node) { return !absent[node]; });
   std::vector<std::size_t> timed_out;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     if (absent[i]) {
-      replies[i] =
-          fail(ErrorCode::kUnavailable, "cannot reach the agent of {}: there is no socket {}",
-               connections_[i].node, *unix_path(addresses[i]));
+      replies[i] = fail(ErrorCode::kUnavailable, "cannot reach the agent of {}: there is no socket {}",
+                        connections_[i].node, *unix_path(addresses[i]));
     } else if (replies[i]) {
       if (Status trusted = check_listener(addresses[i]); !trusted) {
         replies[i] = tl::unexpected(std::move(trusted).error());
@@ -604,32 +574,29 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
     }
   }
   // A call without wait-for-ready reports why the connection fails, such as a rejected certificate.
-  Connection::call_some(connections_, timed_out, kDescribe, to_all(request), {kAnswerTime},
-                        replies);
+  Connection::call_some(connections_, timed_out, kDescribe, to_all(request), {kAnswerTime}, replies);
   const bool can_push = std::ranges::all_of(replies, [](const auto& reply) {
-    return reply ? reply->protocol() >= kFirstProtocolThatPushes
-                 : reply.error().code == ErrorCode::kNotFound;
+    return reply ? reply->protocol() >= kFirstProtocolThatPushes : reply.error().code == ErrorCode::kNotFound;
   });
   if (is_large && can_push && !pushed_)
-    pushed_ =
-        std::make_unique<PushedPaths>(cluster_, mono_now(), beat_interval(connections_.size()));
+    pushed_ = std::make_unique<PushedPaths>(cluster_, mono_now(), beat_interval(connections_.size()));
   auto nodes = diagnose(cluster_, addresses, std::move(replies));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     connections_[i].machine = nodes[i].reply.boot_id();
-    connections_[i].arming_drops_packets = std::ranges::any_of(
-        nodes[i].reply.capabilities(),
-        [](const auto& one) { return one.name() == capability::kTcx && !one.present(); });
+    connections_[i].arming_drops_packets = std::ranges::any_of(nodes[i].reply.capabilities(), [](const auto& one) {
+      return one.name() == capability::kTcx && !one.present();
+    });
   }
   return nodes;
 }
 
-PerAgent<zonequake::LookUpReply> FleetSession::look_up(
-    const std::vector<std::vector<std::string>>& names, Nanos timeout) {
+PerAgent<zonequake::LookUpReply> FleetSession::look_up(const std::vector<std::vector<std::string>>& names,
+                                                       Nanos timeout) {
   std::vector<zonequake::LookUpRequest> requests(names.size());
   for (std::size_t i = 0; i < names.size(); ++i) {
     *requests[i].mutable_names() = {names[i].begin(), names[i].end()};
-    requests[i].set_timeout_ms(static_cast<std::uint32_t>(
-        std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count()));
+    requests[i].set_timeout_ms(
+        static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count()));
   }
   return Connection::call_all(connections_, kLookUp, to_each(requests), {timeout + kAnswerTime},
                               [&](std::size_t node) { return !names[node].empty(); });
@@ -639,16 +606,15 @@ PerAgent<zonequake::HaltReply> FleetSession::halt(const std::string& why,
                                                   const Answered<zonequake::HaltReply>& answered) {
   zonequake::HaltRequest request;
   request.set_why(why);
-  return noted("halt: " + why, Connection::call_all(connections_, kHalt, to_all(request),
-                                                    {FaultControl::kDisarmTimeout},
-                                                    /*is_called=*/nullptr, answered));
+  return noted("halt: " + why,
+               Connection::call_all(connections_, kHalt, to_all(request), {FaultControl::kDisarmTimeout},
+                                    /*is_called=*/nullptr, answered));
 }
 
 PerAgent<zonequake::ResumeReply> FleetSession::resume(const std::string& why) {
   zonequake::ResumeRequest request;
   request.set_why(why);
-  return noted("resume: " + why,
-               Connection::call_all(connections_, kResume, to_all(request), {kHealTimeout}));
+  return noted("resume: " + why, Connection::call_all(connections_, kResume, to_all(request), {kHealTimeout}));
 }
 
 }  // namespace zq

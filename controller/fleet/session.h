@@ -25,8 +25,7 @@ class FleetSession final : public Fleet {
  public:
   // `addresses` has each node's agent address as agent_addresses() returns it: "unix:/path", "host:port", or empty for
   // a node without an agent. The session's ID starts with `name`. The cluster must outlive the session.
-  FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses,
-               const std::string& name);
+  FleetSession(const Cluster& cluster, const std::vector<std::string>& addresses, const std::string& name);
   ~FleetSession() override;  // calls close()
 
   AgentStreams& streams() override { return *streams_; }
@@ -34,18 +33,15 @@ class FleetSession final : public Fleet {
   FaultMeters& meters() override { return *meters_; }
   [[nodiscard]] const zonequake::RunRef& run() const override { return run_; }
   [[nodiscard]] bool has_agent(std::size_t node) const override;
-  std::vector<NodeDiagnosis> describe(Nanos timeout,
-                                      std::chrono::milliseconds listen = {}) override;
-  PerAgent<zonequake::LookUpReply> look_up(const std::vector<std::vector<std::string>>& names,
-                                           Nanos timeout) override;
+  std::vector<NodeDiagnosis> describe(Nanos timeout, std::chrono::milliseconds listen = {}) override;
+  PerAgent<zonequake::LookUpReply> look_up(const std::vector<std::vector<std::string>>& names, Nanos timeout) override;
   [[nodiscard]] Result<ControlPath> control_path() const override;
   void note(std::string_view what, std::string_view came_of_it) const override;
 
   // Sends all further requests as another session, whose controller has exited. Agents obey, as this session is newer.
   void speak_for(const std::string& run) { run_.set_run(run); }
   // Ends the faults of any run on every node, and makes the agents reject runs until resume(). It does not need hold().
-  PerAgent<zonequake::HaltReply> halt(const std::string& why,
-                                      const Answered<zonequake::HaltReply>& answered);
+  PerAgent<zonequake::HaltReply> halt(const std::string& why, const Answered<zonequake::HaltReply>& answered);
   PerAgent<zonequake::ResumeReply> resume(const std::string& why);
 
  private:

@@ -25,12 +25,8 @@ constexpr auto kConnectAgain = std::chrono::seconds(5);
 
 std::vector<std::string> ssh_arguments(const SshTarget& target, const std::string& config,
                                        std::initializer_list<std::string> more) {
-  std::vector<std::string> argv_strings{"ssh",
-                                        "-T",
-                                        "-oBatchMode=yes",
-                                        "-oConnectTimeout=10",
-                                        "-oServerAliveInterval=15",
-                                        "-oLogLevel=ERROR"};
+  std::vector<std::string> argv_strings{
+      "ssh", "-T", "-oBatchMode=yes", "-oConnectTimeout=10", "-oServerAliveInterval=15", "-oLogLevel=ERROR"};
   if (!config.empty()) argv_strings.insert(argv_strings.end(), {"-F", config});
   if (!target.user.empty()) argv_strings.insert(argv_strings.end(), {"-l", target.user});
   argv_strings.insert(argv_strings.end(), more);
@@ -39,8 +35,7 @@ std::vector<std::string> ssh_arguments(const SshTarget& target, const std::strin
 
 std::string last_lines(const std::string& text) {
   const std::vector<std::string_view> lines = lines_of(text);
-  return fmt::format("{}",
-                     fmt::join(std::span(lines).last(std::min(lines.size(), kLinesOfError)), "\n"));
+  return fmt::format("{}", fmt::join(std::span(lines).last(std::min(lines.size(), kLinesOfError)), "\n"));
 }
 
 Result<std::string> run_ssh(std::vector<std::string> argv_strings, const std::string& input,
@@ -51,14 +46,12 @@ Result<std::string> run_ssh(std::vector<std::string> argv_strings, const std::st
   std::string& printed = ssh.text;
   while (printed.ends_with('\n') || printed.ends_with('\r')) printed.pop_back();
   if (ssh.exit_code == 0) return printed;
-  return fail(ErrorCode::kUnavailable, "{}",
-              printed.empty() ? "ssh failed without any output" : last_lines(printed));
+  return fail(ErrorCode::kUnavailable, "{}", printed.empty() ? "ssh failed without any output" : last_lines(printed));
 }
 
 }  // namespace
 
-std::vector<Result<std::string>> run_by_ssh(const std::vector<SshCommand>& commands,
-                                            const std::string& config,
+std::vector<Result<std::string>> run_by_ssh(const std::vector<SshCommand>& commands, const std::string& config,
                                             const std::stop_token& stop) {
   std::vector<Result<std::string>> results(commands.size());
   std::atomic<std::size_t> next = 0;
@@ -67,8 +60,7 @@ std::vector<Result<std::string>> run_by_ssh(const std::vector<SshCommand>& comma
     workers.emplace_back([&] {
       for (std::size_t mine = next++; mine < commands.size(); mine = next++) {
         const auto& [target, text, input] = commands[mine];
-        results[mine] =
-            run_ssh(ssh_arguments(target, config, {"--", target.host, text}), input, stop);
+        results[mine] = run_ssh(ssh_arguments(target, config, {"--", target.host, text}), input, stop);
       }
     });
   }
@@ -76,8 +68,7 @@ std::vector<Result<std::string>> run_by_ssh(const std::vector<SshCommand>& comma
   return results;
 }
 
-void forward_by_ssh(const std::vector<Forward>& forwards, const std::string& config,
-                    const std::stop_token& stop,
+void forward_by_ssh(const std::vector<Forward>& forwards, const std::string& config, const std::stop_token& stop,
                     const std::function<void(std::size_t, const std::string&)>& on_ended) {
   std::vector<std::jthread> workers;
   for (std::size_t i = 0; i < forwards.size(); ++i) {
@@ -86,11 +77,11 @@ void forward_by_ssh(const std::vector<Forward>& forwards, const std::string& con
       std::mutex mutex;
       std::condition_variable_any pause;
       while (!stop.stop_requested()) {
-        const auto ended = run_ssh(
-            ssh_arguments(forward.target, config,
-                          {"-N", "-oExitOnForwardFailure=yes", "-oStreamLocalBindUnlink=yes",
-                           "-L" + forward.here + ":" + forward.there, "--", forward.target.host}),
-            "", stop);
+        const auto ended =
+            run_ssh(ssh_arguments(forward.target, config,
+                                  {"-N", "-oExitOnForwardFailure=yes", "-oStreamLocalBindUnlink=yes",
+                                   "-L" + forward.here + ":" + forward.there, "--", forward.target.host}),
+                    "", stop);
         if (stop.stop_requested()) break;
         on_ended(i, ended ? *ended : ended.error().message);
         std::unique_lock lock(mutex);

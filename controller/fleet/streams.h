@@ -84,8 +84,7 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
   [[nodiscard]] bool is_broken() const {
     constexpr Nanos kHeartbeatErrorGrace = std::chrono::seconds(1);  // lets heartbeats fail first
     const std::lock_guard lock(mutex_);
-    return read_ended_ && !cancelled_ && !has_last_ &&
-           mono_now() - *read_ended_ > kHeartbeatErrorGrace;
+    return read_ended_ && !cancelled_ && !has_last_ && mono_now() - *read_ended_ > kHeartbeatErrorGrace;
   }
 
   // Returns the stream's final status, or nothing while it is open.
@@ -167,8 +166,7 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
   };
   explicit HeartbeatStream(Settings settings) : settings_(std::move(settings)) {}
   // Continues an ended stream to the same agent, keeping its clock estimate and inventory.
-  HeartbeatStream(Settings settings, const HeartbeatStream& before)
-      : settings_(std::move(settings)) {
+  HeartbeatStream(Settings settings, const HeartbeatStream& before) : settings_(std::move(settings)) {
     const std::lock_guard lock(before.state_mutex_);
     clock_ = before.clock_;
     health_.inventory = before.health_.inventory;
@@ -244,8 +242,7 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
 
 class ObserveStream final : public BidiStream<zonequake::ProbeSet, zonequake::ObservationBatch> {
  public:
-  ObserveStream(std::size_t index, AgentStreams::ObservationSink sink)
-      : index_(index), sink_(std::move(sink)) {}
+  ObserveStream(std::size_t index, AgentStreams::ObservationSink sink) : index_(index), sink_(std::move(sink)) {}
 
  protected:
   void handle(const zonequake::ObservationBatch& batch) override { sink_(index_, batch); }

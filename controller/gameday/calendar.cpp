@@ -18,10 +18,10 @@ using std::chrono::sys_seconds;
 
 constexpr std::size_t kMostRepetitions = 200'000;  // limit for all events of a file together
 // libical drops a property that it cannot parse. That is harmless for these properties, which do not affect times.
-constexpr const char* kDescriptive[] = {
-    "SUMMARY",   "DESCRIPTION", "LOCATION", "COMMENT",   "CATEGORIES", "URL",           "ATTACH",
-    "ORGANIZER", "ATTENDEE",    "CONTACT",  "GEO",       "PRIORITY",   "CLASS",         "CREATED",
-    "DTSTAMP",   "SEQUENCE",    "TZNAME",   "RESOURCES", "PRODID",     "LAST-MODIFIED", "X"};
+constexpr const char* kDescriptive[] = {"SUMMARY", "DESCRIPTION",   "LOCATION", "COMMENT",  "CATEGORIES", "URL",
+                                        "ATTACH",  "ORGANIZER",     "ATTENDEE", "CONTACT",  "GEO",        "PRIORITY",
+                                        "CLASS",   "CREATED",       "DTSTAMP",  "SEQUENCE", "TZNAME",     "RESOURCES",
+                                        "PRODID",  "LAST-MODIFIED", "X"};
 
 std::string text_or_empty(const char* text) { return text == nullptr ? "" : text; }
 
@@ -35,8 +35,7 @@ std::vector<icalproperty*> properties_of(icalcomponent* component, icalproperty_
   return all;
 }
 
-std::vector<icalcomponent*> parts_of(icalcomponent* component,
-                                     icalcomponent_kind kind = ICAL_ANY_COMPONENT) {
+std::vector<icalcomponent*> parts_of(icalcomponent* component, icalcomponent_kind kind = ICAL_ANY_COMPONENT) {
   std::vector<icalcomponent*> all;
   for (icalcomponent* one = icalcomponent_get_first_component(component, kind); one != nullptr;
        one = icalcomponent_get_next_component(component, kind)) {
@@ -103,8 +102,7 @@ class CalendarReader {
       const icalcomponent_kind kind = icalcomponent_isa(part);
       if (kind == ICAL_VEVENT_COMPONENT) continue;
       if (kind != ICAL_VTIMEZONE_COMPONENT) {
-        return fail(ErrorCode::kInput,
-                    "the calendar contains a {}, which is not supported; export events only",
+        return fail(ErrorCode::kInput, "the calendar contains a {}, which is not supported; export events only",
                     text_or_empty(icalcomponent_kind_to_string(kind)));
       }
       for (icalcomponent* const period : parts_of(part)) {
@@ -117,13 +115,11 @@ class CalendarReader {
 
   // Notes an occurrence of a recurring event that a separate event (with RECURRENCE-ID) replaces.
   Status note_moved(icalcomponent* event) {
-    icalproperty* const replaced =
-        icalcomponent_get_first_property(event, ICAL_RECURRENCEID_PROPERTY);
+    icalproperty* const replaced = icalcomponent_get_first_property(event, ICAL_RECURRENCEID_PROPERTY);
     if (replaced == nullptr) return {};
     if (icalproperty_get_first_parameter(replaced, ICAL_RANGE_PARAMETER) != nullptr) {
-      return fail(
-          ErrorCode::kInput,
-          "RANGE=THISANDFUTURE is not supported; make the later occurrences a separate event");
+      return fail(ErrorCode::kInput,
+                  "RANGE=THISANDFUTURE is not supported; make the later occurrences a separate event");
     }
     ZQ_TRY(const icaltimetype time, time_of(replaced, event));
     moved_[text_or_empty(icalcomponent_get_uid(event))].insert(instant(time));
@@ -140,25 +136,21 @@ class CalendarReader {
       ZQ_RETURN_IF_ERROR(time_of(ends, event));
     }
     const icaltimetype end = icalcomponent_get_dtend(event);
-    if (icaltime_is_null_time(end) != 0)
-      return fail(ErrorCode::kInput, "it has both DTEND and DURATION");
+    if (icaltime_is_null_time(end) != 0) return fail(ErrorCode::kInput, "it has both DTEND and DURATION");
     const std::string title = text_or_empty(icalcomponent_get_summary(event));
     // An all-day event's length is counted in calendar days, since not every day has 24 hours.
-    const std::chrono::days days = std::max(
-        std::chrono::floor<std::chrono::days>(shown(end) - shown(start)), std::chrono::days(1));
+    const std::chrono::days days =
+        std::max(std::chrono::floor<std::chrono::days>(shown(end) - shown(start)), std::chrono::days(1));
     const std::chrono::seconds length = length_of(event, start, end);
-    if (length < std::chrono::seconds(0))
-      return fail(ErrorCode::kInput, "the event ends before it begins");
-    const bool replaces =
-        icalcomponent_get_first_property(event, ICAL_RECURRENCEID_PROPERTY) != nullptr;
+    if (length < std::chrono::seconds(0)) return fail(ErrorCode::kInput, "the event ends before it begins");
+    const bool replaces = icalcomponent_get_first_property(event, ICAL_RECURRENCEID_PROPERTY) != nullptr;
     const auto& moved = moved_[text_or_empty(icalcomponent_get_uid(event))];
 
     ZQ_TRY(const std::vector<icaltimetype> repetitions, repetitions_of(event, start));
     for (const icaltimetype& time : repetitions) {
       const sys_seconds begin = instant(time);
       if (!replaces && moved.contains(begin)) continue;
-      const sys_seconds over =
-          time.is_date != 0 ? clock_.when(shown(time) + days).front() : begin + length;
+      const sys_seconds over = time.is_date != 0 ? clock_.when(shown(time) + days).front() : begin + length;
       // Reject a recent or future event of zero length: it may mark the start of a release that is still in progress.
       if (over == begin && begin > from_ - std::chrono::days(1) && begin < to_)
         return fail(ErrorCode::kInput, "the event has zero length; set a later DTEND or DURATION");
@@ -170,11 +162,9 @@ class CalendarReader {
   // Returns the event's length. The hours of a DURATION are exact, but its days are calendar days.
   [[nodiscard]] std::chrono::seconds length_of(icalcomponent* event, const icaltimetype& start,
                                                const icaltimetype& end) const {
-    if (icalproperty* const lasts =
-            icalcomponent_get_first_property(event, ICAL_DURATION_PROPERTY)) {
+    if (icalproperty* const lasts = icalcomponent_get_first_property(event, ICAL_DURATION_PROPERTY)) {
       const icaldurationtype duration = icalproperty_get_duration(lasts);
-      if (duration.days == 0 && duration.weeks == 0)
-        return std::chrono::seconds(icaldurationtype_as_int(duration));
+      if (duration.days == 0 && duration.weeks == 0) return std::chrono::seconds(icaldurationtype_as_int(duration));
     }
     return instant(end) - instant(start);
   }
@@ -189,11 +179,10 @@ class CalendarReader {
       if (std::ranges::none_of(kDescriptive, is_about))
         return fail(ErrorCode::kInput, "cannot parse a property: {}", what);
     }
-    for (const icalproperty_kind kind : {ICAL_DTSTART_PROPERTY, ICAL_DTEND_PROPERTY,
-                                         ICAL_DURATION_PROPERTY, ICAL_STATUS_PROPERTY}) {
+    for (const icalproperty_kind kind :
+         {ICAL_DTSTART_PROPERTY, ICAL_DTEND_PROPERTY, ICAL_DURATION_PROPERTY, ICAL_STATUS_PROPERTY}) {
       if (icalcomponent_count_properties(component, kind) > 1)
-        return fail(ErrorCode::kInput, "the event has more than one {}",
-                    icalproperty_kind_to_string(kind));
+        return fail(ErrorCode::kInput, "the event has more than one {}", icalproperty_kind_to_string(kind));
     }
     return {};
   }
@@ -210,14 +199,10 @@ class CalendarReader {
           icalrecur_iterator_new(icalproperty_get_rrule(rule), start));
       if (!next) return fail(ErrorCode::kInput, "cannot parse its RRULE");
       icaltimetype time = icalrecur_iterator_next(next.get());
-      if (icaltime_is_null_time(time) != 0)
-        return fail(ErrorCode::kInput, "its RRULE has no occurrence");
-      for (; icaltime_is_null_time(time) == 0 && instant(time) < to_;
-           time = icalrecur_iterator_next(next.get())) {
+      if (icaltime_is_null_time(time) != 0) return fail(ErrorCode::kInput, "its RRULE has no occurrence");
+      for (; icaltime_is_null_time(time) == 0 && instant(time) < to_; time = icalrecur_iterator_next(next.get())) {
         if (++repetitions_ > kMostRepetitions)
-          return fail(
-              ErrorCode::kInput,
-              "the event repeats too often to be used as an allowed or blocked time window");
+          return fail(ErrorCode::kInput, "the event repeats too often to be used as an allowed or blocked time window");
         add_unless_excluded(time);
       }
     }
@@ -237,12 +222,10 @@ class CalendarReader {
     const icaltimetype time = icalproperty_get_datetime_with_component(property, event);
     icalparameter* const zone = icalproperty_get_first_parameter(property, ICAL_TZID_PARAMETER);
     if (zone != nullptr && time.zone == nullptr && time.is_date == 0) {
-      return fail(ErrorCode::kInput, "there is no time zone '{}'",
-                  text_or_empty(icalparameter_get_tzid(zone)));
+      return fail(ErrorCode::kInput, "there is no time zone '{}'", text_or_empty(icalparameter_get_tzid(zone)));
     }
     constexpr int kLastSecond = 60;  // leap second
-    const bool is_time =
-        date_of(time).ok() && time.hour < 24 && time.minute < 60 && time.second <= kLastSecond;
+    const bool is_time = date_of(time).ok() && time.hour < 24 && time.minute < 60 && time.second <= kLastSecond;
     if (icaltime_is_null_time(time) == 0 && !is_time) {
       return fail(ErrorCode::kInput, "there is no such time as {}",
                   text_or_empty(icalproperty_get_value_as_string(property)));
@@ -255,8 +238,8 @@ class CalendarReader {
             std::chrono::day(static_cast<unsigned>(time.day))};
   }
   static std::chrono::local_seconds shown(const icaltimetype& time) {
-    return std::chrono::local_days(date_of(time)) + std::chrono::hours(time.hour) +
-           std::chrono::minutes(time.minute) + std::chrono::seconds(time.second);
+    return std::chrono::local_days(date_of(time)) + std::chrono::hours(time.hour) + std::chrono::minutes(time.minute) +
+           std::chrono::seconds(time.second);
   }
 
   // Converts to UTC as RFC 5545, 3.3.5 requires and libical does not: a repeated local time means its first occurrence,
@@ -270,8 +253,8 @@ class CalendarReader {
       return std::chrono::seconds(icaltimezone_get_utc_offset(zone, &near, nullptr));
     };
     const auto offset_at = [&](sys_seconds at) {
-      icaltimetype utc = icaltime_from_timet_with_zone(at.time_since_epoch().count(), 0,
-                                                       icaltimezone_get_utc_timezone());
+      icaltimetype utc =
+          icaltime_from_timet_with_zone(at.time_since_epoch().count(), 0, icaltimezone_get_utc_timezone());
       return std::chrono::seconds(icaltimezone_get_utc_offset_of_utc_time(zone, &utc, nullptr));
     };
     const std::chrono::seconds before = offset_near(-1), after = offset_near(1);
@@ -290,12 +273,11 @@ class CalendarReader {
 
 }  // namespace
 
-Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const LocalClock& clock,
-                                                 sys_seconds from, sys_seconds to) {
+Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const LocalClock& clock, sys_seconds from,
+                                                 sys_seconds to) {
   ZQ_TRY(const std::string text, read_file(path));
   icalerror_set_errors_are_fatal(0);
-  const std::unique_ptr<icalcomponent, FreedBy<icalcomponent_free>> root(
-      icalparser_parse_string(text.c_str()));
+  const std::unique_ptr<icalcomponent, FreedBy<icalcomponent_free>> root(icalparser_parse_string(text.c_str()));
   if (!root) return fail(ErrorCode::kInput, "{} is not an iCalendar file, or is truncated", path);
   CalendarReader reader(clock, from, to);
   // libical wraps several calendars of one file in a synthetic root component.
@@ -307,8 +289,7 @@ Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const 
   }
   if (calendars.empty()) return fail(ErrorCode::kInput, "{} contains no calendar", path);
   for (icalcomponent* const calendar : calendars) {
-    if (Status read = reader.read(calendar); !read)
-      return tl::unexpected(std::move(read).error().with_context(path));
+    if (Status read = reader.read(calendar); !read) return tl::unexpected(std::move(read).error().with_context(path));
   }
   return reader.take();
 }

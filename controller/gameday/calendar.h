@@ -20,7 +20,6 @@ struct CalendarEvent {
 // Fails with kInput for an invalid file, an unsupported property or component that may affect times, or a recent or
 // future event of zero length.
 Result<std::vector<CalendarEvent>> read_calendar(const std::string& path, const LocalClock& clock,
-                                                 std::chrono::sys_seconds from,
-                                                 std::chrono::sys_seconds to);
+                                                 std::chrono::sys_seconds from, std::chrono::sys_seconds to);
 
 }  // namespace zq

@@ -23,7 +23,6 @@ struct ClusterUse {
 };
 
 // Summarises the agents' replies. `now_wall_ns` is the time at which they replied.
-[[nodiscard]] ClusterUse cluster_use(std::span<const NodeDiagnosis> nodes,
-                                     std::int64_t now_wall_ns);
+[[nodiscard]] ClusterUse cluster_use(std::span<const NodeDiagnosis> nodes, std::int64_t now_wall_ns);
 
 }  // namespace zq

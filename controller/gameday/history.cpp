@@ -31,14 +31,12 @@ std::string describe_quantity_value(const Value& value, const Quantity& quantity
 }
 
 // Describes how a measurement changed between two runs. Returns nothing if it is unknown or within the tolerance.
-std::optional<std::string> difference(const Quantity& quantity, const Value& before,
-                                      const Value& after) {
+std::optional<std::string> difference(const Quantity& quantity, const Value& before, const Value& after) {
   const auto is_known = [](const Value& value) { return value.value || value.not_within; };
   if (!is_known(before) || !is_known(after)) return std::nullopt;
   if (quantity.yes_or_no) {
     if (before.value == after.value) return std::nullopt;
-    return fmt::format("{}: {}", quantity.title,
-                       after.value == 0 ? "is met again" : "is no longer met");
+    return fmt::format("{}: {}", quantity.title, after.value == 0 ? "is met again" : "is no longer met");
   }
   if (before.not_within && after.not_within) return std::nullopt;
   if (before.value && after.value &&
@@ -46,8 +44,7 @@ std::optional<std::string> difference(const Quantity& quantity, const Value& bef
           std::max(quantity.absolute, quantity.relative * std::abs(*before.value))) {
     return std::nullopt;
   }
-  return fmt::format("{}: {}, previously {}", quantity.title,
-                     describe_quantity_value(after, quantity),
+  return fmt::format("{}: {}, previously {}", quantity.title, describe_quantity_value(after, quantity),
                      describe_quantity_value(before, quantity));
 }
 
@@ -56,9 +53,8 @@ std::vector<std::string> changes_between_runs(const Store& store, RunId before, 
   const auto compared = comparison::compare_runs(store, sides, false);
   if (!compared) return {compared.error().message};
   if (compared->experiments.empty()) {
-    return {compared->not_compared.size() > 1
-                ? "the experiment file changed, so the last two runs cannot be compared"
-                : compared->not_compared.front().why};
+    return {compared->not_compared.size() > 1 ? "the experiment file changed, so the last two runs cannot be compared"
+                                              : compared->not_compared.front().why};
   }
   std::vector<std::string> changes;
   for (const comparison::ComparedQuantity& one : compared->experiments.front().quantities) {
@@ -76,8 +72,8 @@ class Histories {
 
   ExperimentHistory& next(const std::string& name) {
     const std::size_t turn = turns_[name]++;
-    const auto known = std::ranges::find_if(
-        all_, [&](const ExperimentHistory& one) { return one.name == name && one.turn == turn; });
+    const auto known =
+        std::ranges::find_if(all_, [&](const ExperimentHistory& one) { return one.name == name && one.turn == turn; });
     if (known != all_.end()) return *known;
     all_.emplace_back().name = name;
     all_.back().turn = turn;
@@ -106,19 +102,16 @@ void add_trials(GameDayHistory& history) {
   }
 }
 
-void assess_trials(ExperimentHistory& experiment, const Store& store, std::int64_t now,
-                   Nanos overdue) {
+void assess_trials(ExperimentHistory& experiment, const Store& store, std::int64_t now, Nanos overdue) {
   std::vector<Trial> valid_trials;
   std::ranges::copy_if(experiment.trials, std::back_inserter(valid_trials),
                        [](const Trial& trial) { return says_something(trial.verdict); });
-  const auto since = valid_trials.empty() ? experiment.planned_wall_ns
-                                          : std::optional(valid_trials.back().at_wall_ns);
-  experiment.overdue =
-      experiment.line > 0 && !experiment.under_way && since && now - *since > overdue.count();
+  const auto since = valid_trials.empty() ? experiment.planned_wall_ns : std::optional(valid_trials.back().at_wall_ns);
+  experiment.overdue = experiment.line > 0 && !experiment.under_way && since && now - *since > overdue.count();
   std::erase_if(valid_trials, [](const Trial& trial) { return !trial.run; });
   if (valid_trials.size() < 2) return;
-  experiment.changed = changes_between_runs(store, *valid_trials[valid_trials.size() - 2].run,
-                                            *valid_trials.back().run);
+  experiment.changed =
+      changes_between_runs(store, *valid_trials[valid_trials.size() - 2].run, *valid_trials.back().run);
 }
 
 // Adds the titles, hypotheses and lessons from the current game day file.
@@ -143,14 +136,12 @@ void read_file_of(GameDayHistory& history) {
 // Returns whether the game day belongs to this history. A renamed file is matched by its title.
 bool is_of(const GameDayRecord& day, const GameDayHistory& history) {
   std::error_code error;
-  return day.path == history.path ||
-         (day.title == history.title && !std::filesystem::exists(day.path, error));
+  return day.path == history.path || (day.title == history.title && !std::filesystem::exists(day.path, error));
 }
 
 }  // namespace
 
-const GameDayExperimentRecord* record_of(const GameDayRecord& day,
-                                         const ExperimentHistory& experiment) {
+const GameDayExperimentRecord* record_of(const GameDayRecord& day, const ExperimentHistory& experiment) {
   std::size_t before = experiment.turn;
   for (const GameDayExperimentRecord& one : day.experiments) {
     if (one.name == experiment.name && before-- == 0) return &one;
@@ -158,8 +149,7 @@ const GameDayExperimentRecord* record_of(const GameDayRecord& day,
   return nullptr;
 }
 
-Result<std::vector<GameDayHistory>> game_day_histories(const Store& store,
-                                                       const std::optional<std::string>& path,
+Result<std::vector<GameDayHistory>> game_day_histories(const Store& store, const std::optional<std::string>& path,
                                                        std::int64_t now_wall_ns, Nanos overdue) {
   ZQ_TRY(std::vector<GameDayRecord> days, game_days(store));
   std::vector<GameDayHistory> histories;
@@ -169,8 +159,7 @@ Result<std::vector<GameDayHistory>> game_day_histories(const Store& store,
     if (const auto day = read_game_day(only.path)) only.title = day->title;
   }
   for (GameDayRecord& day : days) {
-    auto same = std::ranges::find_if(
-        histories, [&](const GameDayHistory& history) { return is_of(day, history); });
+    auto same = std::ranges::find_if(histories, [&](const GameDayHistory& history) { return is_of(day, history); });
     if (same == histories.end()) {
       if (path) continue;
       histories.emplace_back().path = day.path;

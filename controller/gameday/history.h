@@ -44,19 +44,16 @@ struct GameDayHistory {
 };
 
 // Returns the experiment's record in a game day, or null if that game day did not include it.
-[[nodiscard]] const GameDayExperimentRecord* record_of(const GameDayRecord& day,
-                                                       const ExperimentHistory& experiment);
+[[nodiscard]] const GameDayExperimentRecord* record_of(const GameDayRecord& day, const ExperimentHistory& experiment);
 
 // Returns the history of each recorded game day file, most recently run first, or only that of `path`, even if it never
 // ran. Records of a deleted file are assigned to the file that now has the same title. An experiment is overdue after
 // `overdue` without a valid run. Fails with kInput if `path` is unreadable and has no records.
-Result<std::vector<GameDayHistory>> game_day_histories(const Store& store,
-                                                       const std::optional<std::string>& path,
+Result<std::vector<GameDayHistory>> game_day_histories(const Store& store, const std::optional<std::string>& path,
                                                        std::int64_t now_wall_ns, Nanos overdue);
 
 // Returns the histories as JSON: [{title, path, timezone, unread, days: as game_day_json(),
 //   experiments: [{name, title, caveat, trials: [{at, verdict, run}], changed: [text], hypothesis, learned, overdue}]}]
-[[nodiscard]] nlohmann::json histories_json(const Store& store,
-                                            const std::vector<GameDayHistory>& histories);
+[[nodiscard]] nlohmann::json histories_json(const Store& store, const std::vector<GameDayHistory>& histories);
 
 }  // namespace zq

@@ -35,8 +35,7 @@ std::string trials_table(const GameDayHistory& history) {
   std::string year;
   for (auto day = history.days.rbegin(); day != history.days.rend(); ++day) {
     const LocalMoment at = local_moment(day->timezone, day->started_wall_ns);
-    head +=
-        fmt::format("<th>{} {}{}</th>", at.day, at.month, at.year == year ? "" : "<br>" + at.year);
+    head += fmt::format("<th>{} {}{}</th>", at.day, at.month, at.year == year ? "" : "<br>" + at.year);
     year = at.year;
   }
   std::string rows;
@@ -46,17 +45,14 @@ std::string trials_table(const GameDayHistory& history) {
       rows += "<td>";
       const GameDayExperimentRecord* const one = record_of(*day, experiment);
       if (one != nullptr && one->verdict) {
-        rows += fmt::format(R"(<span class="{}" title="{}">{}</span>)",
-                            class_of(style_of(*one->verdict)), to_string(*one->verdict),
-                            sign_of(*one->verdict));
+        rows += fmt::format(R"(<span class="{}" title="{}">{}</span>)", class_of(style_of(*one->verdict)),
+                            to_string(*one->verdict), sign_of(*one->verdict));
       }
       rows += "</td>";
     }
     rows += "</tr>\n";
   }
-  return fmt::format(
-      "<div class=\"scroll\"><table class=\"rows trials\">\n{}</tr>\n{}</table></div>\n", head,
-      rows);
+  return fmt::format("<div class=\"scroll\"><table class=\"rows trials\">\n{}</tr>\n{}</table></div>\n", head, rows);
 }
 
 std::string experiment_part(const GameDayHistory& history, const ExperimentHistory& experiment) {
@@ -72,13 +68,10 @@ std::string experiment_part(const GameDayHistory& history, const ExperimentHisto
   add("changed", changed);
   add("expected", shown(experiment.hypothesis));
   const std::string where = where_to_write(history, experiment);
-  add("learned",
-      where.empty() ? shown(experiment.learned) : "no notes yet: " + escape_markup(where));
+  add("learned", where.empty() ? shown(experiment.learned) : "no notes yet: " + escape_markup(where));
   if (facts.empty()) return "";
-  return fmt::format(
-      "<h3>{}{}</h3>\n<dl>{}</dl>\n", shown(experiment.title),
-      experiment.caveat.empty() ? "" : fmt::format(" ({})", escape_markup(experiment.caveat)),
-      facts);
+  return fmt::format("<h3>{}{}</h3>\n<dl>{}</dl>\n", shown(experiment.title),
+                     experiment.caveat.empty() ? "" : fmt::format(" ({})", escape_markup(experiment.caveat)), facts);
 }
 
 std::string day_part(const Store& store, const GameDayRecord& day, bool open) {
@@ -86,27 +79,23 @@ std::string day_part(const Store& store, const GameDayRecord& day, bool open) {
   for (const Happening& one : happenings(store, day)) {
     std::string what = shown(one.what);
     for (const std::string& why : one.why) what += "<br>" + shown(why);
-    rows += fmt::format(
-        R"(<tr><td><time>{}</time></td><td class="{}">{}</td><td class="long">{}</td></tr>)"
-        "\n",
-        one.at_wall_ns ? escape_markup(local_moment(day.timezone, *one.at_wall_ns).time) : "",
-        class_of(one.style), one.verdict, what);
+    rows += fmt::format(R"(<tr><td><time>{}</time></td><td class="{}">{}</td><td class="long">{}</td></tr>)"
+                        "\n",
+                        one.at_wall_ns ? escape_markup(local_moment(day.timezone, *one.at_wall_ns).time) : "",
+                        class_of(one.style), one.verdict, what);
   }
-  const std::string took =
-      day.ended_wall_ns ? " in " + rounded(Nanos{*day.ended_wall_ns - day.started_wall_ns}) : "";
+  const std::string took = day.ended_wall_ns ? " in " + rounded(Nanos{*day.ended_wall_ns - day.started_wall_ns}) : "";
   return fmt::format(
       "<details{}><summary>{}: <span class=\"{}\">{}</span> on {}{}</summary>\n<p>{}</p>\n"
       "<table class=\"rows\">\n{}</table></details>\n",
       open ? " open" : "", escape_markup(local_moment(day.timezone, day.started_wall_ns).whole),
-      class_of(style_of(day)), describe_end(day), escape_markup(day.cluster_name), took,
-      shown(day.reason), rows);
+      class_of(style_of(day)), describe_end(day), escape_markup(day.cluster_name), took, shown(day.reason), rows);
 }
 
 std::string history_part(const Store& store, const GameDayHistory& history) {
-  std::string text = fmt::format(
-      "<h1>{}</h1>\n<p class=\"meta\">{}, time zone {}</p>\n", escape_markup(history.title),
-      escape_markup(std::filesystem::path(history.path).filename().string()),
-      escape_markup(history.timezone));
+  std::string text = fmt::format("<h1>{}</h1>\n<p class=\"meta\">{}, time zone {}</p>\n", escape_markup(history.title),
+                                 escape_markup(std::filesystem::path(history.path).filename().string()),
+                                 escape_markup(history.timezone));
   text += "<h2>Experiments over time</h2>\n" + trials_table(history);
   for (const ExperimentHistory& one : history.experiments) text += experiment_part(history, one);
   text += "<h2>What happened</h2>\n";
@@ -121,8 +110,7 @@ std::string history_part(const Store& store, const GameDayHistory& history) {
 std::string histories_page(const Store& store, const std::vector<GameDayHistory>& histories) {
   std::string main;
   for (const GameDayHistory& history : histories) main += history_part(store, history);
-  const std::string title =
-      histories.size() == 1 ? escape_markup(histories.front().title) : "Game days";
+  const std::string title = histories.size() == 1 ? escape_markup(histories.front().title) : "Game days";
   // Fill {{main}} first: {{title}} precedes it in the page, so a placeholder inside inserted text is never replaced.
   return fill_page(fill_page(kHistoryHtml, "{{main}}", main), "{{title}}", title);
 }

@@ -9,7 +9,6 @@
 namespace zq {
 
 // Returns the HTML document. All names and texts are escaped, and local paths are removed.
-[[nodiscard]] std::string histories_page(const Store& store,
-                                         const std::vector<GameDayHistory>& histories);
+[[nodiscard]] std::string histories_page(const Store& store, const std::vector<GameDayHistory>& histories);
 
 }  // namespace zq

@@ -32,12 +32,11 @@ std::string line_of(std::string_view name, const std::string& text, std::size_t 
   return text.empty() ? "" : hanging(fmt::format("  {:<9} ", name), text, width);
 }
 
-std::string render_experiment(const GameDayHistory& history, const ExperimentHistory& experiment,
-                              std::size_t width, bool color) {
-  std::string text =
-      styled(experiment.title, Style::kStrong, color) +
-      (experiment.caveat.empty() ? "" : fmt::format(" ({})", experiment.caveat)) +
-      (experiment.line == 0 && history.unread.empty() ? ", no longer in the file" : "") + "\n";
+std::string render_experiment(const GameDayHistory& history, const ExperimentHistory& experiment, std::size_t width,
+                              bool color) {
+  std::string text = styled(experiment.title, Style::kStrong, color) +
+                     (experiment.caveat.empty() ? "" : fmt::format(" ({})", experiment.caveat)) +
+                     (experiment.line == 0 && history.unread.empty() ? ", no longer in the file" : "") + "\n";
   if (!experiment.under_way || !experiment.trials.empty())
     text += line_of("verdicts", render_trials(experiment.trials, history.timezone), width);
   text += line_of("overdue", experiment.overdue ? "no valid run for too long" : "", width);
@@ -48,8 +47,7 @@ std::string render_experiment(const GameDayHistory& history, const ExperimentHis
   const std::string where = where_to_write(history, experiment);
   std::string learned = experiment.learned;  // the user's notes, joined into one line below
   std::ranges::replace(learned, '\n', ' ');
-  return text + line_of("learned",
-                        where.empty() ? learned : "no notes yet: add `learned` in " + where, width);
+  return text + line_of("learned", where.empty() ? learned : "no notes yet: add `learned` in " + where, width);
 }
 
 std::string render_briefly(const GameDayRecord& day, std::size_t width) {
@@ -57,10 +55,10 @@ std::string render_briefly(const GameDayRecord& day, std::size_t width) {
   for (const GameDayExperimentRecord& one : day.experiments) {
     verdicts += fmt::format(" {}", one.verdict ? mark(*one.verdict) : "-");
   }
-  return hanging("  ",
-                 fmt::format("{}  {}:{}", local_moment(day.timezone, day.started_wall_ns).whole,
-                             describe_end(day), verdicts),
-                 width);
+  return hanging(
+      "  ",
+      fmt::format("{}  {}:{}", local_moment(day.timezone, day.started_wall_ns).whole, describe_end(day), verdicts),
+      width);
 }
 
 }  // namespace
@@ -73,8 +71,7 @@ std::string render_trials(const std::vector<Trial>& trials, const std::string& t
   for (std::size_t i = hidden; i < trials.size(); ++i) {
     const LocalMoment at = local_moment(timezone, trials[i].at_wall_ns);
     if (at.month != last.month || at.year != last.year) {
-      text += fmt::format("{}{}{}", i == hidden ? "" : ", ", at.month,
-                          at.year == last.year ? "" : " " + at.year);
+      text += fmt::format("{}{}{}", i == hidden ? "" : ", ", at.month, at.year == last.year ? "" : " " + at.year);
     }
     last = at;
     text += fmt::format(" {}", mark(trials[i].verdict));
@@ -84,13 +81,11 @@ std::string render_trials(const std::vector<Trial>& trials, const std::string& t
 
 std::string where_to_write(const GameDayHistory& history, const ExperimentHistory& experiment) {
   if (experiment.trials.empty() || !experiment.learned.empty() || experiment.line == 0) return "";
-  return fmt::format("{}, line {}", std::filesystem::path(history.path).filename().string(),
-                     experiment.line);
+  return fmt::format("{}, line {}", std::filesystem::path(history.path).filename().string(), experiment.line);
 }
 
-std::string render_histories(const Store& store, const std::vector<GameDayHistory>& histories,
-                             bool whole, const Invocation& invocation, std::size_t width,
-                             bool color) {
+std::string render_histories(const Store& store, const std::vector<GameDayHistory>& histories, bool whole,
+                             const Invocation& invocation, std::size_t width, bool color) {
   if (histories.empty()) return "no game days yet; see `zonequake help gameday` to plan one\n";
   std::string text;
   for (const GameDayHistory& history : histories) {
@@ -104,8 +99,8 @@ std::string render_histories(const Store& store, const std::vector<GameDayHistor
       if (whole || i < kDaysInFull) {
         text += "\n" + render_game_day(store, day, width, color);
       } else {
-        text += (i == kDaysInFull ? "\nEarlier game days (--all shows them in full)\n" : "") +
-                render_briefly(day, width);
+        text +=
+            (i == kDaysInFull ? "\nEarlier game days (--all shows them in full)\n" : "") + render_briefly(day, width);
       }
     }
     bool changed = false;
@@ -115,7 +110,8 @@ std::string render_histories(const Store& store, const std::vector<GameDayHistor
     }
     if (changed) {
       const std::string advice =
-          "The changes shown compare only an experiment's last two runs and may be random variation. To test their significance over more "
+          "The changes shown compare only an experiment's last two runs and may be random variation. To test their "
+          "significance over more "
           "runs: ";
       text += "\n" + hanging("", advice + invocation.command("compare A B"), width);
     }

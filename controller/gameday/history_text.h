@@ -11,17 +11,13 @@
 namespace zq {
 
 // Renders the histories. Only the two newest game days of each are shown in full, unless `whole` is set.
-[[nodiscard]] std::string render_histories(const Store& store,
-                                           const std::vector<GameDayHistory>& histories, bool whole,
-                                           const Invocation& invocation, std::size_t width,
-                                           bool color);
+[[nodiscard]] std::string render_histories(const Store& store, const std::vector<GameDayHistory>& histories, bool whole,
+                                           const Invocation& invocation, std::size_t width, bool color);
 
 // Renders the newest verdicts by month, with the year where it changes: "Sep 2026 ok, Oct ok FAIL, Jan 2027 ok".
-[[nodiscard]] std::string render_trials(const std::vector<Trial>& trials,
-                                        const std::string& timezone);
+[[nodiscard]] std::string render_trials(const std::vector<Trial>& trials, const std::string& timezone);
 
 // Returns where to add the missing `learned` key ("autumn.toml, line 31"), or "" if none is missing.
-[[nodiscard]] std::string where_to_write(const GameDayHistory& history,
-                                         const ExperimentHistory& experiment);
+[[nodiscard]] std::string where_to_write(const GameDayHistory& history, const ExperimentHistory& experiment);
 
 }  // namespace zq

@@ -3,9 +3,7 @@
 namespace zq {
 namespace {
 
-absl::Time absl_time(std::chrono::sys_seconds at) {
-  return absl::FromUnixSeconds(at.time_since_epoch().count());
-}
+absl::Time absl_time(std::chrono::sys_seconds at) { return absl::FromUnixSeconds(at.time_since_epoch().count()); }
 std::chrono::sys_seconds sys_time(absl::Time at) {
   return std::chrono::sys_seconds(std::chrono::seconds(absl::ToUnixSeconds(at)));
 }
@@ -19,18 +17,15 @@ Result<LocalClock> LocalClock::find(const std::string& name) {
 }
 
 std::chrono::local_seconds LocalClock::shows(std::chrono::sys_seconds at) const {
-  return std::chrono::local_seconds(at.time_since_epoch() +
-                                    std::chrono::seconds(zone_.At(absl_time(at)).offset));
+  return std::chrono::local_seconds(at.time_since_epoch() + std::chrono::seconds(zone_.At(absl_time(at)).offset));
 }
 
 std::array<std::chrono::sys_seconds, 2> LocalClock::when(std::chrono::local_seconds shown) const {
-  const absl::TimeZone::TimeInfo times =
-      zone_.At(absl::CivilSecond(1970) + shown.time_since_epoch().count());
+  const absl::TimeZone::TimeInfo times = zone_.At(absl::CivilSecond(1970) + shown.time_since_epoch().count());
   return {sys_time(times.pre), sys_time(times.post)};
 }
 
-std::optional<std::chrono::sys_seconds> LocalClock::next_change(
-    std::chrono::sys_seconds after) const {
+std::optional<std::chrono::sys_seconds> LocalClock::next_change(std::chrono::sys_seconds after) const {
   absl::TimeZone::CivilTransition change;
   if (!zone_.NextTransition(absl_time(after), &change)) return std::nullopt;
   return sys_time(zone_.At(change.to).trans);

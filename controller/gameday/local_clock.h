@@ -24,11 +24,9 @@ class LocalClock {
   [[nodiscard]] std::chrono::local_seconds shows(std::chrono::sys_seconds at) const;
   // Returns the instants of a local time by the UTC offsets before and after a clock change. They are equal unless the
   // change repeats or skips that local time. RFC 5545 uses the first.
-  [[nodiscard]] std::array<std::chrono::sys_seconds, 2> when(
-      std::chrono::local_seconds shown) const;
+  [[nodiscard]] std::array<std::chrono::sys_seconds, 2> when(std::chrono::local_seconds shown) const;
   // Returns the next change of the UTC offset, if there is one.
-  [[nodiscard]] std::optional<std::chrono::sys_seconds> next_change(
-      std::chrono::sys_seconds after) const;
+  [[nodiscard]] std::optional<std::chrono::sys_seconds> next_change(std::chrono::sys_seconds after) const;
   // Formats an instant as local time, with a strftime() format.
   [[nodiscard]] std::string text(const char* format, std::chrono::sys_seconds at) const;
 

@@ -18,9 +18,8 @@ pid_t listener_at(const sockaddr_un& address, socklen_t size) {
   const UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   ucred peer{};
   socklen_t length = sizeof(peer);
-  const bool known =
-      ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), size) == 0 &&
-      ::getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0;
+  const bool known = ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), size) == 0 &&
+                     ::getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &peer, &length) == 0;
   return known ? peer.pid : 0;
 }
 
@@ -38,14 +37,12 @@ Result<UniqueFd> lock_game_day(const std::string& path) {
   const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + name.size());
   UniqueFd socket(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!socket) return fail_errno(errno, "cannot make a socket");
-  if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), size) == 0 &&
-      ::listen(socket.get(), 1) == 0) {
+  if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), size) == 0 && ::listen(socket.get(), 1) == 0) {
     return socket;
   }
   if (errno != EADDRINUSE) return fail_errno(errno, "cannot lock " + path);
   const pid_t other = listener_at(address, size);
-  return fail(ErrorCode::kExists,
-              "{} is already running{}; wait until it ends, or stop it with Ctrl-C", path,
+  return fail(ErrorCode::kExists, "{} is already running{}; wait until it ends, or stop it with Ctrl-C", path,
               other > 0 ? fmt::format(", in process {}", other) : "");
 }
 

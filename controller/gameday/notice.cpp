@@ -17,15 +17,13 @@ Status check_notices(const GameDay& day, bool now) {
   return report.status();
 }
 
-std::vector<std::string> send_notices(const GameDay& day, const Outcome& outcome,
-                                      Nanos time_limit) {
+std::vector<std::string> send_notices(const GameDay& day, const Outcome& outcome, Nanos time_limit) {
   const MonoTime deadline = mono_now() + time_limit;
-  const nlohmann::json message =
-      notice_message({{"event", "gameday"},
-                      {"gameday", day.title},
-                      {"file", std::filesystem::absolute(day.path).string()},
-                      {"owners", day.owners}},
-                     outcome);
+  const nlohmann::json message = notice_message({{"event", "gameday"},
+                                                 {"gameday", day.title},
+                                                 {"file", std::filesystem::absolute(day.path).string()},
+                                                 {"owners", day.owners}},
+                                                outcome);
   const auto send = [&](const NoticeSpec& notice) -> std::string {
     try {
       const Status sent = send_message(notice, message, deadline);
@@ -40,8 +38,7 @@ std::vector<std::string> send_notices(const GameDay& day, const Outcome& outcome
   }
   std::vector<std::string> problems;
   for (std::future<std::string>& answer : answers) {
-    if (std::string problem = answer.get(); !problem.empty())
-      problems.push_back(std::move(problem));
+    if (std::string problem = answer.get(); !problem.empty()) problems.push_back(std::move(problem));
   }
   return problems;
 }

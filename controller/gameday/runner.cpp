@@ -29,8 +29,8 @@ std::chrono::sys_seconds seconds_of(std::int64_t wall_ns) {
 
 class GameDayRunner {
  public:
-  GameDayRunner(const GameDay& day, const std::string& cluster, std::span<const ExpectedRun> runs,
-                bool waits, Store& store, const GameDayWorld& world, GameDayListener& listener)
+  GameDayRunner(const GameDay& day, const std::string& cluster, std::span<const ExpectedRun> runs, bool waits,
+                Store& store, const GameDayWorld& world, GameDayListener& listener)
       : day_(day),
         cluster_(cluster),
         runs_(runs),
@@ -74,9 +74,7 @@ class GameDayRunner {
     }
   }
   // Formats an instant in the game day's time zone.
-  [[nodiscard]] std::string local(std::int64_t wall_ns) const {
-    return local_time(day_, seconds_of(wall_ns));
-  }
+  [[nodiscard]] std::string local(std::int64_t wall_ns) const { return local_time(day_, seconds_of(wall_ns)); }
   void note(const std::string& text) {
     record_.events.push_back({world_.wall_now(), text});
     listener_.note(text);
@@ -84,22 +82,19 @@ class GameDayRunner {
 
   // Creates the game day's record, or takes over the record of an interrupted one.
   Status begin() {
-    ZQ_TRY(std::optional<Interruption> before,
-           interrupted_game_day(store_, day_, world_.wall_now()));
+    ZQ_TRY(std::optional<Interruption> before, interrupted_game_day(store_, day_, world_.wall_now()));
     if (before) {
       await_heal();
       record_ = std::move(before->day);
       const bool is_over = before->is_over;
       const bool begins_nothing = !is_over && day_.interrupted == AfterInterruption::kStop;
-      const bool same = std::ranges::equal(record_.experiments, day_.experiments, {},
-                                           &GameDayExperimentRecord::name, &GameDayExperiment::run);
+      const bool same = std::ranges::equal(record_.experiments, day_.experiments, {}, &GameDayExperimentRecord::name,
+                                           &GameDayExperiment::run);
       const std::string what = describe_interruption(before->last_sign_wall_ns);
       if (!is_over && !begins_nothing && same) return go_on(what);
-      note(what +
-           (is_over ? "; the interruption is too long ago to continue, so a new game day starts"
-            : begins_nothing
-                ? "; no experiment was started now, and the next start runs a new game day"
-                : "; the experiments in the game day file have changed, so a new game day starts"));
+      note(what + (is_over          ? "; the interruption is too long ago to continue, so a new game day starts"
+                   : begins_nothing ? "; no experiment was started now, and the next start runs a new game day"
+                                    : "; the experiments in the game day file have changed, so a new game day starts"));
       record_.ended_wall_ns = before->last_sign_wall_ns;
       ZQ_RETURN_IF_ERROR(save());
       if (begins_nothing) return {};
@@ -120,8 +115,7 @@ class GameDayRunner {
   void await_heal() {
     const std::int64_t until = world_.wall_now() + kHealed.count();
     const auto is_held = [&] { return !world_.use().holder.empty(); };
-    for (bool reported = false;
-         is_held() && world_.wall_now() < until && !world_.stop.stop_requested();) {
+    for (bool reported = false; is_held() && world_.wall_now() < until && !world_.stop.stop_requested();) {
       if (!std::exchange(reported, true)) listener_.waits("the nodes are healing", until);
       world_.sleep(kHaltPollInterval);
     }
@@ -130,18 +124,15 @@ class GameDayRunner {
   // Continues an interrupted game day with its first unfinished experiment. `after` describes the interruption.
   Status go_on(const std::string& after) {
     const auto is_open = [](const GameDayExperimentRecord& one) { return !one.ended_wall_ns; };
-    next_ = static_cast<std::size_t>(std::ranges::find_if(record_.experiments, is_open) -
-                                     record_.experiments.begin());
-    note(after +
-         (next_ < runs_.size() ? fmt::format("; continuing with '{}'", runs_[next_].title) : ""));
+    next_ = static_cast<std::size_t>(std::ranges::find_if(record_.experiments, is_open) - record_.experiments.begin());
+    note(after + (next_ < runs_.size() ? fmt::format("; continuing with '{}'", runs_[next_].title) : ""));
     end(GameDayEnd::kRunning, "");
     ZQ_TRY(record_.controller, own_identity());
     return save();
   }
 
   [[nodiscard]] std::string describe_interruption(std::int64_t last_sign_wall_ns) const {
-    std::string text =
-        fmt::format("interrupted: {}, last seen on {}", record_.reason, local(last_sign_wall_ns));
+    std::string text = fmt::format("interrupted: {}, last seen on {}", record_.reason, local(last_sign_wall_ns));
     for (const GameDayExperimentRecord& one : record_.experiments) {
       if (!one.began_wall_ns || one.ended_wall_ns) continue;
       text += fmt::format(", during '{}'", one.title);
@@ -166,19 +157,16 @@ class GameDayRunner {
     for (const ClusterHalt& halt : use_.halts) {
       const bool is_old = halt.at_wall_ns < record_.started_wall_ns;
       if (is_old && halt.is_lifted) continue;
-      const std::string text =
-          fmt::format("halted on {} by {}: {}{}", local(halt.at_wall_ns), halt.by, halt.why,
-                      halt.is_lifted ? "" : "; 'zonequake resume' allows runs again");
+      const std::string text = fmt::format("halted on {} by {}: {}{}", local(halt.at_wall_ns), halt.by, halt.why,
+                                           halt.is_lifted ? "" : "; 'zonequake resume' allows runs again");
       // Record the game day as "blocked" if `zonequake halt` came before its start, and as "halted" if after.
-      return is_old ? end(GameDayEnd::kBlocked, "the cluster was " + text)
-                    : end(GameDayEnd::kHalted, text);
+      return is_old ? end(GameDayEnd::kBlocked, "the cluster was " + text) : end(GameDayEnd::kHalted, text);
     }
   }
 
   // Waits until `until`, until the game day is halted, or until `is_over` returns true.
   void wait(
-      std::int64_t until, const std::string& why,
-      const std::function<bool()>& is_over = [] { return false; }) {
+      std::int64_t until, const std::string& why, const std::function<bool()>& is_over = [] { return false; }) {
     listener_.waits(why, until);
     for (heed_halts(); goes_on() && !is_over() && world_.wall_now() < until; heed_halts()) {
       world_.sleep(std::min(kHaltPollInterval, Nanos{until - world_.wall_now()}));
@@ -263,8 +251,7 @@ class GameDayRunner {
         end(GameDayEnd::kStopped, outcome->reason);
       } else if (!says_something(outcome->verdict)) {
         heed_halts();
-        if (goes_on() && outcome->verdict == RunVerdict::kInvalid && !run.fault_mono_ns &&
-            !use_.holder.empty()) {
+        if (goes_on() && outcome->verdict == RunVerdict::kInvalid && !run.fault_mono_ns && !use_.holder.empty()) {
           experiment = planned(next_);
           return false;
         }
@@ -296,8 +283,7 @@ Result<std::optional<Interruption>> interrupted_game_day(const Store& store, con
   ZQ_TRY(std::vector<GameDayRecord> all, game_days(store));
   // Search all records, because newer ones may exist for starts that ran no experiment.
   const auto last = std::ranges::find_if(all, [&](const GameDayRecord& one) {
-    return one.path == game_day_path(day.path) && one.end == GameDayEnd::kInterrupted &&
-           !one.ended_wall_ns;
+    return one.path == game_day_path(day.path) && one.end == GameDayEnd::kInterrupted && !one.ended_wall_ns;
   });
   if (last == all.end()) return std::nullopt;
   std::int64_t last_sign = last->started_wall_ns;
@@ -313,17 +299,14 @@ Result<std::optional<Interruption>> interrupted_game_day(const Store& store, con
     last_sign = std::max(last_sign, event.at_wall_ns);
   }
   const auto window = may_run(day, seconds_of(last_sign));
-  const bool has_closed =
-      window && window->open && window->changes && *window->changes <= seconds_of(now_wall_ns);
-  return Interruption{
-      .day = std::move(*last),
-      .last_sign_wall_ns = last_sign,
-      .is_over = has_closed || now_wall_ns - last_sign > kInterruptionMatters.count()};
+  const bool has_closed = window && window->open && window->changes && *window->changes <= seconds_of(now_wall_ns);
+  return Interruption{.day = std::move(*last),
+                      .last_sign_wall_ns = last_sign,
+                      .is_over = has_closed || now_wall_ns - last_sign > kInterruptionMatters.count()};
 }
 
-Result<GameDayRecord> run_game_day(const GameDay& day, const std::string& cluster,
-                                   std::span<const ExpectedRun> runs, bool waits, Store& store,
-                                   const GameDayWorld& world, GameDayListener& listener) {
+Result<GameDayRecord> run_game_day(const GameDay& day, const std::string& cluster, std::span<const ExpectedRun> runs,
+                                   bool waits, Store& store, const GameDayWorld& world, GameDayListener& listener) {
   return GameDayRunner(day, cluster, runs, waits, store, world, listener).run();
 }
 

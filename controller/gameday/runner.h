@@ -62,8 +62,7 @@ Result<std::optional<Interruption>> interrupted_game_day(const Store& store, con
 // Runs the game day and returns its record. Fails only if it cannot be recorded. `runs` has one entry for each
 // experiment. With `waits`, it waits for a window even if the file skips missed starts. After a recent interruption it
 // continues or runs nothing, according to the file's `interrupted` key.
-Result<GameDayRecord> run_game_day(const GameDay& day, const std::string& cluster,
-                                   std::span<const ExpectedRun> runs, bool waits, Store& store,
-                                   const GameDayWorld& world, GameDayListener& listener);
+Result<GameDayRecord> run_game_day(const GameDay& day, const std::string& cluster, std::span<const ExpectedRun> runs,
+                                   bool waits, Store& store, const GameDayWorld& world, GameDayListener& listener);
 
 }  // namespace zq

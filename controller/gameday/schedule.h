@@ -18,8 +18,7 @@ Result<std::string> calendar_expression(const GameDay& day);
 
 // Returns up to `count` starts after `after`. Fails with kInput if `schedule` is invalid, and with kUnavailable if
 // systemd-analyze is missing.
-Result<std::vector<std::chrono::sys_seconds>> next_starts(const GameDay& day,
-                                                          std::chrono::sys_seconds after,
+Result<std::vector<std::chrono::sys_seconds>> next_starts(const GameDay& day, std::chrono::sys_seconds after,
                                                           std::size_t count);
 
 // Fails with kNotFound if there is no future start, and with kInput if the windows block all of them. `lasts` is the

@@ -20,8 +20,7 @@ namespace zq {
 // outside the windows is postponed if the file has missed = "run"; otherwise `gameday run` records it as blocked.
 // `lasts` is the first experiment's duration. Fails with kRefused if no start is due, else like next_starts() and
 // may_run().
-Result<StartRecord> decide_start(const GameDay& day, const std::string& path,
-                                 const std::vector<StartRecord>& before,
+Result<StartRecord> decide_start(const GameDay& day, const std::string& path, const std::vector<StartRecord>& before,
                                  std::chrono::sys_seconds now, Nanos lasts = {});
 
 }  // namespace zq

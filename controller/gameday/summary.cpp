@@ -27,16 +27,13 @@ using nlohmann::json;
 constexpr std::size_t kRefutedShown = 3;  // failed expectations shown for each experiment
 
 std::string with_caveat(const GameDayExperimentRecord& experiment) {
-  return experiment.caveat.empty() ? experiment.title
-                                   : fmt::format("{} ({})", experiment.title, experiment.caveat);
+  return experiment.caveat.empty() ? experiment.title : fmt::format("{} ({})", experiment.title, experiment.caveat);
 }
 
 std::string took(const GameDayRecord& day) {
-  const bool began = std::ranges::any_of(
-      day.experiments, [](const auto& one) { return one.began_wall_ns.has_value(); });
-  return day.ended_wall_ns && began
-             ? " in " + rounded(Nanos{*day.ended_wall_ns - day.started_wall_ns})
-             : "";
+  const bool began =
+      std::ranges::any_of(day.experiments, [](const auto& one) { return one.began_wall_ns.has_value(); });
+  return day.ended_wall_ns && began ? " in " + rounded(Nanos{*day.ended_wall_ns - day.started_wall_ns}) : "";
 }
 
 std::size_t count_invalid(const GameDayRecord& day) {
@@ -47,8 +44,7 @@ std::size_t count_invalid(const GameDayRecord& day) {
 // Returns how the game day ended: as recorded, "not run" if nothing began, or "invalid" if no experiment was valid.
 std::string_view end_of(const GameDayRecord& day) {
   const auto was_run = [](const GameDayExperimentRecord& one) { return one.verdict.has_value(); };
-  if (day.end == GameDayEnd::kBlocked && std::ranges::none_of(day.experiments, was_run))
-    return "not run";
+  if (day.end == GameDayEnd::kBlocked && std::ranges::none_of(day.experiments, was_run)) return "not run";
   if (day.end == GameDayEnd::kCompleted && count_invalid(day) == day.experiments.size())
     return to_string(RunVerdict::kInvalid);
   return to_string(day.end);
@@ -57,15 +53,12 @@ std::string_view end_of(const GameDayRecord& day) {
 // Lists the refuted expectations. If there are none, says how many experiments were valid.
 std::string describe_refuted(const std::vector<std::string>& refuted, const GameDayRecord& day) {
   if (!refuted.empty()) return fmt::format("Refuted: {}", fmt::join(refuted, "; "));
-  const auto says_it = [](const GameDayExperimentRecord& one) {
-    return one.verdict && says_something(*one.verdict);
-  };
+  const auto says_it = [](const GameDayExperimentRecord& one) { return one.verdict && says_something(*one.verdict); };
   const auto valid_count = std::ranges::count_if(day.experiments, says_it);
   if (valid_count == 0) return "No expectation was tested.";
-  if (static_cast<std::size_t>(valid_count) == day.experiments.size())
-    return "No expectation was refuted.";
-  return fmt::format("No expectation was refuted in the {} of {} experiments that were valid.",
-                     valid_count, day.experiments.size());
+  if (static_cast<std::size_t>(valid_count) == day.experiments.size()) return "No expectation was refuted.";
+  return fmt::format("No expectation was refuted in the {} of {} experiments that were valid.", valid_count,
+                     day.experiments.size());
 }
 
 // Counts the verdicts: "3 passed, 1 failed, 1 not run".
@@ -96,8 +89,7 @@ std::vector<std::string> expectations_with(const ReportModel& model, std::string
     for (const std::string& one : {words.measured, words.bound}) {
       if (!one.empty()) numbers.push_back(one);
     }
-    found.push_back(numbers.empty() ? words.title
-                                    : fmt::format("{}: {}", words.title, fmt::join(numbers, ", ")));
+    found.push_back(numbers.empty() ? words.title : fmt::format("{}: {}", words.title, fmt::join(numbers, ", ")));
   }
   return found;
 }
@@ -116,8 +108,7 @@ Refuted refuted_in(const Store& store, std::optional<RunId> run) {
   return {expectations_with(model, "refuted"), expectations_with(model, "known-deviation")};
 }
 
-Happening happening_of(const Store& store, const GameDayRecord& day,
-                       const GameDayExperimentRecord& experiment) {
+Happening happening_of(const Store& store, const GameDayRecord& day, const GameDayExperimentRecord& experiment) {
   const bool goes_on = day.end == GameDayEnd::kRunning;
   Happening one{.at_wall_ns = experiment.began_wall_ns,
                 .verdict = !goes_on                   ? "not run"
@@ -150,8 +141,7 @@ json instant(const std::optional<std::int64_t>& wall_ns) {
 LocalMoment local_moment(const std::string& timezone, std::int64_t wall_ns) {
   GameDay day;
   day.timezone = timezone;
-  const auto at =
-      std::chrono::floor<std::chrono::seconds>(std::chrono::sys_time<Nanos>(Nanos{wall_ns}));
+  const auto at = std::chrono::floor<std::chrono::seconds>(std::chrono::sys_time<Nanos>(Nanos{wall_ns}));
   const LocalClock clock = LocalClock::find(timezone).value_or(LocalClock());
   return {.whole = local_time(day, at),
           .date = clock.text("%a %-d %B %Y", at),
@@ -172,8 +162,7 @@ std::string describe_end(const GameDayRecord& day) {
 
 Style style_of(const GameDayRecord& day) {
   if (day.end == GameDayEnd::kRunning) return Style::kStrong;
-  return day.end == GameDayEnd::kCompleted && count_invalid(day) == 0 ? Style::kGood
-                                                                      : Style::kWarning;
+  return day.end == GameDayEnd::kCompleted && count_invalid(day) == 0 ? Style::kGood : Style::kWarning;
 }
 
 std::vector<Happening> happenings(const Store& store, const GameDayRecord& day) {
@@ -192,15 +181,12 @@ std::vector<Happening> happenings(const Store& store, const GameDayRecord& day) 
   return all;
 }
 
-std::string render_game_day(const Store& store, const GameDayRecord& day, std::size_t width,
-                            bool color) {
+std::string render_game_day(const Store& store, const GameDayRecord& day, std::size_t width, bool color) {
   std::string end = describe_end(day);
   for (char& letter : end) letter = static_cast<char>(std::toupper(letter));
-  std::string text =
-      hanging(end + "  ", fmt::format("{} on {}{}", day.title, day.cluster_name, took(day)), width);
+  std::string text = hanging(end + "  ", fmt::format("{} on {}{}", day.title, day.cluster_name, took(day)), width);
   text.replace(0, end.size(), styled(end, style_of(day), color));
-  text += hanging(std::string(end.size() + 2, ' '),
-                  local_moment(day.timezone, day.started_wall_ns).whole, width);
+  text += hanging(std::string(end.size() + 2, ' '), local_moment(day.timezone, day.started_wall_ns).whole, width);
   if (!day.reason.empty()) text += hanging("Reason: ", day.reason, width);
 
   text += "\n";
@@ -208,8 +194,7 @@ std::string render_game_day(const Store& store, const GameDayRecord& day, std::s
   constexpr std::size_t kTime = 9, kVerdict = 14;  // the longest is "inconclusive"
   LocalMoment last = local_moment(day.timezone, day.started_wall_ns);
   for (const Happening& one : happenings(store, day)) {
-    const LocalMoment at =
-        one.at_wall_ns ? local_moment(day.timezone, *one.at_wall_ns) : LocalMoment{};
+    const LocalMoment at = one.at_wall_ns ? local_moment(day.timezone, *one.at_wall_ns) : LocalMoment{};
     // Print the time zone when it changes, because an hour repeats at the end of daylight saving time.
     if (one.at_wall_ns && (at.date != last.date || at.zone != last.zone)) {
       text += fmt::format("  {}{}\n", at.date, at.zone == last.zone ? "" : ", " + at.zone);
@@ -245,11 +230,8 @@ std::string next_steps(const GameDayRecord& day, const Invocation& invocation, s
   if (failed != day.experiments.end()) {
     add("Details of the verdict:", invocation.command(fmt::format("show {}", *failed->run)));
   }
-  add("What changed since last time:",
-      invocation.command("gameday history " + shell_word(day.path)));
-  return text + hanging("",
-                        "Write down what you learned in the `learned` key of each [[experiment]].",
-                        width);
+  add("What changed since last time:", invocation.command("gameday history " + shell_word(day.path)));
+  return text + hanging("", "Write down what you learned in the `learned` key of each [[experiment]].", width);
 }
 
 json game_day_json(const Store& store, const GameDayRecord& day) {

@@ -44,12 +44,10 @@ struct Happening {
 [[nodiscard]] std::vector<Happening> happenings(const Store& store, const GameDayRecord& day);
 
 // Renders how the game day ended, followed by its timeline.
-[[nodiscard]] std::string render_game_day(const Store& store, const GameDayRecord& day,
-                                          std::size_t width, bool color);
+[[nodiscard]] std::string render_game_day(const Store& store, const GameDayRecord& day, std::size_t width, bool color);
 
 // Returns the commands that the user may want to run next.
-[[nodiscard]] std::string next_steps(const GameDayRecord& day, const Invocation& invocation,
-                                     std::size_t width);
+[[nodiscard]] std::string next_steps(const GameDayRecord& day, const Invocation& invocation, std::size_t width);
 
 // Returns JSON: {title, path, cluster, timezone, started, started_local, ended, end, invalid: how many, reason,
 //    experiments: [{name, title, caveat, hypothesis, began, ended, verdict, reason, run, refuted: [text],
@@ -60,7 +58,6 @@ struct Happening {
 [[nodiscard]] nlohmann::json game_day_json(const Store& store, const GameDayRecord& day);
 
 // Builds the notification for a finished game day. `more` is a line that says where to find the details.
-[[nodiscard]] Outcome outcome_of(const Store& store, const GameDayRecord& day,
-                                 const std::string& more);
+[[nodiscard]] Outcome outcome_of(const Store& store, const GameDayRecord& day, const std::string& more);
 
 }  // namespace zq

@@ -71,14 +71,12 @@ std::string timer_value(const std::string& path, std::string_view key) {
 // Fails if the unit directory is not writable, or if existing units belong to something else.
 Status check_ours(const std::string& path) {
   if (::access(unit_folder().c_str(), W_OK) != 0) {
-    return fail(ErrorCode::kInput, "cannot write systemd units to {}; run this command as root",
-                unit_folder());
+    return fail(ErrorCode::kInput, "cannot write systemd units to {}; run this command as root", unit_folder());
   }
   for (const char* const suffix : {".timer", ".service"}) {
     const std::string file = unit_file(path, suffix);
     if (!testbed::path_exists(file) || game_day_of(file) == path) continue;
-    return fail(ErrorCode::kRefused,
-                "cannot change {}: zonequake did not write it for this game day", file);
+    return fail(ErrorCode::kRefused, "cannot change {}: zonequake did not write it for this game day", file);
   }
   return {};
 }
@@ -127,8 +125,7 @@ std::string timer_name(const std::string& path) {
   return fmt::format("{}{}-{:016x}", kPrefix, stem.substr(0, kLongestStem), short_hash(path));
 }
 
-Result<TimerUnits> timer_units(const GameDay& day, const std::string& path,
-                               const TimerCaller& caller) {
+Result<TimerUnits> timer_units(const GameDay& day, const std::string& path, const TimerCaller& caller) {
   const std::string& database = caller.environment.at("ZONEQUAKE_DB");
   if ((path + database).find('\n') != std::string::npos)
     return fail(ErrorCode::kInput, "cannot schedule a game day: a path contains a line break");
@@ -157,35 +154,31 @@ Result<TimerUnits> timer_units(const GameDay& day, const std::string& path,
   // The "-" prefix ignores missing paths, so that `--due` and `--ended` still run and can report the problem.
   if (!caller.environment_file.empty())
     environment += fmt::format("EnvironmentFile=-{}\n", unit_text(caller.environment_file));
-  units.service =
-      comment +
-      fmt::format(
-          "[Unit]\n"
-          "Description={0} (zonequake)\n"
-          "Wants=network-online.target\n"
-          "After=network-online.target\n"
-          "# A timer that hits the start rate limit would never start the service again.\n"
-          "StartLimitIntervalSec=0\n\n"
-          "[Service]\n"
-          "Type=exec\n"
-          "{1}"
-          "WorkingDirectory=-{2}\n"
-          "ExecCondition={3} gameday schedule {4} --due\n"
-          "ExecStart={3} gameday run {4} --yes\n"
-          "ExecStopPost={3} gameday schedule {4} --ended\n"
-          "# Exit codes 1 to 3 are verdicts, not failures of the service.\n"
-          "SuccessExitStatus=1 2 3\n"
-          "# Send SIGTERM only to the controller, so that it can heal the cluster.\n"
-          "KillMode=mixed\n"
-          "TimeoutStartSec=3min\n"
-          "TimeoutStopSec=3min\n",
-          title, environment, unit_text(fs::path(path).parent_path()), program, file);
+  units.service = comment + fmt::format(
+                                "[Unit]\n"
+                                "Description={0} (zonequake)\n"
+                                "Wants=network-online.target\n"
+                                "After=network-online.target\n"
+                                "# A timer that hits the start rate limit would never start the service again.\n"
+                                "StartLimitIntervalSec=0\n\n"
+                                "[Service]\n"
+                                "Type=exec\n"
+                                "{1}"
+                                "WorkingDirectory=-{2}\n"
+                                "ExecCondition={3} gameday schedule {4} --due\n"
+                                "ExecStart={3} gameday run {4} --yes\n"
+                                "ExecStopPost={3} gameday schedule {4} --ended\n"
+                                "# Exit codes 1 to 3 are verdicts, not failures of the service.\n"
+                                "SuccessExitStatus=1 2 3\n"
+                                "# Send SIGTERM only to the controller, so that it can heal the cluster.\n"
+                                "KillMode=mixed\n"
+                                "TimeoutStartSec=3min\n"
+                                "TimeoutStopSec=3min\n",
+                                title, environment, unit_text(fs::path(path).parent_path()), program, file);
   return units;
 }
 
-bool has_systemd() {
-  return run_tool({"systemctl", "show", "--property=Version"}, kSystemdTimeout).has_value();
-}
+bool has_systemd() { return run_tool({"systemctl", "show", "--property=Version"}, kSystemdTimeout).has_value(); }
 
 Status install_timer(const TimerUnits& units, const std::string& path) {
   ZQ_RETURN_IF_ERROR(check_ours(path));
@@ -208,8 +201,7 @@ Status install_timer(const TimerUnits& units, const std::string& path) {
 Status remove_timer(const std::string& path) {
   ZQ_RETURN_IF_ERROR(check_ours(path));
   const std::string timer = timer_name(path) + ".timer";
-  if (!testbed::path_exists(unit_file(path, ".timer")))
-    return fail(ErrorCode::kNotFound, "{} is not scheduled", path);
+  if (!testbed::path_exists(unit_file(path, ".timer"))) return fail(ErrorCode::kNotFound, "{} is not scheduled", path);
   if (!has_systemd()) return remove_files(path);
   ZQ_RETURN_IF_ERROR(systemctl({"disable", "--now", timer}));
   forget_last_start(timer);
@@ -219,9 +211,9 @@ Status remove_timer(const std::string& path) {
 
 Status add_start(const std::string& path, std::chrono::sys_seconds at) {
   ZQ_RETURN_IF_ERROR(check_ours(path));
-  ZQ_RETURN_IF_ERROR(write_unit(unit_file(path, ".timer.d/put-off.conf"),
-                      fmt::format("{}{}\n[Timer]\nOnCalendar=@{}\n", kFirstLine, path,
-                                  at.time_since_epoch().count())));
+  ZQ_RETURN_IF_ERROR(
+      write_unit(unit_file(path, ".timer.d/put-off.conf"),
+                 fmt::format("{}{}\n[Timer]\nOnCalendar=@{}\n", kFirstLine, path, at.time_since_epoch().count())));
   return systemctl({"daemon-reload"});
 }
 
@@ -233,7 +225,8 @@ std::string timer_differs(const GameDay& day, const std::string& path) {
   const std::string its = timer_expression(path);
   if (its.empty() || its == calendar_expression(day).value_or("")) return "";
   return fmt::format(
-      "the systemd timer still has '{}' as its schedule; to apply the game day file's schedule, run as root: zonequake gameday schedule {}",
+      "the systemd timer still has '{}' as its schedule; to apply the game day file's schedule, run as root: zonequake "
+      "gameday schedule {}",
       its, shell_word(path));
 }
 
@@ -248,9 +241,9 @@ std::vector<std::string> scheduled_game_days() {
 }
 
 std::string unit_state(const std::string& path, const std::string& kind) {
-  auto state = run_tool({"systemctl", "show", "--property=ActiveState", "--value",
-                         fmt::format("{}.{}", timer_name(path), kind)},
-                        kSystemdTimeout);
+  auto state =
+      run_tool({"systemctl", "show", "--property=ActiveState", "--value", fmt::format("{}.{}", timer_name(path), kind)},
+               kSystemdTimeout);
   return state ? std::string(state->substr(0, state->find('\n'))) : "";
 }
 

@@ -29,8 +29,7 @@ struct TimerUnits {
 
 [[nodiscard]] std::string timer_name(const std::string& path);
 // Returns the text of both units. Fails with kInput like calendar_expression().
-Result<TimerUnits> timer_units(const GameDay& day, const std::string& path,
-                               const TimerCaller& caller);
+Result<TimerUnits> timer_units(const GameDay& day, const std::string& path, const TimerCaller& caller);
 
 // Returns whether systemd is running on this machine and responds.
 [[nodiscard]] bool has_systemd();

@@ -24,8 +24,8 @@ constexpr const char* kLocalTime = "%a %-d %B %Y, %H:%M %Z";
 // The times that one [[allowed]] or [[blocked]] table of a game day file covers.
 class WindowTimes {
  public:
-  static Result<WindowTimes> read(const GameDayWindow& window, const GameDay& day,
-                                  const LocalClock& clock, sys_seconds now) {
+  static Result<WindowTimes> read(const GameDayWindow& window, const GameDay& day, const LocalClock& clock,
+                                  sys_seconds now) {
     WindowTimes times(window, clock);
     if (window.calendar.empty()) return times;
     const auto path = std::filesystem::path(day.path).parent_path() / window.calendar;
@@ -42,15 +42,13 @@ class WindowTimes {
     const local_seconds shown = clock_.shows(at);
     const auto today = std::chrono::floor<days>(shown);
     const auto began = [&](local_days day) {
-      return begins_on(day) && shown >= day + window_->from &&
-             shown < day + window_->from + length();
+      return begins_on(day) && shown >= day + window_->from && shown < day + window_->from + length();
     };
     return began(today) || began(today - days(1));
   }
 
   // Adds every instant in (from, to] at which this time window may open or close.
-  void add_boundaries(sys_seconds from, sys_seconds to,
-                      std::vector<sys_seconds>& boundaries) const {
+  void add_boundaries(sys_seconds from, sys_seconds to, std::vector<sys_seconds>& boundaries) const {
     const auto add = [&](sys_seconds at) {
       if (at > from && at <= to) boundaries.push_back(at);
     };
@@ -60,8 +58,7 @@ class WindowTimes {
     }
     if (!window_->calendar.empty()) return;
     const auto last = std::chrono::floor<days>(clock_.shows(to)) + days(1);
-    for (auto day = std::chrono::floor<days>(clock_.shows(from)) - days(2); day <= last;
-         day += days(1)) {
+    for (auto day = std::chrono::floor<days>(clock_.shows(from)) - days(2); day <= last; day += days(1)) {
       if (!begins_on(day)) continue;
       for (const local_seconds shown : {day + window_->from, day + window_->from + length()}) {
         for (const sys_seconds at : clock_.when(shown)) add(at);
@@ -74,19 +71,16 @@ class WindowTimes {
     const CalendarEvent* const event = event_at(at);
     const std::string title = event == nullptr ? "" : event->title;
     if (window_->reason.empty()) return title.empty() ? "" : ": " + title;
-    return title.empty() ? ": " + window_->reason
-                         : fmt::format(": {} ({})", window_->reason, title);
+    return title.empty() ? ": " + window_->reason : fmt::format(": {} ({})", window_->reason, title);
   }
 
  private:
-  WindowTimes(const GameDayWindow& window, const LocalClock& clock)
-      : window_(&window), clock_(clock) {}
+  WindowTimes(const GameDayWindow& window, const LocalClock& clock) : window_(&window), clock_(clock) {}
 
   [[nodiscard]] bool begins_on(local_days day) const {
     const std::chrono::year_month_day date(day);
     return (window_->days.empty() || contains(window_->days, std::chrono::weekday(day))) &&
-           (!window_->first || date >= *window_->first) &&
-           (!window_->last || date <= *window_->last);
+           (!window_->first || date >= *window_->first) && (!window_->last || date <= *window_->last);
   }
   [[nodiscard]] std::chrono::minutes length() const {
     const std::chrono::minutes length = window_->to - window_->from;
@@ -130,16 +124,15 @@ class Agenda {
     const char* const again = lasts == Nanos{0} ? "again" : "for long enough";
     if (blocking != nullptr) {
       const auto end = next_change(now, [&](sys_seconds at) { return blocking->hold(at); });
-      answer.why = fmt::format(
-          "blocked{}{}", blocking->reason(now),
-          end && !answer.changes ? fmt::format("; no window opens {}", again) : until(now, end));
+      answer.why = fmt::format("blocked{}{}", blocking->reason(now),
+                               end && !answer.changes ? fmt::format("; no window opens {}", again) : until(now, end));
     } else if (!answer.open && closes) {
       answer.why = fmt::format("the experiment takes about {}, but the allowed window closes on {}",
                                format_duration(lasts), moment(now, *closes));
     } else if (!answer.open) {
-      answer.why = fmt::format("outside the allowed windows{}",
-                               answer.changes ? " until " + moment(now, *answer.changes)
-                                              : fmt::format(", of which none opens {}", again));
+      answer.why =
+          fmt::format("outside the allowed windows{}", answer.changes ? " until " + moment(now, *answer.changes)
+                                                                      : fmt::format(", of which none opens {}", again));
     } else {
       answer.why = "allowed" + (allowing == nullptr ? "" : allowing->reason(now)) +
                    (answer.changes ? until(now, answer.changes) : "");
@@ -149,14 +142,12 @@ class Agenda {
 
  private:
   static const WindowTimes* holding(const std::vector<WindowTimes>& windows, sys_seconds at) {
-    const auto found =
-        std::ranges::find_if(windows, [&](const WindowTimes& window) { return window.hold(at); });
+    const auto found = std::ranges::find_if(windows, [&](const WindowTimes& window) { return window.hold(at); });
     return found == windows.end() ? nullptr : &*found;
   }
 
   [[nodiscard]] bool is_open(sys_seconds at) const {
-    return holding(blocked_, at) == nullptr &&
-           (allowed_.empty() || holding(allowed_, at) != nullptr);
+    return holding(blocked_, at) == nullptr && (allowed_.empty() || holding(allowed_, at) != nullptr);
   }
 
   // Returns the first instant from `from` on at which an allowed time window is open for at least `lasts`.
@@ -174,21 +165,19 @@ class Agenda {
     return next_change(now, [this](sys_seconds at) { return is_open(at); });
   }
   // Returns the first instant after `now` at which `state` changes, searching up to kFarthest ahead.
-  [[nodiscard]] std::optional<sys_seconds> next_change(
-      sys_seconds now, const std::function<bool(sys_seconds)>& state) const {
+  [[nodiscard]] std::optional<sys_seconds> next_change(sys_seconds now,
+                                                       const std::function<bool(sys_seconds)>& state) const {
     const bool before = state(now);
     for (sys_seconds from = now; from < now + kFarthest; from += kStretch) {
       const sys_seconds to = std::min(from + kStretch, now + kFarthest);
       std::vector<sys_seconds> boundaries;
-      for (auto change = clock_.next_change(from); change && *change <= to;
-           change = clock_.next_change(*change)) {
+      for (auto change = clock_.next_change(from); change && *change <= to; change = clock_.next_change(*change)) {
         boundaries.push_back(*change);
       }
       for (const WindowTimes& window : allowed_) window.add_boundaries(from, to, boundaries);
       for (const WindowTimes& window : blocked_) window.add_boundaries(from, to, boundaries);
       std::ranges::sort(boundaries);
-      const auto changed =
-          std::ranges::find_if(boundaries, [&](sys_seconds at) { return state(at) != before; });
+      const auto changed = std::ranges::find_if(boundaries, [&](sys_seconds at) { return state(at) != before; });
       if (changed != boundaries.end()) return *changed;
     }
     return std::nullopt;
@@ -209,8 +198,7 @@ class Agenda {
     if (at_midnight && shown - std::chrono::floor<days>(clock_.shows(now)) == days(1)) {
       return " until midnight";
     }
-    return " until " +
-           (at_midnight ? date(now, *end - std::chrono::seconds(1)) : moment(now, *end));
+    return " until " + (at_midnight ? date(now, *end - std::chrono::seconds(1)) : moment(now, *end));
   }
 
   LocalClock clock_;
@@ -219,9 +207,7 @@ class Agenda {
 
 }  // namespace
 
-sys_seconds this_second() {
-  return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-}
+sys_seconds this_second() { return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()); }
 
 Result<WindowAnswer> may_run(const GameDay& day, sys_seconds now, Nanos lasts) {
   ZQ_TRY(const Agenda agenda, Agenda::read(day, now));
@@ -236,8 +222,8 @@ Status check_windows(const GameDay& day, sys_seconds now) {
   ZQ_TRY(const WindowAnswer answer, may_run(day, now));
   if (answer.open || answer.changes) return {};
   const auto& windows = day.allowed.empty() ? day.blocked : day.allowed;
-  return fail(ErrorCode::kInput, "{}: this game day can never run: {}",
-              windows.front().position.to_string(), answer.why);
+  return fail(ErrorCode::kInput, "{}: this game day can never run: {}", windows.front().position.to_string(),
+              answer.why);
 }
 
 }  // namespace zq

@@ -24,14 +24,12 @@ struct WindowAnswer {
 // Returns whether the game day may run from `now` for `lasts`; a window that closes sooner counts as closed. Windows
 // follow local time, so they include a repeated hour twice and a skipped hour not at all. Fails with kInput for an
 // unknown time zone or an unreadable calendar.
-[[nodiscard]] Result<WindowAnswer> may_run(const GameDay& day, std::chrono::sys_seconds now,
-                                           Nanos lasts = {});
+[[nodiscard]] Result<WindowAnswer> may_run(const GameDay& day, std::chrono::sys_seconds now, Nanos lasts = {});
 
 // Formats an instant as "Tue 5 January 2027, 10:00 CET" in the game day's time zone, or in UTC if that is unknown.
 [[nodiscard]] std::string local_time(const GameDay& day, std::chrono::sys_seconds at);
 
 // Fails with kInput if the game day can never run from `now` on, or if may_run() fails.
-[[nodiscard]] Status check_windows(const GameDay& day,
-                                   std::chrono::sys_seconds now = this_second());
+[[nodiscard]] Status check_windows(const GameDay& day, std::chrono::sys_seconds now = this_second());
 
 }  // namespace zq

@@ -25,20 +25,17 @@ unsigned CanaryState::answering() const {
                          [](unsigned sum, const auto& zone) { return sum + zone.second; });
 }
 
-Result<std::unique_ptr<Canaries>> Canaries::make(const Cluster& cluster, const Testbed* testbed,
-                                                 const std::string& app, std::stop_token stop) {
+Result<std::unique_ptr<Canaries>> Canaries::make(const Cluster& cluster, const Testbed* testbed, const std::string& app,
+                                                 std::stop_token stop) {
   std::vector<AppSpec> apps;
   for (const AppSpec& spec : cluster.apps) {
     if (app.empty() || spec.name == app) apps.push_back(spec);
   }
   if (apps.empty()) {
     const std::vector<std::string> names = names_of(cluster.apps);
-    return fail(
-        ErrorCode::kInput, "{}: {}", cluster.path,
-        names.empty()
-            ? "there is no [[app]] in the cluster file to deploy canaries (test instances) for"
-            : fmt::format("there is no [[app]] '{}'{}", app,
-                          nearest_hint(app, names, "there are")));
+    return fail(ErrorCode::kInput, "{}: {}", cluster.path,
+                names.empty() ? "there is no [[app]] in the cluster file to deploy canaries (test instances) for"
+                              : fmt::format("there is no [[app]] '{}'{}", app, nearest_hint(app, names, "there are")));
   }
   std::unique_ptr<Canaries> canaries(new Canaries(cluster, testbed, std::move(stop)));
   ZQ_RETURN_IF_ERROR(canaries->check_agents());
@@ -55,8 +52,8 @@ Status Canaries::check_agents() {
     if (!node.error.empty())
       return fail(ErrorCode::kUnavailable, "cannot use the agent of {}: {}", node.node, node.error);
     if (!node.reply.holder().empty())
-      return fail(ErrorCode::kRefused, "run {} is using node {}; wait until that run has ended",
-                  node.reply.holder(), node.node);
+      return fail(ErrorCode::kRefused, "run {} is using node {}; wait until that run has ended", node.reply.holder(),
+                  node.node);
   }
   return {};
 }
@@ -73,29 +70,25 @@ Status Canaries::add_system(const SystemSpec& spec) {
   }
   ZQ_TRY(system->access, resolve_access(spec));
   const System* const raw = system.get();
-  ZQ_TRY(system->scheduler,
-         make_scheduler(cluster_, *cluster_.find_system(spec.name), system->places.size(),
-                        [this, raw](std::size_t place, const zonequake::HttpProbe& request) {
-                          return send_request(*raw, place, request);
-                        }));
+  ZQ_TRY(system->scheduler, make_scheduler(cluster_, *cluster_.find_system(spec.name), system->places.size(),
+                                           [this, raw](std::size_t place, const zonequake::HttpProbe& request) {
+                                             return send_request(*raw, place, request);
+                                           }));
   systems_[spec.name] = std::move(system);
   return {};
 }
 
 Result<SchedulerAnswer> Canaries::send_request(const System& system, std::size_t place,
                                                const zonequake::HttpProbe& request) {
-  NodeProbe probe =
-      new_probe(system.places[place], "canary/request", kRequestTimeout, kRequestTimeout);
+  NodeProbe probe = new_probe(system.places[place], "canary/request", kRequestTimeout, kRequestTimeout);
   zonequake::HttpProbe& http = *probe.probe.mutable_http();
   http = request;
   http.set_url(system.endpoints[place].base + request.url());
   http.set_unix_socket(system.endpoints[place].unix_socket);
   system.access.attach(http);
-  ZQ_TRY(const zonequake::Observation seen,
-         std::move(probe_once(fleet_, cluster_, {probe}, stop_).front()));
+  ZQ_TRY(const zonequake::Observation seen, std::move(probe_once(fleet_, cluster_, {probe}, stop_).front()));
   if (seen.outcome() != zonequake::Observation::ANSWER) {
-    return fail(ErrorCode::kUnavailable, "{} on {}: {}", system.name, system.places[place].name,
-                seen.error());
+    return fail(ErrorCode::kUnavailable, "{} on {}: {}", system.name, system.places[place].name, seen.error());
   }
   return SchedulerAnswer{.status = seen.status(), .body = seen.body()};
 }
@@ -137,8 +130,7 @@ Result<CanaryState> Canaries::inspect(const AppSpec& app) {
   for (std::size_t i = 0; i < answers.size(); ++i) {
     const Node& node = cluster_.nodes[probes[i].node];
     if (!answers[i]) {
-      if (answers[i].error().code == ErrorCode::kCancelled)
-        return tl::unexpected(answers[i].error());
+      if (answers[i].error().code == ErrorCode::kCancelled) return tl::unexpected(answers[i].error());
       state.silent.push_back(node.name);
       continue;
     }

@@ -33,8 +33,8 @@ class Canaries {
   // `app` names one of the cluster's [[app]]s, or is empty for all. Fails with kInput if there is no such app or its
   // system cannot run canaries, kUnavailable if an agent is unusable, kRefused if a run holds a node, or with an error
   // of resolve_access(). The cluster must outlive the result.
-  static Result<std::unique_ptr<Canaries>> make(const Cluster& cluster, const Testbed* testbed,
-                                                const std::string& app, std::stop_token stop);
+  static Result<std::unique_ptr<Canaries>> make(const Cluster& cluster, const Testbed* testbed, const std::string& app,
+                                                std::stop_token stop);
 
   [[nodiscard]] const std::vector<AppSpec>& apps() const { return apps_; }
   [[nodiscard]] Scheduler& scheduler(const AppSpec& app);
@@ -57,8 +57,7 @@ class Canaries {
         stop_(std::move(stop)) {}
   Status check_agents();
   Status add_system(const SystemSpec& spec);
-  Result<SchedulerAnswer> send_request(const System& system, std::size_t place,
-                                       const zonequake::HttpProbe& request);
+  Result<SchedulerAnswer> send_request(const System& system, std::size_t place, const zonequake::HttpProbe& request);
 
   const Cluster& cluster_;
   FleetSession fleet_;

@@ -65,9 +65,8 @@ class PortTrials {
   // Returns whether every port has a result, except those of nodes in facts.unchecked.
   [[nodiscard]] bool complete(const Facts& facts) const {
     const std::lock_guard lock(mutex_);
-    return std::ranges::all_of(trials_, [&facts](const Trial& trial) {
-      return trial.tried || facts.unchecked.contains(trial.port.from);
-    });
+    return std::ranges::all_of(
+        trials_, [&facts](const Trial& trial) { return trial.tried || facts.unchecked.contains(trial.port.from); });
   }
 
   // Adds the tested ports to facts.ports and the others to facts.missing.
@@ -78,8 +77,7 @@ class PortTrials {
         facts.ports.push_back(port);
       } else if (!facts.unchecked.contains(port.from)) {
         facts.missing.push_back(fmt::format("{} did not report if it can reach port {} of {}",
-                                            cluster.nodes[port.from].name, port.port,
-                                            port.address));
+                                            cluster.nodes[port.from].name, port.port, port.address));
       }
     }
   }
@@ -105,8 +103,7 @@ class Inspector {
     ZQ_TRY(hub_, SignalHub::make(cluster_, Experiment{}, fleet_.run().run(), testbed_));
     ZQ_RETURN_IF_ERROR(describe());
     if (facts_.unchecked.size() < cluster_.nodes.size()) ZQ_RETURN_IF_ERROR(query_agents());
-    if (const SystemSpec* const system = kubernetes::pod_system(cluster_))
-      ZQ_RETURN_IF_ERROR(query_api(*system));
+    if (const SystemSpec* const system = kubernetes::pod_system(cluster_)) ZQ_RETURN_IF_ERROR(query_api(*system));
     return std::move(facts_);
   }
 
@@ -118,8 +115,7 @@ class Inspector {
       if (usable) usable = check_stop();
       ZQ_RETURN_IF_ERROR(usable);
       auto items = client.list(path);
-      if (!items && items.error().code == ErrorCode::kUnavailable)
-        usable = tl::unexpected(items.error());
+      if (!items && items.error().code == ErrorCode::kUnavailable) usable = tl::unexpected(items.error());
       return items;
     };
     kubernetes::add_cluster_facts(cluster_, system, list, facts_);
@@ -131,8 +127,7 @@ class Inspector {
     std::vector<std::string> systems = hub_->not_ready();
     const auto is_absent = [&](NodeId id) { return facts_.unchecked.contains(id); };
     if (std::ranges::all_of(rules::master_nodes(cluster_), is_absent)) {
-      if (const SystemSpec* const system = kubernetes::pod_system(cluster_))
-        std::erase(systems, system->name);
+      if (const SystemSpec* const system = kubernetes::pod_system(cluster_)) std::erase(systems, system->name);
     }
     return systems;
   }
@@ -164,14 +159,12 @@ class Inspector {
       } else if (!node.error.empty()) {
         facts_.unchecked[id] = node.error;
       } else if (!node.reply.holder().empty()) {
-        return fail(ErrorCode::kRefused,
-                    "node {} is in use by run {}; check again after that run ends", node.node,
+        return fail(ErrorCode::kRefused, "node {} is in use by run {}; check again after that run ends", node.node,
                     node.reply.holder());
       }
     }
     if (facts_.unchecked.size() == cluster_.nodes.size() && !rules::runs_pods(cluster_)) {
-      return fail(ErrorCode::kUnavailable, "no agent of the cluster answers: {}",
-                  facts_.unchecked.begin()->second);
+      return fail(ErrorCode::kUnavailable, "no agent of the cluster answers: {}", facts_.unchecked.begin()->second);
     }
     return {};
   }
@@ -264,8 +257,7 @@ class Inspector {
     if (instances.empty()) return {};
     ports_.add(instances, probes_);
     for (std::size_t i = 0; i < probes_.size(); ++i) fleet_.streams().update_probes(i, probes_[i]);
-    for (const MonoTime until = mono_now() + options_.time_limit;
-         !ports_.complete(facts_) && mono_now() < until;) {
+    for (const MonoTime until = mono_now() + options_.time_limit; !ports_.complete(facts_) && mono_now() < until;) {
       ZQ_RETURN_IF_ERROR(pause(kInspectPollInterval));
     }
     return {};
@@ -301,8 +293,7 @@ class Inspector {
 
   // Returns the nodes that `from` probes. Masters, schedulers and coordinators probe each other, and one node of each
   // zone probes one node of every other zone.
-  [[nodiscard]] std::vector<NodeId> targets(NodeId from,
-                                            const std::map<std::string, NodeId>& first) const {
+  [[nodiscard]] std::vector<NodeId> targets(NodeId from, const std::map<std::string, NodeId>& first) const {
     std::set<NodeId> targets;
     if (rules::coordinates_others(cluster_.nodes[from])) {
       for (NodeId id = 0; id < cluster_.nodes.size(); ++id) {
@@ -317,9 +308,8 @@ class Inspector {
   }
 
   bool arm() {
-    const auto requests =
-        arm_requests(cluster_, bare_plan(), fleet_.run(),
-                     {.probe_rate = options_.probe_rate, .probe_port = options_.probe_port});
+    const auto requests = arm_requests(cluster_, bare_plan(), fleet_.run(),
+                                       {.probe_rate = options_.probe_rate, .probe_port = options_.probe_port});
     const auto replies = fleet_.faults().arm(requests, /*needs_all=*/false, options_.stop);
     bool any = false;
     for (std::size_t i = 0; i < replies.size(); ++i) {
@@ -338,9 +328,7 @@ class Inspector {
     const PathSnapshot before = fleet_.meters().measure_paths(kCommand, 1);
     ZQ_RETURN_IF_ERROR(pause(options_.paths));
     PathSnapshot after = fleet_.meters().measure_paths(kCommand);
-    const auto misses_replies = [](const PathFacts& path) {
-      return path.sent - path.received > kEchoesUnderWay;
-    };
+    const auto misses_replies = [](const PathFacts& path) { return path.sent - path.received > kEchoesUnderWay; };
     // Probe replies that an agent has not read yet would look lost, so its probe counters are polled again for a while.
     for (const MonoTime until = mono_now() + kLateEchoes;
          std::ranges::any_of(paths_between(before, after), misses_replies) && mono_now() < until;) {
@@ -352,8 +340,7 @@ class Inspector {
   }
 
   // Returns loss and latency per node pair between two readings of the probe counters, for the senders in both.
-  [[nodiscard]] std::vector<PathFacts> paths_between(const PathSnapshot& before,
-                                                     const PathSnapshot& after) const {
+  [[nodiscard]] std::vector<PathFacts> paths_between(const PathSnapshot& before, const PathSnapshot& after) const {
     std::vector<PathFacts> paths;
     const PathSnapshot between = after.since(before);
     for (const auto& [key, counted] : between.paths()) {
@@ -384,8 +371,8 @@ class Inspector {
         if (!address) continue;
         const auto bps = fleet_.meters().measure_throughput({{from, *address}}, kThroughput)[from];
         if (!bps) {
-          facts_.missing.push_back(fmt::format("cannot measure the throughput of {} -> {}",
-                                               cluster_.nodes[from].name, target.name));
+          facts_.missing.push_back(
+              fmt::format("cannot measure the throughput of {} -> {}", cluster_.nodes[from].name, target.name));
           continue;
         }
         PathFacts& path = facts_.paths.emplace_back();
@@ -410,8 +397,7 @@ class Inspector {
 
 }  // namespace
 
-Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed,
-                           const InspectOptions& options) {
+Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options) {
   return Inspector(cluster, testbed, options).inspect();
 }
 

@@ -25,7 +25,6 @@ struct InspectOptions {
 
 // Collects the facts that the agents and systems report. Unreachable nodes and systems are listed in the result. Fails
 // with kInput if an adapter rejects its settings, kRefused if a run holds a node, or kCancelled on `stop`.
-Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed,
-                           const InspectOptions& options);
+Result<Facts> gather_facts(const Cluster& cluster, const Testbed* testbed, const InspectOptions& options);
 
 }  // namespace zq

@@ -55,8 +55,7 @@ Status check_names(const NodeProbe& probe, const NameErrors& errors) {
 }  // namespace
 
 std::vector<Result<zonequake::Observation>> probe_once(
-    FleetSession& fleet, const Cluster& cluster, const std::vector<NodeProbe>& probes,
-    const std::stop_token& stop,
+    FleetSession& fleet, const Cluster& cluster, const std::vector<NodeProbe>& probes, const std::stop_token& stop,
     const std::function<bool(const zonequake::Observation&)>& is_interim) {
   std::mutex mutex;
   std::condition_variable arrived;
@@ -104,17 +103,16 @@ std::vector<Result<zonequake::Observation>> probe_once(
     else if (Status names = check_names(probe, unknown[probe.node]); !names)
       results.emplace_back(tl::unexpected(std::move(names).error()));
     else if (!health[probe.node].blind.empty())
-      results.emplace_back(fail(ErrorCode::kUnavailable, "the agent of {}: {}",
-                                cluster.nodes[probe.node].name, health[probe.node].blind));
+      results.emplace_back(fail(ErrorCode::kUnavailable, "the agent of {}: {}", cluster.nodes[probe.node].name,
+                                health[probe.node].blind));
     else
-      results.emplace_back(fail(ErrorCode::kUnavailable, "the agent of {} did not answer in time",
-                                cluster.nodes[probe.node].name));
+      results.emplace_back(
+          fail(ErrorCode::kUnavailable, "the agent of {} did not answer in time", cluster.nodes[probe.node].name));
   }
   return results;
 }
 
-std::vector<Result<zonequake::Observation>> probe_from_controller(
-    const std::vector<NodeProbe>& probes) {
+std::vector<Result<zonequake::Observation>> probe_from_controller(const std::vector<NodeProbe>& probes) {
   std::vector<std::string> names;
   for (const NodeProbe& probe : probes) {
     for (const std::string& name : names_used(probe)) add_once(names, name);

@@ -18,12 +18,10 @@ namespace {
 std::string reason_in(const Result<zonequake::Observation>& answer) {
   if (!answer) return answer.error().message;
   if (answer->outcome() != zonequake::Observation::ANSWER) return answer->error();
-  return fmt::format("the response (status {}) lists no members of the system under test",
-                     answer->status());
+  return fmt::format("the response (status {}) lists no members of the system under test", answer->status());
 }
 
-Status list_kubernetes_nodes(const Cluster& cluster, const SystemSpec& system,
-                             const Testbed* testbed, RollCall& roll) {
+Status list_kubernetes_nodes(const Cluster& cluster, const SystemSpec& system, const Testbed* testbed, RollCall& roll) {
   ZQ_TRY(const auto client, kubernetes::Client::connect(cluster, testbed));
   if (const auto nodes = client.list("/api/v1/nodes")) {
     roll.members[system.name] = kubernetes::node_members(cluster, system, *nodes);
@@ -43,8 +41,7 @@ std::vector<TopologyClaim> RollCall::topology_labels() const {
   return all;
 }
 
-Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed,
-                           const ProbeOnce& run_probes) {
+Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed, const ProbeOnce& run_probes) {
   struct QueriedSystem {
     std::string system;
     std::unique_ptr<Adapter> adapter;
@@ -60,8 +57,7 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed,
       continue;
     }
     if (kind->member_probes.empty()) {
-      roll.unable[spec.name] =
-          "zonequake cannot query this kind of system for the servers that belong to it";
+      roll.unable[spec.name] = "zonequake cannot query this kind of system for the servers that belong to it";
       continue;
     }
     QueriedSystem& queried = systems.emplace_back();
@@ -70,18 +66,16 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed,
     ZQ_TRY(queried.adapter, make_adapter(cluster, with_dir(spec, testbed)));
     ZQ_TRY(const Access access, resolve_access(spec));
     for (NodeProbe& probe : queried.adapter->probes()) {
-      const bool lists_members =
-          std::ranges::any_of(kind->member_probes, [&](std::string_view name) {
-            return probe.probe.id() == fmt::format("{}/{}", spec.name, name);
-          });
+      const bool lists_members = std::ranges::any_of(kind->member_probes, [&](std::string_view name) {
+        return probe.probe.id() == fmt::format("{}/{}", spec.name, name);
+      });
       if (!lists_members || !cluster.nodes[probe.node].has_agent()) continue;
       access.attach(probe.probe);
       probes.push_back(std::move(probe));
     }
     queried.last = probes.size();
   }
-  const auto answers =
-      probes.empty() ? std::vector<Result<zonequake::Observation>>() : run_probes(probes);
+  const auto answers = probes.empty() ? std::vector<Result<zonequake::Observation>>() : run_probes(probes);
   for (const QueriedSystem& queried : systems) {
     if (queried.first == queried.last) {
       roll.unable[queried.system] = "no agent can query this system for its member list";
@@ -94,10 +88,8 @@ Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed,
       }
       reason = reason_in(answers[i]);
       if (!answers[i]) continue;
-      queried.adapter->interpret({.node = probes[i].node,
-                                  .probe = probes[i].probe.id(),
-                                  .at = mono_now(),
-                                  .observation = *answers[i]});
+      queried.adapter->interpret(
+          {.node = probes[i].node, .probe = probes[i].probe.id(), .at = mono_now(), .observation = *answers[i]});
     }
     std::vector<Member> members = queried.adapter->members();
     if (members.empty()) {

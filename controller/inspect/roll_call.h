@@ -24,12 +24,10 @@ struct RollCall {
 };
 
 // Runs each probe once and returns the results in the same order. Probe IDs must be unique per node.
-using ProbeOnce =
-    std::function<std::vector<Result<zonequake::Observation>>(const std::vector<NodeProbe>&)>;
+using ProbeOnce = std::function<std::vector<Result<zonequake::Observation>>(const std::vector<NodeProbe>&)>;
 
 // Queries all systems of the cluster. `testbed` may be null. Fails with kInput if an adapter rejects its settings, or
 // with an error of resolve_access().
-Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed,
-                           const ProbeOnce& run_probes);
+Result<RollCall> call_roll(const Cluster& cluster, const Testbed* testbed, const ProbeOnce& run_probes);
 
 }  // namespace zq

@@ -25,8 +25,7 @@ ErrorCode code_of(int status) {
 }  // namespace
 
 const SystemSpec* pod_system(const Cluster& cluster) {
-  const auto found =
-      std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+  const auto found = std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
   return found == cluster.systems.end() ? nullptr : &*found;
 }
 
@@ -38,8 +37,7 @@ Result<Client> Client::connect(const std::string& kubeconfig, const std::string&
 Result<Client> Client::connect(const Cluster& cluster, const Site* site) {
   const SystemSpec* const system = pod_system(cluster);
   if (system == nullptr)
-    return fail(ErrorCode::kInput, "cluster '{}' has no [[system]] of kind kubernetes",
-                cluster.name);
+    return fail(ErrorCode::kInput, "cluster '{}' has no [[system]] of kind kubernetes", cluster.name);
   const bool is_testbed = site != nullptr && site->is_testbed();
   std::string kubeconfig = system->access.kubeconfig;
   if (is_testbed) replace_all(kubeconfig, "{cluster_data}", site->cluster_data());
@@ -52,24 +50,22 @@ Result<json> Client::list(const std::string& path) const {
   json items = json::array();
   std::string next;
   do {
-    ZQ_TRY(const json page, get(fmt::format("{}{}limit={}&continue={}", path,
-                                            path.find('?') == std::string::npos ? '?' : '&',
-                                            kPageSize, percent_encoded(next))));
+    ZQ_TRY(const json page,
+           get(fmt::format("{}{}limit={}&continue={}", path, path.find('?') == std::string::npos ? '?' : '&', kPageSize,
+                           percent_encoded(next))));
     for (const json& item : json_list(page, {"items"})) items.push_back(item);
     next = json_string(page, {"metadata", "continue"}).value_or("");
   } while (!next.empty());
   return items;
 }
 
-Result<json> Client::send(const std::string& method, const std::string& path,
-                          const json& body) const {
+Result<json> Client::send(const std::string& method, const std::string& path, const json& body) const {
   zonequake::Probe probe;
   zonequake::HttpProbe& request = *probe.mutable_http();
   request.set_url(credentials_->context().server + path);
   request.set_method(method);
   if (!body.is_null()) request.set_body(body.dump());
-  if (method == "PATCH")
-    (*request.mutable_headers())["Content-Type"] = "application/merge-patch+json";
+  if (method == "PATCH") (*request.mutable_headers())["Content-Type"] = "application/merge-patch+json";
   credentials_->attach(request);
   ProbeResult result;
   const auto attempt = [&]() -> Status {
@@ -89,9 +85,8 @@ Result<json> Client::send(const std::string& method, const std::string& path,
   }
   json reply = parse_json(result.body);
   if (result.status / 100 == 2 && reply.is_object()) return reply;
-  return fail(code_of(result.status), "cannot {} {}: status {}: {}", method,
-              path.substr(0, path.find('?')), result.status,
-              json_string(reply, {"message"}).value_or("the response is not from Kubernetes"));
+  return fail(code_of(result.status), "cannot {} {}: status {}: {}", method, path.substr(0, path.find('?')),
+              result.status, json_string(reply, {"message"}).value_or("the response is not from Kubernetes"));
 }
 
 }  // namespace zq::kubernetes

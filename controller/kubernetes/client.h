@@ -1,5 +1,5 @@
-// A blocking client of the Kubernetes API, for commands and for the steps before a fault. During a run, the agents query
-// the API servers instead; see controller/systems/kubernetes.
+// A blocking client of the Kubernetes API, for commands and for the steps before a fault. During a run, the agents
+// query the API servers instead; see controller/systems/kubernetes.
 #pragma once
 
 #include <memory>
@@ -36,8 +36,7 @@ class Client {
                               const nlohmann::json& body = nullptr) const;
 
  private:
-  explicit Client(std::shared_ptr<const Credentials> credentials)
-      : credentials_(std::move(credentials)) {}
+  explicit Client(std::shared_ptr<const Credentials> credentials) : credentials_(std::move(credentials)) {}
 
   std::shared_ptr<const Credentials> credentials_;
   std::string netns_;  // empty = that of the calling thread

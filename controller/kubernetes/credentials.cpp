@@ -22,16 +22,14 @@ namespace {
 constexpr Nanos kShortestRenewal = std::chrono::seconds(2);
 
 std::vector<std::string> plugin_environment(const Context& context) {
-  nlohmann::json request{{"apiVersion", context.plugin->api_version},
-                         {"kind", "ExecCredential"},
-                         {"spec", {{"interactive", false}}}};
+  nlohmann::json request{
+      {"apiVersion", context.plugin->api_version}, {"kind", "ExecCredential"}, {"spec", {{"interactive", false}}}};
   if (context.plugin->wants_cluster) {
     request["spec"]["cluster"] = {{"server", context.server},
                                   {"certificate-authority-data", to_base64(context.ca_pem)}};
   }
   std::vector<std::string> env = context.plugin->env;
-  env.push_back("KUBERNETES_EXEC_INFO=" +
-                request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  env.push_back("KUBERNETES_EXEC_INFO=" + request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view own = *entry;
     const auto overrides = [&](const std::string& other) {
@@ -46,21 +44,18 @@ std::vector<std::string> plugin_environment(const Context& context) {
 Result<nlohmann::json> run_plugin(const Context& context, const std::stop_token& stop) {
   const ExecPlugin& plugin = *context.plugin;
   ZQ_TRY(const UniqueFd input, open_file("/dev/null", O_RDONLY));
-  const auto output = run_and_capture(
-      {.argv = plugin.argv, .env = plugin_environment(context), .stdio = {input.get(), -1, -1}},
-      Capture::kOutput, stop);
+  const auto output =
+      run_and_capture({.argv = plugin.argv, .env = plugin_environment(context), .stdio = {input.get(), -1, -1}},
+                      Capture::kOutput, stop);
   if (!output) {
     return fail(ErrorCode::kInput, "{}; {}", output.error().message,
                 plugin.install_hint.empty() ? "install it" : trim(plugin.install_hint));
   }
   nlohmann::json reply = parse_json(output->text);
   auto status = json_texts(reply, {"status"});
-  if (output->exit_code == 0 && !(status["token"].empty() && status["clientKeyData"].empty()))
-    return reply;
-  return fail(
-      ErrorCode::kInput,
-      "{} exited with {} and printed no credentials; log in until `kubectl get nodes` works",
-      plugin.argv.front(), output->exit_code);
+  if (output->exit_code == 0 && !(status["token"].empty() && status["clientKeyData"].empty())) return reply;
+  return fail(ErrorCode::kInput, "{} exited with {} and printed no credentials; log in until `kubectl get nodes` works",
+              plugin.argv.front(), output->exit_code);
 }
 
 }  // namespace
@@ -72,8 +67,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::make(Context context) {
     return fail(ErrorCode::kInput, "cannot get the credentials for {}: {}", made->context_.server,
                 wait.error().message);
   }
-  if (*wait)
-    made->renewer_ = std::jthread(std::bind_front(&Credentials::keep_renewing, made.get()), **wait);
+  if (*wait) made->renewer_ = std::jthread(std::bind_front(&Credentials::keep_renewing, made.get()), **wait);
   return made;
 }
 
@@ -90,8 +84,7 @@ Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
     auto status = json_texts(reply, {"status"});
     identity = {status["token"], status["clientCertificateData"], status["clientKeyData"]};
     // Plugins return a cached token until shortly before it expires, so the waits halve.
-    if (absl::Time end;
-        absl::ParseTime(absl::RFC3339_full, status["expirationTimestamp"], &end, nullptr))
+    if (absl::Time end; absl::ParseTime(absl::RFC3339_full, status["expirationTimestamp"], &end, nullptr))
       wait = std::max(kShortestRenewal, absl::ToChronoNanoseconds(end - absl::Now()) / 2);
   }
   const std::lock_guard lock(mutex_);
@@ -104,8 +97,7 @@ Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
 
 void Credentials::keep_renewing(const std::stop_token& stop, Nanos first_wait) {
   std::condition_variable_any stopped;
-  for (std::optional<Nanos> wait = first_wait; wait;
-       wait = renew(stop).value_or(kShortestRenewal)) {
+  for (std::optional<Nanos> wait = first_wait; wait; wait = renew(stop).value_or(kShortestRenewal)) {
     std::unique_lock lock(mutex_);
     if (stopped.wait_for(lock, stop, *wait, [&] { return stop.stop_requested(); })) return;
   }
@@ -118,8 +110,7 @@ ClientIdentity Credentials::current() const {
 
 void Credentials::attach(zonequake::HttpProbe& request) const {
   const std::lock_guard lock(mutex_);
-  if (!identity_.token.empty())
-    (*request.mutable_headers())["Authorization"] = "Bearer " + identity_.token;
+  if (!identity_.token.empty()) (*request.mutable_headers())["Authorization"] = "Bearer " + identity_.token;
   request.set_cert_pem(identity_.cert_pem);
   request.set_key_pem(identity_.key_pem);
   request.set_ca_pem(context_.ca_pem);

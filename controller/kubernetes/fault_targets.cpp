@@ -16,8 +16,7 @@ std::string namespace_path(const std::string& name_space) {
   return name_space.empty() ? "" : "/namespaces/" + percent_encoded(name_space);
 }
 
-void add_service_ports(const nlohmann::json& service, const nlohmann::json& slice,
-                       std::vector<ServicePort>& all) {
+void add_service_ports(const nlohmann::json& service, const nlohmann::json& slice, std::vector<ServicePort>& all) {
   const auto number = [](const nlohmann::json& port) {
     return static_cast<std::uint16_t>(json_number(port, {"port"}).value_or(0));
   };
@@ -27,11 +26,10 @@ void add_service_ports(const nlohmann::json& service, const nlohmann::json& slic
                                                     : name == "UDP" ? IPPROTO_UDP
                                                                     : IPPROTO_SCTP);
     for (const nlohmann::json& target : json_list(slice, {"ports"})) {
-      if (json_string(target, {"name"}).value_or("") != json_string(port, {"name"}).value_or("") ||
-          number(target) == 0)
+      if (json_string(target, {"name"}).value_or("") != json_string(port, {"name"}).value_or("") || number(target) == 0)
         continue;
-      add_once(all, {json_string(service, {"metadata", "namespace"}).value_or(""), protocol,
-                     number(port), number(target)});
+      add_once(all,
+               {json_string(service, {"metadata", "namespace"}).value_or(""), protocol, number(port), number(target)});
     }
   }
 }
@@ -42,21 +40,17 @@ std::vector<SelectedPod> parse_selected_pods(const nlohmann::json& pods) {
   const char* const own_name = std::getenv("HOSTNAME");
   std::vector<SelectedPod> all;
   for (const nlohmann::json& item : pods) {
-    const auto metadata = [&](std::string_view key) {
-      return json_string(item, {"metadata", key}).value_or("");
-    };
+    const auto metadata = [&](std::string_view key) { return json_string(item, {"metadata", key}).value_or(""); };
     const auto node = json_string(item, {"spec", "nodeName"});
     if (!node) continue;
     const auto phase = json_string(item, {"status", "phase"});
-    const auto static_uid =
-        json_string(item, {"metadata", "annotations", "kubernetes.io/config.mirror"});
+    const auto static_uid = json_string(item, {"metadata", "annotations", "kubernetes.io/config.mirror"});
     auto labels = json_texts(item, {"metadata", "labels"});
     all.push_back({.name = metadata("namespace") + "/" + metadata("name"),
                    .uid = static_uid.value_or(metadata("uid")),
                    .node = *node,
                    .runs = phase == "Running",
-                   .ends = phase == "Succeeded" || phase == "Failed" ||
-                           !metadata("deletionTimestamp").empty(),
+                   .ends = phase == "Succeeded" || phase == "Failed" || !metadata("deletionTimestamp").empty(),
                    .host_network = json_bool(item, {"spec", "hostNetwork"}).value_or(false),
                    .control_plane = static_uid && labels["tier"] == "control-plane",
                    .is_ours = labels["app.kubernetes.io/name"].starts_with("zonequake") ||
@@ -69,33 +63,29 @@ std::vector<SelectedPod> parse_selected_pods(const nlohmann::json& pods) {
   return all;
 }
 
-std::vector<ServicePort> parse_service_ports(const nlohmann::json& services,
-                                             const nlohmann::json& slices) {
+std::vector<ServicePort> parse_service_ports(const nlohmann::json& services, const nlohmann::json& slices) {
   std::vector<ServicePort> all;
   for (const nlohmann::json& slice : slices) {
     const auto owner = json_string(slice, {"metadata", "labels", "kubernetes.io/service-name"});
     for (const nlohmann::json& service : services) {
-      if (json_string(service, {"metadata", "name"}) == owner)
-        add_service_ports(service, slice, all);
+      if (json_string(service, {"metadata", "name"}) == owner) add_service_ports(service, slice, all);
     }
   }
   return all;
 }
 
-Result<SelectedPods> list_selected_pods(const Client& client,
-                                        const std::vector<PodSelector>& selectors) {
+Result<SelectedPods> list_selected_pods(const Client& client, const std::vector<PodSelector>& selectors) {
   SelectedPods all;
   for (const PodSelector& selector : selectors) {
-    ZQ_TRY(const auto pods, client.list(fmt::format("/api/v1{}/pods?labelSelector={}",
-                                                    namespace_path(selector.name_space),
-                                                    percent_encoded(selector.labels))));
+    ZQ_TRY(const auto pods,
+           client.list(fmt::format("/api/v1{}/pods?labelSelector={}", namespace_path(selector.name_space),
+                                   percent_encoded(selector.labels))));
     all[selector] = parse_selected_pods(pods);
   }
   return all;
 }
 
-Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment,
-                                      const Site* site) {
+Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment, const Site* site) {
   std::vector<PodSelector> selectors;
   std::vector<std::string> namespaces;
   for (const Phase& phase : experiment.phases) {
@@ -111,10 +101,8 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
   ZQ_TRY(reading.pods, list_selected_pods(client, selectors));
   for (const std::string& one : namespaces) {
     ZQ_TRY(const auto services, client.list("/api/v1" + namespace_path(one) + "/services"));
-    ZQ_TRY(const auto slices,
-           client.list("/apis/discovery.k8s.io/v1" + namespace_path(one) + "/endpointslices"));
-    for (const ServicePort& port : parse_service_ports(services, slices))
-      reading.services.push_back(port);
+    ZQ_TRY(const auto slices, client.list("/apis/discovery.k8s.io/v1" + namespace_path(one) + "/endpointslices"));
+    for (const ServicePort& port : parse_service_ports(services, slices)) reading.services.push_back(port);
   }
   return reading;
 }

@@ -15,10 +15,8 @@ namespace zq::kubernetes {
                                                            const nlohmann::json& slices);
 
 // Lists the pods of each selector. Fails like Client::list().
-Result<SelectedPods> list_selected_pods(const Client& client,
-                                        const std::vector<PodSelector>& selectors);
+Result<SelectedPods> list_selected_pods(const Client& client, const std::vector<PodSelector>& selectors);
 // Reads what the planner needs. Sends no request if the faults name no pods, components or ports.
-Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment,
-                                      const Site* site);
+Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& experiment, const Site* site);
 
 }  // namespace zq::kubernetes

@@ -31,9 +31,7 @@ struct Section {
   fs::path file;
 
   bool has(const std::string& key) const { return node && node[key] && !node[key].IsNull(); }
-  std::string text(const std::string& key) const {
-    return has(key) ? node[key].as<std::string>() : "";
-  }
+  std::string text(const std::string& key) const { return has(key) ? node[key].as<std::string>() : ""; }
   bool flag(const std::string& key) const { return has(key) && node[key].as<bool>(); }
   std::string path(const std::string& key) const {
     return text(key).empty() ? "" : (file.parent_path() / text(key)).string();
@@ -51,16 +49,14 @@ struct Section {
   Status refuse(std::initializer_list<const char*> keys) const {
     for (const char* const key : keys) {
       if (!has(key)) continue;
-      return fail(ErrorCode::kInput, "zonequake does not support '{}'; use a context without it",
-                  key);
+      return fail(ErrorCode::kInput, "zonequake does not support '{}'; use a context without it", key);
     }
     return {};
   }
 };
 
 // Returns the "context", "cluster" or "user" with that name.
-Result<Section> find_entry(const std::vector<Section>& files, const std::string& kind,
-                           const std::string& name) {
+Result<Section> find_entry(const std::vector<Section>& files, const std::string& kind, const std::string& name) {
   std::vector<std::string> names;
   for (const Section& file : files) {
     for (const YAML::Node& entry : file.node[kind + "s"]) {
@@ -68,8 +64,7 @@ Result<Section> find_entry(const std::vector<Section>& files, const std::string&
       if (names.back() == name) return Section{entry[kind], file.file};
     }
   }
-  return fail(ErrorCode::kInput, "there is no {} '{}'{}", kind, name,
-              nearest_hint(name, names, "it has"));
+  return fail(ErrorCode::kInput, "there is no {} '{}'{}", kind, name, nearest_hint(name, names, "it has"));
 }
 
 ExecPlugin read_plugin(const Section& exec) {
@@ -89,8 +84,7 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
   for (const Section& file : files) {
     if (name.empty()) name = file.text("current-context");
   }
-  if (name.empty())
-    return fail(ErrorCode::kInput, "it has no current context; run `kubectl config use-context`");
+  if (name.empty()) return fail(ErrorCode::kInput, "it has no current context; run `kubectl config use-context`");
   ZQ_TRY(const Section entry, find_entry(files, "context", name));
   ZQ_TRY(const Section cluster, find_entry(files, "cluster", entry.text("cluster")));
   ZQ_RETURN_IF_ERROR(cluster.refuse({"proxy-url"}));
@@ -105,8 +99,7 @@ Result<Context> read_context(const std::vector<Section>& files, std::string name
   context.insecure = cluster.flag("insecure-skip-tls-verify");
   ZQ_TRY(context.ca_pem, cluster.pem("certificate-authority"));
   // Like kubectl, send no credentials without TLS.
-  if (entry.text("user").empty() || parse_http_url(context.server).scheme != "https")
-    return context;
+  if (entry.text("user").empty() || parse_http_url(context.server).scheme != "https") return context;
   ZQ_TRY(const Section user, find_entry(files, "user", entry.text("user")));
   ZQ_RETURN_IF_ERROR(user.refuse({"as", "auth-provider", "username"}));
   ZQ_TRY(context.identity.cert_pem, user.pem("client-certificate"));
@@ -128,9 +121,8 @@ Result<Context> service_account() {
   }
   const fs::path dir = kServiceAccountDir;
   Context context;
-  context.server =
-      fmt::format("https://{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]",
-                  variable("KUBERNETES_SERVICE_PORT"));
+  context.server = fmt::format("https://{}:{}", host.find(':') == std::string::npos ? host : "[" + host + "]",
+                               variable("KUBERNETES_SERVICE_PORT"));
   ZQ_TRY(context.name_space, read_file(dir / "namespace"));
   ZQ_TRY(context.ca_pem, read_file(dir / "ca.crt"));
   context.token_file = dir / "token";
@@ -180,15 +172,14 @@ Result<Context> load_context(const std::string& kubeconfig, const std::string& n
   std::vector<KubeconfigFile> files;
   for (const std::string& path : kubeconfig_paths(kubeconfig)) {
     Result<std::string> text = read_file(path);
-    if (!text)
-      return fail(ErrorCode::kInput, "cannot read the kubeconfig: {}", text.error().message);
+    if (!text) return fail(ErrorCode::kInput, "cannot read the kubeconfig: {}", text.error().message);
     files.push_back({path, std::move(*text)});
   }
   if (files.empty() && !name.empty()) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot use context '{}': there is no kubeconfig; set KUBECONFIG, or name no context to use a pod's service account",
-        name);
+    return fail(ErrorCode::kInput,
+                "cannot use context '{}': there is no kubeconfig; set KUBECONFIG, or name no context to use a pod's "
+                "service account",
+                name);
   }
   return files.empty() ? service_account() : parse_context(files, name);
 }

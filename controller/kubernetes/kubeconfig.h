@@ -49,7 +49,8 @@ Result<Context> parse_context(const std::vector<KubeconfigFile>& files, const st
 // Returns the URL of the first cluster in a kubeconfig's text, or "" if there is none.
 [[nodiscard]] std::string first_server(const std::string& text);
 
-// Returns the absolute paths of the files that load_context() reads. Of the default files, these are the ones that exist.
+// Returns the absolute paths of the files that load_context() reads. Of the default files, these are the ones that
+// exist.
 [[nodiscard]] std::vector<std::string> kubeconfig_paths(const std::string& kubeconfig);
 
 // Like parse_context(), for the file `kubeconfig` or for kDefaultKubeconfig.

@@ -22,13 +22,11 @@ constexpr Nanos kDeployTimeout = std::chrono::seconds(120);
 constexpr Nanos kLongestStart = kClearTimeout + kDeployTimeout + std::chrono::seconds(120);
 
 Result<json> get_agents(const Client& client, const SystemSpec& system) {
-  return client.get(
-      collection_path("apps/v1", option_text(system, "namespace"), "daemonsets/zonequake-agent"));
+  return client.get(collection_path("apps/v1", option_text(system, "namespace"), "daemonsets/zonequake-agent"));
 }
 
 Result<CanaryImage> find_canary_image(const Client& client, const SystemSpec& system) {
-  if (std::string name = option_text(system, "canary_image"); !name.empty())
-    return CanaryImage{name};
+  if (std::string name = option_text(system, "canary_image"); !name.empty()) return CanaryImage{name};
   const auto agents = get_agents(client, system);
   if (!agents) {
     return fail(ErrorCode::kInput,
@@ -37,9 +35,8 @@ Result<CanaryImage> find_canary_image(const Client& client, const SystemSpec& sy
                 agents.error().message, system.name);
   }
   const json& containers = json_list(*agents, {"spec", "template", "spec", "containers"});
-  return CanaryImage{
-      containers.empty() ? "" : json_string(containers.front(), {"image"}).value_or(""),
-      json_list(*agents, {"spec", "template", "spec", "imagePullSecrets"})};
+  return CanaryImage{containers.empty() ? "" : json_string(containers.front(), {"image"}).value_or(""),
+                     json_list(*agents, {"spec", "template", "spec", "imagePullSecrets"})};
 }
 
 // Returns the most specific of the messages with which Kubernetes explains the state of a pod or ReplicaSet.
@@ -76,8 +73,7 @@ Status RunObjects::claim() const {
   if (created || created.error().code != ErrorCode::kExists) return created;
   ZQ_TRY(const json other, client_.get(run_config_map_path(own_namespace_)));
   absl::Time since = absl::Now();
-  absl::ParseTime(absl::RFC3339_full,
-                  json_string(other, {"metadata", "creationTimestamp"}).value_or(""), &since,
+  absl::ParseTime(absl::RFC3339_full, json_string(other, {"metadata", "creationTimestamp"}).value_or(""), &since,
                   nullptr);
   if (absl::ToChronoNanoseconds(absl::Now() - since) < kLongestStart) {
     return fail(ErrorCode::kRefused,
@@ -86,8 +82,7 @@ Status RunObjects::claim() const {
                 own_namespace_, kRunConfigMap, cluster_.path);
   }
   // Of two runs that try this at once, one fails.
-  const json unchanged{
-      {"preconditions", {{"uid", json_string(other, {"metadata", "uid"}).value_or("")}}}};
+  const json unchanged{{"preconditions", {{"uid", json_string(other, {"metadata", "uid"}).value_or("")}}}};
   ZQ_RETURN_IF_ERROR(client_.send("DELETE", run_config_map_path(own_namespace_), unchanged));
   return create(run_config_map());
 }
@@ -122,17 +117,14 @@ Status RunObjects::create(json object) const {
   // Uninstalling the chart then also deletes what a crashed controller has left.
   if (auto agents = get_agents(client_, system_)) {
     json& owner = (*agents)["metadata"];
-    object["metadata"]["ownerReferences"] = {{{"apiVersion", "apps/v1"},
-                                              {"kind", "DaemonSet"},
-                                              {"name", owner["name"]},
-                                              {"uid", owner["uid"]}}};
+    object["metadata"]["ownerReferences"] = {
+        {{"apiVersion", "apps/v1"}, {"kind", "DaemonSet"}, {"name", owner["name"]}, {"uid", owner["uid"]}}};
   }
-  const std::string path = collection_path(object.at("apiVersion"), own_namespace_,
-                                           lower_case(object.at("kind").get<std::string>()) + "s");
+  const std::string path =
+      collection_path(object.at("apiVersion"), own_namespace_, lower_case(object.at("kind").get<std::string>()) + "s");
   auto created = client_.send("POST", path, object);
   if (!created && created.error().code == ErrorCode::kNotFound) {
-    ZQ_RETURN_IF_ERROR(
-        client_.send("POST", "/api/v1/namespaces", {{"metadata", {{"name", own_namespace_}}}}));
+    ZQ_RETURN_IF_ERROR(client_.send("POST", "/api/v1/namespaces", {{"metadata", {{"name", own_namespace_}}}}));
     created = client_.send("POST", path, object);
   }
   ZQ_RETURN_IF_ERROR(std::move(created));
@@ -140,13 +132,12 @@ Status RunObjects::create(json object) const {
 }
 
 Status RunObjects::delete_canaries() const {
-  for (const std::string& path :
-       {collection_path("apps/v1", own_namespace_, "deployments"),
-        collection_path("apps/v1", own_namespace_, "statefulsets"),
-        collection_path("policy/v1", own_namespace_, "poddisruptionbudgets"),
-        collection_path("v1", own_namespace_, "services")}) {
-    ZQ_TRY(const json objects, client_.list(fmt::format("{}?labelSelector={}%3D{}", path,
-                                                        kCanaryLabel, kCanaryLabelValue)));
+  for (const std::string& path : {collection_path("apps/v1", own_namespace_, "deployments"),
+                                  collection_path("apps/v1", own_namespace_, "statefulsets"),
+                                  collection_path("policy/v1", own_namespace_, "poddisruptionbudgets"),
+                                  collection_path("v1", own_namespace_, "services")}) {
+    ZQ_TRY(const json objects,
+           client_.list(fmt::format("{}?labelSelector={}%3D{}", path, kCanaryLabel, kCanaryLabelValue)));
     for (const json& object : objects) {
       if (const auto name = json_string(object, {"metadata", "name"}))
         ZQ_RETURN_IF_ERROR(delete_object(client_, path + "/" + *name));
@@ -162,21 +153,18 @@ Result<json> RunObjects::pods_of(const AppSpec& app) const {
 Status RunObjects::check_own_app(const AppSpec& app) const {
   ZQ_TRY(const json pods, pods_of(app));
   if (pods.empty()) {
-    return fail(ErrorCode::kInput,
-                "{}: cannot observe app '{}': no pod in namespace {} matches '{}'",
+    return fail(ErrorCode::kInput, "{}: cannot observe app '{}': no pod in namespace {} matches '{}'",
                 app.position.to_string(), app.name, app.name_space, app.selector);
   }
   for (const json& object : pods) {
     const PodState pod = PodState::parse(object);
     for (const json& container : json_list(object, {"spec", "containers"})) {
-      const double seconds =
-          json_number(container, {"readinessProbe", "timeoutSeconds"}).value_or(0);
+      const double seconds = json_number(container, {"readinessProbe", "timeoutSeconds"}).value_or(0);
       if (seconds <= 1 || system_.options.contains("pod_timeout_ms")) continue;
-      return fail(
-          ErrorCode::kInput,
-          "{}: cannot observe app '{}': the readiness probe of pod {} may take {} s, but zonequake "
-          "waits 1 s; set options = {{ pod_timeout_ms = {} }} in system '{}'",
-          app.position.to_string(), app.name, pod.name, seconds, seconds * 1000, system_.name);
+      return fail(ErrorCode::kInput,
+                  "{}: cannot observe app '{}': the readiness probe of pod {} may take {} s, but zonequake "
+                  "waits 1 s; set options = {{ pod_timeout_ms = {} }} in system '{}'",
+                  app.position.to_string(), app.name, pod.name, seconds, seconds * 1000, system_.name);
     }
     if (!pod.has_address || !pod.queries.empty()) continue;
     return fail(ErrorCode::kInput,
@@ -192,10 +180,9 @@ Status RunObjects::check_clear() const {
   for (const AppSpec& app : canaries_) {
     ZQ_TRY(const json pods, pods_of(app));
     if (pods.empty()) continue;
-    return fail(
-        ErrorCode::kUnavailable,
-        "cannot deploy canary '{}': its previous pod on node {} does not end; check that node",
-        app.name, PodState::parse(pods.front()).node);
+    return fail(ErrorCode::kUnavailable,
+                "cannot deploy canary '{}': its previous pod on node {} does not end; check that node", app.name,
+                PodState::parse(pods.front()).node);
   }
   ZQ_TRY(const json nodes, client_.list("/api/v1/nodes"));
   for (const json& object : nodes) {
@@ -211,29 +198,26 @@ Status RunObjects::check_clear() const {
 
 Status RunObjects::check_ready(const AppSpec& app) const {
   ZQ_TRY(json objects, pods_of(app));
-  const auto ready = std::ranges::count_if(
-      objects, [](const json& pod) { return PodState::parse(pod).state == "running"; });
+  const auto ready =
+      std::ranges::count_if(objects, [](const json& pod) { return PodState::parse(pod).state == "running"; });
   if (ready == app.replicas) return {};
   if (objects.size() < app.replicas) {
-    ZQ_TRY(objects, client_.list(collection_path("apps/v1", app.name_space,
-                                                 "replicasets?" + pods_query(app))));
+    ZQ_TRY(objects, client_.list(collection_path("apps/v1", app.name_space, "replicasets?" + pods_query(app))));
   }
   std::string why;
   for (const json& object : objects) {
     if (why.empty()) why = explanation_of(object);
   }
-  return fail(
-      ErrorCode::kUnavailable,
-      "cannot deploy canary '{}': {} of {} pods are ready after {}{}{}; see `kubectl get events -n {}`",
-      app.name, ready, app.replicas, format_duration(kDeployTimeout), why.empty() ? "" : ": ", why,
-      app.name_space);
+  return fail(ErrorCode::kUnavailable,
+              "cannot deploy canary '{}': {} of {} pods are ready after {}{}{}; see `kubectl get events -n {}`",
+              app.name, ready, app.replicas, format_duration(kDeployTimeout), why.empty() ? "" : ": ", why,
+              app.name_space);
 }
 
 Status RunObjects::retry(Nanos limit, const std::function<Status()>& attempt) const {
   for (const MonoTime deadline = mono_now() + limit;; std::this_thread::sleep_for(kRetryInterval)) {
     Status status = attempt();
-    if (status || status.error().code != ErrorCode::kUnavailable || mono_now() > deadline)
-      return status;
+    if (status || status.error().code != ErrorCode::kUnavailable || mono_now() > deadline) return status;
     if (stop_.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
   }
 }

@@ -89,8 +89,7 @@ std::vector<Owned> list_held(const Cluster& cluster, const Attribution& reported
 
 // Lists the prefixes that are entirely local to a node and missing from the cluster file. It skips a prefix in which
 // another node has an address, because that prefix does not identify one node.
-std::vector<Owned> list_local_networks(const Attribution& reported,
-                                       const std::vector<Owned>& claims,
+std::vector<Owned> list_local_networks(const Attribution& reported, const std::vector<Owned>& claims,
                                        const std::vector<Owned>& held) {
   std::vector<Owned> networks;
   for (NodeId node = 0; node < reported.nodes.size(); ++node) {
@@ -112,8 +111,7 @@ std::vector<Owned> list_local_networks(const Attribution& reported,
     if (!one.prefix.is_host()) open.push_back(&one);
   }
   std::erase_if(networks, [&](const Owned& network) {
-    return shared.contains(network.prefix) ||
-           std::ranges::binary_search(claims, network.prefix, {}, &Owned::prefix);
+    return shared.contains(network.prefix) || std::ranges::binary_search(claims, network.prefix, {}, &Owned::prefix);
   });
   return networks;
 }
@@ -122,8 +120,8 @@ std::vector<Owned> list_local_networks(const Attribution& reported,
 std::vector<std::span<const Owned>> by_address(const std::vector<Owned>& held) {
   std::vector<std::span<const Owned>> parts;
   for (auto first = held.begin(); first != held.end();) {
-    const auto next = std::find_if(
-        first, held.end(), [&](const Owned& other) { return other.prefix != first->prefix; });
+    const auto next =
+        std::find_if(first, held.end(), [&](const Owned& other) { return other.prefix != first->prefix; });
     parts.emplace_back(first, next);
     first = next;
   }
@@ -135,15 +133,13 @@ std::string place_of(const Cluster& cluster, NodeId id) {
   return fmt::format("{} (zone {}, {})", node.name, node.zone, node.position.to_string());
 }
 
-std::string describe_claim(const Cluster& cluster, const Attribution& reported, const Owned& claim,
-                           const Owned& held) {
+std::string describe_claim(const Cluster& cluster, const Attribution& reported, const Owned& claim, const Owned& held) {
   const IpAddress& address = held.prefix.address();
   const auto& own = reported.nodes[claim.node];
   const bool both = own && std::ranges::count(own->addresses, address, &LocalAddress::address) > 0;
   return fmt::format("{}{} is listed for node {}, but {} has it{}", address.to_string(),
-                     claim.prefix.is_host() ? "" : " of " + claim.prefix.to_string(),
-                     place_of(cluster, claim.node), place_of(cluster, held.node),
-                     both ? " as well" : "");
+                     claim.prefix.is_host() ? "" : " of " + claim.prefix.to_string(), place_of(cluster, claim.node),
+                     place_of(cluster, held.node), both ? " as well" : "");
 }
 
 }  // namespace
@@ -163,11 +159,10 @@ Status check_claims(const Cluster& cluster, const Attribution& reported) {
     if (claim.node != held.node) wrong.push_back(describe_claim(cluster, reported, claim, held));
   }
   if (wrong.empty()) return {};
-  return fail(
-      ErrorCode::kRefused,
-      "the cluster file lists addresses for the wrong node: {}; correct it, and omit floating "
-      "and shared addresses, which the agents report",
-      join_first(std::move(wrong), kDifferencesShown));
+  return fail(ErrorCode::kRefused,
+              "the cluster file lists addresses for the wrong node: {}; correct it, and omit floating "
+              "and shared addresses, which the agents report",
+              join_first(std::move(wrong), kDifferencesShown));
 }
 
 SharedAddresses find_shared_addresses(const Cluster& cluster, const Attribution& reported) {
@@ -185,12 +180,10 @@ std::vector<std::string> describe_differences(const Cluster& cluster, const Attr
   const std::vector<Owned> held = list_held(cluster, reported);
   std::vector<std::string> nowhere, shared;
   for (const Owned& claim : list_claims(cluster)) {
-    const bool is_reported =
-        claim.node < reported.nodes.size() && reported.nodes[claim.node] != nullptr;
+    const bool is_reported = claim.node < reported.nodes.size() && reported.nodes[claim.node] != nullptr;
     if (!is_reported || !claim.prefix.is_host()) continue;
     if (std::ranges::binary_search(held, claim.prefix, {}, &Owned::prefix)) continue;
-    nowhere.push_back(
-        fmt::format("{} of {}", claim.prefix.to_string(), place_of(cluster, claim.node)));
+    nowhere.push_back(fmt::format("{} of {}", claim.prefix.to_string(), place_of(cluster, claim.node)));
   }
   for (const auto& [address, holders] : find_shared_addresses(cluster, reported)) {
     std::vector<std::string> names;
@@ -199,9 +192,8 @@ std::vector<std::string> describe_differences(const Cluster& cluster, const Attr
   }
   std::vector<std::string> sentences;
   if (!nowhere.empty()) {
-    sentences.push_back(
-        "in the cluster file but not on any node, which is correct only with NAT: " +
-        join_first(std::move(nowhere), kDifferencesShown));
+    sentences.push_back("in the cluster file but not on any node, which is correct only with NAT: " +
+                        join_first(std::move(nowhere), kDifferencesShown));
   }
   if (!shared.empty()) {
     sentences.push_back(
@@ -212,15 +204,13 @@ std::vector<std::string> describe_differences(const Cluster& cluster, const Attr
   std::vector<std::string> ungated;
   for (const auto& [node, nic] : reported.ungated) ungated.push_back(nic);
   if (!ungated.empty()) {
-    sentences.push_back(
-        "on interfaces without zonequake's packet filter, so network faults cannot be verified: " +
-        join_first(std::move(ungated), kDifferencesShown));
+    sentences.push_back("on interfaces without zonequake's packet filter, so network faults cannot be verified: " +
+                        join_first(std::move(ungated), kDifferencesShown));
   }
   return sentences;
 }
 
-Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster,
-                                                   const std::vector<std::uint32_t>& group_of,
+Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster, const std::vector<std::uint32_t>& group_of,
                                                    const Attribution& reported,
                                                    const std::vector<MappedPrefix>& external) {
   const std::vector<Owned> claims = list_claims(cluster);
@@ -234,10 +224,9 @@ Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster,
     if (!open.empty() && open.back()->node != claim.node) {
       const Node& first = cluster.nodes[open.back()->node];
       const Node& second = cluster.nodes[claim.node];
-      return fail(ErrorCode::kInput,
-                  "{}: {} of node {} overlaps {} of node {}; every address belongs to one node",
-                  second.position.to_string(), claim.prefix.to_string(), second.name,
-                  open.back()->prefix.to_string(), first.name);
+      return fail(ErrorCode::kInput, "{}: {} of node {} overlaps {} of node {}; every address belongs to one node",
+                  second.position.to_string(), claim.prefix.to_string(), second.name, open.back()->prefix.to_string(),
+                  first.name);
     }
     open.push_back(&claim);
     if (std::ranges::binary_search(held, claim.prefix, {}, &Owned::prefix)) continue;
@@ -249,8 +238,8 @@ Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster,
       return group_of[other.node] == group_of[owner.node] && other.network == owner.network;
     };
     // Link-local addresses are unique only per link, so a shared one identifies no node.
-    const bool is_one = part.size() == 1 || (!owner.prefix.address().is_link_local() &&
-                                             std::ranges::all_of(part, is_alike));
+    const bool is_one =
+        part.size() == 1 || (!owner.prefix.address().is_link_local() && std::ranges::all_of(part, is_alike));
     if (is_one) address_map.push_back({owner.prefix, group_of[owner.node], owner.network});
   }
   for (const Owned& network : list_local_networks(reported, claims, held)) {
@@ -259,9 +248,8 @@ Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster,
   std::ranges::sort(address_map, {}, &MappedPrefix::prefix);
   const auto of_nodes = std::ssize(address_map);
   for (const MappedPrefix& entry : external) {
-    const bool is_taken =
-        std::ranges::binary_search(address_map.begin(), address_map.begin() + of_nodes,
-                                   entry.prefix, {}, &MappedPrefix::prefix);
+    const bool is_taken = std::ranges::binary_search(address_map.begin(), address_map.begin() + of_nodes, entry.prefix,
+                                                     {}, &MappedPrefix::prefix);
     if (!is_taken) address_map.push_back(entry);
   }
   if (!external.empty()) std::ranges::sort(address_map, {}, &MappedPrefix::prefix);

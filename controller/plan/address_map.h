@@ -24,18 +24,15 @@ Status check_claims(const Cluster& cluster, const Attribution& reported);
 
 // The addresses that several nodes have at once, with those nodes. Link-local addresses are excluded.
 using SharedAddresses = std::map<IpAddress, NodeSet>;
-[[nodiscard]] SharedAddresses find_shared_addresses(const Cluster& cluster,
-                                                    const Attribution& reported);
+[[nodiscard]] SharedAddresses find_shared_addresses(const Cluster& cluster, const Attribution& reported);
 
 // Returns warnings about listed addresses that no node has, shared addresses, and interfaces without our BPF filter.
-[[nodiscard]] std::vector<std::string> describe_differences(const Cluster& cluster,
-                                                            const Attribution& reported);
+[[nodiscard]] std::vector<std::string> describe_differences(const Cluster& cluster, const Attribution& reported);
 
 // Returns the address map, sorted and without duplicates. `group_of` is indexed by NodeId. The agents' reports override
 // the cluster file. `external` has the entries of external groups; a node's entry for the same prefix replaces one.
 // Fails with kInput if addresses of two nodes overlap in the file.
-Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster,
-                                                   const std::vector<std::uint32_t>& group_of,
+Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster, const std::vector<std::uint32_t>& group_of,
                                                    const Attribution& reported,
                                                    const std::vector<MappedPrefix>& external = {});
 

@@ -60,15 +60,13 @@ std::vector<std::string> AddressMoves::update(const Attribution& reported) {
 std::string AddressMoves::describe(const IpAddress& address, Holders& holders) const {
   const std::string text = address.to_string();
   if (holders.now.empty()) {
-    return fmt::format("{} is no longer on any node{}", text,
-                       holders.last ? ", last on " + name(*holders.last) : "");
+    return fmt::format("{} is no longer on any node{}", text, holders.last ? ", last on " + name(*holders.last) : "");
   }
   if (holders.now.size() > 1) {
     std::ranges::sort(holders.now);
     std::vector<std::string> names;
     for (const NodeId node : holders.now) names.push_back(name(node));
-    return fmt::format("{} is on {} at once, so it is assigned to no node", text,
-                       fmt::join(names, " and "));
+    return fmt::format("{} is on {} at once, so it is assigned to no node", text, fmt::join(names, " and "));
   }
   const NodeId node = holders.now.front();
   const std::optional<NodeId> from = std::exchange(holders.last, node);

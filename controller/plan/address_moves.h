@@ -20,9 +20,7 @@ class AddressMoves {
   std::vector<std::string> update(const Attribution& reported);
 
   // Returns whether a node has had the address at any time since construction.
-  [[nodiscard]] bool was_on_node(const IpAddress& address) const {
-    return holders_.contains(address);
-  }
+  [[nodiscard]] bool was_on_node(const IpAddress& address) const { return holders_.contains(address); }
 
  private:
   struct Holders {

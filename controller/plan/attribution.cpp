@@ -186,8 +186,8 @@ bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory one, 
 
 Attribution attribute_containers(const Cluster& cluster, const Inventories& reported) {
   Attribution result{.nodes = reported, .left_out = {}};
-  const bool nothing = std::ranges::all_of(
-      reported, [](const auto& inventory) { return !inventory || is_settled(*inventory); });
+  const bool nothing =
+      std::ranges::all_of(reported, [](const auto& inventory) { return !inventory || is_settled(*inventory); });
   if (nothing) return result;
   const InnerNetworks networks = find_inner_networks(reported);
   const PrefixSet silent = find_silent(cluster);
@@ -204,26 +204,23 @@ Attribution attribute_containers(const Cluster& cluster, const Inventories& repo
         if (silent.find(local.address) != nullptr) continue;
         if (container.netns == 0 && hosts.is_others(node, local.address)) continue;
         const IpPrefix* const prefix = find_standing_prefix(cluster, node, *reported[node], local);
-        if (prefix != nullptr && !hosts.is_elsewhere(node, local.address) &&
-            !represented.insert(prefix).second)
+        if (prefix != nullptr && !hosts.is_elsewhere(node, local.address) && !represented.insert(prefix).second)
           continue;
         all.addresses.push_back(local);
       }
       for (const LocalAddress& local : container.ungated) {
         if (silent.find(local.address) != nullptr || is_exempt(cluster, local.address)) continue;
         if (container.netns == 0 && hosts.is_others(node, local.address)) continue;
-        result.ungated.emplace(
-            node, fmt::format("{} on {} of a container on {}", local.address.to_string(),
-                              local.device, cluster.nodes[node].name));
+        result.ungated.emplace(node, fmt::format("{} on {} of a container on {}", local.address.to_string(),
+                                                 local.device, cluster.nodes[node].name));
       }
     }
     std::set<IpPrefix> left_out;
     const std::vector<IpPrefix> inner = std::exchange(all.inner, {});
     for (const IpPrefix& network : inner) {
       const InnerNetwork& known = networks.at(network);
-      const bool is_listed =
-          std::ranges::any_of(cluster.nodes[node].addresses,
-                              [&](const IpPrefix& listed) { return listed.overlaps(network); });
+      const bool is_listed = std::ranges::any_of(cluster.nodes[node].addresses,
+                                                 [&](const IpPrefix& listed) { return listed.overlaps(network); });
       if (!known.unreachable || is_listed) continue;
       left_out.insert(network);
       if (known.nodes.at(node)) homes_left_out.insert(network);

@@ -6,7 +6,8 @@
 //   - An internal network that several nodes use, such as a container bridge, is ambiguous and so unreachable from
 //     other nodes. Its addresses are omitted, unless the cluster file lists an address of the node in it. An unused
 //     bridge network does not affect wider or narrower networks of other nodes.
-//   - In a large cluster, a prefix that the cluster file lists for a node stands for its containers in that prefix. Only
+//   - In a large cluster, a prefix that the cluster file lists for a node stands for its containers in that prefix.
+//   Only
 //     the first of them is kept, so that the other nodes check their routes to the prefix.
 #pragma once
 
@@ -37,8 +38,7 @@ struct Attribution {
 [[nodiscard]] Attribution attribute_containers(const Cluster& cluster, const Inventories& reported);
 
 // Returns whether two reports of a node differ only in containers for which its prefixes stand.
-[[nodiscard]] bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory one,
-                                          Inventory other);
+[[nodiscard]] bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory one, Inventory other);
 
 // Returns, by NodeId, the nodes that host each node as a container, directly or indirectly.
 [[nodiscard]] std::vector<NodeSet> find_hosts(const Inventories& reported);

@@ -21,22 +21,20 @@ std::set<std::string> zones_of(const Cluster& cluster, const NodeSet& nodes) {
   return zones;
 }
 
-std::vector<std::string> zones_cut(const Cluster& cluster,
-                                   const std::vector<ResolvedFault>& faults) {
+std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<ResolvedFault>& faults) {
   std::set<std::string> cut;
   for (const ResolvedFault& fault : faults) {
-    const bool cuts = fault.fault->kind != FaultKind::kImpair ||
-                      std::ranges::any_of(fault.fault->impairments, [](const Impairment& one) {
-                        return one.missing_share() >= 1;
-                      });
+    const bool cuts =
+        fault.fault->kind != FaultKind::kImpair ||
+        std::ranges::any_of(fault.fault->impairments, [](const Impairment& one) { return one.missing_share() >= 1; });
     if (!cuts) continue;
     // All sides of the fault but the largest count as cut off. On a tie, the last one is the largest.
     std::size_t largest = fault.fault->of_processes() ? fault.sides.size() : 0;
     std::vector<std::pair<std::size_t, std::size_t>> sizes;
     for (std::size_t i = 0; i < fault.sides.size(); ++i) {
       // The fault's side `outside` (addresses outside the cluster) counts as larger than any set of nodes.
-      const std::size_t zones = fault.places[i].outside ? cluster.zones.size() + 1
-                                                        : zones_of(cluster, fault.sides[i]).size();
+      const std::size_t zones =
+          fault.places[i].outside ? cluster.zones.size() + 1 : zones_of(cluster, fault.sides[i]).size();
       sizes.emplace_back(zones, fault.sides[i].size());
     }
     for (std::size_t i = 0; i < sizes.size() && largest < sizes.size(); ++i) {
@@ -91,8 +89,8 @@ class MajoritySearch {
   std::size_t steps_ = 0;
 };
 
-bool has_majority(const std::vector<NodeId>& voters, const NodeSet& down, Nanos at,
-                  const FaultDemands& demands, const std::vector<GroupId>& group_of) {
+bool has_majority(const std::vector<NodeId>& voters, const NodeSet& down, Nanos at, const FaultDemands& demands,
+                  const std::vector<GroupId>& group_of) {
   std::map<GroupId, std::size_t> alive;
   for (const NodeId voter : voters) {
     if (!down.contains(voter)) ++alive[group_of[voter]];
@@ -119,15 +117,12 @@ bool loses_quorum(const SystemSpec& system, const std::vector<NodeId>& voters, c
   for (const auto& [pair, list] : demands) {
     for (const FaultDemand& demand : list) instants.insert(demand.window.from);
   }
-  return std::ranges::any_of(instants, [&](Nanos at) {
-    return !has_majority(voters, dead_nodes(plan, system, at), at, demands, group_of);
-  });
+  return std::ranges::any_of(
+      instants, [&](Nanos at) { return !has_majority(voters, dead_nodes(plan, system, at), at, demands, group_of); });
 }
 
-Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan,
-                                  const std::vector<ResolvedFault>& faults,
-                                  const FaultDemands& demands,
-                                  const std::vector<GroupId>& group_of) {
+Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan, const std::vector<ResolvedFault>& faults,
+                                  const FaultDemands& demands, const std::vector<GroupId>& group_of) {
   BlastRadius blast;
   blast.zones_cut = zones_cut(input.cluster, faults);
 
@@ -136,8 +131,7 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan,
     impaired[pair.first] = impaired[pair.second] = true;
     if (plan.is_external(std::max(pair.first, pair.second))) continue;
     const std::size_t receivers = plan.groups[pair.second].size();
-    blast.pairs_impaired +=
-        plan.groups[pair.first].size() * (pair.first == pair.second ? receivers - 1 : receivers);
+    blast.pairs_impaired += plan.groups[pair.first].size() * (pair.first == pair.second ? receivers - 1 : receivers);
   }
   for (const ProcessStep& step : plan.processes) {
     for (const NodeId node : step.nodes) impaired[group_of[node]] = true;
@@ -160,8 +154,7 @@ Result<BlastRadius> measure_blast(const PlanInput& input, const Plan& plan,
   for (NodeId node = 0; node < input.cluster.nodes.size(); ++node) {
     if (input.cluster.nodes[node].has_role("master")) masters.push_back(node);
   }
-  if (!std::ranges::includes(known_voters, masters) &&
-      loses_quorum(SystemSpec{}, masters, plan, demands, group_of)) {
+  if (!std::ranges::includes(known_voters, masters) && loses_quorum(SystemSpec{}, masters, plan, demands, group_of)) {
     blast.quorum_at_risk.emplace_back("role:master");
   }
   return blast;
@@ -174,15 +167,14 @@ Status check_limits(const PlanInput& input, const BlastRadius& blast) {
     return fail(ErrorCode::kRefused,
                 "{}: the faults cut off {} ({}), but [limits] max_zones_cut allows {}; affect "
                 "fewer zones, or set max_zones_cut = {} if that is intended",
-                experiment.path, plural(blast.zones_cut.size(), "zone"),
-                fmt::join(blast.zones_cut, ", "), *limits.max_zones_cut, blast.zones_cut.size());
+                experiment.path, plural(blast.zones_cut.size(), "zone"), fmt::join(blast.zones_cut, ", "),
+                *limits.max_zones_cut, blast.zones_cut.size());
   }
   if (!limits.quorum_loss && !blast.quorum_at_risk.empty()) {
-    return fail(
-        ErrorCode::kRefused,
-        "{}: the faults leave no majority of {} alive and connected; isolate, stop or kill fewer "
-        "voters, or set quorum_loss = true in [limits] if that is intended",
-        experiment.path, fmt::join(blast.quorum_at_risk, ", "));
+    return fail(ErrorCode::kRefused,
+                "{}: the faults leave no majority of {} alive and connected; isolate, stop or kill fewer "
+                "voters, or set quorum_loss = true in [limits] if that is intended",
+                experiment.path, fmt::join(blast.quorum_at_risk, ", "));
   }
   return {};
 }

@@ -24,10 +24,12 @@ using Missing = std::map<std::pair<std::string, std::string>, std::vector<NodeId
 // Explains the capabilities that an agent lacks because of how it is installed.
 const char* reason_for(const std::string& missing) {
   if (missing == capability::kHost) {
-    return "; an agent in a pod depends on the kubelet and the container runtime, and could not bring them back; install the agent's package on the node, or use a hook";
+    return "; an agent in a pod depends on the kubelet and the container runtime, and could not bring them back; "
+           "install the agent's package on the node, or use a hook";
   }
   if (missing != capability::kPodProcesses) return "";
-  return "; the guardian, which undoes the fault if the agent dies, must outlive the agent's pod; install the Helm chart with --set agent.processFaults=true";
+  return "; the guardian, which undoes the fault if the agent dies, must outlive the agent's pod; install the Helm "
+         "chart with --set agent.processFaults=true";
 }
 
 class CapabilityCheck {
@@ -52,15 +54,14 @@ class CapabilityCheck {
     std::string text;
     for (auto& [what, nodes] : missing_) {
       nodes.erase(std::unique(nodes.begin(), nodes.end()), nodes.end());
-      text += fmt::format("\n  {}: no {}, which {} needs",
-                          list_nodes(input_.cluster, nodes, kNodesShown), what.first, what.second);
+      text += fmt::format("\n  {}: no {}, which {} needs", list_nodes(input_.cluster, nodes, kNodesShown), what.first,
+                          what.second);
       text += reason_for(what.first);
     }
-    return fail(
-        ErrorCode::kRefused,
-        "{}: some nodes lack capabilities that the experiment needs (run `zonequake doctor` for "
-        "details):{}",
-        input_.experiment.path, text);
+    return fail(ErrorCode::kRefused,
+                "{}: some nodes lack capabilities that the experiment needs (run `zonequake doctor` for "
+                "details):{}",
+                input_.experiment.path, text);
   }
 
  private:
@@ -84,8 +85,8 @@ class CapabilityCheck {
     std::string_view purpose = key;
     if (means == Means::kRate) purpose = "a rate";
     if (means == Means::kDelay) {
-      purpose = direction == Direction::kEgress ? "a delay of packets that it sends"
-                                                : "a delay of packets that it receives";
+      purpose =
+          direction == Direction::kEgress ? "a delay of packets that it sends" : "a delay of packets that it receives";
     }
     for (const char* piece : missing_pieces(input_.capabilities[node], direction, means)) {
       missing_[{piece, std::string(purpose)}].push_back(node);
@@ -102,8 +103,8 @@ class CapabilityCheck {
 
   void check_step(const ProcessStep& step) {
     if (!step.hook.empty()) return;
-    const bool runs_pods = std::ranges::any_of(
-        input_.cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+    const bool runs_pods =
+        std::ranges::any_of(input_.cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
     for (const NodeId node : step.nodes) {
       if (step.pods.contains(node)) {
         need(node, capability::kPodProcesses, "a process fault on pods");
@@ -119,8 +120,7 @@ class CapabilityCheck {
 
   [[nodiscard]] bool uses_unit(const ProcessStep& step, NodeId node) const {
     return std::ranges::any_of(input_.cluster.systems, [&](const SystemSpec& system) {
-      if (system.unit_on(input_.cluster.nodes[node]).empty() ||
-          (!step.system.empty() && step.system != system.name)) {
+      if (system.unit_on(input_.cluster.nodes[node]).empty() || (!step.system.empty() && step.system != system.name)) {
         return false;
       }
       const auto nodes = system.nodes.resolve(input_.cluster, {}, nullptr);
@@ -135,8 +135,7 @@ class CapabilityCheck {
 
 }  // namespace
 
-std::vector<const char*> missing_pieces(const std::set<std::string>& present, Direction direction,
-                                        Means means) {
+std::vector<const char*> missing_pieces(const std::set<std::string>& present, Direction direction, Means means) {
   const auto has = [&](const char* name) { return present.contains(name); };
   const bool netem = has(capability::kNetem) && has(capability::kQueues);
   std::vector<const char*> missing;

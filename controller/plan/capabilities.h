@@ -15,7 +15,7 @@ namespace zq {
 Status check_capabilities(const PlanInput& input, const Plan& plan);
 
 // Returns the capabilities beyond `present` that a node needs to impair one direction with a mechanism such as netem.
-[[nodiscard]] std::vector<const char*> missing_pieces(const std::set<std::string>& present,
-                                                      Direction direction, Means means);
+[[nodiscard]] std::vector<const char*> missing_pieces(const std::set<std::string>& present, Direction direction,
+                                                      Means means);
 
 }  // namespace zq

@@ -10,8 +10,7 @@ namespace zq {
 namespace {
 
 // Returns what the gates of `group` do to the packets of `peer`.
-std::vector<FaultSegment> gate_segments(const Plan& plan, GroupId group, Direction direction,
-                                        GroupId peer) {
+std::vector<FaultSegment> gate_segments(const Plan& plan, GroupId group, Direction direction, GroupId peer) {
   if (!plan.has_agent(group)) return {};
   for (const ScheduleEntry& entry : plan.schedules[plan.groups[group].front()].entries) {
     if (entry.direction == direction && entry.peer == peer) return entry.segments;
@@ -41,25 +40,21 @@ ChurnRule::ChurnRule(const Cluster& cluster, const Plan& plan, double share)
     zone_groups_[cluster.nodes[schedule.node].zone].insert(schedule.group);
     for (const NodeId target : schedule.path_targets) {
       if (!schedule.has_agent || plan.schedules[target].group == schedule.group) continue;
-      for (const NodeId end : {schedule.node, target})
-        paths_[end].emplace_back(schedule.node, target);
+      for (const NodeId end : {schedule.node, target}) paths_[end].emplace_back(schedule.node, target);
       ++paths_left_[groups_of({schedule.node, target})];
     }
   }
-  for (const MappedPrefix& entry : external_addresses(plan))
-    externals_.set(entry.prefix, entry.group);
+  for (const MappedPrefix& entry : external_addresses(plan)) externals_.set(entry.prefix, entry.group);
   for (const MappedPrefix& entry : plan.address_map) {
     const IpAddress address = entry.prefix.address();
     const GroupId* const subnets = externals_.find(address);
     const bool is_covered =
-        subnets != nullptr &&
-        zone_groups_[zone_of_subnets(cluster, plan, *subnets)].contains(entry.group);
+        subnets != nullptr && zone_groups_[zone_of_subnets(cluster, plan, *subnets)].contains(entry.group);
     if (!is_covered && !address.is_link_local()) uncovered_.emplace(entry.group, entry.prefix);
   }
 }
 
-Result<ChurnRule> ChurnRule::make(const Cluster& cluster, const Experiment& experiment,
-                                  const Plan& plan) {
+Result<ChurnRule> ChurnRule::make(const Cluster& cluster, const Experiment& experiment, const Plan& plan) {
   ChurnRule rule(cluster, plan, experiment.limits.max_churn);
   const auto need = [&rule](const NodeSet& nodes, const char* why) {
     for (const NodeId node : nodes) rule.needed_.emplace(node, why);
@@ -93,8 +88,7 @@ ChurnRule::GroupPair ChurnRule::groups_of(std::pair<NodeId, NodeId> path) const 
 
 Status ChurnRule::check_share() const {
   if (lost_.size() + joined_ < allowed_) return {};
-  return fail(ErrorCode::kRefused, "only {} of {} nodes may be lost or join", allowed_,
-              cluster_.nodes.size());
+  return fail(ErrorCode::kRefused, "only {} of {} nodes may be lost or join", allowed_, cluster_.nodes.size());
 }
 
 Status ChurnRule::check_peers(GroupId group, GroupId seen_as) const {
@@ -102,26 +96,22 @@ Status ChurnRule::check_peers(GroupId group, GroupId seen_as) const {
     // The plan never separates two zones' subnets, so a node that joins takes nothing away there.
     if (seen_as != group && !zone_of_subnets(cluster_, plan_, peer).empty()) continue;
     const auto refuse = [&](std::string_view why) {
-      return fail(ErrorCode::kRefused, "the fault between it and {} {}",
-                  name_group(cluster_, plan_, peer, 1), why);
+      return fail(ErrorCode::kRefused, "the fault between it and {} {}", name_group(cluster_, plan_, peer, 1), why);
     };
     const auto planned = [&](Direction own, Direction theirs) {
       auto segments = gate_segments(plan_, group, own, peer);
       return segments.empty() ? gate_segments(plan_, peer, theirs, group) : segments;
     };
     const auto fault = planned(Direction::kEgress, Direction::kIngress);
-    if (fault != planned(Direction::kIngress, Direction::kEgress) ||
-        !std::ranges::all_of(fault, drops_everything))
+    if (fault != planned(Direction::kIngress, Direction::kEgress) || !std::ranges::all_of(fault, drops_everything))
       return refuse("is not a two-way partition that drops all packets");
     if (!fault.empty() && !plan_.has_agent(peer)) return refuse("has no agent on the other side");
     for (const Direction direction : {Direction::kEgress, Direction::kIngress}) {
-      if (gate_segments(plan_, peer, direction, seen_as) != fault)
-        return refuse("does not apply to its whole zone");
+      if (gate_segments(plan_, peer, direction, seen_as) != fault) return refuse("does not apply to its whole zone");
     }
     const auto other = open_.find(peer);
     if (!fault.empty() && other != open_.end()) {
-      return fail(ErrorCode::kRefused, "{} on the other side of the partition has no agent either",
-                  other->second);
+      return fail(ErrorCode::kRefused, "{} on the other side of the partition has no agent either", other->second);
     }
   }
   return {};
@@ -163,10 +153,9 @@ Status ChurnRule::join(const std::string& name, const Joiner& joiner) {
   for (const GroupId group : groups) {
     ZQ_RETURN_IF_ERROR(check_peers(group, *subnets.begin()));
     if (!uncovered_.contains(group)) continue;
-    return fail(
-        ErrorCode::kRefused,
-        "it may have pods or addresses outside its zone's `subnets`, as its neighbours have {}",
-        uncovered_.at(group).to_string());
+    return fail(ErrorCode::kRefused,
+                "it may have pods or addresses outside its zone's `subnets`, as its neighbours have {}",
+                uncovered_.at(group).to_string());
   }
   ZQ_RETURN_IF_ERROR(check_share());
   ++joined_;
@@ -174,16 +163,13 @@ Status ChurnRule::join(const std::string& name, const Joiner& joiner) {
   return {};
 }
 
-Status ChurnRule::check_shared(const IpAddress& address, const NodeSet& holders,
-                               bool was_seen) const {
-  const auto lost =
-      std::ranges::find_if(holders, [&](NodeId node) { return lost_.contains(node); });
+Status ChurnRule::check_shared(const IpAddress& address, const NodeSet& holders, bool was_seen) const {
+  const auto lost = std::ranges::find_if(holders, [&](NodeId node) { return lost_.contains(node); });
   // Inside a subnet, the gates do not count single addresses.
   if (lost == holders.end() || (!was_seen && externals_.find(address) == nullptr)) return {};
   for (const NodeId other : holders) {
     if (plan_.schedules[other].group == plan_.schedules[*lost].group) continue;
-    return fail(ErrorCode::kRefused,
-                "{} was lost, and the other nodes cannot filter {}, which it shares with {}",
+    return fail(ErrorCode::kRefused, "{} was lost, and the other nodes cannot filter {}, which it shares with {}",
                 cluster_.nodes[*lost].name, address.to_string(), cluster_.nodes[other].name);
   }
   return {};

@@ -1,6 +1,6 @@
-// Decides whether a run stays valid when nodes are lost or join (Limits::max_churn). Such a node has no working gate, so
-// its peers must enforce all of its faults. The rule ignores when it happened: a lost agent takes its evidence with it,
-// and a system may list a new node only after the heal. It does no I/O.
+// Decides whether a run stays valid when nodes are lost or join (Limits::max_churn). Such a node has no working gate,
+// so its peers must enforce all of its faults. The rule ignores when it happened: a lost agent takes its evidence with
+// it, and a system may list a new node only after the heal. It does no I/O.
 #pragma once
 
 #include <map>
@@ -23,8 +23,7 @@ struct Joiner {
 class ChurnRule {
  public:
   // Takes linear time; lose() and join() do not depend on the number of nodes. `cluster` and `plan` must outlive it.
-  static Result<ChurnRule> make(const Cluster& cluster, const Experiment& experiment,
-                                const Plan& plan);
+  static Result<ChurnRule> make(const Cluster& cluster, const Experiment& experiment, const Plan& plan);
 
   // These count one more node. They fail with kRefused and the reason, and change nothing, if that invalidates the run.
   Status lose(NodeId node);
@@ -32,8 +31,7 @@ class ChurnRule {
 
   // Fails if a lost node shares an address with another group, as only the holders' gates filter such an address.
   // `was_seen` says whether a gate counted it as undeclared; one like a container bridge's never leaves its node.
-  [[nodiscard]] Status check_shared(const IpAddress& address, const NodeSet& holders,
-                                    bool was_seen) const;
+  [[nodiscard]] Status check_shared(const IpAddress& address, const NodeSet& holders, bool was_seen) const;
   // Returns where multicast escapes the faults now, because only its receiver can filter it.
   [[nodiscard]] std::vector<UntreatedMulticast> untreated() const;
 
@@ -50,8 +48,8 @@ class ChurnRule {
   const Plan& plan_;
   std::size_t allowed_, joined_ = 0;
   std::set<NodeId> lost_;
-  std::map<GroupId, std::string> open_;   // a node of the group that has no gate
-  std::map<NodeId, const char*> needed_;  // why the run cannot do without a node
+  std::map<GroupId, std::string> open_;                        // a node of the group that has no gate
+  std::map<NodeId, const char*> needed_;                       // why the run cannot do without a node
   std::vector<std::vector<std::pair<NodeId, NodeId>>> paths_;  // between groups, by either end
   std::map<GroupPair, std::size_t> paths_left_;
   PrefixMap<GroupId> externals_;

@@ -29,17 +29,15 @@ bool blocks_group(const Plan& plan, NodeId node, GroupId peer, bool of_pods) {
 // Returns what part of the control plane the faults partition the node from, or an empty string. Masters count only
 // if at least half of them are lost. Any external group may contain the API's address, except that of another zone
 // which the faults cut off.
-std::string lost_control_plane(const Cluster& cluster, const Plan& plan, NodeId node,
-                               bool of_pods) {
+std::string lost_control_plane(const Cluster& cluster, const Plan& plan, NodeId node, bool of_pods) {
   for (const char* const role : {"master", "coordinator"}) {
     std::vector<NodeId> lost;
     std::size_t all = 0;
     for (const NodeSchedule& other : plan.schedules) {
       if (!cluster.nodes[other.node].has_role(role)) continue;
       ++all;
-      if (other.node != node &&
-          (blocks_group(plan, node, other.group, of_pods) ||
-           blocks_group(plan, other.node, plan.schedules[node].group, of_pods))) {
+      if (other.node != node && (blocks_group(plan, node, other.group, of_pods) ||
+                                 blocks_group(plan, other.node, plan.schedules[node].group, of_pods))) {
         lost.push_back(other.node);
       }
     }
@@ -58,8 +56,7 @@ std::string lost_control_plane(const Cluster& cluster, const Plan& plan, NodeId 
 // Returns whether the step spares the programs that forward ports, and those that they depend on.
 bool spares_forwarding(const ProcessStep& step) {
   if (step.component != nullptr)
-    return step.component->name == "kube-controller-manager" ||
-           step.component->name == "kube-scheduler";
+    return step.component->name == "kube-controller-manager" || step.component->name == "kube-scheduler";
   for (const auto& [node, pods] : step.pods) {
     for (const SelectedPod& pod : pods) {
       if (pod.name.starts_with("kube-system/")) return false;
@@ -69,32 +66,28 @@ bool spares_forwarding(const ProcessStep& step) {
 }
 
 // Returns why the plan would break the connections through the API server, or an empty string.
-std::string threat_to_forwarding(const Cluster& cluster, const Plan& plan,
-                                 const ControlPath& path) {
+std::string threat_to_forwarding(const Cluster& cluster, const Plan& plan, const ControlPath& path) {
   if (!plan.disconnected.empty())
     return "with control = \"disconnected\", the kubelets may refuse the new connections afterwards";
   for (const ProcessStep& step : plan.processes) {
     if (spares_forwarding(step)) continue;
-    return fmt::format("the fault '{}' on {} may end a process that carries the connections",
-                       step.name(), list_nodes(cluster, step.nodes, kNodesShown));
+    return fmt::format("the fault '{}' on {} may end a process that carries the connections", step.name(),
+                       list_nodes(cluster, step.nodes, kNodesShown));
   }
   for (NodeId id = 0; id < cluster.nodes.size(); ++id) {
     const Node& node = cluster.nodes[id];
     const bool is_master = node.has_role("master");
     if (!is_master && !path.relays.contains(node.name)) continue;
-    if (const std::string lost = lost_control_plane(cluster, plan, id, /*of_pods=*/false);
-        !lost.empty()) {
-      return fmt::format(
-          "the {} on {} may carry the connections, and the faults partition it from {}",
-          is_master ? "API server" : "Konnectivity agent", node.name, lost);
+    if (const std::string lost = lost_control_plane(cluster, plan, id, /*of_pods=*/false); !lost.empty()) {
+      return fmt::format("the {} on {} may carry the connections, and the faults partition it from {}",
+                         is_master ? "API server" : "Konnectivity agent", node.name, lost);
     }
   }
   return "";
 }
 
 // Returns why the controller's pod on `node` could not finish the run, or an empty string.
-std::string threat_to_pod(const Cluster& cluster, const Plan& plan, const ControllerPod& pod,
-                          NodeId node) {
+std::string threat_to_pod(const Cluster& cluster, const Plan& plan, const ControllerPod& pod, NodeId node) {
   for (const ProcessStep& step : plan.processes) {
     // The planner has refused any fault on pods that selects this one.
     if (contains(step.nodes, node) && !step.pods.contains(node))
@@ -102,32 +95,28 @@ std::string threat_to_pod(const Cluster& cluster, const Plan& plan, const Contro
   }
   const std::string lost = lost_control_plane(cluster, plan, node, pod.is_selected);
   if (lost.empty()) return "";
-  return fmt::format("the faults partition that node from {}, so {}", lost,
-                     pod.tolerates_node_loss ? "deleting the pod could not stop the run"
-                                             : "Kubernetes may evict the pod");
+  return fmt::format(
+      "the faults partition that node from {}, so {}", lost,
+      pod.tolerates_node_loss ? "deleting the pod could not stop the run" : "Kubernetes may evict the pod");
 }
 
 }  // namespace
 
 Status check_control_path(const Cluster& cluster, const Plan& plan, const ControlPath& path) {
-  if (const std::string why = path.through_api ? threat_to_forwarding(cluster, plan, path) : "";
-      !why.empty()) {
-    return fail(
-        ErrorCode::kRefused,
-        "cannot run this experiment through the API server: {}; run it as a Job of the Helm "
-        "chart, or from a machine that reaches the nodes' addresses",
-        why);
+  if (const std::string why = path.through_api ? threat_to_forwarding(cluster, plan, path) : ""; !why.empty()) {
+    return fail(ErrorCode::kRefused,
+                "cannot run this experiment through the API server: {}; run it as a Job of the Helm "
+                "chart, or from a machine that reaches the nodes' addresses",
+                why);
   }
   const Node* const own = path.pod ? cluster.find_node(path.pod->node) : nullptr;
   if (own == nullptr) return {};
-  const std::string why =
-      threat_to_pod(cluster, plan, *path.pod, static_cast<NodeId>(own - cluster.nodes.data()));
+  const std::string why = threat_to_pod(cluster, plan, *path.pod, static_cast<NodeId>(own - cluster.nodes.data()));
   if (why.empty()) return {};
-  return fail(
-      ErrorCode::kRefused,
-      "cannot run this experiment from a pod on {} in zone {}: {}; move the pod to a node that "
-      "the faults spare, with the chart's value controller.nodeSelector",
-      own->name, own->zone, why);
+  return fail(ErrorCode::kRefused,
+              "cannot run this experiment from a pod on {} in zone {}: {}; move the pod to a node that "
+              "the faults spare, with the chart's value controller.nodeSelector",
+              own->name, own->zone, why);
 }
 
 }  // namespace zq

@@ -15,10 +15,9 @@ struct Plan;
 
 // The pod that the controller runs in.
 struct ControllerPod {
-  std::string node = {};  // empty = unknown
-  bool tolerates_node_loss =
-      false;                 // it is never evicted from a node that is unreachable or not ready
-  bool is_selected = false;  // by a fault on pods
+  std::string node = {};             // empty = unknown
+  bool tolerates_node_loss = false;  // it is never evicted from a node that is unreachable or not ready
+  bool is_selected = false;          // by a fault on pods
 };
 
 // What the controller and its connections to the agents depend on. By default, that is nothing in the cluster.
@@ -33,8 +32,8 @@ struct ControlPath {
   std::set<std::uint16_t> ports = {};
 };
 
-// Fails with kRefused and the reason if a fault could evict or kill the controller's pod, partition it from the API that
-// it observes, or break the connections through the API server. It errs on the side of refusing.
+// Fails with kRefused and the reason if a fault could evict or kill the controller's pod, partition it from the API
+// that it observes, or break the connections through the API server. It errs on the side of refusing.
 Status check_control_path(const Cluster& cluster, const Plan& plan, const ControlPath& path);
 
 }  // namespace zq

@@ -58,12 +58,10 @@ bool alike(const Segments& there, Segments back) {
 }
 
 bool is_next_step(const Plan& plan, const FaultSegment& before, const FaultSegment& next) {
-  const Nanos difference =
-      (next.window.until - next.window.from) - (before.window.until - before.window.from);
+  const Nanos difference = (next.window.until - next.window.from) - (before.window.until - before.window.from);
   if (before.treatment != Treatment::kImpair || next.treatment != Treatment::kImpair) return false;
   return before.scope == next.scope && before.period == next.period && before.on == next.on &&
-         before.window.until == next.window.from && difference >= Nanos{-1} &&
-         difference <= Nanos{1} &&
+         before.window.until == next.window.from && difference >= Nanos{-1} && difference <= Nanos{1} &&
          same_parts(plan.impairments[before.impairment], plan.impairments[next.impairment]);
 }
 
@@ -87,12 +85,10 @@ std::string line(const Plan& plan, const Segments& segments, std::size_t first, 
   std::string text = fmt::format("    {} to {}", describe_instant(segment.window.from),
                                  describe_instant(segments[last - 1].window.until));
   if (steps > 1) {
-    text += fmt::format(", {} steps of {}", steps,
-                        format_duration(segment.window.until - segment.window.from));
+    text += fmt::format(", {} steps of {}", steps, format_duration(segment.window.until - segment.window.from));
   }
   if (segment.period > Nanos{0}) {
-    text += fmt::format(", for {} of every {}", format_duration(segment.on),
-                        format_duration(segment.period));
+    text += fmt::format(", for {} of every {}", format_duration(segment.on), format_duration(segment.period));
   }
   text += segment.scope.everything() ? ": everything" : ": " + to_string(segment.scope);
   text += segment.treatment == Treatment::kImpair ? ": " : " ";
@@ -125,12 +121,10 @@ std::string describe_boundaries(const Plan& plan) {
     if (both && !plan.has_agent(to)) text += fmt::format(kReceived, to);
     text += "\n";
     // Show the filter rules in order of time, not of precedence.
-    std::ranges::stable_sort(segments, {},
-                             [](const FaultSegment& segment) { return segment.window.from; });
+    std::ranges::stable_sort(segments, {}, [](const FaultSegment& segment) { return segment.window.from; });
     for (std::size_t first = 0; first < segments.size();) {
       std::size_t last = first + 1;
-      while (last < segments.size() && is_next_step(plan, segments[last - 1], segments[last]))
-        ++last;
+      while (last < segments.size() && is_next_step(plan, segments[last - 1], segments[last])) ++last;
       text += line(plan, segments, first, last);
       first = last;
     }
@@ -147,8 +141,7 @@ std::string describe_processes(const Plan& plan, const Cluster& cluster) {
                              : !step.part.empty()  ? step.part
                              : step.system.empty() ? "all processes"
                                                    : "processes of " + step.system;
-    const std::string_view done =
-        step.hook.empty() ? facts_of(step.verb).as_fault : "run, and undone";
+    const std::string_view done = step.hook.empty() ? facts_of(step.verb).as_fault : "run, and undone";
     text += fmt::format("  {}: {} {}", describe_instant(step.at), what, done);
     if (step.undo_at > step.at) text += " at " + describe_instant(step.undo_at);
     text += fmt::format(": {}\n", list_nodes(cluster, step.nodes, kNodesShown));
@@ -170,13 +163,11 @@ std::string zones_of_group(const Cluster& cluster, const std::vector<NodeId>& no
 
 std::string describe_phases(const Plan& plan, const Cluster& cluster) {
   std::size_t name_width = 0;
-  for (const PlannedPhase& phase : plan.phases)
-    name_width = std::max(name_width, phase.name.size());
+  for (const PlannedPhase& phase : plan.phases) name_width = std::max(name_width, phase.name.size());
   std::string text;
   for (const PlannedPhase& phase : plan.phases) {
-    text +=
-        fmt::format("  {:<{}}  {} to {}, {}", phase.name, name_width, describe_instant(phase.from),
-                    describe_instant(phase.until), format_duration(phase.until - phase.from));
+    text += fmt::format("  {:<{}}  {} to {}, {}", phase.name, name_width, describe_instant(phase.from),
+                        describe_instant(phase.until), format_duration(phase.until - phase.from));
     if (!phase.down.empty()) {
       text += fmt::format(", down: {}", list_nodes(cluster, phase.down, kNodesShown));
       if (phase.kill_after > Nanos{0}) {
@@ -197,17 +188,15 @@ std::string describe_bulk(const Cluster& cluster, const Experiment& experiment) 
   const auto flows = bulk_flows(cluster, experiment);
   if (!flows) return text;
   for (const BulkFlow& flow : *flows) {
-    text += fmt::format("  {} -> {} ({}), {}, {}\n", cluster.nodes[flow.from].name,
-                        cluster.nodes[flow.to].name, flow.to_address.to_string(),
-                        plural(flow.streams, "stream"),
+    text += fmt::format("  {} -> {} ({}), {}, {}\n", cluster.nodes[flow.from].name, cluster.nodes[flow.to].name,
+                        flow.to_address.to_string(), plural(flow.streams, "stream"),
                         flow.rate_bps == 0 ? "unlimited" : "at most " + format_rate(flow.rate_bps));
   }
   return text;
 }
 
 // Describes the workloads that write values, or those that launch tasks, with one line each.
-std::string describe_workloads(const Cluster& cluster, const Experiment& experiment,
-                               WorkloadKind kind) {
+std::string describe_workloads(const Cluster& cluster, const Experiment& experiment, WorkloadKind kind) {
   std::string text;
   for (const Workload& workload : experiment.workloads) {
     if (workload.kind != kind) continue;
@@ -228,12 +217,12 @@ std::string describe_disconnected(const Plan& plan, const Cluster& cluster) {
   for (const auto& [node, from] : plan.disconnected) nodes[from].push_back(node);
   std::string text;
   for (const auto& [from, disconnected] : nodes) {
-    text += fmt::format("  {} to {}: {}\n", describe_instant(from),
-                        describe_instant(plan.phases.back().from),
+    text += fmt::format("  {} to {}: {}\n", describe_instant(from), describe_instant(plan.phases.back().from),
                         list_nodes(cluster, disconnected, kNodesShown));
   }
   return text +
-         "  their agents keep running and send their observations after the heal;\n  until then, they cannot be halted remotely\n";
+         "  their agents keep running and send their observations after the heal;\n  until then, they cannot be halted "
+         "remotely\n";
 }
 
 std::string join_or_none(const std::vector<std::string>& names) {
@@ -248,22 +237,17 @@ std::string describe_seed(std::uint32_t seed) {
 
 std::string describe_radius(const BlastRadius& blast, const Cluster& cluster) {
   std::string text = fmt::format("  zones cut off: {}\n", join_or_none(blast.zones_cut));
-  text += fmt::format("  nodes impaired: {} of {}\n", blast.nodes_impaired.size(),
-                      cluster.nodes.size());
+  text += fmt::format("  nodes impaired: {} of {}\n", blast.nodes_impaired.size(), cluster.nodes.size());
   if (blast.pairs_total > 0) {
-    text += fmt::format("  ordered pairs of nodes impaired: {} of {}\n", blast.pairs_impaired,
-                        blast.pairs_total);
+    text += fmt::format("  ordered pairs of nodes impaired: {} of {}\n", blast.pairs_impaired, blast.pairs_total);
   }
-  return text +
-         fmt::format("  systems that lose their quorum: {}\n", join_or_none(blast.quorum_at_risk));
+  return text + fmt::format("  systems that lose their quorum: {}\n", join_or_none(blast.quorum_at_risk));
 }
 
 std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experiment& experiment) {
-  std::string text = fmt::format("{}{} on cluster {}\n\n",
-                                 experiment.caveat.empty() ? "" : experiment.caveat + ": ",
+  std::string text = fmt::format("{}{} on cluster {}\n\n", experiment.caveat.empty() ? "" : experiment.caveat + ": ",
                                  experiment.title, cluster.name);
-  text += fmt::format("Node groups (all faults treat the nodes of a group alike): {}\n",
-                      plan.groups.size());
+  text += fmt::format("Node groups (all faults treat the nodes of a group alike): {}\n", plan.groups.size());
   for (std::size_t group = 0; group < plan.groups.size(); ++group) {
     const std::vector<NodeId>& nodes = plan.groups[group];
     text += fmt::format("  group {}: {} of {}: {}{}\n", group, plural(nodes.size(), "node"),
@@ -280,8 +264,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
   if (!plan.selections.empty()) {
     text += "\nSelections\n";
     for (const auto& [name, nodes] : plan.selections) {
-      text += fmt::format("  {} = {}\n", name,
-                          list_nodes(cluster, {nodes.begin(), nodes.end()}, kNodesShown));
+      text += fmt::format("  {} = {}\n", name, list_nodes(cluster, {nodes.begin(), nodes.end()}, kNodesShown));
     }
   }
   if (plan.seed) text += fmt::format("\n{}\n", describe_seed(*plan.seed));
@@ -291,8 +274,7 @@ std::string describe_plan(const Plan& plan, const Cluster& cluster, const Experi
       text += fmt::format("  {}\n", describe_link(link.a, link.b, link.impairment));
     }
   }
-  text +=
-      "\nNetwork faults (T is the start of the first fault phase)\n" + describe_boundaries(plan);
+  text += "\nNetwork faults (T is the start of the first fault phase)\n" + describe_boundaries(plan);
   for (const Exemption& exemption : cluster.exempt) {
     text += fmt::format("  exempt from all faults: {}\n", exemption.to_string());
   }
@@ -341,10 +323,10 @@ std::vector<std::string> find_late_bounds(const Plan& plan, const Experiment& ex
     const Nanos bound = phase->from + from_seconds(*within);
     const Nanos end = plan.phases.back().until;
     if (bound <= end) continue;
-    sentences.push_back(fmt::format(
-        "{}: '{}' can be confirmed but never refuted: its time limit expires {} after the run ends; make "
-        "the last phase longer",
-        expectation.position.to_string(), expectation.id, format_duration(bound - end)));
+    sentences.push_back(
+        fmt::format("{}: '{}' can be confirmed but never refuted: its time limit expires {} after the run ends; make "
+                    "the last phase longer",
+                    expectation.position.to_string(), expectation.id, format_duration(bound - end)));
   }
   return sentences;
 }

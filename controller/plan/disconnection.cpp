@@ -12,13 +12,11 @@ namespace {
 // Returns the largest node group whose zones are not cut off, or else the largest of all; on a tie, the first.
 GroupId whole_side(const Cluster& cluster, const Plan& plan) {
   const auto weight = [&](const std::vector<NodeId>& nodes) {
-    const bool is_cut = std::ranges::any_of(nodes, [&](NodeId node) {
-      return contains(plan.blast.zones_cut, cluster.nodes[node].zone);
-    });
+    const bool is_cut = std::ranges::any_of(
+        nodes, [&](NodeId node) { return contains(plan.blast.zones_cut, cluster.nodes[node].zone); });
     return std::pair(!is_cut, nodes.size());
   };
-  return static_cast<GroupId>(std::ranges::max_element(plan.groups, {}, weight) -
-                              plan.groups.begin());
+  return static_cast<GroupId>(std::ranges::max_element(plan.groups, {}, weight) - plan.groups.begin());
 }
 
 // Returns the start of the first fault between two node groups, in either direction.
@@ -36,12 +34,11 @@ std::optional<Nanos> first_fault(const FaultDemands& demands, GroupId one, Group
 
 }  // namespace
 
-Status plan_disconnection(const PlanInput& input, const FaultDemands& demands,
-                          const std::vector<GroupId>& group_of, Plan& plan) {
+Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, const std::vector<GroupId>& group_of,
+                          Plan& plan) {
   if (!input.experiment.disconnects_agents) return {};
   plan.cuts_control = input.controller.has_value();
-  const GroupId own =
-      input.controller ? group_of[*input.controller] : whole_side(input.cluster, plan);
+  const GroupId own = input.controller ? group_of[*input.controller] : whole_side(input.cluster, plan);
   std::optional<Nanos> first;
   for (GroupId group = 0; group < plan.groups.size(); ++group) {
     // If the controller runs on a node, a fault inside that node's group disconnects the group's other nodes too.
@@ -56,13 +53,11 @@ Status plan_disconnection(const PlanInput& input, const FaultDemands& demands,
   }
   for (const PlannedPhase& phase : plan.phases) {
     if (!first || phase.leaders.empty() || phase.led_at <= *first) continue;
-    return fail(
-        ErrorCode::kInput,
-        "{}: with control = \"disconnected\", the controller cannot send {} the current leader "
-        "when phase '{}' begins; put the faults that depend on a leader first, or remove "
-        "'control'",
-        input.experiment.path, list_nodes(input.cluster, {plan.disconnected.begin()->first}, 1),
-        phase.name);
+    return fail(ErrorCode::kInput,
+                "{}: with control = \"disconnected\", the controller cannot send {} the current leader "
+                "when phase '{}' begins; put the faults that depend on a leader first, or remove "
+                "'control'",
+                input.experiment.path, list_nodes(input.cluster, {plan.disconnected.begin()->first}, 1), phase.name);
   }
   return {};
 }

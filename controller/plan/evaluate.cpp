@@ -21,11 +21,10 @@ class Evaluator {
     if (const auto* arithmetic = std::get_if<ArithmeticExpr>(&node.value)) {
       return calculate(*arithmetic, node);
     }
-    return fail(
-        ErrorCode::kInput,
-        "{}: '{}' must be a number made of durations and bounds (like election_max); signals, baseline and "
-        "comparisons are not known before the run",
-        where(node), expression_.text());
+    return fail(ErrorCode::kInput,
+                "{}: '{}' must be a number made of durations and bounds (like election_max); signals, baseline and "
+                "comparisons are not known before the run",
+                where(node), expression_.text());
   }
 
  private:
@@ -51,8 +50,7 @@ class Evaluator {
           break;
         case ArithmeticOp::kDivide:
           if (operand == 0) {
-            return fail(ErrorCode::kInput, "{}: division by zero in '{}'", where(node),
-                        expression_.text());
+            return fail(ErrorCode::kInput, "{}: division by zero in '{}'", where(node), expression_.text());
           }
           result /= operand;
           break;
@@ -83,15 +81,13 @@ std::vector<const Expression*> times_of(const Experiment& experiment) {
 
 }  // namespace
 
-Result<double> evaluate_number(const Expression& expression,
-                               const std::map<std::string, double>& variables) {
+Result<double> evaluate_number(const Expression& expression, const std::map<std::string, double>& variables) {
   if (expression.empty()) {
     return fail(ErrorCode::kInput, "{}: a number is missing", expression.position().to_string());
   }
   ZQ_TRY(const double value, Evaluator(expression, variables).number(expression.root()));
   if (!std::isfinite(value)) {
-    return fail(ErrorCode::kInput, "{}: '{}' is too large", expression.position().to_string(),
-                expression.text());
+    return fail(ErrorCode::kInput, "{}: '{}' is too large", expression.position().to_string(), expression.text());
   }
   return value;
 }

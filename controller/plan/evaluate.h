@@ -12,12 +12,12 @@
 namespace zq {
 
 // Returns the value in seconds. Fails with kInput for an unknown variable, a signal, or a result that is not finite.
-Result<double> evaluate_number(const Expression& expression,
-                               const std::map<std::string, double>& variables);
+Result<double> evaluate_number(const Expression& expression, const std::map<std::string, double>& variables);
 
 // Returns the names of the time bounds (such as election_max) that `lasts` and `within` use in the experiment.
 [[nodiscard]] std::set<std::string> bounds_of(const Experiment& experiment);
-// The variable for the number of app instances that will find no capacity. A run computes it from the scheduler's facts.
+// The variable for the number of app instances that will find no capacity. A run computes it from the scheduler's
+// facts.
 inline constexpr const char* kPredictedWaiting = "predicted_waiting";
 [[nodiscard]] bool uses_predicted_waiting(const Experiment& experiment);
 

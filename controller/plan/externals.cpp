@@ -11,16 +11,13 @@ namespace {
 
 // Returns the index of the larger side of a fault whose two sides hold all nodes: the one with more zones, or with
 // more nodes if both span the same zones. Returns nothing on a tie and for any other fault.
-std::optional<std::size_t> find_remaining_side(const Cluster& cluster,
-                                               const std::vector<NodeSet>& sides) {
+std::optional<std::size_t> find_remaining_side(const Cluster& cluster, const std::vector<NodeSet>& sides) {
   if (sides.size() != 2 || sides[0].size() + sides[1].size() != cluster.nodes.size()) return {};
   std::set<std::string> zones[2];
   for (std::size_t i = 0; i < 2; ++i) {
     for (const NodeId node : sides[i]) zones[i].insert(cluster.nodes[node].zone);
   }
-  const auto size = [&](std::size_t i) {
-    return zones[0] == zones[1] ? sides[i].size() : zones[i].size();
-  };
+  const auto size = [&](std::size_t i) { return zones[0] == zones[1] ? sides[i].size() : zones[i].size(); };
   if (size(0) == size(1)) return {};
   return size(0) > size(1) ? 0U : 1U;
 }
@@ -33,16 +30,14 @@ Status check_choices(const Cluster& cluster, const Fault& fault) {
   for (const ExternalChoice& choice : fault.externals) {
     if (choice.name.empty() || contains(known, choice.name)) continue;
     return fail(ErrorCode::kInput, "{}: cluster '{}' has no [[external]] '{}' without a zone{}",
-                choice.position.to_string(), cluster.name, choice.name,
-                nearest_hint(choice.name, known, "it has"));
+                choice.position.to_string(), cluster.name, choice.name, nearest_hint(choice.name, known, "it has"));
   }
   return {};
 }
 
 }  // namespace
 
-void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
-                         Plan& plan) {
+void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan) {
   for (const External& external : cluster.externals) {
     plan.externals.push_back({"external " + external.name, external.addresses, external.zone});
   }
@@ -84,8 +79,7 @@ std::set<GroupId> externals_in(const Plan& plan, const std::set<std::string>& zo
   return groups;
 }
 
-Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan,
-                                      const ResolvedFault& fault) {
+Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, const ResolvedFault& fault) {
   const Fault& spec = *fault.fault;
   ZQ_RETURN_IF_ERROR(check_choices(cluster, spec));
   ExternalSides placed;
@@ -100,8 +94,7 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan,
     }
     for (const GroupId group : groups) {
       if (taken.insert(group).second) continue;
-      return fail(ErrorCode::kInput,
-                  "{}: two sides of the fault contain {}; narrow one of their selectors",
+      return fail(ErrorCode::kInput, "{}: two sides of the fault contain {}; narrow one of their selectors",
                   spec.position.to_string(), name_group(cluster, plan, group, 1));
     }
     placed.of_side.push_back(std::move(groups));
@@ -109,18 +102,16 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan,
   for (GroupId i = 0; i < cluster.externals.size(); ++i) {
     const External& external = cluster.externals[i];
     if (!external.zone.empty()) continue;
-    const auto choice = std::ranges::find_if(spec.externals, [&](const ExternalChoice& one) {
-      return one.name.empty() || one.name == external.name;
-    });
+    const auto choice = std::ranges::find_if(
+        spec.externals, [&](const ExternalChoice& one) { return one.name.empty() || one.name == external.name; });
     const bool is_chosen = choice != spec.externals.end();
     if (spec.inside && !usual) continue;
     if (!is_chosen && !usual) {
-      return fail(
-          ErrorCode::kInput,
-          "{}: cannot determine which side loses external '{}': that [[external]] has no zone, and no "
-          "side of the fault is clearly the smaller, isolated one; add externals = \"reachable\", "
-          "\"unreachable\", or the side that still reaches it, like externals = \"{}\"",
-          spec.position.to_string(), external.name, spec.b.text());
+      return fail(ErrorCode::kInput,
+                  "{}: cannot determine which side loses external '{}': that [[external]] has no zone, and no "
+                  "side of the fault is clearly the smaller, isolated one; add externals = \"reachable\", "
+                  "\"unreachable\", or the side that still reaches it, like externals = \"{}\"",
+                  spec.position.to_string(), external.name, spec.b.text());
     }
     if (const auto side = is_chosen ? choice->side : usual) {
       placed.of_side[*side].insert(plan.external_ids.first + i);

@@ -12,8 +12,7 @@ namespace zq {
 
 // Fills in Plan::externals and Plan::external_ids; needs Plan::groups. The groups are, in order: each [[external]],
 // each zone's subnets, `outside` (all other addresses) if a fault needs it, and forwarded packets for a zone outage.
-void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
-                         Plan& plan);
+void add_external_groups(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan);
 
 // Returns the prefixes of the external groups (addresses of no node), as entries for the packet filter's address map.
 [[nodiscard]] std::vector<MappedPrefix> external_addresses(const Plan& plan);
@@ -30,7 +29,6 @@ struct ExternalSides {
 // Assigns the external groups to the sides of a network fault. An [[external]] without a zone goes where
 // Fault::externals puts it, or else to the side with `outside`, or else to the side opposite the isolated one. Fails
 // with kInput if two sides share a group, Fault::externals names an unknown external, or no rule applies.
-Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan,
-                                      const ResolvedFault& fault);
+Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, const ResolvedFault& fault);
 
 }  // namespace zq

@@ -34,11 +34,10 @@ class Collector {
       if (status) status = add_direction(fault, lost, side_of(nodes, {}), true);
     }
     if (!status || is_enforced_) return status;
-    return fail(
-        ErrorCode::kInput,
-        "{}: cannot inject the fault: none of its packets passes a node with an agent; select "
-        "more nodes, or install an agent",
-        fault.fault->position.to_string());
+    return fail(ErrorCode::kInput,
+                "{}: cannot inject the fault: none of its packets passes a node with an agent; select "
+                "more nodes, or install an agent",
+                fault.fault->position.to_string());
   }
 
   FaultDemands take() { return std::move(demands_); }
@@ -75,8 +74,7 @@ class Collector {
   // Drops everything from and to the nodes, also among themselves. The subnets and externals of their zones are
   // down with them.
   Status add_zone_down(const ResolvedFault& fault) {
-    const std::set<GroupId> down =
-        side_of(fault.sides[0], externals_in(plan_, fault.places[0].zones)).groups;
+    const std::set<GroupId> down = side_of(fault.sides[0], externals_in(plan_, fault.places[0].zones)).groups;
     for (const GroupId group : down) {
       for (GroupId other = 0; other < plan_.group_count(); ++other) {
         if (is_out_of_reach(group, other)) continue;
@@ -89,14 +87,12 @@ class Collector {
 
   Status add_drop(const ResolvedFault& fault, GroupId from, GroupId to) {
     ZQ_RETURN_IF_ERROR(check_agents(*fault.fault, from, to));
-    demands_[{from, to}].push_back(
-        {.fault = fault.fault, .window = fault.window, .begin = fault.window.from});
+    demands_[{from, to}].push_back({.fault = fault.fault, .window = fault.window, .begin = fault.window.from});
     return {};
   }
 
   // Records what the fault does in one direction. If `back`, the scope's source ports are those of the receivers.
-  Status add_direction(const ResolvedFault& resolved, const Side& senders, const Side& receivers,
-                       bool back) {
+  Status add_direction(const ResolvedFault& resolved, const Side& senders, const Side& receivers, bool back) {
     const Fault& fault = *resolved.fault;
     for (const GroupId from : senders.groups) {
       for (const GroupId to : receivers.groups) {
@@ -143,12 +139,11 @@ class Collector {
 
   // Returns one node's share of a side's total rate towards the other group, or from it if the senders have no agent.
   // The shares are proportional to the number of nodes, so they add up to the total.
-  [[nodiscard]] Result<std::uint64_t> share_of(const Fault& fault, GroupId from, GroupId to,
-                                               std::size_t pairs) const {
+  [[nodiscard]] Result<std::uint64_t> share_of(const Fault& fault, GroupId from, GroupId to, std::size_t pairs) const {
     const GroupId peer = has_agent(from) ? to : from;
     const std::size_t nodes = plan_.is_external(peer) ? 1 : plan_.groups[peer].size();
-    const double share = static_cast<double>(fault.cross_section_bps) * static_cast<double>(nodes) /
-                         static_cast<double>(pairs);
+    const double share =
+        static_cast<double>(fault.cross_section_bps) * static_cast<double>(nodes) / static_cast<double>(pairs);
     if (share >= static_cast<double>(kMinRateBps)) {
       return static_cast<std::uint64_t>(std::floor(share));
     }
@@ -156,18 +151,15 @@ class Collector {
         ErrorCode::kInput,
         "{}: a cross_section (total bandwidth) of {} leaves {:.0f} bit/s for each node, less than the minimum rate "
         "of {}; raise cross_section, or select fewer nodes",
-        fault.position.to_string(), format_rate(fault.cross_section_bps), share,
-        format_rate(kMinRateBps));
+        fault.position.to_string(), format_rate(fault.cross_section_bps), share, format_rate(kMinRateBps));
   }
 
   [[nodiscard]] Status check_agents(const Fault& fault, GroupId from, GroupId to) const {
     if (has_agent(from) || has_agent(to)) return {};
-    return fail(
-        ErrorCode::kInput,
-        "{}: cannot inject the fault: neither {} nor {} has an agent; install one on either "
-        "side, or remove them from the fault",
-        fault.position.to_string(), name_group(cluster_, plan_, from, 3),
-        name_group(cluster_, plan_, to, 3));
+    return fail(ErrorCode::kInput,
+                "{}: cannot inject the fault: neither {} nor {} has an agent; install one on either "
+                "side, or remove them from the fault",
+                fault.position.to_string(), name_group(cluster_, plan_, from, 3), name_group(cluster_, plan_, to, 3));
   }
 
   const Cluster& cluster_;
@@ -179,8 +171,7 @@ class Collector {
 
 }  // namespace
 
-Result<FaultDemands> collect_demands(const Cluster& cluster,
-                                     const std::vector<ResolvedFault>& faults, Plan& plan,
+Result<FaultDemands> collect_demands(const Cluster& cluster, const std::vector<ResolvedFault>& faults, Plan& plan,
                                      const std::vector<GroupId>& group_of) {
   Collector collector(cluster, plan, group_of);
   for (const ResolvedFault& fault : faults) ZQ_RETURN_IF_ERROR(collector.add(fault));
@@ -192,10 +183,10 @@ bool cuts_connections(const FaultDemands& demands, GroupId from, GroupId to, Nan
   if (found == demands.end()) return false;
   return std::ranges::any_of(found->second, [&](const FaultDemand& demand) {
     // A gray failure drops only a share of the connections, but those may be the ones that a quorum needs.
-    const bool all = demand.treatment != Treatment::kImpair ||
-                     demand.impairment.missing_share() >= 1 || demand.impairment.gray > 0;
-    return all && demand.window.from <= at && at < demand.window.until &&
-           demand.scope.pod_set == 0 && carries_connections(demand.scope);
+    const bool all =
+        demand.treatment != Treatment::kImpair || demand.impairment.missing_share() >= 1 || demand.impairment.gray > 0;
+    return all && demand.window.from <= at && at < demand.window.until && demand.scope.pod_set == 0 &&
+           carries_connections(demand.scope);
   });
 }
 

@@ -14,44 +14,38 @@ namespace {
 
 constexpr std::size_t kMaxChoices = 10'000;  // combinations of leaders of several systems
 
-Result<ResolvedSelector> resolve_side(const PlanInput& input, std::size_t phase,
-                                      const Selector& selector, PhaseTargets& targets,
-                                      const Fault& fault) {
+Result<ResolvedSelector> resolve_side(const PlanInput& input, std::size_t phase, const Selector& selector,
+                                      PhaseTargets& targets, const Fault& fault) {
   if (selector.empty()) {
-    return fail(ErrorCode::kInput, "{}: the fault names no nodes on one of its sides",
-                fault.position.to_string());
+    return fail(ErrorCode::kInput, "{}: the fault names no nodes on one of its sides", fault.position.to_string());
   }
   ZQ_TRY(ResolvedSelector side, resolve_in_phase(input, phase, selector, targets));
   const NodeSet& nodes = side.nodes;
   if (side.places.outside && fault.of_processes()) {
-    return fail(
-        ErrorCode::kInput,
-        "{}: cannot act on the processes of 'outside', which stands for addresses outside the cluster; use it as a side of "
-        "a partition instead",
-        selector.position().to_string());
+    return fail(ErrorCode::kInput,
+                "{}: cannot act on the processes of 'outside', which stands for addresses outside the cluster; use it "
+                "as a side of "
+                "a partition instead",
+                selector.position().to_string());
   }
   if (nodes.empty() && !side.places.outside) {
-    return fail(ErrorCode::kInput,
-                "{}: '{}' selects no node of cluster {}; a fault needs at least one",
+    return fail(ErrorCode::kInput, "{}: '{}' selects no node of cluster {}; a fault needs at least one",
                 selector.position().to_string(), selector.text(), input.cluster.name);
   }
   if (!nodes.empty() && *nodes.rbegin() >= input.cluster.nodes.size()) {
-    return fail(ErrorCode::kInternal, "{}: '{}' selects node {} of {}",
-                selector.position().to_string(), selector.text(), *nodes.rbegin(),
-                input.cluster.nodes.size());
+    return fail(ErrorCode::kInternal, "{}: '{}' selects node {} of {}", selector.position().to_string(),
+                selector.text(), *nodes.rbegin(), input.cluster.nodes.size());
   }
   return side;
 }
 
-Status check_apart(const PlanInput& input, const Fault& fault, const Selector& one,
-                   const NodeSet& nodes, const Selector& other, const NodeSet& other_nodes) {
+Status check_apart(const PlanInput& input, const Fault& fault, const Selector& one, const NodeSet& nodes,
+                   const Selector& other, const NodeSet& other_nodes) {
   std::vector<NodeId> both;
   std::ranges::set_intersection(nodes, other_nodes, std::back_inserter(both));
   if (both.empty()) return {};
-  return fail(ErrorCode::kInput,
-              "{}: the sides '{}' and '{}' share {}; a fault needs two sides without a common node",
-              fault.position.to_string(), one.text(), other.text(),
-              list_nodes(input.cluster, both, 5));
+  return fail(ErrorCode::kInput, "{}: the sides '{}' and '{}' share {}; a fault needs two sides without a common node",
+              fault.position.to_string(), one.text(), other.text(), list_nodes(input.cluster, both, 5));
 }
 
 // Rejects a fault on a network in which one of its nodes has no address, since no packet would match.
@@ -91,8 +85,7 @@ Status resolve_sides(const PlanInput& input, PhaseTargets& targets, ResolvedFaul
   return {};
 }
 
-Result<Window> window_of(const Fault& fault, std::size_t index,
-                         const std::vector<PlannedPhase>& phases) {
+Result<Window> window_of(const Fault& fault, std::size_t index, const std::vector<PlannedPhase>& phases) {
   const PlannedPhase& phase = phases[index];
   if (fault.after >= phase.until - phase.from) {
     return fail(ErrorCode::kInput,
@@ -107,19 +100,17 @@ Result<Window> window_of(const Fault& fault, std::size_t index,
   } else if (fault.lasts) {
     window.until = window.from + *fault.lasts;
     if (window.until > phase.until) {
-      return fail(
-          ErrorCode::kInput,
-          "{}: the fault lasts {}, but phase '{}' ends {} after its start; shorten 'lasts', or "
-          "replace it with through = \"LATER-PHASE\"",
-          fault.position.to_string(), format_duration(*fault.lasts), phase.name,
-          format_duration(phase.until - window.from));
+      return fail(ErrorCode::kInput,
+                  "{}: the fault lasts {}, but phase '{}' ends {} after its start; shorten 'lasts', or "
+                  "replace it with through = \"LATER-PHASE\"",
+                  fault.position.to_string(), format_duration(*fault.lasts), phase.name,
+                  format_duration(phase.until - window.from));
     }
   } else if (!fault.through.empty()) {
-    const auto last = std::ranges::find(phases.begin() + static_cast<std::ptrdiff_t>(index),
-                                        phases.end(), fault.through, &PlannedPhase::name);
+    const auto last = std::ranges::find(phases.begin() + static_cast<std::ptrdiff_t>(index), phases.end(),
+                                        fault.through, &PlannedPhase::name);
     if (last == phases.end()) {
-      return fail(ErrorCode::kInput, "{}: there is no later phase '{}'", fault.position.to_string(),
-                  fault.through);
+      return fail(ErrorCode::kInput, "{}: there is no later phase '{}'", fault.position.to_string(), fault.through);
     }
     window.until = last->until;
   }
@@ -128,8 +119,7 @@ Result<Window> window_of(const Fault& fault, std::size_t index,
 
 }  // namespace
 
-Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
-                                                  const std::vector<PlannedPhase>& phases,
+Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input, const std::vector<PlannedPhase>& phases,
                                                   std::vector<PhaseTargets>& targets) {
   std::vector<ResolvedFault> faults;
   for (std::size_t phase = 0; phase < phases.size(); ++phase) {
@@ -138,8 +128,7 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
       ZQ_RETURN_IF_ERROR(resolve_sides(input, targets[phase], resolved));
       ZQ_TRY(resolved.window, window_of(fault, phase, phases));
       auto scope = resolve_scope(input.cluster, input.experiment, input.pods, fault);
-      if (!scope)
-        return tl::unexpected(std::move(scope).error().with_context(fault.position.to_string()));
+      if (!scope) return tl::unexpected(std::move(scope).error().with_context(fault.position.to_string()));
       resolved.scope = *std::move(scope);
       faults.push_back(std::move(resolved));
     }
@@ -147,8 +136,7 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
   return faults;
 }
 
-std::vector<ResolvedFault> with_any_leader(const PlanInput& input,
-                                           const std::vector<PlannedPhase>& phases,
+std::vector<ResolvedFault> with_any_leader(const PlanInput& input, const std::vector<PlannedPhase>& phases,
                                            const std::vector<PhaseTargets>& targets,
                                            std::vector<ResolvedFault> faults) {
   std::map<std::string, std::vector<NodeId>> candidates;  // by system
@@ -156,8 +144,7 @@ std::vector<ResolvedFault> with_any_leader(const PlanInput& input,
   for (const PhaseTargets& of_phase : targets) {
     for (const auto& [system, leader] : of_phase.leaders) {
       if (candidates.contains(system)) continue;
-      const auto nodes =
-          possible_leaders(input.cluster, *find_system_by(input.cluster, system).value());
+      const auto nodes = possible_leaders(input.cluster, *find_system_by(input.cluster, system).value());
       if (!nodes || nodes->empty()) continue;
       candidates[system].assign(nodes->begin(), nodes->end());
       choices = std::min(choices * nodes->size(), kMaxChoices);
@@ -173,12 +160,10 @@ std::vector<ResolvedFault> with_any_leader(const PlanInput& input,
       }
       return input.live->leader(system);
     }};
-    const PlanInput other{
-        .cluster = input.cluster, .experiment = input.experiment, .variables = {}, .live = &live};
+    const PlanInput other{.cluster = input.cluster, .experiment = input.experiment, .variables = {}, .live = &live};
     auto there = resolve_selections(other);
     if (!there) continue;  // [select] cannot be resolved if this node leads
-    if (auto more = resolve_faults(other, phases, *there))
-      std::ranges::move(*more, std::back_inserter(faults));
+    if (auto more = resolve_faults(other, phases, *there)) std::ranges::move(*more, std::back_inserter(faults));
   }
   return faults;
 }
@@ -202,8 +187,7 @@ std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group, 
                                  : list_nodes(cluster, plan.groups[group], limit);
 }
 
-std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes,
-                       std::size_t limit) {
+std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes, std::size_t limit) {
   std::string text;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     if (i == limit) return text + fmt::format(" and {} more", nodes.size() - limit);

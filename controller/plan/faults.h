@@ -23,8 +23,7 @@ struct ResolvedFault {
 // Resolves all faults in the order of their phases, and adds the leaders that it queries to `targets`. Fails with
 // kInput if a side is empty, two sides share a node, a node's processes cannot be controlled, or a fault does not fit
 // its phases.
-Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
-                                                  const std::vector<PlannedPhase>& phases,
+Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input, const std::vector<PlannedPhase>& phases,
                                                   std::vector<PhaseTargets>& targets);
 // Returns `faults` plus their variants for all other possible leaders. Groups that are computed from the result stay
 // valid whichever node leads when a fault begins.
@@ -35,15 +34,12 @@ Result<std::vector<ResolvedFault>> resolve_faults(const PlanInput& input,
 
 // Calls `visit` for every ordered pair of sides between which the fault affects packets. The sides are indexes into
 // ResolvedFault::sides. It does nothing for a process fault.
-void for_each_direction(const ResolvedFault& fault,
-                        const std::function<void(std::size_t from, std::size_t to)>& visit);
+void for_each_direction(const ResolvedFault& fault, const std::function<void(std::size_t from, std::size_t to)>& visit);
 
 inline constexpr std::size_t kNodesShown = 8;
 // Lists the group's nodes like list_nodes(), or names the external group.
-[[nodiscard]] std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group,
-                                     std::size_t limit);
+[[nodiscard]] std::string name_group(const Cluster& cluster, const Plan& plan, GroupId group, std::size_t limit);
 // Lists at most `limit` node names, as in "m1, m2, m3 and 4 more".
-[[nodiscard]] std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes,
-                                     std::size_t limit);
+[[nodiscard]] std::string list_nodes(const Cluster& cluster, const std::vector<NodeId>& nodes, std::size_t limit);
 
 }  // namespace zq

@@ -13,9 +13,7 @@ namespace {
 
 using Kind = LossModel::Kind;
 
-bool is_plain(const LossModel& loss) {
-  return loss.kind == Kind::kRandom && loss.parameters[1] == 0;
-}
+bool is_plain(const LossModel& loss) { return loss.kind == Kind::kRandom && loss.parameters[1] == 0; }
 
 Result<LossModel> combine_losses(const LossModel& one, const LossModel& other) {
   if (one.kind == Kind::kNone) return other;
@@ -29,8 +27,7 @@ Result<LossModel> combine_losses(const LossModel& one, const LossModel& other) {
   switch (both.kind) {
     case Kind::kRandom:
       if (!is_plain(both)) {
-        return fail(ErrorCode::kInput,
-                    "the packet loss of one fault is correlated, and that of the other is not");
+        return fail(ErrorCode::kInput, "the packet loss of one fault is correlated, and that of the other is not");
       }
       both.parameters[0] = together::either(both.parameters[0], share);
       return both;
@@ -39,9 +36,8 @@ Result<LossModel> combine_losses(const LossModel& one, const LossModel& other) {
       both.parameters[3] = together::either(both.parameters[3], share);
       return both;
     default:
-      return fail(
-          ErrorCode::kInput,
-          "one fault uses netem's 4-state loss model, and the other fault also drops packets");
+      return fail(ErrorCode::kInput,
+                  "one fault uses netem's 4-state loss model, and the other fault also drops packets");
   }
 }
 
@@ -79,8 +75,7 @@ void add_drops_or_rejects(const std::vector<FaultDemand>& demands, Treatment tre
     }
   }
   for (const auto& [scope, window, period, on] : flapping) {
-    segments.push_back(
-        {.window = window, .period = period, .on = on, .scope = scope, .treatment = treatment});
+    segments.push_back({.window = window, .period = period, .on = on, .scope = scope, .treatment = treatment});
   }
 }
 
@@ -93,12 +88,10 @@ struct Stretch {
 
   // Orders narrow scopes before the scope of all packets, and flapping impairments before steady ones. Intervals of
   // equal rank do not overlap in time.
-  [[nodiscard]] auto rank() const {
-    return std::tuple(scope.everything(), scope, flapping == nullptr);
-  }
+  [[nodiscard]] auto rank() const { return std::tuple(scope.everything(), scope, flapping == nullptr); }
   [[nodiscard]] bool continues(const Stretch& before) const {
-    return rank() == before.rank() && flapping_of() == before.flapping_of() &&
-           impairment == before.impairment && window.from == before.window.until;
+    return rank() == before.rank() && flapping_of() == before.flapping_of() && impairment == before.impairment &&
+           window.from == before.window.until;
   }
 
  private:
@@ -143,8 +136,7 @@ bool ever_on(const FaultDemand& flapping, const Window& window) {
 // Merges the impairments from one node group to another into timed filter rules (segments).
 class Impairments {
  public:
-  Impairments(const std::vector<FaultDemand>& demands, std::vector<Window> cuts,
-              ImpairmentTable& table)
+  Impairments(const std::vector<FaultDemand>& demands, std::vector<Window> cuts, ImpairmentTable& table)
       : cuts_(std::move(cuts)), table_(table) {
     for (const FaultDemand& demand : demands) {
       if (demand.treatment == Treatment::kImpair) demands_.push_back(&demand);
@@ -153,14 +145,12 @@ class Impairments {
 
   Status add_to(std::vector<FaultSegment>& segments) {
     std::set<Nanos> edges;
-    for (const FaultDemand* demand : demands_)
-      edges.insert({demand->window.from, demand->window.until});
+    for (const FaultDemand* demand : demands_) edges.insert({demand->window.from, demand->window.until});
     for (auto edge = edges.begin(); edge != edges.end() && std::next(edge) != edges.end(); ++edge) {
       ZQ_RETURN_IF_ERROR(add_window({*edge, *std::next(edge)}));
     }
-    std::ranges::stable_sort(stretches_, {}, [](const Stretch& stretch) {
-      return std::tuple(stretch.rank(), stretch.window.from);
-    });
+    std::ranges::stable_sort(stretches_, {},
+                             [](const Stretch& stretch) { return std::tuple(stretch.rank(), stretch.window.from); });
     std::vector<Stretch> joined;
     for (Stretch& stretch : stretches_) {
       if (!joined.empty() && stretch.continues(joined.back())) {
@@ -179,9 +169,7 @@ class Impairments {
   // Adds the combined impairments for a period of time in which no fault starts or ends.
   Status add_window(const Window& window) {
     // An impairment has no effect while all packets are dropped or rejected.
-    const auto covers = [&](const Window& cut) {
-      return cut.from <= window.from && window.until <= cut.until;
-    };
+    const auto covers = [&](const Window& cut) { return cut.from <= window.from && window.until <= cut.until; };
     if (std::ranges::any_of(cuts_, covers)) return {};
     List general;
     std::map<Scope, List> narrow;
@@ -245,12 +233,11 @@ class Impairments {
     for (std::size_t i = 1; i < list.size(); ++i) {
       auto both = combine(all, list[i]->impairment);
       if (!both) {
-        return fail(
-            ErrorCode::kInput,
-            "{} and {} impair the same packets at the same time and cannot be combined: {}; "
-            "give them different times",
-            list[i - 1]->fault->position.to_string(), list[i]->fault->position.to_string(),
-            both.error().message);
+        return fail(ErrorCode::kInput,
+                    "{} and {} impair the same packets at the same time and cannot be combined: {}; "
+                    "give them different times",
+                    list[i - 1]->fault->position.to_string(), list[i]->fault->position.to_string(),
+                    both.error().message);
       }
       all = *std::move(both);
     }
@@ -265,9 +252,7 @@ class Impairments {
 
 std::size_t hash_of(const Impairment& impairment) {
   std::size_t hash = 0;
-  const auto mix = [&](auto value) {
-    hash = hash * 1'000'003 + std::hash<decltype(value)>{}(value);
-  };
+  const auto mix = [&](auto value) { hash = hash * 1'000'003 + std::hash<decltype(value)>{}(value); };
   for_each_field([&](const auto& field) { mix(to_number(impairment.*field.member)); });
   for (const double parameter : impairment.loss.parameters) mix(parameter);
   return hash;
@@ -278,15 +263,12 @@ std::size_t hash_of(const Impairment& impairment) {
 Result<Impairment> combine(const Impairment& one, const Impairment& other) {
   Impairment both = one.jitter > Nanos{0} ? one : other;  // keeps the jitter's distribution
   const Impairment& rest = one.jitter > Nanos{0} ? other : one;
-  if (rest.jitter > Nanos{0} &&
-      (both.distribution != rest.distribution || both.table != rest.table ||
-       both.delay_correlation != rest.delay_correlation)) {
-    return fail(ErrorCode::kInput,
-                "the jitter settings of the two faults differ in distribution or correlation");
+  if (rest.jitter > Nanos{0} && (both.distribution != rest.distribution || both.table != rest.table ||
+                                 both.delay_correlation != rest.delay_correlation)) {
+    return fail(ErrorCode::kInput, "the jitter settings of the two faults differ in distribution or correlation");
   }
-  for_each_field([&](const auto& field) {
-    both.*field.member = field.combine(one.*field.member, other.*field.member);
-  });
+  for_each_field(
+      [&](const auto& field) { both.*field.member = field.combine(one.*field.member, other.*field.member); });
   ZQ_TRY(both.loss, combine_losses(one.loss, other.loss));
   ZQ_RETURN_IF_ERROR(check(both));
   return both;
@@ -304,8 +286,7 @@ std::uint32_t ImpairmentTable::add(const Impairment& impairment) {
   return index;
 }
 
-Result<std::vector<FaultSegment>> flatten(const std::vector<FaultDemand>& demands,
-                                          ImpairmentTable& table) {
+Result<std::vector<FaultSegment>> flatten(const std::vector<FaultDemand>& demands, ImpairmentTable& table) {
   std::vector<FaultSegment> segments;
   add_drops_or_rejects(demands, Treatment::kDrop, segments);
   add_drops_or_rejects(demands, Treatment::kReject, segments);
@@ -316,8 +297,7 @@ Result<std::vector<FaultSegment>> flatten(const std::vector<FaultDemand>& demand
 std::vector<Window> cut_windows(const std::vector<FaultSegment>& segments) {
   std::vector<Window> windows;
   for (const FaultSegment& segment : segments) {
-    if (segment.treatment != Treatment::kImpair && segment.period == kAlways &&
-        segment.scope.everything()) {
+    if (segment.treatment != Treatment::kImpair && segment.period == kAlways && segment.scope.everything()) {
       windows.push_back(segment.window);
     }
   }

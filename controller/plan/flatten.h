@@ -28,8 +28,7 @@ Result<Impairment> combine(const Impairment& one, const Impairment& other);
 // Returns the timed filter rules for one peer group, without limiting their number. Impairments that overlap in time
 // and scope are combined, so a narrow scope also gets the impairment of all packets. None is kept during a full
 // partition. Fails with kInput if two impairments cannot be combined, or if two different narrow scopes overlap.
-Result<std::vector<FaultSegment>> flatten(const std::vector<FaultDemand>& demands,
-                                          ImpairmentTable& table);
+Result<std::vector<FaultSegment>> flatten(const std::vector<FaultDemand>& demands, ImpairmentTable& table);
 
 // Returns the periods in which all packets are dropped or rejected without flapping. They are sorted, and adjacent ones
 // are merged.

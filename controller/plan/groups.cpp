@@ -22,8 +22,7 @@ void refine(std::vector<std::uint32_t>& class_of, const NodeSet& side, std::uint
 bool parts(const std::vector<ResolvedFault>& faults, NodeId one, NodeId other) {
   return std::ranges::any_of(faults, [&](const ResolvedFault& fault) {
     const auto side_of = [&](NodeId node) {
-      return std::ranges::find_if(fault.sides,
-                                  [&](const auto& side) { return side.contains(node); });
+      return std::ranges::find_if(fault.sides, [&](const auto& side) { return side.contains(node); });
     };
     const auto end = fault.sides.end(), first = side_of(one), second = side_of(other);
     return first != end && second != end && first != second;
@@ -32,9 +31,8 @@ bool parts(const std::vector<ResolvedFault>& faults, NodeId one, NodeId other) {
 
 // Separates container nodes from their hosts, one nesting level at a time. A host that a fault separates from one of
 // its containers then gets a class of its own.
-void separate_containers(std::vector<std::uint32_t>& class_of,
-                         const std::vector<ResolvedFault>& faults, const Inventories& inventories,
-                         std::uint32_t& next_class) {
+void separate_containers(std::vector<std::uint32_t>& class_of, const std::vector<ResolvedFault>& faults,
+                         const Inventories& inventories, std::uint32_t& next_class) {
   const auto hosts = find_hosts(inventories);
   for (std::size_t step = 0; step < hosts.size(); ++step) {
     NodeSet containers;
@@ -59,8 +57,7 @@ using Reachable = std::array<std::vector<NodeId>, 4>;
 
 }  // namespace
 
-std::vector<GroupId> partition_nodes(const Cluster& cluster,
-                                     const std::vector<ResolvedFault>& faults,
+std::vector<GroupId> partition_nodes(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
                                      const Inventories& inventories) {
   std::vector<std::uint32_t> class_of(cluster.nodes.size(), 0);
   std::uint32_t next_class = 1;
@@ -82,8 +79,8 @@ std::vector<GroupId> partition_nodes(const Cluster& cluster,
   return result;
 }
 
-std::vector<std::vector<NodeId>> choose_path_targets(
-    const Cluster& cluster, const std::vector<std::vector<NodeId>>& groups) {
+std::vector<std::vector<NodeId>> choose_path_targets(const Cluster& cluster,
+                                                     const std::vector<std::vector<NodeId>>& groups) {
   std::vector<std::size_t> family_of;
   for (const Node& node : cluster.nodes) {
     family_of.push_back((node.host(true) ? 1U : 0U) | (node.host(false) ? 2U : 0U));
@@ -117,10 +114,8 @@ std::vector<std::vector<NodeId>> choose_path_targets(
         }
         // Only one end enforces a fault towards a node without an agent, so those paths are not thinned out.
         if (cluster.nodes.size() >= kSparseProbesFrom && cluster.nodes[peers.front()].has_agent()) {
-          const std::size_t stride =
-              (members[family_of[node]] - 1) / (kMostProbers * peers.size()) + 1;
-          if ((rank + other) % stride == 0)
-            targets[node].push_back(peers[rank / stride % peers.size()]);
+          const std::size_t stride = (members[family_of[node]] - 1) / (kMostProbers * peers.size()) + 1;
+          if ((rank + other) % stride == 0) targets[node].push_back(peers[rank / stride % peers.size()]);
           continue;
         }
         const std::size_t first = index % peers.size();

@@ -13,8 +13,7 @@ namespace zq {
 // the same sides of every fault, both or neither have an agent, neither is a container of the other, and no fault
 // separates either from one of its containers. A host's packet filter needs the last two rules to recognise packets
 // that it only forwards to a container node, because other nodes filter those.
-[[nodiscard]] std::vector<GroupId> partition_nodes(const Cluster& cluster,
-                                                   const std::vector<ResolvedFault>& faults,
+[[nodiscard]] std::vector<GroupId> partition_nodes(const Cluster& cluster, const std::vector<ResolvedFault>& faults,
                                                    const Inventories& inventories);
 
 // From this many nodes on, the path probes are a smaller sample.
@@ -25,7 +24,7 @@ inline constexpr std::size_t kMostProbers = 16;
 // Returns the nodes that each node probes: two of every other node group and one of its own, evenly. A target must
 // share an address family with the node. Nodes without an agent can be targets, but send no probes.
 // In a large cluster, a node probes at most one agent of every other group.
-[[nodiscard]] std::vector<std::vector<NodeId>> choose_path_targets(
-    const Cluster& cluster, const std::vector<std::vector<NodeId>>& groups);
+[[nodiscard]] std::vector<std::vector<NodeId>> choose_path_targets(const Cluster& cluster,
+                                                                   const std::vector<std::vector<NodeId>>& groups);
 
 }  // namespace zq

@@ -16,18 +16,14 @@ namespace {
 
 // Returns whether the scope can match multicast or broadcast packets. Connection-oriented protocols are unicast only.
 bool may_be_multicast(const Scope& scope) {
-  return scope.protocol != IPPROTO_TCP && scope.protocol != IPPROTO_SCTP &&
-         scope.protocol != IPPROTO_DCCP;
+  return scope.protocol != IPPROTO_TCP && scope.protocol != IPPROTO_SCTP && scope.protocol != IPPROTO_DCCP;
 }
 
 // The nodes of one group, which share one fault schedule.
 class Receivers {
  public:
   Receivers(const PlanInput& input, Plan& plan, GroupId group)
-      : input_(input),
-        plan_(plan),
-        group_(group),
-        entries_(plan.schedules[plan.groups[group].front()].entries) {}
+      : input_(input), plan_(plan), group_(group), entries_(plan.schedules[plan.groups[group].front()].entries) {}
 
   void settle() {
     const bool too_many = count_impairments() > kMaxQueues;
@@ -73,8 +69,7 @@ class Receivers {
     for (const NodeId node : plan_.groups[group_]) {
       for_each_field([&](const auto& field) {
         if (!field.set_in(impairment)) return;
-        const auto pieces =
-            missing_pieces(input_.capabilities[node], Direction::kIngress, field.means);
+        const auto pieces = missing_pieces(input_.capabilities[node], Direction::kIngress, field.means);
         if (!pieces.empty()) missing = fmt::format("no {}", pieces.front());
       });
     }
@@ -107,9 +102,8 @@ void settle_multicast(const PlanInput& input, Plan& plan) {
     for (const ScheduleEntry& entry : plan.schedules[plan.groups[group].front()].entries) {
       if (entry.direction == Direction::kIngress) continue;
       if (plan.is_external(entry.peer) || plan.has_agent(entry.peer)) continue;
-      const bool open = std::ranges::any_of(entry.segments, [](const FaultSegment& segment) {
-        return may_be_multicast(segment.scope);
-      });
+      const bool open = std::ranges::any_of(
+          entry.segments, [](const FaultSegment& segment) { return may_be_multicast(segment.scope); });
       if (open) plan.untreated.push_back({.from = group, .to = entry.peer, .why = "no agent"});
     }
   }

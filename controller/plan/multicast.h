@@ -9,8 +9,7 @@
 namespace zq {
 
 // Returns the receiver's filter rules, with impairments limited to multicast, since the sender's agent impairs unicast.
-[[nodiscard]] std::vector<FaultSegment> segments_at_receiver(
-    const std::vector<FaultSegment>& segments);
+[[nodiscard]] std::vector<FaultSegment> segments_at_receiver(const std::vector<FaultSegment>& segments);
 
 // Removes from the fault schedules the multicast impairments that the nodes cannot enforce, and fills in
 // Plan::untreated.

@@ -35,8 +35,7 @@ Result<std::vector<PlannedPhase>> plan_phases(const PlanInput& input) {
   for (const Phase& phase : input.experiment.phases) {
     auto seconds = evaluate_number(phase.lasts, input.variables);
     if (!seconds) {
-      return tl::unexpected(
-          std::move(seconds).error().with_context(fmt::format("phase '{}', lasts", phase.name)));
+      return tl::unexpected(std::move(seconds).error().with_context(fmt::format("phase '{}', lasts", phase.name)));
     }
     total += *seconds;
     if (*seconds <= 0 || total > kMaxSeconds) {
@@ -46,8 +45,7 @@ Result<std::vector<PlannedPhase>> plan_phases(const PlanInput& input) {
                   phase.lasts.position().to_string(), phase.name, *seconds);
     }
     const auto ended = input.lengths.find(phase.name);
-    const Nanos lasts =
-        ended != input.lengths.end() ? ended->second : std::max(from_seconds(*seconds), Nanos{1});
+    const Nanos lasts = ended != input.lengths.end() ? ended->second : std::max(from_seconds(*seconds), Nanos{1});
     if (phases.empty()) at = -lasts;
     phases.push_back({.name = phase.name, .from = at, .until = at + lasts});
     at += lasts;
@@ -55,8 +53,7 @@ Result<std::vector<PlannedPhase>> plan_phases(const PlanInput& input) {
   return phases;
 }
 
-void note_targets(const Experiment& experiment, const std::vector<PhaseTargets>& targets,
-                  Plan& plan) {
+void note_targets(const Experiment& experiment, const std::vector<PhaseTargets>& targets, Plan& plan) {
   plan.selections = targets.front().selections;
   plan.seed = experiment.seed;
   for (std::size_t i = 0; i < targets.size(); ++i) {
@@ -64,9 +61,7 @@ void note_targets(const Experiment& experiment, const std::vector<PhaseTargets>&
     phase.leaders = targets[i].leaders;
     phase.led_at = first_use(experiment.phases[i], phase, targets[i]);
     phase.selections = targets[i].selections;
-    std::erase_if(phase.selections, [&](const auto& entry) {
-      return entry.second == plan.selections.at(entry.first);
-    });
+    std::erase_if(phase.selections, [&](const auto& entry) { return entry.second == plan.selections.at(entry.first); });
   }
 }
 
@@ -76,21 +71,17 @@ void note_targets(const Experiment& experiment, const std::vector<PhaseTargets>&
 class ScheduleMaker {
  public:
   ScheduleMaker(const PlanInput& input, Plan& plan)
-      : cluster_(input.cluster),
-        path_(input.experiment.path),
-        plan_(plan),
-        entries_(plan.groups.size()) {}
+      : cluster_(input.cluster), path_(input.experiment.path), plan_(plan), entries_(plan.groups.size()) {}
 
   Status add_boundary(GroupId from, GroupId to, const std::vector<FaultDemand>& demands) {
     ZQ_TRY(const std::vector<FaultSegment> all, flatten(demands, table_));
     if (all.size() > kMaxSegments) {
-      return fail(
-          ErrorCode::kRefused,
-          "{}: packets from {} to {} would need {} fault schedule segments (timed filter rules), but the "
-          "limit is {} for each group of peer nodes; use fewer phases or steps, or split the "
-          "experiment",
-          path_, name_group(cluster_, plan_, from, 3), name_group(cluster_, plan_, to, 3),
-          all.size(), kMaxSegments);
+      return fail(ErrorCode::kRefused,
+                  "{}: packets from {} to {} would need {} fault schedule segments (timed filter rules), but the "
+                  "limit is {} for each group of peer nodes; use fewer phases or steps, or split the "
+                  "experiment",
+                  path_, name_group(cluster_, plan_, from, 3), name_group(cluster_, plan_, to, 3), all.size(),
+                  kMaxSegments);
     }
     const bool at_sender = has_agent(from);
     if (at_sender) add_entry(from, {Direction::kEgress, to, all});
@@ -103,9 +94,8 @@ class ScheduleMaker {
   Status finish(const std::vector<GroupId>& group_of) {
     plan_.impairments = table_.take();
     for (GroupId group = 0; group < entries_.size(); ++group) {
-      std::ranges::sort(entries_[group], {}, [](const ScheduleEntry& entry) {
-        return std::pair(entry.direction, entry.peer);
-      });
+      std::ranges::sort(entries_[group], {},
+                        [](const ScheduleEntry& entry) { return std::pair(entry.direction, entry.peer); });
       ZQ_RETURN_IF_ERROR(check_queues(group));
     }
     std::vector<std::vector<NodeId>> targets = choose_path_targets(cluster_, plan_.groups);
@@ -140,12 +130,12 @@ class ScheduleMaker {
       }
     }
     if (queues.size() <= kMaxQueues) return {};
-    return fail(
-        ErrorCode::kRefused,
-        "{}: a node like {} would need {} queues, one per group of peer nodes and "
-        "impairment (such as a delay or rate limit), but the limit per node is {}; use fewer ramp steps or fewer different "
-        "sets of nodes in the faults, or split the experiment",
-        path_, list_nodes(cluster_, plan_.groups[group], 1), queues.size(), kMaxQueues);
+    return fail(ErrorCode::kRefused,
+                "{}: a node like {} would need {} queues, one per group of peer nodes and "
+                "impairment (such as a delay or rate limit), but the limit per node is {}; use fewer ramp steps or "
+                "fewer different "
+                "sets of nodes in the faults, or split the experiment",
+                path_, list_nodes(cluster_, plan_.groups[group], 1), queues.size(), kMaxQueues);
   }
 
   const Cluster& cluster_;
@@ -184,8 +174,8 @@ Result<Plan> make_plan(const PlanInput& input) {
   plan.faults = describe_faults(input, faults);
   ZQ_RETURN_IF_ERROR(plan_processes(input, faults, plan));
 
-  const std::vector<GroupId> group_of = partition_nodes(
-      input.cluster, with_any_leader(input, plan.phases, targets, faults), input.inventories);
+  const std::vector<GroupId> group_of =
+      partition_nodes(input.cluster, with_any_leader(input, plan.phases, targets, faults), input.inventories);
   for (NodeId node = 0; node < group_of.size(); ++node) {
     if (group_of[node] == plan.groups.size()) plan.groups.emplace_back();
     plan.groups[group_of[node]].push_back(node);
@@ -193,8 +183,7 @@ Result<Plan> make_plan(const PlanInput& input) {
   const Attribution reported = attribute_containers(input.cluster, input.inventories);
   ZQ_RETURN_IF_ERROR(check_claims(input.cluster, reported));
   add_external_groups(input.cluster, faults, plan);
-  ZQ_TRY(plan.address_map,
-         make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
+  ZQ_TRY(plan.address_map, make_address_map(input.cluster, group_of, reported, external_addresses(plan)));
 
   ZQ_TRY(const FaultDemands demands, collect_demands(input.cluster, faults, plan, group_of));
   ZQ_TRY(plan.blast, measure_blast(input, plan, faults, demands, group_of));

@@ -133,15 +133,13 @@ struct Plan {
   // address could therefore carry their traffic past the fault.
   std::set<std::pair<GroupId, GroupId>> bypassable = {};
 
-  [[nodiscard]] GroupId group_count() const {
-    return static_cast<GroupId>(groups.size() + externals.size());
-  }
+  [[nodiscard]] GroupId group_count() const { return static_cast<GroupId>(groups.size() + externals.size()); }
   [[nodiscard]] bool is_external(GroupId group) const { return group >= groups.size(); }
   [[nodiscard]] bool has_agent(GroupId group) const {
     return !is_external(group) && schedules[groups[group].front()].has_agent;
   }
   [[nodiscard]] std::vector<const FaultSegment*> segments() const;  // of all fault schedules
-  [[nodiscard]] Nanos fault_end() const;  // end of the last fault; 0 if there is none
+  [[nodiscard]] Nanos fault_end() const;                            // end of the last fault; 0 if there is none
 };
 
 // The inputs of make_plan(). The caller collects those that come from the live cluster.

@@ -80,8 +80,7 @@ json impairments_json(const std::vector<Impairment>& impairments) {
                                            {{"model", to_string(one.loss.kind)},
                                             {"parameters", one.loss.parameters},
                                             {"expected", one.loss.expected()}}}});
-    for_each_field(
-        [&](const auto& field) { object[std::string(field.name)] = to_number(one.*field.member); });
+    for_each_field([&](const auto& field) { object[std::string(field.name)] = to_number(one.*field.member); });
   }
   return list;
 }
@@ -133,16 +132,14 @@ json systems_json(const Cluster& cluster) {
       json versions = json::array();
       for (const VersionRange& range : one.versions.ranges)
         versions.push_back({{"from", range.from}, {"until", range.until}});
-      documented.push_back(
-          {{"code", to_string(one.invariant)}, {"reason", one.reason}, {"versions", versions}});
+      documented.push_back({{"code", to_string(one.invariant)}, {"reason", one.reason}, {"versions", versions}});
     }
-    list.push_back(
-        {{"name", system.name},
-         {"voters", names(cluster, voters_of(cluster, system).value_or(NodeSet()))},
-         {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},
-         {"watches", kWatchesNames[static_cast<std::size_t>(promises.watches)]},
-         {"exits_by_design", promises.exits_by_design},
-         {"documented", std::move(documented)}});
+    list.push_back({{"name", system.name},
+                    {"voters", names(cluster, voters_of(cluster, system).value_or(NodeSet()))},
+                    {"consistency", kConsistencyNames[static_cast<std::size_t>(promises.consistency)]},
+                    {"watches", kWatchesNames[static_cast<std::size_t>(promises.watches)]},
+                    {"exits_by_design", promises.exits_by_design},
+                    {"documented", std::move(documented)}});
   }
   return list;
 }
@@ -186,13 +183,11 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
   }
   json externals = json::array();
   for (const ExternalGroup& external : plan.externals) {
-    externals.push_back(
-        {{"group", plan.groups.size() + externals.size()}, {"name", external.name}});
+    externals.push_back({{"group", plan.groups.size() + externals.size()}, {"name", external.name}});
   }
   json address_map = json::array();
   for (const MappedPrefix& entry : plan.address_map) {
-    json& listed = address_map.emplace_back(
-        json{{"prefix", entry.prefix.to_string()}, {"group", entry.group}});
+    json& listed = address_map.emplace_back(json{{"prefix", entry.prefix.to_string()}, {"group", entry.group}});
     if (entry.network > 1) listed["network"] = entry.network;
   }
   json targets = json::object();
@@ -206,15 +201,13 @@ std::string plan_to_json(const Plan& plan, const Cluster& cluster) {
   json environment = json::array();
   if (cluster.testbed) {
     for (const TestbedLink& link : cluster.testbed->links) {
-      environment.push_back(
-          {{"between", {link.a, link.b}}, {"impairment", to_string(link.impairment)}});
+      environment.push_back({{"between", {link.a, link.b}}, {"impairment", to_string(link.impairment)}});
     }
   }
   json exempt = json::array();
   for (const Exemption& exemption : cluster.exempt) exempt.push_back(exemption.to_string());
   json disconnected = json::object();
-  for (const auto& [node, from] : plan.disconnected)
-    disconnected[cluster.nodes[node].name] = from.count();
+  for (const auto& [node, from] : plan.disconnected) disconnected[cluster.nodes[node].name] = from.count();
   const BlastRadius& blast = plan.blast;
   json document = {{"cluster", cluster.name},
                    {"groups", std::move(groups)},

@@ -18,8 +18,7 @@ std::vector<std::string> requested_keys(const Impairment& impairment) {
 
 }  // namespace
 
-std::vector<PlannedFault> describe_faults(const PlanInput& input,
-                                          const std::vector<ResolvedFault>& faults) {
+std::vector<PlannedFault> describe_faults(const PlanInput& input, const std::vector<ResolvedFault>& faults) {
   std::vector<PlannedFault> all;
   for (const ResolvedFault& resolved : faults) {
     const Fault& fault = *resolved.fault;

@@ -11,16 +11,14 @@ constexpr std::uint64_t kListingsKept = 3;
 const Container* container_with(const Inventory* inventory, const IpAddress& address) {
   if (inventory == nullptr) return nullptr;
   for (const Container& container : inventory->containers) {
-    if (std::ranges::count(container.addresses, address, &LocalAddress::address) > 0)
-      return &container;
+    if (std::ranges::count(container.addresses, address, &LocalAddress::address) > 0) return &container;
   }
   return nullptr;
 }
 
 }  // namespace
 
-Status PodTracker::take(const Cluster& cluster, const std::vector<PodSelector>& sets,
-                        const SelectedPods& pods) {
+Status PodTracker::take(const Cluster& cluster, const std::vector<PodSelector>& sets, const SelectedPods& pods) {
   ++listings_;
   for (std::size_t i = 0; i < sets.size(); ++i) {
     for (const SelectedPod& pod : pods.at(sets[i])) {
@@ -58,10 +56,10 @@ Result<PodAddresses> PodTracker::addresses(const Inventories& inventories) {
     // The number is 0 while the namespace has no process.
     if (claim.netns.value_or(0) == 0) claim.netns = container->netns;
     if (container->netns != 0 && container->netns != claim.netns) {
-      return fail(
-          ErrorCode::kUnavailable,
-          "cannot limit the fault to the selected pods: another container took over the address {} at once; run the experiment while no selected pod ends",
-          address.to_string());
+      return fail(ErrorCode::kUnavailable,
+                  "cannot limit the fault to the selected pods: another container took over the address {} at once; "
+                  "run the experiment while no selected pod ends",
+                  address.to_string());
     }
     all[address] |= claim.sets;
   }

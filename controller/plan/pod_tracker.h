@@ -21,8 +21,7 @@ class PodTracker {
  public:
   // Takes a new listing of the pods of `sets`, which is pod_sets_of() the experiment. Fails like
   // node_of_filtered_pod().
-  Status take(const Cluster& cluster, const std::vector<PodSelector>& sets,
-              const SelectedPods& pods);
+  Status take(const Cluster& cluster, const std::vector<PodSelector>& sets, const SelectedPods& pods);
   // Returns what the gates must have. Fails with kUnavailable if an address that they have has moved to another
   // container, which a fault may therefore have hit.
   Result<PodAddresses> addresses(const Inventories& inventories);

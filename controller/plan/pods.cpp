@@ -9,15 +9,13 @@ namespace zq {
 namespace {
 
 // A node replaces a Service's port with the target port before the packet leaves.
-Status add_target_ports(const std::vector<ServicePort>& services,
-                        const std::vector<std::string>& namespaces, Scope& scope) {
+Status add_target_ports(const std::vector<ServicePort>& services, const std::vector<std::string>& namespaces,
+                        Scope& scope) {
   std::size_t ranges = 0;
-  for (std::vector<PortRange>* ports :
-       {&scope.ports, &scope.source_ports, &scope.destination_ports}) {
+  for (std::vector<PortRange>* ports : {&scope.ports, &scope.source_ports, &scope.destination_ports}) {
     for (const PortRange& named : std::vector(*ports)) {
       for (const ServicePort& service : services) {
-        if (service.port < named.first || service.port > named.last ||
-            !contains(namespaces, service.name_space))
+        if (service.port < named.first || service.port > named.last || !contains(namespaces, service.name_space))
           continue;
         if (scope.protocol == 0 || scope.protocol == service.protocol)
           add_once(*ports, PortRange{service.target, service.target});
@@ -27,10 +25,9 @@ Status add_target_ports(const std::vector<ServicePort>& services,
     ranges += ports->size();
   }
   if (ranges <= kMaxPortRanges) return {};
-  return fail(
-      ErrorCode::kInput,
-      "with the Services' target ports, the fault has {} ranges of ports ({}); expected at most {}",
-      ranges, to_string(scope), kMaxPortRanges);
+  return fail(ErrorCode::kInput,
+              "with the Services' target ports, the fault has {} ranges of ports ({}); expected at most {}", ranges,
+              to_string(scope), kMaxPortRanges);
 }
 
 }  // namespace
@@ -47,8 +44,7 @@ std::vector<PodSelector> pod_sets_of(const Experiment& experiment) {
 
 std::vector<std::string> service_namespaces(const Cluster& cluster, const Fault& fault) {
   const Scope& scope = fault.scope;
-  if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty())
-    return {};
+  if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty()) return {};
   if (!fault.pods.name_space.empty()) return {fault.pods.name_space};
   std::vector<std::string> namespaces;
   for (const AppSpec& app : cluster.apps) {
@@ -62,14 +58,13 @@ Result<NodeId> node_of_filtered_pod(const Cluster& cluster, const SelectedPod& p
   if (!pod.host_network && node != nullptr && node->has_agent())
     return static_cast<NodeId>(node - cluster.nodes.data());
   return fail(ErrorCode::kRefused,
-              "cannot filter the packets of pod {}: {}; exclude it with a label selector in 'pods'",
-              pod.name,
+              "cannot filter the packets of pod {}: {}; exclude it with a label selector in 'pods'", pod.name,
               pod.host_network ? "it shares its node's address (hostNetwork)"
                                : "the cluster file has no agent for its node " + pod.node);
 }
 
-Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment,
-                            const PodReading& reading, const Fault& fault) {
+Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment, const PodReading& reading,
+                            const Fault& fault) {
   Scope scope = fault.scope;
   ZQ_RETURN_IF_ERROR(add_target_ports(reading.services, service_namespaces(cluster, fault), scope));
   if (fault.of_processes() || fault.pods.empty()) return scope;
@@ -81,12 +76,10 @@ Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment
   }
   const std::vector<PodSelector> sets = pod_sets_of(experiment);
   if (sets.size() > kMaxPodSets) {
-    return fail(ErrorCode::kInput,
-                "the network faults select {} different sets of pods; expected at most {}",
+    return fail(ErrorCode::kInput, "the network faults select {} different sets of pods; expected at most {}",
                 sets.size(), kMaxPodSets);
   }
-  scope.pod_set =
-      static_cast<std::uint8_t>(1 + (std::ranges::find(sets, fault.pods) - sets.begin()));
+  scope.pod_set = static_cast<std::uint8_t>(1 + (std::ranges::find(sets, fault.pods) - sets.begin()));
   scope.pods = fault.pods.to_string();
   const auto selected = reading.pods.find(fault.pods);
   if (selected == reading.pods.end()) return scope;
@@ -94,8 +87,7 @@ Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment
     if (pod.runs) ZQ_RETURN_IF_ERROR(node_of_filtered_pod(cluster, pod));
   }
   if (std::ranges::any_of(selected->second, &SelectedPod::runs)) return scope;
-  return fail(ErrorCode::kInput, "the fault would have no effect: there are no running {}",
-              scope.pods);
+  return fail(ErrorCode::kInput, "the fault would have no effect: there are no running {}", scope.pods);
 }
 
 }  // namespace zq

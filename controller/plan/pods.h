@@ -43,15 +43,14 @@ struct PodReading {
 [[nodiscard]] std::vector<PodSelector> pod_sets_of(const Experiment& experiment);
 
 // Returns the namespaces whose Services the fault's ports may name: its own, or else those of the cluster's apps.
-[[nodiscard]] std::vector<std::string> service_namespaces(const Cluster& cluster,
-                                                          const Fault& fault);
+[[nodiscard]] std::vector<std::string> service_namespaces(const Cluster& cluster, const Fault& fault);
 
 // Returns the pod's node. Fails with kRefused if the gates cannot tell the pod's packets from others.
 Result<NodeId> node_of_filtered_pod(const Cluster& cluster, const SelectedPod& pod);
 
 // Returns a network fault's scope with its set of pods, and with the target ports of the Services whose ports it names.
 // Fails with kInput if it selects no pod, or like node_of_filtered_pod().
-Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment,
-                            const PodReading& reading, const Fault& fault);
+Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment, const PodReading& reading,
+                            const Fault& fault);
 
 }  // namespace zq

@@ -8,9 +8,7 @@ namespace zq {
 namespace {
 
 // Sorts by address family first, and puts a prefix after all prefixes that contain it.
-auto order(const IpPrefix& prefix) {
-  return std::tuple(prefix.is_v4(), prefix.address(), prefix.length());
-}
+auto order(const IpPrefix& prefix) { return std::tuple(prefix.is_v4(), prefix.address(), prefix.length()); }
 
 }  // namespace
 

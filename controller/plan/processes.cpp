@@ -23,8 +23,7 @@ bool ends_before(const Window& one, const Window& other) {
 }
 
 bool share_a_pod(const NodeFault& one, const NodeFault& other) {
-  return std::ranges::find_first_of(one.pods, other.pods, {}, &SelectedPod::uid,
-                                    &SelectedPod::uid) != one.pods.end();
+  return std::ranges::find_first_of(one.pods, other.pods, {}, &SelectedPod::uid, &SelectedPod::uid) != one.pods.end();
 }
 
 class ProcessPlanner {
@@ -78,8 +77,8 @@ class ProcessPlanner {
         if (!pod.runs || pod.ends || pod.node != input_.cluster.nodes[node].name) continue;
         // The quorum limit can count the control plane only by its components.
         if (pod.is_ours || (pod.control_plane && part.component == nullptr)) {
-          return fail(ErrorCode::kRefused, "{}: cannot {} pod {}: {}", spec.position.to_string(),
-                      to_string(spec.verb), pod.name,
+          return fail(ErrorCode::kRefused, "{}: cannot {} pod {}: {}", spec.position.to_string(), to_string(spec.verb),
+                      pod.name,
                       pod.is_ours ? "it runs zonequake; exclude it with a label selector in 'pods'"
                                   : "it belongs to the control plane; name it with 'component'");
         }
@@ -89,26 +88,25 @@ class ProcessPlanner {
     if (part.component != nullptr) return step;
     std::erase_if(step.nodes, [&](NodeId node) { return !step.pods.contains(node); });
     if (!step.nodes.empty()) return step;
-    return fail(ErrorCode::kInput, "{}: the fault would have no effect: no {} run on '{}'",
-                spec.position.to_string(), step.part, spec.a.text());
+    return fail(ErrorCode::kInput, "{}: the fault would have no effect: no {} run on '{}'", spec.position.to_string(),
+                step.part, spec.a.text());
   }
 
   Status check_end(const ResolvedFault& fault) {
     if (fault.window.until < plan_.phases.back().until || fault.window.from == fault.window.until) {
       return {};
     }
-    return fail(
-        ErrorCode::kInput,
-        "{}: the last phase leaves {} dead, so the killed processes would never be restarted; end with a phase that kills no processes",
-        fault.fault->position.to_string(),
-        list_nodes(input_.cluster, {fault.sides[0].begin(), fault.sides[0].end()}, 5));
+    return fail(ErrorCode::kInput,
+                "{}: the last phase leaves {} dead, so the killed processes would never be restarted; end with a phase "
+                "that kills no processes",
+                fault.fault->position.to_string(),
+                list_nodes(input_.cluster, {fault.sides[0].begin(), fault.sides[0].end()}, 5));
   }
 
   [[nodiscard]] bool stays(const Window& before, const Window& next) const {
     if (next.from <= before.until) return true;
-    return std::ranges::any_of(plan_.phases, [&](const PlannedPhase& phase) {
-      return phase.from == before.until && next.from < phase.until;
-    });
+    return std::ranges::any_of(
+        plan_.phases, [&](const PlannedPhase& phase) { return phase.from == before.until && next.from < phase.until; });
   }
 
   void join(std::vector<NodeFault>& list) const {
@@ -137,17 +135,17 @@ class ProcessPlanner {
       if (!hook.empty()) continue;
       for (const NodeFault& stretch : list) {
         for (const Busy& other : by_node[node]) {
-          const bool apart = ends_before(stretch.window, other.stretch.window) ||
-                             ends_before(other.stretch.window, stretch.window);
+          const bool apart =
+              ends_before(stretch.window, other.stretch.window) || ends_before(other.stretch.window, stretch.window);
           const bool same = system.empty() || other.system.empty() || system == other.system;
-          const bool other_part = !part.empty() && !other.part.empty() && part != other.part &&
-                                  !share_a_pod(stretch, other.stretch);
+          const bool other_part =
+              !part.empty() && !other.part.empty() && part != other.part && !share_a_pod(stretch, other.stretch);
           if (apart || !same || other_part) continue;
           return fail(ErrorCode::kInput,
                       "{} and {} act on processes of {} at the same time; give them different "
                       "times, nodes or systems",
-                      other.stretch.fault->position.to_string(),
-                      stretch.fault->position.to_string(), input_.cluster.nodes[node].name);
+                      other.stretch.fault->position.to_string(), stretch.fault->position.to_string(),
+                      input_.cluster.nodes[node].name);
         }
         by_node[node].push_back({stretch, system, part});
       }
@@ -156,9 +154,7 @@ class ProcessPlanner {
   }
 
   void make_steps() {
-    std::map<std::tuple<Nanos, Nanos, ProcessVerb, std::string, std::string, std::string>,
-             ProcessStep>
-        steps;
+    std::map<std::tuple<Nanos, Nanos, ProcessVerb, std::string, std::string, std::string>, ProcessStep> steps;
     for (const auto& [key, list] : stretches_) {
       const auto& [node, verb, system, hook, part] = key;
       for (const auto& [window, fault, component, pods] : list) {
@@ -181,8 +177,8 @@ class ProcessPlanner {
     for (PlannedPhase& phase : plan_.phases) {
       NodeSet down;
       for (const ProcessStep& step : plan_.processes) {
-        if (!facts_of(step.verb).dead || !step.hook.empty() || !step.system.empty() ||
-            step.at >= phase.until || step.undo_at <= phase.from)
+        if (!facts_of(step.verb).dead || !step.hook.empty() || !step.system.empty() || step.at >= phase.until ||
+            step.undo_at <= phase.from)
           continue;
         down.insert(step.nodes.begin(), step.nodes.end());
         phase.kill_after = std::max(phase.kill_after, step.at - phase.from);
@@ -198,8 +194,7 @@ class ProcessPlanner {
 
 }  // namespace
 
-Status plan_processes(const PlanInput& input, const std::vector<ResolvedFault>& faults,
-                      Plan& plan) {
+Status plan_processes(const PlanInput& input, const std::vector<ResolvedFault>& faults, Plan& plan) {
   return ProcessPlanner(input, plan).run(faults);
 }
 

@@ -27,13 +27,11 @@ std::vector<ExpectedWindow> windows_of(const Experiment& experiment, const Expec
     ExpectedWindow window{phase.name, until - phase.from};
     for (const PlannedPhase& covered : phases) {
       const auto written = std::ranges::find(experiment.phases, covered.name, &Phase::name);
-      if (covered.from < phase.from || covered.until > until ||
-          written == experiment.phases.end()) {
+      if (covered.from < phase.from || covered.until > until || written == experiment.phases.end()) {
         continue;
       }
       for (const Fault& fault : written->faults) {
-        const Nanos rest =
-            (fault.through.empty() ? covered.until : until) - covered.from - fault.after;
+        const Nanos rest = (fault.through.empty() ? covered.until : until) - covered.from - fault.after;
         const Nanos lasts = fault.period > Nanos{} ? fault.on : fault.lasts.value_or(rest);
         window.shortest_fault = std::min(window.shortest_fault, lasts);
       }
@@ -52,20 +50,17 @@ Status check_tolerance(const Expectation& expectation, const ExpectedWindow& win
   const Nanos excused = tolerated_in(expectation, window.lasts);
   if (excused <= Nanos{} || excused < window.lasts) return {};
   const bool tolerates = expectation.tolerate.of(window.lasts) > Nanos{};
-  return fail(
-      ErrorCode::kInput, "{}: '{}' could never be refuted: {} {}, and phase '{}' lasts {}",
-      expectation.position.to_string(), expectation.id,
-      tolerates ? "`tolerate` allows violations of" : "`for` ignores violations shorter than",
-      format_duration(excused), window.name, format_duration(window.lasts));
+  return fail(ErrorCode::kInput, "{}: '{}' could never be refuted: {} {}, and phase '{}' lasts {}",
+              expectation.position.to_string(), expectation.id,
+              tolerates ? "`tolerate` allows violations of" : "`for` ignores violations shorter than",
+              format_duration(excused), window.name, format_duration(window.lasts));
 }
 
 // Rejects a [[signal]] that is checked too rarely to detect a failure within the phase or the fault.
-Status check_pace(const Expectation& expectation, const ExpectedWindow& window,
-                  const SignalSpec& signal) {
+Status check_pace(const Expectation& expectation, const ExpectedWindow& window, const SignalSpec& signal) {
   const bool is_used = !expectation.condition.empty() &&
-                       std::ranges::any_of(expectation.condition.signals(), [&](const auto& name) {
-                         return own_signal(name) == signal.name;
-                       });
+                       std::ranges::any_of(expectation.condition.signals(),
+                                           [&](const auto& name) { return own_signal(name) == signal.name; });
   const Nanos late = signal.every + signal.timeout;
   const Nanos excused = tolerated_in(expectation, window.lasts);
   if (!is_used) return {};
@@ -74,20 +69,17 @@ Status check_pace(const Expectation& expectation, const ExpectedWindow& window,
     return fail(ErrorCode::kInput,
                 "{}: '{}' could be confirmed without any check during a fault of phase '{}' that "
                 "lasts {}: signal '{}' ({}) runs every {}; make its `every` shorter",
-                expectation.position.to_string(), expectation.id, window.name,
-                format_duration(window.shortest_fault), signal.name, signal.position.to_string(),
-                format_duration(signal.every));
+                expectation.position.to_string(), expectation.id, window.name, format_duration(window.shortest_fault),
+                signal.name, signal.position.to_string(), format_duration(signal.every));
   }
   return fail(ErrorCode::kInput,
               "{}: '{}' could never be refuted in phase '{}', which lasts {}: signal '{}' ({}) may "
               "take {} to show a failure (every {} + timeout {}){}; make the phase longer, or the "
               "signal's `every` and `timeout` shorter",
-              expectation.position.to_string(), expectation.id, window.name,
-              format_duration(window.lasts), signal.name, signal.position.to_string(),
-              format_duration(late), format_duration(signal.every), format_duration(signal.timeout),
-              excused > Nanos{}
-                  ? ", and violations of " + format_duration(excused) + " are tolerated"
-                  : "");
+              expectation.position.to_string(), expectation.id, window.name, format_duration(window.lasts), signal.name,
+              signal.position.to_string(), format_duration(late), format_duration(signal.every),
+              format_duration(signal.timeout),
+              excused > Nanos{} ? ", and violations of " + format_duration(excused) + " are tolerated" : "");
 }
 
 // Rejects an expectation on net.reachable if a fault is too short for it: it is 0 only after a second without probes.
@@ -100,8 +92,8 @@ Status check_reachability(const Expectation& expectation, const ExpectedWindow& 
   return fail(ErrorCode::kInput,
               "{}: '{}' could miss a fault of phase '{}' that lasts {}: net.reachable shows only "
               "outages of {} or more; use net.loss, or make the fault longer",
-              expectation.position.to_string(), expectation.id, window.name,
-              format_duration(window.shortest_fault), format_duration(kResolution));
+              expectation.position.to_string(), expectation.id, window.name, format_duration(window.shortest_fault),
+              format_duration(kResolution));
 }
 
 }  // namespace

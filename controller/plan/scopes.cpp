@@ -45,8 +45,7 @@ Scope reversed(Scope scope) {
 bool overlap(const Scope& one, const Scope& other) {
   if (!protocols_overlap(one, other)) return false;
   const Ports source = intersect(or_any(one.source_ports), or_any(other.source_ports));
-  const Ports destination =
-      intersect(or_any(one.destination_ports), or_any(other.destination_ports));
+  const Ports destination = intersect(or_any(one.destination_ports), or_any(other.destination_ports));
   if (source.empty() || destination.empty()) return false;
   // Each scope's `ports` must match the source port or the destination port.
   const Ports first = or_any(one.ports);
@@ -56,8 +55,8 @@ bool overlap(const Scope& one, const Scope& other) {
   const Ports destination_first = intersect(destination, first);
   const Ports destination_second = intersect(destination, second);
   return (!source_first.empty() && !destination_second.empty()) ||
-         (!source_second.empty() && !destination_first.empty()) ||
-         !intersect(source_first, second).empty() || !intersect(destination_first, second).empty();
+         (!source_second.empty() && !destination_first.empty()) || !intersect(source_first, second).empty() ||
+         !intersect(destination_first, second).empty();
 }
 
 bool carries_connections(const Scope& scope) {

@@ -11,14 +11,12 @@ bool can_end_early(const Plan& plan, Nanos now) {
   const auto steady = [&](const FaultSegment* segment) {
     return segment->window.until <= now ||
            (segment->window.from <= now && segment->window.until == last.until &&
-            segment->treatment != Treatment::kImpair && segment->period == Nanos{0} &&
-            segment->scope.everything());
+            segment->treatment != Treatment::kImpair && segment->period == Nanos{0} && segment->scope.everything());
   };
   const auto begun = [&](const ProcessStep& step) {
     return step.at <= now && (step.undo_at <= now || step.undo_at == last.until);
   };
-  return last.from <= now && std::ranges::all_of(plan.segments(), steady) &&
-         std::ranges::all_of(plan.processes, begun);
+  return last.from <= now && std::ranges::all_of(plan.segments(), steady) && std::ranges::all_of(plan.processes, begun);
 }
 
 void end_faults_at(Plan& plan, Nanos end) {

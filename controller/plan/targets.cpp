@@ -17,8 +17,7 @@ std::vector<std::set<std::string>> names_in_force(const Experiment& experiment) 
   for (std::size_t first = 0; first < phases.size(); ++first) {
     for (const Fault& fault : phases[first].faults) {
       std::size_t last = first;
-      while (!fault.through.empty() && phases[last].name != fault.through &&
-             last + 1 < phases.size()) {
+      while (!fault.through.empty() && phases[last].name != fault.through && last + 1 < phases.size()) {
         ++last;
       }
       for (const Selector* selector : selectors_of(fault)) {
@@ -40,8 +39,7 @@ std::vector<std::set<std::string>> names_in_force(const Experiment& experiment) 
 
 class SelectionResolver {
  public:
-  explicit SelectionResolver(const PlanInput& input)
-      : input_(input), in_force_(names_in_force(input.experiment)) {}
+  explicit SelectionResolver(const PlanInput& input) : input_(input), in_force_(names_in_force(input.experiment)) {}
 
   Result<std::vector<PhaseTargets>> run() {
     std::vector<PhaseTargets> targets(in_force_.size());
@@ -65,19 +63,17 @@ class SelectionResolver {
     const bool is_queried = queries_leader(phase);
     for (const NamedSelector& entry : input_.experiment.select) {
       const auto parts = entry.selector.referenced_names();
-      const bool made_anew = std::ranges::any_of(
-          parts, [&](const std::string& part) { return targets.looked_up.contains(part); });
-      const bool dynamic = entry.selector.is_dynamic() && (all || begins(entry.name, phase) ||
-                                                           (is_queried && is_idle(entry.name)));
+      const bool made_anew =
+          std::ranges::any_of(parts, [&](const std::string& part) { return targets.looked_up.contains(part); });
+      const bool dynamic =
+          entry.selector.is_dynamic() && (all || begins(entry.name, phase) || (is_queried && is_idle(entry.name)));
       if (!all && !made_anew && !dynamic) continue;
       ZQ_TRY(auto found, resolve_in_phase(input_, phase, entry.selector, targets));
       if (found.nodes.empty() && !found.places.outside) {
-        return fail(
-            ErrorCode::kInput,
-            "{}: the [select] entry '{}' = '{}' is empty in cluster {}; select at least one "
-            "node, or remove it",
-            entry.selector.position().to_string(), entry.name, entry.selector.text(),
-            input_.cluster.name);
+        return fail(ErrorCode::kInput,
+                    "{}: the [select] entry '{}' = '{}' is empty in cluster {}; select at least one "
+                    "node, or remove it",
+                    entry.selector.position().to_string(), entry.name, entry.selector.text(), input_.cluster.name);
       }
       targets.selections.insert_or_assign(entry.name, std::move(found.nodes));
       targets.places.insert_or_assign(entry.name, std::move(found.places));
@@ -127,28 +123,25 @@ std::vector<const Selector*> selectors_of(const Fault& fault) {
   return selectors;
 }
 
-Result<std::vector<PhaseTargets>> resolve_selections(const PlanInput& input) {
-  return SelectionResolver(input).run();
-}
+Result<std::vector<PhaseTargets>> resolve_selections(const PlanInput& input) { return SelectionResolver(input).run(); }
 
-Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase,
-                                          const Selector& selector, PhaseTargets& targets) {
+Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase, const Selector& selector,
+                                          PhaseTargets& targets) {
   // The leader is queried once per phase, so that all faults of the phase target the same node.
   const LiveCluster live{.leader = [&](const std::string& system) -> Result<NodeId> {
     if (const auto known = targets.leaders.find(system); known != targets.leaders.end()) {
       return known->second;
     }
     const bool was_queried = phase < input.leaders.size() && input.leaders[phase].contains(system);
-    ZQ_TRY(const NodeId leader, was_queried ? Result<NodeId>(input.leaders[phase].at(system))
-                                            : input.live->leader(system));
+    ZQ_TRY(const NodeId leader,
+           was_queried ? Result<NodeId>(input.leaders[phase].at(system)) : input.live->leader(system));
     targets.leaders.emplace(system, leader);
     return leader;
   }};
   const LiveCluster* const leaders = input.live == nullptr ? nullptr : &live;
   ResolvedSelector found;
   ZQ_TRY(found.nodes, selector.resolve(input.cluster, targets.selections, leaders));
-  ZQ_TRY(found.places,
-         selector.resolve_places(input.cluster, targets.selections, targets.places, leaders));
+  ZQ_TRY(found.places, selector.resolve_places(input.cluster, targets.selections, targets.places, leaders));
   return found;
 }
 
@@ -157,8 +150,7 @@ Nanos first_use(const Phase& phase, const PlannedPhase& planned, const PhaseTarg
   std::optional<Nanos> first;
   for (const Fault& fault : phase.faults) {
     const bool depends = std::ranges::any_of(selectors_of(fault), [&](const Selector* selector) {
-      return selector->is_dynamic() ||
-             std::ranges::any_of(selector->referenced_names(), is_looked_up);
+      return selector->is_dynamic() || std::ranges::any_of(selector->referenced_names(), is_looked_up);
     });
     if (depends) first = std::min(first.value_or(fault.after), fault.after);
   }
@@ -171,16 +163,15 @@ Result<std::string> find_moved_target(const PlanInput& input, std::size_t phase)
   ZQ_TRY(std::vector<PhaseTargets> planned, resolve_selections(input));
   ZQ_TRY(std::vector<PhaseTargets> found, resolve_selections(now));
   const auto describe = [&](std::string_view what, const NodeSet& before, const NodeSet& after) {
-    return fmt::format("{} resolved to {} when phase '{}' was planned, but to {} when it began",
-                       what, list_all(input.cluster, before), input.experiment.phases[phase].name,
+    return fmt::format("{} resolved to {} when phase '{}' was planned, but to {} when it began", what,
+                       list_all(input.cluster, before), input.experiment.phases[phase].name,
                        list_all(input.cluster, after));
   };
   for (const NamedSelector& entry : input.experiment.select) {
     const NodeSet& before = planned[phase].selections.at(entry.name);
     const NodeSet& after = found[phase].selections.at(entry.name);
     if (before == after) continue;
-    return describe(fmt::format("the selection '{}' = \"{}\"", entry.name, entry.selector.text()),
-                    before, after);
+    return describe(fmt::format("the selection '{}' = \"{}\"", entry.name, entry.selector.text()), before, after);
   }
   for (const Fault& fault : input.experiment.phases[phase].faults) {
     for (const Selector* selector : selectors_of(fault)) {

@@ -35,12 +35,11 @@ struct ResolvedSelector {
   Places places;
 };
 // Resolves a selector of a fault that begins in the phase, and adds the leaders that it queries to `targets`.
-Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase,
-                                          const Selector& selector, PhaseTargets& targets);
+Result<ResolvedSelector> resolve_in_phase(const PlanInput& input, std::size_t phase, const Selector& selector,
+                                          PhaseTargets& targets);
 
 // Returns the start of the phase's first fault that depends on a leader queried for this phase.
-[[nodiscard]] Nanos first_use(const Phase& phase, const PlannedPhase& planned,
-                              const PhaseTargets& targets);
+[[nodiscard]] Nanos first_use(const Phase& phase, const PlannedPhase& planned, const PhaseTargets& targets);
 
 // Resolves the phase's selectors again and describes the first one whose nodes have changed. Returns an empty string if
 // none has. `input.leaders` has the leaders assumed when planning; this phase's are replaced by the current ones.

@@ -19,8 +19,7 @@ constexpr Nanos kDescribeAgentsTimeout = std::chrono::seconds(5);
 constexpr Nanos kLately = std::chrono::hours(1);
 
 bool is_abandoned(const RunRecord& run) {
-  return run.verdict == RunVerdict::kInterrupted &&
-         real_clock.wall_ns() - run.started_wall_ns < kLately.count() &&
+  return run.verdict == RunVerdict::kInterrupted && real_clock.wall_ns() - run.started_wall_ns < kLately.count() &&
          life_of({run.controller_pid, run.controller_start_ticks, run.boot_id}) == Life::kGone;
 }
 
@@ -45,11 +44,12 @@ bool end_abandoned(const Store& store, const Cluster& cluster, const Testbed* te
     if (run == runs->end()) continue;
     fleet.speak_for(session);
     const auto replies = fleet.faults().disarm();
-    const auto healed = static_cast<std::size_t>(
-        std::ranges::count_if(replies, [](const auto& reply) { return reply.has_value(); }));
-    print(fmt::format(
-        "run {} still held {} (blocking other runs) after its controller exited; removed the run's faults from {} of those nodes",
-        run->id, plural(count, "node"), std::min(healed, count)));
+    const auto healed =
+        static_cast<std::size_t>(std::ranges::count_if(replies, [](const auto& reply) { return reply.has_value(); }));
+    print(
+        fmt::format("run {} still held {} (blocking other runs) after its controller exited; removed the run's faults "
+                    "from {} of those nodes",
+                    run->id, plural(count, "node"), std::min(healed, count)));
     ended = true;
   }
   return ended;

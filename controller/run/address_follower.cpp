@@ -18,8 +18,8 @@ constexpr Nanos kUpdateTimeoutWithoutFault = std::chrono::seconds(30);
 
 }  // namespace
 
-AddressFollower::AddressFollower(const RunContext& run, const Plan& plan,
-                                 const Inventories& inventories, const SelectedPods& pods)
+AddressFollower::AddressFollower(const RunContext& run, const Plan& plan, const Inventories& inventories,
+                                 const SelectedPods& pods)
     : run_(run),
       armed_(plan.address_map),
       external_(external_addresses(plan)),
@@ -39,9 +39,8 @@ Status AddressFollower::follow(const std::vector<AgentHealth>& health, const Chu
   if (wanted_ != reported_) return {};  // the next call retries
   for (const std::string& text : std::exchange(news_, {})) {
     const Nanos late = std::chrono::ceil<std::chrono::milliseconds>(run_.clock.now() - as_before_);
-    run_.log.event(EventKind::kAddress,
-                   fmt::format("{}; the packet filters of all nodes were updated within {}", text,
-                               format_duration(late)));
+    run_.log.event(EventKind::kAddress, fmt::format("{}; the packet filters of all nodes were updated within {}", text,
+                                                    format_duration(late)));
   }
   as_before_ = MonoTime::max();
   return {};
@@ -55,8 +54,7 @@ Status AddressFollower::take(const std::vector<AgentHealth>& health) {
     if (!inventory || inventory == known_[i]) continue;
     const auto before = std::exchange(known_[i], inventory);
     has_reports = true;
-    if (before && differ_within_prefixes(run_.cluster, static_cast<NodeId>(i), *before, *inventory))
-      continue;
+    if (before && differ_within_prefixes(run_.cluster, static_cast<NodeId>(i), *before, *inventory)) continue;
     changed = true;
     const Nanos offset = health[i].clock.value_or(ClockEstimate{}).offset;
     as_before_ = std::min(as_before_, inventory->as_before - offset);
@@ -99,8 +97,8 @@ Result<bool> AddressFollower::poll_pods() {
   }
   if (!pods) {
     if (now - listed_at_ < kPodsTimeLimit) return false;
-    return fail(ErrorCode::kUnavailable, "cannot follow the selected pods for {}: {}",
-                format_duration(kPodsTimeLimit), pods.error().message);
+    return fail(ErrorCode::kUnavailable, "cannot follow the selected pods for {}: {}", format_duration(kPodsTimeLimit),
+                pods.error().message);
   }
   listed_at_ = now;
   if (const Status taken = pods_.take(run_.cluster, pod_sets_, *pods); !taken)
@@ -111,20 +109,15 @@ Result<bool> AddressFollower::poll_pods() {
 Status AddressFollower::update_gates(const Churn& churn) {
   const MonoTime now = run_.clock.now();
   if (!updating_since_) updating_since_ = now;
-  const auto replies =
-      run_.fleet.faults().change_address_map(wanted_, wanted_hash_, kUpdateTimeout);
+  const auto replies = run_.fleet.faults().change_address_map(wanted_, wanted_hash_, kUpdateTimeout);
   bool all = true;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     // While a node is disconnected or lost, its address map cannot be updated, but the other nodes filter its traffic.
-    if (replies[i] || !run_.fleet.has_agent(i) || run_.fleet.streams().is_away(i) ||
-        churn.has_excused(i))
-      continue;
+    if (replies[i] || !run_.fleet.has_agent(i) || run_.fleet.streams().is_away(i) || churn.has_excused(i)) continue;
     all = false;
     const Error& error = replies[i].error();
-    const bool may_come =
-        error.code == ErrorCode::kTimeout || error.code == ErrorCode::kUnavailable;
-    const Nanos limit =
-        run_.fleet.faults().may_be_faulty() ? kReportTimeLimit : kUpdateTimeoutWithoutFault;
+    const bool may_come = error.code == ErrorCode::kTimeout || error.code == ErrorCode::kUnavailable;
+    const Nanos limit = run_.fleet.faults().may_be_faulty() ? kReportTimeLimit : kUpdateTimeoutWithoutFault;
     if (may_come && now - *updating_since_ < limit) continue;
     return fail(ErrorCode::kUnavailable,
                 "cannot update the packet filter of {} after the nodes' IP addresses changed: {}",

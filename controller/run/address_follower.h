@@ -19,8 +19,7 @@ namespace zq {
 class AddressFollower {
  public:
   // The nodes must be armed with the plan's address map, which was built from `inventories`. `run` must outlive this.
-  AddressFollower(const RunContext& run, const Plan& plan, const Inventories& inventories,
-                  const SelectedPods& pods);
+  AddressFollower(const RunContext& run, const Plan& plan, const Inventories& inventories, const SelectedPods& pods);
 
   // Updates all packet filters if a node's addresses or containers have changed since the last call. Fails with
   // kUnavailable if a filter cannot be updated, because faults would then hit the wrong node.

@@ -22,8 +22,7 @@ std::uint8_t protocol_number(const std::string& protocol) {
 }
 
 // Returns the planned filter rule that the packet counters in `window` belong to, or null.
-const FaultSegment* planned_segment(const Plan& plan, NodeId node,
-                                    const zonequake::WindowEvidence& window) {
+const FaultSegment* planned_segment(const Plan& plan, NodeId node, const zonequake::WindowEvidence& window) {
   for (const ScheduleEntry& entry : plan.schedules[node].entries) {
     const auto direction = static_cast<Direction>(window.direction());
     if (entry.direction != direction || entry.peer != window.group()) continue;
@@ -55,8 +54,7 @@ ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequa
   }
   for (const std::uint16_t port : control.ports) {
     if (plan.cuts_control) break;
-    common.exempt.push_back(
-        {.prefix = {}, .any_address = true, .protocol = IPPROTO_TCP, .port = port});
+    common.exempt.push_back({.prefix = {}, .any_address = true, .protocol = IPPROTO_TCP, .port = port});
   }
   ArmRequests requests{.common = to_wire(common), .own = {}};
   requests.common.set_control_is_cut(plan.cuts_control);
@@ -83,12 +81,10 @@ ArmRequests arm_requests(const Cluster& cluster, const Plan& plan, const zonequa
   return requests;
 }
 
-zonequake::Disconnection disconnection_of(const Cluster& cluster, const Plan& plan,
-                                          std::uint32_t stage) {
+zonequake::Disconnection disconnection_of(const Cluster& cluster, const Plan& plan, std::uint32_t stage) {
   zonequake::Disconnection disconnection;
   if (plan.disconnected.empty()) return disconnection;
-  for (const auto& [node, from] : plan.disconnected)
-    disconnection.add_nodes(cluster.nodes[node].name);
+  for (const auto& [node, from] : plan.disconnected) disconnection.add_nodes(cluster.nodes[node].name);
   for (std::size_t i = 1; i + 1 < plan.phases.size(); ++i) {
     for (const MeasureWindow& window : measure_windows(plan, plan.phases[i])) {
       zonequake::PathCount& first = *disconnection.add_counts();
@@ -100,8 +96,7 @@ zonequake::Disconnection disconnection_of(const Cluster& cluster, const Plan& pl
   return disconnection;
 }
 
-std::vector<zonequake::LoadRequest> load_requests(const Plan& plan, const zonequake::RunRef& run,
-                                                  MonoTime fault_at,
+std::vector<zonequake::LoadRequest> load_requests(const Plan& plan, const zonequake::RunRef& run, MonoTime fault_at,
                                                   const std::vector<ClockEstimate>& clocks,
                                                   const std::vector<AgentStep>& steps,
                                                   const zonequake::Disconnection& disconnection) {
@@ -117,28 +112,24 @@ std::vector<zonequake::LoadRequest> load_requests(const Plan& plan, const zonequ
   requests.reserve(plan.schedules.size());
   for (const NodeSchedule& schedule : plan.schedules) {
     requests.push_back(of_groups[schedule.group]);
-    requests.back().mutable_schedule()->set_start_mono_ns(
-        to_ns(fault_at + clocks[schedule.node].offset));
+    requests.back().mutable_schedule()->set_start_mono_ns(to_ns(fault_at + clocks[schedule.node].offset));
     if (disconnection.nodes().empty()) continue;
     *requests.back().mutable_disconnection() = disconnection;
     requests.back().mutable_disconnection()->set_until_mono_ns(
         to_ns(fault_at + clocks[schedule.node].offset + plan.phases.back().from));
   }
   for (const AgentStep& step : steps) {
-    *requests[step.node].add_processes() =
-        to_wire(ProcessAction{.verb = step.verb,
-                              .unit = step.target.unit,
-                              .cgroup = step.target.cgroup,
-                              .at = fault_at + clocks[step.node].offset + step.at,
-                              .pod = step.target.pod});
+    *requests[step.node].add_processes() = to_wire(ProcessAction{.verb = step.verb,
+                                                                 .unit = step.target.unit,
+                                                                 .cgroup = step.target.cgroup,
+                                                                 .at = fault_at + clocks[step.node].offset + step.at,
+                                                                 .pod = step.target.pod});
   }
   return requests;
 }
 
-std::vector<FaultEvidenceRecord> evidence_records(const Cluster& cluster, const Plan& plan,
-                                                  NodeId node,
-                                                  const zonequake::EvidenceReply& reply,
-                                                  Nanos offset) {
+std::vector<FaultEvidenceRecord> evidence_records(const Cluster& cluster, const Plan& plan, NodeId node,
+                                                  const zonequake::EvidenceReply& reply, Nanos offset) {
   std::vector<FaultEvidenceRecord> records;
   for (const zonequake::WindowEvidence& window : reply.windows()) {
     FaultEvidenceRecord& record = records.emplace_back();
@@ -169,8 +160,8 @@ std::vector<QueueRecord> queue_records(const Cluster& cluster, const Plan& plan,
   return records;
 }
 
-std::vector<ProcessRecord> process_records(const std::string& node,
-                                           const zonequake::ProcessReply& reply, Nanos offset) {
+std::vector<ProcessRecord> process_records(const std::string& node, const zonequake::ProcessReply& reply,
+                                           Nanos offset) {
   std::vector<ProcessRecord> records;
   const auto local = [&](std::int64_t agent_ns) {
     return agent_ns == 0 ? std::nullopt : std::optional(agent_ns - offset.count());

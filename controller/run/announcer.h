@@ -27,11 +27,8 @@ class Announcer final : public RunListener {
   void run_started(RunId run) override { forward(&RunListener::run_started, run); }
   void step(const std::string& text) override { forward(&RunListener::step, text); }
   void planned(const Plan& plan) override { forward(&RunListener::planned, plan); }
-  void phase(const std::string& name, Nanos length) override {
-    forward(&RunListener::phase, name, length);
-  }
-  void tick(const std::string& name, Nanos elapsed, Nanos length,
-            const std::vector<Series>& series) override {
+  void phase(const std::string& name, Nanos length) override { forward(&RunListener::phase, name, length); }
+  void tick(const std::string& name, Nanos elapsed, Nanos length, const std::vector<Series>& series) override {
     put(std::bind_front(&RunListener::tick, &to_, name, elapsed, length, series), /*is_tick=*/true);
   }
   void trouble(const std::string& text) override { forward(&RunListener::trouble, text); }
@@ -41,9 +38,7 @@ class Announcer final : public RunListener {
     std::function<void()> deliver;
     bool is_tick = false;
   };
-  void forward(auto call, const auto&... values) {
-    put(std::bind_front(call, &to_, values...), false);
-  }
+  void forward(auto call, const auto&... values) { put(std::bind_front(call, &to_, values...), false); }
   void put(std::function<void()> deliver, bool is_tick);
   void work();
 

@@ -28,8 +28,7 @@ constexpr Nanos kLongestFirstLead = std::chrono::seconds(6);
 
 // Attaches the packet filter on all nodes. Returns the random seed that selects the connections a fault drops.
 Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const ControlPath& control) {
-  run.listener.step(
-      fmt::format("arming {} nodes in {} groups", run.cluster.nodes.size(), plan.groups.size()));
+  run.listener.step(fmt::format("arming {} nodes in {} groups", run.cluster.nodes.size(), plan.groups.size()));
   const auto requests = arm_requests(run.cluster, plan, run.fleet.run(), run.options.arm, control);
   const auto replies = run.fleet.faults().arm(requests, /*needs_all=*/true, run.stop);
   std::vector<NodeMessage> problems;
@@ -45,12 +44,10 @@ Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const Control
       continue;
     }
     nodes[i].dump_before = replies[i]->dump();
-    if (address_map_hash.value_or(replies[i]->address_map_hash()) !=
-        replies[i]->address_map_hash()) {
-      problems.push_back(
-          {node +
-               ": its packet filter has a different address map (which IP addresses belong to which nodes) than the other nodes",
-           node});
+    if (address_map_hash.value_or(replies[i]->address_map_hash()) != replies[i]->address_map_hash()) {
+      problems.push_back({node + ": its packet filter has a different address map (which IP addresses belong to which "
+                                 "nodes) than the other nodes",
+                          node});
     }
     address_map_hash = replies[i]->address_map_hash();
   }
@@ -59,9 +56,8 @@ Result<std::uint32_t> arm(const RunContext& run, const Plan& plan, const Control
   if (!problems.empty()) {
     return fail(ErrorCode::kUnavailable, "{}", fmt::join(run.log.digest().texts(problems), "; "));
   }
-  run.log.event(EventKind::kFault,
-                fmt::format("all nodes armed (packet filter attached) by run {}; address map {}",
-                            run.fleet.run().run(), address_map_hash.value_or("empty")));
+  run.log.event(EventKind::kFault, fmt::format("all nodes armed (packet filter attached) by run {}; address map {}",
+                                               run.fleet.run().run(), address_map_hash.value_or("empty")));
   return requests.common.flow_seed();
 }
 
@@ -74,16 +70,15 @@ struct Condition {
 // Returns the conditions that would abort the fault. Game-day guards come first, as they outrank one experiment.
 std::vector<Condition> limits_of(const RunContext& run) {
   std::vector<Condition> all;
-  for (const GameDayGuard& guard : run.options.guards)
-    all.push_back({guard.holds, true, guard.title});
+  for (const GameDayGuard& guard : run.options.guards) all.push_back({guard.holds, true, guard.title});
   const Limits& limits = run.experiment.limits;
   if (limits.abort_if) all.push_back({*limits.abort_if, false});
   return all;
 }
 
 // Waits until all conditions have had their required value for `hold_for`. Fails with kUnavailable after `timeout`.
-Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan,
-                       const std::vector<Condition>& conditions, Nanos hold_for, Nanos timeout) {
+Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan, const std::vector<Condition>& conditions,
+                       Nanos hold_for, Nanos timeout) {
   const MonoTime started = run.clock.now();
   std::optional<MonoTime> since;
   while (true) {
@@ -94,8 +89,7 @@ Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan,
     for (const Condition& one : conditions) {
       ZQ_TRY(const std::optional<bool> is, evaluate_condition(one.text, context, series, now));
       // Before a fault, an `abort_if` may have no data yet. That is an error only for user-defined signals.
-      const bool natural =
-          !is && !one.wanted && silent_own_signals(one.text, context, series, now).empty();
+      const bool natural = !is && !one.wanted && silent_own_signals(one.text, context, series, now).empty();
       if (is == one.wanted || natural) continue;
       missing = fmt::format("{}'{}' is {}{}", one.wanted ? "" : "abort_if = ", one.text.text(),
                             !is   ? "unknown, because its signals have no data"
@@ -110,16 +104,14 @@ Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan,
     if (since && now - *since >= hold_for) return {};
     if (now - started > timeout) {
       run.log.blame({.guard = guard});
-      return run.log.end_with(
-          {FindingCode::kNotSteady,
-           fmt::format(
-               "{} within {}: {}; no fault was injected",
-               guard.empty() ? "the cluster did not reach its steady state"
-                             : fmt::format("the guard '{}' did not hold", guard),
-               format_duration(timeout),
-               missing.empty()
-                   ? "the conditions for starting the fault (steady state, abort_if and guards) were met, but not for long enough"
-                   : missing)});
+      return run.log.end_with({FindingCode::kNotSteady,
+                               fmt::format("{} within {}: {}; no fault was injected",
+                                           guard.empty() ? "the cluster did not reach its steady state"
+                                                         : fmt::format("the guard '{}' did not hold", guard),
+                                           format_duration(timeout),
+                                           missing.empty() ? "the conditions for starting the fault (steady state, "
+                                                             "abort_if and guards) were met, but not for long enough"
+                                                           : missing)});
     }
     ZQ_RETURN_IF_ERROR(watch.wait(now + kSteadyEach, {}));
   }
@@ -135,14 +127,12 @@ Status wait_for_steady_state(const RunContext& run, Watch& watch, const Plan& pl
 }
 
 Status require_healthy_checks(const RunContext& run, MonoTime since) {
-  auto finding = find_unhealthy_checks(run.experiment, run.hub.series().recent(),
-                                       {"baseline", since, MonoTime::max()});
+  auto finding = find_unhealthy_checks(run.experiment, run.hub.series().recent(), {"baseline", since, MonoTime::max()});
   if (!finding) return {};
   return run.log.end_with(std::move(*finding));
 }
 
-Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation& preparation,
-                         Nanos lead) {
+Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation& preparation, Nanos lead) {
   const PlannedPhase& phase = preparation.plan.phases.front();
   const Nanos length = phase.until - phase.from;
   run.listener.phase(phase.name, length);
@@ -151,8 +141,7 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
   const Watch::Progress progress{.phase = phase.name, .from = baseline.from, .planned = length};
   const std::vector<PlannedPath> paths = planned_paths(run.cluster, preparation.plan);
   // Polling a large fleet would take longer than it saves.
-  if (run.cluster.nodes.size() >= kLargeFleet)
-    ZQ_RETURN_IF_ERROR(watch.wait(baseline.from + kFirstProbes, progress));
+  if (run.cluster.nodes.size() >= kLargeFleet) ZQ_RETURN_IF_ERROR(watch.wait(baseline.from + kFirstProbes, progress));
   while (run.clock.now() < baseline.from + kFirstProbes && !all_flow(paths, watch.poll_paths())) {
     watch.forget_last_poll();  // a first probe in flight is not packet loss
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kFirstProbesEach, progress));
@@ -160,8 +149,7 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
   PathSnapshot before = watch.begin_stage(baseline.from + kCountTimeout);
   // Measure for a minimum time from now, in case a stalled agent delayed the start of the measurement.
   const Nanos least = run.options.pace.paths_before;
-  const MonoTime until =
-      std::max(baseline.from + std::max(length - lead, least), run.clock.now() + least / 2);
+  const MonoTime until = std::max(baseline.from + std::max(length - lead, least), run.clock.now() + least / 2);
   ZQ_RETURN_IF_ERROR(watch.wait(until, progress));
   ZQ_TRY(const PathSnapshot after, watch.end_stage(before, progress));
   baseline.reference = after.since(before);
@@ -173,8 +161,7 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
     run.log.event(EventKind::kUnhealthyBefore, why, node);
   }
   if (Status whole = run.log.end_if_invalid(); !whole) {
-    return tl::unexpected(
-        std::move(whole).error().with_context("network paths are already broken before the fault"));
+    return tl::unexpected(std::move(whole).error().with_context("network paths are already broken before the fault"));
   }
   ZQ_RETURN_IF_ERROR(require_healthy_checks(run, baseline.from));
   return baseline;
@@ -184,8 +171,7 @@ Result<Baseline> measure(const RunContext& run, Watch& watch, const Preparation&
 // "Deployment shop/web".
 bool is_app(const std::string& reported, const AppSpec& app) {
   if (!app.name_space.empty())
-    return reported.ends_with(
-        fmt::format(" {}/{}", app.name_space, kubernetes::workload_name(app)));
+    return reported.ends_with(fmt::format(" {}/{}", app.name_space, kubernetes::workload_name(app)));
   return reported == app.name || reported.ends_with("/" + app.name);
 }
 
@@ -202,18 +188,17 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
   }
   for (const AppSpec& app : run.cluster.apps) {
     if (std::ranges::none_of(facts.apps, [&](const AppFacts& one) { return is_app(one.id, app); }))
-      facts.missing.push_back(
-          fmt::format("{} reports no workload named '{}'", app.system, app.name));
+      facts.missing.push_back(fmt::format("{} reports no workload named '{}'", app.system, app.name));
   }
   const std::set<std::string> zones(plan.blast.zones_cut.begin(), plan.blast.zones_cut.end());
   const Prediction prediction = predict_loss(run.cluster, facts, zones);
   std::vector<std::string> unknown = facts.missing;
   unknown.insert(unknown.end(), prediction.unknown.begin(), prediction.unknown.end());
   if (!unknown.empty()) {
-    return fail(
-        ErrorCode::kUnavailable,
-        "cannot compute predicted_waiting (the app instances that will not fit into the remaining zones): {}; no fault was injected",
-        fmt::join(unknown, "; "));
+    return fail(ErrorCode::kUnavailable,
+                "cannot compute predicted_waiting (the app instances that will not fit into the remaining zones): {}; "
+                "no fault was injected",
+                fmt::join(unknown, "; "));
   }
   // Only apps in the cluster file are measured and counted here, although all apps use capacity.
   unsigned waiting = 0;
@@ -223,11 +208,9 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
     }
   }
   run.records.update([&](RunRecord& record) { record.variables[kPredictedWaiting] = waiting; });
-  run.log.event(
-      EventKind::kBound,
-      fmt::format("{} = {}: instances in {} that do not fit into the free capacity of the "
-                  "other zones (first-fit decreasing)",
-                  kPredictedWaiting, waiting, fmt::join(zones, ", ")));
+  run.log.event(EventKind::kBound, fmt::format("{} = {}: instances in {} that do not fit into the free capacity of the "
+                                               "other zones (first-fit decreasing)",
+                                               kPredictedWaiting, waiting, fmt::join(zones, ", ")));
   return {};
 }
 
@@ -236,16 +219,13 @@ void report_unlisted(const RunContext& run, const Preparation& preparation) {
   const Attribution reported = attribute_containers(run.cluster, preparation.inventories);
   for (const auto& [address, text] : run.hub.systems().unlisted()) {
     const bool is_reported = std::ranges::any_of(reported.nodes, [&](const auto& node) {
-      return node && std::ranges::find(node->addresses, address, &LocalAddress::address) !=
-                         node->addresses.end();
+      return node && std::ranges::find(node->addresses, address, &LocalAddress::address) != node->addresses.end();
     });
-    const bool is_listed =
-        std::ranges::any_of(preparation.plan.address_map,
-                            [&](const auto& entry) { return entry.prefix.contains(address); });
+    const bool is_listed = std::ranges::any_of(preparation.plan.address_map,
+                                               [&](const auto& entry) { return entry.prefix.contains(address); });
     if (is_reported || is_listed) continue;
-    const std::string line =
-        fmt::format("{} at {}, which is missing from {}, so faults ignore that address", text,
-                    address.to_string(), run.cluster.path);
+    const std::string line = fmt::format("{} at {}, which is missing from {}, so faults ignore that address", text,
+                                         address.to_string(), run.cluster.path);
     run.log.event(EventKind::kNote, line);
     run.listener.step(line);
   }
@@ -279,14 +259,12 @@ Result<Baseline> measure_baseline(const RunContext& run, Watch& watch, Preparati
   // Check the zone labels again, because more members of the systems may have reported theirs since planning.
   ZQ_RETURN_IF_ERROR(check_topology_labels(run.cluster, run.hub.systems().topology_labels()));
   report_unlisted(run, preparation);
-  ZQ_RETURN_IF_ERROR(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0},
-                           kAbortConditionGrace));
+  ZQ_RETURN_IF_ERROR(wait_until_well(run, watch, preparation.plan, limits_of(run), Nanos{0}, kAbortConditionGrace));
   ZQ_RETURN_IF_ERROR(look_up_leaders(run, preparation, 1));
   ZQ_RETURN_IF_ERROR(predict_waiting(run, preparation.plan));
   // A fault that cannot be recorded proves nothing, so it is not injected.
   if (!run.recorder.wait_written(kResultsTimeout)) {
-    return run.log.end_with(
-        {FindingCode::kStoreFailed, "cannot write to the results store; no fault was injected"});
+    return run.log.end_with({FindingCode::kStoreFailed, "cannot write to the results store; no fault was injected"});
   }
   ZQ_RETURN_IF_ERROR(check_time(lead));
   return baseline;

@@ -35,8 +35,7 @@ bool Churn::excuse(std::size_t node, const Error& error) {
   run_.fleet.streams().drop(node);
   const std::string& name = run_.cluster.nodes[node].name;
   record({FindingCode::kNodeLost,
-          fmt::format("the run went on without {}, whose agent was lost ({})", name, error.message),
-          name});
+          fmt::format("the run went on without {}, whose agent was lost ({})", name, error.message), name});
   return true;
 }
 
@@ -70,12 +69,10 @@ std::optional<RunFinding> Churn::review(bool is_last) {
   if (lost_.empty() && joiners_.empty()) return std::nullopt;
   const auto refuse = [this](const std::string& node, const char* did, const Status& why) {
     rule_.reset();
-    return RunFinding{
-        FindingCode::kChurnRefused,
-        fmt::format("{} {}; max_churn does not apply: {}", node, did, why.error().message), node};
+    return RunFinding{FindingCode::kChurnRefused,
+                      fmt::format("{} {}; max_churn does not apply: {}", node, did, why.error().message), node};
   };
-  if (const Status reset = reset_rule(); !reset)
-    return RunFinding{FindingCode::kRunError, reset.error().message};
+  if (const Status reset = reset_rule(); !reset) return RunFinding{FindingCode::kRunError, reset.error().message};
   for (const NodeId node : lost_) {
     if (const Status allowed = rule_->lose(node); !allowed)
       return refuse(run_.cluster.nodes[node].name, "was lost", allowed);
@@ -83,11 +80,9 @@ std::optional<RunFinding> Churn::review(bool is_last) {
   const std::set<std::string> recorded = run_.log.findings().nodes(FindingCode::kNodeJoined);
   for (const auto& [name, joiner] : joiners_) {
     if (joiner.addresses.empty() && !is_last) continue;
-    if (const Status allowed = rule_->join(name, joiner); !allowed)
-      return refuse(name, "joined", allowed);
+    if (const Status allowed = rule_->join(name, joiner); !allowed) return refuse(name, "joined", allowed);
     if (recorded.contains(name)) continue;
-    record({FindingCode::kNodeJoined,
-            name + " joined, and the other nodes enforced the faults of its zone", name});
+    record({FindingCode::kNodeJoined, name + " joined, and the other nodes enforced the faults of its zone", name});
   }
   return std::nullopt;
 }

@@ -15,7 +15,8 @@ class Churn {
  public:
   explicit Churn(const RunContext& run) : run_(run) {}
 
-  // Starts tolerating churn if the experiment allows any. Call it after arming, with the plan that the run keeps current.
+  // Starts tolerating churn if the experiment allows any. Call it after arming, with the plan that the run keeps
+  // current.
   Status begin(const Plan& plan);
   // Returns whether the run goes on without an agent that has failed with `error`. It then gets no more calls.
   bool excuse(std::size_t node, const Error& error);
@@ -25,9 +26,7 @@ class Churn {
   // Until the last call, it waits for the address of a member that has none.
   [[nodiscard]] std::optional<RunFinding> review(bool is_last);
 
-  [[nodiscard]] bool has_excused(std::size_t node) const {
-    return lost_.contains(static_cast<NodeId>(node));
-  }
+  [[nodiscard]] bool has_excused(std::size_t node) const { return lost_.contains(static_cast<NodeId>(node)); }
   // Returns whether a lost agent, or the given one, may be alive and still enforce its last fault schedule.
   [[nodiscard]] bool may_enforce(std::optional<std::size_t> node = {}) const;
   // Is empty while no churn is tolerated.

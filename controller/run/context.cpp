@@ -30,9 +30,8 @@ PathStage RunContext::path_stage(const std::string& name) const {
 void RunContext::take_stage(const Plan& plan, const PathSnapshot& reference, const PathStage& stage,
                             const PathSnapshot& first, const PathSnapshot& last) const {
   const MeasureSettings settings{.delay_tolerance = experiment.verify.delay_tolerance};
-  const std::vector<MeasurementRecord> requested =
-      measure_requested({.stage = stage, .reference = reference, .first = first, .last = last},
-                        cluster, plan, settings);
+  const std::vector<MeasurementRecord> requested = measure_requested(
+      {.stage = stage, .reference = reference, .first = first, .last = last}, cluster, plan, settings);
   PathMeasurement measurement = measure_paths(stage, cluster, plan, first, last);
   allow_losses(measurement.records, requested);
   const std::string phase = stage.window ? phase_at(plan, stage.window->from_t) : "";

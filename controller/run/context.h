@@ -32,8 +32,8 @@ struct RunContext : RunWorld {
   [[nodiscard]] PathStage path_stage(const std::string& name) const;
   // Evaluates the path probes of a stage, both reachability and impairments, and adds the findings and records.
   // `reference` has the counters of the stage "before".
-  void take_stage(const Plan& plan, const PathSnapshot& reference, const PathStage& stage,
-                  const PathSnapshot& first, const PathSnapshot& last) const;
+  void take_stage(const Plan& plan, const PathSnapshot& reference, const PathStage& stage, const PathSnapshot& first,
+                  const PathSnapshot& last) const;
 
   // Returns a lookup of the systems' current leaders.
   [[nodiscard]] LiveCluster live_cluster() const;

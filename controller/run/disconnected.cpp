@@ -24,8 +24,7 @@ Result<std::vector<std::string>> Disconnected::leave_due(const Plan& plan, MonoT
     const std::string& name = cluster_.nodes[node].name;
     const Result<bool> done = streams_.has_hung_up(node);
     if (!done) {
-      return fail(ErrorCode::kUnavailable,
-                  "lost the connection to {} before its faults started: {}", name,
+      return fail(ErrorCode::kUnavailable, "lost the connection to {} before its faults started: {}", name,
                   done.error().message);
     }
     if (*done) {
@@ -33,10 +32,9 @@ Result<std::vector<std::string>> Disconnected::leave_due(const Plan& plan, MonoT
       silent_.insert(node);
       left.push_back(name);
     } else if (now >= fault_at + from + kGoodbye) {  // the fault broke the agent's stream
-      return fail(
-          ErrorCode::kUnavailable,
-          "{} was disconnected by the fault before it had sent all observations; is the machine overloaded?",
-          name);
+      return fail(ErrorCode::kUnavailable,
+                  "{} was disconnected by the fault before it had sent all observations; is the machine overloaded?",
+                  name);
     }
   }
   return left;
@@ -74,8 +72,8 @@ std::vector<std::string> Disconnected::give_up() {
   return names;
 }
 
-bool Disconnected::keep_stage(const PathStage& stage, const PathSnapshot& first,
-                              const PathSnapshot& last, Nanos from, Nanos until) {
+bool Disconnected::keep_stage(const PathStage& stage, const PathSnapshot& first, const PathSnapshot& last, Nanos from,
+                              Nanos until) {
   if (silent_.empty()) return false;
   stages_.push_back({.stage = stage, .first = first, .last = last, .from = from, .until = until});
   return true;

@@ -16,11 +16,7 @@ class Disconnected {
  public:
   // `run` must outlive this object.
   explicit Disconnected(const RunContext& run)
-      : cluster_(run.cluster),
-        clock_(run.clock),
-        streams_(run.fleet.streams()),
-        hub_(run.hub),
-        paths_(run) {}
+      : cluster_(run.cluster), clock_(run.clock), streams_(run.fleet.streams()), hub_(run.hub), paths_(run) {}
 
   // Closes the streams of agents whose faults are about to start, and returns the names of the newly disconnected
   // nodes. Fails with kUnavailable if an agent had not sent all its observations when its faults started.
@@ -34,8 +30,7 @@ class Disconnected {
   // Returns the nodes whose path probe counters cannot be polled now, because of the disconnection.
   [[nodiscard]] const std::set<NodeId>& silent() const { return silent_; }
   // Keeps a path measurement (times since the fault's start) until missing counters arrive. False if none are missing.
-  bool keep_stage(const PathStage& stage, const PathSnapshot& first, const PathSnapshot& last,
-                  Nanos from, Nanos until);
+  bool keep_stage(const PathStage& stage, const PathSnapshot& first, const PathSnapshot& last, Nanos from, Nanos until);
   // Merges the buffered probe counters once all disconnected agents have sent them. Returns true if nothing is missing.
   bool take_in();
   struct KeptStage {

@@ -56,23 +56,19 @@ class Sustained {
   // Sends the fault schedules, which the nodes must have by `needed`. `instant` says what happens then, for messages:
   // "the fault starts". Fails with kTimeout if an agent was too slow and no other error occurred.
   Status load(MonoTime needed, const std::string& instant) {
-    const bool impairs = std::ranges::any_of(
-        plan_.schedules, [](const auto& schedule) { return !schedule.entries.empty(); });
+    const bool impairs =
+        std::ranges::any_of(plan_.schedules, [](const auto& schedule) { return !schedule.entries.empty(); });
     if (!impairs && preparation_.steps.agents.empty() && !has_loaded_) return {};
     ZQ_ASSERT(run_.fleet.faults().may_be_armed() && fault_.clocks.size() == plan_.schedules.size());
     const bool replaces = std::exchange(has_loaded_, true);
-    run_.listener.step(
-        fmt::format("{} in {}", instant, format_duration(needed - run_.clock.now())));
+    run_.listener.step(fmt::format("{} in {}", instant, format_duration(needed - run_.clock.now())));
     // Keep a third of the time until `needed`: if one agent is slow, the fault must be postponed on all others.
-    const Nanos timeout =
-        std::max<Nanos>(kLoadTimeout, std::chrono::round<std::chrono::milliseconds>(
-                                          (needed - run_.clock.now() - 2 * fan_out_) * 2 / 3));
-    auto requests =
-        load_requests(plan_, run_.fleet.run(), fault_.at, fault_.clocks, preparation_.steps.agents,
-                      disconnection_of(run_.cluster, plan_, first_stage_));
+    const Nanos timeout = std::max<Nanos>(kLoadTimeout, std::chrono::round<std::chrono::milliseconds>(
+                                                            (needed - run_.clock.now() - 2 * fan_out_) * 2 / 3));
+    auto requests = load_requests(plan_, run_.fleet.run(), fault_.at, fault_.clocks, preparation_.steps.agents,
+                                  disconnection_of(run_.cluster, plan_, first_stage_));
     for (std::size_t i = 0; i < requests.size(); ++i)
-      requests[i].set_deadline_mono_ns(
-          to_ns(run_.clock.now() + timeout + fan_out_ + fault_.clocks[i].offset));
+      requests[i].set_deadline_mono_ns(to_ns(run_.clock.now() + timeout + fan_out_ + fault_.clocks[i].offset));
     const auto replies = run_.fleet.faults().load(requests, timeout);
     Status slow;
     for (std::size_t i = 0; i < replies.size(); ++i) {
@@ -80,18 +76,17 @@ class Sustained {
       if (!replies[i]) {
         if (watch_.churn().excuse(i, replies[i].error())) continue;
         const bool is_slow = replies[i].error().code == ErrorCode::kTimeout;
-        slow = fail(is_slow ? ErrorCode::kTimeout : ErrorCode::kUnavailable,
-                    "cannot load the fault schedule: {}", replies[i].error().message);
+        slow = fail(is_slow ? ErrorCode::kTimeout : ErrorCode::kUnavailable, "cannot load the fault schedule: {}",
+                    replies[i].error().message);
         if (is_slow) continue;
         return slow;
       }
       const ClockEstimate& clock = fault_.clocks[i];
       const MonoTime loaded = mono_from_ns(replies[i]->loaded_mono_ns()) - clock.offset;
       if (loaded + clock.uncertainty >= needed) {
-        return fail(
-            ErrorCode::kUnavailable,
-            "{} loaded its fault schedule {} after the time at which {}; is the machine overloaded?",
-            run_.cluster.nodes[i].name, format_duration(loaded - needed), instant);
+        return fail(ErrorCode::kUnavailable,
+                    "{} loaded its fault schedule {} after the time at which {}; is the machine overloaded?",
+                    run_.cluster.nodes[i].name, format_duration(loaded - needed), instant);
       }
     }
     if (replaces && watch_.churn().may_enforce()) {
@@ -100,27 +95,24 @@ class Sustained {
            "the fault schedule changed, but an agent that was just lost may still enforce the old one"});
     }
     ZQ_RETURN_IF_ERROR(std::move(slow));
-    run_.log.event(EventKind::kFault,
-                   fmt::format("all nodes loaded their fault schedules {} before {}",
-                               format_duration(needed - run_.clock.now()), instant));
+    run_.log.event(EventKind::kFault, fmt::format("all nodes loaded their fault schedules {} before {}",
+                                                  format_duration(needed - run_.clock.now()), instant));
     return {};
   }
 
   // Waits for the fault's start and then until the last fault phase ends.
   Status run_phases() {
     const Watch::During monitors(
-        watch_,
-        {{.check = [this](const Watch::Turn& turn) { return fault_.steps->take_due(turn.now); }},
-         {.check = [this](const Watch::Turn&) { return record_counters(); },
-          .every = kCountersEach + kCheckPauseFactor * fan_out_,
-          .due = fault_.at + kFirstCounters + kCheckPauseFactor * fan_out_},
-         {.check = [this](const Watch::Turn&) { return follow_leaders(); }},
-         {.check = [this](const Watch::Turn&) { return leave_disconnected(); }},
-         {.check = [this](const Watch::Turn& turn) { return check_limits(turn.progress.phase); },
-          .every = kLimitsEach}});
+        watch_, {{.check = [this](const Watch::Turn& turn) { return fault_.steps->take_due(turn.now); }},
+                 {.check = [this](const Watch::Turn&) { return record_counters(); },
+                  .every = kCountersEach + kCheckPauseFactor * fan_out_,
+                  .due = fault_.at + kFirstCounters + kCheckPauseFactor * fan_out_},
+                 {.check = [this](const Watch::Turn&) { return follow_leaders(); }},
+                 {.check = [this](const Watch::Turn&) { return leave_disconnected(); }},
+                 {.check = [this](const Watch::Turn& turn) { return check_limits(turn.progress.phase); },
+                  .every = kLimitsEach}});
     const PlannedPhase baseline = plan_.phases.front();
-    ZQ_RETURN_IF_ERROR(watch_.wait(fault_.at,
-                         {baseline.name, fault_.before.from, baseline.until - baseline.from}));
+    ZQ_RETURN_IF_ERROR(watch_.wait(fault_.at, {baseline.name, fault_.before.from, baseline.until - baseline.from}));
     run_.records.put_phase(baseline, fault_.before.from, fault_.at);
     run_.hub.series().keep(fault_.at - Nanos{1});  // the baseline's final end
     for (current_ = 1; current_ + 1 < plan_.phases.size(); ++current_) {
@@ -158,8 +150,8 @@ class Sustained {
   Status leave_disconnected() {
     ZQ_TRY(const std::vector<std::string> left, watch_.disconnected().leave_due(plan_, fault_.at));
     if (left.empty()) return {};
-    run_.log.event(EventKind::kFault, fmt::format("disconnected from the controller as planned: {}",
-                                                  fmt::join(left, ", ")));
+    run_.log.event(EventKind::kFault,
+                   fmt::format("disconnected from the controller as planned: {}", fmt::join(left, ", ")));
     return {};
   }
 
@@ -196,9 +188,8 @@ class Sustained {
       if (status) continue;
       run_.log.blame({.guard = limit.title()});
       if (status.error().code != ErrorCode::kRefused) return status;
-      return run_.log.end_with(
-          {limit.title().empty() ? FindingCode::kAbortLimit : FindingCode::kGuardBroken,
-           status.error().message + run_.hub.own_troubles(limit.condition(), context, series)});
+      return run_.log.end_with({limit.title().empty() ? FindingCode::kAbortLimit : FindingCode::kGuardBroken,
+                                status.error().message + run_.hub.own_troubles(limit.condition(), context, series)});
     }
     return {};
   }
@@ -208,8 +199,7 @@ class Sustained {
     const MonoTime t = fault_.at;
     const std::vector<CappedBoundary> boundaries = capped_boundaries(window);
     // Bulk data in a rate-limited queue delays the probes, so throughput is measured after they are counted.
-    const Nanos bulk =
-        throughput_time(boundaries.size(), window.until - window.from - kShortestMeasured);
+    const Nanos bulk = throughput_time(boundaries.size(), window.until - window.from - kShortestMeasured);
     ZQ_RETURN_IF_ERROR(watch_.wait(t + window.from, progress(phase)));
     const PathSnapshot first = watch_.begin_stage(t + window.until - bulk - kMeasureSettle);
     if (const auto& condition = run_.experiment.find_phase(phase.name)->until) {
@@ -222,10 +212,8 @@ class Sustained {
     const PathSnapshot last = watch_.poll_paths(t + window.end - bulk - kMeasureSettle);
     if (run_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
     PathStage stage = run_.path_stage(window.stage);
-    stage.window = PathStage::Inside{.from = t + window.begin,
-                                     .until = t + window.end,
-                                     .from_t = window.begin,
-                                     .until_t = window.end};
+    stage.window = PathStage::Inside{
+        .from = t + window.begin, .until = t + window.end, .from_t = window.begin, .until_t = window.end};
     stage.flow_seed = fault_.before.flow_seed;
     if (!watch_.disconnected().keep_stage(stage, first, last, window.from, window.until)) {
       run_.take_stage(preparation_.plan, fault_.before.reference, stage, first, last);
@@ -245,8 +233,8 @@ class Sustained {
     const Nanos end = run_.clock.now() + until_end_ - fault_.at;
     if (end >= window.until) return {};
     ZQ_RETURN_IF_ERROR(plan_shorter_phase(run_, preparation_, current_, end));
-    run_.log.event(EventKind::kFault, fmt::format("phase '{}' ends because '{}' is true",
-                                                  phase.name, condition.text()));
+    run_.log.event(EventKind::kFault,
+                   fmt::format("phase '{}' ends because '{}' is true", phase.name, condition.text()));
     return load_new_end(phase, window);
   }
 
@@ -278,8 +266,7 @@ class Sustained {
         const Nanos end = run_.clock.now() + until_end_ - fault_.at;
         return end < window.until ? end_early(phase, window, end) : Status{};
       }
-      const Nanos pause =
-          std::max(kDecidedCheckInterval, kCheckPauseFactor * (run_.clock.now() - now));
+      const Nanos pause = std::max(kDecidedCheckInterval, kCheckPauseFactor * (run_.clock.now() - now));
       ZQ_RETURN_IF_ERROR(watch_.wait(std::min(latest, run_.clock.now() + pause), progress(phase)));
     }
     return {};
@@ -291,8 +278,7 @@ class Sustained {
     if (watch_.churn().may_enforce()) return std::nullopt;
     if (!can_end_early(plan_, run_.clock.now() - fault_.at)) return std::nullopt;
     const auto* const history = run_.hub.series().history();
-    if (!history ||
-        !rest_is_decided(run_.experiment, run_.judge_context_so_far(plan_, phase.name), *history)) {
+    if (!history || !rest_is_decided(run_.experiment, run_.judge_context_so_far(plan_, phase.name), *history)) {
       return std::nullopt;
     }
     Nanos latest{};
@@ -322,8 +308,8 @@ class Sustained {
     for (const Phase& phase : run_.experiment.phases) {
       for (const Fault& fault : phase.faults) sum = sum || fault.cross_section_bps > 0;
     }
-    std::vector<CappedBoundary> boundaries = find_capped_boundaries(
-        run_.cluster, plan_, run_.options.arm.probe_port, window.begin, window.end, sum);
+    std::vector<CappedBoundary> boundaries =
+        find_capped_boundaries(run_.cluster, plan_, run_.options.arm.probe_port, window.begin, window.end, sum);
     for (CappedBoundary& boundary : boundaries) {
       for (const PlannedPath& path : boundary.paths) {
         const Nanos before{fault_.before.reference.at(path.key).rtt.p50_ns()};
@@ -344,14 +330,11 @@ class Sustained {
         const PlannedPath& path = boundary.paths.front();
         run_.log.add(
             {FindingCode::kThroughputNotMeasured,
-             fmt::format(
-                 "{}: the phase is too short to measure the throughput of {} -> {}{}; make it {} "
-                 "longer",
-                 window.stage, run_.cluster.nodes[path.key.from].name,
-                 run_.cluster.nodes[path.key.to].name,
-                 left == 1 ? "" : fmt::format(" and {} more pairs of node groups", left - 1),
-                 format_duration(
-                     std::chrono::ceil<std::chrono::milliseconds>(now + left * kEach - end))),
+             fmt::format("{}: the phase is too short to measure the throughput of {} -> {}{}; make it {} "
+                         "longer",
+                         window.stage, run_.cluster.nodes[path.key.from].name, run_.cluster.nodes[path.key.to].name,
+                         left == 1 ? "" : fmt::format(" and {} more pairs of node groups", left - 1),
+                         format_duration(std::chrono::ceil<std::chrono::milliseconds>(now + left * kEach - end))),
              {},
              phase.name});
         break;
@@ -385,28 +368,25 @@ class Sustained {
       const Result<double>& bps = throughput[path.key.from];
       if (!bps) {
         run_.log.add({FindingCode::kThroughputNotMeasured,
-                      fmt::format("{}: cannot measure the throughput of {} -> {}: {}", window.stage,
-                                  from.name, to.name, bps.error().message),
+                      fmt::format("{}: cannot measure the throughput of {} -> {}: {}", window.stage, from.name, to.name,
+                                  bps.error().message),
                       {},
                       phase_at(plan_, window.begin)});
         return;
       }
       total += *bps;
-      samples.push_back(
-          {"net.throughput_mbps",
-           {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
-           run_.clock.now(),
-           *bps / 1e6});
+      samples.push_back({"net.throughput_mbps",
+                         {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
+                         run_.clock.now(),
+                         *bps / 1e6});
     }
     run_.hub.add(samples, kThroughputStale);
     const std::size_t senders = boundary.paths.size();
     const PlannedPath& path = boundary.paths.front();
     run_.log.add_measurements(
-        {throughput_record(
-            window.stage, run_.cluster.nodes[path.key.from].name,
-            run_.cluster.nodes[path.key.to].name,
-            senders > 1 ? fmt::format("{} senders at once", senders) : path.address.to_string(),
-            boundary.rate_bps, total, boundary.held_back)},
+        {throughput_record(window.stage, run_.cluster.nodes[path.key.from].name, run_.cluster.nodes[path.key.to].name,
+                           senders > 1 ? fmt::format("{} senders at once", senders) : path.address.to_string(),
+                           boundary.rate_bps, total, boundary.held_back)},
         phase_at(plan_, window.begin));
   }
 
@@ -455,24 +435,20 @@ FaultInForce set_fault(const RunContext& run, const Preparation& preparation, Ba
     const std::string end = record.error.empty() ? "done" : record.error;
     // The controller runs these hooks and testbed actions itself, so they appear in no agent's audit log.
     run.fleet.note(record.step + " on " + record.node, record.done_mono_ns ? end : "due");
-    if (record.done_mono_ns)
-      run.log.event(EventKind::kProcess, record.step + ": " + end, record.node);
+    if (record.done_mono_ns) run.log.event(EventKind::kProcess, record.step + ": " + end, record.node);
   };
   const auto is_written = [&run] { return run.recorder.wait_written(kRecordWait); };
-  fault.steps = std::make_unique<ProcessSteps>(
-      run.cluster, run.clock, run.site, preparation.steps.controller, fault.at,
-      ProcessSteps::Log{.put = put, .is_written = is_written});
+  fault.steps = std::make_unique<ProcessSteps>(run.cluster, run.clock, run.site, preparation.steps.controller, fault.at,
+                                               ProcessSteps::Log{.put = put, .is_written = is_written});
   return fault;
 }
 
-Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparation,
-                     FaultInForce& fault) {
+Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault) {
   Sustained sustained(run, watch, preparation, fault);
   for (int postponed = 0;; ++postponed) {
     const Status loaded = sustained.load(fault.at, "the fault starts");
     if (loaded) break;
-    if (loaded.error().code != ErrorCode::kTimeout || postponed == kMostPostponements)
-      return loaded;
+    if (loaded.error().code != ErrorCode::kTimeout || postponed == kMostPostponements) return loaded;
     if (run.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
     fault.before.lead *= kLeadFactor;
     if (const auto& allows = run.options.may_impair)

@@ -33,8 +33,7 @@ SelectedNames read_names(const nlohmann::json& selections, const std::vector<Nod
 }
 
 // Reads the selections of the stored plan: those of the whole run, and those that differ in a phase.
-Status read_selections(const RunRecord& record, const std::vector<NodeRecord>& nodes,
-                       JudgeContext& context) {
+Status read_selections(const RunRecord& record, const std::vector<NodeRecord>& nodes, JudgeContext& context) {
   if (record.plan_json.empty()) return {};
   const auto plan = parse_json(record.plan_json);
   if (plan.is_discarded()) {
@@ -59,20 +58,18 @@ std::string definition(const Expectation& expectation) {
   if (!expectation.among.empty()) {
     Expectation statement = expectation;
     statement.among.clear();
-    return fmt::format("the first of {} without: {}", fmt::join(expectation.among, ", "),
-                       definition(statement));
+    return fmt::format("the first of {} without: {}", fmt::join(expectation.among, ", "), definition(statement));
   }
   const std::string& condition = expectation.condition.text();
   const std::string_view key = kTemporalKeys[static_cast<std::size_t>(expectation.temporal)];
   if (!expectation.within) return fmt::format("{} {}", key, condition);
-  return fmt::format("{}{} within {}", expectation.temporal == Temporal::kOnce ? "once " : "",
-                     condition, expectation.within->text());
+  return fmt::format("{}{} within {}", expectation.temporal == Temporal::kOnce ? "once " : "", condition,
+                     expectation.within->text());
 }
 
 bool is_about_writes(const Expectation& expectation) {
   const std::vector<std::string> signals = expectation.condition.signals();
-  return std::ranges::all_of(
-      signals, [](const std::string& signal) { return signal.starts_with("write."); });
+  return std::ranges::all_of(signals, [](const std::string& signal) { return signal.starts_with("write."); });
 }
 
 // Returns whether the expectation uses a counter that accumulates over the run, as user-defined values may.
@@ -92,15 +89,13 @@ bool is_about(const Expectation& expectation, const std::string& phase) {
 // Returns whether an expectation with a time limit is met, and has stayed true long enough to end `phase` early.
 bool has_settled(Expectation expectation, const std::string& phase, const JudgeContext& context,
                  std::span<const Series> series) {
-  const bool holds_on =
-      expectation.temporal == Temporal::kEventually && is_about(expectation, phase);
+  const bool holds_on = expectation.temporal == Temporal::kEventually && is_about(expectation, phase);
   if (holds_on) expectation.hold = std::max(expectation.hold, kEarlyEndHold);
   return judge_expectation(expectation, context, series).kind == VerdictKind::kConfirmed;
 }
 
 // Builds the context for evaluating the expectations of a stored run.
-Result<JudgeContext> context_of(const Store& store, const RunRecord& record,
-                                const Experiment& experiment,
+Result<JudgeContext> context_of(const Store& store, const RunRecord& record, const Experiment& experiment,
                                 std::span<const Deviation> deviations) {
   ZQ_TRY(const std::vector<NodeRecord> nodes, store.nodes(record.id));
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(record.id));
@@ -113,8 +108,7 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record,
 }
 
 // Reads only the series that can affect the expectations' verdicts, which are few of those of a large cluster.
-Result<std::vector<Series>> series_to_judge(const Store& store, RunId run,
-                                            const Experiment& experiment,
+Result<std::vector<Series>> series_to_judge(const Store& store, RunId run, const Experiment& experiment,
                                             const JudgeContext& context) {
   std::vector<std::string> signals{std::string(kCpuWait)};
   const auto add = [&](const Expectation& expectation) {
@@ -123,8 +117,7 @@ Result<std::vector<Series>> series_to_judge(const Store& store, RunId run,
       // find_unhealthy_checks() needs the check's own result.
       if (const auto check = own_signal(signal)) signals.push_back(fmt::format("{}.ok", *check));
     }
-    if (expectation.within)
-      std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
+    if (expectation.within) std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
   };
   for (const Expectation& expectation : experiment.expectations) add(expectation);
   for (const KnownDeviation& deviation : context.known_deviations) add(deviation.instead);
@@ -136,11 +129,9 @@ Findings findings_with_proofs(const RunReport& report) {
   Findings findings = findings_in(report.events);
   for (const FaultProof& proof : prove_faults(report)) {
     if (proof.status != ProofStatus::kUnproven || !proof.findings.all().empty()) continue;
-    findings.add(
-        {FindingCode::kFaultNotHit,
-         fmt::format(
-             "no packet counter, and no record of a process being killed, stopped or paused, proves that this fault took effect: {}",
-             proof.name())});
+    findings.add({FindingCode::kFaultNotHit, fmt::format("no packet counter, and no record of a process being killed, "
+                                                         "stopped or paused, proves that this fault took effect: {}",
+                                                         proof.name())});
   }
   return findings;
 }
@@ -173,14 +164,11 @@ VerdictRecord verdict_record(const Verdict& verdict, const Expectation& expectat
           .deciding_series = verdict.deciding_series};
 }
 
-// Returns the invariants that must hold for a pass: the expected ones, those that a workload's client tests and that are
-// undecided, and violated ones of safety, unless an expectation already fails the run.
-std::vector<Invariant> required_invariants(const Experiment& experiment, const Invariants& found,
-                                           bool has_failed) {
+// Returns the invariants that must hold for a pass: the expected ones, those that a workload's client tests and that
+// are undecided, and violated ones of safety, unless an expectation already fails the run.
+std::vector<Invariant> required_invariants(const Experiment& experiment, const Invariants& found, bool has_failed) {
   std::vector<Invariant> required = experiment.invariants;
-  const auto is_open = [&](Invariant code) {
-    return !found.held.contains(code) && found.find(code) == nullptr;
-  };
+  const auto is_open = [&](Invariant code) { return !found.held.contains(code) && found.find(code) == nullptr; };
   for (const Workload& workload : experiment.workloads) {
     if (workload.kind == WorkloadKind::kWrites && is_open(Invariant::kWritesLost))
       add_once(required, Invariant::kWritesLost);
@@ -198,20 +186,17 @@ std::vector<Invariant> required_invariants(const Experiment& experiment, const I
 }
 
 // A violation of safety is a fact whatever caused it. Others count only with a proven fault and enough CPU.
-Verdict judge_invariant(Invariant code, const Invariants& found, const RunReport& report,
-                        bool is_proven) {
+Verdict judge_invariant(Invariant code, const Invariants& found, const RunReport& report, bool is_proven) {
   Verdict verdict;
   verdict.expectation = to_string(code);
   verdict.code = found.held.contains(code) ? VerdictCode::kHeld : VerdictCode::kNoData;
-  verdict.evidence = found.held.contains(code) ? type_of(code).holds
-                                               : "the run did not observe enough to decide this";
+  verdict.evidence = found.held.contains(code) ? type_of(code).holds : "the run did not observe enough to decide this";
   if (const InvariantViolation* const violation = found.find(code)) {
     verdict.code = VerdictCode::kViolated;
     verdict.evidence = violation->text;
     verdict.at = mono_from_ns(violation->from_mono_ns);
     if (type_of(code).of != InvariantClass::kSafety) {
-      if (ran_short_of_cpu(report.run, report.phases, report.series))
-        verdict.code = VerdictCode::kShortOfCpu;
+      if (ran_short_of_cpu(report.run, report.phases, report.series)) verdict.code = VerdictCode::kShortOfCpu;
       if (!is_proven) verdict.code = VerdictCode::kFaultUnproven;
     }
   }
@@ -230,8 +215,7 @@ VerdictRecord invariant_record(const Verdict& verdict, Invariant code) {
 Standing standing_of(const Expectation& expectation, const Verdict& verdict, bool phase_is_over) {
   switch (verdict.kind) {
     case VerdictKind::kConfirmed:
-      return expectation.temporal == Temporal::kOnce || phase_is_over ? Standing::kCameTrue
-                                                                      : Standing::kHolds;
+      return expectation.temporal == Temporal::kOnce || phase_is_over ? Standing::kCameTrue : Standing::kHolds;
     case VerdictKind::kRefuted:
       // If `tolerate` is a percentage of the phase, the tolerated violation time grows until the phase ends.
       return expectation.tolerate.share > 0 && !phase_is_over ? Standing::kOpen : Standing::kFailed;
@@ -246,14 +230,13 @@ Standing standing_of(const Expectation& expectation, const Verdict& verdict, boo
 
 }  // namespace
 
-std::optional<RunFinding> find_unhealthy_checks(const Experiment& experiment,
-                                                std::span<const Series> series,
+std::optional<RunFinding> find_unhealthy_checks(const Experiment& experiment, std::span<const Series> series,
                                                 const PhaseWindow& baseline) {
   const auto names = checks_never_healthy(experiment, series, baseline.from, baseline.until);
   if (names.empty()) return std::nullopt;
-  return RunFinding{FindingCode::kCheckNeverHealthy,
-                    fmt::format("the health check '{}' was healthy on no node during the baseline",
-                                fmt::join(names, "', '"))};
+  return RunFinding{
+      FindingCode::kCheckNeverHealthy,
+      fmt::format("the health check '{}' was healthy on no node during the baseline", fmt::join(names, "', '"))};
 }
 
 Judged summarise(std::vector<Verdict> verdicts) {
@@ -276,8 +259,7 @@ Judged summarise(std::vector<Verdict> verdicts) {
   return judged;
 }
 
-Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record,
-                                                  const Experiment& experiment,
+Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record, const Experiment& experiment,
                                                   std::span<const Deviation> deviations) {
   std::vector<KnownDeviation> known;
   const std::string name = std::filesystem::path(record.experiment_path).stem().string();
@@ -288,8 +270,9 @@ Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record,
   if (of_experiment.empty()) return known;
   auto cluster = parse_cluster_offline(record.cluster_text, record.cluster_path);
   if (!cluster) {
-    return tl::unexpected<Error>(std::move(cluster).error().with_context(
-        "cannot look up known deviations (documented bugs of the tested versions) for the cluster file stored with the run"));
+    return tl::unexpected<Error>(
+        std::move(cluster).error().with_context("cannot look up known deviations (documented bugs of the tested "
+                                                "versions) for the cluster file stored with the run"));
   }
   for (const Deviation* const deviation : of_experiment) {
     const bool affected = std::ranges::any_of(cluster->systems, [&](const SystemSpec& system) {
@@ -297,11 +280,9 @@ Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record,
       return system.kind == deviation->system && version != record.versions.end() &&
              deviation->versions.contains(version->second);
     });
-    const auto expected =
-        std::ranges::find(experiment.expectations, deviation->expectation, &Expectation::id);
+    const auto expected = std::ranges::find(experiment.expectations, deviation->expectation, &Expectation::id);
     if (!affected || expected == experiment.expectations.end()) continue;
-    KnownDeviation found{
-        .id = deviation->id, .expectation = deviation->expectation, .instead = deviation->instead};
+    KnownDeviation found{.id = deviation->id, .expectation = deviation->expectation, .instead = deviation->instead};
     if (found.instead.during.empty()) found.instead.during = expected->during;
     known.push_back(std::move(found));
   }
@@ -369,8 +350,7 @@ std::string_view to_string(Standing standing) {
   return kNames[static_cast<std::size_t>(standing)];
 }
 
-Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run,
-                                           const Experiment& experiment,
+Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run, const Experiment& experiment,
                                            std::span<const Deviation> deviations, MonoTime now) {
   ZQ_TRY(const RunRecord record, store.run(run));
   ZQ_TRY(JudgeContext context, context_of(store, record, experiment, deviations));
@@ -382,39 +362,33 @@ Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run,
   }
   std::vector<Standing> standings;
   for (const Expectation& expectation : experiment.expectations) {
-    const std::string& phase =
-        expectation.among.empty() ? expectation.during : expectation.among.front();
-    const bool begun =
-        std::ranges::find(context.phases, phase, &PhaseWindow::name) != context.phases.end();
+    const std::string& phase = expectation.among.empty() ? expectation.during : expectation.among.front();
+    const bool begun = std::ranges::find(context.phases, phase, &PhaseWindow::name) != context.phases.end();
     const bool is_over = over.contains(expectation.through.empty() ? phase : expectation.through);
-    standings.push_back(
-        begun ? standing_of(expectation, judge_expectation(expectation, context, series), is_over)
-              : Standing::kLater);
+    standings.push_back(begun ? standing_of(expectation, judge_expectation(expectation, context, series), is_over)
+                              : Standing::kLater);
   }
   return standings;
 }
 
-bool all_is_decided(const Experiment& experiment, const JudgeContext& context,
-                    std::span<const Series> series, bool writes_are_read_back) {
+bool all_is_decided(const Experiment& experiment, const JudgeContext& context, std::span<const Series> series,
+                    bool writes_are_read_back) {
   const std::string& recovery = context.phases.back().name;
-  return writes_are_read_back &&
-         std::ranges::all_of(experiment.expectations, [&](const Expectation& expectation) {
+  return writes_are_read_back && std::ranges::all_of(experiment.expectations, [&](const Expectation& expectation) {
            if (!is_about(expectation, recovery)) return true;
            return expectation.has_bound() ? has_settled(expectation, recovery, context, series)
                                           : is_about_writes(expectation);
          });
 }
 
-bool needs_longer_recovery(const Experiment& experiment, const JudgeContext& context,
-                           std::span<const Series> series) {
+bool needs_longer_recovery(const Experiment& experiment, const JudgeContext& context, std::span<const Series> series) {
   return std::ranges::any_of(experiment.expectations, [&](const Expectation& one) {
     return one.has_bound() && one.last_phase() == context.phases.back().name &&
            judge_expectation(one, context, series).code == VerdictCode::kPhaseTooShort;
   });
 }
 
-bool rest_is_decided(const Experiment& experiment, const JudgeContext& context,
-                     std::span<const Series> series) {
+bool rest_is_decided(const Experiment& experiment, const JudgeContext& context, std::span<const Series> series) {
   const std::string& phase = context.phases.back().name;
   const std::string& recovery = experiment.phases.back().name;
   const auto concerned = [&](const Expectation& one) { return is_about(one, phase); };

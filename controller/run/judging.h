@@ -40,14 +40,12 @@ enum class Standing {
 [[nodiscard]] std::string_view to_string(Standing standing);
 
 // Returns the provisional state of each expectation, in order. Only judge_recorded() gives final verdicts.
-Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run,
-                                           const Experiment& experiment,
+Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run, const Experiment& experiment,
                                            std::span<const Deviation> deviations, MonoTime now);
 
 // Returns the deviations (known bugs) that match the run's system versions and the experiment's file name. Fails with
 // kInput if some match the name and the recorded cluster file cannot be parsed.
-Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record,
-                                                  const Experiment& experiment,
+Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record, const Experiment& experiment,
                                                   std::span<const Deviation> deviations);
 
 // Returns a finding if an expectation uses a health check that was never healthy on any node during the baseline.

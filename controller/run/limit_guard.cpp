@@ -21,10 +21,8 @@ constexpr const char* kLoss = "net.loss";
 
 // Returns the series that the path probes would produce in the window: 0 for partitioned paths and `others_reachable`
 // for the rest. Disconnected nodes report nothing, so their paths are omitted.
-std::vector<Series> series_of_paths(const Cluster& cluster, const Plan& plan,
-                                    const std::vector<PlannedPath>& paths,
-                                    const MeasureWindow& window,
-                                    std::optional<double> others_reachable) {
+std::vector<Series> series_of_paths(const Cluster& cluster, const Plan& plan, const std::vector<PlannedPath>& paths,
+                                    const MeasureWindow& window, std::optional<double> others_reachable) {
   const PathStage stage{.name = window.stage,
                         .window = PathStage::Inside{.from = MonoTime{window.begin},
                                                     .until = MonoTime{window.end},
@@ -32,8 +30,7 @@ std::vector<Series> series_of_paths(const Cluster& cluster, const Plan& plan,
                                                     .until_t = window.end}};
   std::map<std::pair<NodeId, NodeId>, bool> cut;
   for (const PlannedPath& path : paths) {
-    if (plan.disconnected.contains(path.key.from) || plan.disconnected.contains(path.key.to))
-      continue;
+    if (plan.disconnected.contains(path.key.from) || plan.disconnected.contains(path.key.to)) continue;
     bool& one = cut[{path.key.from, path.key.to}];
     one = one || requested_in(stage, plan, path).cut;
   }
@@ -41,12 +38,10 @@ std::vector<Series> series_of_paths(const Cluster& cluster, const Plan& plan,
   for (const auto& [nodes, is_cut] : cut) {
     const std::optional<double> reachable = is_cut ? 0 : others_reachable;
     const auto add = [&](const char* signal, std::optional<double> value) {
-      all.push_back(
-          {.signal = signal,
-           .labels = path_labels(cluster, nodes.first, nodes.second),
-           .stale_after = {},
-           .segments = {
-               {.from = MonoTime{window.begin}, .last = MonoTime{window.end}, .value = value}}});
+      all.push_back({.signal = signal,
+                     .labels = path_labels(cluster, nodes.first, nodes.second),
+                     .stale_after = {},
+                     .segments = {{.from = MonoTime{window.begin}, .last = MonoTime{window.end}, .value = value}}});
     };
     add(kReachable, reachable);
     add(kLoss, reachable ? std::optional(1 - *reachable) : std::nullopt);
@@ -62,8 +57,7 @@ LimitGuard::LimitGuard(const Limits& limits)
 LimitGuard::LimitGuard(const GameDayGuard& guard)
     : condition_(guard.holds), beyond_(false), time_limit_(guard.for_), title_(guard.title) {}
 
-Status LimitGuard::check(const JudgeContext& context, std::span<const Series> series,
-                         MonoTime now) {
+Status LimitGuard::check(const JudgeContext& context, std::span<const Series> series, MonoTime now) {
   ZQ_TRY(const std::optional<bool> holds, evaluate_condition(condition_, context, series, now));
   if (holds && *holds != beyond_) {
     beyond_since_.reset();
@@ -77,10 +71,9 @@ Status LimitGuard::check(const JudgeContext& context, std::span<const Series> se
   if (!since) since = now;
   const Nanos time_limit = beyond ? time_limit_ : std::max(time_limit_, kBlind);
   if (now - *since < time_limit) return {};
-  const std::string what =
-      title_.empty()
-          ? fmt::format("the limit abort_if = \"{}\" was reached", condition_.text())
-          : fmt::format("the guard '{}' {}", title_, holds ? "no longer holds" : "holds");
+  const std::string what = title_.empty()
+                               ? fmt::format("the limit abort_if = \"{}\" was reached", condition_.text())
+                               : fmt::format("the guard '{}' {}", title_, holds ? "no longer holds" : "holds");
   if (holds) return fail(ErrorCode::kRefused, "{}", what);
   if (silent.empty()) silent = condition_.signals();
   return fail(ErrorCode::kRefused, "cannot determine whether {}: no data for {}", what,
@@ -99,13 +92,12 @@ std::optional<Nanos> LimitGuard::foresee(const Cluster& cluster, const Plan& pla
   const auto is_beyond = [&](const PlannedPhase& phase, const MeasureWindow& window) {
     // A condition may ignore unknown values, so it must trigger both when the other paths are unknown and when they
     // work.
-    return std::ranges::all_of(
-        std::array<std::optional<double>, 2>{std::nullopt, 1}, [&](auto others) {
-          const auto series = series_of_paths(cluster, plan, paths, window, others);
-          const auto holds = evaluate_condition(condition_, selections.in_phase(phase.name), series,
-                                                MonoTime{window.begin});
-          return holds && *holds == beyond_;
-        });
+    return std::ranges::all_of(std::array<std::optional<double>, 2>{std::nullopt, 1}, [&](auto others) {
+      const auto series = series_of_paths(cluster, plan, paths, window, others);
+      const auto holds =
+          evaluate_condition(condition_, selections.in_phase(phase.name), series, MonoTime{window.begin});
+      return holds && *holds == beyond_;
+    });
   };
   std::optional<Nanos> since;
   Nanos end{};  // end of the last window in which the condition triggers

@@ -58,13 +58,11 @@ NodeRecord record_of(const Node& node) {
 
 // Queries and records the agents, and returns each node's capabilities.
 Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run) {
-  run.listener.step(
-      fmt::format("querying the versions and capabilities of {} agents", run.cluster.nodes.size()));
+  run.listener.step(fmt::format("querying the versions and capabilities of {} agents", run.cluster.nodes.size()));
   std::vector<NodeDiagnosis> described;
   for (int attempt = 0; attempt < kDescribeAttempts; ++attempt) {
     described = run.fleet.describe(kAgentsTimeout);
-    if (run.stop.stop_requested() || std::ranges::none_of(described, &NodeDiagnosis::timed_out))
-      break;
+    if (run.stop.stop_requested() || std::ranges::none_of(described, &NodeDiagnosis::timed_out)) break;
   }
   std::vector<std::set<std::string>> capabilities(described.size());
   std::vector<NodeMessage> unfit;
@@ -82,8 +80,7 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
     const zonequake::DescribeReply& reply = described[i].reply;
     if (reply.version().empty()) continue;  // it did not answer
     if (reply.protocol() < kFirstProtocolWithPods && kubernetes::pod_system(run.cluster) != nullptr)
-      unfit.push_back(
-          {node.name + ": its agent is too old to observe Kubernetes; upgrade it", node.name});
+      unfit.push_back({node.name + ": its agent is too old to observe Kubernetes; upgrade it", node.name});
     capabilities[i] = capability_names(reply);
     record.capabilities = capabilities_text(reply);
     record.kernel = reply.kernel();
@@ -91,14 +88,11 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
     record.boot_id = reply.boot_id();
     agent_versions.insert(reply.version());
     if (reply.protocol() < kFirstProtocolWithCrashes) {
-      run.records.update([&](RunRecord& own) {
-        own.versions[kOldAgentProtocol] = std::to_string(reply.protocol());
-      });
+      run.records.update([&](RunRecord& own) { own.versions[kOldAgentProtocol] = std::to_string(reply.protocol()); });
     }
   }
-  run.records.update([&](RunRecord& record) {
-    record.versions["agent"] = fmt::format("{}", fmt::join(agent_versions, " "));
-  });
+  run.records.update(
+      [&](RunRecord& record) { record.versions["agent"] = fmt::format("{}", fmt::join(agent_versions, " ")); });
   run.records.put_nodes(std::move(nodes));
   std::vector<std::string> problems = run.log.digest().texts(unfit);
   std::ranges::move(common_obstacles(described), std::back_inserter(problems));
@@ -112,8 +106,7 @@ Status look_up_names(const RunContext& run) {
   const NameFindings names = pin_names(run.cluster, run.fleet, run.hub);
   for (const std::string& pinned : names.pinned) run.log.event(EventKind::kName, pinned);
   if (names.problems.empty()) return {};
-  return fail(ErrorCode::kUnavailable, "{}; no fault was injected",
-              fmt::join(names.problems, "; "));
+  return fail(ErrorCode::kUnavailable, "{}; no fault was injected", fmt::join(names.problems, "; "));
 }
 
 bool knows_all_clocks(const RunContext& run) {
@@ -127,34 +120,31 @@ bool knows_all_clocks(const RunContext& run) {
 Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std::string>& to_lead) {
   if (!run.cluster.systems.empty()) run.listener.step("reading the systems' timeouts and versions");
   const auto leaderless = [&] {
-    return std::ranges::find_if(to_lead,
-                                [&](const std::string& system) { return !run.hub.leader(system); });
+    return std::ranges::find_if(to_lead, [&](const std::string& system) { return !run.hub.leader(system); });
   };
   const MonoTime deadline = run.clock.now() + kSystemsReadyTimeout;
-  while (!run.hub.not_ready().empty() || !run.hub.summary().problems.empty() ||
-         !knows_all_clocks(run) || leaderless() != to_lead.end()) {
+  while (!run.hub.not_ready().empty() || !run.hub.summary().problems.empty() || !knows_all_clocks(run) ||
+         leaderless() != to_lead.end()) {
     if (run.clock.now() <= deadline) {
       ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now() + kSystemsReadyInterval, {}));
       continue;
     }
     std::vector<std::string> causes;
     if (const auto missing = run.hub.not_ready(); !missing.empty()) {
-      causes.push_back(fmt::format(
-          "{} did not report its version and timeouts within {}; check that it is running "
-          "and that its endpoint is correct",
-          fmt::join(missing, ", "), format_duration(kSystemsReadyTimeout)));
+      causes.push_back(
+          fmt::format("{} did not report its version and timeouts within {}; check that it is running "
+                      "and that its endpoint is correct",
+                      fmt::join(missing, ", "), format_duration(kSystemsReadyTimeout)));
     }
     if (const auto problems = run.hub.summary().problems; !problems.empty())
       causes.push_back(problems.front().text + "; 'zonequake systems try' shows the answers");
     if (!causes.empty())
-      return run.log.end_with(
-          {FindingCode::kSystemNotReady, fmt::to_string(fmt::join(causes, ". "))});
+      return run.log.end_with({FindingCode::kSystemNotReady, fmt::to_string(fmt::join(causes, ". "))});
     if (const auto system = leaderless(); system != to_lead.end()) {
       return run.log.end_with(
           {FindingCode::kSystemNotReady,
-           fmt::format(
-               "{} had no leader that a majority agrees on within {}; no fault was injected",
-               *system, format_duration(kSystemsReadyTimeout))});
+           fmt::format("{} had no leader that a majority agrees on within {}; no fault was injected", *system,
+                       format_duration(kSystemsReadyTimeout))});
     }
     return fail(ErrorCode::kUnavailable, "an agent did not answer any heartbeat within {}",
                 format_duration(kSystemsReadyTimeout));
@@ -165,14 +155,13 @@ Status wait_for_systems(const RunContext& run, Watch& watch, const std::set<std:
 Result<ControlPath> read_control_path(const RunContext& run, const LiveReading& reading) {
   ZQ_TRY(ControlPath path, run.fleet.control_path());
   if (path.through_api) {
-    const std::string text = fmt::format(
-        "connected through the API server; faults exempt TCP port {}", fmt::join(path.ports, ", "));
+    const std::string text =
+        fmt::format("connected through the API server; faults exempt TCP port {}", fmt::join(path.ports, ", "));
     run.log.event(EventKind::kAddress, text);
     run.listener.step(text);
   }
   if (!path.pod) return path;
-  if (const auto node = own_node(reading.inventories))
-    path.pod->node = run.cluster.nodes[*node].name;
+  if (const auto node = own_node(reading.inventories)) path.pod->node = run.cluster.nodes[*node].name;
   for (const auto& [selector, pods] : reading.pods.pods)
     path.pod->is_selected |= std::ranges::any_of(pods, &SelectedPod::is_ours);
   return path;
@@ -205,17 +194,15 @@ Result<LiveReading> read_live(const RunContext& run, Watch& watch) {
   for (const auto& [name, bound] : run.hub.systems().bounds()) {
     reading.derivations[name] = bound.derivation;
     run.log.event(EventKind::kBound,
-                  fmt::format("{} = {}: {}", name, format_duration(from_seconds(bound.seconds)),
-                              bound.derivation));
+                  fmt::format("{} = {}: {}", name, format_duration(from_seconds(bound.seconds)), bound.derivation));
   }
   ZQ_RETURN_IF_ERROR(check_times(run.experiment, reading.variables));
   ZQ_TRY(reading.control, read_control_path(run, reading));
   return reading;
 }
 
-Result<LiveReading> read_live(const Experiment& experiment, const Cluster& cluster,
-                              Testbed* testbed, RunListener& listener,
-                              const std::stop_token& stop) {
+Result<LiveReading> read_live(const Experiment& experiment, const Cluster& cluster, Testbed* testbed,
+                              RunListener& listener, const std::stop_token& stop) {
   Experiment idle = experiment;
   idle.workloads.clear();  // planning must not write to the systems under test
   const RunOptions options;

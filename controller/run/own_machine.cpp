@@ -35,8 +35,7 @@ OwnMachine::OwnMachine(const std::vector<zonequake::Probe>& probes, Take take)
       }) {
   std::vector<std::string> names;
   for (const zonequake::Probe& probe : probes) {
-    for (const std::string& name : names_used({.node = kController, .probe = probe}))
-      add_once(names, name);
+    for (const std::string& name : names_used({.node = kController, .probe = probe})) add_once(names, name);
   }
   for (const FoundName& found : look_up_names(names, kLookUpTimeout)) {
     if (found.addresses.empty()) continue;

@@ -9,8 +9,8 @@
 
 namespace zq {
 
-// Returns the objects that runs create in the cluster, which must have a system that runs pods. Fails with kRefused if a
-// run holds one of the nodes, because it still needs its canaries.
+// Returns the objects that runs create in the cluster, which must have a system that runs pods. Fails with kRefused if
+// a run holds one of the nodes, because it still needs its canaries.
 Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const Testbed* testbed,
                                                   const std::stop_token& stop);
 

@@ -20,10 +20,9 @@ Status check_lengths(const Experiment& experiment, const Plan& plan) {
   for (const PlannedPhase& planned : plan.phases) {
     const Phase* phase = experiment.find_phase(planned.name);
     if (phase->faults.empty() || planned.until - planned.from >= kShortest) continue;
-    return fail(ErrorCode::kInput,
-                "{}: phase '{}' lasts {}, too short to verify its faults; make it at least {}",
-                phase->position.to_string(), planned.name,
-                format_duration(planned.until - planned.from), format_duration(kShortest));
+    return fail(ErrorCode::kInput, "{}: phase '{}' lasts {}, too short to verify its faults; make it at least {}",
+                phase->position.to_string(), planned.name, format_duration(planned.until - planned.from),
+                format_duration(kShortest));
   }
   return {};
 }
@@ -32,39 +31,35 @@ Status check_lengths(const Experiment& experiment, const Plan& plan) {
 PlanInput plan_input(const RunContext& run, const Preparation& preparation, const LiveCluster& live,
                      std::size_t phase) {
   // If no agent reports capabilities, the plan is not checked against them.
-  const bool reported = std::ranges::any_of(preparation.capabilities,
-                                            [](const auto& names) { return !names.empty(); });
-  PlanInput input{
-      .cluster = run.cluster,
-      .experiment = run.experiment,
-      .variables = preparation.variables,
-      .live = &live,
-      .capabilities = reported ? preparation.capabilities : std::vector<std::set<std::string>>{},
-      .inventories = preparation.inventories,
-      .controller = own_node(preparation.inventories),
-      .pods = preparation.pods,
-      .lengths = preparation.lengths};
+  const bool reported = std::ranges::any_of(preparation.capabilities, [](const auto& names) { return !names.empty(); });
+  PlanInput input{.cluster = run.cluster,
+                  .experiment = run.experiment,
+                  .variables = preparation.variables,
+                  .live = &live,
+                  .capabilities = reported ? preparation.capabilities : std::vector<std::set<std::string>>{},
+                  .inventories = preparation.inventories,
+                  .controller = own_node(preparation.inventories),
+                  .pods = preparation.pods,
+                  .lengths = preparation.lengths};
   for (std::size_t i = 0; i < phase; ++i) {
     input.leaders.push_back(preparation.plan.phases[i].leaders);
   }
   return input;
 }
 
-Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation& preparation,
-                                       const Plan& plan) {
+Result<ProcessSchedule> schedule_steps(const RunContext& run, const Preparation& preparation, const Plan& plan) {
   FindTargets targets = targets_of_systems(run.cluster);
   if (run.site.is_testbed()) {
     ZQ_TRY(auto processes, run.site.status());
     targets = targets_of_testbed(run.cluster, std::move(processes), preparation.capabilities);
   }
-  ZQ_TRY(ProcessSchedule schedule,
-         schedule_processes(run.cluster, plan, run.site.is_testbed(), targets));
+  ZQ_TRY(ProcessSchedule schedule, schedule_processes(run.cluster, plan, run.site.is_testbed(), targets));
   for (ControllerStep& step : schedule.controller) {
     std::vector<std::string> words = step.argv;
     for (const auto& [name, value] : step.env) words.push_back(value);
     if (Status read = step.secrets.read(words); !read) {
-      return tl::unexpected<Error>(std::move(read).error().with_context(
-          fmt::format("{} for {}", step.name, run.cluster.nodes[step.node].name)));
+      return tl::unexpected<Error>(
+          std::move(read).error().with_context(fmt::format("{} for {}", step.name, run.cluster.nodes[step.node].name)));
     }
   }
   return schedule;
@@ -75,8 +70,7 @@ Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) 
   ZQ_RETURN_IF_ERROR(check_control_path(run.cluster, plan, preparation.control));
   ZQ_TRY(preparation.steps, schedule_steps(run, preparation, plan));
   preparation.plan = std::move(plan);
-  run.records.update(
-      [&](RunRecord& record) { record.plan_json = plan_to_json(preparation.plan, run.cluster); });
+  run.records.update([&](RunRecord& record) { record.plan_json = plan_to_json(preparation.plan, run.cluster); });
   return {};
 }
 
@@ -100,8 +94,8 @@ Result<bool> look_up_leaders(const RunContext& run, Preparation& preparation, st
   auto plan = make_plan(plan_input(run, preparation, live, phase));
   if (!plan) {
     return fail(ErrorCode::kUnavailable,
-                "cannot plan phase '{}' for the leader that was elected since the run started: {}",
-                phases[phase].name, plan.error().message);
+                "cannot plan phase '{}' for the leader that was elected since the run started: {}", phases[phase].name,
+                plan.error().message);
   }
   if (plan->groups != preparation.plan.groups) {
     return fail(
@@ -119,19 +113,16 @@ Status confirm_leaders(const RunContext& run, const Preparation& preparation, st
   const PlannedPhase& planned = preparation.plan.phases[phase];
   if (planned.leaders.empty()) return {};
   const LiveCluster live = run.live_cluster();
-  ZQ_TRY(const std::string moved,
-         find_moved_target(plan_input(run, preparation, live, phase + 1), phase));
+  ZQ_TRY(const std::string moved, find_moved_target(plan_input(run, preparation, live, phase + 1), phase));
   if (!moved.empty()) return fail(ErrorCode::kUnavailable, "{}", moved);
   for (const auto& [system, leader] : planned.leaders) {
-    run.log.event(EventKind::kFault,
-                  fmt::format("{} is the leader of {} when the faults of phase '{}' start",
-                              run.cluster.nodes[leader].name, system, planned.name));
+    run.log.event(EventKind::kFault, fmt::format("{} is the leader of {} when the faults of phase '{}' start",
+                                                 run.cluster.nodes[leader].name, system, planned.name));
   }
   return {};
 }
 
-Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase,
-                          Nanos end) {
+Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase, Nanos end) {
   const std::vector<PlannedPhase>& phases = preparation.plan.phases;
   preparation.lengths[phases[phase].name] = end - phases[phase].from;
   const LiveCluster live = run.live_cluster();
@@ -168,8 +159,7 @@ Result<Preparation> prepare(const RunContext& run, LiveReading live) {
   ZQ_RETURN_IF_ERROR(replace_plan(run, result, result.plan));
   std::vector<NodeRecord> nodes = run.records.nodes();
   ZQ_ASSERT(result.plan.schedules.size() == nodes.size());
-  for (const NodeSchedule& schedule : result.plan.schedules)
-    nodes[schedule.node].group = schedule.group;
+  for (const NodeSchedule& schedule : result.plan.schedules) nodes[schedule.node].group = schedule.group;
   run.records.put_nodes(std::move(nodes));
   std::vector<PhaseRecord> phases;
   for (const PlannedPhase& phase : result.plan.phases) {

@@ -35,8 +35,7 @@ Result<bool> look_up_leaders(const RunContext& run, Preparation& preparation, st
 Status confirm_leaders(const RunContext& run, const Preparation& preparation, std::size_t phase);
 
 // Makes the phase end at `end`, relative to the fault's start, and moves the later phases forward.
-Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase,
-                          Nanos end);
+Status plan_shorter_phase(const RunContext& run, Preparation& preparation, std::size_t phase, Nanos end);
 // Makes the last fault phase end at `end`, relative to the fault's start. See end_faults_at().
 Status plan_earlier_end(const RunContext& run, Preparation& preparation, Nanos end);
 

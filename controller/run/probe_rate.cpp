@@ -11,15 +11,13 @@ namespace {
 
 bool needs_many_probes(const Phase& phase) {
   return std::ranges::any_of(phase.faults, [](const Fault& fault) {
-    return fault.kind == FaultKind::kImpair || fault.period > Nanos{0} ||
-           fault.scope.larger_than > 0;
+    return fault.kind == FaultKind::kImpair || fault.period > Nanos{0} || fault.scope.larger_than > 0;
   });
 }
 
 }  // namespace
 
-bool uses_signal(const Experiment& experiment, const RunOptions& options,
-                 const std::string& signal) {
+bool uses_signal(const Experiment& experiment, const RunOptions& options, const std::string& signal) {
   const auto uses = [&](const std::optional<Expression>& condition) {
     return condition && contains(condition->signals(), signal);
   };
@@ -29,8 +27,7 @@ bool uses_signal(const Experiment& experiment, const RunOptions& options,
          std::ranges::any_of(options.guards, uses, &GameDayGuard::holds);
 }
 
-RunOptions with_probe_rate(RunOptions options, const Experiment& experiment,
-                           const Cluster& cluster) {
+RunOptions with_probe_rate(RunOptions options, const Experiment& experiment, const Cluster& cluster) {
   if (options.arm.probe_rate) return options;
   const bool is_sparse = cluster.nodes.size() >= kSparseProbesFrom &&
                          std::ranges::none_of(experiment.phases, needs_many_probes) &&
@@ -39,8 +36,7 @@ RunOptions with_probe_rate(RunOptions options, const Experiment& experiment,
   options.arm.probe_rate = is_sparse ? kSparseProbeRate : kProbeRate;
   if (is_sparse) {
     // With fewer probes before the fault, the agents could not check that they pass the gate exactly once.
-    options.pace.paths_before =
-        std::max(options.pace.paths_before, from_seconds(1 + kEnoughProbes / kSparseProbeRate));
+    options.pace.paths_before = std::max(options.pace.paths_before, from_seconds(1 + kEnoughProbes / kSparseProbeRate));
   }
   return options;
 }

@@ -11,12 +11,10 @@ namespace zq {
 inline constexpr double kSparseProbeRate = 3;
 
 // Returns whether a condition of the experiment, or a guard in `options`, uses the signal.
-[[nodiscard]] bool uses_signal(const Experiment& experiment, const RunOptions& options,
-                               const std::string& signal);
+[[nodiscard]] bool uses_signal(const Experiment& experiment, const RunOptions& options, const std::string& signal);
 
 // Returns `options` with a probe rate, unless it has one. A large cluster gets kSparseProbeRate and a longer baseline
 // if the run only needs to know which paths are open. All other runs get kProbeRate.
-[[nodiscard]] RunOptions with_probe_rate(RunOptions options, const Experiment& experiment,
-                                         const Cluster& cluster);
+[[nodiscard]] RunOptions with_probe_rate(RunOptions options, const Experiment& experiment, const Cluster& cluster);
 
 }  // namespace zq

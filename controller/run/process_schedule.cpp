@@ -31,8 +31,7 @@ class ProcessScheduler {
         add_pods(step, node);
         continue;
       }
-      const auto targets =
-          step.component != nullptr ? component_targets(step, node) : targets_(node, step.system);
+      const auto targets = step.component != nullptr ? component_targets(step, node) : targets_(node, step.system);
       if (!targets && targets.error().code == ErrorCode::kNotFound) {
         idle.push_back(cluster_.nodes[node].name);
         continue;
@@ -44,8 +43,8 @@ class ProcessScheduler {
     }
     // A fault that hits no process would look like one that did no harm.
     if (idle.empty() || idle.size() < step.nodes.size()) return {};
-    return fail(ErrorCode::kInput, "{} would have no effect: the testbed runs no {} on {}",
-                step.name(), step.part.empty() ? "process" : step.part, fmt::join(idle, ", "));
+    return fail(ErrorCode::kInput, "{} would have no effect: the testbed runs no {} on {}", step.name(),
+                step.part.empty() ? "process" : step.part, fmt::join(idle, ", "));
   }
 
   ProcessSchedule finish() {
@@ -70,20 +69,15 @@ class ProcessScheduler {
     for (const SelectedPod& pod : step.pods.at(node)) {
       const ProcessTarget target{.unit = {}, .cgroup = pod.uid, .pod = pod.name};
       schedule_.agents.push_back({node, step.verb, target, step.at});
-      if (facts_of(step.verb).undo)
-        schedule_.agents.push_back({node, ProcessVerb::kResume, target, step.undo_at});
+      if (facts_of(step.verb).undo) schedule_.agents.push_back({node, ProcessVerb::kResume, target, step.undo_at});
     }
   }
 
-  [[nodiscard]] Result<std::vector<ProcessTarget>> component_targets(const ProcessStep& step,
-                                                                     NodeId node) const {
-    if (!testbed_)
-      return std::vector<ProcessTarget>{{.unit = step.part + ".service", .cgroup = {}}};
+  [[nodiscard]] Result<std::vector<ProcessTarget>> component_targets(const ProcessStep& step, NodeId node) const {
+    if (!testbed_) return std::vector<ProcessTarget>{{.unit = step.part + ".service", .cgroup = {}}};
     ZQ_TRY(std::vector<ProcessTarget> targets, targets_(node, step.system));
-    const auto others =
-        std::erase_if(targets, [&](const ProcessTarget& one) { return one.process != step.part; });
-    if (others > 0 && targets.empty())
-      return fail(ErrorCode::kNotFound, "no process {}", step.part);
+    const auto others = std::erase_if(targets, [&](const ProcessTarget& one) { return one.process != step.part; });
+    if (others > 0 && targets.empty()) return fail(ErrorCode::kNotFound, "no process {}", step.part);
     return targets;
   }
 
@@ -94,18 +88,16 @@ class ProcessScheduler {
     }
     const Node& where = cluster_.nodes[node];
     const std::size_t number = schedule_.controller.size();
-    const auto add_command = [&](const std::vector<std::string>& command, std::string_view suffix,
-                                 bool undo) {
+    const auto add_command = [&](const std::vector<std::string>& command, std::string_view suffix, bool undo) {
       if (command.empty()) return;
-      schedule_.controller.push_back(
-          {.node = node,
-           .name = fmt::format("hook {}{}", hook->name, suffix),
-           .argv = hook_command(command, cluster_, where),
-           .env = hook_environment(*hook, where),
-           .timeout = hook->timeout,
-           .at = undo ? step.undo_at : step.at,
-           .undo = undo,
-           .undoes = suffix.empty() ? std::nullopt : std::optional(number)});
+      schedule_.controller.push_back({.node = node,
+                                      .name = fmt::format("hook {}{}", hook->name, suffix),
+                                      .argv = hook_command(command, cluster_, where),
+                                      .env = hook_environment(*hook, where),
+                                      .timeout = hook->timeout,
+                                      .at = undo ? step.undo_at : step.at,
+                                      .undo = undo,
+                                      .undoes = suffix.empty() ? std::nullopt : std::optional(number)});
     };
     add_command(hook->run, "", false);
     add_command(hook->witness, ProcessRecord::kHookWitness, false);
@@ -124,8 +116,7 @@ class ProcessScheduler {
     return {};
   }
 
-  [[nodiscard]] std::map<std::string, std::string> hook_environment(const HookSpec& hook,
-                                                                    const Node& node) const {
+  [[nodiscard]] std::map<std::string, std::string> hook_environment(const HookSpec& hook, const Node& node) const {
     std::map<std::string, std::string> environment;
     for (const auto& [name, value] : hook.env) {
       environment.emplace(name, hook_command({value}, cluster_, node).front());
@@ -133,8 +124,7 @@ class ProcessScheduler {
     return environment;
   }
 
-  Status add_processes(const ProcessStep& step, NodeId node,
-                       const std::vector<ProcessTarget>& targets) {
+  Status add_processes(const ProcessStep& step, NodeId node, const std::vector<ProcessTarget>& targets) {
     const Node& where = cluster_.nodes[node];
     const std::optional<ProcessVerb> undo = facts_of(step.verb).undo;
     const bool pause = undo == ProcessVerb::kResume;
@@ -151,30 +141,23 @@ class ProcessScheduler {
     // runtime is restarted before the services that may need it.
     if (!testbed_ && verb == ProcessVerb::kKill && step.system.empty()) {
       schedule_.agents.push_back({.node = node, .verb = verb, .target = {}, .at = step.at});
-      schedule_.agents.push_back(
-          {.node = node, .verb = ProcessVerb::kStart, .target = {}, .at = step.undo_at});
+      schedule_.agents.push_back({.node = node, .verb = ProcessVerb::kStart, .target = {}, .at = step.undo_at});
     }
     for (const ProcessTarget& target : found) {
       schedule_.agents.push_back({.node = node, .verb = verb, .target = target, .at = step.at});
       if (undo && (pause || (!testbed_ && !target.unit.empty()))) {
-        schedule_.agents.push_back(
-            {.node = node, .verb = *undo, .target = target, .at = step.undo_at});
+        schedule_.agents.push_back({.node = node, .verb = *undo, .target = target, .at = step.undo_at});
       }
     }
     if (!testbed_ || pause) return {};
-    ControllerStep start{.verb = ProcessVerb::kStart,
-                         .node = node,
-                         .name = "start",
-                         .at = step.undo_at,
-                         .undo = true,
-                         .since = step.at};
+    ControllerStep start{
+        .verb = ProcessVerb::kStart, .node = node, .name = "start", .at = step.undo_at, .undo = true, .since = step.at};
     for (const ProcessTarget& target : found) {
       if (!target.process.empty()) start.processes.push_back(target.process);
     }
     if (found.empty()) {  // without an agent, the testbed kills the processes
       start.undoes = schedule_.controller.size();
-      schedule_.controller.push_back(
-          {.verb = ProcessVerb::kKill, .node = node, .name = "kill", .at = step.at});
+      schedule_.controller.push_back({.verb = ProcessVerb::kKill, .node = node, .name = "kill", .at = step.at});
     }
     schedule_.controller.push_back(std::move(start));
     return {};
@@ -183,8 +166,7 @@ class ProcessScheduler {
   // Returns advice on which systemd `unit` to add to the cluster file. Without a unit, a fault could kill only the
   // node's containers, and its services would stay up.
   [[nodiscard]] std::string what_to_name(NodeId node, const std::string& wanted) const {
-    const auto only =
-        wanted.empty() ? Result<const SystemSpec*>(nullptr) : find_system_by(cluster_, wanted);
+    const auto only = wanted.empty() ? Result<const SystemSpec*>(nullptr) : find_system_by(cluster_, wanted);
     std::vector<std::string> places;
     for (const SystemSpec& spec : cluster_.systems) {
       const auto nodes = spec.nodes.resolve(cluster_, {}, nullptr);
@@ -192,8 +174,7 @@ class ProcessScheduler {
       if (!is_wanted || !nodes || !nodes->contains(node)) continue;
       places.push_back(fmt::format("'{}' at {}", spec.name, spec.position.to_string()));
     }
-    if (places.empty())
-      return "the cluster file has no [[system]] on that node that the fault applies to";
+    if (places.empty()) return "the cluster file has no [[system]] on that node that the fault applies to";
     return fmt::format(
         "the cluster file names no systemd unit for the node's processes; add unit = \"NAME.service\" to system {}",
         fmt::join(places, " and "));
@@ -207,8 +188,8 @@ class ProcessScheduler {
 
 }  // namespace
 
-std::vector<std::string> hook_command(const std::vector<std::string>& command,
-                                      const Cluster& cluster, const Node& node) {
+std::vector<std::string> hook_command(const std::vector<std::string>& command, const Cluster& cluster,
+                                      const Node& node) {
   std::vector<std::string> result = command;
   auto address = node.host(true);
   if (!address) address = node.host(false);
@@ -224,8 +205,7 @@ std::vector<std::string> hook_command(const std::vector<std::string>& command,
 FindTargets targets_of_systems(const Cluster& cluster) {
   return [&cluster](NodeId node, const std::string& system) -> Result<std::vector<ProcessTarget>> {
     std::vector<ProcessTarget> targets;
-    const auto only =
-        system.empty() ? Result<const SystemSpec*>(nullptr) : find_system_by(cluster, system);
+    const auto only = system.empty() ? Result<const SystemSpec*>(nullptr) : find_system_by(cluster, system);
     if (!only) return targets;
     for (const SystemSpec& spec : cluster.systems) {
       if (*only != nullptr && *only != &spec) continue;
@@ -259,11 +239,10 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
       }
       if (!targets.empty()) return targets;
     }
-    return fail(
-        ErrorCode::kInput,
-        "cannot find the processes on {} that belong to system '{}'; set system = \"{}\" in "
-        "their [[process]] in the testbed's recipe",
-        name, spec->name, spec->kind);
+    return fail(ErrorCode::kInput,
+                "cannot find the processes on {} that belong to system '{}'; set system = \"{}\" in "
+                "their [[process]] in the testbed's recipe",
+                name, spec->name, spec->kind);
   };
 }
 

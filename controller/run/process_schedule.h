@@ -72,16 +72,14 @@ struct ProcessSchedule {
 // Returns the targets through which a node's agent controls the processes of `system` (empty for all systems), or an
 // empty list if it cannot. Fails with kNotFound if a testbed runs no process on the node, or kInput if it is unknown
 // which processes belong to the system.
-using FindTargets =
-    std::function<Result<std::vector<ProcessTarget>>(NodeId node, const std::string& system)>;
+using FindTargets = std::function<Result<std::vector<ProcessTarget>>(NodeId node, const std::string& system)>;
 
 // Finds targets among the units and cgroups in the cluster file.
 [[nodiscard]] FindTargets targets_of_systems(const Cluster& cluster);
 // Finds targets among the cgroups of a testbed's processes. It finds none on nodes whose `capabilities` lack the cgroup
 // freezer; the testbed acts there instead.
-[[nodiscard]] FindTargets targets_of_testbed(
-    const Cluster& cluster, std::vector<Testbed::ProcessInfo> processes,
-    const std::vector<std::set<std::string>>& capabilities);
+[[nodiscard]] FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::ProcessInfo> processes,
+                                             const std::vector<std::set<std::string>>& capabilities);
 
 // Divides the plan's process steps between the agents and the controller. With `testbed`, the testbed restarts killed
 // and stopped processes, and nodes without processes are skipped. Fails with kInput if a node's processes cannot be
@@ -90,7 +88,7 @@ Result<ProcessSchedule> schedule_processes(const Cluster& cluster, const Plan& p
                                            const FindTargets& targets);
 
 // Expands {name}, {ip} and {zone} in a hook's command to the node's values, and {cluster} to the testbed's name.
-[[nodiscard]] std::vector<std::string> hook_command(const std::vector<std::string>& command,
-                                                    const Cluster& cluster, const Node& node);
+[[nodiscard]] std::vector<std::string> hook_command(const std::vector<std::string>& command, const Cluster& cluster,
+                                                    const Node& node);
 
 }  // namespace zq

@@ -46,8 +46,8 @@ std::string take_output(const UniqueFd& file) {
 
 }  // namespace
 
-ProcessSteps::ProcessSteps(const Cluster& cluster, Clock& clock, Site& site,
-                           std::vector<ControllerStep> steps, MonoTime fault_at, Log log)
+ProcessSteps::ProcessSteps(const Cluster& cluster, Clock& clock, Site& site, std::vector<ControllerStep> steps,
+                           MonoTime fault_at, Log log)
     : cluster_(cluster), clock_(clock), site_(site), fault_at_(fault_at), log_(std::move(log)) {
   add(std::move(steps));
 }
@@ -75,8 +75,8 @@ void ProcessSteps::replace(std::vector<ControllerStep> steps) {
     const auto same = std::ranges::find_if(states_, [&](const State& state) {
       const ControllerStep& step = state.step;
       return !state.begun && !state.recorded_at && step.verb == old.verb && step.node == old.node &&
-             step.name == old.name && step.argv == old.argv && step.env == old.env &&
-             step.at == old.at && step.undo == old.undo && step.processes == old.processes;
+             step.name == old.name && step.argv == old.argv && step.env == old.env && step.at == old.at &&
+             step.undo == old.undo && step.processes == old.processes;
     });
     if (same == states_.end() && old.trial) {  // its hook was rescheduled
       if (known.child && !known.done) known.child->kill_group();
@@ -84,9 +84,10 @@ void ProcessSteps::replace(std::vector<ControllerStep> steps) {
       continue;
     }
     if (same == states_.end()) {  // a bug: replanning must not change past steps
-      problems_.push_back(fmt::format(
-          "the step '{}' on {} was dropped from the run's plan after it had begun; check its effect and undo it manually: {}",
-          known.record.step, known.record.node, known.record.target));
+      problems_.push_back(
+          fmt::format("the step '{}' on {} was dropped from the run's plan after it had begun; check its effect and "
+                      "undo it manually: {}",
+                      known.record.step, known.record.node, known.record.target));
       continue;
     }
     known.step = same->step;
@@ -125,8 +126,8 @@ Status ProcessSteps::take_due(MonoTime now) {
       }
     }
     if (state.done && !state.step.undo && !state.record.error.empty() && first) {
-      first = fail(ErrorCode::kUnavailable, "{} on {} failed: {} ({})", state.record.step,
-                   state.record.node, state.record.error, state.record.target);
+      first = fail(ErrorCode::kUnavailable, "{} on {} failed: {} ({})", state.record.step, state.record.node,
+                   state.record.error, state.record.target);
     }
   }
   return first;
@@ -146,9 +147,7 @@ void ProcessSteps::undo_all() {
     if (state.step.undo && !state.begun && wanted(state)) due.push_back(&state);
   }
   const auto goes_on = [&] {
-    return !due.empty() || std::ranges::any_of(states_, [](const State& state) {
-      return state.begun && !state.done;
-    });
+    return !due.empty() || std::ranges::any_of(states_, [](const State& state) { return state.begun && !state.done; });
   };
   while (goes_on()) {
     for (State& state : states_) {
@@ -193,8 +192,7 @@ void ProcessSteps::begin(State& state) {
   if (!state.recorded_at) record(state);
   state.record.began_mono_ns = to_ns(clock_.now());
   if (!state.step.verb) return begin_hook(state);
-  const Status done =
-      *state.step.verb == ProcessVerb::kKill ? site_.kill({state.record.node}) : restart(state);
+  const Status done = *state.step.verb == ProcessVerb::kKill ? site_.kill({state.record.node}) : restart(state);
   end(state, done ? "" : done.error().message);
 }
 
@@ -212,8 +210,7 @@ Status ProcessSteps::restart(const State& state) {
     if (!alive) break;
     if (clock_.now() >= deadline) {
       if (!names.empty()) {
-        return fail(ErrorCode::kTimeout, "{} is still running after it was signalled to exit",
-                    fmt::join(names, " "));
+        return fail(ErrorCode::kTimeout, "{} is still running after it was signalled to exit", fmt::join(names, " "));
       }
       ZQ_RETURN_IF_ERROR(site_.kill({node}));
       break;
@@ -265,14 +262,13 @@ void ProcessSteps::poll_hook(State& state) {
   std::string error;
   if (trial) {
     if (is_in_time && (code == 0) != trial->succeeds) {
-      error =
-          trial->succeeds
-              ? "the hook's 'witness' command did not detect the hook's effect just before its undo command ran"
-              : "the hook's 'witness' command, which should detect the hook's effect, already succeeds before the hook runs, so it proves nothing";
+      error = trial->succeeds
+                  ? "the hook's 'witness' command did not detect the hook's effect just before its undo command ran"
+                  : "the hook's 'witness' command, which should detect the hook's effect, already succeeds before the "
+                    "hook runs, so it proves nothing";
     }
   } else if (!code) {
-    error =
-        fmt::format("it timed out after {} and was killed", format_duration(state.step.timeout));
+    error = fmt::format("it timed out after {} and was killed", format_duration(state.step.timeout));
   } else if (*code != 0) {
     error = fmt::format("exit code {}", *code);
   }
@@ -286,8 +282,8 @@ void ProcessSteps::end(State& state, const std::string& error) {
   state.record.done_mono_ns = to_ns(clock_.now());
   log_.put(state.record);
   if (error.empty() || !state.step.undo) return;
-  problems_.push_back(fmt::format("{} on {} failed ({}); run it manually: {}", state.record.step,
-                                  state.record.node, error, state.record.target));
+  problems_.push_back(fmt::format("{} on {} failed ({}); run it manually: {}", state.record.step, state.record.node,
+                                  error, state.record.target));
 }
 
 }  // namespace zq

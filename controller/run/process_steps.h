@@ -27,8 +27,8 @@ class ProcessSteps {
   };
 
   // The steps' times are relative to `fault_at`.
-  ProcessSteps(const Cluster& cluster, Clock& clock, Site& site, std::vector<ControllerStep> steps,
-               MonoTime fault_at, Log log);
+  ProcessSteps(const Cluster& cluster, Clock& clock, Site& site, std::vector<ControllerStep> steps, MonoTime fault_at,
+               Log log);
   // Kills the commands that are still running, and their children. Call undo_all() first.
   ~ProcessSteps() = default;
   ProcessSteps(const ProcessSteps&) = delete;

@@ -32,8 +32,7 @@ bool is_decided(const RunContext& run, Watch& watch, const Plan& plan) {
   if (!watch.disconnected().take_in()) return false;
   const auto* const history = run.hub.series().history();
   // In a very long run the signal history in memory is incomplete, and the recovery phase then lasts as planned.
-  return history &&
-         all_is_decided(run.experiment, context, *history, run.hub.summary().workloads_complete);
+  return history && all_is_decided(run.experiment, context, *history, run.hub.summary().workloads_complete);
 }
 
 // Returns whether all writes are read back and all buffered observations have arrived.
@@ -49,11 +48,9 @@ bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
   std::map<std::string, double> leaders;
   for (const Series& one : series) {
     // A short fault may not have shown in the signals yet.
-    if (one.signal.ends_with(".serves") && one.at(now) && one.segments.back().last < healed)
-      return false;
+    if (one.signal.ends_with(".serves") && one.at(now) && one.segments.back().last < healed) return false;
     // A node that does not answer may also be a leader.
-    if (one.signal == "coordinator.leads")
-      leaders[one.labels.at("system")] += one.at(now).value_or(2);
+    if (one.signal == "coordinator.leads") leaders[one.labels.at("system")] += one.at(now).value_or(2);
   }
   const JudgeContext context = run.judge_context(plan);
   return std::ranges::all_of(leaders, [](const auto& entry) { return entry.second == 1; }) &&
@@ -64,8 +61,8 @@ bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
 
 // Returns a check that stops the writers when the cluster is steady again, or at `latest`. It keeps `has_settled` true
 // while the cluster has been steady for long enough.
-auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained,
-                     MonoTime latest, bool& has_settled) {
+auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, MonoTime drained, MonoTime latest,
+                     bool& has_settled) {
   return [&run, &watch, &plan, &has_settled, drained, latest, unsteady_at = drained,
           stopped = run.hub.summary().workloads_complete](const Watch::Turn&) mutable -> Status {
     const MonoTime now = run.clock.now();
@@ -78,8 +75,7 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
     watch.read_back();
     const std::string text = fmt::format(
         "the write workload stopped {} after the heal, {} the cluster was back in its steady state",
-        format_duration(std::chrono::round<std::chrono::seconds>(now - drained)),
-        steady ? "when" : "before");
+        format_duration(std::chrono::round<std::chrono::seconds>(now - drained)), steady ? "when" : "before");
     run.log.event(EventKind::kNote, text);
     if (!steady) run.log.add({FindingCode::kWritersStoppedEarly, text});
     return {};
@@ -87,32 +83,29 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
 }
 
 // Waits until all verdicts are decided or the phase ends.
-Status watch_phase(const RunContext& run, Watch& watch, const Preparation& preparation,
-                   const FaultInForce& fault, const Healed& healed) {
+Status watch_phase(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
+                   const Healed& healed) {
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
   const MonoTime until = fault.at + phase.until;
-  const MonoTime last_write = std::max(healed.drained + kReadBackAfter,
-                                       until - std::max(kTimeToReadBack, (until - from) / 4));
+  const MonoTime last_write =
+      std::max(healed.drained + kReadBackAfter, until - std::max(kTimeToReadBack, (until - from) / 4));
   const Watch::Progress progress{phase.name, from, phase.until - phase.from};
   const RunPace& pace = run.options.pace;
   bool has_settled = false;
   const Watch::During monitors(
       watch, {{.check = [&](const Watch::Turn& turn) { return fault.steps->take_due(turn.now); }},
-              {.check = awaiting_steady(run, watch, preparation.plan, healed.drained, last_write,
-                                        has_settled),
+              {.check = awaiting_steady(run, watch, preparation.plan, healed.drained, last_write, has_settled),
                .every = pace.recheck / 4}});
   // Packets that were delayed when the faults ended are in flight until `drained`.
   ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + kSettle, progress));
   PathSnapshot before = watch.begin_stage(healed.drained + kReadBackAfter);
   const Nanos at_least = std::min(kReadBackAfter, pace.paths_after);
   ZQ_RETURN_IF_ERROR(watch.wait(healed.drained + at_least, progress));
-  ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least),
-                      progress));
+  ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.paths_after - at_least), progress));
   // An expected invariant may be violated until the cluster is steady.
   const auto may_end = [&] {
-    return (has_settled || run.experiment.invariants.empty()) &&
-           is_decided(run, watch, preparation.plan);
+    return (has_settled || run.experiment.invariants.empty()) && is_decided(run, watch, preparation.plan);
   };
   while (run.clock.now() < until - kSettle && !may_end()) {
     ZQ_RETURN_IF_ERROR(watch.wait(std::min(until - kSettle, run.clock.now() + pace.recheck), progress));
@@ -123,16 +116,14 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
   run.log.merge(leaks(run.cluster, after));
   if (early) {
     ZQ_RETURN_IF_ERROR(watch.wait(run.clock.now(), progress));  // handles the results of the last poll
-    run.log.event(EventKind::kNote,
-                  fmt::format("all verdicts were decided {} before the planned end",
-                              format_duration(until - run.clock.now())));
+    run.log.event(EventKind::kNote, fmt::format("all verdicts were decided {} before the planned end",
+                                                format_duration(until - run.clock.now())));
     return {};
   }
   ZQ_RETURN_IF_ERROR(watch.wait(until, progress));
   const MonoTime deadline = run.clock.now() + kReadBackTimeout;
   const auto is_too_short = [&] {
-    return needs_longer_recovery(run.experiment,
-                                 run.judge_context_so_far(preparation.plan, phase.name),
+    return needs_longer_recovery(run.experiment, run.judge_context_so_far(preparation.plan, phase.name),
                                  run.hub.series().recent());
   };
   while ((!has_all(run, watch) || is_too_short()) && run.clock.now() < deadline) {
@@ -144,14 +135,12 @@ Status watch_phase(const RunContext& run, Watch& watch, const Preparation& prepa
 // Formats an instant as "2026-01-31T14:03:20.000Z, in 42s".
 std::string describe_deadline(const Clock& clock, MonoTime instant) {
   const auto left = std::chrono::ceil<std::chrono::seconds>(instant - clock.now());
-  return fmt::format("{}, in {}", format_wall(clock.wall_ns() + Nanos{left}.count()),
-                     format_duration(left));
+  return fmt::format("{}, in {}", format_wall(clock.wall_ns() + Nanos{left}.count()), format_duration(left));
 }
 
 // Heals the nodes that the faults disconnected from the controller, and reports those that stay unreachable. Their
 // faults expire at `end`, the planned end.
-void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool completed,
-                       Healed& healed) {
+void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool completed, Healed& healed) {
   const MonoTime began = run.clock.now();
   const MonoTime give_up = std::min(end + run.options.arm.orphan, began + kLongestWait);
   std::vector<std::string> late;
@@ -160,8 +149,8 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (!replies[i]) continue;
       const Nanos drains{replies[i]->drained_mono_ns() - replies[i]->healed_mono_ns()};
-      const MonoTime at = mono_from_ns(replies[i]->healed_mono_ns()) -
-                          run.fleet.streams().clock(i).value_or(ClockEstimate{}).offset;
+      const MonoTime at =
+          mono_from_ns(replies[i]->healed_mono_ns()) - run.fleet.streams().clock(i).value_or(ClockEstimate{}).offset;
       healed.at = std::max(healed.at, at);
       healed.drained = std::max(healed.drained, at + drains);
     }
@@ -181,27 +170,23 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
   for (const std::string& node : lost) watch.give_up(node);
   if (!lost.empty() && run.clock.now() < end) {
     run.log.invalidate(
-        {FindingCode::kHealFailed,
-         fmt::format("nodes are still disconnected: {}; their faults expire at {}",
-                     run.log.digest().list(lost), describe_deadline(run.clock, end))});
+        {FindingCode::kHealFailed, fmt::format("nodes are still disconnected: {}; their faults expire at {}",
+                                               run.log.digest().list(lost), describe_deadline(run.clock, end))});
   } else if (!lost.empty()) {
     run.log.invalidate(
-        {FindingCode::kHealFailed,
-         fmt::format("disconnected nodes did not reconnect: {}; their faults have expired",
-                     run.log.digest().list(lost))});
+        {FindingCode::kHealFailed, fmt::format("disconnected nodes did not reconnect: {}; their faults have expired",
+                                               run.log.digest().list(lost))});
   } else if (!late.empty() && !completed) {
-    run.log.invalidate(
-        {FindingCode::kHealFailed,
-         fmt::format("disconnected nodes were healed {} after the others: {}",
-                     format_duration(std::chrono::ceil<std::chrono::seconds>(healed.at - began)),
-                     run.log.digest().list(late))});
+    run.log.invalidate({FindingCode::kHealFailed,
+                        fmt::format("disconnected nodes were healed {} after the others: {}",
+                                    format_duration(std::chrono::ceil<std::chrono::seconds>(healed.at - began)),
+                                    run.log.digest().list(late))});
   }
 }
 
 }  // namespace
 
-Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault,
-            bool completed) {
+Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed) {
   Churn& churn = watch.churn();
   const MonoTime began = run.clock.now();
   std::optional<MonoTime> healed_at, drained_at;
@@ -213,17 +198,15 @@ Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultIn
       if (unhealed[i].empty()) continue;  // healed by an earlier attempt
       if (replies[i]) {
         unhealed[i].clear();
-        const MonoTime healed = mono_from_ns(replies[i]->healed_mono_ns()) -
-                                run.fleet.streams().clock(i).value_or(ClockEstimate{}).offset;
+        const MonoTime healed =
+            mono_from_ns(replies[i]->healed_mono_ns()) - run.fleet.streams().clock(i).value_or(ClockEstimate{}).offset;
         healed_at = std::max(healed_at.value_or(healed), healed);
         const MonoTime drained =
-            healed +
-            std::max(Nanos{0}, Nanos{replies[i]->drained_mono_ns() - replies[i]->healed_mono_ns()});
+            healed + std::max(Nanos{0}, Nanos{replies[i]->drained_mono_ns() - replies[i]->healed_mono_ns()});
         drained_at = std::max(drained_at.value_or(drained), drained);
       } else if (!run.fleet.has_agent(i) || run.fleet.streams().is_away(i)) {
         unhealed[i].clear();
-      } else if (completed ? churn.excuse(i, replies[i].error())
-                           : churn.has_excused(i) && !churn.may_enforce(i)) {
+      } else if (completed ? churn.excuse(i, replies[i].error()) : churn.has_excused(i) && !churn.may_enforce(i)) {
         unhealed[i].clear();  // its fault schedule or its lease has ended
       } else {
         unhealed[i] = replies[i].error().message;
@@ -241,11 +224,10 @@ Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultIn
     run.fleet.streams().let_go(i);  // without heartbeats, the agent heals the node
     const std::string& node = run.cluster.nodes[i].name;
     if (watch.has_lost(node)) continue;
-    run.log.invalidate(
-        {FindingCode::kHealFailed,
-         fmt::format("cannot heal {} ({}); its network faults expire within {}", node, unhealed[i],
-                     format_duration(run.options.arm.lease + run.options.arm.orphan)),
-         node});
+    run.log.invalidate({FindingCode::kHealFailed,
+                        fmt::format("cannot heal {} ({}); its network faults expire within {}", node, unhealed[i],
+                                    format_duration(run.options.arm.lease + run.options.arm.orphan)),
+                        node});
   }
   run.log.event(EventKind::kFault, "healed");
   if (fault != nullptr) {
@@ -264,8 +246,8 @@ Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultIn
   return healed;
 }
 
-Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation,
-                      const FaultInForce& fault, const Healed& healed) {
+Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
+                      const Healed& healed) {
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
   ZQ_ASSERT(!run.fleet.faults().may_be_faulty());
@@ -285,14 +267,12 @@ void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const H
   watch.pause(healed.drained + kSettle);
   const PathSnapshot before = watch.begin_stage();
   watch.pause(std::max(healed.drained + kReadBackAfter, run.clock.now() + 2 * kSettle));
-  PathMeasurement measurement =
-      measure_paths(run.path_stage("after"), run.cluster, plan, before, watch.poll_paths());
+  PathMeasurement measurement = measure_paths(run.path_stage("after"), run.cluster, plan, before, watch.poll_paths());
   if (!assess_paths(measurement.records).has(FindingEffect::kInvalid)) {
-    run.log.event(
-        EventKind::kFault,
-        fmt::format("traffic flows again on all paths between reachable agents, measured {} "
-                    "after the heal",
-                    format_duration(run.clock.now() - healed.at)));
+    run.log.event(EventKind::kFault,
+                  fmt::format("traffic flows again on all paths between reachable agents, measured {} "
+                              "after the heal",
+                              format_duration(run.clock.now() - healed.at)));
   }
   run.log.add_paths(std::move(measurement), phase.name);
   const MonoTime deadline = healed.drained + run.options.arm.lease + kReadBackAfter;

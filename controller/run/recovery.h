@@ -16,12 +16,11 @@ struct Healed {
 
 // Heals every node, however the run went. `fault` is null if the run ended before the fault was scheduled. `completed`
 // means that the fault phases lasted as planned.
-Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault,
-            bool completed);
+Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed);
 
 // Runs the phase `recovery` until all verdicts are decided or its time is over.
-Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation,
-                      const FaultInForce& fault, const Healed& healed);
+Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
+                      const Healed& healed);
 
 // Replaces watch_recovery() when the run ended early: verifies that traffic flows, without waiting for the cluster.
 void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const Healed& healed);

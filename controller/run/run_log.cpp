@@ -12,8 +12,7 @@
 namespace zq {
 
 void RunLog::event(EventKind kind, const std::string& text, const std::string& node) {
-  recorder_.add_event(
-      {.at_mono_ns = to_ns(clock_.now()), .kind = kind, .node = node, .text = text});
+  recorder_.add_event({.at_mono_ns = to_ns(clock_.now()), .kind = kind, .node = node, .text = text});
 }
 
 void RunLog::invalidate(RunFinding finding) {
@@ -23,15 +22,13 @@ void RunLog::invalidate(RunFinding finding) {
   if (earlier < kReported || !digest_.is_large()) {
     listener_.trouble(finding.text);
   } else if (earlier == kReported) {
-    listener_.trouble(
-        fmt::format("the verdict lists further findings [{}]", to_string(finding.code)));
+    listener_.trouble(fmt::format("the verdict lists further findings [{}]", to_string(finding.code)));
   }
   findings_.add(std::move(finding));
 }
 
 tl::unexpected<Error> RunLog::end_with(RunFinding finding) {
-  ZQ_ASSERT(finding.effect() == FindingEffect::kInvalid ||
-            finding.effect() == FindingEffect::kAborted);
+  ZQ_ASSERT(finding.effect() == FindingEffect::kInvalid || finding.effect() == FindingEffect::kAborted);
   auto error = fail(ErrorCode::kUnavailable, "{}", finding.text);
   ended_by_ = {};
   ended_by_.add(std::move(finding));
@@ -41,8 +38,7 @@ tl::unexpected<Error> RunLog::end_with(RunFinding finding) {
 Status RunLog::end_if_invalid() {
   if (!findings_.has(FindingEffect::kInvalid)) return {};
   ended_by_ = findings_.take(FindingEffect::kInvalid);
-  return fail(ErrorCode::kUnavailable, "{}",
-              fmt::join(digest_.texts(ended_by_, FindingEffect::kInvalid), "; "));
+  return fail(ErrorCode::kUnavailable, "{}", fmt::join(digest_.texts(ended_by_, FindingEffect::kInvalid), "; "));
 }
 
 void RunLog::add_paths(PathMeasurement measurement, const std::string& phase) {
@@ -54,15 +50,12 @@ void RunLog::add_paths(PathMeasurement measurement, const std::string& phase) {
   std::ranges::move(measurement.records, std::back_inserter(paths_));
 }
 
-void RunLog::add_measurements(const std::vector<MeasurementRecord>& requested,
-                              const std::string& phase) {
+void RunLog::add_measurements(const std::vector<MeasurementRecord>& requested, const std::string& phase) {
   findings_.merge(assess_measurements(requested), phase);
   recorder_.put("measurements", &Store::add_measurements, requested);
 }
 
-void RunRecords::widen_uncertainty(Nanos least) {
-  run_.uncertainty_ns = std::max(run_.uncertainty_ns, least.count());
-}
+void RunRecords::widen_uncertainty(Nanos least) { run_.uncertainty_ns = std::max(run_.uncertainty_ns, least.count()); }
 
 void RunRecords::put_nodes(std::vector<NodeRecord> nodes) {
   nodes_ = std::move(nodes);

@@ -46,8 +46,7 @@ EarlyEnd end_early(const RunContext& run, const Error& error, bool is_planned, b
     early.causes = {};
     early.causes.add({cause_of(error, is_planned, fault_was_set), error.message});
   }
-  run.log.event(early.verdict() == RunVerdict::kAborted ? EventKind::kAbort : EventKind::kViolation,
-                error.message);
+  run.log.event(early.verdict() == RunVerdict::kAborted ? EventKind::kAbort : EventKind::kViolation, error.message);
   run.listener.trouble(error.message);
   return early;
 }
@@ -65,8 +64,7 @@ auto guarded(const Phase& phase) -> decltype(phase()) {
 // Returns how the faults have ended, as far as the findings show so far.
 FaultUpdate::State state_after(const RunContext& run, const Healed& healed, bool ended_early) {
   const std::vector<FindingCode> codes = run.log.findings().codes();
-  if (!healed.everywhere || contains(codes, FindingCode::kHealFailed) ||
-      contains(codes, FindingCode::kStepFailed))
+  if (!healed.everywhere || contains(codes, FindingCode::kHealFailed) || contains(codes, FindingCode::kStepFailed))
     return FaultUpdate::State::kHealFailed;
   return ended_early ? FaultUpdate::State::kAborted : FaultUpdate::State::kEnded;
 }
@@ -109,8 +107,7 @@ Conducted conduct(const RunContext& run, FaultNotices& notices) {
   if (fault && early) {
     prove_healed(run, watch, preparation->plan, healed);
   } else if (fault) {
-    const Status recovered =
-        guarded([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
+    const Status recovered = guarded([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
     if (!recovered) early = end_early(run, recovered.error(), true, true);
   }
   if (fault && healed.everywhere && healed.at < fault->at) {  // the fault never started
@@ -118,8 +115,7 @@ Conducted conduct(const RunContext& run, FaultNotices& notices) {
     run.records.update([](RunRecord& record) { record.fault_mono_ns.reset(); });
   }
   run.hub.catch_up();
-  if (set != nullptr)
-    run.log.merge(run.hub.series().slow_probes(run.cluster, preparation->plan, set->at));
+  if (set != nullptr) run.log.merge(run.hub.series().slow_probes(run.cluster, preparation->plan, set->at));
   settle(run, watch, *preparation, set, !early);
   notify_end();  // only now is it known whether the agents could restart their processes
   return {.has_signals = fault.has_value(), .early = std::move(early)};
@@ -133,18 +129,15 @@ void record_end(const RunContext& run, const Conducted& conducted) {
     run.log.add({FindingCode::kObservationsLost,
                  fmt::format("{} observations were dropped because buffers were full", dropped)});
   }
-  for (const ObserverProblem& problem :
-       run.hub.summary().problems) {  // those since Watch's last turn
-    if (problem.is_final && !conducted.early)
-      run.log.add({FindingCode::kObserverBroken, problem.text});
+  for (const ObserverProblem& problem : run.hub.summary().problems) {  // those since Watch's last turn
+    if (problem.is_final && !conducted.early) run.log.add({FindingCode::kObserverBroken, problem.text});
   }
   // Until the read-back ends, lost writes go unnoticed.
   if (!conducted.early) run.log.merge(run.hub.unfinished_read_backs());
   // The findings are stored as events, so that judging the run again finds them.
   Findings all = conducted.early ? conducted.early->causes : Findings{};
   all.merge(run.log.findings());
-  for (const RunFinding& one : all.all())
-    run.recorder.add_event(finding_event(to_ns(run.clock.now()), one));
+  for (const RunFinding& one : all.all()) run.recorder.add_event(finding_event(to_ns(run.clock.now()), one));
   if (conducted.has_signals) {
     for (const auto& [node, why] : run.hub.own_signals(&OwnSignal::silent)) {
       run.log.event(EventKind::kSilent, why, node);
@@ -183,8 +176,7 @@ RunOutcome conclude(const RunContext& run, const Conducted& conducted, Store& st
                      .not_allowed = run.log.obstacle().not_allowed};
   if (conducted.has_signals) {
     const auto judged = judge_recorded(store, id, run.experiment, run.options.deviations);
-    const Status stored =
-        judged ? store.put_verdicts(id, judged->records) : tl::unexpected(judged.error());
+    const Status stored = judged ? store.put_verdicts(id, judged->records) : tl::unexpected(judged.error());
     if (stored) {
       outcome.verdict = judged->verdict;
       outcome.reason = judged->reason;
@@ -211,9 +203,9 @@ RunOutcome conclude(const RunContext& run, const Conducted& conducted, Store& st
 
 }  // namespace
 
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster,
-                                  const RunWorld& world, Store& store, const RunOptions& requested,
-                                  RunListener& listener, const std::stop_token& stop) {
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster, const RunWorld& world,
+                                  Store& store, const RunOptions& requested, RunListener& listener,
+                                  const std::stop_token& stop) {
   const RunOptions options = with_probe_rate(requested, experiment, cluster);
   ZQ_TRY(const ProcessIdentity self, own_identity());
   ZQ_TRY(const std::vector<NoticeSpec> receivers, fault_receivers(cluster, options));
@@ -227,8 +219,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   RunRecord record;
   record.started_wall_ns = static_cast<std::int64_t>(fleet.run().epoch());
   record.started_mono_ns = to_ns(world.clock.now());
-  ZQ_TRY(hub, SignalHub::make(cluster, experiment, fleet.run().run(), &world.site,
-                              options.arm.probe_port));
+  ZQ_TRY(hub, SignalHub::make(cluster, experiment, fleet.run().run(), &world.site, options.arm.probe_port));
   record.title = experiment.title;
   record.caveat = experiment.caveat;
   record.experiment_path = experiment.path;
@@ -247,8 +238,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   recorder.emplace(store, record.id, Recorder::kTimeLimit);
   RunLog log(world.clock, *recorder, announcer, cluster);
   RunRecords records(*recorder, std::move(record));
-  const RunContext run{world,     experiment, cluster, options, stop,
-                       announcer, *recorder,  *hub,    log,     records};
+  const RunContext run{world, experiment, cluster, options, stop, announcer, *recorder, *hub, log, records};
   FaultNotices notices(run, receivers);
   const Conducted conducted = conduct(run, notices);
   fleet.close();
@@ -257,9 +247,8 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   return conclude(run, conducted, store);
 }
 
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster,
-                                  Testbed* testbed, Store& store, const RunOptions& options,
-                                  RunListener& listener, const std::stop_token& stop) {
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster, Testbed* testbed, Store& store,
+                                  const RunOptions& options, RunListener& listener, const std::stop_token& stop) {
   PodCanaries canaries(listener);
   ZQ_RETURN_IF_ERROR(canaries.deploy(cluster, testbed, stop));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), cluster.name);

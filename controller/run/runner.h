@@ -77,8 +77,7 @@ class RunListener {
   virtual void planned(const Plan& plan) = 0;  // called again after a leader change
   virtual void phase(const std::string& name, Nanos planned) = 0;
   // Called about four times a second during phases. `series` has only the current values.
-  virtual void tick(const std::string& phase, Nanos elapsed, Nanos planned,
-                    const std::vector<Series>& series) = 0;
+  virtual void tick(const std::string& phase, Nanos elapsed, Nanos planned, const std::vector<Series>& series) = 0;
   // Reports a problem that affects the run's verdict, such as a violation or an abort.
   virtual void trouble(const std::string& text) = 0;
 };
@@ -98,12 +97,11 @@ struct RunOutcome {
 
 // Runs an experiment that has passed check_against(). An Error means that no run was recorded; all later failures are
 // reported in the outcome.
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster,
-                                  const RunWorld& world, Store& store, const RunOptions& options,
-                                  RunListener& listener, const std::stop_token& stop);
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster, const RunWorld& world,
+                                  Store& store, const RunOptions& options, RunListener& listener,
+                                  const std::stop_token& stop);
 // Runs an experiment on the real cluster. `testbed` may be null if the cluster file has the agents' addresses.
-Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster,
-                                  Testbed* testbed, Store& store, const RunOptions& options,
-                                  RunListener& listener, const std::stop_token& stop);
+Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& cluster, Testbed* testbed, Store& store,
+                                  const RunOptions& options, RunListener& listener, const std::stop_token& stop);
 
 }  // namespace zq

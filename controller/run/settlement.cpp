@@ -24,26 +24,23 @@ constexpr Nanos kSurelyTaken = std::chrono::seconds(2);
 
 // Compares a node's network configuration before and after the run. Leftovers of zonequake make the run invalid.
 // Changes by other programs are only noted; if one affects an active fault, the agent reports a violation.
-void compare_network(const RunContext& run, const NodeRecord& node,
-                     const zonequake::DisarmReply& disarmed) {
+void compare_network(const RunContext& run, const NodeRecord& node, const zonequake::DisarmReply& disarmed) {
   NetworkChanges changes;
   if (!node.dump_before.empty()) changes = changes_between(node.dump_before, node.dump_after);
   // A restarted agent forgets the changes it saw, so the network configurations before and after are compared too.
   std::set<std::string> others(disarmed.other_changes().begin(), disarmed.other_changes().end());
   others.insert(changes.others.begin(), changes.others.end());
   for (const std::string& change : others) {
-    run.log.event(EventKind::kNote, "changed by another program during the run: " + change,
-                  node.name);
+    run.log.event(EventKind::kNote, "changed by another program during the run: " + change, node.name);
   }
   for (const std::string& dead : disarmed.dead()) {
     run.log.event(EventKind::kNote, "killed and not restarted: " + dead, node.name);
   }
   changes.left.insert(changes.left.end(), disarmed.left().begin(), disarmed.left().end());
   if (changes.left.empty()) return;
-  run.log.invalidate(
-      {FindingCode::kNotRestored,
-       fmt::format("{} was not fully restored: {}", node.name, fmt::join(changes.left, "; ")),
-       node.name});
+  run.log.invalidate({FindingCode::kNotRestored,
+                      fmt::format("{} was not fully restored: {}", node.name, fmt::join(changes.left, "; ")),
+                      node.name});
 }
 
 // Returns whether the node was halted. `zonequake halt` has then already reported the node's state to the user.
@@ -53,10 +50,8 @@ bool was_halted(const Result<Reply>& reply) {
 }
 
 // Looks for traffic that only the gates of the lost and new nodes could have filtered.
-void settle_churn(const RunContext& run, Watch& watch, const Plan& plan,
-                  const UnattributedTraffic& traffic) {
-  if (auto refused = watch.churn().review(/*is_last=*/true))
-    run.log.invalidate(std::move(*refused));
+void settle_churn(const RunContext& run, Watch& watch, const Plan& plan, const UnattributedTraffic& traffic) {
+  if (auto refused = watch.churn().review(/*is_last=*/true)) run.log.invalidate(std::move(*refused));
   const auto& rule = watch.churn().rule();
   if (!rule) return;
   run.log.merge(traffic.find_multicast(plan, run.cluster, rule->untreated()));
@@ -66,8 +61,7 @@ void settle_churn(const RunContext& run, Watch& watch, const Plan& plan,
   }
 }
 
-void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault,
-                   bool completed) {
+void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed) {
   ExemptedTraffic exempted;
   UnattributedTraffic unattributed;
   std::map<NodeId, zonequake::EvidenceReply> counters;
@@ -80,11 +74,10 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
       exempted.add(name, *replies[i]);
       unattributed.add(name, *replies[i]);
       run.log.merge(assess_counters(name, *replies[i]));
-    } else if (run.fleet.has_agent(i) && !watch.has_lost(name) && !was_halted(replies[i]) &&
-               fault != nullptr && !watch.churn().excuse(i, replies[i].error())) {
+    } else if (run.fleet.has_agent(i) && !watch.has_lost(name) && !was_halted(replies[i]) && fault != nullptr &&
+               !watch.churn().excuse(i, replies[i].error())) {
       run.log.invalidate({FindingCode::kCountersMissing,
-                          fmt::format("cannot read the packet counters of {}: {}", name,
-                                      replies[i].error().message),
+                          fmt::format("cannot read the packet counters of {}: {}", name, replies[i].error().message),
                           name});
     }
   }
@@ -95,13 +88,10 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
     counted.record(run.recorder);
     run.log.event(EventKind::kFault, fault_start(fault->at, counted.evidence).to_string());
   }
-  for (const std::string& line : exempted.lines(run.cluster))
-    run.log.event(EventKind::kFault, line);
-  for (const std::string& line : unattributed.lines())
-    run.log.event(EventKind::kExternalTraffic, line);
+  for (const std::string& line : exempted.lines(run.cluster)) run.log.event(EventKind::kFault, line);
+  for (const std::string& line : unattributed.lines()) run.log.event(EventKind::kExternalTraffic, line);
   if (const auto& addresses = watch.addresses()) {
-    run.log.merge(unattributed.findings(plan, run.cluster, addresses->left_out(),
-                                        run.hub.systems().unlisted()));
+    run.log.merge(unattributed.findings(plan, run.cluster, addresses->left_out(), run.hub.systems().unlisted()));
     run.log.merge(assess_ungated(plan, addresses->ungated()));
     run.log.merge(find_undeclared(run, plan, *addresses, counters));
     run.log.merge(assess_shared_addresses(plan, run.cluster, addresses->shared(), counters));
@@ -120,8 +110,7 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
 
 // Collects the results of the process steps (such as kills) from the agents that answer.
 std::vector<ProcessRecord> take_process_steps(const RunContext& run, const Watch& watch,
-                                              const std::vector<AgentStep>& steps,
-                                              MonoTime fault_at, bool completed) {
+                                              const std::vector<AgentStep>& steps, MonoTime fault_at, bool completed) {
   std::vector<ProcessRecord> all;
   if (steps.empty()) return all;
   const auto replies = run.fleet.meters().read_process_results(watch.allow(kEvidenceTimeout));
@@ -132,25 +121,21 @@ std::vector<ProcessRecord> take_process_steps(const RunContext& run, const Watch
     if (was_halted(replies[i])) continue;
     const auto report_stopped = [&](const std::vector<std::string>& stopped) {
       if (stopped.empty()) return;
-      run.log.invalidate(
-          {FindingCode::kNotRestored,
-           fmt::format("may still be stopped: {} on {}", fmt::join(stopped, ", "), name), name});
+      run.log.invalidate({FindingCode::kNotRestored,
+                          fmt::format("may still be stopped: {} on {}", fmt::join(stopped, ", "), name), name});
     };
     if (!replies[i]) {
       const Nanos heard = health[i].last_reply.value_or(fault_at) - fault_at;
-      report_stopped(
-          may_be_stopped(steps, static_cast<NodeId>(i), heard, run.clock.now() - fault_at));
+      report_stopped(may_be_stopped(steps, static_cast<NodeId>(i), heard, run.clock.now() - fault_at));
       if (watch.has_lost(name)) continue;
-      run.log.invalidate({FindingCode::kStepsNotReported,
-                          fmt::format("cannot read the results of the process faults on {}: {}",
-                                      name, replies[i].error().message),
-                          name});
+      run.log.invalidate(
+          {FindingCode::kStepsNotReported,
+           fmt::format("cannot read the results of the process faults on {}: {}", name, replies[i].error().message),
+           name});
       continue;
     }
-    const auto records =
-        process_records(name, *replies[i], Nanos{run.records.nodes()[i].clock_offset_ns});
-    for (const ProcessRecord& record : records)
-      run.recorder.put("a process step", &Store::put_process, record);
+    const auto records = process_records(name, *replies[i], Nanos{run.records.nodes()[i].clock_offset_ns});
+    for (const ProcessRecord& record : records) run.recorder.put("a process step", &Store::put_process, record);
     if (completed) run.log.merge(assess_steps(records));
     report_stopped(not_back_yet(records));
     all.insert(all.end(), records.begin(), records.end());
@@ -161,9 +146,8 @@ std::vector<ProcessRecord> take_process_steps(const RunContext& run, const Watch
 void take_witnesses(const RunContext& run, const Plan& plan, const FaultInForce& fault,
                     std::vector<ProcessRecord> steps) {
   std::ranges::move(fault.steps->records(), std::back_inserter(steps));
-  ProcessEvidence evidence{.fault_at = fault.at,
-                           .clock_uncertainty = Nanos{run.records.run().uncertainty_ns},
-                           .steps = std::move(steps)};
+  ProcessEvidence evidence{
+      .fault_at = fault.at, .clock_uncertainty = Nanos{run.records.run().uncertainty_ns}, .steps = std::move(steps)};
   run.hub.liveness().add_to(evidence);
   ProcessWitnesses found = find_process_witnesses(plan, run.cluster, evidence);
   for (const auto& [node, text] : found.witnesses) run.log.event(EventKind::kProcess, text, node);
@@ -171,11 +155,10 @@ void take_witnesses(const RunContext& run, const Plan& plan, const FaultInForce&
 }
 
 // Evaluates the network path measurements that were waiting for the counters of disconnected agents.
-void take_disconnected(const RunContext& run, Watch& watch, const Plan& plan,
-                       const FaultInForce& fault) {
+void take_disconnected(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce& fault) {
   if (!watch.disconnected().take_in()) {
-    run.log.add({FindingCode::kObservationsLost,
-                 "some disconnected agents did not deliver all their buffered observations"});
+    run.log.add(
+        {FindingCode::kObservationsLost, "some disconnected agents did not deliver all their buffered observations"});
   }
   for (const Disconnected::KeptStage& kept : watch.disconnected().take_stages()) {
     run.take_stage(plan, fault.before.reference, kept.stage, kept.first, kept.last);
@@ -187,8 +170,7 @@ void find_dead_processes(const RunContext& run) {
   if (!processes) return;  // a missing testbed is reported elsewhere
   for (const Site::ProcessInfo& one : *processes) {
     if (one.alive || one.name == kTestbedAgent) continue;
-    run.log.event(EventKind::kNote, fmt::format("process {} is no longer running", one.name),
-                  one.node);
+    run.log.event(EventKind::kNote, fmt::format("process {} is no longer running", one.name), one.node);
   }
 }
 
@@ -203,12 +185,11 @@ void disarm(const RunContext& run, Watch& watch) {
       // The node was never armed, or it is disconnected, which heal() has already reported.
       if (node.dump_before.empty() || run.fleet.streams().is_away(i)) continue;
       if (watch.churn().excuse(i, disarmed[i].error())) continue;
-      run.log.invalidate(
-          {FindingCode::kHealFailed,
-           fmt::format("cannot detach the packet filter of {} ({}); it passes all traffic, and the "
-                       "agent removes the filter at its next start",
-                       node.name, disarmed[i].error().message),
-           node.name});
+      run.log.invalidate({FindingCode::kHealFailed,
+                          fmt::format("cannot detach the packet filter of {} ({}); it passes all traffic, and the "
+                                      "agent removes the filter at its next start",
+                                      node.name, disarmed[i].error().message),
+                          node.name});
       continue;
     }
     node.dump_after = disarmed[i]->dump();
@@ -219,13 +200,11 @@ void disarm(const RunContext& run, Watch& watch) {
 
 }  // namespace
 
-Counted::Counted(const RunContext& run, const Plan& plan,
-                 const std::map<NodeId, zonequake::EvidenceReply>& replies) {
+Counted::Counted(const RunContext& run, const Plan& plan, const std::map<NodeId, zonequake::EvidenceReply>& replies) {
   for (const auto& [node, reply] : replies) {
     // The fault schedule was loaded with this clock offset, so the agent's times convert back exactly.
     const Nanos offset{run.records.nodes()[node].clock_offset_ns};
-    std::ranges::move(evidence_records(run.cluster, plan, node, reply, offset),
-                      std::back_inserter(evidence));
+    std::ranges::move(evidence_records(run.cluster, plan, node, reply, offset), std::back_inserter(evidence));
     std::ranges::move(queue_records(run.cluster, plan, node, reply), std::back_inserter(queues));
   }
 }
@@ -235,8 +214,7 @@ void Counted::record(Recorder& recorder) const {
   recorder.put("queues", &Store::put_queues, queues);
 }
 
-std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps, NodeId node,
-                                        Nanos heard, Nanos now) {
+std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps, NodeId node, Nanos heard, Nanos now) {
   std::vector<std::string> found;
   for (const AgentStep& step : steps) {
     if (step.node != node || undoes(step.verb) || step.at > now) continue;
@@ -263,8 +241,8 @@ std::vector<std::string> not_back_yet(const std::vector<ProcessRecord>& steps) {
   return targets;
 }
 
-void settle(const RunContext& run, Watch& watch, const Preparation& preparation,
-            const FaultInForce* fault, bool completed) {
+void settle(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce* fault,
+            bool completed) {
   if (fault != nullptr) take_disconnected(run, watch, preparation.plan, *fault);
   take_evidence(run, watch, preparation.plan, fault, completed);
   if (fault != nullptr) {

@@ -12,20 +12,19 @@ struct Counted {
   std::vector<QueueRecord> queues;
 
   // Converts each node's reported packet counters to records, and their timestamps to the controller's clock.
-  Counted(const RunContext& run, const Plan& plan,
-          const std::map<NodeId, zonequake::EvidenceReply>& replies);
+  Counted(const RunContext& run, const Plan& plan, const std::map<NodeId, zonequake::EvidenceReply>& replies);
   void record(Recorder& recorder) const;
 };
 
 // Evaluates every node's packet counters, queues and process faults, and disarms the nodes. `fault` is null if no fault
 // started. `completed` means that the run went as planned, so the counters can be compared with the plan.
-void settle(const RunContext& run, Watch& watch, const Preparation& preparation,
-            const FaultInForce* fault, bool completed);
+void settle(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce* fault,
+            bool completed);
 
 // Returns the targets, such as "unit web.service", that may still be stopped or paused at `now` if the node's agent
 // last answered at `heard`. Both times are relative to the fault's start.
-[[nodiscard]] std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps,
-                                                      NodeId node, Nanos heard, Nanos now);
+[[nodiscard]] std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps, NodeId node, Nanos heard,
+                                                      Nanos now);
 
 // Returns the targets of process faults, such as "web.service", whose start or resume has begun but not finished.
 [[nodiscard]] std::vector<std::string> not_back_yet(const std::vector<ProcessRecord>& steps);

@@ -11,8 +11,7 @@
 
 namespace zq {
 
-Result<std::string> run_tool(std::vector<std::string> argv, Nanos time_limit,
-                             std::string_view input) {
+Result<std::string> run_tool(std::vector<std::string> argv, Nanos time_limit, std::string_view input) {
   UniqueFd file;
   if (!input.empty()) {
     ZQ_TRY(file, memory_file("zonequake-input", input));
@@ -27,8 +26,7 @@ Result<std::string> run_tool(std::vector<std::string> argv, Nanos time_limit,
   if (ended && result.status == 0) return result.body;
   const std::vector<std::string_view> complaint = lines_of(result.error);
   return fail(ErrorCode::kUnavailable, "{}",
-              complaint.empty() ? fmt::format("exit code {}", result.status)
-                                : redact_line(complaint.back()));
+              complaint.empty() ? fmt::format("exit code {}", result.status) : redact_line(complaint.back()));
 }
 
 }  // namespace zq

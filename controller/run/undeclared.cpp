@@ -37,8 +37,7 @@ ProbeTargets find_probe_targets(const RunContext& run) {
     if (!reply) continue;
     for (const zonequake::HostName& found : reply->names()) {
       for (const std::string& text : found.addresses()) {
-        if (const auto address = IpAddress::parse(text))
-          targets.emplace(*address, uses[found.name()]);
+        if (const auto address = IpAddress::parse(text)) targets.emplace(*address, uses[found.name()]);
       }
     }
   }
@@ -52,9 +51,7 @@ Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressF
   std::vector<UndeclaredAddress> found = traffic.on_both_sides(plan);
   std::vector<UndeclaredAddress> clients = traffic.clients_of_isolated_nodes(plan);
   // Packet filters see a virtual IP as undeclared (not in the cluster file) while it moves or spans a partition.
-  const auto is_virtual = [&](const auto& one) {
-    return addresses.moves().was_on_node(one.address);
-  };
+  const auto is_virtual = [&](const auto& one) { return addresses.moves().was_on_node(one.address); };
   std::erase_if(found, is_virtual);
   std::erase_if(clients, is_virtual);
   if (found.empty() && clients.empty() && plan.externals.empty()) return {};
@@ -82,9 +79,8 @@ Result<std::vector<std::vector<IpAddress>>> listen_to_nodes(const RunContext& ru
   return far_ends;
 }
 
-std::vector<UndeclaredAddress> find_undeclared(
-    const Cluster& cluster, const Plan& plan, const Inventories& inventories,
-    const std::vector<std::vector<IpAddress>>& far_ends) {
+std::vector<UndeclaredAddress> find_undeclared(const Cluster& cluster, const Plan& plan, const Inventories& inventories,
+                                               const std::vector<std::vector<IpAddress>>& far_ends) {
   PrefixMap<bool> known;
   for (const MappedPrefix& entry : plan.address_map) known.set(entry.prefix, true);
   for (const Exemption& exemption : cluster.exempt) {

@@ -12,8 +12,7 @@ namespace zq {
 [[nodiscard]] ProbeTargets find_probe_targets(const RunContext& run);
 
 // Reports undeclared addresses in the packet `counters`, and [[external]] entries, that may let traffic bypass a fault.
-[[nodiscard]] Findings find_undeclared(const RunContext& run, const Plan& plan,
-                                       const AddressFollower& addresses,
+[[nodiscard]] Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressFollower& addresses,
                                        const std::map<NodeId, zonequake::EvidenceReply>& counters);
 
 // Returns, for `plan --live`, the addresses that the nodes talk to within the next seconds, by node.
@@ -21,8 +20,8 @@ namespace zq {
 Result<std::vector<std::vector<IpAddress>>> listen_to_nodes(const RunContext& run);
 
 // Returns the undeclared addresses from listen_to_nodes() that talk to both sides of a fault and are not exempt.
-[[nodiscard]] std::vector<UndeclaredAddress> find_undeclared(
-    const Cluster& cluster, const Plan& plan, const Inventories& inventories,
-    const std::vector<std::vector<IpAddress>>& far_ends);
+[[nodiscard]] std::vector<UndeclaredAddress> find_undeclared(const Cluster& cluster, const Plan& plan,
+                                                             const Inventories& inventories,
+                                                             const std::vector<std::vector<IpAddress>>& far_ends);
 
 }  // namespace zq

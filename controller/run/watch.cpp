@@ -48,9 +48,7 @@ ClockEstimate clock_by_arrival(const zonequake::ObservationBatch& batch, MonoTim
 
 Watch::Watch(const RunContext& run) : run_(run) {
   const auto follow = [this](const Turn& turn) {
-    return addresses_ && run_.fleet.faults().may_be_armed()
-               ? addresses_->follow(turn.health, churn_)
-               : Status();
+    return addresses_ && run_.fleet.faults().may_be_armed() ? addresses_->follow(turn.health, churn_) : Status();
   };
   // The run is valid only while the testbed's emulated network between the zones is up.
   const auto check_site = [this](const Turn&) { return run_.site.environment_alive(); };
@@ -65,8 +63,7 @@ Watch::Watch(const RunContext& run) : run_(run) {
     return run_.log.end_with({FindingCode::kObserverBroken, problems.front().text});
   };
   const auto check_churn = [this](const Turn&) -> Status {
-    if (auto refused = churn_.review(/*is_last=*/false))
-      return run_.log.end_with(std::move(*refused));
+    if (auto refused = churn_.review(/*is_last=*/false)) return run_.log.end_with(std::move(*refused));
     return {};
   };
   const auto follow_probes = [this](const Turn&) {
@@ -75,9 +72,7 @@ Watch::Watch(const RunContext& run) : run_(run) {
   };
   const auto poll_if_due = [this](const Turn& turn) {
     take_pushed_paths();
-    if (!pushed_from_ && run_.fleet.faults().may_be_armed() &&
-        turn.now >= last_poll_at_ + kPollInterval)
-      poll_paths();
+    if (!pushed_from_ && run_.fleet.faults().may_be_armed() && turn.now >= last_poll_at_ + kPollInterval) poll_paths();
     return Status();
   };
   const auto record = [this](const Turn& turn) {
@@ -108,14 +103,12 @@ void Watch::observe() {
   hub.seed(run_.clock.now());
   probes_ = hub.probe_sets(run_.fleet.run(), false);
   own_probes_ = hub.own_probes();
-  streams.start_observing(
-      probes_, [&hub, &streams, &time = run_.clock](std::size_t i, const auto& batch) {
-        const ClockEstimate clock = streams.clock(i).value_or(clock_by_arrival(batch, time.now()));
-        hub.on_batch(static_cast<NodeId>(i), batch, clock.offset, clock.uncertainty);
-      });
+  streams.start_observing(probes_, [&hub, &streams, &time = run_.clock](std::size_t i, const auto& batch) {
+    const ClockEstimate clock = streams.clock(i).value_or(clock_by_arrival(batch, time.now()));
+    hub.on_batch(static_cast<NodeId>(i), batch, clock.offset, clock.uncertainty);
+  });
   if (!own_probes_.empty()) {
-    own_machine_.emplace(own_probes_,
-                         [&hub](const auto& batch) { hub.on_batch(kController, batch, {}); });
+    own_machine_.emplace(own_probes_, [&hub](const auto& batch) { hub.on_batch(kController, batch, {}); });
   }
 }
 
@@ -134,8 +127,7 @@ void Watch::update_probes() {
       *old = std::move(one.probe);
       changed.insert(one.node);
     };
-    one.node == kController ? replace_in(own_probes_)
-                            : replace_in(*probes_[one.node].mutable_probes());
+    one.node == kController ? replace_in(own_probes_) : replace_in(*probes_[one.node].mutable_probes());
   }
   if (changed.erase(kController) > 0) own_machine_->update(own_probes_);
   for (const NodeId node : changed) run_.fleet.streams().update_probes(node, probes_[node]);
@@ -178,8 +170,7 @@ void Watch::pause(MonoTime until) {
 void Watch::excuse_silence() { silence_ignored_until_ = run_.clock.now() + kSilence; }
 
 Nanos Watch::allow(Nanos timeout) const {
-  const bool is_urgent =
-      run_.fleet.faults().may_be_faulty() || !lost_.empty() || run_.stop.stop_requested();
+  const bool is_urgent = run_.fleet.faults().may_be_faulty() || !lost_.empty() || run_.stop.stop_requested();
   return is_urgent ? timeout : kSlowFactor * timeout;
 }
 
@@ -188,9 +179,8 @@ Status Watch::check_agents(const Turn& turn) {
   ZQ_ASSERT(health.size() == run_.cluster.nodes.size());
   // Faults expire unless the agent renews them, which it does for `arm.orphan` after it loses the controller.
   const auto& arm = run_.options.arm;
-  const std::string lapses =
-      fmt::format("{}, or {} if the agent is still running", format_duration(arm.lease),
-                  format_duration(arm.lease + arm.orphan));
+  const std::string lapses = fmt::format("{}, or {} if the agent is still running", format_duration(arm.lease),
+                                         format_duration(arm.lease + arm.orphan));
   const Nanos in_fault = kLateReply + beat_interval(health.size());
   const Nanos silence = run_.fleet.faults().may_be_faulty() ? in_fault : kSilenceWithoutFault;
   Status clocks = check_clocks(health);  // returned only if no agent has an error
@@ -205,32 +195,25 @@ Status Watch::check_agents(const Turn& turn) {
       return end(FindingCode::kAgentLost, why + "; its network faults expire within " + lapses);
     };
     if (!agent.violations.empty()) {
-      return end(FindingCode::kAgentViolation,
-                 fmt::format("{}: {}", node, fmt::join(agent.violations, "; ")));
+      return end(FindingCode::kAgentViolation, fmt::format("{}: {}", node, fmt::join(agent.violations, "; ")));
     }
-    if (agent.error && agent.error->code == ErrorCode::kCancelled)
-      return tl::unexpected(*agent.error);
+    if (agent.error && agent.error->code == ErrorCode::kCancelled) return tl::unexpected(*agent.error);
     // An agent that the run can spare gets the short timeout in all phases, so that no call keeps waiting for it.
     const auto is_silent_for = [&](Nanos limit) {
-      return agent.last_reply && turn.now - *agent.last_reply > limit &&
-             turn.now > silence_ignored_until_;
+      return agent.last_reply && turn.now - *agent.last_reply > limit && turn.now > silence_ignored_until_;
     };
     if (agent.error || !agent.blind.empty() || is_silent_for(in_fault)) {
-      Error why = agent.error.value_or(
-          Error{ErrorCode::kUnavailable, agent.blind.empty() ? "no answer" : agent.blind});
+      Error why = agent.error.value_or(Error{ErrorCode::kUnavailable, agent.blind.empty() ? "no answer" : agent.blind});
       // An agent that shuts down with its node first refuses the run's heartbeats.
       if (why.code == ErrorCode::kRefused) why.code = ErrorCode::kUnavailable;
       if (churn_.excuse(i, why)) continue;
     }
-    if (agent.error)
-      return lose(fmt::format("lost the agent of {} ({})", node, agent.error->message));
+    if (agent.error) return lose(fmt::format("lost the agent of {} ({})", node, agent.error->message));
     if (!agent.blind.empty()) {
-      return end(FindingCode::kAgentLost,
-                 fmt::format("lost the observation stream of {}: {}", node, agent.blind));
+      return end(FindingCode::kAgentLost, fmt::format("lost the observation stream of {}: {}", node, agent.blind));
     }
     if (is_silent_for(silence)) {
-      return lose(
-          fmt::format("the agent of {} has not answered for {}", node, format_duration(silence)));
+      return lose(fmt::format("the agent of {} has not answered for {}", node, format_duration(silence)));
     }
   }
   return clocks;
@@ -241,11 +224,10 @@ Status Watch::check_clocks(const std::vector<AgentHealth>& health) {
   const auto take = [&](const ClockNews& news, const std::string& node) {
     for (const std::string& note : news.notes) run_.log.event(EventKind::kClock, note, node);
     if (!news.violation || !run_.fleet.faults().may_be_armed() || !status) return;
-    status =
-        run_.log.end_with({FindingCode::kClockJump,
-                           fmt::format("{}: {}; this is an unplanned fault",
-                                       node.empty() ? "the controller" : node, *news.violation),
-                           node});
+    status = run_.log.end_with(
+        {FindingCode::kClockJump,
+         fmt::format("{}: {}; this is an unplanned fault", node.empty() ? "the controller" : node, *news.violation),
+         node});
   };
   take(own_clocks_.check(run_.clock.offsets()), {});
   clocks_.resize(health.size());
@@ -255,16 +237,13 @@ Status Watch::check_clocks(const std::vector<AgentHealth>& health) {
     if (!run_.records.run().fault_mono_ns || !health[i].clock) continue;
     // The node times the fault with the clock offset estimated at scheduling, so later drift adds uncertainty.
     const NodeRecord& node = run_.records.nodes()[i];
-    const ClockEstimate then{.offset = Nanos{node.clock_offset_ns},
-                             .uncertainty = Nanos{node.clock_uncertainty_ns}};
+    const ClockEstimate then{.offset = Nanos{node.clock_offset_ns}, .uncertainty = Nanos{node.clock_uncertainty_ns}};
     run_.records.widen_uncertainty(moved_since(then, *health[i].clock));
   }
   return status;
 }
 
-PathSnapshot Watch::poll_paths(std::optional<MonoTime> complete_until) {
-  return poll(std::nullopt, complete_until);
-}
+PathSnapshot Watch::poll_paths(std::optional<MonoTime> complete_until) { return poll(std::nullopt, complete_until); }
 
 PathSnapshot Watch::begin_stage(std::optional<MonoTime> complete_until) {
   stage_has_stall_ = false;
@@ -280,13 +259,12 @@ Result<PathSnapshot> Watch::end_stage(PathSnapshot& first, const Progress& progr
   }
 }
 
-PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
-                         std::optional<MonoTime> complete_until) {
+PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage, std::optional<MonoTime> complete_until) {
   const auto missing_from = [this](const PathSnapshot& snapshot) {
     std::vector<NodeId> missing;
     for (NodeId i = 0; i < run_.cluster.nodes.size(); ++i) {
-      if (run_.cluster.nodes[i].has_agent() && !snapshot.answered(i) &&
-          !run_.fleet.streams().is_away(i) && !churn_.has_excused(i))
+      if (run_.cluster.nodes[i].has_agent() && !snapshot.answered(i) && !run_.fleet.streams().is_away(i) &&
+          !churn_.has_excused(i))
         missing.push_back(i);
     }
     return missing;
@@ -303,8 +281,7 @@ PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
     }
   } while (!found_in_poll_ && run_.clock.now() < *complete_until);
   if (complete_until && !found_in_poll_ && !run_.stop.stop_requested()) {
-    for (const NodeId node : missing_from(snapshot))
-      churn_.excuse(node, {ErrorCode::kTimeout, "no answer"});
+    for (const NodeId node : missing_from(snapshot)) churn_.excuse(node, {ErrorCode::kTimeout, "no answer"});
   }
   check_leaks(snapshot);
   const MonoTime now = run_.clock.now();
@@ -320,8 +297,7 @@ PathSnapshot Watch::poll(std::optional<std::uint32_t> begins_stage,
 
 void Watch::prefer_pushed_paths(const Plan& plan) {
   // Pushed counters arrive late, and would overlap with those that disconnected agents buffer.
-  if (run_.fleet.meters().pushes_paths() && plan.disconnected.empty())
-    pushed_from_ = run_.clock.now();
+  if (run_.fleet.meters().pushes_paths() && plan.disconnected.empty()) pushed_from_ = run_.clock.now();
 }
 
 void Watch::take_pushed_paths() {
@@ -339,11 +315,9 @@ void Watch::check_leaks(const PathSnapshot& snapshot) {
 
 void Watch::sample_paths(PathSnapshot snapshot, MonoTime at) {
   if (!last_poll_.paths().empty())
-    path_signals_.add(path_values(last_poll_, snapshot, disconnected_.silent()), at,
-                      at - last_poll_at_);
+    path_signals_.add(path_values(last_poll_, snapshot, disconnected_.silent()), at, at - last_poll_at_);
   if (const auto waited = run_.site.cpu_wait()) {
-    run_.hub.add({{std::string(kCpuWait), {}, run_.clock.now(), to_seconds(*waited)}},
-                 3 * kPollInterval);
+    run_.hub.add({{std::string(kCpuWait), {}, run_.clock.now(), to_seconds(*waited)}}, 3 * kPollInterval);
   }
   last_poll_ = std::move(snapshot);
   last_poll_at_ = at;

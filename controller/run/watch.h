@@ -44,8 +44,7 @@ class Watch {
   class During {
    public:
     During(Watch& watch, const std::vector<Monitor>& monitors)
-        : watch_(watch),
-          first_(watch.monitors_.insert(watch.after_phase_, monitors.begin(), monitors.end())) {}
+        : watch_(watch), first_(watch.monitors_.insert(watch.after_phase_, monitors.begin(), monitors.end())) {}
     ~During() { watch_.monitors_.erase(first_, watch_.after_phase_); }
     During(const During&) = delete;
 
@@ -86,8 +85,7 @@ class Watch {
   void take_pushed_paths();
 
   // Starts updating the packet filters when IP addresses move (see AddressFollower). Call it after arming the nodes.
-  void follow_addresses(const Plan& plan, const Inventories& inventories,
-                        const SelectedPods& pods) {
+  void follow_addresses(const Plan& plan, const Inventories& inventories, const SelectedPods& pods) {
     addresses_.emplace(run_, plan, inventories, pods);
   }
   // Is empty before follow_addresses().
@@ -111,8 +109,7 @@ class Watch {
   Status check_agents(const Turn& turn);
   // Records jumps of the nodes' and the controller's clocks, and fails if an armed run has stalled for too long.
   Status check_clocks(const std::vector<AgentHealth>& health);
-  PathSnapshot poll(std::optional<std::uint32_t> begins_stage,
-                    std::optional<MonoTime> complete_until);
+  PathSnapshot poll(std::optional<std::uint32_t> begins_stage, std::optional<MonoTime> complete_until);
   void check_leaks(const PathSnapshot& snapshot);
   // Records the path signals for the time since the previous call. The counters were read at `at`.
   void sample_paths(PathSnapshot snapshot, MonoTime at);

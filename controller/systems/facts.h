@@ -67,8 +67,8 @@ struct PlacementConstraint {
 struct SpreadLimit {
   std::string field;
   unsigned max_skew = 1;
-  unsigned min_domains = 1;  // with fewer domains, each may have only `max_skew` instances
-  bool counts_lost = true;   // a lost member's domain still counts, with no instances
+  unsigned min_domains = 1;            // with fewer domains, each may have only `max_skew` instances
+  bool counts_lost = true;             // a lost member's domain still counts, with no instances
   std::set<std::string> members = {};  // the MemberFacts::id of those that form the domains
 };
 
@@ -102,7 +102,7 @@ struct ServiceFacts {
   Kind kind = Kind::kDns;
   std::string name;
   std::vector<std::string> running_on = {};  // MemberFacts::id, one entry per ready instance
-  std::string unknown = {};  // why its instances are unknown; empty if they are known
+  std::string unknown = {};                  // why its instances are unknown; empty if they are known
 };
 
 // A path between two nodes, measured by their agents.

@@ -24,8 +24,7 @@ NamedSystems systems_named_in(const std::string& text, const std::string& path) 
   TomlReport ignored(text);
   TomlTable root(*document, "", ignored);
   NamedSystems named{root.strings("system_folders"), {}};
-  for (TomlTable& system : root.tables("system"))
-    named.kinds.push_back(system.optional_text("kind", ""));
+  for (TomlTable& system : root.tables("system")) named.kinds.push_back(system.optional_text("kind", ""));
   return named;
 }
 
@@ -44,8 +43,7 @@ Result<KnownKinds> kinds_from_folders(const std::string& text, const std::string
 
 KnownKinds kinds_including_those_of(const std::string& cluster_text) {
   KnownKinds kinds = known_kinds();
-  for (const std::string& kind : systems_named_in(cluster_text, "").kinds)
-    kinds.emplace(kind, kAnyTraits);
+  for (const std::string& kind : systems_named_in(cluster_text, "").kinds) kinds.emplace(kind, kAnyTraits);
   return kinds;
 }
 
@@ -69,11 +67,9 @@ std::map<std::string, std::string> shipped_files(const std::string& folder) {
   return files;
 }
 
-Result<Cluster> load_cluster(const std::string& path,
-                             const std::map<std::string, std::string>& recipes) {
+Result<Cluster> load_cluster(const std::string& path, const std::map<std::string, std::string>& recipes) {
   std::error_code error;  // a pipe can be read only once
-  const std::string text =
-      fs::is_regular_file(path, error) ? read_text_file(path).value_or("") : "";
+  const std::string text = fs::is_regular_file(path, error) ? read_text_file(path).value_or("") : "";
   ZQ_TRY(const KnownKinds kinds, kinds_from_folders(text, path));
   return load_cluster(path, kinds, recipes);
 }
@@ -93,18 +89,13 @@ Result<Cluster> parse_cluster_offline(std::string text, const std::string& path)
   return parse_cluster(std::move(text), path, kinds, leave_open);
 }
 
-Result<Experiment> load_experiment(const std::string& path) {
-  return load_experiment(path, known_kinds());
-}
+Result<Experiment> load_experiment(const std::string& path) { return load_experiment(path, known_kinds()); }
 
-Result<Experiment> parse_experiment(std::string text, const std::string& path,
-                                    const std::string& cluster_text) {
+Result<Experiment> parse_experiment(std::string text, const std::string& path, const std::string& cluster_text) {
   return parse_experiment(std::move(text), path, kinds_including_those_of(cluster_text));
 }
 
-Result<std::vector<Deviation>> load_deviations(const std::string& path) {
-  return load_deviations(path, known_kinds());
-}
+Result<std::vector<Deviation>> load_deviations(const std::string& path) { return load_deviations(path, known_kinds()); }
 
 Result<std::vector<Deviation>> parse_deviations(const std::string& text, const std::string& path) {
   return parse_deviations(text, path, known_kinds());

@@ -45,8 +45,7 @@ class Registry {
         [&](std::string text) { return described::parse_system_file(std::move(text), path); });
     const std::lock_guard lock(mutex_);
     if (file) files_.push_back(*file);
-    return kinds_[std::filesystem::path(path).stem()] =
-               file.map([](const auto& parsed) { return &parsed->kind; });
+    return kinds_[std::filesystem::path(path).stem()] = file.map([](const auto& parsed) { return &parsed->kind; });
   }
 
   Kinds kinds() {
@@ -75,8 +74,7 @@ Status add_system_folder(const std::string& folder) {
     if (entry.path().extension() == ".toml") (void)add_system_file(entry.path().lexically_normal());
   }
   if (!error) return {};
-  return fail(ErrorCode::kInput, "cannot read the folder of system files {}: {}", folder,
-              error.message());
+  return fail(ErrorCode::kInput, "cannot read the folder of system files {}: {}", folder, error.message());
 }
 
 std::vector<const SystemKind*> system_kinds() {
@@ -111,8 +109,8 @@ KnownKinds known_kinds() {
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system) {
   auto kind = require_kind(system.kind);
   if (!kind) {
-    return tl::unexpected<Error>(std::move(kind).error().with_context(
-        fmt::format("{}: system '{}'", system.position.to_string(), system.name)));
+    return tl::unexpected<Error>(
+        std::move(kind).error().with_context(fmt::format("{}: system '{}'", system.position.to_string(), system.name)));
   }
   ZQ_TRY(const Options options, Options::of(system));
   ZQ_RETURN_IF_ERROR(check_zone_names(cluster, system));

@@ -10,8 +10,8 @@
 
 namespace zq {
 
-// Adds a system file, replacing an earlier one of that name. A broken file is remembered too, so that only those who use
-// its kind get the error.
+// Adds a system file, replacing an earlier one of that name. A broken file is remembered too, so that only those who
+// use its kind get the error.
 Result<const SystemKind*> add_system_file(const std::string& path);
 // Adds each TOML file in the folder. Fails with kInput only if the folder cannot be read.
 Status add_system_folder(const std::string& folder);

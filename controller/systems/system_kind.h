@@ -27,20 +27,18 @@ struct PeerPort {
 };
 
 // Creates the adapter. Fails with kInput if the [[system]] is invalid.
-using MakeAdapter = Result<std::unique_ptr<Adapter>>(const Cluster& cluster,
-                                                     const SystemSpec& system,
+using MakeAdapter = Result<std::unique_ptr<Adapter>>(const Cluster& cluster, const SystemSpec& system,
                                                      const Options& options);
 // Creates the client that deploys test apps. `places` is the system's node count. The cluster must outlive the client.
-using MakeScheduler = std::unique_ptr<Scheduler>(const Cluster& cluster, const SystemSpec& system,
-                                                 std::size_t places, SendToScheduler send);
+using MakeScheduler = std::unique_ptr<Scheduler>(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+                                                 SendToScheduler send);
 // The write workload of one node.
 struct WriteClient {
   SystemNode node;
   std::string store, endpoint;             // the arguments of `zonequake-load write`
   zonequake::WorkloadProbe settings = {};  // all but the arguments
 };
-using FindWriteClients = Result<std::vector<WriteClient>>(const Cluster& cluster,
-                                                          const SystemSpec& system);
+using FindWriteClients = Result<std::vector<WriteClient>>(const Cluster& cluster, const SystemSpec& system);
 
 // Launches tasks through the system throughout a run, and reports launch.accepts, launch.started and launch.untracked
 // for each launching node. Its two methods work like the Adapter methods of the same names.
@@ -51,8 +49,7 @@ class LaunchWorkload {
   virtual std::vector<Sample> interpret(const Answer& answer) = 0;
 };
 // Creates a workload in which each node of `from` launches one task per `every` in its own zone. May fail with kInput.
-using MakeLaunches = Result<std::unique_ptr<LaunchWorkload>>(const Cluster& cluster,
-                                                             const SystemSpec& system,
+using MakeLaunches = Result<std::unique_ptr<LaunchWorkload>>(const Cluster& cluster, const SystemSpec& system,
                                                              const NodeSet& from, Nanos every);
 
 struct SystemKind {

@@ -64,10 +64,7 @@ bool are_alike(const std::string& said, const std::string& listed) {
 class Comparison {
  public:
   Comparison(const Cluster& cluster, const Level& level, const NamePairs& pairs)
-      : cluster_(cluster),
-        level_(level),
-        in_file_(names_in_file(cluster, level)),
-        known_(names_of(in_file_)) {
+      : cluster_(cluster), level_(level), in_file_(names_in_file(cluster, level)), known_(names_of(in_file_)) {
     for (const auto& [said, listed] : pairs) options_[said].insert(listed);
   }
 
@@ -104,9 +101,8 @@ class Comparison {
     const auto known = meaning_.find(said);
     if (known != meaning_.end() && known->second.contains(listed(claim))) return std::nullopt;
     Misplaced result{.claim = claim, .what = level_.what, .text = {}, .hint = {}};
-    result.text = fmt::format("{} says {} is in {} {}{}, {} says {}", claim.system, node.name,
-                              level_.what, said.name, remark(said, listed(claim)),
-                              node.position.to_string(), listed(claim));
+    result.text = fmt::format("{} says {} is in {} {}{}, {} says {}", claim.system, node.name, level_.what, said.name,
+                              remark(said, listed(claim)), node.position.to_string(), listed(claim));
     if (!contains(known_, said.name)) result.hint = hint(said.name);
     return result;
   }
@@ -136,10 +132,9 @@ class Comparison {
   // the system has zones of this name in several regions, and the cluster file lacks the reported region.
   [[nodiscard]] bool is_files_own(const PlaceName& said) const {
     if (!contains(candidates(said), said.name)) return false;
-    const bool file_has_region = std::ranges::any_of(
-        in_file_, [&](const PlaceName& one) { return one.region == said.region; });
-    return said.region.empty() || file_has_region ||
-           std::ranges::all_of(counts_, [&](const auto& entry) {
+    const bool file_has_region =
+        std::ranges::any_of(in_file_, [&](const PlaceName& one) { return one.region == said.region; });
+    return said.region.empty() || file_has_region || std::ranges::all_of(counts_, [&](const auto& entry) {
              const PlaceName& other = entry.first.first;
              return other.name != said.name || other.region == said.region;
            });
@@ -211,8 +206,7 @@ class Comparison {
 
 }  // namespace
 
-std::vector<TopologyClaim> claims_of(const std::string& system,
-                                     const std::vector<Member>& members) {
+std::vector<TopologyClaim> claims_of(const std::string& system, const std::vector<Member>& members) {
   std::vector<TopologyClaim> claims;
   for (const Member& member : members) {
     if (!member.node) continue;
@@ -223,8 +217,7 @@ std::vector<TopologyClaim> claims_of(const std::string& system,
   return claims;
 }
 
-std::vector<Misplaced> find_misplaced(const Cluster& cluster,
-                                      const std::vector<TopologyClaim>& claims) {
+std::vector<Misplaced> find_misplaced(const Cluster& cluster, const std::vector<TopologyClaim>& claims) {
   std::vector<Misplaced> misplaced;
   for (const Level& level : kLevels) {
     std::map<std::pair<std::string, std::string>, Comparison>
@@ -236,8 +229,7 @@ std::vector<Misplaced> find_misplaced(const Cluster& cluster,
       auto found = comparison_of(claim);
       if (found == comparisons.end()) {
         const SystemSpec* const system = cluster.find_system(claim.system);
-        const auto options =
-            system == nullptr ? Options() : Options::of(*system).value_or(Options());
+        const auto options = system == nullptr ? Options() : Options::of(*system).value_or(Options());
         if (!options.has(level.option) || options.text(level.option) == kNoNames) continue;
         found = comparisons
                     .emplace(std::pair(claim.system, claim.where.by),

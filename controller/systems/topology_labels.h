@@ -16,8 +16,7 @@
 namespace zq {
 
 // Returns the topology labels of the members that are nodes of the cluster file.
-[[nodiscard]] std::vector<TopologyClaim> claims_of(const std::string& system,
-                                                   const std::vector<Member>& members);
+[[nodiscard]] std::vector<TopologyClaim> claims_of(const std::string& system, const std::vector<Member>& members);
 
 struct Misplaced {
   TopologyClaim claim;
@@ -26,8 +25,7 @@ struct Misplaced {
   std::string hint;       // option that would map the name; empty if none would
 };
 // Returns an entry for each reported zone or region in `claims` that differs from the cluster file, in their order.
-[[nodiscard]] std::vector<Misplaced> find_misplaced(const Cluster& cluster,
-                                                    const std::vector<TopologyClaim>& claims);
+[[nodiscard]] std::vector<Misplaced> find_misplaced(const Cluster& cluster, const std::vector<TopologyClaim>& claims);
 // Fails with kRefused, listing the first differences, if a reported zone or region differs from the cluster file.
 Status check_topology_labels(const Cluster& cluster, const std::vector<TopologyClaim>& claims);
 

@@ -29,8 +29,7 @@ class Planner {
     for (std::size_t i = 0; i < networks.size(); ++i) {
       const IpPrefix& prefix = node.addresses[i];
       if (!prefix.is_host()) {
-        return fail(ErrorCode::kInput,
-                    "{}: node {} has the prefix {}, but a testbed supports only host addresses",
+        return fail(ErrorCode::kInput, "{}: node {} has the prefix {}, but a testbed supports only host addresses",
                     node.position.to_string(), node.name, prefix.to_string());
       }
       ZQ_RETURN_IF_ERROR(add_address(prefix.address(), networks[i], node));
@@ -76,8 +75,7 @@ class Planner {
     }
     const IpAddress subnet = in_subnet(address, 0);
     if (v4 && (address == subnet || address == in_subnet(address, 0xff))) {
-      return fail(ErrorCode::kInput,
-                  "{}: node {} cannot have {}: it is the network or broadcast address of its /24",
+      return fail(ErrorCode::kInput, "{}: node {} cannot have {}: it is the network or broadcast address of its /24",
                   node.position.to_string(), node.name, address.to_string());
     }
     const auto known = subnets_.try_emplace({node.zone, network, v4}, subnet).first;
@@ -85,16 +83,16 @@ class Planner {
       return fail(ErrorCode::kInput,
                   "{}: node {} has {}, but its zone {} is {}/{}; in a testbed all nodes of a zone "
                   "share one /{} in each network",
-                  node.position.to_string(), node.name, address.to_string(), node.zone,
-                  known->second.to_string(), subnet_length(address), subnet_length(address));
+                  node.position.to_string(), node.name, address.to_string(), node.zone, known->second.to_string(),
+                  subnet_length(address), subnet_length(address));
     }
     const auto owner = zone_of_subnet_.try_emplace(subnet, node.zone).first;
     if (owner->second != node.zone) {
       return fail(ErrorCode::kInput,
                   "{}: node {} of zone {} has {}, which is in the subnet of zone {} ({}/{}); give "
                   "each zone a subnet of its own",
-                  node.position.to_string(), node.name, node.zone, address.to_string(),
-                  owner->second, subnet.to_string(), subnet_length(address));
+                  node.position.to_string(), node.name, node.zone, address.to_string(), owner->second,
+                  subnet.to_string(), subnet_length(address));
     }
     return {};
   }

@@ -36,8 +36,7 @@ Result<std::string> create_cgroup(const std::string& path) {
   const std::string directory = root + "/" + path;
   ZQ_RETURN_IF_ERROR(make_directories(directory));
   if (!path_exists(directory + "/cgroup.kill")) {
-    return fail(ErrorCode::kKernel, "{} has no cgroup.kill; a testbed needs Linux 5.14 or later",
-                directory);
+    return fail(ErrorCode::kKernel, "{} has no cgroup.kill; a testbed needs Linux 5.14 or later", directory);
   }
   return directory;
 }

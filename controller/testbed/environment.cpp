@@ -12,8 +12,7 @@ namespace {
 // Maps the name of a zone or region to the indices of its zones.
 using Members = std::map<std::string, std::vector<std::uint32_t>>;
 
-Result<std::vector<WanLink>> plan_links(const Cluster& cluster,
-                                        const std::vector<ZoneAddresses>& zones) {
+Result<std::vector<WanLink>> plan_links(const Cluster& cluster, const std::vector<ZoneAddresses>& zones) {
   Members of_zones;
   Members of_regions;
   for (std::uint32_t i = 0; i < zones.size(); ++i) of_zones[zones[i].zone] = {i};
@@ -27,8 +26,7 @@ Result<std::vector<WanLink>> plan_links(const Cluster& cluster,
   for (const Members* members : {&of_zones, &of_regions}) {
     for (const TestbedLink& link : cluster.testbed->links) {
       if (link.a == link.b) {
-        return fail(ErrorCode::kInput,
-                    "{}: an emulated link needs two different zones or regions, not '{}' twice",
+        return fail(ErrorCode::kInput, "{}: an emulated link needs two different zones or regions, not '{}' twice",
                     link.position.to_string(), link.a);
       }
       const bool joins_zones = of_zones.contains(link.a) && of_zones.contains(link.b);
@@ -58,8 +56,7 @@ Result<std::vector<WanLink>> plan_links(const Cluster& cluster,
 
 }  // namespace
 
-Result<std::optional<WanConfig>> plan_environment(const Cluster& cluster,
-                                                  const std::vector<ZoneAddresses>& zones) {
+Result<std::optional<WanConfig>> plan_environment(const Cluster& cluster, const std::vector<ZoneAddresses>& zones) {
   if (!cluster.testbed || cluster.testbed->links.empty()) return std::optional<WanConfig>();
   WanConfig config;
   for (std::size_t i = 0; i < zones.size(); ++i) {
@@ -75,8 +72,7 @@ Result<std::optional<WanConfig>> plan_environment(const Cluster& cluster,
   return std::optional(std::move(config));
 }
 
-Launch plan_environment_process(const WanConfig& config, const Layout& layout,
-                                const std::string& agent_binary) {
+Launch plan_environment_process(const WanConfig& config, const Layout& layout, const std::string& agent_binary) {
   Launch launch = begin_launch(layout, kCoreNode, "environment", layout.core_cgroup());
   const std::string& dir = launch.request.directory;
   launch.files = {{dir + "/environment.json", to_text(config)}};
@@ -88,9 +84,8 @@ Launch plan_environment_process(const WanConfig& config, const Layout& layout,
 
 Result<WanConfig> environment_of(const Launch& launch) {
   if (launch.files.empty())
-    return fail(
-        ErrorCode::kInternal,
-        "the testbed's state file is damaged: it has no configuration for the WAN emulator");
+    return fail(ErrorCode::kInternal,
+                "the testbed's state file is damaged: it has no configuration for the WAN emulator");
   return parse_wan_config(launch.files.front().second);
 }
 

@@ -16,12 +16,10 @@ namespace zq::testbed {
 
 // Returns the router's configuration, or nullopt if the cluster file has no links. A link between regions covers all
 // pairs of their zones that have no link of their own. Returns kInput for an unknown zone or region.
-Result<std::optional<WanConfig>> plan_environment(const Cluster& cluster,
-                                                  const std::vector<ZoneAddresses>& zones);
+Result<std::optional<WanConfig>> plan_environment(const Cluster& cluster, const std::vector<ZoneAddresses>& zones);
 
 // Plans the `zonequake-agent wan` process for the core namespace, which routes between the zones.
-Launch plan_environment_process(const WanConfig& config, const Layout& layout,
-                                const std::string& agent_binary);
+Launch plan_environment_process(const WanConfig& config, const Layout& layout, const std::string& agent_binary);
 // Returns the WAN emulator's configuration, which plan_environment_process() stored in `launch`.
 Result<WanConfig> environment_of(const Launch& launch);
 

@@ -10,13 +10,10 @@ namespace {
 constexpr std::size_t kMaxName = 24;
 
 bool is_name_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-         c == '_' || c == '.';
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
 }
 
-std::string at(const Position& position) {
-  return position.line == 0 ? std::string() : position.to_string() + ": ";
-}
+std::string at(const Position& position) { return position.line == 0 ? std::string() : position.to_string() + ": "; }
 
 }  // namespace
 
@@ -29,29 +26,20 @@ std::string Layout::node_data_dir(const std::string& node) const { return data_d
 std::string Layout::steps_dir() const { return run_dir() + "/.steps"; }
 
 std::string Layout::core_netns() const { return "zq-" + cluster + "-" + kCoreNode; }
-std::string Layout::zone_netns(const std::string& zone) const {
-  return "zq-" + cluster + "-zone-" + zone;
-}
-std::string Layout::node_netns(const std::string& node) const {
-  return "zq-" + cluster + "-" + node;
-}
+std::string Layout::zone_netns(const std::string& zone) const { return "zq-" + cluster + "-zone-" + zone; }
+std::string Layout::node_netns(const std::string& node) const { return "zq-" + cluster + "-" + node; }
 
 std::string Layout::cgroup() const { return std::string(kCgroupRoot) + "/" + cluster; }
 std::string Layout::nodes_cgroup() const { return cgroup() + "/nodes"; }
-std::string Layout::node_cgroup(const std::string& node) const {
-  return nodes_cgroup() + "/" + node;
-}
-std::string Layout::agent_cgroup(const std::string& node) const {
-  return cgroup() + "/agents/" + node;
-}
+std::string Layout::node_cgroup(const std::string& node) const { return nodes_cgroup() + "/" + node; }
+std::string Layout::agent_cgroup(const std::string& node) const { return cgroup() + "/agents/" + node; }
 std::string Layout::core_cgroup() const { return cgroup() + "/core"; }
 std::string Layout::steps_cgroup() const { return cgroup() + "/steps"; }
 std::string Layout::exec_cgroup() const { return cgroup() + "/exec"; }
 
 Status check_name(const std::string& what, const std::string& name, const Position& position) {
-  const bool good = !name.empty() && name.size() <= kMaxName &&
-                    std::ranges::all_of(name, is_name_character) && name.front() != '.' &&
-                    name.front() != '-';
+  const bool good = !name.empty() && name.size() <= kMaxName && std::ranges::all_of(name, is_name_character) &&
+                    name.front() != '.' && name.front() != '-';
   if (good) return {};
   return fail(ErrorCode::kInput,
               "{}{} name '{}' cannot be used in a testbed; use 1 to {} letters, digits, '-', '_' "
@@ -63,13 +51,11 @@ Status check_names(const Cluster& cluster) {
   ZQ_RETURN_IF_ERROR(check_name("cluster", cluster.testbed_name(), Position{cluster.path, 0, 0}));
   const Layout layout{cluster.testbed_name()};
   std::map<std::string, std::string> owners{{layout.core_netns(), "the core namespace"}};
-  const auto claim = [&](const std::string& netns, const std::string& owner,
-                         const Position& position) -> Status {
+  const auto claim = [&](const std::string& netns, const std::string& owner, const Position& position) -> Status {
     const auto [entry, added] = owners.emplace(netns, owner);
     if (added) return {};
-    return fail(ErrorCode::kInput,
-                "{}{} and {} would share the network namespace {}; rename one of them",
-                at(position), owner, entry->second, netns);
+    return fail(ErrorCode::kInput, "{}{} and {} would share the network namespace {}; rename one of them", at(position),
+                owner, entry->second, netns);
   };
   for (const Zone& zone : cluster.zones) {
     ZQ_RETURN_IF_ERROR(check_name("zone", zone.name, zone.position));

@@ -75,13 +75,11 @@ Status Netlink::set_up(const std::string& device, const std::string& bridge) {
     rtnl_link_set_master(change.get(), master);
   }
   rtnl_link_set_flags(change.get(), IFF_UP);
-  return check(
-      rtnl_link_change(socket_.get(), change.get(), change.get(), 0),
-      fmt::format("bringing {} up{}{}", device, bridge.empty() ? "" : " in bridge ", bridge));
+  return check(rtnl_link_change(socket_.get(), change.get(), change.get(), 0),
+               fmt::format("bringing {} up{}{}", device, bridge.empty() ? "" : " in bridge ", bridge));
 }
 
-Status Netlink::add_address(const std::string& device, const IpAddress& address,
-                            unsigned prefix_length) {
+Status Netlink::add_address(const std::string& device, const IpAddress& address, unsigned prefix_length) {
   ZQ_TRY(const int index, index_of(device));
   const Address local = to_nl(address);
   nl_addr_set_prefixlen(local.get(), static_cast<int>(prefix_length));
@@ -94,8 +92,8 @@ Status Netlink::add_address(const std::string& device, const IpAddress& address,
   return check(rtnl_addr_add(socket_.get(), request.get(), 0), what);
 }
 
-Status Netlink::add_route(const std::string& device, const IpAddress& subnet,
-                          unsigned prefix_length, const IpAddress& gateway) {
+Status Netlink::add_route(const std::string& device, const IpAddress& subnet, unsigned prefix_length,
+                          const IpAddress& gateway) {
   ZQ_TRY(const int index, index_of(device));
   const int family = gateway.is_v4() ? AF_INET : AF_INET6;
   const Address to = to_nl(subnet);
@@ -107,8 +105,8 @@ Status Netlink::add_route(const std::string& device, const IpAddress& subnet,
   rtnl_route_set_table(route.get(), RT_TABLE_MAIN);
   rtnl_route_set_scope(route.get(), RT_SCOPE_UNIVERSE);
   rtnl_route_set_protocol(route.get(), RTPROT_STATIC);
-  const std::string what = fmt::format("adding the route to {}/{} via {} on {}", subnet.to_string(),
-                                       prefix_length, gateway.to_string(), device);
+  const std::string what = fmt::format("adding the route to {}/{} via {} on {}", subnet.to_string(), prefix_length,
+                                       gateway.to_string(), device);
   ZQ_RETURN_IF_ERROR(check(rtnl_route_set_dst(route.get(), to.get()), what));
   rtnl_nexthop* hop = rtnl_route_nh_alloc();  // the route takes ownership
   rtnl_route_nh_set_ifindex(hop, index);

@@ -84,8 +84,7 @@ Status in_named(const std::string& name, const std::function<Status(Netlink&)>& 
 }
 
 // Creates a named network namespace, applies the sysctls and brings its loopback interface up.
-Status create_netns(const std::string& name, const Sysctls& sysctls,
-                    std::set<std::string>& missing) {
+Status create_netns(const std::string& name, const Sysctls& sysctls, std::set<std::string>& missing) {
   const std::string path = std::string(kNetnsDir) + "/" + name;
   const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0444));
   if (!file) return fail_errno(errno, fmt::format("creating {}", path));
@@ -118,13 +117,11 @@ Sysctls with_ipv6_quiet(const Sysctls& more) {
 
 class NetworkBuilder {
  public:
-  NetworkBuilder(const Layout& layout, const std::vector<ZoneAddresses>& zones,
-                 const Sysctls& node_sysctls)
+  NetworkBuilder(const Layout& layout, const std::vector<ZoneAddresses>& zones, const Sysctls& node_sysctls)
       : layout_(layout), zones_(zones), node_sysctls_(with_ipv6_quiet(node_sysctls)) {}
 
   Status core() {
-    const Sysctls sysctls =
-        with_ipv6_quiet({{"net.ipv4.ip_forward", "1"}, {"net.ipv6.conf.all.forwarding", "1"}});
+    const Sysctls sysctls = with_ipv6_quiet({{"net.ipv4.ip_forward", "1"}, {"net.ipv6.conf.all.forwarding", "1"}});
     return create_netns(layout_.core_netns(), sysctls, missing_);
   }
 
@@ -195,8 +192,7 @@ class NetworkBuilder {
     for (const ZoneAddresses& other : zones_) {
       const Subnet* there = other.subnet(own.network, v4);
       if (there == nullptr || there->address == own.address) continue;
-      ZQ_RETURN_IF_ERROR(netlink.add_route(kNodeDevice, there->address, subnet_length(there->address),
-                                 own.gateway));
+      ZQ_RETURN_IF_ERROR(netlink.add_route(kNodeDevice, there->address, subnet_length(there->address), own.gateway));
     }
     return {};
   }
@@ -209,8 +205,7 @@ class NetworkBuilder {
 
 }  // namespace
 
-std::vector<std::string> netns_names(const Layout& layout,
-                                     const std::vector<ZoneAddresses>& zones) {
+std::vector<std::string> netns_names(const Layout& layout, const std::vector<ZoneAddresses>& zones) {
   std::vector<std::string> names{layout.core_netns()};
   for (const ZoneAddresses& zone : zones) {
     names.push_back(layout.zone_netns(zone.zone));
@@ -221,12 +216,9 @@ std::vector<std::string> netns_names(const Layout& layout,
 
 std::string core_device(std::size_t zone) { return fmt::format("z{}", zone + 1); }
 
-bool netns_exists(const std::string& name) {
-  return path_exists(std::string(kNetnsDir) + "/" + name);
-}
+bool netns_exists(const std::string& name) { return path_exists(std::string(kNetnsDir) + "/" + name); }
 
-Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zones,
-                     const Sysctls& node_sysctls,
+Status build_network(const Layout& layout, const std::vector<ZoneAddresses>& zones, const Sysctls& node_sysctls,
                      const std::function<void(const std::string&)>& progress) {
   NetworkBuilder builder(layout, zones, node_sysctls);
   {

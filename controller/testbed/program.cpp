@@ -13,8 +13,7 @@
 namespace zq::testbed {
 namespace {
 
-Result<std::vector<std::string>> expand_all(const std::vector<TemplateText>& texts,
-                                            const TemplateContext& context) {
+Result<std::vector<std::string>> expand_all(const std::vector<TemplateText>& texts, const TemplateContext& context) {
   std::vector<std::string> out;
   for (const TemplateText& text : texts) {
     ZQ_TRY(std::string value, expand(text, context));
@@ -23,8 +22,8 @@ Result<std::vector<std::string>> expand_all(const std::vector<TemplateText>& tex
   return out;
 }
 
-Result<std::vector<std::pair<std::string, std::string>>> expand_pairs(
-    const TemplatePairs& pairs, const TemplateContext& context) {
+Result<std::vector<std::pair<std::string, std::string>>> expand_pairs(const TemplatePairs& pairs,
+                                                                      const TemplateContext& context) {
   std::vector<std::pair<std::string, std::string>> out;
   for (const auto& [name, value] : pairs) {
     ZQ_TRY(std::string expanded_name, expand(name, context));
@@ -52,13 +51,11 @@ Result<std::vector<std::string>> environment(const TemplatePairs& pairs, const s
 
 // Wraps the command in `unshare` for the requested namespaces, and in a shell that runs the set-up lines first.
 std::vector<std::string> wrap(const ProcessRecipe& process, const std::string& node,
-                              const std::vector<std::string>& setup,
-                              std::vector<std::string> command) {
+                              const std::vector<std::string>& setup, std::vector<std::string> command) {
   std::vector<std::string> argv;
   // The loop is in the process's cgroup, so a fault that kills the process also ends the loop.
   if (process.restart) {
-    argv = {"/bin/sh", "-c", R"(while :; do "$@"; echo "$0 exited with $?"; sleep 1; done)",
-            process.name};
+    argv = {"/bin/sh", "-c", R"(while :; do "$@"; echo "$0 exited with $?"; sleep 1; done)", process.name};
   }
   if (process.own_mounts || process.own_hostname) argv.emplace_back("/usr/bin/unshare");
   if (process.own_mounts) {
@@ -78,11 +75,9 @@ std::vector<std::string> wrap(const ProcessRecipe& process, const std::string& n
   return argv;
 }
 
-Result<Launch> plan_launch(const ProcessRecipe& process, const std::string& node,
-                           const TemplateContext& context) {
+Result<Launch> plan_launch(const ProcessRecipe& process, const std::string& node, const TemplateContext& context) {
   const Layout layout{context.cluster->testbed_name()};
-  Launch launch =
-      begin_launch(layout, node, process.name, layout.node_cgroup(node) + "/" + process.name);
+  Launch launch = begin_launch(layout, node, process.name, layout.node_cgroup(node) + "/" + process.name);
   launch.system = process.system;
   ZQ_TRY(const auto setup, expand_all(process.setup, context));
   ZQ_TRY(auto command, expand_all(process.command, context));
@@ -103,12 +98,9 @@ Result<Launch> plan_launch(const ProcessRecipe& process, const std::string& node
 
 }  // namespace
 
-std::string Launch::pid_file(const Layout& layout) const {
-  return layout.node_dir(node) + "/" + name + ".pid";
-}
+std::string Launch::pid_file(const Layout& layout) const { return layout.node_dir(node) + "/" + name + ".pid"; }
 
-Launch begin_launch(const Layout& layout, const std::string& node, const std::string& name,
-                    const std::string& cgroup) {
+Launch begin_launch(const Layout& layout, const std::string& node, const std::string& name, const std::string& cgroup) {
   Launch launch;
   launch.node = node;
   launch.name = name;
@@ -116,8 +108,7 @@ Launch begin_launch(const Layout& layout, const std::string& node, const std::st
   launch.request.hosts = layout.hosts_file();
   launch.request.directory = layout.node_dir(node);
   launch.request.env = usual_environment(launch.request.directory);
-  launch.request.output = launch.request.errors =
-      fmt::format("{}/{}.log", launch.request.directory, name);
+  launch.request.output = launch.request.errors = fmt::format("{}/{}.log", launch.request.directory, name);
   return launch;
 }
 
@@ -148,9 +139,8 @@ std::vector<Launch> plan_agents(const Cluster& cluster, const std::string& agent
     const std::string& dir = launch.request.directory;
     const std::string socket = dir + "/agent.sock";
     // The agent starts in the controller's network namespace and enters the node's namespace itself.
-    launch.request.argv = {
-        agent_binary,     "serve",       "--node",       node.name, "--listen",
-        "unix:" + socket, "--state-dir", dir + "/agent", "--netns", layout.node_netns(node.name)};
+    launch.request.argv = {agent_binary,     "serve",       "--node",       node.name, "--listen",
+                           "unix:" + socket, "--state-dir", dir + "/agent", "--netns", layout.node_netns(node.name)};
     launch.ready = ReadyCheck{"unix", {socket}, "", std::chrono::seconds(30), ""};
     launches.push_back(std::move(launch));
   }
@@ -175,8 +165,7 @@ Result<std::vector<StepTarget>> step_targets(const StepRecipe& step, const Clust
   return targets;
 }
 
-Result<SpawnRequest> plan_step(const StepRecipe& step, const StepTarget& target,
-                               TemplateContext context) {
+Result<SpawnRequest> plan_step(const StepRecipe& step, const StepTarget& target, TemplateContext context) {
   const Layout layout{context.cluster->testbed_name()};
   context.node = target.node;
   context.app = target.app;
@@ -208,8 +197,8 @@ Status check_steps(const Recipe& recipe, const TemplateContext& context) {
 Status check_families(const Recipe& recipe, const Cluster& cluster) {
   for (const Node& node : cluster.nodes) {
     if (recipe.needs_ipv4.empty() || node.host(true)) continue;
-    return fail(ErrorCode::kInput, "{}: node {} has no IPv4 address: {}", node.position.to_string(),
-                node.name, recipe.needs_ipv4);
+    return fail(ErrorCode::kInput, "{}: node {} has no IPv4 address: {}", node.position.to_string(), node.name,
+                recipe.needs_ipv4);
   }
   return {};
 }
@@ -225,24 +214,20 @@ Status check_bin_dir(const Recipe& recipe, TemplateContext context) {
     names.push_back(program.substr(program.find_last_of("/|") + 1));
   }
   if (names.empty()) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot use --bin-dir {}: no process of the recipe uses {{bin:NAME}}; remove the option",
-        context.bin_dir);
+    return fail(ErrorCode::kInput,
+                "cannot use --bin-dir {}: no process of the recipe uses {{bin:NAME}}; remove the option",
+                context.bin_dir);
   }
-  return fail(
-      ErrorCode::kInput, "cannot use --bin-dir {}: {}; give the folder that contains {}",
-      context.bin_dir,
-      path_exists(context.bin_dir) ? "it has none of the recipe's programs" : "it does not exist",
-      join_or(names));
+  return fail(ErrorCode::kInput, "cannot use --bin-dir {}: {}; give the folder that contains {}", context.bin_dir,
+              path_exists(context.bin_dir) ? "it has none of the recipe's programs" : "it does not exist",
+              join_or(names));
 }
 
 std::string hosts_text(const Cluster& cluster) {
   std::string text;
   for (const Node& node : cluster.nodes) {
     for (const IpPrefix& address : node.addresses) {
-      if (address.is_host())
-        text += fmt::format("{} {}\n", address.address().to_string(), node.name);
+      if (address.is_host()) text += fmt::format("{} {}\n", address.address().to_string(), node.name);
     }
   }
   return text + read_file("/etc/hosts").value_or("");
@@ -254,8 +239,8 @@ Status check_needs(const Recipe& recipe, const std::string& bin_dir) {
   for (const auto& [file, package] : recipe.needs) {
     const auto path = find_program(file, bin_dir);
     if (!path) {
-      return fail(ErrorCode::kInput, "the testbed's recipe needs {} ({}), which is {}", file,
-                  package, where_it_is_not(bin_dir));
+      return fail(ErrorCode::kInput, "the testbed's recipe needs {} ({}), which is {}", file, package,
+                  where_it_is_not(bin_dir));
     }
     if (::access(path->c_str(), R_OK) == 0) continue;
     if (package.find(' ') != std::string::npos) {  // advice, because no Debian package has the file
@@ -265,8 +250,7 @@ Status check_needs(const Recipe& recipe, const std::string& bin_dir) {
     packages += " " + package;
   }
   if (missing.empty()) return {};
-  return fail(ErrorCode::kInput, "the testbed's recipe needs {}; install it: apt-get install{}",
-              missing, packages);
+  return fail(ErrorCode::kInput, "the testbed's recipe needs {}; install it: apt-get install{}", missing, packages);
 }
 
 void to_json(nlohmann::json& json, const Launch& launch) {

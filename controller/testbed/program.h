@@ -36,8 +36,7 @@ struct Launch {
 };
 
 // Returns a Launch with its cgroup, directory, environment and log file set, but without a command.
-Launch begin_launch(const Layout& layout, const std::string& node, const std::string& name,
-                    const std::string& cgroup);
+Launch begin_launch(const Layout& layout, const std::string& node, const std::string& name, const std::string& cgroup);
 
 // The node, and optionally the app, for one execution of a step. The command is expanded later, because it may use
 // values that earlier steps capture.
@@ -53,8 +52,7 @@ std::vector<Launch> plan_agents(const Cluster& cluster, const std::string& agent
 // Returns the nodes (and apps) that a step runs on, in order.
 Result<std::vector<StepTarget>> step_targets(const StepRecipe& step, const Cluster& cluster);
 // Expands a step's command and environment for one target.
-Result<SpawnRequest> plan_step(const StepRecipe& step, const StepTarget& target,
-                               TemplateContext context);
+Result<SpawnRequest> plan_step(const StepRecipe& step, const StepTarget& target, TemplateContext context);
 // Expands all steps with dummy captured values, to find errors before anything is started.
 Status check_steps(const Recipe& recipe, const TemplateContext& context);
 // Checks that the files in the recipe's [needs] exist. Returns kInput with the package to install.

@@ -27,8 +27,7 @@ Status read_endpoint(std::string_view target, Probe& probe) {
   auto endpoint = split_host_port(target);
   // A recipe's "{ip}:PORT" has no brackets on an IPv6 node.
   if (const auto colon = target.rfind(':'); !endpoint && colon != target.npos)
-    endpoint =
-        split_host_port(fmt::format("[{}]{}", target.substr(0, colon), target.substr(colon)));
+    endpoint = split_host_port(fmt::format("[{}]{}", target.substr(0, colon), target.substr(colon)));
   if (!endpoint) return fail(ErrorCode::kInput, "'{}' is not ADDRESS:PORT", target);
   ZQ_TRY(const IpAddress address, IpAddress::parse(endpoint->host));
   probe.set_host(address.to_string());
@@ -119,8 +118,7 @@ Status probe(const ReadyCheck& check, const Layout& layout) {
 
 }  // namespace
 
-Status wait_ready(const std::vector<Started>& started, const Layout& layout,
-                  const std::stop_token& stop) {
+Status wait_ready(const std::vector<Started>& started, const Layout& layout, const std::stop_token& stop) {
   const MonoTime begin = mono_now();
   std::vector<const Started*> waiting;
   for (const Started& entry : started) {
@@ -137,18 +135,17 @@ Status wait_ready(const std::vector<Started>& started, const Layout& layout,
       }
       const std::string& log = launch.request.output;
       if (status.error().code != ErrorCode::kUnavailable) {
-        return tl::unexpected(Error(status.error())
-                                  .with_context(fmt::format("the readiness probe of {} on {}",
-                                                            launch.name, launch.node)));
+        return tl::unexpected(
+            Error(status.error())
+                .with_context(fmt::format("the readiness probe of {} on {}", launch.name, launch.node)));
       }
       if (!is_alive((*it)->identity)) {
-        return fail(ErrorCode::kUnavailable, "{} on {} has exited; its output: {}", launch.name,
-                    launch.node, excerpt_of(log));
+        return fail(ErrorCode::kUnavailable, "{} on {} has exited; its output: {}", launch.name, launch.node,
+                    excerpt_of(log));
       }
       if (mono_now() - begin > launch.ready->timeout) {
-        return fail(ErrorCode::kTimeout, "{} on {} is not ready after {}: {}; its output: {}",
-                    launch.name, launch.node, format_duration(launch.ready->timeout),
-                    status.error().message, excerpt_of(log));
+        return fail(ErrorCode::kTimeout, "{} on {} is not ready after {}: {}; its output: {}", launch.name, launch.node,
+                    format_duration(launch.ready->timeout), status.error().message, excerpt_of(log));
       }
       ++it;
     }

@@ -17,7 +17,6 @@ struct Started {
 
 // Waits until every process is ready; a process without a check is ready immediately. Returns kTimeout or, if a process
 // has exited, kUnavailable, both with an excerpt of its log. Returns kCancelled on a stop request.
-Status wait_ready(const std::vector<Started>& started, const Layout& layout,
-                  const std::stop_token& stop);
+Status wait_ready(const std::vector<Started>& started, const Layout& layout, const std::stop_token& stop);
 
 }  // namespace zq::testbed

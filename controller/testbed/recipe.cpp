@@ -37,8 +37,8 @@ class Reader {
       std::vector<std::string> allowed;
       for (const TomlString& choice : choices->strings(key)) allowed.push_back(choice.value);
       if (allowed.empty() || contains(allowed, value)) continue;
-      report_.add(choices->value_position(key), "the parameter '{}' must be {}, not '{}'", key,
-                  join_or(allowed), value);
+      report_.add(choices->value_position(key), "the parameter '{}' must be {}, not '{}'", key, join_or(allowed),
+                  value);
     }
     if (choices) choices->finish();
   }
@@ -50,8 +50,7 @@ class Reader {
       recipe.needs.emplace_back(file, package);
       const std::string usual = file.substr(file.rfind('|') + 1);
       if (usual.starts_with('/') || usual.find('/') == std::string::npos) continue;
-      report_.add(root.value_position("needs"),
-                  "[needs]: '{}' must start with '/', or be a program's name", file);
+      report_.add(root.value_position("needs"), "[needs]: '{}' must start with '/', or be a program's name", file);
     }
     // Only net.* sysctls are per network namespace. Others would change the whole machine.
     for (const auto& [name, value] : pairs(root, "sysctl", "net.")) {
@@ -142,9 +141,9 @@ class Reader {
     if (const auto capture = table.string("capture")) {
       step.capture = capture->value;
       if (step.pick != StepRecipe::Pick::kFirst || step.per_app) {
-        report_.add(
-            capture->position,
-            "'capture' needs pick = \"first\" and no 'per', so that the step runs once and has a single output to store");
+        report_.add(capture->position,
+                    "'capture' needs pick = \"first\" and no 'per', so that the step runs once and has a single output "
+                    "to store");
       }
     }
     step.retry = table.duration("retry").value_or(step.retry);
@@ -157,8 +156,7 @@ class Reader {
     const auto name = table.required_string("name", "a name, like \"web\"");
     if (!name) return {};
     if (!taken.insert(name->value).second) {
-      report_.add(name->position,
-                  "the name '{}' is taken by an earlier entry of the recipe; choose another",
+      report_.add(name->position, "the name '{}' is taken by an earlier entry of the recipe; choose another",
                   name->value);
     }
     return name->value;
@@ -189,12 +187,10 @@ class Reader {
     auto command = filled(table.strings("command"));
     if (command.empty()) {
       if (required) {
-        report_.add(table.position(), "{} has no 'command'; expected an array of strings",
-                    table.title());
+        report_.add(table.position(), "{} has no 'command'; expected an array of strings", table.title());
       }
     } else if (!command.front().value.starts_with('/') && !command.front().value.starts_with('{')) {
-      report_.add(command.front().position, "the program '{}' must be an absolute path",
-                  command.front().value);
+      report_.add(command.front().position, "the program '{}' must be an absolute path", command.front().value);
     }
     return command;
   }
@@ -216,13 +212,11 @@ class Reader {
     if (given.size() == 1) {
       ready.kind = given.front();
     } else {
-      report_.add(table.position(), "{} needs exactly one of http, tcp, four_letter, file, command",
-                  table.title());
+      report_.add(table.position(), "{} needs exactly one of http, tcp, four_letter, file, command", table.title());
     }
     if (const auto text = table.string("contains")) ready.contains = filled(*text);
     if (ready.contains && (ready.kind == "tcp" || ready.kind == "file")) {
-      report_.add(ready.contains->position, "'contains' does not apply to a '{}' check",
-                  ready.kind);
+      report_.add(ready.contains->position, "'contains' does not apply to a '{}' check", ready.kind);
     }
     ready.timeout = table.duration("timeout").value_or(ready.timeout);
     table.finish();
@@ -236,16 +230,14 @@ class Reader {
       process.own_pids |= word.value == "pid";
       process.own_hostname |= word.value == "uts";
       if (!contains(kKnown, word.value)) {
-        report_.add(word.position, "cannot isolate '{}'{}", word.value,
-                    nearest_hint(word.value, kKnown, "known"));
+        report_.add(word.position, "cannot isolate '{}'{}", word.value, nearest_hint(word.value, kKnown, "known"));
       }
     }
     // A PID namespace needs its own /proc mount, which must not be visible outside.
     process.own_mounts |= process.own_pids;
   }
 
-  std::optional<std::string> word(TomlTable& table, std::string_view key,
-                                  std::span<const std::string> known) {
+  std::optional<std::string> word(TomlTable& table, std::string_view key, std::span<const std::string> known) {
     const auto text = table.string(key);
     if (!text) return std::nullopt;
     if (contains(known, text->value)) return text->value;
@@ -267,8 +259,7 @@ class Reader {
     std::vector<std::pair<std::string, std::string>> out;
     for (const auto& [name, value] : table.scalars(key)) {
       if (!name.starts_with(prefix)) {
-        report_.add(table.value_position(key), "[{}]: '{}' must start with '{}'", key, name,
-                    prefix);
+        report_.add(table.value_position(key), "[{}]: '{}' must start with '{}'", key, name, prefix);
       }
       out.emplace_back(name, value);
     }
@@ -283,8 +274,7 @@ class Reader {
 // Reads the file's parameters first, so that its defaults override those of the files that it includes.
 Status read_recipe_file(const std::string& text, const std::string& path, RecipeDraft& draft) {
   std::error_code ignored;
-  const auto file =
-      std::filesystem::weakly_canonical(std::filesystem::absolute(path, ignored), ignored);
+  const auto file = std::filesystem::weakly_canonical(std::filesystem::absolute(path, ignored), ignored);
   if (!draft.files.insert(file).second) return {};
   ZQ_TRY(const TomlValue document, parse_toml(text, path));
   TomlReport report(text);
@@ -305,19 +295,17 @@ Status read_recipe_file(const std::string& text, const std::string& path, Recipe
 
 }  // namespace
 
-Result<Recipe> parse_recipe(const std::string& text, const std::string& path,
-                            const Parameters& given) {
+Result<Recipe> parse_recipe(const std::string& text, const std::string& path, const Parameters& given) {
   RecipeDraft draft{.values = given};
   ZQ_RETURN_IF_ERROR(read_recipe_file(text, path, draft));
   for (const auto& [key, value] : given) {
     if (contains(draft.declared, key)) continue;
-    return fail(ErrorCode::kInput, "cannot set '{}': the recipe {} has no such parameter{}", key,
-                path, nearest_hint(key, draft.declared, "parameters"));
+    return fail(ErrorCode::kInput, "cannot set '{}': the recipe {} has no such parameter{}", key, path,
+                nearest_hint(key, draft.declared, "parameters"));
   }
   Recipe& recipe = draft.recipe;
   const auto inherit_env = [&recipe](auto& entries) {
-    for (auto& entry : entries)
-      entry.env.insert(entry.env.begin(), recipe.env.begin(), recipe.env.end());
+    for (auto& entry : entries) entry.env.insert(entry.env.begin(), recipe.env.begin(), recipe.env.end());
   };
   inherit_env(recipe.processes);
   for (auto* steps : {&recipe.before_start, &recipe.steps, &recipe.before_run}) inherit_env(*steps);

@@ -29,9 +29,7 @@ constexpr const char* kUsualPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/us
 
 }  // namespace
 
-bool is_alive(const Identity& identity) {
-  return is_process_alive(identity.pid, identity.start_ticks);
-}
+bool is_alive(const Identity& identity) { return is_process_alive(identity.pid, identity.start_ticks); }
 
 Status write_identity(const std::string& path, const Identity& identity) {
   return write_file(path, fmt::format("{} {}\n", identity.pid, identity.start_ticks));
@@ -98,8 +96,7 @@ Result<int> run_program(const SpawnRequest& request, Nanos timeout, const std::s
   child.kill_group();
   ZQ_RETURN_IF_ERROR(await_death(detach(std::move(child)), timeout));
   if (stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
-  return fail(ErrorCode::kUnavailable, "the command did not finish within {}",
-              format_duration(timeout));
+  return fail(ErrorCode::kUnavailable, "the command did not finish within {}", format_duration(timeout));
 }
 
 std::optional<std::string> find_in_bin_dir(const std::string& names, const std::string& bin_dir) {

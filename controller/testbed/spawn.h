@@ -31,8 +31,8 @@ struct SpawnRequest {
   std::vector<std::string> argv;  // argv[0] is an absolute path
   std::vector<std::string> env;   // "NAME=value", the whole environment
   std::string netns;              // name under /run/netns; empty: the caller's
-  std::string cgroup;     // below the cgroup v2 root, created if needed; empty: the caller's
-  std::string directory;  // working directory; empty: the caller's
+  std::string cgroup;             // below the cgroup v2 root, created if needed; empty: the caller's
+  std::string directory;          // working directory; empty: the caller's
   // Files to which stdout and stderr are appended. If empty, the process shares the caller's stdin, stdout, stderr and
   // session, for interactive commands.
   std::string output;
@@ -43,11 +43,9 @@ struct SpawnRequest {
 // Returns the absolute path of a program. `names` is "NAME", "/USUAL/PATH/NAME", or several of these separated by '|'.
 // A file with any of these names in `bin_dir` (empty = none) is preferred. Otherwise the last alternative decides: an
 // absolute path is returned even if it does not exist, and a bare name is searched in PATH.
-[[nodiscard]] std::optional<std::string> find_program(const std::string& names,
-                                                      const std::string& bin_dir);
+[[nodiscard]] std::optional<std::string> find_program(const std::string& names, const std::string& bin_dir);
 // Like find_program(), but searches only `bin_dir`. For an absolute name the file need not be executable (a jar).
-[[nodiscard]] std::optional<std::string> find_in_bin_dir(const std::string& names,
-                                                         const std::string& bin_dir);
+[[nodiscard]] std::optional<std::string> find_in_bin_dir(const std::string& names, const std::string& bin_dir);
 // Describes where a missing program was searched, for example "neither in /opt/mesos/bin nor on PATH".
 [[nodiscard]] std::string where_it_is_not(const std::string& bin_dir);
 
@@ -58,8 +56,7 @@ Result<Subprocess> spawn(const SpawnRequest& request);
 
 // Runs a program to completion and returns its exit code. Kills it on timeout (kUnavailable) or on a stop request
 // (kCancelled).
-Result<int> run_program(const SpawnRequest& request, Nanos timeout,
-                        const std::stop_token& stop = {});
+Result<int> run_program(const SpawnRequest& request, Nanos timeout, const std::stop_token& stop = {});
 
 // Waits until a killed process is gone, and reaps it if it is a child of this process. Returns kTimeout if it still
 // exists after `time_limit`.

@@ -48,9 +48,9 @@ std::vector<std::string> foreign_processes_in(const std::vector<std::string>& ne
     const auto match = ours.find({info.st_dev, info.st_ino});
     if (match == ours.end()) continue;
     const auto process = read_process_stat(pid);
-    found.push_back(fmt::format(
-        "process {} ({}), which the testbed did not start, is still in network namespace {}; stop it",
-        pid, process ? process->name : "?", match->second));
+    found.push_back(
+        fmt::format("process {} ({}), which the testbed did not start, is still in network namespace {}; stop it", pid,
+                    process ? process->name : "?", match->second));
   }
   return found;
 }
@@ -78,10 +78,9 @@ struct flock whole_file() {
 }  // namespace
 
 Status save_state(const State& state) {
-  nlohmann::json json{
-      {"version", kVersion},      {"cluster", state.cluster},       {"complete", state.complete},
-      {"netns", state.netns},     {"agents", state.agents},         {"launches", state.launches},
-      {"bin_dir", state.bin_dir}, {"parameters", state.parameters}, {"env", state.env}};
+  nlohmann::json json{{"version", kVersion},      {"cluster", state.cluster},       {"complete", state.complete},
+                      {"netns", state.netns},     {"agents", state.agents},         {"launches", state.launches},
+                      {"bin_dir", state.bin_dir}, {"parameters", state.parameters}, {"env", state.env}};
   if (state.environment) json["environment"] = *state.environment;
   return write_file(Layout{state.cluster}.state_file(), json.dump(1) + "\n");
 }
@@ -89,8 +88,7 @@ Status save_state(const State& state) {
 Result<State> load_state(const std::string& cluster) {
   const Layout layout{cluster};
   if (!path_exists(layout.run_dir())) {
-    return fail(ErrorCode::kNotFound,
-                "no testbed of cluster {} is up; start it: zonequake testbed up --cluster FILE",
+    return fail(ErrorCode::kNotFound, "no testbed of cluster {} is up; start it: zonequake testbed up --cluster FILE",
                 cluster);
   }
   State state;
@@ -101,8 +99,7 @@ Result<State> load_state(const std::string& cluster) {
   const auto json = parse_json(*text);
   try {
     if (json.at("version") != kVersion) {
-      return fail(ErrorCode::kInternal, "{} was written by another version of zonequake",
-                  layout.state_file());
+      return fail(ErrorCode::kInternal, "{} was written by another version of zonequake", layout.state_file());
     }
     json.at("complete").get_to(state.complete);
     json.at("netns").get_to(state.netns);

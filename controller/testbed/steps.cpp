@@ -22,9 +22,8 @@ struct RunningStep {
 
 Result<std::string> attempt_step(const RunningStep& step, const StepTarget& target) {
   ZQ_TRY(SpawnRequest request, plan_step(step.recipe, target, step.context));
-  const std::string stem =
-      fmt::format("{}/{:02}-{}{}", request.directory, step.number, target.node->name,
-                  target.app == nullptr ? "" : "-" + target.app->name);
+  const std::string stem = fmt::format("{}/{:02}-{}{}", request.directory, step.number, target.node->name,
+                                       target.app == nullptr ? "" : "-" + target.app->name);
   request.output = stem + ".out";
   request.errors = stem + ".err";
   ZQ_RETURN_IF_ERROR(write_file(request.output, ""));
@@ -44,8 +43,8 @@ Result<std::string> run_on(const RunningStep& step, const StepTarget& target) {
     auto result = attempt_step(step, target);
     if (result) return result;
     if (result.error().code != ErrorCode::kUnavailable || mono_now() >= last_start) {
-      return tl::unexpected(std::move(result).error().with_context(
-          fmt::format("step '{}' on {}", step.recipe.name, target.node->name)));
+      return tl::unexpected(
+          std::move(result).error().with_context(fmt::format("step '{}' on {}", step.recipe.name, target.node->name)));
     }
     std::this_thread::sleep_for(kPauseBetweenAttempts);
   }
@@ -67,8 +66,7 @@ Result<std::string> run_on_all(const RunningStep& step, const std::vector<StepTa
 
 }  // namespace
 
-Status run_steps(const std::vector<StepRecipe>& steps, const TemplateContext& context,
-                 const std::stop_token& stop,
+Status run_steps(const std::vector<StepRecipe>& steps, const TemplateContext& context, const std::stop_token& stop,
                  const std::function<void(const std::string&)>& progress) {
   std::map<std::string, std::string> captured;
   TemplateContext with_captures = context;
@@ -83,8 +81,7 @@ Status run_steps(const std::vector<StepRecipe>& steps, const TemplateContext& co
     if (!step.capture.empty()) captured[step.capture] = trim(output);
     if (progress) {
       progress(fmt::format("{}: done on {} in {}", step.name,
-                           targets.size() == 1 ? targets.front().node->name
-                                               : fmt::format("{} nodes", targets.size()),
+                           targets.size() == 1 ? targets.front().node->name : fmt::format("{} nodes", targets.size()),
                            format_duration(mono_now() - begin)));
     }
   }

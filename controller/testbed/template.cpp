@@ -51,10 +51,8 @@ class Expander {
 
  private:
   template <class... Args>
-  [[nodiscard]] tl::unexpected<Error> error(fmt::format_string<Args...> format,
-                                            Args&&... args) const {
-    return fail(ErrorCode::kInput, "{}: {}", position_.to_string(),
-                fmt::format(format, std::forward<Args>(args)...));
+  [[nodiscard]] tl::unexpected<Error> error(fmt::format_string<Args...> format, Args&&... args) const {
+    return fail(ErrorCode::kInput, "{}: {}", position_.to_string(), fmt::format(format, std::forward<Args>(args)...));
   }
 
   static std::size_t closing_brace(std::string_view text, std::size_t open) {
@@ -148,12 +146,10 @@ class Expander {
     const std::vector<std::uint8_t> networks = context_.node->address_networks();
     for (std::size_t i = 0; i < networks.size(); ++i) {
       const IpPrefix& address = context_.node->addresses[i];
-      if (address.is_v4() == v4 && std::to_string(networks[i]) == network)
-        return address.to_string();
+      if (address.is_v4() == v4 && std::to_string(networks[i]) == network) return address.to_string();
     }
-    return error(
-        "{{{}:{}}}: node {} has no such address (of that IP family, in the network with that number)",
-        family, network, context_.node->name);
+    return error("{{{}:{}}}: node {} has no such address (of that IP family, in the network with that number)", family,
+                 network, context_.node->name);
   }
 
   Result<std::string> program(const std::string& name) const {
@@ -184,18 +180,15 @@ class Expander {
                                         "index", "dir",  "data",   "netns", "cgroup"};
     if (contains(kOfApp, name)) {
       if (context_.app == nullptr)
-        return error("the variable {{{}}} cannot be used outside of a step with per = \"app\"",
-                     name);
+        return error("the variable {{{}}} cannot be used outside of a step with per = \"app\"", name);
       return of_app(name, *context_.app);
     }
     if (contains(kOfNode, name)) {
       if (context_.node == nullptr)
-        return error("the variable {{{}}} cannot be used outside of a node's process or step",
-                     name);
+        return error("the variable {{{}}} cannot be used outside of a node's process or step", name);
       return of_node(name, *context_.node);
     }
-    std::vector<std::string> known{"cluster", "cluster_data", "agent_binary", "agent_dir",
-                                   "core_netns"};
+    std::vector<std::string> known{"cluster", "cluster_data", "agent_binary", "agent_dir", "core_netns"};
     known.insert(known.end(), kOfNode.begin(), kOfNode.end());
     known.insert(known.end(), kOfApp.begin(), kOfApp.end());
     return error("unknown variable {{{}}}{}", name, nearest_hint(name, known, "known"));

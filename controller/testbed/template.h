@@ -20,7 +20,7 @@ struct TemplateContext {
   const Node* node = nullptr;                                // if null, node variables are errors
   const AppSpec* app = nullptr;                              // if null, app variables are errors
   const std::map<std::string, std::string>* vars = nullptr;  // if null, {var:NAME} is an error
-  std::set<std::string>* programs = nullptr;  // if set, collects the NAME of each {bin:NAME}
+  std::set<std::string>* programs = nullptr;                 // if set, collects the NAME of each {bin:NAME}
 
   [[nodiscard]] TemplateContext for_node(const Node& other) const {
     TemplateContext copy = *this;

@@ -54,14 +54,12 @@ struct Startup {
 
 Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateContext& context) {
   if (!cluster.testbed) {
-    return fail(ErrorCode::kInput,
-                "{} has no [testbed] with a recipe, so it cannot be built on this machine",
+    return fail(ErrorCode::kInput, "{} has no [testbed] with a recipe, so it cannot be built on this machine",
                 cluster.path);
   }
   ZQ_RETURN_IF_ERROR(testbed::check_names(cluster));
   if (!context.agent_binary.starts_with('/') || !testbed::path_exists(context.agent_binary)) {
-    return fail(ErrorCode::kInput, "the agent binary '{}' does not exist; build zonequake-agent",
-                context.agent_binary);
+    return fail(ErrorCode::kInput, "the agent binary '{}' does not exist; build zonequake-agent", context.agent_binary);
   }
   for (const Node& node : cluster.nodes) {
     if (node.agent.empty() || !node.has_agent()) continue;
@@ -72,8 +70,7 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
   }
   Startup startup;
   ZQ_TRY(startup.addresses, testbed::plan_addresses(cluster));
-  ZQ_TRY(startup.recipe,
-         testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
+  ZQ_TRY(startup.recipe, testbed::load_recipe(cluster.testbed->recipe, cluster.testbed->parameters));
   ZQ_RETURN_IF_ERROR(testbed::check_families(startup.recipe, *context.cluster));
   ZQ_RETURN_IF_ERROR(testbed::check_needs(startup.recipe, context.bin_dir));
   ZQ_RETURN_IF_ERROR(testbed::check_bin_dir(startup.recipe, context));
@@ -89,8 +86,7 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
   startup.state.netns = testbed::netns_names(layout, startup.addresses);
   ZQ_TRY(const auto environment, testbed::plan_environment(cluster, startup.addresses));
   if (environment) {
-    startup.state.environment =
-        testbed::plan_environment_process(*environment, layout, context.agent_binary);
+    startup.state.environment = testbed::plan_environment_process(*environment, layout, context.agent_binary);
   }
   startup.state.agents = testbed::plan_agents(cluster, context.agent_binary);
   ZQ_TRY(startup.state.launches, testbed::plan_launches(startup.recipe, context));
@@ -106,16 +102,15 @@ Result<Started> start(const Launch& launch, const Layout& layout) {
   for (const auto& [path, content] : launch.files) ZQ_RETURN_IF_ERROR(testbed::write_file(path, content));
   auto child = testbed::spawn(launch.request);
   if (!child) {
-    return tl::unexpected(std::move(child).error().with_context(
-        fmt::format("starting {} on {}", launch.name, launch.node)));
+    return tl::unexpected(
+        std::move(child).error().with_context(fmt::format("starting {} on {}", launch.name, launch.node)));
   }
   const testbed::Identity identity = testbed::detach(std::move(*child));
   ZQ_RETURN_IF_ERROR(testbed::write_identity(launch.pid_file(layout), identity));
   return Started{&launch, identity};
 }
 
-Status start_all(const std::vector<Launch>& launches, const Layout& layout,
-                 const TestbedOptions& options) {
+Status start_all(const std::vector<Launch>& launches, const Layout& layout, const TestbedOptions& options) {
   if (launches.empty()) return {};
   const MonoTime begin = mono_now();
   std::vector<Started> started;
@@ -132,24 +127,21 @@ Status start_all(const std::vector<Launch>& launches, const Layout& layout,
   return {};
 }
 
-Status build(Startup& startup, const testbed::TemplateContext& context,
-             const TestbedOptions& options) {
+Status build(Startup& startup, const testbed::TemplateContext& context, const TestbedOptions& options) {
   const MonoTime begin = mono_now();
   const Cluster& cluster = *context.cluster;
   State& state = startup.state;
   const Layout layout{state.cluster};
-  std::vector<std::string> directories{layout.steps_dir(), layout.shared_dir(),
-                                       layout.node_dir(testbed::kCoreNode)};
+  std::vector<std::string> directories{layout.steps_dir(), layout.shared_dir(), layout.node_dir(testbed::kCoreNode)};
   for (const Node& node : cluster.nodes) {
     directories.push_back(layout.node_dir(node.name));
     directories.push_back(layout.node_data_dir(node.name));
   }
   for (const std::string& path : directories) ZQ_RETURN_IF_ERROR(testbed::make_directories(path));
   ZQ_RETURN_IF_ERROR(testbed::write_file(layout.hosts_file(), testbed::hosts_text(cluster)));
-  ZQ_RETURN_IF_ERROR(
-      testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));
-  report_progress(options, fmt::format("network: {} nodes in {} zones", cluster.nodes.size(),
-                                       startup.addresses.size()));
+  ZQ_RETURN_IF_ERROR(testbed::build_network(layout, startup.addresses, startup.recipe.sysctls, options.progress));
+  report_progress(options,
+                  fmt::format("network: {} nodes in {} zones", cluster.nodes.size(), startup.addresses.size()));
   if (state.environment) {  // start the WAN emulator before any process that uses the network
     ZQ_RETURN_IF_ERROR(start_all({*state.environment}, layout, options));
     for (const TestbedLink& link : cluster.testbed->links) {
@@ -157,15 +149,14 @@ Status build(Startup& startup, const testbed::TemplateContext& context,
     }
   }
   ZQ_RETURN_IF_ERROR(start_all(state.agents, layout, options));
-  ZQ_RETURN_IF_ERROR(
-      testbed::run_steps(startup.recipe.before_start, context, options.stop, options.progress));
+  ZQ_RETURN_IF_ERROR(testbed::run_steps(startup.recipe.before_start, context, options.stop, options.progress));
   ZQ_RETURN_IF_ERROR(start_all(state.launches, layout, options));
   ZQ_RETURN_IF_ERROR(testbed::run_steps(startup.recipe.steps, context, options.stop, options.progress));
   if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
   state.complete = true;
   ZQ_RETURN_IF_ERROR(testbed::save_state(state));
-  report_progress(options, fmt::format("the testbed {} is up after {}", state.cluster,
-                                       format_duration(mono_now() - begin)));
+  report_progress(options,
+                  fmt::format("the testbed {} is up after {}", state.cluster, format_duration(mono_now() - begin)));
   return {};
 }
 
@@ -181,11 +172,9 @@ Result<UniqueFd> claim(const Startup& startup, const TestbedOptions& options) {
       return fail(ErrorCode::kExists,
                   "the testbed {0} is up already{1}; choose another name (run --testbed-name) or "
                   "remove it: zonequake testbed down --name {0}",
-                  state.cluster,
-                  user ? fmt::format(", and process {} is using it", *user) : std::string());
+                  state.cluster, user ? fmt::format(", and process {} is using it", *user) : std::string());
     }
-    if (testbed::list_directory(layout.run_dir()).empty() &&
-        !testbed::path_exists(layout.data_dir())) {
+    if (testbed::list_directory(layout.run_dir()).empty() && !testbed::path_exists(layout.data_dir())) {
       const auto taken = std::ranges::find_if(state.netns, testbed::netns_exists);
       if (taken != state.netns.end()) {
         testbed::remove_if_empty(layout.run_dir());
@@ -241,14 +230,12 @@ Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& option
   ZQ_TRY(const UniqueFd lock, claim(startup, options));
   Status built = build(startup, context, options);
   if (!built) {
-    report_progress(options, fmt::format("the testbed {} did not start; taking it down again",
-                                         cluster.testbed_name()));
+    report_progress(options, fmt::format("the testbed {} did not start; taking it down again", cluster.testbed_name()));
     const Status removed = testbed::tear_down(startup.state);
     if (!removed) built.error().message += "; and " + removed.error().message;
     return tl::unexpected(std::move(built).error());
   }
-  return Testbed(
-      std::make_unique<Impl>(Impl{Layout{cluster.testbed_name()}, std::move(startup.state)}));
+  return Testbed(std::make_unique<Impl>(Impl{Layout{cluster.testbed_name()}, std::move(startup.state)}));
 }
 
 Result<Testbed> Testbed::open(const Cluster& cluster) { return open(cluster.testbed_name()); }
@@ -257,8 +244,7 @@ Result<Testbed> Testbed::open(const std::string& name) {
   ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));
   ZQ_TRY(State state, testbed::load_state(name));
   if (!is_up(state)) {
-    return fail(ErrorCode::kRefused,
-                "the testbed {0} is only partly up; remove it: zonequake testbed down --name {0}",
+    return fail(ErrorCode::kRefused, "the testbed {0} is only partly up; remove it: zonequake testbed down --name {0}",
                 name);
   }
   return Testbed(std::make_unique<Impl>(Impl{Layout{name}, std::move(state)}));
@@ -271,12 +257,10 @@ Status Testbed::prepare_run(const Cluster& cluster, const TestbedOptions& option
   // A controller that was killed during a run may have left processes dead.
   for (const Launch& launch : impl_->state.launches) {
     if (impl_->info_of(launch).alive) continue;
-    report_progress(
-        options, fmt::format("{} on {} is not running; restarting it", launch.name, launch.node));
+    report_progress(options, fmt::format("{} on {} is not running; restarting it", launch.name, launch.node));
     ZQ_RETURN_IF_ERROR(restart({launch.node}));
   }
-  ZQ_TRY(const testbed::Recipe recipe,
-         testbed::load_recipe(cluster.testbed->recipe, impl_->state.parameters));
+  ZQ_TRY(const testbed::Recipe recipe, testbed::load_recipe(cluster.testbed->recipe, impl_->state.parameters));
   testbed::TemplateContext context = context_of(cluster, options);
   context.bin_dir = bin_dir();
   return testbed::run_steps(recipe.before_run, context, options.stop, options.progress);
@@ -292,12 +276,8 @@ Result<std::vector<std::string>> Testbed::names() {
 }
 
 const std::string& Testbed::bin_dir() const { return impl_->state.bin_dir; }
-std::string Testbed::agent_endpoint(const std::string& node) const {
-  return "unix:" + node_dir(node) + "/agent.sock";
-}
-std::string Testbed::node_dir(const std::string& node) const {
-  return impl_->layout.node_dir(node);
-}
+std::string Testbed::agent_endpoint(const std::string& node) const { return "unix:" + node_dir(node) + "/agent.sock"; }
+std::string Testbed::node_dir(const std::string& node) const { return impl_->layout.node_dir(node); }
 std::string Testbed::cluster_data() const { return impl_->layout.shared_dir(); }
 
 std::string Testbed::netns(const std::string& node) const { return impl_->layout.node_netns(node); }
@@ -362,9 +342,7 @@ Status Testbed::check_environment(const Cluster& cluster) const {
   return environment_alive();
 }
 
-std::optional<Nanos> Testbed::cpu_wait() const {
-  return testbed::cgroup_cpu_wait(impl_->layout.nodes_cgroup());
-}
+std::optional<Nanos> Testbed::cpu_wait() const { return testbed::cgroup_cpu_wait(impl_->layout.nodes_cgroup()); }
 
 Status Testbed::environment_alive() const {
   const auto& environment = impl_->state.environment;
@@ -409,11 +387,10 @@ Status Testbed::check_unused(const std::string& name) {
   ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));
   const std::optional<int> user = testbed::user_of_testbed(name);
   if (!user) return {};
-  return fail(
-      ErrorCode::kRefused,
-      "process {} is running an experiment on the testbed {}, and this would invalidate its result; wait until "
-      "it ends, or add --force",
-      *user, name);
+  return fail(ErrorCode::kRefused,
+              "process {} is running an experiment on the testbed {}, and this would invalidate its result; wait until "
+              "it ends, or add --force",
+              *user, name);
 }
 
 Status Testbed::down() { return down_by_name(impl_->layout.cluster); }

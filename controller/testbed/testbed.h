@@ -17,8 +17,8 @@
 namespace zq {
 
 struct TestbedOptions {
-  std::string agent_binary;  // absolute path of zonequake-agent
-  std::string bin_dir;       // searched first for the recipe's {bin:NAME}; may be empty
+  std::string agent_binary;                          // absolute path of zonequake-agent
+  std::string bin_dir;                               // searched first for the recipe's {bin:NAME}; may be empty
   std::function<void(const std::string&)> progress;  // receives progress messages; may be null
   std::stop_token stop;                              // makes up() tear down and return kCancelled
 };
@@ -80,7 +80,6 @@ class Testbed final : public Site {
 
 // Returns each node's agent address: the one in the cluster file, or else that of `testbed`, which may be null. The
 // address is empty for a node without an agent.
-[[nodiscard]] std::vector<std::string> agent_addresses(const Cluster& cluster,
-                                                       const Testbed* testbed);
+[[nodiscard]] std::vector<std::string> agent_addresses(const Cluster& cluster, const Testbed* testbed);
 
 }  // namespace zq

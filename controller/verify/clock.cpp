@@ -27,11 +27,11 @@ void ClockFilter::add(const ClockExchange& exchange) {
   const std::int64_t outside = exchange.received_ns - exchange.sent_ns;
   const std::int64_t inside = exchange.remote_sent_ns - exchange.remote_received_ns;
   if (outside < 0 || inside < 0 || inside > outside) return;  // inconsistent timestamps
-  const Measured measured{.instant_ns = exchange.sent_ns + outside / 2,
-                          .offset_ns = ((exchange.remote_received_ns - exchange.sent_ns) +
-                                        (exchange.remote_sent_ns - exchange.received_ns)) /
-                                       2,
-                          .uncertainty_ns = (outside - inside + 1) / 2};
+  const Measured measured{
+      .instant_ns = exchange.sent_ns + outside / 2,
+      .offset_ns =
+          ((exchange.remote_received_ns - exchange.sent_ns) + (exchange.remote_sent_ns - exchange.received_ns)) / 2,
+      .uncertainty_ns = (outside - inside + 1) / 2};
   if (const auto expected = estimate(mono_from_ns(measured.instant_ns))) {
     const Nanos off = Nanos{measured.offset_ns} - expected->offset;
     const Nanos known = expected->uncertainty + Nanos{measured.uncertainty_ns};
@@ -61,15 +61,12 @@ ClockFilter::Drift ClockFilter::drift() const {
   // The most precise exchanges of the two halves may be neighbours, whose noise would look like a large drift.
   for (const std::ptrdiff_t part : {std::ssize(recent_) / 2, std::ssize(recent_) / 4}) {
     if (part == 0) break;
-    const auto older = std::ranges::min_element(recent_.begin(), recent_.begin() + part, {},
-                                                &Measured::uncertainty_ns);
-    const auto newer = std::ranges::min_element(recent_.end() - part, recent_.end(), {},
-                                                &Measured::uncertainty_ns);
+    const auto older = std::ranges::min_element(recent_.begin(), recent_.begin() + part, {}, &Measured::uncertainty_ns);
+    const auto newer = std::ranges::min_element(recent_.end() - part, recent_.end(), {}, &Measured::uncertainty_ns);
     const auto apart = static_cast<double>(newer->instant_ns - older->instant_ns);
     if (apart <= 0) continue;
-    const Drift measured{
-        .rate = static_cast<double>(newer->offset_ns - older->offset_ns) / apart,
-        .uncertainty = static_cast<double>(newer->uncertainty_ns + older->uncertainty_ns) / apart};
+    const Drift measured{.rate = static_cast<double>(newer->offset_ns - older->offset_ns) / apart,
+                         .uncertainty = static_cast<double>(newer->uncertainty_ns + older->uncertainty_ns) / apart};
     if (measured.uncertainty < best.uncertainty) best = measured;
   }
   if (std::abs(best.rate) > best.uncertainty) return best;

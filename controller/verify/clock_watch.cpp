@@ -20,20 +20,19 @@ ClockNews ClockWatch::check(const ClockReading& clocks, Nanos jumped) {
   const Nanos jump = jumped - std::exchange(jumped_, jumped);
   ClockNews news;
   if (steps.set != Nanos{}) {
-    news.notes.push_back(fmt::format(
-        "the wall clock was set {} {}; this does not affect the run's timing, but may affect applications",
-        text_of(steps.set), steps.set > Nanos{} ? "forward" : "back"));
+    news.notes.push_back(
+        fmt::format("the wall clock was set {} {}; this does not affect the run's timing, but may affect applications",
+                    text_of(steps.set), steps.set > Nanos{} ? "forward" : "back"));
   }
   if (steps.suspended != Nanos{}) {
     news.notes.push_back(fmt::format("the machine was suspended for {}", text_of(steps.suspended)));
     if (steps.suspended > kMachineStall) news.violation = news.notes.back();
   }
   if (jump != Nanos{}) {
-    news.notes.push_back(fmt::format(
-        "the node's monotonic clock moved {} {} the controller's: one of the two machines stalled",
-        text_of(jump), jump > Nanos{} ? "ahead of" : "behind"));
-    if (std::chrono::abs(jump) > kMachineStall && !news.violation)
-      news.violation = news.notes.back();
+    news.notes.push_back(
+        fmt::format("the node's monotonic clock moved {} {} the controller's: one of the two machines stalled",
+                    text_of(jump), jump > Nanos{} ? "ahead of" : "behind"));
+    if (std::chrono::abs(jump) > kMachineStall && !news.violation) news.violation = news.notes.back();
   }
   return news;
 }

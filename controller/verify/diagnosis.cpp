@@ -19,7 +19,8 @@ namespace {
 
 constexpr std::string_view kRoot = "ffff:ffff";  // TC_H_ROOT as it appears in dumps
 constexpr const char* kOffloadNote =
-    "faults that drop, duplicate, reorder or corrupt packets act on them before they are split for the wire, when they can be up "
+    "faults that drop, duplicate, reorder or corrupt packets act on them before they are split for the wire, when they "
+    "can be up "
     "to 64 KiB with segmentation offload; a run is inconclusive if this distorts its packet loss";
 
 std::vector<std::string> texts(const google::protobuf::RepeatedPtrField<std::string>& list) {
@@ -28,8 +29,7 @@ std::vector<std::string> texts(const google::protobuf::RepeatedPtrField<std::str
 
 // Renders a node's report without its name and agent address, so that equal reports can be grouped.
 std::string body_of(const NodeDiagnosis& node) {
-  if (node.address.empty())
-    return "  no agent; the agents of its peers inject its network faults\n";
+  if (node.address.empty()) return "  no agent; the agents of its peers inject its network faults\n";
   if (!node.error.empty()) return fmt::format("  UNREACHABLE  {}\n", node.error);
   const zonequake::DescribeReply& reply = node.reply;
   std::string text = fmt::format("  agent {} on {}\n", reply.version(), reply.kernel());
@@ -40,16 +40,15 @@ std::string body_of(const NodeDiagnosis& node) {
   }
   for (const std::string& ahead : reply.ahead()) text += "  AHEAD        " + ahead + "\n";
   for (const std::string& program : reply.xdp()) {
-    text +=
-        "  note         " + program +
-        " runs before zonequake's packet filter: packets that it answers or redirects bypass faults\n";
+    text += "  note         " + program +
+            " runs before zonequake's packet filter: packets that it answers or redirects bypass faults\n";
   }
   if (!reply.holder().empty()) text += "  HELD         by run " + reply.holder() + "\n";
   if (!reply.halted().empty()) text += "  HALTED       " + reply.halted() + "\n";
   if (reply.has_certificate_days() && reply.certificate_days() < kFewDays) {
-    text += fmt::format(
-        "  note         its certificate expires in {} days; renew it with 'zonequake pki issue agent {}'\n",
-        reply.certificate_days(), node.node);
+    text +=
+        fmt::format("  note         its certificate expires in {} days; renew it with 'zonequake pki issue agent {}'\n",
+                    reply.certificate_days(), node.node);
   }
   for (const std::string& root : root_qdiscs(reply.dump())) {
     text += "  root qdisc   " + root + " (zonequake does not change it)\n";
@@ -61,14 +60,12 @@ std::string render_by_node(const std::vector<NodeDiagnosis>& nodes) {
   std::vector<std::pair<std::string, std::vector<std::string>>> alike;  // text -> nodes
   for (const NodeDiagnosis& node : nodes) {
     const std::string body = body_of(node);
-    auto known =
-        std::ranges::find_if(alike, [&](const auto& entry) { return entry.first == body; });
+    auto known = std::ranges::find_if(alike, [&](const auto& entry) { return entry.first == body; });
     if (known == alike.end()) known = alike.insert(alike.end(), {body, {}});
     known->second.push_back(node.node);
   }
   std::string text;
-  for (const auto& [body, names] : alike)
-    text += fmt::format("{}\n{}", fmt::join(names, " "), body);
+  for (const auto& [body, names] : alike) text += fmt::format("{}\n{}", fmt::join(names, " "), body);
   return text;
 }
 
@@ -84,8 +81,7 @@ std::string render_by_line(const std::vector<NodeDiagnosis>& nodes, const Digest
   std::map<std::pair<std::size_t, std::vector<std::string>>, std::string> bodies;
   for (const auto& [indexes, names] : digest.group(lines)) {
     const std::string& line = lines[indexes.front()].text;
-    const bool equal =
-        std::ranges::all_of(indexes, [&](std::size_t i) { return lines[i].text == line; });
+    const bool equal = std::ranges::all_of(indexes, [&](std::size_t i) { return lines[i].text == line; });
     bodies[{nodes.size() - names.size(), names}] += line + (equal ? "\n" : " (or similar)\n");
   }
   std::string text;
@@ -106,8 +102,7 @@ std::vector<std::string> NodeDiagnosis::obstacles() const {
                     node, reply.holder()));
   }
   if (!reply.halted().empty()) {
-    obstacles.push_back(
-        fmt::format("{} is {}; 'zonequake resume' allows runs again", node, reply.halted()));
+    obstacles.push_back(fmt::format("{} is {}; 'zonequake resume' allows runs again", node, reply.halted()));
   }
   for (const std::string& ahead : reply.ahead()) {
     obstacles.push_back(
@@ -134,8 +129,7 @@ std::vector<std::string> common_obstacles(const std::vector<NodeDiagnosis>& node
   std::vector<std::string> texts;
   for (const auto& [indexes, names] : digest.group(all)) {
     const std::string others =
-        names.size() == 1 ? ""
-                          : fmt::format(" (also on {})", plural(names.size() - 1, "other node"));
+        names.size() == 1 ? "" : fmt::format(" (also on {})", plural(names.size() - 1, "other node"));
     for (const std::size_t index : indexes) {
       if (all[index].node == names.front()) texts.push_back(all[index].text + others);
     }
@@ -155,8 +149,7 @@ std::vector<std::string> NodeDiagnosis::problems() const {
   return problems;
 }
 
-std::vector<NodeDiagnosis> diagnose(const Cluster& cluster,
-                                    const std::vector<std::string>& addresses,
+std::vector<NodeDiagnosis> diagnose(const Cluster& cluster, const std::vector<std::string>& addresses,
                                     std::vector<Result<zonequake::DescribeReply>> replies) {
   std::vector<NodeDiagnosis> nodes;
   for (std::size_t i = 0; i < cluster.nodes.size(); ++i) {
@@ -173,13 +166,12 @@ std::vector<NodeDiagnosis> diagnose(const Cluster& cluster,
     node.reply = std::move(*replies[i]);
     const ProtocolMatch match = match_protocols(node.reply.protocol());
     if (match != ProtocolMatch::kCompatible) {
-      node.error = fmt::format(
-          "{}: its agent {} uses protocol {}, but this controller uses {}; upgrade the {}",
-          node.node, node.reply.version(), node.reply.protocol(), kProtocol,
-          match == ProtocolMatch::kAgentTooOld ? "agent" : "controller");
+      node.error = fmt::format("{}: its agent {} uses protocol {}, but this controller uses {}; upgrade the {}",
+                               node.node, node.reply.version(), node.reply.protocol(), kProtocol,
+                               match == ProtocolMatch::kAgentTooOld ? "agent" : "controller");
     } else if (node.reply.node() != node.node) {
-      node.error = fmt::format("the agent at {} belongs to node {}, not {}", node.address,
-                               node.reply.node(), node.node);
+      node.error =
+          fmt::format("the agent at {} belongs to node {}, not {}", node.address, node.reply.node(), node.node);
     }
   }
   return nodes;
@@ -213,8 +205,8 @@ std::string render_diagnosis(const std::vector<NodeDiagnosis>& nodes) {
   const Digest digest(nodes, &NodeDiagnosis::node);
   std::string text = digest.is_large() ? render_by_line(nodes, digest) : render_by_node(nodes);
   text += fmt::format("note: {}\n", kOffloadNote);
-  const auto troubled = std::ranges::count_if(
-      nodes, [](const NodeDiagnosis& node) { return !node.problems().empty(); });
+  const auto troubled =
+      std::ranges::count_if(nodes, [](const NodeDiagnosis& node) { return !node.problems().empty(); });
   if (troubled == 0) return text + "every experiment can run\n";
   return text + fmt::format(
                     "{} of {} nodes have problems; experiments that they affect are refused "
@@ -229,8 +221,7 @@ std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes) {
   for (const NodeDiagnosis& node : nodes) {
     json capabilities = json::array();
     for (const zonequake::Capability& one : node.reply.capabilities()) {
-      capabilities.push_back(
-          {{"name", one.name()}, {"present", one.present()}, {"text", one.text()}});
+      capabilities.push_back({{"name", one.name()}, {"present", one.present()}, {"text", one.text()}});
     }
     json uplinks = json::array();
     for (const zonequake::Uplink& uplink : node.reply.uplinks()) uplinks.push_back(uplink.device());

@@ -29,9 +29,8 @@ struct NodeDiagnosis {
 [[nodiscard]] std::vector<std::string> common_obstacles(const std::vector<NodeDiagnosis>& nodes);
 
 // Returns one diagnosis per node, in the cluster's order. `addresses` and `replies` are indexed by node.
-[[nodiscard]] std::vector<NodeDiagnosis> diagnose(
-    const Cluster& cluster, const std::vector<std::string>& addresses,
-    std::vector<Result<zonequake::DescribeReply>> replies);
+[[nodiscard]] std::vector<NodeDiagnosis> diagnose(const Cluster& cluster, const std::vector<std::string>& addresses,
+                                                  std::vector<Result<zonequake::DescribeReply>> replies);
 
 // Returns each node's inventory (its agent's description of the machine), or null if the agent did not answer.
 [[nodiscard]] Inventories reported_inventories(const std::vector<NodeDiagnosis>& nodes);

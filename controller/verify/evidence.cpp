@@ -44,8 +44,7 @@ struct Probed {
 };
 using ProbedBoundaries = std::map<std::pair<GroupId, GroupId>, Probed>;
 
-BoundarySegment boundary_of(const Plan& plan, GroupId own, const ScheduleEntry& entry,
-                            const FaultSegment& segment) {
+BoundarySegment boundary_of(const Plan& plan, GroupId own, const ScheduleEntry& entry, const FaultSegment& segment) {
   const bool egress = entry.direction == Direction::kEgress;
   // Source and destination ports refer to the packet, so sender and receiver describe the filter rule alike.
   return {.from = egress ? own : entry.peer,
@@ -55,16 +54,13 @@ BoundarySegment boundary_of(const Plan& plan, GroupId own, const ScheduleEntry& 
 }
 
 // Fills `boundaries` with the planned filter rules and their packet counters. Returns the nodes that omitted a rule.
-std::vector<std::string> nodes_without_evidence(const Plan& plan, const Cluster& cluster,
-                                                const NodeIndex& nodes,
+std::vector<std::string> nodes_without_evidence(const Plan& plan, const Cluster& cluster, const NodeIndex& nodes,
                                                 const std::vector<FaultEvidenceRecord>& evidence,
                                                 Boundaries& boundaries) {
-  std::map<std::tuple<NodeId, bool, GroupId>, std::map<std::uint32_t, const FaultEvidenceRecord*>>
-      reported;
+  std::map<std::tuple<NodeId, bool, GroupId>, std::map<std::uint32_t, const FaultEvidenceRecord*>> reported;
   for (const FaultEvidenceRecord& record : evidence) {
     if (const auto node = nodes.find(record.node)) {
-      reported[{*node, record.egress(), record.reported.group()}][record.reported.segment()] =
-          &record;
+      reported[{*node, record.egress(), record.reported.group()}][record.reported.segment()] = &record;
     }
   }
   std::vector<std::string> missing;
@@ -111,17 +107,15 @@ std::string describe_silence(const PathRecord& record) {
         "cluster file",
         record.stage, record.received, record.sent, path_name(record));
   }
-  return fmt::format(
-      "{}: {} answered none of {} {} from {}, so a partition cannot be verified there; {}",
-      record.stage, record.to, record.sent, record.tried, record.from,
-      record.tried == "pings"
-          ? "set one of its TCP ports in the cluster file, such as tcp_probe_port = 5432"
-          : "it neither accepted nor refused the connection: check the port and any firewall "
-            "on the path");
+  return fmt::format("{}: {} answered none of {} {} from {}, so a partition cannot be verified there; {}", record.stage,
+                     record.to, record.sent, record.tried, record.from,
+                     record.tried == "pings"
+                         ? "set one of its TCP ports in the cluster file, such as tcp_probe_port = 5432"
+                         : "it neither accepted nor refused the connection: check the port and any firewall "
+                           "on the path");
 }
 
-ProbedBoundaries probed_boundaries(const Plan& plan, const NodeIndex& nodes,
-                                   const std::vector<PathRecord>& paths) {
+ProbedBoundaries probed_boundaries(const Plan& plan, const NodeIndex& nodes, const std::vector<PathRecord>& paths) {
   ProbedBoundaries probed;
   for (const PathRecord& path : paths) {
     const auto from = nodes.find(path.from), to = nodes.find(path.to);
@@ -136,8 +130,8 @@ ProbedBoundaries probed_boundaries(const Plan& plan, const NodeIndex& nodes,
 
 // Returns whether the packets in this direction may all be responses to requests that the same fault dropped. That
 // applies to faults on specific ports, and to a node without an agent, which sends no path probes.
-bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries,
-                           const BoundarySegment& boundary, const Seen& seen) {
+bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries, const BoundarySegment& boundary,
+                           const Seen& seen) {
   const Scope& scope = seen.segment->scope;
   if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty() &&
       plan.has_agent(boundary.from)) {
@@ -146,8 +140,8 @@ bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries,
   return std::ranges::any_of(boundaries, [&](const auto& other) {
     const auto& [back, met] = other;
     return back.from == boundary.to && back.to == boundary.from && back.window == boundary.window &&
-           met.segment->treatment == seen.segment->treatment &&
-           met.segment->scope == reversed(scope) && met.dropped > 0;
+           met.segment->treatment == seen.segment->treatment && met.segment->scope == reversed(scope) &&
+           met.dropped > 0;
   });
 }
 
@@ -159,27 +153,26 @@ bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const Seen& 
 // Returns whether a fault on external addresses or pods, which may be idle, is proven by other means: it
 // also applies between two groups of nodes, where it is checked, or it hit a packet between any pair of its groups.
 // Two pairs belong to the same fault if they match the same packets at the same time and have a group in common.
-bool is_proven_elsewhere(const Plan& plan, const Boundaries& boundaries,
-                         const BoundarySegment& boundary, const Seen& seen) {
+bool is_proven_elsewhere(const Plan& plan, const Boundaries& boundaries, const BoundarySegment& boundary,
+                         const Seen& seen) {
   const FaultSegment& segment = *seen.segment;
   return std::ranges::any_of(boundaries, [&](const auto& other) {
     const auto& [there, met] = other;
-    const bool same_fault =
-        there.window == boundary.window && met.segment->treatment == segment.treatment &&
-        (met.segment->scope == segment.scope || met.segment->scope == reversed(segment.scope)) &&
-        (there.from == boundary.from || there.from == boundary.to || there.to == boundary.from ||
-         there.to == boundary.to);
+    const bool same_fault = there.window == boundary.window && met.segment->treatment == segment.treatment &&
+                            (met.segment->scope == segment.scope || met.segment->scope == reversed(segment.scope)) &&
+                            (there.from == boundary.from || there.from == boundary.to || there.to == boundary.from ||
+                             there.to == boundary.to);
     return same_fault && (!may_be_idle(plan, there, met) || met.dropped + met.impaired > 0);
   });
 }
 
-void assess_boundary(const BoundarySegment& boundary, const Seen& seen, const Probed& probed,
-                     const std::string& from, const std::string& to, Findings& findings) {
+void assess_boundary(const BoundarySegment& boundary, const Seen& seen, const Probed& probed, const std::string& from,
+                     const std::string& to, Findings& findings) {
   const FaultSegment& segment = *seen.segment;
   const auto add_unmatched = [&] {
-    findings.add({FindingCode::kFaultNotHit,
-                  fmt::format("no packet from {} to {} matched the fault '{}', so it is unproven",
-                              from, to, boundary.what)});
+    findings.add(
+        {FindingCode::kFaultNotHit,
+         fmt::format("no packet from {} to {} matched the fault '{}', so it is unproven", from, to, boundary.what)});
   };
   if (segment.treatment == Treatment::kImpair) {
     if (seen.impaired == 0) add_unmatched();
@@ -188,22 +181,18 @@ void assess_boundary(const BoundarySegment& boundary, const Seen& seen, const Pr
   const bool whole = segment.scope.everything();
   const bool flaps = segment.period > Nanos{0};
   if (flaps && whole && seen.dropped > 0 && probed.sent > 0 && probed.received == 0) {
-    findings.add({FindingCode::kFlapNeverOpened,
-                  fmt::format("the flapping fault '{}' from {} to {} never let a packet pass",
-                              boundary.what, from, to)});
+    findings.add(
+        {FindingCode::kFlapNeverOpened,
+         fmt::format("the flapping fault '{}' from {} to {} never let a packet pass", boundary.what, from, to)});
   }
   if (seen.dropped > 0) return;
-  const bool surely_probed =
-      probed.in_window && boundary.window.until - boundary.window.from >= kSurelyProbed;
+  const bool surely_probed = probed.in_window && boundary.window.until - boundary.window.from >= kSurelyProbed;
   if (whole && !flaps && surely_probed) {
-    findings.add(
-        {FindingCode::kNothingDropped,
-         fmt::format("the fault had no effect: no packet from {} to {} was dropped", from, to)});
+    findings.add({FindingCode::kNothingDropped,
+                  fmt::format("the fault had no effect: no packet from {} to {} was dropped", from, to)});
   } else if (whole) {
-    findings.add(
-        {FindingCode::kFaultNotHit,
-         fmt::format("no packet was sent from {} to {} during the partition, so it is unproven",
-                     from, to)});
+    findings.add({FindingCode::kFaultNotHit,
+                  fmt::format("no packet was sent from {} to {} during the partition, so it is unproven", from, to)});
   } else {
     add_unmatched();
   }
@@ -222,14 +211,13 @@ void assess_gray(const Plan& plan, const Boundaries& boundaries, Findings& findi
   }
   for (const auto& [failure, all] : failures) {
     if (all.gray > 0 || all.spared == 0) continue;
-    findings.add(
-        {FindingCode::kFaultNotHit,
-         fmt::format(
-             "the fault '{}' hit none of the {} connections, so it is unproven; raise the share of connections that it affects, "
-             "or open more connections",
-             failure.second, all.spared),
-         {},
-         phase_at(plan, failure.first.from)});
+    findings.add({FindingCode::kFaultNotHit,
+                  fmt::format("the fault '{}' hit none of the {} connections, so it is unproven; raise the share of "
+                              "connections that it affects, "
+                              "or open more connections",
+                              failure.second, all.spared),
+                  {},
+                  phase_at(plan, failure.first.from)});
   }
 }
 
@@ -246,21 +234,16 @@ Findings assess_paths(const std::vector<PathRecord>& records) {
   Findings findings;
   for (const PathRecord& record : records) {
     if (record.expected_cut && record.received_in_window > 0) {
-      findings.add(
-          {FindingCode::kProbeLeak,
-           fmt::format(
-               "{}: {} of {} probes sent during the fault on {} arrived instead of being dropped",
-               record.stage, record.received_in_window, record.sent_in_window, path_name(record))});
-    } else if (record.expected_cut && record.received > 0) {
       findings.add({FindingCode::kProbeLeak,
-                    fmt::format("{}: {} packets arrived on {}, which should be partitioned",
-                                record.stage, record.received, path_name(record))});
+                    fmt::format("{}: {} of {} probes sent during the fault on {} arrived instead of being dropped",
+                                record.stage, record.received_in_window, record.sent_in_window, path_name(record))});
+    } else if (record.expected_cut && record.received > 0) {
+      findings.add({FindingCode::kProbeLeak, fmt::format("{}: {} packets arrived on {}, which should be partitioned",
+                                                         record.stage, record.received, path_name(record))});
     } else if (record.sent == 0) {
-      const char* const result =
-          record.expected_cut ? "the partition is unproven" : "its reachability is unknown";
-      findings.add(
-          {FindingCode::kPathNotProbed, fmt::format("{}: no probes were sent on {}, so {}",
-                                                    record.stage, path_name(record), result)});
+      const char* const result = record.expected_cut ? "the partition is unproven" : "its reachability is unknown";
+      findings.add({FindingCode::kPathNotProbed,
+                    fmt::format("{}: no probes were sent on {}, so {}", record.stage, path_name(record), result)});
     } else if (!record.expected_cut && !path_passes(record)) {
       findings.add({FindingCode::kPathBroken, describe_silence(record)});
     }
@@ -269,38 +252,32 @@ Findings assess_paths(const std::vector<PathRecord>& records) {
 }
 
 Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
-                      const std::vector<FaultEvidenceRecord>& evidence,
-                      const std::vector<PathRecord>& paths,
+                      const std::vector<FaultEvidenceRecord>& evidence, const std::vector<PathRecord>& paths,
                       const std::set<std::string>& lost_nodes) {
   Findings findings;
   const NodeIndex nodes(cluster);
   Boundaries boundaries;
-  for (const std::string& node :
-       nodes_without_evidence(plan, cluster, nodes, evidence, boundaries)) {
+  for (const std::string& node : nodes_without_evidence(plan, cluster, nodes, evidence, boundaries)) {
     if (lost_nodes.contains(node)) continue;
-    findings.add({FindingCode::kCountersMissing,
-                  node + " did not report packet counters for all of its faults", node});
+    findings.add({FindingCode::kCountersMissing, node + " did not report packet counters for all of its faults", node});
   }
   for (const FaultEvidenceRecord& record : evidence) {
     if (record.reported.passed_packets() == 0 || record.impairs()) continue;
-    findings.add(
-        {FindingCode::kGateLeak,
-         fmt::format(
-             "{} let {} packets pass ({}, peer {}) during the fault because its lease had expired (a fault ends by itself unless the agent keeps renewing it)",
-             record.node, record.reported.passed_packets(), record.egress() ? "egress" : "ingress",
-             group_name(plan, cluster, record.reported.group())),
-         record.node});
+    findings.add({FindingCode::kGateLeak,
+                  fmt::format("{} let {} packets pass ({}, peer {}) during the fault because its lease had expired (a "
+                              "fault ends by itself unless the agent keeps renewing it)",
+                              record.node, record.reported.passed_packets(), record.egress() ? "egress" : "ingress",
+                              group_name(plan, cluster, record.reported.group())),
+                  record.node});
   }
   ProbedBoundaries probed = probed_boundaries(plan, nodes, paths);
   for (const auto& [boundary, seen] : boundaries) {
     if (seen.dropped == 0 && requests_were_dropped(plan, boundaries, boundary, seen)) continue;
-    if (may_be_idle(plan, boundary, seen) &&
-        is_proven_elsewhere(plan, boundaries, boundary, seen)) {
+    if (may_be_idle(plan, boundary, seen) && is_proven_elsewhere(plan, boundaries, boundary, seen)) {
       continue;
     }
     Findings found;
-    assess_boundary(boundary, seen, probed[{boundary.from, boundary.to}],
-                    group_name(plan, cluster, boundary.from),
+    assess_boundary(boundary, seen, probed[{boundary.from, boundary.to}], group_name(plan, cluster, boundary.from),
                     group_name(plan, cluster, boundary.to), found);
     findings.merge(std::move(found), phase_at(plan, boundary.window.from));
   }
@@ -329,13 +306,11 @@ Findings assess_counters(const std::string& node, const zonequake::EvidenceReply
     unqueued += counter.unqueued_packets();
   }
   if (unqueued > 0) {
-    findings.add(
-        {FindingCode::kPacketsNotDelayed,
-         fmt::format(
-             "{} did not delay {} packets because its delay queues fell behind; give the agent more "
-             "CPU, or reduce the traffic",
-             node, unqueued),
-         node});
+    findings.add({FindingCode::kPacketsNotDelayed,
+                  fmt::format("{} did not delay {} packets because its delay queues fell behind; give the agent more "
+                              "CPU, or reduce the traffic",
+                              node, unqueued),
+                  node});
   }
   return findings;
 }
@@ -345,14 +320,12 @@ Findings assess_queues(const std::vector<QueueRecord>& queues) {
   for (const QueueRecord& queue : queues) {
     if (queue.reported.dropped_packets() == 0)
       continue;  // the counter excludes requested drops, such as those of a rate limit
-    findings.add(
-        {FindingCode::kQueueOverflow,
-         fmt::format(
-             "{}: the queue for '{}' ({}) overflowed and dropped {} packets (its limit is {}); "
-             "reduce the traffic or the delay",
-             queue.node, queue.requested, queue.reported.shaping_device(),
-             queue.reported.dropped_packets(), queue.reported.limit_packets()),
-         queue.node});
+    findings.add({FindingCode::kQueueOverflow,
+                  fmt::format("{}: the queue for '{}' ({}) overflowed and dropped {} packets (its limit is {}); "
+                              "reduce the traffic or the delay",
+                              queue.node, queue.requested, queue.reported.shaping_device(),
+                              queue.reported.dropped_packets(), queue.reported.limit_packets()),
+                  queue.node});
   }
   return findings;
 }
@@ -366,28 +339,24 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
     } else if (!step.began_mono_ns) {
       findings.add({FindingCode::kStepFailed, what + " never started", step.node});
     } else if (const Nanos late{*step.began_mono_ns - step.planned_mono_ns}; late > kLateStep) {
-      findings.add({FindingCode::kStepLate,
-                    fmt::format("{} began {} too late", what, format_duration(late)), step.node});
-    } else if (!step.done_mono_ns && !step.undoes()) {
       findings.add(
-          {FindingCode::kStepFailed, what + " had not finished when the run ended", step.node});
+          {FindingCode::kStepLate, fmt::format("{} began {} too late", what, format_duration(late)), step.node});
+    } else if (!step.done_mono_ns && !step.undoes()) {
+      findings.add({FindingCode::kStepFailed, what + " had not finished when the run ended", step.node});
     } else if (step.step == to_string(ProcessVerb::kStop)) {
       const auto start = std::ranges::find_if(steps, [&](const ProcessRecord& other) {
-        return other.undoes() && other.target == step.target &&
-               other.planned_mono_ns > step.planned_mono_ns;
+        return other.undoes() && other.target == step.target && other.planned_mono_ns > step.planned_mono_ns;
       });
       if (start == steps.end()) continue;
       const Nanos took{*step.done_mono_ns - step.planned_mono_ns};
       const Nanos lasted{start->planned_mono_ns - step.planned_mono_ns};
       if (2 * took <= lasted) continue;
-      findings.add(
-          {FindingCode::kSlowStop,
-           fmt::format(
-               "{} took {} of the fault's {}, and the service may have kept serving meanwhile; make "
-               "the fault longer, or use kill instead of stop",
-               what, format_duration(std::chrono::round<std::chrono::milliseconds>(took)),
-               format_duration(lasted)),
-           step.node});
+      findings.add({FindingCode::kSlowStop,
+                    fmt::format("{} took {} of the fault's {}, and the service may have kept serving meanwhile; make "
+                                "the fault longer, or use kill instead of stop",
+                                what, format_duration(std::chrono::round<std::chrono::milliseconds>(took)),
+                                format_duration(lasted)),
+                    step.node});
     }
   }
   return findings;

@@ -34,12 +34,10 @@ namespace zq {
 // The `lost_nodes` need no counters, because their peers enforced their faults.
 [[nodiscard]] Findings assess_gates(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
                                     const std::vector<FaultEvidenceRecord>& evidence,
-                                    const std::vector<PathRecord>& paths,
-                                    const std::set<std::string>& lost_nodes = {});
+                                    const std::vector<PathRecord>& paths, const std::set<std::string>& lost_nodes = {});
 
 // Returns a finding if the node passed packets that it should have delayed.
-[[nodiscard]] Findings assess_counters(const std::string& node,
-                                       const zonequake::EvidenceReply& reply);
+[[nodiscard]] Findings assess_counters(const std::string& node, const zonequake::EvidenceReply& reply);
 // Returns a finding for each delay or rate-limit queue that overflowed and dropped packets.
 [[nodiscard]] Findings assess_queues(const std::vector<QueueRecord>& queues);
 

@@ -24,8 +24,7 @@ class OpenPaths {
     for (GroupId group = 0; group < plan.groups.size(); ++group) {
       for (const ScheduleEntry& entry : plan.schedules[plan.groups[group].front()].entries) {
         const bool egress = entry.direction == Direction::kEgress;
-        closed_[{egress ? group : entry.peer, egress ? entry.peer : group}] =
-            cut_windows(entry.segments);
+        closed_[{egress ? group : entry.peer, egress ? entry.peer : group}] = cut_windows(entry.segments);
       }
     }
   }
@@ -33,8 +32,7 @@ class OpenPaths {
   // Returns whether a message could travel between the node groups, even relayed by others, at some time in `during`.
   [[nodiscard]] bool connect(GroupId from, GroupId to, const Window& during) const {
     // Addresses missing from the cluster file do not count as relays: leaks through them are what this check detects.
-    const GroupId declared =
-        plan_.external_ids.outside != 0 ? plan_.external_ids.outside : plan_.group_count();
+    const GroupId declared = plan_.external_ids.outside != 0 ? plan_.external_ids.outside : plan_.group_count();
     std::set<GroupId> reached{from};
     for (std::vector<GroupId> next{from}; !next.empty();) {
       const GroupId sender = next.back();
@@ -53,8 +51,7 @@ class OpenPaths {
     // No fault can block a path between two groups without agents. Treat it as closed, so that leaks over it are found.
     if (!plan_.has_agent(from) && !plan_.has_agent(to)) return false;
     const auto windows = closed_.find({from, to});
-    return windows == closed_.end() ||
-           std::ranges::none_of(windows->second, [&](const Window& cut) {
+    return windows == closed_.end() || std::ranges::none_of(windows->second, [&](const Window& cut) {
              return cut.from <= during.from && during.until <= cut.until;
            });
   }
@@ -70,9 +67,9 @@ const Exemption* find_explanation(const Cluster& cluster, const Contact& contact
   for (std::uint32_t i = 0; i < cluster.exempt.size(); ++i) {
     const auto passed_on = [&](NodeId node) {
       const auto reply = evidence.find(node);
-      return reply == evidence.end() ||
-             std::ranges::any_of(reply->second.exemptions(),
-                                 [&](const auto& passed) { return passed.exemption() == i; });
+      return reply == evidence.end() || std::ranges::any_of(reply->second.exemptions(), [&](const auto& passed) {
+               return passed.exemption() == i;
+             });
     };
     const Exemption& exemption = cluster.exempt[i];
     const bool may_be_relay = exemption.prefix && exemption.port == 0;
@@ -83,8 +80,8 @@ const Exemption* find_explanation(const Cluster& cluster, const Contact& contact
 
 }  // namespace
 
-Findings assess_contacts(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
-                         const std::string& system, const std::vector<Contact>& contacts,
+Findings assess_contacts(const Plan& plan, const Cluster& cluster, MonoTime fault_at, const std::string& system,
+                         const std::vector<Contact>& contacts,
                          const std::map<NodeId, zonequake::EvidenceReply>& evidence) {
   const OpenPaths paths(plan);
   std::map<std::pair<NodeId, NodeId>, MonoTime> first_across;
@@ -93,13 +90,12 @@ Findings assess_contacts(const Plan& plan, const Cluster& cluster, MonoTime faul
     const Window during{contact.after - fault_at - kBacklog, contact.before - fault_at};
     const GroupId from = plan.schedules[contact.from].group;
     if (paths.connect(from, plan.schedules[contact.to].group, during)) continue;
-    const MonoTime first =
-        first_across.try_emplace({contact.from, contact.to}, contact.after).first->second;
+    const MonoTime first = first_across.try_emplace({contact.from, contact.to}, contact.after).first->second;
     if (contact.after - first < kContactsApart) continue;
-    const std::string text = fmt::format(
-        "{} on {} still received messages from {} at T+{}, across the partition", system,
-        cluster.nodes[contact.to].name, cluster.nodes[contact.from].name,
-        format_duration(std::chrono::floor<std::chrono::seconds>(contact.after - fault_at)));
+    const std::string text =
+        fmt::format("{} on {} still received messages from {} at T+{}, across the partition", system,
+                    cluster.nodes[contact.to].name, cluster.nodes[contact.from].name,
+                    format_duration(std::chrono::floor<std::chrono::seconds>(contact.after - fault_at)));
     const std::string phase = phase_at(plan, contact.after - fault_at);
     const Exemption* const exemption = find_explanation(cluster, contact, evidence);
     if (exemption == nullptr) {
@@ -110,13 +106,11 @@ Findings assess_contacts(const Plan& plan, const Cluster& cluster, MonoTime faul
       break;
     }
     if (!findings.all().empty()) continue;
-    findings.add(
-        {FindingCode::kExemptContact,
-         fmt::format(
-             "{}; the exemption of {} can explain that, because faults let exempt traffic pass",
-             text, exemption->to_string()),
-         {},
-         phase});
+    findings.add({FindingCode::kExemptContact,
+                  fmt::format("{}; the exemption of {} can explain that, because faults let exempt traffic pass", text,
+                              exemption->to_string()),
+                  {},
+                  phase});
   }
   return findings;
 }

@@ -17,8 +17,7 @@ namespace zq {
 // other, not even through a third node or a declared external. If an exemption can explain the contact, the finding
 // is only a note. `contacts` are in order of time for each pair; `evidence` has the counts of exempt packets.
 [[nodiscard]] Findings assess_contacts(const Plan& plan, const Cluster& cluster, MonoTime fault_at,
-                                       const std::string& system,
-                                       const std::vector<Contact>& contacts,
+                                       const std::string& system, const std::vector<Contact>& contacts,
                                        const std::map<NodeId, zonequake::EvidenceReply>& evidence);
 
 }  // namespace zq

@@ -32,15 +32,13 @@ bool misses_impairment(const Plan& plan, NodeId sender, const NodeSet& holders,
                        const std::vector<FaultSegment>& applied) {
   return !holders.contains(sender) && std::ranges::any_of(holders, [&](NodeId holder) {
     const auto requested = sent_segments(plan, sender, plan.schedules[holder].group);
-    return requested != applied &&
-           std::ranges::count(requested, Treatment::kImpair, &FaultSegment::treatment) > 0;
+    return requested != applied && std::ranges::count(requested, Treatment::kImpair, &FaultSegment::treatment) > 0;
   });
 }
 
 bool has_sent_to(const zonequake::EvidenceReply& reply, GroupId peer) {
   return std::ranges::any_of(reply.counters(), [&](const zonequake::GateCounter& counter) {
-    return counter.direction() == zonequake::EGRESS && counter.group() == peer &&
-           counter.passed_packets() > 0;
+    return counter.direction() == zonequake::EGRESS && counter.group() == peer && counter.passed_packets() > 0;
   });
 }
 
@@ -57,22 +55,18 @@ Findings assess_offload(const Plan& plan, const std::vector<FaultEvidenceRecord>
     const double missed = static_cast<double>(reported.impaired_segments()) - draws;
     if (loss >= 1 || missed * loss < 1 || missed < kOffloadTolerance * draws) continue;
     if (!flagged_nodes.insert(record.node).second) continue;
-    findings.add(
-        {FindingCode::kLossUnderOffload,
-         fmt::format(
-             "segmentation offload on {} merged {} packets into {} large ones, and the fault '{}' "
-             "dropped those large packets whole, which distorts the loss; {} on that node",
-             record.node, reported.impaired_segments(), reported.impaired_packets(),
-             record.requested,
-             record.egress() ? "run `ip link set DEVICE gso_max_segs 1`"
-                             : "run `ethtool -K DEVICE gro off lro off`"),
-         record.node});
+    findings.add({FindingCode::kLossUnderOffload,
+                  fmt::format("segmentation offload on {} merged {} packets into {} large ones, and the fault '{}' "
+                              "dropped those large packets whole, which distorts the loss; {} on that node",
+                              record.node, reported.impaired_segments(), reported.impaired_packets(), record.requested,
+                              record.egress() ? "run `ip link set DEVICE gso_max_segs 1`"
+                                              : "run `ethtool -K DEVICE gro off lro off`"),
+                  record.node});
   }
   return findings;
 }
 
-Findings assess_shaping(const std::vector<FaultEvidenceRecord>& evidence,
-                        const std::vector<QueueRecord>& queues) {
+Findings assess_shaping(const std::vector<FaultEvidenceRecord>& evidence, const std::vector<QueueRecord>& queues) {
   struct Input {
     std::uint64_t packets = 0;
     std::int64_t first_ns = std::numeric_limits<std::int64_t>::max(), last_ns = 0;
@@ -89,30 +83,25 @@ Findings assess_shaping(const std::vector<FaultEvidenceRecord>& evidence,
   Findings findings;
   for (const QueueRecord& queue : queues) {
     const zonequake::QueueEvidence& reported = queue.reported;
-    const auto found =
-        inputs.find({queue.node, queue.egress(), reported.group(), reported.impairment()});
+    const auto found = inputs.find({queue.node, queue.egress(), reported.group(), reported.impairment()});
     if (found == inputs.end()) continue;
     const Input& input = found->second;
     const double seconds = to_seconds(Nanos{input.last_ns - input.first_ns + reported.drain_ns()});
-    const double allowed =
-        (1 + kRateTolerance) * static_cast<double>(queue.rate_bps) / 8 * seconds +
-        static_cast<double>(reported.burst_bytes()) + kLargestUnitBytes;
-    const bool too_fast =
-        queue.rate_bps > 0 && static_cast<double>(reported.sent_bytes()) > allowed;
+    const double allowed = (1 + kRateTolerance) * static_cast<double>(queue.rate_bps) / 8 * seconds +
+                           static_cast<double>(reported.burst_bytes()) + kLargestUnitBytes;
+    const bool too_fast = queue.rate_bps > 0 && static_cast<double>(reported.sent_bytes()) > allowed;
     if (reported.sent_packets() > 0 && !too_fast) continue;
     findings.add(
         {FindingCode::kQueueNotInForce,
-         fmt::format(
-             "the queue for '{}' on {} did not work as requested: it received {} packets and sent {} bytes in "
-             "{:.1f} s",
-             queue.requested, queue.node, input.packets, reported.sent_bytes(), seconds),
+         fmt::format("the queue for '{}' on {} did not work as requested: it received {} packets and sent {} bytes in "
+                     "{:.1f} s",
+                     queue.requested, queue.node, input.packets, reported.sent_bytes(), seconds),
          queue.node});
   }
   return findings;
 }
 
-Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster,
-                                 const SharedAddresses& shared,
+Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster, const SharedAddresses& shared,
                                  const std::map<NodeId, zonequake::EvidenceReply>& evidence) {
   std::map<IpAddress, NodeSet> senders;
   for (const auto& [node, reply] : evidence) {
@@ -120,8 +109,7 @@ Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster,
       for (const auto& peer : uplink.undeclared_peers()) {
         const auto address = read_address(peer.address(), "external address");
         const auto holders = address ? shared.find(*address) : shared.end();
-        if (holders == shared.end() || !misses_impairment(plan, node, holders->second, {}))
-          continue;
+        if (holders == shared.end() || !misses_impairment(plan, node, holders->second, {})) continue;
         senders[*address].insert(node);
       }
     }
@@ -137,8 +125,7 @@ Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster,
     const GroupId* const group = subnets.find(address);
     if (group == nullptr || !plan.is_external(*group)) continue;
     for (const auto& [node, reply] : evidence) {
-      if (has_sent_to(reply, *group) &&
-          misses_impairment(plan, node, holders, sent_segments(plan, node, *group))) {
+      if (has_sent_to(reply, *group) && misses_impairment(plan, node, holders, sent_segments(plan, node, *group))) {
         senders[address].insert(node);
       }
     }
@@ -148,12 +135,11 @@ Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster,
   };
   Findings findings;
   for (const auto& [address, nodes] : senders) {
-    findings.add(
-        {FindingCode::kSharedAddressNotImpaired,
-         fmt::format(
-             "packets from {} to {} were not impaired, because {} share that "
-             "address; put those nodes on the same side of every fault, or list the address under [[exempt]], which no fault affects",
-             names(nodes), address.to_string(), names(shared.at(address)))});
+    findings.add({FindingCode::kSharedAddressNotImpaired,
+                  fmt::format("packets from {} to {} were not impaired, because {} share that "
+                              "address; put those nodes on the same side of every fault, or list the address under "
+                              "[[exempt]], which no fault affects",
+                              names(nodes), address.to_string(), names(shared.at(address)))});
   }
   return findings;
 }

@@ -16,8 +16,7 @@ namespace zq {
 
 // Checks for loss distorted by segmentation offload: the packet filter decides once per GSO batch, a real link once per
 // packet. The fault is unproven on a node where a link would have had at least 10 % more, and one more, loss events.
-[[nodiscard]] Findings assess_offload(const Plan& plan,
-                                      const std::vector<FaultEvidenceRecord>& evidence);
+[[nodiscard]] Findings assess_offload(const Plan& plan, const std::vector<FaultEvidenceRecord>& evidence);
 
 // Verifies rate limits and unprobed delays with the kernel's queue counters. A queue that received packets must have
 // sent some, and no more bytes than its rate allows.
@@ -27,8 +26,7 @@ namespace zq {
 // Checks addresses that several nodes share. A sender cannot know which of them gets a packet, and does not impair it.
 // The fault is unproven if a node that should impair packets to one of them used the address, or an enclosing declared
 // subnet that its packet filter treats differently.
-[[nodiscard]] Findings assess_shared_addresses(
-    const Plan& plan, const Cluster& cluster, const SharedAddresses& shared,
-    const std::map<NodeId, zonequake::EvidenceReply>& evidence);
+[[nodiscard]] Findings assess_shared_addresses(const Plan& plan, const Cluster& cluster, const SharedAddresses& shared,
+                                               const std::map<NodeId, zonequake::EvidenceReply>& evidence);
 
 }  // namespace zq

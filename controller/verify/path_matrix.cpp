@@ -17,19 +17,15 @@ bool wire_is_v4(const std::string& wire) {
 }
 
 std::string path_name(const Cluster& cluster, const PathSnapshot::Key& key) {
-  return fmt::format("{} -> {} (IPv{})", cluster.nodes[key.from].name, cluster.nodes[key.to].name,
-                     key.v4 ? 4 : 6);
+  return fmt::format("{} -> {} (IPv{})", cluster.nodes[key.from].name, cluster.nodes[key.to].name, key.v4 ? 4 : 6);
 }
 
 // Probe counters only grow, so a smaller later value means that the agent has restarted.
-std::uint64_t growth(std::uint64_t before, std::uint64_t after) {
-  return after >= before ? after - before : after;
-}
+std::uint64_t growth(std::uint64_t before, std::uint64_t after) { return after >= before ? after - before : after; }
 
 // Returns why the two snapshots of the probe counters cannot measure the path, or an empty string if they can.
-std::string unmeasured_because(const PathStage& stage, const Cluster& cluster,
-                               const PlannedPath& path, const PathSnapshot& before,
-                               const PathSnapshot& after) {
+std::string unmeasured_because(const PathStage& stage, const Cluster& cluster, const PlannedPath& path,
+                               const PathSnapshot& before, const PathSnapshot& after) {
   for (const NodeId node : {path.key.from, path.key.to}) {
     if (node == path.key.to && path.agentless) continue;
     const auto first = before.answered(node), last = after.answered(node);
@@ -74,8 +70,8 @@ std::optional<NodeId> NodeIndex::find(const std::string& name) const {
   return found == ids_.end() ? std::nullopt : std::optional(found->second);
 }
 
-void PathSnapshot::add(const NodeIndex& nodes, NodeId node, const zonequake::PathsReply& reply,
-                       MonoTime at, const ClockEstimate& clock) {
+void PathSnapshot::add(const NodeIndex& nodes, NodeId node, const zonequake::PathsReply& reply, MonoTime at,
+                       const ClockEstimate& clock) {
   answered_[node] = at;
   clocks_[node] = clock;
   for (const zonequake::PathSent& sent : reply.sent()) {
@@ -117,9 +113,8 @@ const PathSnapshot::Counters& PathSnapshot::at(const Key& key) const {
 
 PathSnapshot::Counters PathSnapshot::Counters::since(const Counters& first) const {
   Counters grown = *this;
-  for (const auto counter :
-       {&Counters::sent, &Counters::sent_in_window, &Counters::echoed, &Counters::received,
-        &Counters::received_in_window, &Counters::duplicates, &Counters::out_of_order}) {
+  for (const auto counter : {&Counters::sent, &Counters::sent_in_window, &Counters::echoed, &Counters::received,
+                             &Counters::received_in_window, &Counters::duplicates, &Counters::out_of_order}) {
     grown.*counter = growth(first.*counter, this->*counter);
   }
   return grown;
@@ -157,12 +152,10 @@ std::vector<PlannedPath> planned_paths(const Cluster& cluster, const Plan& plan)
 }
 
 bool all_flow(const std::vector<PlannedPath>& paths, const PathSnapshot& now) {
-  return std::ranges::all_of(
-      paths, [&](const PlannedPath& path) { return now.at(path.key).received > 0; });
+  return std::ranges::all_of(paths, [&](const PlannedPath& path) { return now.at(path.key).received > 0; });
 }
 
-std::uint32_t choose_flow_seed(const Cluster& cluster, const Plan& plan, const std::string& run,
-                               std::uint16_t port) {
+std::uint32_t choose_flow_seed(const Cluster& cluster, const Plan& plan, const std::string& run, std::uint16_t port) {
   struct Probe {
     Flow flow;
     double share;
@@ -176,10 +169,8 @@ std::uint32_t choose_flow_seed(const Cluster& cluster, const Plan& plan, const s
   std::optional<std::uint32_t> takes_all;
   constexpr std::uint32_t kSeedsTried = 1000;
   for (std::uint32_t seed = first; seed != first + kSeedsTried && !probes.empty(); ++seed) {
-    const auto taken =
-        static_cast<std::size_t>(std::ranges::count_if(probes, [&](const Probe& probe) {
-          return is_gray(flow_number(probe.flow, seed), probe.share);
-        }));
+    const auto taken = static_cast<std::size_t>(std::ranges::count_if(
+        probes, [&](const Probe& probe) { return is_gray(flow_number(probe.flow, seed), probe.share); }));
     if (taken > 0 && taken < probes.size()) return seed;
     if (taken > 0 && !takes_all) takes_all = seed;
   }
@@ -190,13 +181,11 @@ RequestedPath requested_in(const PathStage& stage, const Plan& plan, const Plann
   if (!stage.window) return {};
   ProbeFlow flow = flow_of(path, stage.port);
   if (stage.flow_seed) flow.number = flow_number(connection_of(path, stage.port), *stage.flow_seed);
-  return path.agentless
-             ? requested_both_ways(plan, flow, stage.window->from_t, stage.window->until_t)
-             : requested_of(plan, flow, stage.window->from_t, stage.window->until_t);
+  return path.agentless ? requested_both_ways(plan, flow, stage.window->from_t, stage.window->until_t)
+                        : requested_of(plan, flow, stage.window->from_t, stage.window->until_t);
 }
 
-double counting_skew(const PathSnapshot::Key& key, const PathSnapshot& before,
-                     const PathSnapshot& after) {
+double counting_skew(const PathSnapshot::Key& key, const PathSnapshot& before, const PathSnapshot& after) {
   double seconds = 0;
   for (const PathSnapshot* snapshot : {&before, &after}) {
     const auto sender = snapshot->answered(key.from), receiver = snapshot->answered(key.to);
@@ -242,8 +231,7 @@ PathMeasurement measure_paths(const PathStage& stage, const Cluster& cluster, co
       record.allowed_loss = 1;
     } else if (record.sent > 0 && !path.agentless) {
       const double between = stage.probe_rate * counting_skew(key, before, after);
-      record.allowed_loss =
-          std::min(0.5, kAllowedLoss + between / static_cast<double>(record.sent));
+      record.allowed_loss = std::min(0.5, kAllowedLoss + between / static_cast<double>(record.sent));
     }
   }
   return measured;
@@ -254,9 +242,8 @@ Findings leaks(const Cluster& cluster, const PathSnapshot& last) {
   for (const auto& [key, counters] : last.paths()) {
     if (counters.received_in_window == 0) continue;
     found.add({FindingCode::kProbeLeak,
-               fmt::format(
-                   "{} of {} probes sent during the fault on {} arrived instead of being dropped",
-                   counters.received_in_window, counters.sent_in_window, path_name(cluster, key))});
+               fmt::format("{} of {} probes sent during the fault on {} arrived instead of being dropped",
+                           counters.received_in_window, counters.sent_in_window, path_name(cluster, key))});
   }
   return found;
 }
@@ -293,8 +280,7 @@ std::vector<PathValue> path_values(const PathSnapshot& before, const PathSnapsho
       pair.reachable = pair.reachable && now.received > then.received;
       continue;
     }
-    const bool both_twice =
-        before.answered(key.from) && after.answered(key.from) && (now.agentless || reported_twice);
+    const bool both_twice = before.answered(key.from) && after.answered(key.from) && (now.agentless || reported_twice);
     if (!both_twice || now.sent <= then.sent) continue;
     pair.known = true;
     pair.reachable = pair.reachable && now.received > then.received;

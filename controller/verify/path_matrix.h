@@ -85,8 +85,8 @@ struct PlannedPath {
 
 // Chooses the seed with which gray failures select connections. It differs between runs, and if possible makes the
 // failure hit some but not all path probes, so that they can prove it.
-[[nodiscard]] std::uint32_t choose_flow_seed(const Cluster& cluster, const Plan& plan,
-                                             const std::string& run, std::uint16_t port);
+[[nodiscard]] std::uint32_t choose_flow_seed(const Cluster& cluster, const Plan& plan, const std::string& run,
+                                             std::uint16_t port);
 
 // Returns whether a probe has arrived on every path. From then on the number of probes in flight is constant, so the
 // difference between two snapshots reflects loss and not latency.
@@ -111,12 +111,10 @@ struct PathStage {
 
 // Returns the seconds between the sender's and the receiver's counter readings, summed over both snapshots. Probes sent
 // in that time may be miscounted.
-[[nodiscard]] double counting_skew(const PathSnapshot::Key& key, const PathSnapshot& before,
-                                   const PathSnapshot& after);
+[[nodiscard]] double counting_skew(const PathSnapshot::Key& key, const PathSnapshot& before, const PathSnapshot& after);
 
 // Returns the planned faults' effect on the path during `stage`. For an agentless target it covers both directions.
-[[nodiscard]] RequestedPath requested_in(const PathStage& stage, const Plan& plan,
-                                         const PlannedPath& path);
+[[nodiscard]] RequestedPath requested_in(const PathStage& stage, const Plan& plan, const PlannedPath& path);
 
 struct PathMeasurement {
   std::vector<PathRecord> records;
@@ -125,9 +123,8 @@ struct PathMeasurement {
 
 // Returns a record for every probed path, from two snapshots of the probe counters. Skips paths that are partitioned
 // for only part of the measurement interval `stage`.
-[[nodiscard]] PathMeasurement measure_paths(const PathStage& stage, const Cluster& cluster,
-                                            const Plan& plan, const PathSnapshot& before,
-                                            const PathSnapshot& after);
+[[nodiscard]] PathMeasurement measure_paths(const PathStage& stage, const Cluster& cluster, const Plan& plan,
+                                            const PathSnapshot& before, const PathSnapshot& after);
 
 // Returns a finding for each path on which probes have arrived since arming although they were sent during a partition,
 // according to the sender's clock and fault schedule.
@@ -142,13 +139,11 @@ struct PathValue {
   enum Signal : std::uint8_t { kReachable, kLoss, kRtt } signal = kReachable;
   std::optional<double> value;
 };
-inline constexpr std::array<const char*, 3> kPathSignals = {"net.reachable", "net.loss",
-                                                            "net.rtt_ms"};
+inline constexpr std::array<const char*, 3> kPathSignals = {"net.reachable", "net.loss", "net.rtt_ms"};
 // Returns the values between two snapshots, sorted. `elsewhere` lists the agents whose
 // counters are in other snapshots because a fault disconnected them. Paths to these agents are skipped. Paths from them
 // show whether probes arrive, but not how many are lost.
-[[nodiscard]] std::vector<PathValue> path_values(const PathSnapshot& before,
-                                                 const PathSnapshot& after,
+[[nodiscard]] std::vector<PathValue> path_values(const PathSnapshot& before, const PathSnapshot& after,
                                                  const std::set<NodeId>& elsewhere = {});
 // Path samples arrive every second, and become stale after this time.
 inline constexpr Nanos kPathsStale = std::chrono::seconds(3);

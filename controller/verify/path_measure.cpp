@@ -36,9 +36,8 @@ void judge(MeasurementRecord& record, std::uint64_t enough) {
 // Compares the requested and the measured impairments of one node-to-node path in one interval of the run.
 class Path {
  public:
-  Path(const MeasuredStage& measured, const Cluster& cluster, const PlannedPath& path,
-       const RequestedPath& requested, const RequestedPath& back, const MeasureSettings& settings,
-       double error_rate)
+  Path(const MeasuredStage& measured, const Cluster& cluster, const PlannedPath& path, const RequestedPath& requested,
+       const RequestedPath& back, const MeasureSettings& settings, double error_rate)
       : measured_(measured),
         path_(path),
         requested_(requested),
@@ -58,8 +57,7 @@ class Path {
     if (!measured_.stage.window && measured_.stage.name == "before") return records;
     if (requested_.loss.low < 0.9) {
       records.push_back(delay());
-      if (requested_.only != nullptr && requested_.jitter_ms > 0 && requested_.reorder.high == 0 &&
-          !path_.agentless) {
+      if (requested_.only != nullptr && requested_.jitter_ms > 0 && requested_.reorder.high == 0 && !path_.agentless) {
         records.push_back(jitter(*requested_.only));
       }
     }
@@ -72,8 +70,7 @@ class Path {
   }
 
  private:
-  [[nodiscard]] MeasurementRecord row(const char* quantity, double requested,
-                                      std::uint64_t samples) const {
+  [[nodiscard]] MeasurementRecord row(const char* quantity, double requested, std::uint64_t samples) const {
     MeasurementRecord record = base_;
     record.quantity = quantity;
     record.requested = requested;
@@ -82,29 +79,24 @@ class Path {
   }
 
   // Returns the tolerated range of a ratio, allowing for sampling error and for probes in flight at counter readings.
-  [[nodiscard]] Range probability(const Range& requested, std::uint64_t trials,
-                                  double variance) const {
+  [[nodiscard]] Range probability(const Range& requested, std::uint64_t trials, double variance) const {
     Range range = share_range(requested.low, trials, variance, error_rate_);
     range.include(share_range(requested.high, trials, variance, error_rate_));
     const double jitter_probes = 2 * requested_.jitter_ms / 1e3 * measured_.stage.probe_rate;
-    const double skew_probes = path_.agentless
-                                   ? 0
-                                   : measured_.stage.probe_rate *
-                                         counting_skew(path_.key, measured_.first, measured_.last);
-    const double slack = (kSlackProbes + jitter_probes + skew_probes) /
-                         static_cast<double>(std::max<std::uint64_t>(trials, 1));
+    const double skew_probes =
+        path_.agentless ? 0 : measured_.stage.probe_rate * counting_skew(path_.key, measured_.first, measured_.last);
+    const double slack =
+        (kSlackProbes + jitter_probes + skew_probes) / static_cast<double>(std::max<std::uint64_t>(trials, 1));
     return {std::max(0.0, range.low - slack), std::min(1.0, range.high + slack)};
   }
 
   MeasurementRecord loss() {
     MeasurementRecord record = row("loss", requested_.mean_loss, counted_.sent);
     const Impairment* only = requested_.only;
-    Range range = probability(requested_.loss, counted_.sent,
-                              only != nullptr ? loss_variance(only->loss) : 1);
+    Range range = probability(requested_.loss, counted_.sent, only != nullptr ? loss_variance(only->loss) : 1);
     // Corrupted packets are lost too if a checksum covers the flipped bit.
     if (requested_.corrupt.high > 0) {
-      range.high =
-          std::min(1.0, range.high + probability(requested_.corrupt, counted_.sent, 1).high);
+      range.high = std::min(1.0, range.high + probability(requested_.corrupt, counted_.sent, 1).high);
     }
     // The measurement may start at any point in the period of a flapping fault.
     if (requested_.flapping > 0 && measured_.stage.window) {
@@ -147,21 +139,18 @@ class Path {
       return snapshot.clock(nodes.from).uncertainty + snapshot.clock(nodes.to).uncertainty;
     };
     const Nanos uncertainty =
-        std::max(uncertainty_at(measured_.reference), uncertainty_at(measured_.last)) +
-        clocks_moved();
+        std::max(uncertainty_at(measured_.reference), uncertainty_at(measured_.last)) + clocks_moved();
     const bool one_way = !path_.agentless && uncertainty <= kClockUncertainty;
     const zonequake::Latency& now = one_way ? counted_.one_way : counted_.rtt;
     const zonequake::Latency& then = one_way ? reference_.one_way : reference_.rtt;
     MeasurementRecord record = row("delay_ms", requested_.mean_delay_ms, now.count());
-    double tolerance =
-        to_milliseconds(settings_.delay_tolerance) + kRelativeTolerance * requested_.delay_ms.high;
+    double tolerance = to_milliseconds(settings_.delay_tolerance) + kRelativeTolerance * requested_.delay_ms.high;
     record.low = requested_.delay_ms.low;
     record.high = requested_.delay_ms.high;
     if (one_way) {
       tolerance += to_milliseconds(uncertainty);
     } else if (!path_.agentless) {  // the RTT includes the return path
-      tolerance +=
-          kRelativeTolerance * back_.delay_ms.high + (back_.delay_ms.high - back_.delay_ms.low);
+      tolerance += kRelativeTolerance * back_.delay_ms.high + (back_.delay_ms.high - back_.delay_ms.low);
       widen_by_jitter(record, back_, now.count());
     }
     widen_by_jitter(record, requested_, now.count());
@@ -180,8 +169,7 @@ class Path {
   }
 
   // Widens the tolerance by the sampling error of the median under jitter.
-  void widen_by_jitter(MeasurementRecord& record, const RequestedPath& requested,
-                       std::uint64_t count) const {
+  void widen_by_jitter(MeasurementRecord& record, const RequestedPath& requested, std::uint64_t count) const {
     if (requested.jitter_ms <= 0) return;
     if (requested.only == nullptr) {
       record.low -= requested.jitter_ms;
@@ -197,16 +185,14 @@ class Path {
   // Returns the confidence interval of a jitter quantile. With `waits`, probes keep their order, so each waits for
   // earlier ones. In reality late or lost probes hold up no others, so the true value lies between the results with
   // and without `waits`.
-  [[nodiscard]] Range quantile_range(const Impairment& impairment, double rank, std::uint64_t count,
-                                     bool waits) const {
+  [[nodiscard]] Range quantile_range(const Impairment& impairment, double rank, std::uint64_t count, bool waits) const {
     const double correlation = std::min(0.99, impairment.delay_correlation);
     double draws = static_cast<double>(count) * (1 - correlation) / (1 + correlation);
     const double interval = 1 / (measured_.stage.probe_rate * to_seconds(impairment.jitter));
     waits = waits && impairment.reorder == 0;
     // Probes queued behind the same delayed probe share its delay, so there are fewer independent samples.
     if (waits) draws /= std::max(1.0, (1 + jitter_reach(impairment)) / interval);
-    const double reach =
-        normal_distance(error_rate_) * std::sqrt(rank * (1 - rank) / std::max(1.0, draws));
+    const double reach = normal_distance(error_rate_) * std::sqrt(rank * (1 - rank) / std::max(1.0, draws));
     const auto quantile = [&](double at) {
       return waits ? waiting_quantile(impairment, at, interval) : jitter_quantile(impairment, at);
     };
@@ -253,8 +239,7 @@ class Path {
   MeasurementRecord reorder(const Impairment& impairment) {
     // Reordering is measured as the share of probes that are overtaken by those that netem sends without delay.
     const double ahead = to_seconds(impairment.delay) * measured_.stage.probe_rate;
-    MeasurementRecord record =
-        row("reorder", overtaken_share(impairment.reorder, ahead), counted_.received);
+    MeasurementRecord record = row("reorder", overtaken_share(impairment.reorder, ahead), counted_.received);
     const Range skips = probability(requested_.reorder, counted_.received, 1);
     record.low = 1;
     record.high = 0;
@@ -268,8 +253,7 @@ class Path {
         record.high = std::max(record.high, value);
       }
     }
-    const double slack =
-        kSlackProbes / static_cast<double>(std::max<std::uint64_t>(counted_.received, 1));
+    const double slack = kSlackProbes / static_cast<double>(std::max<std::uint64_t>(counted_.received, 1));
     record.low = std::max(0.0, record.low - slack);
     record.high = std::min(1.0, record.high + slack);
     record.measured = fraction(counted_.out_of_order, counted_.received);
@@ -304,16 +288,13 @@ bool ever_impaired(const Plan& plan, const PlannedPath& path, std::uint16_t port
   const Nanos end = plan.phases.empty() ? Nanos{0} : plan.phases.back().until;
   const PathStage whole{
       .name = {},
-      .window =
-          PathStage::Inside{
-              .from = {}, .until = {}, .from_t = Nanos{0}, .until_t = std::max(end, Nanos{1})},
+      .window = PathStage::Inside{.from = {}, .until = {}, .from_t = Nanos{0}, .until_t = std::max(end, Nanos{1})},
       .port = port};
   return requested_in(whole, plan, path).impaired;
 }
 
-std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured,
-                                                 const Cluster& cluster, const Plan& plan,
-                                                 const MeasureSettings& settings) {
+std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured, const Cluster& cluster,
+                                                 const Plan& plan, const MeasureSettings& settings) {
   struct Chosen {
     PlannedPath path;
     RequestedPath requested, back;
@@ -321,8 +302,7 @@ std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured,
   std::vector<Chosen> chosen;
   for (const PlannedPath& path : planned_paths(cluster, plan)) {
     RequestedPath requested = requested_in(measured.stage, plan, path);
-    const bool about =
-        measured.stage.window ? requested.impaired : ever_impaired(plan, path, measured.stage.port);
+    const bool about = measured.stage.window ? requested.impaired : ever_impaired(plan, path, measured.stage.port);
     if (!about || requested.cut || requested.mixed) continue;
     if (!answered(measured.first, path) || !answered(measured.last, path)) continue;
     PlannedPath reverse = path;
@@ -348,27 +328,23 @@ std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured,
 Findings assess_measurements(const std::vector<MeasurementRecord>& measurements) {
   Findings findings;
   for (const MeasurementRecord& one : measurements) {
-    const std::string what =
-        fmt::format("{}: {} of {} -> {} ({})", one.stage,
-                    one.quantity.substr(0, one.quantity.find('_')), one.from, one.to, one.address);
+    const std::string what = fmt::format("{}: {} of {} -> {} ({})", one.stage,
+                                         one.quantity.substr(0, one.quantity.find('_')), one.from, one.to, one.address);
     if (one.within == "no") {
-      findings.add(
-          {FindingCode::kImpairmentOutOfTolerance,
-           fmt::format("{} was {} instead of the requested {} (tolerance: {} to {})", what,
-                       with_unit(one.quantity, *one.measured),
-                       with_unit(one.quantity, one.requested), with_unit(one.quantity, one.low),
-                       with_unit(one.quantity, one.high))});
+      findings.add({FindingCode::kImpairmentOutOfTolerance,
+                    fmt::format("{} was {} instead of the requested {} (tolerance: {} to {})", what,
+                                with_unit(one.quantity, *one.measured), with_unit(one.quantity, one.requested),
+                                with_unit(one.quantity, one.low), with_unit(one.quantity, one.high))});
     } else if (one.within == "unknown") {
-      findings.add({FindingCode::kTooFewSamples,
-                    fmt::format("{}: {} samples are too few to compare it with the requested {}",
-                                what, one.samples, with_unit(one.quantity, one.requested))});
+      findings.add(
+          {FindingCode::kTooFewSamples, fmt::format("{}: {} samples are too few to compare it with the requested {}",
+                                                    what, one.samples, with_unit(one.quantity, one.requested))});
     }
   }
   return findings;
 }
 
-void allow_losses(std::vector<PathRecord>& records,
-                  const std::vector<MeasurementRecord>& measurements) {
+void allow_losses(std::vector<PathRecord>& records, const std::vector<MeasurementRecord>& measurements) {
   using Key = std::tuple<std::string, std::string, std::string, std::string>;
   std::map<Key, double> allowed;
   for (const MeasurementRecord& one : measurements) {
@@ -380,9 +356,9 @@ void allow_losses(std::vector<PathRecord>& records,
   }
 }
 
-MeasurementRecord throughput_record(const std::string& stage, const std::string& from,
-                                    const std::string& to, const std::string& address,
-                                    double requested_bps, double measured_bps, bool held_back) {
+MeasurementRecord throughput_record(const std::string& stage, const std::string& from, const std::string& to,
+                                    const std::string& address, double requested_bps, double measured_bps,
+                                    bool held_back) {
   constexpr double kLeast = 0.9;
   MeasurementRecord record;
   record.stage = stage;

@@ -24,10 +24,8 @@ struct MeasuredStage {
   const PathSnapshot& first;
   const PathSnapshot& last;
 };
-[[nodiscard]] std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured,
-                                                               const Cluster& cluster,
-                                                               const Plan& plan,
-                                                               const MeasureSettings& settings);
+[[nodiscard]] std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured, const Cluster& cluster,
+                                                               const Plan& plan, const MeasureSettings& settings);
 
 // Returns whether any impairment of the plan affects the path.
 [[nodiscard]] bool ever_impaired(const Plan& plan, const PlannedPath& path, std::uint16_t port);
@@ -36,13 +34,11 @@ struct MeasuredStage {
 [[nodiscard]] Findings assess_measurements(const std::vector<MeasurementRecord>& measurements);
 
 // Sets the packet loss that each PathRecord may show to the upper tolerance of that path's loss measurement.
-void allow_losses(std::vector<PathRecord>& records,
-                  const std::vector<MeasurementRecord>& measurements);
+void allow_losses(std::vector<PathRecord>& records, const std::vector<MeasurementRecord>& measurements);
 
 // Compares TCP goodput with a rate limit. It must be 90 to 100 % of the limit; with `held_back` it has no lower bound.
 [[nodiscard]] MeasurementRecord throughput_record(const std::string& stage, const std::string& from,
                                                   const std::string& to, const std::string& address,
-                                                  double requested_bps, double measured_bps,
-                                                  bool held_back);
+                                                  double requested_bps, double measured_bps, bool held_back);
 
 }  // namespace zq

@@ -12,9 +12,8 @@ namespace zq {
 namespace {
 
 bool holds(const std::vector<PortRange>& ranges, std::uint16_t port) {
-  return ranges.empty() || std::ranges::any_of(ranges, [&](const PortRange& range) {
-           return range.first <= port && port <= range.last;
-         });
+  return ranges.empty() ||
+         std::ranges::any_of(ranges, [&](const PortRange& range) { return range.first <= port && port <= range.last; });
 }
 
 // Returns the timed fault rules that may match a probe, at the sender and at the receiver, in order of precedence.
@@ -44,8 +43,8 @@ struct Moment {
   Nanos longest_period{};
 };
 
-Moment moment_of(const Plan& plan, const std::vector<std::vector<const FaultSegment*>>& ends,
-                 const ProbeFlow& flow, Nanos begin, Nanos end) {
+Moment moment_of(const Plan& plan, const std::vector<std::vector<const FaultSegment*>>& ends, const ProbeFlow& flow,
+                 Nanos begin, Nanos end) {
   Moment moment;
   for (const auto& segments : ends) {
     for (const FaultSegment* segment : segments) {
@@ -54,14 +53,12 @@ Moment moment_of(const Plan& plan, const std::vector<std::vector<const FaultSegm
       moment.longest_period = std::max(moment.longest_period, segment->period);
       // An interval shorter than one flapping period cannot show the duty cycle.
       if (flaps && end - begin < segment->period) moment.mixed = true;
-      const Impairment* impairment = segment->treatment == Treatment::kImpair
-                                         ? &plan.impairments[segment->impairment]
-                                         : nullptr;
+      const Impairment* impairment =
+          segment->treatment == Treatment::kImpair ? &plan.impairments[segment->impairment] : nullptr;
       const bool gray = impairment != nullptr && impairment->gray > 0;
       if (gray && !flow.number) moment.mixed = true;
       // A gray failure drops all packets of some connections. For those, it is an ordinary partition.
-      if (impairment != nullptr &&
-          !(gray && flow.number && is_gray(*flow.number, impairment->gray))) {
+      if (impairment != nullptr && !(gray && flow.number && is_gray(*flow.number, impairment->gray))) {
         moment.impairment = impairment;
         moment.impairment_flaps = flaps;
         break;
@@ -70,8 +67,7 @@ Moment moment_of(const Plan& plan, const std::vector<std::vector<const FaultSegm
         moment.cut = true;
         break;
       }
-      moment.flapping =
-          std::max(moment.flapping, to_seconds(segment->on) / to_seconds(segment->period));
+      moment.flapping = std::max(moment.flapping, to_seconds(segment->on) / to_seconds(segment->period));
     }
   }
   return moment;
@@ -80,9 +76,7 @@ Moment moment_of(const Plan& plan, const std::vector<std::vector<const FaultSegm
 void add(RequestedPath& requested, const Moment& moment, double weight, bool first) {
   const Impairment none;
   const Impairment& what = moment.impairment != nullptr ? *moment.impairment : none;
-  const auto range = [&](double value) {
-    return Range{moment.impairment_flaps ? 0 : value, value};
-  };
+  const auto range = [&](double value) { return Range{moment.impairment_flaps ? 0 : value, value}; };
   const double lost = 1 - (1 - moment.flapping) * (1 - what.missing_share());
   const Range loss{moment.impairment_flaps ? moment.flapping : lost, lost};
   const auto put = [&](Range& into, const Range& value) {
@@ -105,8 +99,7 @@ void add(RequestedPath& requested, const Moment& moment, double weight, bool fir
 }
 
 // Returns `begin`, `end` and every start or end of a FaultSegment (a timed fault rule) between them, sorted.
-std::vector<Nanos> edges_between(const std::vector<const FaultSegment*>& segments, Nanos begin,
-                                 Nanos end) {
+std::vector<Nanos> edges_between(const std::vector<const FaultSegment*>& segments, Nanos begin, Nanos end) {
   std::set<Nanos> edges{begin, end};
   for (const FaultSegment* segment : segments) {
     for (const Nanos edge : {segment->window.from, segment->window.until}) {
@@ -151,8 +144,7 @@ bool probes_starve(const RequestedPath& requested, double probe_rate, bool with_
 }
 
 bool scope_holds_probe(const Scope& scope, const ProbeFlow& flow) {
-  const bool has_ports =
-      !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
+  const bool has_ports = !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
   // Probes use only the nodes' first addresses.
   if (scope.network > 1 || scope.pod_set != 0) return false;
   // The probes that measure impairments are small. Large ones only detect packets that evade a fault (see PathProber).
@@ -256,8 +248,7 @@ std::vector<MeasureWindow> measure_windows(const Plan& plan, const PlannedPhase&
     }
   }
   for (std::size_t i = 0; i < windows.size(); ++i) {
-    windows[i].stage =
-        windows.size() == 1 ? stage : fmt::format("{} {} of {}", stage, i + 1, windows.size());
+    windows[i].stage = windows.size() == 1 ? stage : fmt::format("{} {} of {}", stage, i + 1, windows.size());
   }
   return windows;
 }

@@ -40,11 +40,9 @@ struct RequestedPath {
   const Impairment* only = nullptr;
 };
 
-[[nodiscard]] RequestedPath requested_of(const Plan& plan, const ProbeFlow& flow, Nanos begin,
-                                         Nanos end);
+[[nodiscard]] RequestedPath requested_of(const Plan& plan, const ProbeFlow& flow, Nanos begin, Nanos end);
 // Combines requested_of() for both directions of a round trip.
-[[nodiscard]] RequestedPath requested_both_ways(const Plan& plan, const ProbeFlow& flow,
-                                                Nanos begin, Nanos end);
+[[nodiscard]] RequestedPath requested_both_ways(const Plan& plan, const ProbeFlow& flow, Nanos begin, Nanos end);
 
 // Returns whether a rate limit would delay or drop the probes, because they or the run's bulk data can saturate it.
 // `probe_rate` is per second and target.
@@ -67,7 +65,6 @@ struct MeasureWindow {
 inline constexpr Nanos kMeasureSettle = std::chrono::milliseconds(300);
 inline constexpr Nanos kMeasureTail = std::chrono::milliseconds(600);
 inline constexpr Nanos kShortestMeasured = std::chrono::milliseconds(500);
-[[nodiscard]] std::vector<MeasureWindow> measure_windows(const Plan& plan,
-                                                         const PlannedPhase& phase);
+[[nodiscard]] std::vector<MeasureWindow> measure_windows(const Plan& plan, const PlannedPhase& phase);
 
 }  // namespace zq

@@ -71,8 +71,7 @@ class WitnessSearch {
     if (probed) return;
     add_witness(step, node,
                 fmt::format("the processes {} after {}",
-                            step.verb == ProcessVerb::kPause ? "were frozen" : "had exited",
-                            since_start(step, *done)));
+                            step.verb == ProcessVerb::kPause ? "were frozen" : "had exited", since_start(step, *done)));
   }
 
   // Checks that a system stopped answering its liveness probes. Returns false if they could not have shown the fault.
@@ -94,8 +93,7 @@ class WitnessSearch {
       if (view.last_answer) ++answering;
       last_answer = std::max(last_answer, view.last_answer.value_or(MonoTime{}));
       // A liveness probe may skip one interval, and detects a frozen process only when its query times out.
-      long_enough = long_enough ||
-                    evidence_.fault_at + step.undo_at - done > 2 * probe->period + probe->timeout;
+      long_enough = long_enough || evidence_.fault_at + step.undo_at - done > 2 * probe->period + probe->timeout;
     }
     if (answering == 0 && !long_enough) return false;
     if (answering == usable) {
@@ -126,24 +124,19 @@ class WitnessSearch {
         if (!view.answered_last || !view.first_silence || view.last_answer <= view.first_silence) {
           continue;
         }
-        add_finding(
-            FindingCode::kTargetStillAnswers, step, node,
-            fmt::format("{} on {} answered again {} after hook {}, before its undo command ran",
-                        system, cluster_.nodes[node].name, since_start(step, *view.last_answer),
-                        step.hook));
+        add_finding(FindingCode::kTargetStillAnswers, step, node,
+                    fmt::format("{} on {} answered again {} after hook {}, before its undo command ran", system,
+                                cluster_.nodes[node].name, since_start(step, *view.last_answer), step.hook));
         return true;
       }
     }
     for (const SilentPath& path : evidence_.silent_paths) {
-      if (!path.back_at || *path.back_at >= evidence_.fault_at + step.undo_at ||
-          !is_silenced_by(step, node, path)) {
+      if (!path.back_at || *path.back_at >= evidence_.fault_at + step.undo_at || !is_silenced_by(step, node, path)) {
         continue;
       }
-      add_finding(
-          FindingCode::kTargetStillAnswers, step, node,
-          fmt::format(
-              "probes from {} reached {} again {} after hook {}, before its undo command ran",
-              path.from, path.to, since_start(step, *path.back_at), step.hook));
+      add_finding(FindingCode::kTargetStillAnswers, step, node,
+                  fmt::format("probes from {} reached {} again {} after hook {}, before its undo command ran",
+                              path.from, path.to, since_start(step, *path.back_at), step.hook));
       return true;
     }
     return false;
@@ -165,26 +158,23 @@ class WitnessSearch {
     }
     for (const SilentPath& path : evidence_.silent_paths) {
       if (!is_silenced_by(step, node, path)) continue;
-      return add_witness(step, node,
-                         fmt::format("probes from {} stopped reaching {} after {}", path.from,
-                                     path.to, since_start(step, path.at)));
+      return add_witness(
+          step, node,
+          fmt::format("probes from {} stopped reaching {} after {}", path.from, path.to, since_start(step, path.at)));
     }
-    add_finding(
-        FindingCode::kNoHookWitness, step, node,
-        fmt::format("hook {} ran for {}, but nothing showed an effect; add a 'witness' "
-                    "command to the [[hook]] that exits with 0 once the hook has taken effect",
-                    step.hook, cluster_.nodes[node].name));
+    add_finding(FindingCode::kNoHookWitness, step, node,
+                fmt::format("hook {} ran for {}, but nothing showed an effect; add a 'witness' "
+                            "command to the [[hook]] that exits with 0 once the hook has taken effect",
+                            step.hook, cluster_.nodes[node].name));
   }
 
-  [[nodiscard]] bool is_silenced_by(const ProcessStep& step, NodeId node,
-                                    const SilentPath& path) const {
+  [[nodiscard]] bool is_silenced_by(const ProcessStep& step, NodeId node, const SilentPath& path) const {
     const Nanos at = path.at - evidence_.fault_at;
     const auto from = names_.find(path.from), to = names_.find(path.to);
     if (at < step.at || at > step.undo_at || !from || !to) return false;
     if (*from != node && *to != node) return false;
     const NodeId peer = *from == node ? *to : *from;
-    if (std::ranges::binary_search(step.nodes, peer) || has_other_step(step, peer) ||
-        has_other_step(step, node)) {
+    if (std::ranges::binary_search(step.nodes, peer) || has_other_step(step, peer) || has_other_step(step, node)) {
       return false;
     }
     const auto is_in_force = [&](const FaultSegment& segment) {
@@ -192,8 +182,7 @@ class WitnessSearch {
     };
     const auto has_packet_fault = [&](NodeId here, NodeId there) {
       return std::ranges::any_of(plan_.schedules[here].entries, [&](const ScheduleEntry& entry) {
-        return entry.peer == plan_.schedules[there].group &&
-               std::ranges::any_of(entry.segments, is_in_force);
+        return entry.peer == plan_.schedules[there].group && std::ranges::any_of(entry.segments, is_in_force);
       });
     };
     return !has_packet_fault(node, peer) && !has_packet_fault(peer, node);
@@ -207,8 +196,7 @@ class WitnessSearch {
     });
   }
 
-  [[nodiscard]] ProbeView view_of(const LivenessProbe& probe, const ProcessStep& step,
-                                  MonoTime done) const {
+  [[nodiscard]] ProbeView view_of(const LivenessProbe& probe, const ProcessStep& step, MonoTime done) const {
     const Nanos margin = kOffsetDrift + evidence_.clock_uncertainty;
     const MonoTime start = evidence_.fault_at + step.at, end = evidence_.fault_at + step.undo_at;
     ProbeView view;
@@ -240,20 +228,17 @@ class WitnessSearch {
     return format_duration(std::chrono::round<std::chrono::milliseconds>(passed));
   }
 
-  [[nodiscard]] std::string stopped_answering(const ProcessStep& step, const std::string& system,
-                                              MonoTime at) const {
+  [[nodiscard]] std::string stopped_answering(const ProcessStep& step, const std::string& system, MonoTime at) const {
     return fmt::format("{} stopped answering after {}", system, since_start(step, at));
   }
 
   void add_witness(const ProcessStep& step, NodeId node, const std::string& text) {
     const std::string what = step.hook.empty() ? std::string(step.name()) : "hook " + step.hook;
-    found_.witnesses.push_back(
-        {cluster_.nodes[node].name, fmt::format("evidence of {}: {}", what, text)});
+    found_.witnesses.push_back({cluster_.nodes[node].name, fmt::format("evidence of {}: {}", what, text)});
   }
 
   void add_finding(FindingCode code, const ProcessStep& step, NodeId node, std::string text) {
-    found_.findings.add(
-        {code, std::move(text), cluster_.nodes[node].name, phase_at(plan_, step.at)});
+    found_.findings.add({code, std::move(text), cluster_.nodes[node].name, phase_at(plan_, step.at)});
   }
 
   const Plan& plan_;
@@ -267,8 +252,7 @@ class WitnessSearch {
 
 }  // namespace
 
-ProcessWitnesses find_process_witnesses(const Plan& plan, const Cluster& cluster,
-                                        const ProcessEvidence& evidence) {
+ProcessWitnesses find_process_witnesses(const Plan& plan, const Cluster& cluster, const ProcessEvidence& evidence) {
   return WitnessSearch(plan, cluster, evidence).run();
 }
 

@@ -24,9 +24,8 @@ bool hard_for_tcp(const RequestedPath& requested) {
 
 }  // namespace
 
-std::vector<CappedBoundary> find_capped_boundaries(const Cluster& cluster, const Plan& plan,
-                                                   std::uint16_t port, Nanos begin, Nanos end,
-                                                   bool sum) {
+std::vector<CappedBoundary> find_capped_boundaries(const Cluster& cluster, const Plan& plan, std::uint16_t port,
+                                                   Nanos begin, Nanos end, bool sum) {
   std::map<std::pair<GroupId, GroupId>, CappedBoundary> boundaries;
   std::map<std::pair<GroupId, GroupId>, std::set<NodeId>> known;
   for (const PlannedPath& path : planned_paths(cluster, plan)) {
@@ -36,8 +35,7 @@ std::vector<CappedBoundary> find_capped_boundaries(const Cluster& cluster, const
     const RequestedPath requested = requested_of(plan, there, begin, end);
     const RequestedPath acknowledged = requested_of(plan, back, begin, end);
     if (requested.only == nullptr || requested.only->rate_bps == 0 || acknowledged.cut) continue;
-    const std::pair boundary(plan.schedules[path.key.from].group,
-                             plan.schedules[path.key.to].group);
+    const std::pair boundary(plan.schedules[path.key.from].group, plan.schedules[path.key.to].group);
     if (!known[boundary].insert(path.key.from).second) continue;  // IPv4 comes first
     CappedBoundary& capped = boundaries[boundary];
     if (!sum && !capped.paths.empty()) continue;

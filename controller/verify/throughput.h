@@ -26,10 +26,8 @@ struct CappedBoundary {
 
 // Finds the pairs of node groups with agents that are rate-limited during all of [begin, end). With `sum`, all
 // senders of a pair are measured together.
-[[nodiscard]] std::vector<CappedBoundary> find_capped_boundaries(const Cluster& cluster,
-                                                                 const Plan& plan,
-                                                                 std::uint16_t port, Nanos begin,
-                                                                 Nanos end, bool sum);
+[[nodiscard]] std::vector<CappedBoundary> find_capped_boundaries(const Cluster& cluster, const Plan& plan,
+                                                                 std::uint16_t port, Nanos begin, Nanos end, bool sum);
 
 // Returns the time for measuring this many pairs of node groups in turn, or as many as fit into `room`.
 [[nodiscard]] Nanos throughput_time(std::size_t boundaries, Nanos room);

@@ -103,8 +103,7 @@ Range share_range(double probability, std::uint64_t trials, double variance, dou
   if (probability <= 0) return {0, 0};
   if (probability >= 1) return {1, 1};
   if (n > kManyTrials) {
-    const double reach =
-        normal_distance(error_rate) * std::sqrt(probability * (1 - probability) / n);
+    const double reach = normal_distance(error_rate) * std::sqrt(probability * (1 - probability) / n);
     return {std::max(0.0, probability - reach), std::min(1.0, probability + reach)};
   }
   const double whole = std::floor(n);
@@ -139,8 +138,7 @@ double jitter_quantile(const Impairment& impairment, double rank) {
   if (impairment.distribution == Distribution::kUniform) return 2 * rank - 1;
   std::vector<std::int16_t> table = delay_table(impairment);
   if (table.empty()) return 0;
-  const auto place = std::min(table.size() - 1,
-                              static_cast<std::size_t>(rank * static_cast<double>(table.size())));
+  const auto place = std::min(table.size() - 1, static_cast<std::size_t>(rank * static_cast<double>(table.size())));
   std::nth_element(table.begin(), table.begin() + static_cast<std::ptrdiff_t>(place), table.end());
   return table[place] / kTableScale;
 }
@@ -170,14 +168,11 @@ double waiting_quantile(const Impairment& impairment, double rank, double interv
   return high;
 }
 
-double jitter_reach(const Impairment& impairment) {
-  return std::max(0.0, jitter_quantile(impairment, 1));
-}
+double jitter_reach(const Impairment& impairment) { return std::max(0.0, jitter_quantile(impairment, 1)); }
 
 Nanos drain_bound(const Impairment& impairment) {
   const double jitter = to_seconds(impairment.jitter) * jitter_reach(impairment);
-  return impairment.delay + from_seconds(jitter) +
-         (impairment.rate_bps > 0 ? kRateDrain : Nanos{0});
+  return impairment.delay + from_seconds(jitter) + (impairment.rate_bps > 0 ? kRateDrain : Nanos{0});
 }
 
 double overtaken_share(double reorder, double ahead) {

@@ -24,8 +24,7 @@ inline constexpr double kErrorRate = 1e-4;
 
 // Returns the range in which the observed share of an event lies over `trials`, except with probability `error_rate`.
 // It is exact for few trials. A `variance` above 1 reduces the effective number of correlated trials.
-[[nodiscard]] Range share_range(double probability, std::uint64_t trials, double variance,
-                                double error_rate);
+[[nodiscard]] Range share_range(double probability, std::uint64_t trials, double variance, double error_rate);
 
 // Returns the variance of the loss count relative to independent losses at the same rate: 1 for those, more for bursts.
 [[nodiscard]] double loss_variance(const LossModel& loss);

@@ -19,8 +19,7 @@ constexpr std::size_t kPlacesShown = 4;
 
 // Lists the interfaces with the most packets first, and abbreviates the rest.
 std::string some_places(std::vector<std::pair<std::uint64_t, std::string>> places) {
-  std::ranges::stable_sort(places, std::ranges::greater{},
-                           [](const auto& one) { return one.first; });
+  std::ranges::stable_sort(places, std::ranges::greater{}, [](const auto& one) { return one.first; });
   const std::size_t shown = std::min(places.size(), kPlacesShown);
   std::string text;
   for (std::size_t i = 0; i < shown; ++i) text += (i == 0 ? "" : ", ") + places[i].second;
@@ -42,14 +41,11 @@ void UnattributedTraffic::Counted::add(const std::string& place, std::uint64_t m
 }
 
 void UnattributedTraffic::add(const std::string& node, const zonequake::EvidenceReply& reported) {
-  for (const zonequake::Unattributed& of_uplink : reported.unattributed())
-    add_uplink(node, of_uplink);
-  to_many_[node].routed_groups.insert(reported.routed_groups().begin(),
-                                      reported.routed_groups().end());
+  for (const zonequake::Unattributed& of_uplink : reported.unattributed()) add_uplink(node, of_uplink);
+  to_many_[node].routed_groups.insert(reported.routed_groups().begin(), reported.routed_groups().end());
 }
 
-void UnattributedTraffic::add_uplink(const std::string& node,
-                                     const zonequake::Unattributed& reported) {
+void UnattributedTraffic::add_uplink(const std::string& node, const zonequake::Unattributed& reported) {
   const std::string place = fmt::format("{} of {}", reported.device(), node);
   if (reported.unreadable_packets() > 0) {
     unreadable_[reported.unreadable_protocol()].add(place, reported.unreadable_packets());
@@ -61,16 +57,14 @@ void UnattributedTraffic::add_uplink(const std::string& node,
   to_many_[node].packets += reported.group_packets();
   to_many_[node].routable += reported.routable_group_packets();
   of_undeclared_peers_ += reported.undeclared_packets();
-  for (const zonequake::Unattributed::UndeclaredPeer& undeclared_peer :
-       reported.undeclared_peers()) {
+  for (const zonequake::Unattributed::UndeclaredPeer& undeclared_peer : reported.undeclared_peers()) {
     if (const auto address = read_address(undeclared_peer.address(), "undeclared address")) {
       undeclared_peers_[*address].add(place, undeclared_peer.packets());
     }
   }
 }
 
-Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
-                                       const std::set<IpPrefix>& left_out,
+Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster, const std::set<IpPrefix>& left_out,
                                        const std::map<IpAddress, std::string>& unlisted) const {
   Findings findings;
   for (const auto& [address, counted] : undeclared_peers_) {
@@ -78,36 +72,28 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
     if (member == unlisted.end()) continue;
     findings.add(
         {FindingCode::kUnlistedMember,
-         fmt::format(
-             "{} at {}, which is missing from {}: {} of its packets passed {} during the fault; "
-             "add it to the file as a node, or list its address under [[exempt]], which no fault affects",
-             member->second, address.to_string(), cluster.path, counted.packets,
-             some_places(counted.places))});
+         fmt::format("{} at {}, which is missing from {}: {} of its packets passed {} during the fault; "
+                     "add it to the file as a node, or list its address under [[exempt]], which no fault affects",
+                     member->second, address.to_string(), cluster.path, counted.packets, some_places(counted.places))});
   }
   for (const auto& [protocol, counted] : unreadable_) {
-    findings.add(
-        {FindingCode::kUnreadablePackets,
-         fmt::format(
-             "{} packets that the packet filter cannot parse (EtherType {:#06x}) passed {} during "
-             "the fault; their source and destination are unknown",
-             counted.packets, protocol, some_places(counted.places))});
+    findings.add({FindingCode::kUnreadablePackets,
+                  fmt::format("{} packets that the packet filter cannot parse (EtherType {:#06x}) passed {} during "
+                              "the fault; their source and destination are unknown",
+                              counted.packets, protocol, some_places(counted.places))});
   }
   for (const auto& [protocol, counted] : hidden_) {
-    findings.add(
-        {FindingCode::kUnreadablePackets,
-         fmt::format(
-             "{} packets with unreadable ports (IP protocol {}) passed {} during a fault on specific "
-             "ports, protocols or pods; it is unknown whether the fault should have hit them",
-             counted.packets, protocol, some_places(counted.places))});
+    findings.add({FindingCode::kUnreadablePackets,
+                  fmt::format("{} packets with unreadable ports (IP protocol {}) passed {} during a fault on specific "
+                              "ports, protocols or pods; it is unknown whether the fault should have hit them",
+                              counted.packets, protocol, some_places(counted.places))});
   }
   if (tunnelled_.packets > 0) {
-    findings.add(
-        {FindingCode::kTunnelNotImpaired,
-         fmt::format(
-             "{} packets that should have been impaired passed {} in a tunnel that hides their ports "
-             "or their final destination; add the nodes' tunnel addresses to the cluster file as a "
-             "network, so that zonequake's probes test the tunnel, and apply the fault to all ports",
-             tunnelled_.packets, some_places(tunnelled_.places))});
+    findings.add({FindingCode::kTunnelNotImpaired,
+                  fmt::format("{} packets that should have been impaired passed {} in a tunnel that hides their ports "
+                              "or their final destination; add the nodes' tunnel addresses to the cluster file as a "
+                              "network, so that zonequake's probes test the tunnel, and apply the fault to all ports",
+                              tunnelled_.packets, some_places(tunnelled_.places))});
   }
   findings.merge(find_multicast(plan, cluster, plan.untreated));
   const PrefixSet hidden_homes({left_out.begin(), left_out.end()});
@@ -118,20 +104,17 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
     for (const auto& [packets, place] : counted.places) of_homes[*home].add(place, packets);
   }
   for (const auto& [home, counted] : of_homes) {
-    findings.add(
-        {FindingCode::kAmbiguousAddress,
-         fmt::format(
-             "{} packets passed {} from or to {} during the fault and cannot be assigned to a node, "
-             "because several nodes use that range internally; if other nodes can reach these "
-             "addresses, list each node's part of the range in the cluster file",
-             counted.packets, some_places(counted.places), home.to_string())});
+    findings.add({FindingCode::kAmbiguousAddress,
+                  fmt::format("{} packets passed {} from or to {} during the fault and cannot be assigned to a node, "
+                              "because several nodes use that range internally; if other nodes can reach these "
+                              "addresses, list each node's part of the range in the cluster file",
+                              counted.packets, some_places(counted.places), home.to_string())});
   }
   return findings;
 }
 
-Findings UnattributedTraffic::find_multicast(
-    const Plan& plan, const Cluster& cluster,
-    const std::vector<UntreatedMulticast>& untreated) const {
+Findings UnattributedTraffic::find_multicast(const Plan& plan, const Cluster& cluster,
+                                             const std::vector<UntreatedMulticast>& untreated) const {
   Findings findings;
   const NodeIndex nodes(cluster);
   for (const auto& [name, sent] : to_many_) {
@@ -143,8 +126,8 @@ Findings UnattributedTraffic::find_multicast(
       const auto arriving = sent.routed_groups.contains(boundary.to) ? sent.routable : sent.packets;
       if (arriving == 0) continue;
       packets = std::max(packets, arriving);
-      receivers.push_back(fmt::format(
-          "{} ({})", list_nodes(cluster, plan.groups[boundary.to], kPlacesShown), boundary.why));
+      receivers.push_back(
+          fmt::format("{} ({})", list_nodes(cluster, plan.groups[boundary.to], kPlacesShown), boundary.why));
     }
     if (receivers.empty()) continue;
     findings.add(
@@ -160,20 +143,17 @@ Findings UnattributedTraffic::find_multicast(
 
 std::vector<std::string> UnattributedTraffic::lines() const {
   if (of_undeclared_peers_ == 0) return {};
-  std::vector<std::pair<IpAddress, Counted>> most(undeclared_peers_.begin(),
-                                                  undeclared_peers_.end());
-  std::ranges::stable_sort(most, std::ranges::greater{}, [](const auto& undeclared_peer) {
-    return undeclared_peer.second.packets;
-  });
+  std::vector<std::pair<IpAddress, Counted>> most(undeclared_peers_.begin(), undeclared_peers_.end());
+  std::ranges::stable_sort(most, std::ranges::greater{},
+                           [](const auto& undeclared_peer) { return undeclared_peer.second.packets; });
   if (most.size() > kUndeclaredPeersShown) most.resize(kUndeclaredPeersShown);
   std::vector<std::string> names;
   names.reserve(most.size());
   for (const auto& [address, counted] : most) {
-    names.push_back(fmt::format("{} ({} on {})", address.to_string(), counted.packets,
-                                some_places(counted.places)));
+    names.push_back(fmt::format("{} ({} on {})", address.to_string(), counted.packets, some_places(counted.places)));
   }
-  return {fmt::format("{} packets from or to undeclared addresses passed during the fault: {}",
-                      of_undeclared_peers_, fmt::join(names, ", "))};
+  return {fmt::format("{} packets from or to undeclared addresses passed during the fault: {}", of_undeclared_peers_,
+                      fmt::join(names, ", "))};
 }
 
 Findings assess_ungated(const Plan& plan, const std::set<std::pair<NodeId, std::string>>& ungated) {
@@ -183,13 +163,12 @@ Findings assess_ungated(const Plan& plan, const std::set<std::pair<NodeId, std::
   }
   Findings findings;
   if (nics.empty()) return findings;
-  findings.add(
-      {FindingCode::kInterfaceWithoutGate,
-       fmt::format(
-           "faults cannot filter interfaces that belong directly to containers: {}; exempt their "
-           "addresses from faults ([[exempt]] in the cluster file) if no system needs them, or make each container a node "
-           "with an agent",
-           join_first(std::move(nics), kPlacesShown))});
+  findings.add({FindingCode::kInterfaceWithoutGate,
+                fmt::format("faults cannot filter interfaces that belong directly to containers: {}; exempt their "
+                            "addresses from faults ([[exempt]] in the cluster file) if no system needs them, or make "
+                            "each container a node "
+                            "with an agent",
+                            join_first(std::move(nics), kPlacesShown))});
   return findings;
 }
 

@@ -21,16 +21,13 @@ class UnattributedTraffic {
   // Returns findings for unfiltered packets that a fault perhaps should have hit, which leaves the fault unproven.
   // `left_out` is Attribution::left_out: networks inside nodes that are not in the address map. `unlisted` has the
   // system members that are missing from the cluster file, as in "swarm lists b3".
-  [[nodiscard]] Findings findings(const Plan& plan, const Cluster& cluster,
-                                  const std::set<IpPrefix>& left_out,
+  [[nodiscard]] Findings findings(const Plan& plan, const Cluster& cluster, const std::set<IpPrefix>& left_out,
                                   const std::map<IpAddress, std::string>& unlisted = {}) const;
   // Returns a finding for each node whose multicast may have escaped a fault. findings() includes Plan::untreated.
   [[nodiscard]] Findings find_multicast(const Plan& plan, const Cluster& cluster,
                                         const std::vector<UntreatedMulticast>& untreated) const;
   // Returns whether a gate passed packets of this undeclared address during a fault.
-  [[nodiscard]] bool has_peer(const IpAddress& address) const {
-    return undeclared_peers_.contains(address);
-  }
+  [[nodiscard]] bool has_peer(const IpAddress& address) const { return undeclared_peers_.contains(address); }
   // Returns informational messages about the traffic of undeclared addresses.
   [[nodiscard]] std::vector<std::string> lines() const;
 
@@ -56,7 +53,6 @@ class UnattributedTraffic {
 };
 
 // Returns a finding if a node with a network fault has container interfaces without our packet filter.
-[[nodiscard]] Findings assess_ungated(const Plan& plan,
-                                      const std::set<std::pair<NodeId, std::string>>& ungated);
+[[nodiscard]] Findings assess_ungated(const Plan& plan, const std::set<std::pair<NodeId, std::string>>& ungated);
 
 }  // namespace zq

@@ -20,8 +20,7 @@ using PayloadNodes = std::map<std::uint64_t, std::map<GroupId, NodeId>>;
 bool is_request(std::uint64_t fingerprint) { return (fingerprint & 1U) == 0; }
 
 // Returns a node of `from` and one of `to` that a fault separates.
-std::optional<std::pair<NodeId, NodeId>> find_separated(const Plan& plan,
-                                                        const std::map<GroupId, NodeId>& from,
+std::optional<std::pair<NodeId, NodeId>> find_separated(const Plan& plan, const std::map<GroupId, NodeId>& from,
                                                         const std::map<GroupId, NodeId>& to) {
   for (const auto& [sender_group, sender] : from) {
     for (const auto& [receiver_group, receiver] : to) {
@@ -39,8 +38,7 @@ std::optional<std::pair<NodeId, NodeId>> find_relayed(const Plan& plan, const Pa
     // Servers that run the same program send equal responses, so equal responses do not prove that one was relayed.
     auto receivers = arrived->second;
     if (!is_request(fingerprint)) {
-      std::erase_if(receivers,
-                    [&own = senders](const auto& one) { return own.contains(one.first); });
+      std::erase_if(receivers, [&own = senders](const auto& one) { return own.contains(one.first); });
     }
     if (const auto pair = find_separated(plan, senders, receivers)) return pair;
   }
@@ -67,8 +65,7 @@ PrefixMap<GroupId> groups_by_address(const Plan& plan) {
 
 void UndeclaredTraffic::add(NodeId node, const zonequake::EvidenceReply& reply) {
   for (const zonequake::Unattributed& uplink : reply.unattributed()) {
-    for (const zonequake::Unattributed::UndeclaredPeer& undeclared_peer :
-         uplink.undeclared_peers()) {
+    for (const zonequake::Unattributed::UndeclaredPeer& undeclared_peer : uplink.undeclared_peers()) {
       const auto address = read_address(undeclared_peer.address(), "undeclared address");
       if (!address) continue;
       Talk& talk = talks_[*address][node];
@@ -107,15 +104,13 @@ std::vector<UndeclaredAddress> UndeclaredTraffic::on_both_sides(const Plan& plan
   return found;
 }
 
-std::vector<UndeclaredAddress> UndeclaredTraffic::clients_of_isolated_nodes(
-    const Plan& plan) const {
+std::vector<UndeclaredAddress> UndeclaredTraffic::clients_of_isolated_nodes(const Plan& plan) const {
   std::set<GroupId> open;  // groups that undeclared addresses still reach
   for (const auto& [sender, receiver] : plan.bypassable) open.insert(receiver);
   const auto is_isolated = [&](NodeId node) {
     return open.contains(plan.schedules[node].group) &&
-           std::ranges::any_of(plan.faults, [&](const PlannedFault& fault) {
-             return fault.packets && fault.hit.contains(node);
-           });
+           std::ranges::any_of(plan.faults,
+                               [&](const PlannedFault& fault) { return fault.packets && fault.hit.contains(node); });
   };
   std::vector<UndeclaredAddress> found;
   for (const auto& [address, talks] : talks_) {
@@ -130,8 +125,7 @@ std::vector<UndeclaredAddress> UndeclaredTraffic::clients_of_isolated_nodes(
   return found;
 }
 
-Findings assess_clients(const Cluster& cluster, const Plan& plan,
-                        const std::vector<UndeclaredAddress>& clients,
+Findings assess_clients(const Cluster& cluster, const Plan& plan, const std::vector<UndeclaredAddress>& clients,
                         const ProbeTargets& targets) {
   const PrefixMap<GroupId> groups = groups_by_address(plan);
   const auto target = std::ranges::find_if(targets, [&](const auto& one) {
@@ -140,13 +134,12 @@ Findings assess_clients(const Cluster& cluster, const Plan& plan,
   });
   Findings findings;
   if (clients.empty() || target == targets.end()) return findings;
-  findings.add(
-      {FindingCode::kUndeclaredTarget,
-       fmt::format(
-           "{} is {}, and may have reached {} from the undeclared address {}; "
-           "if both addresses belong to one load balancer or proxy, declare all its addresses as one [[external]] in the cluster file",
-           target->first.to_string(), target->second, cluster.nodes[clients.front().one].name,
-           clients.front().address.to_string())});
+  findings.add({FindingCode::kUndeclaredTarget,
+                fmt::format("{} is {}, and may have reached {} from the undeclared address {}; "
+                            "if both addresses belong to one load balancer or proxy, declare all its addresses as one "
+                            "[[external]] in the cluster file",
+                            target->first.to_string(), target->second, cluster.nodes[clients.front().one].name,
+                            clients.front().address.to_string())});
   return findings;
 }
 
@@ -162,20 +155,18 @@ Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredA
     const char* const remedy = "declare it as [[external]] in the cluster file";
     if (found.relays) {
       findings.add({FindingCode::kUndeclaredRelay,
-                    fmt::format("{} relayed traffic from {} to {} around the fault; {}", address,
-                                one, other, remedy)});
+                    fmt::format("{} relayed traffic from {} to {} around the fault; {}", address, one, other, remedy)});
     } else if (target != targets.end()) {
-      findings.add({FindingCode::kUndeclaredTarget,
-                    fmt::format("{} is {} and talks to both sides of the fault ({} and {}); {}",
-                                address, target->second, one, other, remedy)});
+      findings.add(
+          {FindingCode::kUndeclaredTarget, fmt::format("{} is {} and talks to both sides of the fault ({} and {}); {}",
+                                                       address, target->second, one, other, remedy)});
     } else {
       others.push_back(fmt::format("{} ({} and {})", address, one, other));
     }
   }
   if (others.empty()) return findings;
-  findings.add(
-      {FindingCode::kUndeclaredAddress, "undeclared addresses talk to both sides of the fault: " +
-                                            join_first(std::move(others), kUndeclaredShown)});
+  findings.add({FindingCode::kUndeclaredAddress, "undeclared addresses talk to both sides of the fault: " +
+                                                     join_first(std::move(others), kUndeclaredShown)});
   return findings;
 }
 
@@ -191,8 +182,7 @@ Findings assess_external_targets(const Plan& plan, const ProbeTargets& targets) 
   for (const auto& [target, use] : uses) {
     std::vector<std::string> beyond;
     for (GroupId other = plan.external_ids.first; other < plan.group_count(); ++other) {
-      if (external(other).prefixes.empty() || !are_on_different_sides(plan, target, other))
-        continue;
+      if (external(other).prefixes.empty() || !are_on_different_sides(plan, target, other)) continue;
       beyond.push_back(external(other).name);
     }
     if (beyond.empty()) continue;

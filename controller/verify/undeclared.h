@@ -47,8 +47,7 @@ class UndeclaredTraffic {
 
 // Returns a finding that prevents a pass for each address that relays traffic or that a check connects to, and one
 // note that lists the other addresses.
-[[nodiscard]] Findings assess_undeclared(const Cluster& cluster,
-                                         const std::vector<UndeclaredAddress>& addresses,
+[[nodiscard]] Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredAddress>& addresses,
                                          const ProbeTargets& targets);
 
 // Returns a note for each [[external]] that a check or probe connects to while a fault puts another external, or a
@@ -58,7 +57,6 @@ class UndeclaredTraffic {
 // Returns a finding that prevents a pass if a check or probe connects to a non-node address while undeclared `clients`
 // reach isolated nodes: a load balancer may connect to its backends from another address than the one it listens on.
 [[nodiscard]] Findings assess_clients(const Cluster& cluster, const Plan& plan,
-                                      const std::vector<UndeclaredAddress>& clients,
-                                      const ProbeTargets& targets);
+                                      const std::vector<UndeclaredAddress>& clients, const ProbeTargets& targets);
 
 }  // namespace zq

@@ -26,9 +26,7 @@ std::string label_value(const RunRecord& run, const char* name) {
 }
 
 std::string page_name(const RunRecord& run) { return fmt::format("run-{}.html", run.id); }
-std::string page_name(const GameDayRecord& day) {
-  return fmt::format("gameday-{}.html", day.started_wall_ns);
-}
+std::string page_name(const GameDayRecord& day) { return fmt::format("gameday-{}.html", day.started_wall_ns); }
 
 // Returns the page of the exploration that the run is a trial of, or an empty string.
 std::string exploration_of(const RunRecord& run) {
@@ -38,8 +36,7 @@ std::string exploration_of(const RunRecord& run) {
   return fmt::format("explore-{:x}.html", short_hash(setup + name));
 }
 
-Result<std::vector<RunRecord>> selected(std::span<const std::string> selections,
-                                        std::vector<RunRecord> runs) {
+Result<std::vector<RunRecord>> selected(std::span<const std::string> selections, std::vector<RunRecord> runs) {
   std::set<RunId> ids;
   for (const std::string& text : selections) {
     ZQ_TRY(const std::vector<RunRecord> some, comparison::select_runs(text, runs));
@@ -51,21 +48,18 @@ Result<std::vector<RunRecord>> selected(std::span<const std::string> selections,
 
 Result<json> standings_of(const Store& store, RunId id, std::span<const Deviation> deviations) {
   ZQ_TRY(const RunRecord run, store.run(id));
-  ZQ_TRY(const Experiment experiment,
-         parse_experiment(run.experiment_text, run.experiment_path, run.cluster_text));
+  ZQ_TRY(const Experiment experiment, parse_experiment(run.experiment_text, run.experiment_path, run.cluster_text));
   ZQ_TRY(const auto standings, judge_so_far(store, id, experiment, deviations, mono_now()));
   json all = json::array();
   for (std::size_t i = 0; i < standings.size(); ++i) {
-    all.push_back(
-        {{"title", experiment.expectations[i].title}, {"standing", to_string(standings[i])}});
+    all.push_back({{"title", experiment.expectations[i].title}, {"standing", to_string(standings[i])}});
   }
   return all;
 }
 
 }  // namespace
 
-Result<ResultsSite> ResultsSite::open(const std::string& db,
-                                      std::span<const std::string> selections) {
+Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std::string> selections) {
   ResultsSite site;
   if (ResultsServer::is_address(db)) {
     ZQ_TRY(site.server_, ResultsServer::connect(db));
@@ -131,8 +125,8 @@ json ResultsSite::index() const {
     const auto [entry, is_new] = known.emplace(description(&run), known.size());
     if (is_new) descriptions.emplace_back(entry->first);
     const bool is_copy = run.verdict == RunVerdict::kRunning && !run.goes_on();
-    runs.push_back({run.id, run.started_wall_ns / 1'000'000,
-                    is_copy ? "unfinished" : to_string(run.verdict), entry->second});
+    runs.push_back(
+        {run.id, run.started_wall_ns / 1'000'000, is_copy ? "unfinished" : to_string(run.verdict), entry->second});
   }
   json& days = document["days"] = json::array();
   for (const GameDayRecord& day : days_) {
@@ -186,8 +180,7 @@ Result<json> ResultsSite::exploration_page(const Runs& trials) {
   if (valid == trials.end()) return fail(ErrorCode::kInput, "the exploration has no valid trial");
   ZQ_TRY(const RunRecord run, store->run(valid->id));
   ZQ_TRY(const Cluster cluster, parse_cluster_offline(run.cluster_text, run.cluster_path));
-  ZQ_TRY(explore::Subject subject,
-         explore::choose_subject(cluster, label_value(run, explore::kSubjectLabel)));
+  ZQ_TRY(explore::Subject subject, explore::choose_subject(cluster, label_value(run, explore::kSubjectLabel)));
   ZQ_RETURN_IF_ERROR(take_survey(subject, run.variables, {}));
   std::vector<explore::TrialRecord> records;
   for (const RunRecord& trial : trials) {
@@ -223,8 +216,7 @@ Result<json> ResultsSite::live(std::optional<RunId> wanted, std::span<const Devi
   auto run = wanted ? std::ranges::find(runs_, *wanted, &RunRecord::id) : runs_.begin();
   const GameDayRecord* day = run == runs_.end() ? nullptr : day_of(run->id);
   // Before a game day's first run, an older run would look like a part of it.
-  if (!wanted && !days_.empty() && days_.front().end == GameDayEnd::kRunning &&
-      day != &days_.front()) {
+  if (!wanted && !days_.empty() && days_.front().end == GameDayEnd::kRunning && day != &days_.front()) {
     day = &days_.front();
     run = runs_.end();
   }
@@ -232,14 +224,11 @@ Result<json> ResultsSite::live(std::optional<RunId> wanted, std::span<const Devi
   if (run == runs_.end()) return document;
   ZQ_TRY(document["run"], run_page(*run));
   // Until the run has a plan, its expectations cannot be evaluated.
-  if (run->goes_on())
-    document["standings"] = standings_of(*store_, run->id, deviations).value_or(json::array());
+  if (run->goes_on()) document["standings"] = standings_of(*store_, run->id, deviations).value_or(json::array());
   return document;
 }
 
-json error_page(const Error& error) {
-  return {{"format", "zonequake-error"}, {"message", error.message}};
-}
+json error_page(const Error& error) { return {{"format", "zonequake-error"}, {"message", error.message}}; }
 
 std::string site_json(json page) {
   hide_machine_paths(page);

@@ -15,8 +15,7 @@ class ResultsSite {
  public:
   // Reads the list of runs from an SQLite file or a PostgreSQL server. If there are `selections` (see select_runs()),
   // the site has only their runs.
-  static Result<ResultsSite> open(const std::string& db,
-                                  std::span<const std::string> selections = {});
+  static Result<ResultsSite> open(const std::string& db, std::span<const std::string> selections = {});
 
   // Returns the names of the index, the runs, the game days and the explorations, like "run-7.html".
   [[nodiscard]] std::vector<std::string> page_names() const;

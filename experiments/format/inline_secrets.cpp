@@ -17,22 +17,19 @@ constexpr std::string_view kEndOfArgument = " \t\r\n\"'\\";
 constexpr std::string_view kLowerCase = "abcdefghijklmnopqrstuvwxyz";
 
 // The start of a program's name, and its one-letter options that take a password.
-constexpr auto kPasswordLetters =
-    std::to_array<std::pair<std::string_view, std::string_view>>({{"ipmi", "P"},
-                                                                  {"fence_", "p"},
-                                                                  {"racadm", "p"},
-                                                                  {"snmp", "cAX"},
-                                                                  {"sshpass", "p"},
-                                                                  {"mysql", "p"},
-                                                                  {"mariadb", "p"},
-                                                                  {"redis-cli", "a"},
-                                                                  {"ldap", "w"},
-                                                                  {"sqlcmd", "P"},
-                                                                  {"mosquitto_", "P"}});
+constexpr auto kPasswordLetters = std::to_array<std::pair<std::string_view, std::string_view>>({{"ipmi", "P"},
+                                                                                                {"fence_", "p"},
+                                                                                                {"racadm", "p"},
+                                                                                                {"snmp", "cAX"},
+                                                                                                {"sshpass", "p"},
+                                                                                                {"mysql", "p"},
+                                                                                                {"mariadb", "p"},
+                                                                                                {"redis-cli", "a"},
+                                                                                                {"ldap", "w"},
+                                                                                                {"sqlcmd", "P"},
+                                                                                                {"mosquitto_", "P"}});
 
-bool is_in_name(unsigned char letter) {
-  return std::isalnum(letter) != 0 || letter == '_' || letter == '-';
-}
+bool is_in_name(unsigned char letter) { return std::isalnum(letter) != 0 || letter == '_' || letter == '-'; }
 
 std::string_view text_before(std::string_view text, std::string_view ends) {
   return text.substr(0, text.find_first_of(ends));
@@ -45,11 +42,9 @@ std::string_view text_after(std::string_view text, std::string_view skipped) {
 // Only the last word of the name counts: "db_password" and "--authToken" are meant for secrets, "password_file" is not.
 bool is_secret_name(std::string_view name) {
   static constexpr auto kEnds = std::to_array<std::string_view>(
-      {"password",      "_passwd",     "_passphrase",    "_pass",       "_pass_word",
-       "_pwd",          "_pw",         "_secret",        "_token",      "_cookie",
-       "_apikey",       "_api_key",    "_access_key",    "_secret_key", "_private_key",
-       "_credentials",  "_credential", "_authorization", "_webhook",    "_sshpass",
-       "_rediscli_auth"});
+      {"password",     "_passwd",      "_passphrase", "_pass",          "_pass_word", "_pwd",        "_pw",
+       "_secret",      "_token",       "_cookie",     "_apikey",        "_api_key",   "_access_key", "_secret_key",
+       "_private_key", "_credentials", "_credential", "_authorization", "_webhook",   "_sshpass",    "_rediscli_auth"});
   std::string words = "_";
   unsigned char previous = 0;
   for (const char each : name) {
@@ -92,8 +87,7 @@ class SecretFinder {
   void check_name(char previous, std::string_view rest) {
     if (rest.starts_with("://")) return check_url(text_before(rest.substr(3), " \t\r\n\"<>\\"));
     if (at_ < url_end_) {
-      if (rest.starts_with('=') && is_secret_name(name_))
-        add(text_before(rest.substr(1), "& \t\r\n\"'\\"));
+      if (rest.starts_with('=') && is_secret_name(name_)) add(text_before(rest.substr(1), "& \t\r\n\"'\\"));
       return;
     }
     const std::string_view sign = text_after(rest, " \t\"'\\");
@@ -102,21 +96,16 @@ class SecretFinder {
       if (name_.starts_with(program)) command_.password_letters = letters;
     }
     if (name_.starts_with('-')) return check_option(rest);
-    if (sign.empty() || sign.starts_with("==") || (sign[0] != '=' && sign[0] != ':') ||
-        !is_secret_name(name_))
-      return;
+    if (sign.empty() || sign.starts_with("==") || (sign[0] != '=' && sign[0] != ':') || !is_secret_name(name_)) return;
     const std::string_view value = first_argument(sign.substr(1));
     if (parse_duration(value)) return;  // a timeout, such as that of Corosync's token
-    if (!rest.starts_with(':') || (previous != '/' && !parse_port(value) && !is_sentence(rest)))
-      add(value);
+    if (!rest.starts_with(':') || (previous != '/' && !parse_port(value) && !is_sentence(rest))) add(value);
   }
 
   // Returns whether a colon is followed by the rest of a sentence, as in "needs credentials: see the wiki".
   static bool is_sentence(std::string_view colon) {
-    const std::string_view next =
-        text_after(colon.substr(std::min<std::size_t>(2, colon.size())), kLowerCase);
-    return colon.starts_with(":\n") ||
-           (colon.starts_with(": ") && next.starts_with(' ') && colon[2] != ' ');
+    const std::string_view next = text_after(colon.substr(std::min<std::size_t>(2, colon.size())), kLowerCase);
+    return colon.starts_with(":\n") || (colon.starts_with(": ") && next.starts_with(' ') && colon[2] != ' ');
   }
 
   // `url` follows "://".
@@ -136,16 +125,14 @@ class SecretFinder {
 
   void check_option(std::string_view rest) {
     const std::string_view value = first_argument(rest);
-    const std::size_t known =
-        name_.size() < 2 ? name_.npos : command_.password_letters.find(name_[1]);
+    const std::size_t known = name_.size() < 2 ? name_.npos : command_.password_letters.find(name_[1]);
     if (known != name_.npos) {
       command_.password_letters.erase(known, 1);  // once only: "sshpass -p env:X ssh -p 22"
-      const std::string_view joined =
-          text_before(text_.substr(at_ - name_.size() + 2), kEndOfArgument);
+      const std::string_view joined = text_before(text_.substr(at_ - name_.size() + 2), kEndOfArgument);
       name_ = name_.substr(0, 2);
       add(joined.empty() ? value : joined);
-    } else if (name_ == "-u" || name_ == "-U" || name_.starts_with("--user") ||
-               name_.ends_with("-user") || name_.starts_with("--login")) {
+    } else if (name_ == "-u" || name_ == "-U" || name_.starts_with("--user") || name_.ends_with("-user") ||
+               name_.starts_with("--login")) {
       command_.has_user = true;
       const std::size_t colon = value.find_first_of(":%");  // USER:PASSWORD, but not UID:GID
       if (colon != value.npos && !is_secret_reference(value) && value.find("://") != colon &&
@@ -159,11 +146,10 @@ class SecretFinder {
   }
 
   void add(std::string_view value) {
-    const bool is_variable = value.starts_with("$(") ||
-                             (value.starts_with('$') &&
-                              text_before(value, " /&").find_first_of(kLowerCase) == value.npos);
-    if (value.empty() || is_variable || is_secret_reference(value) || value.starts_with(kRedacted))
-      return;
+    const bool is_variable =
+        value.starts_with("$(") ||
+        (value.starts_with('$') && text_before(value, " /&").find_first_of(kLowerCase) == value.npos);
+    if (value.empty() || is_variable || is_secret_reference(value) || value.starts_with(kRedacted)) return;
     found_.push_back({.value = value, .name = name_, .is_in_url = at_ < url_end_});
     at_ = static_cast<std::size_t>(value.data() - text_.data()) + value.size();
   }
@@ -183,9 +169,7 @@ class SecretFinder {
 
 }  // namespace
 
-std::vector<InlineSecret> find_inline_secrets(std::string_view text) {
-  return SecretFinder(text).find();
-}
+std::vector<InlineSecret> find_inline_secrets(std::string_view text) { return SecretFinder(text).find(); }
 
 Result<std::string> read_file_without_secrets(const std::string& path) {
   ZQ_TRY(std::string text, read_text_file(path));
@@ -200,7 +184,8 @@ Result<std::string> read_file_without_secrets(const std::string& path) {
     report.add(
         position, "cannot use an inline secret: this file is stored with the results; {}",
         secret.is_in_url
-            ? "remove it from the URL and use 'credentials' or 'headers', or pass the whole URL to a command as \"env:NAME\""
+            ? "remove it from the URL and use 'credentials' or 'headers', or pass the whole URL to a command as "
+              "\"env:NAME\""
             : fmt::format(
                   "after '{}' write \"env:NAME\" or \"file:/PATH\" as the whole value, or $NAME in a shell script",
                   secret.name));

@@ -21,8 +21,7 @@ constexpr Rename kRenames[] = {
 };
 
 // Applies the rename to a table, or to each of a list of tables. `path` is relative to them.
-void apply_rename(const Rename& change, std::string_view path, TomlValue& tables,
-                  std::vector<std::string>& warnings) {
+void apply_rename(const Rename& change, std::string_view path, TomlValue& tables, std::vector<std::string>& warnings) {
   if (auto* const list = std::get_if<TomlList>(&tables.data)) {
     for (TomlValue& table : *list) apply_rename(change, path, table, warnings);
   }
@@ -34,8 +33,7 @@ void apply_rename(const Rename& change, std::string_view path, TomlValue& tables
   if (key != path) return apply_rename(change, path.substr(key.size() + 1), entry->value, warnings);
 
   const auto update = [&](std::string& name, const Position& position) {
-    warnings.push_back(
-        fmt::format("{}: '{}' is now called '{}'", position.to_string(), name, change.current));
+    warnings.push_back(fmt::format("{}: '{}' is now called '{}'", position.to_string(), name, change.current));
     name = change.current;
   };
   if (!change.former_value.empty()) {

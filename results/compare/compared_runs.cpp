@@ -35,8 +35,8 @@ std::set<std::string> clusters_of(const std::vector<RunRecord>& runs) {
 // Two software versions may run on differently named clusters, so groups of runs with one cluster each are comparable.
 // If a group has runs on several clusters, only runs on the same cluster are compared.
 void add_by_cluster(Candidates candidates, std::vector<Candidates>& all) {
-  const bool one_each = std::ranges::all_of(
-      candidates.sides, [](const auto& side) { return clusters_of(side).size() <= 1; });
+  const bool one_each =
+      std::ranges::all_of(candidates.sides, [](const auto& side) { return clusters_of(side).size() <= 1; });
   if (one_each) {
     all.push_back(std::move(candidates));
     return;
@@ -54,16 +54,14 @@ void add_by_cluster(Candidates candidates, std::vector<Candidates>& all) {
 }
 
 // Groups the runs by experiment file and cluster, in the order in which the experiments first ran.
-Result<std::vector<Candidates>> group(const Store& store,
-                                      const std::vector<std::vector<RunRecord>>& sides) {
+Result<std::vector<Candidates>> group(const Store& store, const std::vector<std::vector<RunRecord>>& sides) {
   std::vector<Candidates> by_text;
   for (std::size_t side = 0; side < sides.size(); ++side) {
     for (const RunRecord& listed : sides[side]) {
       ZQ_TRY(RunRecord run, store.run(listed.id));
       const std::uint64_t text = short_hash(run.experiment_text);
-      auto same = std::ranges::find_if(by_text, [&](const Candidates& one) {
-        return one.text == text && one.title == run.title;
-      });
+      auto same = std::ranges::find_if(
+          by_text, [&](const Candidates& one) { return one.text == text && one.title == run.title; });
       if (same == by_text.end()) {
         by_text.push_back({.title = run.title,
                            .caveat = run.caveat,
@@ -96,8 +94,7 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
   std::ranges::copy_if(recorded, std::back_inserter(signals),
                        [](const std::string& name) { return own_signal(name).has_value(); });
   ZQ_TRY(const std::vector<Series> series, store.series(run.id, signals));
-  MeasuredRun measured =
-      measure_run(recorded_context(run, report.phases), zones_cut(run), report.nodes, series);
+  MeasuredRun measured = measure_run(recorded_context(run, report.phases), zones_cut(run), report.nodes, series);
   if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
   measured.id = run.id;
   measured.invariants = check_invariants(report, prove_faults(report));
@@ -114,18 +111,15 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
 
 // Returns the failures of a side, whose compared runs are `runs`. A violation of safety is a fact even in a run that
 // was aborted or short of CPU, so excluding that run must not hide it.
-Result<std::vector<Failure>> find_failures(const Store& store, const Side& side,
-                                           std::vector<MeasuredRun> runs) {
+Result<std::vector<Failure>> find_failures(const Store& store, const Side& side, std::vector<MeasuredRun> runs) {
   for (const LeftOut& left_out : side.left_out) {
     for (const RunId id : left_out.runs) {
       ZQ_TRY(const RunReport report, RunReport::load(store, id));
-      if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted)
-        continue;
+      if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted) continue;
       ZQ_TRY(MeasuredRun run, measure(store, report));
       run.verdicts.clear();
-      std::erase_if(run.invariants.violations, [](const InvariantViolation& one) {
-        return type_of(one.code).of != InvariantClass::kSafety;
-      });
+      std::erase_if(run.invariants.violations,
+                    [](const InvariantViolation& one) { return type_of(one.code).of != InvariantClass::kSafety; });
       if (!run.invariants.violations.empty()) runs.push_back(std::move(run));
     }
   }
@@ -142,8 +136,7 @@ bool was_ended_by_limit(const RunRecord& run) {
   return run.end_cause == FindingCode::kAbortLimit || run.end_cause == FindingCode::kGuardBroken;
 }
 
-Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<RunRecord> runs,
-                                              Side& side) {
+Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<RunRecord> runs, Side& side) {
   std::vector<MeasuredRun> measured;
   for (RunRecord& run : runs) {
     ZQ_TRY(const std::string why, why_left_out(store, run));
@@ -175,9 +168,9 @@ std::string missing(const Candidates& candidates, const std::vector<Side>& sides
     for (const LeftOut& left_out : sides[i].left_out) {
       reasons.push_back(fmt::format("{} {}", left_out.runs.size(), left_out.why));
     }
-    parts.push_back(candidates.sides[i].empty() ? fmt::format("{} has no run of it", letter(i))
-                                                : fmt::format("{} has no usable run ({})",
-                                                              letter(i), fmt::join(reasons, ", ")));
+    parts.push_back(candidates.sides[i].empty()
+                        ? fmt::format("{} has no run of it", letter(i))
+                        : fmt::format("{} has no usable run ({})", letter(i), fmt::join(reasons, ", ")));
   }
   return fmt::format("{}", fmt::join(parts, "; "));
 }
@@ -216,18 +209,15 @@ void warn_of_clusters(ComparedExperiment& experiment) {
     different.insert(cluster);
   }
   if (different.size() < 2) return;
-  experiment.warnings.push_back(
-      fmt::format("The runs used different clusters: {}.", fmt::join(names, ", ")));
+  experiment.warnings.push_back(fmt::format("The runs used different clusters: {}.", fmt::join(names, ", ")));
 }
 
 // Adds the warning `what`, with the number of affected runs (`list`) in each compared group, unless there are none.
-void warn_of_runs(ComparedExperiment& experiment, std::vector<RunId> Side::*list,
-                  std::string_view what) {
+void warn_of_runs(ComparedExperiment& experiment, std::vector<RunId> Side::*list, std::string_view what) {
   std::vector<std::string> counts;
   for (std::size_t i = 0; i < experiment.sides.size(); ++i) {
     const std::vector<RunId>& runs = experiment.sides[i].*list;
-    if (!runs.empty())
-      counts.push_back(fmt::format("{} of {}", plural(runs.size(), "run"), letter(i)));
+    if (!runs.empty()) counts.push_back(fmt::format("{} of {}", plural(runs.size(), "run"), letter(i)));
   }
   if (counts.empty()) return;
   experiment.warnings.push_back(fmt::format("{}: {}.", fmt::join(counts, " and "), what));
@@ -250,8 +240,8 @@ void warn_of_drift(ComparedExperiment& experiment) {
       if (probability.either() > kFalseShare) continue;
       experiment.warnings.push_back(fmt::format(
           "Within {}, \"{}\" {} from run to run (p = {:.2g}), so something besides the compared change affects it.",
-          letter(side), compared.quantity.title,
-          probability.above < probability.below ? "rose" : "fell", probability.either()));
+          letter(side), compared.quantity.title, probability.above < probability.below ? "rose" : "fell",
+          probability.either()));
     }
   }
 }
@@ -260,23 +250,22 @@ void add_warnings(ComparedExperiment& experiment) {
   warn_of_clusters(experiment);
   warn_of_order(experiment);
   warn_of_drift(experiment);
-  warn_of_runs(
-      experiment, &Side::judged_again,
-      "judged again by `zonequake judge`. If it used another `for` duration in an expectation, that alone may explain different verdicts");
+  warn_of_runs(experiment, &Side::judged_again,
+               "judged again by `zonequake judge`. If it used another `for` duration in an expectation, that alone may "
+               "explain different verdicts");
   warn_of_runs(experiment, &Side::ended_early,
                "ended early by --until-decided. Quantities that depend on the fault's duration are "
                "unknown for them, and they recovered from a shorter fault");
 }
 
-Status refuse_shared_runs(std::span<const std::string> arguments,
-                          const std::vector<std::vector<RunRecord>>& sides) {
+Status refuse_shared_runs(std::span<const std::string> arguments, const std::vector<std::vector<RunRecord>>& sides) {
   std::map<RunId, std::size_t> known;
   for (std::size_t side = 0; side < sides.size(); ++side) {
     for (const RunRecord& run : sides[side]) {
       const auto [other, is_new] = known.emplace(run.id, side);
       if (is_new) continue;
-      return fail(ErrorCode::kInput, "cannot compare: run {} is selected by both '{}' and '{}'",
-                  run.id, arguments[other->second], arguments[side]);
+      return fail(ErrorCode::kInput, "cannot compare: run {} is selected by both '{}' and '{}'", run.id,
+                  arguments[other->second], arguments[side]);
     }
   }
   return {};
@@ -288,8 +277,7 @@ void explain_texts(Comparison& comparison) {
   for (const NotCompared& one : comparison.not_compared) ++texts[one.title];
   for (const ComparedExperiment& one : comparison.experiments) ++texts[one.title];
   for (NotCompared& one : comparison.not_compared) {
-    if (texts[one.title] > 1)
-      one.why += "; runs of a different version of the experiment file are not comparable";
+    if (texts[one.title] > 1) one.why += "; runs of a different version of the experiment file are not comparable";
   }
 }
 
@@ -316,10 +304,8 @@ bool has_enough_runs(const ComparedExperiment& experiment) {
 // Returns whether an expectation or invariant fails more often than before, though not yet significantly.
 bool may_fail_more(const ComparedQuantity& compared) {
   constexpr double kSuspicious = 0.125;  // the p-value of three failures that are all on one side
-  return compared.quantity.yes_or_no &&
-         std::ranges::any_of(compared.differences, [](const Difference& difference) {
-           return difference.word == Word::kNoEvidence &&
-                  difference.probability.above < kSuspicious;
+  return compared.quantity.yes_or_no && std::ranges::any_of(compared.differences, [](const Difference& difference) {
+           return difference.word == Word::kNoEvidence && difference.probability.above < kSuspicious;
          });
 }
 
@@ -337,9 +323,10 @@ std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
       doubts.push_back(fmt::format("most runs of {} are inconclusive", letter(i)));
     // Aborted runs of the first group (the baseline) need no warning: leaving them out cannot hide a regression.
     if (i > 0 && side.ended_by_limit > 0) {
-      doubts.push_back(fmt::format(
-          "a safety condition (abort_if or a game day's guard) ended {} of {}, and only the remaining runs are compared",
-          plural(side.ended_by_limit, "run"), letter(i)));
+      doubts.push_back(
+          fmt::format("a safety condition (abort_if or a game day's guard) ended {} of {}, and only the remaining runs "
+                      "are compared",
+                      plural(side.ended_by_limit, "run"), letter(i)));
     }
   }
   if (doubts.empty() && experiment.sides.size() != 1 && !has_enough_runs(experiment)) {
@@ -350,14 +337,13 @@ std::vector<std::string> doubts_about(const ComparedExperiment& experiment) {
     if (compared.is_lost()) add_once(lost, fmt::format("\"{}\"", compared.quantity.title));
   }
   if (!lost.empty()) {
-    doubts.push_back(fmt::format("measured in one group of runs, but in no run of another: {}",
-                                 fmt::join(lost, ", ")));
+    doubts.push_back(fmt::format("measured in one group of runs, but in no run of another: {}", fmt::join(lost, ", ")));
   }
   for (const std::string& title : experiment.judged_differently) {
-    doubts.push_back(fmt::format(
-        "\"{}\" is not compared because its definition differs between the runs; judge them all "
-        "with the same experiment file",
-        title));
+    doubts.push_back(
+        fmt::format("\"{}\" is not compared because its definition differs between the runs; judge them all "
+                    "with the same experiment file",
+                    title));
   }
   return doubts;
 }
@@ -404,15 +390,13 @@ std::vector<std::string> Comparison::doubts() const {
 }
 
 RunVerdict Comparison::verdict(bool with_failures) const {
-  const bool last_fails = std::ranges::any_of(failures, [&](const Failure& failure) {
-    return failure.fails_run && failure.side + 1 == arguments.size();
-  });
+  const bool last_fails = std::ranges::any_of(
+      failures, [&](const Failure& failure) { return failure.fails_run && failure.side + 1 == arguments.size(); });
   if (has(Word::kRegression) || (with_failures && last_fails)) return RunVerdict::kFailed;
   return is_conclusive() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
 }
 
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
-                                bool strict) {
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, bool strict) {
   RunFilter everything;
   everything.limit = RunFilter::kAll;
   ZQ_TRY(const std::vector<RunRecord> all, store.runs(everything));
@@ -426,14 +410,11 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
   Comparison comparison{.arguments = {arguments.begin(), arguments.end()}, .strict = strict};
   ZQ_TRY(std::vector<Candidates> groups, group(store, selected));
   for (Candidates& candidates : groups) {
-    ComparedExperiment experiment{.title = candidates.title,
-                                  .caveat = candidates.caveat,
-                                  .path = candidates.path,
-                                  .text = candidates.text};
+    ComparedExperiment experiment{
+        .title = candidates.title, .caveat = candidates.caveat, .path = candidates.path, .text = candidates.text};
     std::vector<std::vector<MeasuredRun>> measured;
     for (const std::vector<RunRecord>& runs : candidates.sides) {
-      ZQ_TRY(std::vector<MeasuredRun> side,
-             measure_side(store, runs, experiment.sides.emplace_back()));
+      ZQ_TRY(std::vector<MeasuredRun> side, measure_side(store, runs, experiment.sides.emplace_back()));
       ZQ_TRY(std::vector<Failure> failures, find_failures(store, experiment.sides.back(), side));
       for (Failure& failure : failures) {
         failure.side = measured.size();
@@ -443,15 +424,14 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
       measured.push_back(std::move(side));
       comparison.ended_by_limit += experiment.sides.back().ended_by_limit;
     }
-    const auto filled = static_cast<std::size_t>(
-        std::ranges::count_if(measured, [](const auto& side) { return !side.empty(); }));
+    const auto filled =
+        static_cast<std::size_t>(std::ranges::count_if(measured, [](const auto& side) { return !side.empty(); }));
     if (filled < std::min<std::size_t>(2, arguments.size())) {
-      comparison.not_compared.push_back(
-          {.title = candidates.title,
-           .caveat = candidates.caveat,
-           .why = missing(candidates, experiment.sides),
-           .is_new = std::all_of(candidates.sides.begin(), candidates.sides.end() - 1,
-                                 [](const auto& side) { return side.empty(); })});
+      comparison.not_compared.push_back({.title = candidates.title,
+                                         .caveat = candidates.caveat,
+                                         .why = missing(candidates, experiment.sides),
+                                         .is_new = std::all_of(candidates.sides.begin(), candidates.sides.end() - 1,
+                                                               [](const auto& side) { return side.empty(); })});
       continue;
     }
     for (QuantityValues& quantity : quantities_of(measured)) {

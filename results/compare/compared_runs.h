@@ -78,7 +78,6 @@ Result<std::string> why_left_out(const Store& store, const RunRecord& run);
 
 // Compares the runs that `arguments` select (see select_runs()), with the baseline first. With one argument, it only
 // measures the runs. Returns kInput if an argument selects no run, or two select the same run.
-Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments,
-                                bool strict);
+Result<Comparison> compare_runs(const Store& store, std::span<const std::string> arguments, bool strict);
 
 }  // namespace zq::comparison

@@ -27,9 +27,8 @@ bool says_something(const Value& value, bool with_ended) {
 }
 
 Capped cap(ComparedQuantity& compared) {
-  const auto ended =
-      std::ranges::count_if(std::views::join(compared.sides),
-                            [](const Value& value) { return !value.value && value.record_ended; });
+  const auto ended = std::ranges::count_if(std::views::join(compared.sides),
+                                           [](const Value& value) { return !value.value && value.record_ended; });
   // Exclude a run that ended before the timed event, as it lowers the time limit. Keep several: they may be slow runs.
   const bool with_ended = ended > 1;
   for (const Value& value : std::views::join(compared.sides)) {
@@ -71,8 +70,7 @@ double smallest_relevant(const Quantity& quantity, const std::vector<double>& ba
 // Returns whether the difference between two groups of runs is large enough to matter. If most runs have equal values,
 // the median difference is 0, so the end of the confidence interval that is farther from 0 is used.
 bool matters(const Quantity& quantity, const std::vector<double>& baseline, const Shift& shift) {
-  const double size = shift.median != 0 ? std::abs(shift.median)
-                                        : std::max(std::abs(shift.low), std::abs(shift.high));
+  const double size = shift.median != 0 ? std::abs(shift.median) : std::max(std::abs(shift.low), std::abs(shift.high));
   return size >= smallest_relevant(quantity, baseline);
 }
 
@@ -89,8 +87,7 @@ Share refuted(const std::vector<double>& values) {
   return {static_cast<std::size_t>(std::ranges::count(values, 1.0)), values.size()};
 }
 
-Difference compare_two(const Quantity& quantity, const Capped& capped, std::size_t from,
-                       std::size_t to, bool strict) {
+Difference compare_two(const Quantity& quantity, const Capped& capped, std::size_t from, std::size_t to, bool strict) {
   Difference difference{.from = from, .to = to};
   const std::vector<double>&a = capped.sides[from], &b = capped.sides[to];
   if (a.empty() || b.empty()) return difference;
@@ -114,8 +111,7 @@ Difference compare_two(const Quantity& quantity, const Capped& capped, std::size
   return difference;
 }
 
-Difference compare_all(const Quantity& quantity, const Capped& capped,
-                       const std::vector<std::size_t>& filled) {
+Difference compare_all(const Quantity& quantity, const Capped& capped, const std::vector<std::size_t>& filled) {
   Difference difference = compare_two(quantity, capped, filled.front(), filled.back(), false);
   difference.trend = true;
   Groups groups;
@@ -170,8 +166,8 @@ std::optional<double> same_within(const ComparedQuantity& compared, const Differ
   const double relevant = smallest_relevant(quantity, {*a.median});
   const double margin = std::max(relevant, quantity.unit == "s" ? kSameSeconds : 0);
   // The interval describes the typical run, and would hide a few that are far off.
-  const double bound = std::max({std::abs(shift.low), std::abs(shift.high),
-                                 std::abs(*b.most - *a.most), std::abs(*b.least - *a.least)});
+  const double bound =
+      std::max({std::abs(shift.low), std::abs(shift.high), std::abs(*b.most - *a.most), std::abs(*b.least - *a.least)});
   if (std::abs(shift.median) > relevant || bound > margin) return std::nullopt;
   if (bound == 0) return 0;
   const double digit = std::pow(10, std::floor(std::log10(bound)));
@@ -203,22 +199,19 @@ bool ComparedQuantity::is_lost() const {
     return std::ranges::any_of(summaries, judged) && std::ranges::any_of(summaries, silent);
   }
   // A group may lack a rarely measured value by chance, so report it only if most runs of an earlier group had it.
-  const auto measured =
-      std::ranges::find_if(summaries, [](const Summary& side) { return side.runs > side.unknown; });
+  const auto measured = std::ranges::find_if(summaries, [](const Summary& side) { return side.runs > side.unknown; });
   return std::any_of(measured, summaries.end(), silent);
 }
 
 ComparedQuantity compare_sides(QuantityValues values, bool strict) {
-  ComparedQuantity compared{.quantity = std::move(values.quantity),
-                            .sides = std::move(values.sides)};
+  ComparedQuantity compared{.quantity = std::move(values.quantity), .sides = std::move(values.sides)};
   const Capped capped = cap(compared);
   std::vector<std::size_t> filled;
   for (std::size_t side = 0; side < capped.sides.size(); ++side) {
     if (!capped.sides[side].empty()) filled.push_back(side);
   }
   for (std::size_t i = 1; i < filled.size(); ++i) {
-    compared.differences.push_back(
-        compare_two(compared.quantity, capped, filled[i - 1], filled[i], strict));
+    compared.differences.push_back(compare_two(compared.quantity, capped, filled[i - 1], filled[i], strict));
   }
   if (filled.size() > 2 && !strict) {
     compared.differences.push_back(compare_all(compared.quantity, capped, filled));
@@ -256,12 +249,12 @@ Family name_differences(std::span<ComparedQuantity* const> report) {
   const double share = kFalseShare * static_cast<double>(family.named + 1);
   for (const auto& [compared, difference, least] : all) {
     if (difference->word != Word::kNoEvidence) continue;
-    const bool too_few = least > kFalseShare ||
-                         (family.tested > 0 && least > share / static_cast<double>(family.tested));
+    const bool too_few =
+        least > kFalseShare || (family.tested > 0 && least > share / static_cast<double>(family.tested));
     if (too_few) {
       difference->word = Word::kTooFewRuns;
-      difference->more_runs = more_runs(sizes_of(*compared, *difference),
-                                        share / static_cast<double>(family.comparisons));
+      difference->more_runs =
+          more_runs(sizes_of(*compared, *difference), share / static_cast<double>(family.comparisons));
     }
     if (const auto within = same_within(*compared, *difference)) {
       difference->word = Word::kSame;
@@ -272,9 +265,8 @@ Family name_differences(std::span<ComparedQuantity* const> report) {
 }
 
 std::string promise(const Family& family) {
-  return fmt::format(
-      "{}; regressions and improvements have a false discovery rate of at most {:.0f} %.",
-      plural(family.comparisons, "comparison"), kFalseShare * 100);
+  return fmt::format("{}; regressions and improvements have a false discovery rate of at most {:.0f} %.",
+                     plural(family.comparisons, "comparison"), kFalseShare * 100);
 }
 
 }  // namespace zq::comparison

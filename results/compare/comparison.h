@@ -47,7 +47,7 @@ struct Difference {
   AtLeast at_least = {};
   Word word = Word::kNoEvidence;
   std::size_t more_runs = 0;  // further runs per compared group needed to reach significance
-  double within = 0;  // for kSame: bounds the confidence interval and the extremes' differences
+  double within = 0;          // for kSame: bounds the confidence interval and the extremes' differences
 };
 
 struct ComparedQuantity {

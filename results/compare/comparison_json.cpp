@@ -26,31 +26,29 @@ json run_json(const RunRecord& run) {
 json side_json(const Side& side, std::size_t index) {
   json runs = json::array(), left_out = json::array();
   for (const RunRecord& run : side.runs) runs.push_back(run_json(run));
-  for (const LeftOut& one : side.left_out)
-    left_out.push_back({{"why", one.why}, {"runs", one.runs}});
+  for (const LeftOut& one : side.left_out) left_out.push_back({{"why", one.why}, {"runs", one.runs}});
   return {{"side", letter(index)}, {"runs", std::move(runs)}, {"left_out", std::move(left_out)}};
 }
 
 json difference_json(const Difference& difference) {
-  return {{"from", letter(difference.from)},
-          {"to", letter(difference.to)},
-          {"trend", difference.trend},
-          {"word", to_string(difference.word)},
-          {"p", difference.probability.either()},
-          {"p_above", difference.probability.above},
-          {"p_below", difference.probability.below},
-          {"p_that_counts", difference.p},
-          {"p_adjusted", nullable(difference.adjusted)},
-          {"shift", difference.shift.median},
-          {"low", difference.shift.low},
-          {"high", difference.shift.high},
-          {"level", difference.shift.level},
-          {"at_least",
-           {{"shift", difference.at_least.median},
-            {"low", difference.at_least.low},
-            {"high", difference.at_least.high}}},
-          {"within", difference.word == Word::kSame ? json(difference.within) : json()},
-          {"more_runs", difference.more_runs}};
+  return {
+      {"from", letter(difference.from)},
+      {"to", letter(difference.to)},
+      {"trend", difference.trend},
+      {"word", to_string(difference.word)},
+      {"p", difference.probability.either()},
+      {"p_above", difference.probability.above},
+      {"p_below", difference.probability.below},
+      {"p_that_counts", difference.p},
+      {"p_adjusted", nullable(difference.adjusted)},
+      {"shift", difference.shift.median},
+      {"low", difference.shift.low},
+      {"high", difference.shift.high},
+      {"level", difference.shift.level},
+      {"at_least",
+       {{"shift", difference.at_least.median}, {"low", difference.at_least.low}, {"high", difference.at_least.high}}},
+      {"within", difference.word == Word::kSame ? json(difference.within) : json()},
+      {"more_runs", difference.more_runs}};
 }
 
 json quantity_json(const ComparedQuantity& compared, const std::vector<Side>& sides) {

@@ -63,8 +63,7 @@ const Difference& most_important(const ComparedQuantity& compared) {
 }
 
 std::string shown_word(const Difference& difference, const Quantity& quantity) {
-  if (difference.word == Word::kSame)
-    return "the same\nwithin " + with_unit(short_number(difference.within), quantity);
+  if (difference.word == Word::kSame) return "the same\nwithin " + with_unit(short_number(difference.within), quantity);
   std::string text(to_string(difference.word));
   if (difference.word == Word::kTooFewRuns) {
     text += fmt::format(",\n{} more per side", difference.more_runs);
@@ -74,14 +73,12 @@ std::string shown_word(const Difference& difference, const Quantity& quantity) {
 
 // Returns a table row's result, such as "regression". With more than two groups of runs, it also says which differ.
 std::string shown_words(const ComparedQuantity& compared) {
-  if (compared.differences.size() == 1)
-    return shown_word(compared.differences.front(), compared.quantity);
+  if (compared.differences.size() == 1) return shown_word(compared.differences.front(), compared.quantity);
   std::vector<std::string> lines;
   for (const Difference& difference : compared.differences) {
     if (!is_named(difference)) continue;
     const std::string where =
-        difference.trend ? "trend"
-                         : fmt::format("{} to {}", letter(difference.from), letter(difference.to));
+        difference.trend ? "trend" : fmt::format("{} to {}", letter(difference.from), letter(difference.to));
     lines.push_back(fmt::format("{}: {}", where, to_string(difference.word)));
   }
   if (lines.empty()) return shown_word(most_important(compared), compared.quantity);
@@ -101,8 +98,7 @@ std::string shown_side(const ComparedQuantity& compared, const Summary& summary)
     if (summary.not_within > 0) {
       lines.push_back(fmt::format("{} and more", numbers.text(*summary.least)));
     } else if (*summary.least != *summary.most) {
-      lines.push_back(
-          fmt::format("{} to {}", numbers.text(*summary.least), numbers.text(*summary.most)));
+      lines.push_back(fmt::format("{} to {}", numbers.text(*summary.least), numbers.text(*summary.most)));
     }
   }
   if (summary.not_within > 0) {
@@ -116,8 +112,7 @@ std::string shown_side(const ComparedQuantity& compared, const Summary& summary)
 
 std::string shown_difference(const ComparedQuantity& compared) {
   const Difference& difference = most_important(compared);
-  const Summary &from = compared.summaries[difference.from],
-                &to = compared.summaries[difference.to];
+  const Summary &from = compared.summaries[difference.from], &to = compared.summaries[difference.to];
   if (rests_on_limit(compared, from) && rests_on_limit(compared, to)) return "";
   const bool series = compared.differences.size() > 1;
   if (series && !is_named(difference)) return "";
@@ -149,8 +144,7 @@ bool is_constant(const ComparedQuantity& compared) {
 std::vector<Table::Cell> row_of(const ComparedQuantity& compared, const std::string& title,
                                 const std::vector<std::string>& sides) {
   std::vector<Table::Cell> row{{title, compared.quantity.title}};
-  for (std::size_t side = 0; side < sides.size(); ++side)
-    row.emplace_back(letter(side), sides[side]);
+  for (std::size_t side = 0; side < sides.size(); ++side) row.emplace_back(letter(side), sides[side]);
   return row;
 }
 
@@ -177,8 +171,7 @@ std::string listed(const Table::Cell& cell, std::size_t width, bool color) {
 }
 
 // Renders the rows as a table, or as a list with a line per group of runs if the table would be too wide.
-std::string render_rows(const std::vector<std::vector<Table::Cell>>& rows, std::size_t width,
-                        bool color) {
+std::string render_rows(const std::vector<std::vector<Table::Cell>>& rows, std::size_t width, bool color) {
   Table table;
   for (const std::vector<Table::Cell>& row : rows) table.add(row);
   if (table.fits(width)) return table.render(width, color);
@@ -192,8 +185,7 @@ std::string render_rows(const std::vector<std::vector<Table::Cell>>& rows, std::
   return text;
 }
 
-std::string render_expectations(const ComparedExperiment& experiment, std::size_t width,
-                                bool color) {
+std::string render_expectations(const ComparedExperiment& experiment, std::size_t width, bool color) {
   std::vector<std::vector<Table::Cell>> rows;
   std::size_t alike = 0;
   for (const ComparedQuantity& compared : experiment.quantities) {
@@ -205,10 +197,9 @@ std::string render_expectations(const ComparedExperiment& experiment, std::size_
     }
     std::vector<std::string> sides;
     for (const Summary& summary : compared.summaries) {
-      const auto refuted = static_cast<std::size_t>(
-          std::ranges::count(compared.sides[sides.size()], std::optional(1.0), &Value::value));
-      std::string side =
-          summary.runs == 0 ? "" : fmt::format("{} of {}", summary.runs - refuted, summary.runs);
+      const auto refuted =
+          static_cast<std::size_t>(std::ranges::count(compared.sides[sides.size()], std::optional(1.0), &Value::value));
+      std::string side = summary.runs == 0 ? "" : fmt::format("{} of {}", summary.runs - refuted, summary.runs);
       if (summary.unknown > 0) {
         side += fmt::format("{}{} unknown", side.empty() ? "" : ",\n", summary.unknown);
       }
@@ -229,8 +220,7 @@ std::string render_expectations(const ComparedExperiment& experiment, std::size_
   if (alike > 0) {
     text += paragraph(
         fmt::format("{}{} had the same result in all runs.", text.empty() ? "" : "... and ",
-                    alike == 1 ? "1 expectation or invariant"
-                               : fmt::format("{} expectations and invariants", alike)),
+                    alike == 1 ? "1 expectation or invariant" : fmt::format("{} expectations and invariants", alike)),
         width, Style::kFaint, color);
   }
   return text.empty() ? text : "\n" + text;
@@ -247,8 +237,7 @@ std::string render_quantities(const ComparedExperiment& experiment, std::size_t 
       varying.push_back(&compared);
     }
   }
-  std::ranges::stable_sort(varying, {},
-                           [](const ComparedQuantity* one) { return most_important(*one).word; });
+  std::ranges::stable_sort(varying, {}, [](const ComparedQuantity* one) { return most_important(*one).word; });
   std::vector<std::vector<Table::Cell>> rows;
   for (const ComparedQuantity* const compared : varying) {
     std::vector<std::string> sides;
@@ -262,10 +251,9 @@ std::string render_quantities(const ComparedExperiment& experiment, std::size_t 
   }
   std::string text = render_rows(rows, width, color);
   if (constant > 0) {
-    text += paragraph(
-        fmt::format("{}{} the same in all runs.", text.empty() ? "" : "... and ",
-                    constant == 1 ? "1 quantity is" : fmt::format("{} quantities are", constant)),
-        width, Style::kFaint, color);
+    text += paragraph(fmt::format("{}{} the same in all runs.", text.empty() ? "" : "... and ",
+                                  constant == 1 ? "1 quantity is" : fmt::format("{} quantities are", constant)),
+                      width, Style::kFaint, color);
   }
   return text.empty() ? text : "\n" + text;
 }
@@ -291,16 +279,15 @@ std::vector<std::string> own_versions(const ComparedExperiment& experiment, cons
   return texts;
 }
 
-std::string render_side(const Comparison& comparison, const ComparedExperiment& experiment,
-                        std::size_t index, std::size_t width) {
+std::string render_side(const Comparison& comparison, const ComparedExperiment& experiment, std::size_t index,
+                        std::size_t width) {
   const Side& side = experiment.sides[index];
   std::map<std::string_view, std::size_t> verdicts;
   for (const RunRecord& run : side.runs) ++verdicts[zq::to_string(run.verdict)];
   std::vector<std::string> parts{plural(side.runs.size(), "run")};
   for (const auto& [verdict, runs] : verdicts) parts.push_back(fmt::format("{} {}", runs, verdict));
   std::string text = fmt::format("{}: {}", comparison.arguments[index], fmt::join(parts, ", "));
-  if (const auto versions = own_versions(experiment, side, comparison.arguments[index]);
-      !versions.empty()) {
+  if (const auto versions = own_versions(experiment, side, comparison.arguments[index]); !versions.empty()) {
     text += fmt::format("; {}", fmt::join(versions, ", "));
   }
   std::vector<std::string> left_out;
@@ -311,8 +298,7 @@ std::string render_side(const Comparison& comparison, const ComparedExperiment& 
   return hanging(fmt::format("  {:<3}", letter(index)), text, width);
 }
 
-std::string heading(const std::string& title, const std::string& caveat, std::size_t width,
-                    bool color) {
+std::string heading(const std::string& title, const std::string& caveat, std::size_t width, bool color) {
   const std::string text = caveat.empty() ? title : fmt::format("{} ({})", title, caveat);
   return paragraph(text, width, Style::kStrong, color, "");
 }
@@ -323,8 +309,7 @@ std::string render_failures(const Comparison& comparison, std::size_t width, boo
   const bool several = comparison.experiments.size() + comparison.not_compared.size() > 1;
   std::string text;
   for (std::size_t side = comparison.arguments.size(); side-- > 0;) {
-    const auto count =
-        static_cast<std::size_t>(std::ranges::count(comparison.failures, side, &Failure::side));
+    const auto count = static_cast<std::size_t>(std::ranges::count(comparison.failures, side, &Failure::side));
     text += paragraph(fmt::format("{} ({}): {}", letter(side), comparison.arguments[side],
                                   count == 0 ? "no failure found" : plural(count, "failure")),
                       width, Style::kStrong, color, "");
@@ -333,10 +318,9 @@ std::string render_failures(const Comparison& comparison, std::size_t width, boo
       if (one.side != side) continue;
       if (several && std::exchange(experiment, one.experiment) != one.experiment)
         text += hanging("  ", experiment, width);
-      text += paragraph(fmt::format("{} of {}, as in run {}: {}", one.runs.size(),
-                                    plural(one.of, "run"), one.runs.front(), one.text),
-                        width, one.fails_run ? Style::kBad : Style::kWarning, color,
-                        one.fails_run ? "  FAIL  " : "  !     ");
+      text += paragraph(
+          fmt::format("{} of {}, as in run {}: {}", one.runs.size(), plural(one.of, "run"), one.runs.front(), one.text),
+          width, one.fails_run ? Style::kBad : Style::kWarning, color, one.fails_run ? "  FAIL  " : "  !     ");
     }
   }
   return text + "\n";
@@ -354,12 +338,10 @@ std::string render_summary(const Comparison& comparison, std::size_t width, bool
         if (is_named(difference) || &difference == &main) ++counts[difference.word];
       }
       if (main.word != Word::kRegression) continue;
-      const std::string size =
-          compared.quantity.yes_or_no ? "held less often" : shown_difference(compared);
-      const std::string where =
-          comparison.experiments.size() > 1 ? " (" + experiment.title + ")" : "";
-      worse += paragraph(fmt::format("{}: {}{}", compared.quantity.title, first_line(size), where),
-                         width, Style::kBad, color, "  worse: ");
+      const std::string size = compared.quantity.yes_or_no ? "held less often" : shown_difference(compared);
+      const std::string where = comparison.experiments.size() > 1 ? " (" + experiment.title + ")" : "";
+      worse += paragraph(fmt::format("{}: {}{}", compared.quantity.title, first_line(size), where), width, Style::kBad,
+                         color, "  worse: ");
     }
   }
   std::string line = fmt::format("{}, {}", plural(counts[Word::kRegression], "regression"),
@@ -391,8 +373,7 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
   }
   for (const NotCompared& one : comparison.not_compared) {
     text += heading(one.title, one.caveat, width, color);
-    text +=
-        paragraph(fmt::format("Not compared: {}.", one.why), width, Style::kWarning, color) + "\n";
+    text += paragraph(fmt::format("Not compared: {}.", one.why), width, Style::kWarning, color) + "\n";
   }
   if (comparison.experiments.empty()) return text + "Nothing could be compared.\n";
   if (const std::vector<std::string> doubts = comparison.doubts(); !doubts.empty()) {

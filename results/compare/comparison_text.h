@@ -9,7 +9,6 @@
 namespace zq::comparison {
 
 // Renders the comparison, wrapped to `width` columns where possible.
-[[nodiscard]] std::string render_comparison(const Comparison& comparison, std::size_t width,
-                                            bool color);
+[[nodiscard]] std::string render_comparison(const Comparison& comparison, std::size_t width, bool color);
 
 }  // namespace zq::comparison

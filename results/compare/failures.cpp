@@ -11,9 +11,8 @@ namespace zq::comparison {
 std::vector<Failure> failures_of(std::span<const MeasuredRun> runs) {
   std::vector<Failure> failures;
   const auto add = [&](RunId run, const Failure& failure) {
-    auto same = std::ranges::find_if(failures, [&](const Failure& other) {
-      return other.id == failure.id && other.fails_run == failure.fails_run;
-    });
+    auto same = std::ranges::find_if(
+        failures, [&](const Failure& other) { return other.id == failure.id && other.fails_run == failure.fails_run; });
     if (same == failures.end()) same = failures.insert(same, failure);
     add_once(same->runs, run);
     same->of = runs.size();

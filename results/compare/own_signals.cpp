@@ -22,23 +22,18 @@ std::string unhealthy_in_fault(const std::string& signal) {
   return fmt::format("min({}.ok{{zone!=isolated}}) == 0", signal);
 }
 
-std::string unhealthy_after_heal(const std::string& signal) {
-  return fmt::format("min({}.ok) == 0", signal);
-}
+std::string unhealthy_after_heal(const std::string& signal) { return fmt::format("min({}.ok) == 0", signal); }
 
 using Lasting = std::vector<std::pair<double, Nanos>>;  // values and their durations
 
-Lasting values_over_time(std::span<const Series> series, const std::string& signal, MonoTime from,
-                         MonoTime until) {
+Lasting values_over_time(std::span<const Series> series, const std::string& signal, MonoTime from, MonoTime until) {
   Lasting values;
   for (const Series& one : series) {
     if (one.signal != signal) continue;
     for (std::size_t i = 0; i < one.segments.size(); ++i) {
       const Segment& segment = one.segments[i];
-      const MonoTime next =
-          i + 1 < one.segments.size() ? one.segments[i + 1].from : std::max(until, segment.last);
-      const MonoTime end =
-          std::min(until, segment.last + std::min(one.stale_after, next - segment.last));
+      const MonoTime next = i + 1 < one.segments.size() ? one.segments[i + 1].from : std::max(until, segment.last);
+      const MonoTime end = std::min(until, segment.last + std::min(one.stale_after, next - segment.last));
       const Nanos lasted = end - std::max(from, segment.from);
       if (!segment.value || lasted <= Nanos{}) continue;
       values.emplace_back(*segment.value, lasted);
@@ -109,10 +104,8 @@ std::vector<Quantity> own_quantities(const std::string& signal, std::optional<bo
                     .absolute = kLeastSeconds};
   };
   std::vector<Quantity> quantities{
-      quantity("unhealthy-in-fault",
-               signal + " was unhealthy outside the isolated zones during the fault",
-               fmt::format("seconds from the fault to the heal in which {}",
-                           unhealthy_in_fault(signal))),
+      quantity("unhealthy-in-fault", signal + " was unhealthy outside the isolated zones during the fault",
+               fmt::format("seconds from the fault to the heal in which {}", unhealthy_in_fault(signal))),
       quantity("unhealthy-after-heal", signal + " was unhealthy after the heal",
                fmt::format("seconds since the heal in which {}", unhealthy_after_heal(signal))),
       quantity("latency", signal + " latency during the fault, median",
@@ -122,8 +115,7 @@ std::vector<Quantity> own_quantities(const std::string& signal, std::optional<bo
   const auto add_number = [&](const char* id, const char* when) {
     quantities.push_back(
         {.id = fmt::format("signal.{}.{}", signal, id),
-         .title = fmt::format("{} {}, mean{}", signal, when,
-                              more_is_worse ? "" : " (any change counts)"),
+         .title = fmt::format("{} {}, mean{}", signal, when, more_is_worse ? "" : " (any change counts)"),
          .unit = "",
          .definition = fmt::format("mean over time of {} {}", number_of(signal), when),
          .more_is_worse = more_is_worse.value_or(true),
@@ -135,13 +127,11 @@ std::vector<Quantity> own_quantities(const std::string& signal, std::optional<bo
   return quantities;
 }
 
-std::map<std::string, std::vector<Value>> measure_own(const JudgeContext& context,
-                                                      std::span<const Series> series) {
+std::map<std::string, std::vector<Value>> measure_own(const JudgeContext& context, std::span<const Series> series) {
   std::map<std::string, std::vector<Value>> measured;
   if (context.phases.size() < 2) return measured;
   // The first phase is the baseline, the last one the recovery.
-  const MonoTime fault = context.phases[1].from, heal = context.phases.back().from,
-                 end = context.phases.back().until;
+  const MonoTime fault = context.phases[1].from, heal = context.phases.back().from, end = context.phases.back().until;
   std::set<std::string> signals;
   for (const Series& one : series) {
     if (const auto own = own_signal(one.signal)) signals.emplace(*own);

@@ -19,8 +19,7 @@ namespace zq::comparison {
 
 // Returns a signal's quantities: the time unhealthy during and after the faults, its latency, and its mean value during
 // and after the faults. If `more_is_worse` is empty, any change of the value is a regression.
-[[nodiscard]] std::vector<Quantity> own_quantities(const std::string& signal,
-                                                   std::optional<bool> more_is_worse);
+[[nodiscard]] std::vector<Quantity> own_quantities(const std::string& signal, std::optional<bool> more_is_worse);
 // The indices in own_quantities() of the quantities that depend on the faults' duration.
 inline constexpr std::array<std::size_t, 2> kOwnTotals{0, 3};
 

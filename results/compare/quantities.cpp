@@ -40,38 +40,32 @@ struct Recipe {
 
 // A higher value is worse for all. Times count from the fault or the heal.
 constexpr std::array kRecipes{
-    Recipe{"members-unreachable", "the isolated zone was marked unreachable", How::kUntil,
-           During::kCut, "max(known member.state{zone=isolated, seen_by!=isolated}) == 0"},
+    Recipe{"members-unreachable", "the isolated zone was marked unreachable", How::kUntil, During::kCut,
+           "max(known member.state{zone=isolated, seen_by!=isolated}) == 0"},
     Recipe{"master-elected", "a master in another zone became leader", How::kUntil, During::kCut,
            "count(master.leads{zone!=isolated} == 1) == 1"},
-    Recipe{"scheduler-elected", "a scheduler in another zone became leader", How::kUntil,
-           During::kCut, "count(scheduler.leads{zone!=isolated} == 1) == 1"},
-    Recipe{"coordinator-elected", "a coordinator in another zone became leader", How::kUntil,
-           During::kCut, "count(coordinator.leads{zone!=isolated} == 1) == 1"},
+    Recipe{"scheduler-elected", "a scheduler in another zone became leader", How::kUntil, During::kCut,
+           "count(scheduler.leads{zone!=isolated} == 1) == 1"},
+    Recipe{"coordinator-elected", "a coordinator in another zone became leader", How::kUntil, During::kCut,
+           "count(coordinator.leads{zone!=isolated} == 1) == 1"},
     Recipe{"apps-rescheduled", "all apps ran in other zones", How::kUntil, During::kCut,
            "sum(app.answers{zone!=isolated}) >= replicas"},
     Recipe{"members-returned", "all members rejoined after the heal", How::kUntil, During::kHealed,
            "min(known member.state) == 1"},
-    Recipe{"master-silent", "no master served", How::kFor, During::kBoth,
-           "max(master.serves) == 0"},
+    Recipe{"master-silent", "no master served", How::kFor, During::kBoth, "max(master.serves) == 0"},
     Recipe{"scheduler-silent", "no scheduler accepted changes", How::kFor, During::kBoth,
            "max(scheduler.accepts) == 0"},
-    Recipe{"coordinator-silent", "no coordinator served", How::kFor, During::kBoth,
-           "max(coordinator.serves) == 0"},
+    Recipe{"coordinator-silent", "no coordinator served", How::kFor, During::kBoth, "max(coordinator.serves) == 0"},
     Recipe{"apps-missing", "fewer apps answered than requested", How::kFor, During::kBoth,
            "sum(app.answers) < replicas"},
-    Recipe{"master-leaderless", "no master led after the heal", How::kFor, During::kHealed,
-           "max(master.leads) == 0"},
+    Recipe{"master-leaderless", "no master led after the heal", How::kFor, During::kHealed, "max(master.leads) == 0"},
     Recipe{"scheduler-leaderless", "no scheduler led after the heal", How::kFor, During::kHealed,
            "max(scheduler.leads) == 0"},
-    Recipe{"coordinator-leaderless", "no coordinator led after the heal", How::kFor,
-           During::kHealed, "max(coordinator.leads) == 0"},
-    Recipe{"two-masters", "two masters led", How::kFor, During::kBoth,
-           "count(master.leads == 1) > 1"},
-    Recipe{"two-schedulers", "two schedulers led", How::kFor, During::kBoth,
-           "count(scheduler.leads == 1) > 1"},
-    Recipe{"two-coordinators", "two coordinators led", How::kFor, During::kBoth,
-           "count(coordinator.leads == 1) > 1"},
+    Recipe{"coordinator-leaderless", "no coordinator led after the heal", How::kFor, During::kHealed,
+           "max(coordinator.leads) == 0"},
+    Recipe{"two-masters", "two masters led", How::kFor, During::kBoth, "count(master.leads == 1) > 1"},
+    Recipe{"two-schedulers", "two schedulers led", How::kFor, During::kBoth, "count(scheduler.leads == 1) > 1"},
+    Recipe{"two-coordinators", "two coordinators led", How::kFor, During::kBoth, "count(coordinator.leads == 1) > 1"},
     // During a partition, the scheduler is supposed to start replacements, so duplicates count only after the heal.
     Recipe{"duplicates", "too many replicas ran after the heal", How::kFor, During::kHealed,
            "sum(app.answers) > replicas"},
@@ -83,8 +77,8 @@ Quantity quantity_of(const Recipe& recipe) {
   const char* const since = recipe.during == During::kHealed ? "the heal" : "the fault";
   switch (recipe.how) {
     case How::kUntil:
-      quantity.definition = fmt::format("seconds from {} until {} for {}", since, recipe.condition,
-                                        format_duration(kSettled));
+      quantity.definition =
+          fmt::format("seconds from {} until {} for {}", since, recipe.condition, format_duration(kSettled));
       break;
     case How::kFor:
       quantity.definition = fmt::format("seconds since {} in which {}", since, recipe.condition);
@@ -99,13 +93,9 @@ Quantity quantity_of(const Recipe& recipe) {
   return quantity;
 }
 
-double round_to_clock(double seconds) {
-  return std::round(seconds * kTicksPerSecond) / kTicksPerSecond;
-}
+double round_to_clock(double seconds) { return std::round(seconds * kTicksPerSecond) / kTicksPerSecond; }
 
-Expression condition_of(std::string_view text) {
-  return Expression::parse_condition(text, {}).value_or(Expression());
-}
+Expression condition_of(std::string_view text) { return Expression::parse_condition(text, {}).value_or(Expression()); }
 
 Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeContext& context,
                     std::span<const Series> series) {
@@ -115,15 +105,13 @@ Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeC
     const auto held = time_held(condition_of(recipe.condition), context, series, phase.from, heal);
     if (held && heal > phase.from && held->surely >= heal - phase.from) return {.value = 0};
   }
-  const auto length =
-      std::chrono::floor<std::chrono::milliseconds>(context.phases.back().until - phase.from);
+  const auto length = std::chrono::floor<std::chrono::milliseconds>(context.phases.back().until - phase.from);
   Expectation expectation;
   expectation.during = phase.name;
   expectation.through = context.phases.back().name;
   expectation.temporal = Temporal::kOnce;
   expectation.condition = condition_of(recipe.condition);
-  expectation.within =
-      Expression::parse_number(fmt::format("{}ms", length.count()), {}).value_or(Expression());
+  expectation.within = Expression::parse_number(fmt::format("{}ms", length.count()), {}).value_or(Expression());
   expectation.hold = kSettled;
   const Verdict verdict = judge_expectation(expectation, context, series);
   if (verdict.measured) return {.value = round_to_clock(*verdict.measured)};
@@ -149,8 +137,7 @@ Value lost_writes(std::span<const Series> series) {
   return requested ? Value{.value = lost} : Value{};
 }
 
-Value measure_recipe(const Recipe& recipe, const JudgeContext& context,
-                     std::span<const Series> series) {
+Value measure_recipe(const Recipe& recipe, const JudgeContext& context, std::span<const Series> series) {
   if (recipe.how == How::kLost) return lost_writes(series);
   if (context.phases.size() < 2) return {};
   // The first phase is the baseline, the last one the recovery.
@@ -182,8 +169,7 @@ QuantityValues collect_from_runs(Quantity quantity, Sides sides,
 using OfVerdict = std::function<Value(const VerdictRecord&)>;
 
 // Collects an expectation's value from all runs. It is unknown in runs that lack the expectation.
-QuantityValues collect(Quantity quantity, Sides sides, const std::string& expectation,
-                       const OfVerdict& value_of) {
+QuantityValues collect(Quantity quantity, Sides sides, const std::string& expectation, const OfVerdict& value_of) {
   return collect_from_runs(std::move(quantity), sides, [&](const MeasuredRun& run) {
     const auto verdict = std::ranges::find(run.verdicts, expectation, &VerdictRecord::expectation);
     return verdict == run.verdicts.end() ? Value{} : value_of(*verdict);
@@ -256,8 +242,7 @@ void add_invariant(Invariant code, Sides sides, std::vector<QuantityValues>& qua
   if (!says_nothing(values)) quantities.push_back(std::move(values));
 }
 
-void add_expectation(const VerdictRecord& example, Sides sides,
-                     std::vector<QuantityValues>& quantities) {
+void add_expectation(const VerdictRecord& example, Sides sides, std::vector<QuantityValues>& quantities) {
   if (example.verdict == "found") return;  // a search cannot fail
   quantities.push_back(collect({.id = "expectation." + example.expectation,
                                 .title = example.title,
@@ -284,8 +269,7 @@ std::vector<VerdictRecord> one_of_each(Sides sides) {
   std::vector<VerdictRecord> examples;
   for (const MeasuredRun& run : std::views::join(sides)) {
     for (const VerdictRecord& verdict : run.verdicts) {
-      const auto known =
-          std::ranges::find(examples, verdict.expectation, &VerdictRecord::expectation);
+      const auto known = std::ranges::find(examples, verdict.expectation, &VerdictRecord::expectation);
       if (known == examples.end()) {
         examples.push_back(verdict);
       } else if (known->unit.empty() && !verdict.unit.empty()) {
@@ -298,13 +282,11 @@ std::vector<VerdictRecord> one_of_each(Sides sides) {
 
 bool is_judged_alike(const VerdictRecord& example, Sides sides) {
   for (const MeasuredRun& run : std::views::join(sides)) {
-    const auto other =
-        std::ranges::find(run.verdicts, example.expectation, &VerdictRecord::expectation);
+    const auto other = std::ranges::find(run.verdicts, example.expectation, &VerdictRecord::expectation);
     if (other == run.verdicts.end()) continue;
     // Verdicts stored by older versions of zonequake do not name their phase (`during`).
     const bool has_phases = !other->during.empty() && !example.during.empty();
-    if (other->definition != example.definition || (has_phases && other->during != example.during))
-      return false;
+    if (other->definition != example.definition || (has_phases && other->during != example.during)) return false;
   }
   return true;
 }
@@ -327,11 +309,10 @@ void add_own_signals(Sides sides, std::vector<QuantityValues>& quantities) {
   for (const std::string& signal : signals) {
     std::size_t place = 0;
     for (Quantity& quantity : own_quantities(signal, direction_of(signal, sides))) {
-      QuantityValues own =
-          collect_from_runs(std::move(quantity), sides, [&](const MeasuredRun& run) {
-            const auto found = run.own.find(signal);
-            return found == run.own.end() ? Value{} : found->second[place];
-          });
+      QuantityValues own = collect_from_runs(std::move(quantity), sides, [&](const MeasuredRun& run) {
+        const auto found = run.own.find(signal);
+        return found == run.own.end() ? Value{} : found->second[place];
+      });
       ++place;
       if (!says_nothing(own)) quantities.push_back(std::move(own));
     }
@@ -359,28 +340,26 @@ std::span<const Quantity> general_quantities() {
   return kQuantities;
 }
 
-Value seconds_in_which(std::string_view condition, const JudgeContext& context,
-                       std::span<const Series> series, MonoTime from, MonoTime until) {
+Value seconds_in_which(std::string_view condition, const JudgeContext& context, std::span<const Series> series,
+                       MonoTime from, MonoTime until) {
   const auto time = time_held(condition_of(condition), context, series, from, until);
   if (!time) return {};
   const double seconds = to_seconds(time->surely);
   // Report no value if data is missing for too long, because the condition may have held during the gaps.
   if (to_seconds(time->perhaps) > std::max(kLeastSeconds, kRelative * seconds)) return {};
-  return {.value = round_to_clock(seconds),
-          .record_ended = time->to_the_end && until == context.phases.back().until};
+  return {.value = round_to_clock(seconds), .record_ended = time->to_the_end && until == context.phases.back().until};
 }
 
 std::vector<std::string> general_signals() {
   std::vector<std::string> signals{std::string(kCpuWait), "write.lost", "write.read_back"};
   for (const Recipe& recipe : kRecipes) {
-    for (const std::string& signal : condition_of(recipe.condition).signals())
-      add_once(signals, signal);
+    for (const std::string& signal : condition_of(recipe.condition).signals()) add_once(signals, signal);
   }
   return signals;
 }
 
-MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones_cut,
-                        std::span<const NodeRecord> nodes, std::span<const Series> series) {
+MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones_cut, std::span<const NodeRecord> nodes,
+                        std::span<const Series> series) {
   MeasuredRun run;
   context.selected_zones["isolated"] = zones_cut;
   for (const NodeRecord& node : nodes) {
@@ -424,14 +403,13 @@ std::vector<QuantityValues> quantities_of(Sides sides) {
   for (std::size_t i = 0; i < invariant_types().size(); ++i)
     add_invariant(static_cast<Invariant>(i), sides, quantities);
   for (std::size_t i = 0; i < kRecipes.size(); ++i) {
-    QuantityValues general = collect_from_runs(
-        general_quantities()[i], sides, [&](const MeasuredRun& run) { return run.general[i]; });
+    QuantityValues general =
+        collect_from_runs(general_quantities()[i], sides, [&](const MeasuredRun& run) { return run.general[i]; });
     if (says_nothing(general)) continue;
     if (kRecipes[i].how == How::kUntil && !says_more(general, quantities)) continue;
     // An expectation about lost writes has their number as its worst value.
     std::erase_if(quantities, [&](const QuantityValues& other) {
-      return kRecipes[i].how == How::kLost && other.quantity.id.starts_with("worst.") &&
-             other.sides == general.sides;
+      return kRecipes[i].how == How::kLost && other.quantity.id.starts_with("worst.") && other.sides == general.sides;
     });
     quantities.push_back(std::move(general));
   }

@@ -70,8 +70,7 @@ struct QuantityValues {
 [[nodiscard]] std::vector<std::string> general_signals();
 // Measures a run's quantities, but leaves its verdicts empty. `zones_cut` are the zones that the faults isolate.
 [[nodiscard]] MeasuredRun measure_run(JudgeContext context, const std::set<std::string>& zones_cut,
-                                      std::span<const NodeRecord> nodes,
-                                      std::span<const Series> series);
+                                      std::span<const NodeRecord> nodes, std::span<const Series> series);
 
 // Measures how long a condition held between two instants. It is unknown if data gaps exceed 10 % of it and 0.2 s.
 [[nodiscard]] Value seconds_in_which(std::string_view condition, const JudgeContext& context,
@@ -82,12 +81,10 @@ void leave_out_totals(MeasuredRun& run);
 
 // Returns the titles of expectations whose definition or phase differs between runs, because some runs were judged
 // again with another experiment file.
-[[nodiscard]] std::vector<std::string> judged_differently(
-    std::span<const std::vector<MeasuredRun>> sides);
+[[nodiscard]] std::vector<std::string> judged_differently(std::span<const std::vector<MeasuredRun>> sides);
 
 // Returns the comparable quantities of one experiment's runs. It omits expectations that were judged differently,
 // values that measure zonequake itself, and general quantities that no run has or that duplicate an expectation's time.
-[[nodiscard]] std::vector<QuantityValues> quantities_of(
-    std::span<const std::vector<MeasuredRun>> sides);
+[[nodiscard]] std::vector<QuantityValues> quantities_of(std::span<const std::vector<MeasuredRun>> sides);
 
 }  // namespace zq::comparison

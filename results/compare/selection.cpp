@@ -28,8 +28,7 @@ std::optional<std::int64_t> whole_number(std::string_view text) {
 std::optional<std::pair<RunId, RunId>> numbers(std::string_view text) {
   const std::size_t middle = text.find(kRange);
   const auto first = whole_number(text.substr(0, middle));
-  const auto last =
-      middle == std::string_view::npos ? first : whole_number(text.substr(middle + kRange.size()));
+  const auto last = middle == std::string_view::npos ? first : whole_number(text.substr(middle + kRange.size()));
   if (!first || !last) return std::nullopt;
   return std::pair{*first, *last};
 }
@@ -67,8 +66,7 @@ std::optional<std::pair<std::int64_t, std::int64_t>> moment(std::string_view tex
 std::optional<Chooses> by_time(std::string_view text) {
   const std::size_t middle = text.find(kRange);
   const std::string_view begin = text.substr(0, middle);
-  const std::string_view end =
-      middle == std::string_view::npos ? begin : text.substr(middle + kRange.size());
+  const std::string_view end = middle == std::string_view::npos ? begin : text.substr(middle + kRange.size());
   std::int64_t first = 0, last = std::numeric_limits<std::int64_t>::max();
   if (begin.empty() && end.empty()) return std::nullopt;
   if (!begin.empty()) {
@@ -81,9 +79,7 @@ std::optional<Chooses> by_time(std::string_view text) {
     if (!until) return std::nullopt;
     last = until->second;
   }
-  return [first, last](const RunRecord& run) {
-    return run.started_wall_ns >= first && run.started_wall_ns <= last;
-  };
+  return [first, last](const RunRecord& run) { return run.started_wall_ns >= first && run.started_wall_ns <= last; };
 }
 
 std::optional<Chooses> by_number(std::string_view text) {
@@ -94,8 +90,8 @@ std::optional<Chooses> by_number(std::string_view text) {
     ranges.push_back(*range);
   }
   return [ranges](const RunRecord& run) {
-    return std::ranges::any_of(
-        ranges, [&](const auto& range) { return run.id >= range.first && run.id <= range.second; });
+    return std::ranges::any_of(ranges,
+                               [&](const auto& range) { return run.id >= range.first && run.id <= range.second; });
   };
 }
 
@@ -115,9 +111,7 @@ std::optional<std::int64_t> newest(std::string_view text) {
   return text.starts_with(kSeveral) ? whole_number(text.substr(kSeveral.size())) : std::nullopt;
 }
 
-std::pair<std::int64_t, RunId> by_start(const RunRecord& run) {
-  return {run.started_wall_ns, run.id};
-}
+std::pair<std::int64_t, RunId> by_start(const RunRecord& run) { return {run.started_wall_ns, run.id}; }
 
 using Pair = std::pair<std::string, std::string>;
 
@@ -130,11 +124,10 @@ Result<std::vector<Pair>> pairs(std::string_view text) {
       continue;
     }
     if (equals == 0 || equals == std::string_view::npos) {
-      return fail(
-          ErrorCode::kInput,
-          "cannot parse the run selector '{}': write NAME=VALUE for a label or a version, ids "
-          "like 12..21, last:10, or days like 2026-12-01..2026-12-07",
-          text);
+      return fail(ErrorCode::kInput,
+                  "cannot parse the run selector '{}': write NAME=VALUE for a label or a version, ids "
+                  "like 12..21, last:10, or days like 2026-12-01..2026-12-07",
+                  text);
     }
     result.emplace_back(part.substr(0, equals), part.substr(equals + 1));
   }
@@ -157,8 +150,7 @@ std::string instead(const std::vector<Pair>& wanted, std::span<const RunRecord> 
       return fmt::format("; no run has a label or a version '{}'{}", name,
                          nearest_hint(name, known_names, "there are"));
     }
-    return fmt::format("; the values of {} are {}", name,
-                       join_first({values.begin(), values.end()}, kNamesShown));
+    return fmt::format("; the values of {} are {}", name, join_first({values.begin(), values.end()}, kNamesShown));
   }
   return "; no run matches all of these at once";
 }
@@ -179,9 +171,8 @@ Result<std::vector<RunRecord>> select_runs(std::string_view text, std::span<cons
   } else {
     ZQ_TRY(const std::vector<Pair> wanted, pairs(text));
     std::ranges::copy_if(all, std::back_inserter(chosen), [&](const RunRecord& run) {
-      return std::ranges::all_of(wanted, [&](const Pair& pair) {
-        return contains(values_of(run, pair.first), pair.second);
-      });
+      return std::ranges::all_of(wanted,
+                                 [&](const Pair& pair) { return contains(values_of(run, pair.first), pair.second); });
     });
     if (chosen.empty()) hint = instead(wanted, all);
   }

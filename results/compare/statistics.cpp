@@ -8,8 +8,7 @@
 namespace zq::comparison {
 namespace {
 
-constexpr double kNormal95 =
-    1.959963984540054;  // two-sided 95 % quantile of the normal distribution
+constexpr double kNormal95 = 1.959963984540054;  // two-sided 95 % quantile of the normal distribution
 constexpr unsigned kShuffles = 20'000;
 
 // Returns, indexed by sum, the number of ways to choose `count` weights that have that sum.
@@ -36,8 +35,7 @@ std::vector<std::size_t> doubled_ranks(std::span<const double> values) {
   std::vector<std::size_t> ranks;
   for (const double value : values) {
     const auto equal = std::ranges::equal_range(sorted, value);
-    ranks.push_back(static_cast<std::size_t>((equal.begin() - sorted.begin()) +
-                                             (equal.end() - sorted.begin()) + 1));
+    ranks.push_back(static_cast<std::size_t>((equal.begin() - sorted.begin()) + (equal.end() - sorted.begin()) + 1));
   }
   return ranks;
 }
@@ -63,8 +61,7 @@ Probability tails(const std::vector<double>& ways, std::size_t seen) {
 double normal_above(double deviations) { return std::erfc(deviations / std::sqrt(2.0)) / 2; }
 
 // Returns the rank-sum test's p-values by normal approximation, with tie and continuity corrections.
-Probability approximate_rank_sum(std::span<const std::size_t> ranks, std::size_t chosen,
-                                 double seen) {
+Probability approximate_rank_sum(std::span<const std::size_t> ranks, std::size_t chosen, double seen) {
   const auto all = static_cast<double>(ranks.size());
   const auto count = static_cast<double>(chosen);
   const double mean_rank = all + 1;  // doubled
@@ -73,8 +70,7 @@ Probability approximate_rank_sum(std::span<const std::size_t> ranks, std::size_t
   const double deviation = std::sqrt(count * (all - count) / (all * (all - 1)) * spread);
   if (deviation == 0) return {};
   const double far = seen - count * mean_rank;
-  return {.above = normal_above((far - 1) / deviation),
-          .below = normal_above((-far - 1) / deviation)};
+  return {.above = normal_above((far - 1) / deviation), .below = normal_above((-far - 1) / deviation)};
 }
 
 // A confidence interval for b - a, from the k-th smallest to the k-th largest pairwise difference, and its level.

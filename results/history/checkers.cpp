@@ -19,9 +19,7 @@ using SessionKey = std::pair<std::string, std::uint64_t>;  // the node and its s
 bool is_ok(const Operation& one) { return one.outcome == OperationOutcome::kOk; }
 bool has_failed(const Operation& one) { return one.outcome == OperationOutcome::kFail; }
 bool is_read(const Operation& one) { return one.kind == OperationKind::kRead && is_ok(one); }
-bool may_write(const Operation& one) {
-  return one.kind != OperationKind::kRead && !has_failed(one);
-}
+bool may_write(const Operation& one) { return one.kind != OperationKind::kRead && !has_failed(one); }
 
 std::int64_t earliest(const Operation& one) { return one.start_mono_ns - one.uncertainty_ns; }
 std::int64_t latest(const Operation& one) {
@@ -54,8 +52,7 @@ Checked held_if(bool was_observed) { return {was_observed ? Holds::kYes : Holds:
 // Checks a register, or a lock as a register that holds the name of its holder.
 Checked linearize(const OperationList& operations) {
   absl::flat_hash_map<std::string, ValueId> ids;  // cache misses here dominate a long history
-  ids.reserve(static_cast<std::size_t>(
-      std::ranges::count(operations, OperationKind::kWrite, &Operation::kind)));
+  ids.reserve(static_cast<std::size_t>(std::ranges::count(operations, OperationKind::kWrite, &Operation::kind)));
   const auto id_of = [&ids](const std::optional<std::string>& value) {
     return value ? ids.try_emplace(*value, ids.size() + 1).first->second : kInitial;
   };
@@ -66,11 +63,9 @@ Checked linearize(const OperationList& operations) {
   constexpr std::size_t kAhead = 8;  // operations; enough to hide a cache miss
   for (std::size_t i = 0; i < operations.size(); ++i) {
     const Operation* one = operations[i];
-    if (i + kAhead < operations.size() && operations[i + kAhead]->value)
-      ids.prefetch(*operations[i + kAhead]->value);
+    if (i + kAhead < operations.size() && operations[i + kAhead]->value) ids.prefetch(*operations[i + kAhead]->value);
     if (!is_read(*one) && !may_write(*one)) continue;
-    RegisterAccess access{one->kind, id_of(one->value), id_of(one->old), earliest(*one),
-                          latest(*one)};
+    RegisterAccess access{one->kind, id_of(one->value), id_of(one->old), earliest(*one), latest(*one)};
     if (one->client == ClientKind::kLocks) access.kind = OperationKind::kCas;
     if (one->kind == OperationKind::kRenew) access.old = access.value;
     if (one->kind == OperationKind::kUnlock) std::swap(access.old, access.value);
@@ -82,11 +77,9 @@ Checked linearize(const OperationList& operations) {
   if (result.holds != Holds::kNo) return {result.holds};
   OperationList witness;
   for (const std::size_t index : result.witness) witness.push_back(used[index]);
-  const Operation& last = *std::ranges::max(
-      witness, {}, [](const Operation* one) { return std::pair(is_read(*one), earliest(*one)); });
-  return violated(
-      fmt::format("No order of the operations explains '{}' on {}", describe(last), last.node),
-      witness);
+  const Operation& last =
+      *std::ranges::max(witness, {}, [](const Operation* one) { return std::pair(is_read(*one), earliest(*one)); });
+  return violated(fmt::format("No order of the operations explains '{}' on {}", describe(last), last.node), witness);
 }
 
 // The time in which a client could rely on holding a lock.
@@ -96,8 +89,7 @@ struct Tenure {
   const Operation* unlocked = nullptr;  // the first attempt
 
   [[nodiscard]] std::int64_t until() const {
-    const std::int64_t expiry =
-        renewed->lease_ns == 0 ? kOpenEnd : earliest(*renewed) + renewed->lease_ns;
+    const std::int64_t expiry = renewed->lease_ns == 0 ? kOpenEnd : earliest(*renewed) + renewed->lease_ns;
     return std::min(expiry, unlocked == nullptr ? kOpenEnd : earliest(*unlocked));
   }
 };
@@ -118,8 +110,7 @@ Checked check_lock(const OperationList& operations) {
                       {tenure.locked, tenure.renewed, one});
     }
     if (one->kind == OperationKind::kUnlock) tenure.unlocked = one;
-    if (one->kind == OperationKind::kRenew && is_ok(*one) && one->lease_ns > 0)
-      tenure.renewed = one;
+    if (one->kind == OperationKind::kRenew && is_ok(*one) && one->lease_ns > 0) tenure.renewed = one;
   }
   // A reply that arrived after its lease had expired gave the client no right to the lock.
   std::erase_if(tenures, [](const Tenure& one) { return one.until() <= latest(*one.locked); });
@@ -128,13 +119,11 @@ Checked check_lock(const OperationList& operations) {
     const Tenure& before = tenures[i - 1];
     const Operation& next = *tenures[i].locked;
     if (latest(next) < before.until()) {
-      return violated(
-          fmt::format("{} got a lock that {} still held", next.node, before.locked->node),
-          {before.locked, before.renewed, before.unlocked, &next});
+      return violated(fmt::format("{} got a lock that {} still held", next.node, before.locked->node),
+                      {before.locked, before.renewed, before.unlocked, &next});
     }
     if (next.revision && next.revision <= before.locked->revision) {
-      return violated(fmt::format("{} got a lock with an outdated fencing token", next.node),
-                      {before.locked, &next});
+      return violated(fmt::format("{} got a lock with an outdated fencing token", next.node), {before.locked, &next});
     }
   }
   const auto expires = [](const Operation* one) { return one->lease_ns > 0; };
@@ -143,8 +132,7 @@ Checked check_lock(const OperationList& operations) {
 }
 
 // Returns the first violation of any key, or else the weakest result.
-Checked check_each_key(Operations operations, ClientKind client,
-                       Checked (*check)(const OperationList&)) {
+Checked check_each_key(Operations operations, ClientKind client, Checked (*check)(const OperationList&)) {
   const auto keys = by_key(operations, client);
   bool all_hold = !keys.empty();
   for (const auto& [key, list] : keys) {
@@ -156,8 +144,7 @@ Checked check_each_key(Operations operations, ClientKind client,
 }
 
 bool has_read_a_value(const OperationList& operations) {
-  return std::ranges::any_of(operations,
-                             [](const auto* one) { return is_read(*one) && one->value; });
+  return std::ranges::any_of(operations, [](const auto* one) { return is_read(*one) && one->value; });
 }
 
 Checked check_sessions(const OperationList& operations) {
@@ -175,11 +162,9 @@ Checked check_sessions(const OperationList& operations) {
     if (!is_ok(*one)) continue;
     const Operation* const write = writes[one->value];
     if (one->value && (write == nullptr || latest(*one) < earliest(*write)))
-      return violated(fmt::format("{} read a value that had not been written", one->node),
-                      {one, write});
+      return violated(fmt::format("{} read a value that had not been written", one->node), {one, write});
     const auto went_back = [one](const OperationList& witness) {
-      return violated(fmt::format("A session on {} went back to an older value", one->node),
-                      witness);
+      return violated(fmt::format("A session on {} went back to an older value", one->node), witness);
     };
     auto& [seen, last, by_value] = sessions[{one->node, one->session}];
     const Operation* const newer = seen == nullptr ? nullptr : writes[seen->value];
@@ -196,8 +181,7 @@ Checked check_sessions(const OperationList& operations) {
 
 }  // namespace
 
-std::vector<Operation> while_all_recorded(std::vector<Operation> operations,
-                                          std::span<const std::string> nodes) {
+std::vector<Operation> while_all_recorded(std::vector<Operation> operations, std::span<const std::string> nodes) {
   std::map<std::string, std::int64_t> last_start;
   for (const std::string& node : nodes) last_start[node] = std::numeric_limits<std::int64_t>::min();
   for (const Operation& one : operations) {
@@ -206,8 +190,7 @@ std::vector<Operation> while_all_recorded(std::vector<Operation> operations,
   std::int64_t horizon = kOpenEnd;
   for (const auto& [node, start] : last_start) horizon = std::min(horizon, start);
   for (Operation& one : operations) {
-    if (one.client != ClientKind::kWrites && latest(one) >= horizon)
-      one.outcome = OperationOutcome::kUnknown;
+    if (one.client != ClientKind::kWrites && latest(one) >= horizon) one.outcome = OperationOutcome::kUnknown;
   }
   return operations;
 }
@@ -252,23 +235,19 @@ Checked check_watches(Operations operations, bool complete) {
       if (before == nullptr) continue;
       was_observed = true;
       if (event->revision <= before->revision) {
-        return violated(fmt::format("{} went from revision {} back to {}", watch, *before->revision,
-                                    *event->revision),
+        return violated(fmt::format("{} went from revision {} back to {}", watch, *before->revision, *event->revision),
                         {before, event});
       }
       const auto next = writes.upper_bound(*before->revision);
       if (complete && next != writes.end() && next->first < event->revision) {
-        return violated(fmt::format("{} skipped revision {}", watch, next->first),
-                        {before, next->second, event});
+        return violated(fmt::format("{} skipped revision {}", watch, next->first), {before, next->second, event});
       }
     }
   }
   return held_if(was_observed);
 }
 
-Checked check_locks(Operations operations) {
-  return check_each_key(operations, ClientKind::kLocks, check_lock);
-}
+Checked check_locks(Operations operations) { return check_each_key(operations, ClientKind::kLocks, check_lock); }
 
 Checked check_lost_writes(Operations operations) {
   std::size_t acknowledged = 0, found = 0, lost = 0;
@@ -292,8 +271,8 @@ std::string describe_loss(std::size_t writes) {
 }
 
 std::string describe(const Operation& operation) {
-  return fmt::format("{} {}{}{}", to_string(operation.kind),
-                     operation.old ? *operation.old + " to " : "", operation.value.value_or("null"),
+  return fmt::format("{} {}{}{}", to_string(operation.kind), operation.old ? *operation.old + " to " : "",
+                     operation.value.value_or("null"),
                      operation.revision ? fmt::format(" at revision {}", *operation.revision) : "");
 }
 

@@ -69,8 +69,7 @@ class OrderSearch {
   explicit OrderSearch(std::span<const RegisterAccess> accesses) : accesses_(accesses) {
     std::set<ValueId> needed;
     for (const RegisterAccess& one : accesses) {
-      if (one.kind != OperationKind::kWrite)
-        needed.insert(one.kind == OperationKind::kRead ? one.value : one.old);
+      if (one.kind != OperationKind::kWrite) needed.insert(one.kind == OperationKind::kRead ? one.value : one.old);
     }
     // Each open access doubles the states. One whose value no other needs may as well have had no effect.
     for (std::size_t i = 0; i < accesses.size(); ++i) {
@@ -93,8 +92,7 @@ class OrderSearch {
       const std::size_t width = attempt.state.skipped.size();
       spent += 1 + width * width / kAccessesPerState;
       if (spent > budget + by_start_.size()) return {.holds = Holds::kUnknown};
-      if (furthest.due == kNoAccess || at(attempt.due).end > at(furthest.due).end)
-        furthest = attempt;
+      if (furthest.due == kNoAccess || at(attempt.due).end > at(furthest.due).end) furthest = attempt;
       extend(attempt, stack);
     }
     Linearization result{.holds = Holds::kNo};
@@ -166,13 +164,11 @@ Linearization test_zones(std::span<const RegisterAccess> accesses) {
   std::ranges::copy_if(*zones, std::back_inserter(forward), &ValueZone::is_forward);
   std::ranges::sort(forward, {}, &ValueZone::first_end);
   for (std::size_t i = 1; i < forward.size(); ++i) {
-    if (forward[i].first_end < forward[i - 1].last_start)
-      return refuted_by({forward[i - 1], forward[i]});
+    if (forward[i].first_end < forward[i - 1].last_start) return refuted_by({forward[i - 1], forward[i]});
   }
   for (const ValueZone& zone : *zones) {
     if (zone.is_forward()) continue;
-    const auto after =
-        std::ranges::lower_bound(forward, zone.last_start, {}, &ValueZone::first_end);
+    const auto after = std::ranges::lower_bound(forward, zone.last_start, {}, &ValueZone::first_end);
     if (after != forward.begin() && zone.first_end < std::prev(after)->last_start)
       return refuted_by({*std::prev(after), zone});
   }

@@ -41,7 +41,6 @@ struct Linearization {
 // no order can include, and the last changes of the longest order. Returns kUnknown after `budget` states, in addition
 // to one for each access. A state with many concurrent accesses counts as several.
 inline constexpr std::size_t kSearchBudget = 500'000;
-[[nodiscard]] Linearization search_order(std::span<const RegisterAccess> accesses,
-                                         std::size_t budget = kSearchBudget);
+[[nodiscard]] Linearization search_order(std::span<const RegisterAccess> accesses, std::size_t budget = kSearchBudget);
 
 }  // namespace zq::history

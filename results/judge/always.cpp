@@ -71,9 +71,7 @@ class Always {
   void take_violation(const TruthSpan& span) {
     ++verdict_.violations;
     const Reach lasting = reach(span.length(), ignored_, timeline_.uncertainty());
-    const auto stated = [&] {
-      return fmt::format("{} {}", narrator_.statement(span.first), timeline_.stretch(span));
-    };
+    const auto stated = [&] { return fmt::format("{} {}", narrator_.statement(span.first), timeline_.stretch(span)); };
     if (lasting == Reach::kBelow) {
       ignored_total_ += span.length();
       if (ignored_ <= length_) return;
@@ -84,14 +82,13 @@ class Always {
               stated(), format_duration(ignored_), timeline_.window().name));
     }
     if (timeline_.may_be_empty(span)) {
-      return doubt(
-          span, VerdictCode::kClockUncertainty,
-          stated() +
-              ", but different nodes observed its start and its end, and their timing is too imprecise to show that it happened at all");
+      return doubt(span, VerdictCode::kClockUncertainty,
+                   stated() +
+                       ", but different nodes observed its start and its end, and their timing is too imprecise to "
+                       "show that it happened at all");
     }
     const char* near = nullptr;
-    if (lasting == Reach::kTooClose)
-      near = "the violation length that the expectation's `for` ignores";
+    if (lasting == Reach::kTooClose) near = "the violation length that the expectation's `for` ignores";
     if (timeline_.is_at_edge(span)) near = "the start or end of the phase";
     if (near != nullptr) {
       return doubt(span, VerdictCode::kClockUncertainty,
@@ -119,24 +116,20 @@ class Always {
     const Nanos blur = tolerated_ > Nanos{} ? timeline_.uncertainty() + shorter_ : Nanos{};
     if (violated_ <= tolerated_ + blur) return false;
     for (const TruthSpan* span : violations_) note_worst(*span);
-    const auto inexcusable = std::ranges::find_if_not(
-        violations_, [&](const TruthSpan* span) { return cpu_explains(*span); });
-    const TruthSpan& first =
-        **(inexcusable == violations_.end() ? violations_.begin() : inexcusable);
+    const auto inexcusable =
+        std::ranges::find_if_not(violations_, [&](const TruthSpan* span) { return cpu_explains(*span); });
+    const TruthSpan& first = **(inexcusable == violations_.end() ? violations_.begin() : inexcusable);
     verdict_.at = first.from;
     verdict_.deciding_series = narrator_.deciding_series(first.first);
     std::string evidence = timeline_.violation(first);
     if (worst_->measure->margin < first.first.measure->margin) {
-      evidence += fmt::format("; at worst, {}, at {}", narrator_.statement(*worst_),
-                              narrator_.instant(worst_->at));
+      evidence += fmt::format("; at worst, {}, at {}", narrator_.statement(*worst_), narrator_.instant(worst_->at));
     }
     if (tolerated_ > Nanos{}) evidence += fmt::format("; {}", total());
-    decide(verdict_, tolerated_ > Nanos{} ? VerdictCode::kOverTolerance : VerdictCode::kViolated,
-           std::move(evidence));
+    decide(verdict_, tolerated_ > Nanos{} ? VerdictCode::kOverTolerance : VerdictCode::kViolated, std::move(evidence));
     Nanos waited{};
     for (const TruthSpan* span : violations_) waited += cpu_wait(*span);
-    const bool over_by_cpu =
-        tolerated_ > Nanos{} && (violated_ - waited <= tolerated_ || is_stall(waited, violated_));
+    const bool over_by_cpu = tolerated_ > Nanos{} && (violated_ - waited <= tolerated_ || is_stall(waited, violated_));
     if (over_by_cpu || inexcusable == violations_.end()) excuse_by_cpu(verdict_, waited);
     return true;
   }
@@ -148,8 +141,7 @@ class Always {
   // A CPU shortage can lengthen a violation, so it explains one only if the expectation allows short violations.
   [[nodiscard]] bool cpu_explains(const TruthSpan& span) const {
     const Nanos waited = cpu_wait(span);
-    return ignored_ > Nanos{} &&
-           (span.length() - waited < ignored_ || is_stall(waited, span.length()));
+    return ignored_ > Nanos{} && (span.length() - waited < ignored_ || is_stall(waited, span.length()));
   }
 
   void confirm_or_doubt() {
@@ -160,37 +152,31 @@ class Always {
       return decide(verdict_, doubt_->code, doubt_->evidence);
     }
     if (violated_ + blur > tolerated_ && earlier_ + shorter_ == Nanos{}) {
-      return decide(
-          verdict_, VerdictCode::kClockUncertainty,
-          fmt::format("{}, but the clock uncertainty is {}", total(), format_duration(blur)));
+      return decide(verdict_, VerdictCode::kClockUncertainty,
+                    fmt::format("{}, but the clock uncertainty is {}", total(), format_duration(blur)));
     }
     if (violated_ + doubtful_ + earlier_ + blur > tolerated_) {
-      return decide(
-          verdict_, VerdictCode::kNoData,
-          fmt::format(
-              "{}; because the state between two queries is unknown, the violations' real total duration is between {} and {}",
-              total(), format_duration(violated_ - shorter_),
-              format_duration(violated_ + doubtful_ + earlier_)));
+      return decide(verdict_, VerdictCode::kNoData,
+                    fmt::format("{}; because the state between two queries is unknown, the violations' real total "
+                                "duration is between {} and {}",
+                                total(), format_duration(violated_ - shorter_),
+                                format_duration(violated_ + doubtful_ + earlier_)));
     }
     // changes() and increase() never decrease, so this violation would not end and would exceed any `tolerate`.
-    if (const TruthSpan* const open = timeline_.open_violation();
-        open != nullptr && timeline_.counts_events()) {
+    if (const TruthSpan* const open = timeline_.open_violation(); open != nullptr && timeline_.counts_events()) {
       verdict_.at = open->from;
-      return decide(verdict_, VerdictCode::kPhaseTooShort,
-                    "a violation had not ended: " + timeline_.violation(*open));
+      return decide(verdict_, VerdictCode::kPhaseTooShort, "a violation had not ended: " + timeline_.violation(*open));
     }
     if (!held_) {
       return decide(
           verdict_, VerdictCode::kPhaseTooShort,
-          fmt::format("phase '{}' ended after {}, before any query made during it had confirmed {}",
-                      window.name, format_duration(length_),
-                      narrator_.statement(timeline_.spans().front().first)));
+          fmt::format("phase '{}' ended after {}, before any query made during it had confirmed {}", window.name,
+                      format_duration(length_), narrator_.statement(timeline_.spans().front().first)));
     }
     verdict_.deciding_series = narrator_.deciding_series(*worst_);
-    std::string evidence = fmt::format(
-        "{} was the closest to the limit, at {}; the condition held throughout '{}' ({})",
-        narrator_.statement(*worst_), narrator_.instant(worst_->at), window.name,
-        format_duration(length_));
+    std::string evidence =
+        fmt::format("{} was the closest to the limit, at {}; the condition held throughout '{}' ({})",
+                    narrator_.statement(*worst_), narrator_.instant(worst_->at), window.name, format_duration(length_));
     if (ignored_total_ > Nanos{}) {
       evidence += fmt::format(", except for {} shorter than {} each, {} in total", violations(),
                               format_duration(ignored_), format_duration(ignored_total_));
@@ -206,8 +192,8 @@ class Always {
 
   // Returns a text like "5 violations lasted 11s in total, and 3s is tolerated".
   [[nodiscard]] std::string total() const {
-    return fmt::format("{} lasted {} in total, and {} is tolerated", violations(),
-                       format_duration(violated_), format_duration(tolerated_));
+    return fmt::format("{} lasted {} in total, and {} is tolerated", violations(), format_duration(violated_),
+                       format_duration(tolerated_));
   }
 
   const Timeline& timeline_;
@@ -221,7 +207,7 @@ class Always {
   std::optional<Evaluation> worst_;           // closest to or farthest past the condition's limit
   std::vector<const TruthSpan*> violations_;  // definite violations that `for` does not excuse
   Nanos violated_{};                          // their total length
-  Nanos earlier_{}, shorter_{};  // unseen time between queries, before violations' starts and ends
+  Nanos earlier_{}, shorter_{};               // unseen time between queries, before violations' starts and ends
   Nanos ignored_total_{};
   std::optional<Doubt> doubt_;  // the first span that may or may not be a violation
   Nanos doubtful_{};            // total length of the spans that may be violations

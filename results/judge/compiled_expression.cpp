@@ -32,8 +32,7 @@ class CompiledMatcher {
   }
 
  private:
-  static const std::set<std::string>* find_selection(const LabelMatcher& matcher,
-                                                     const JudgeContext& context) {
+  static const std::set<std::string>* find_selection(const LabelMatcher& matcher, const JudgeContext& context) {
     const std::string& label = matcher.label;
     if (matcher.quoted) return nullptr;
     const bool zones = label == "zone" || label == "from_zone" || label == "to_zone";
@@ -58,16 +57,15 @@ class CompiledMatcher {
   std::map<std::string, bool> pattern_results_;  // cached regex result per label value
 };
 
-SeriesRefs members_of(const AggregateExpr& aggregate, const JudgeContext& context,
-                      const SeriesRefs& series) {
+SeriesRefs members_of(const AggregateExpr& aggregate, const JudgeContext& context, const SeriesRefs& series) {
   std::vector<CompiledMatcher> matchers;
   for (const LabelMatcher& matcher : aggregate.matchers) matchers.emplace_back(matcher, context);
   const std::string name = aggregate.series_name();
   SeriesRefs result;
   for (const Series* const one : series) {
     if (one->signal != name) continue;
-    const bool all = std::ranges::all_of(
-        matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(one->labels); });
+    const bool all =
+        std::ranges::all_of(matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(one->labels); });
     if (all) result.push_back(one);
   }
   return result;
@@ -97,8 +95,7 @@ class Compiler {
       return aggregate(node, *observed);
     }
     const auto* arithmetic = std::get_if<ArithmeticExpr>(&node.value);
-    if (arithmetic == nullptr)
-      return fail(ErrorCode::kInternal, "expected a number, found a condition");
+    if (arithmetic == nullptr) return fail(ErrorCode::kInternal, "expected a number, found a condition");
     CompiledArithmetic part{arithmetic->op, {}};
     for (const ExprPtr& operand : arithmetic->operands) {
       ZQ_TRY(const std::size_t index, number(*operand, other));
@@ -130,8 +127,7 @@ class Compiler {
     if (const auto found = context_.variables.find(name); found != context_.variables.end()) {
       return Interval::point(found->second);
     }
-    return fail(ErrorCode::kNotFound, "{}",
-                describe_unknown(expression_, node, context_.variables));
+    return fail(ErrorCode::kNotFound, "{}", describe_unknown(expression_, node, context_.variables));
   }
 
   Result<Interval> at_baseline(const ExprNode& node) const {
@@ -158,12 +154,8 @@ class Compiler {
     const std::size_t middle = compiled_.aggregates.size();
     ZQ_TRY(const std::size_t right, number(*compare.right, compare.left.get()));
     const std::size_t after = compiled_.aggregates.size();
-    CompiledComparison part{negated ? opposite(compare.op) : compare.op,
-                            left,
-                            right,
-                            compare.left.get(),
-                            compare.right.get(),
-                            {}};
+    CompiledComparison part{
+        negated ? opposite(compare.op) : compare.op, left, right, compare.left.get(), compare.right.get(), {}};
     if (before == middle && middle < after) {
       part.op = mirrored(part.op);
       std::swap(part.measured, part.bound);
@@ -207,8 +199,7 @@ SeriesRefs refs_to(std::span<const Series> series) {
   return refs;
 }
 
-std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate,
-                                           const JudgeContext& context,
+std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate, const JudgeContext& context,
                                            std::span<const Series> series) {
   std::vector<std::uint32_t> indices;
   for (const Series* const one : members_of(aggregate, context, refs_to(series)))
@@ -216,8 +207,8 @@ std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate,
   return indices;
 }
 
-Result<CompiledExpression> compile(const Expression& expression, bool negated,
-                                   const JudgeContext& context, const SeriesRefs& series) {
+Result<CompiledExpression> compile(const Expression& expression, bool negated, const JudgeContext& context,
+                                   const SeriesRefs& series) {
   if (expression.empty()) return fail(ErrorCode::kInternal, "cannot evaluate an empty expression");
   Compiler compiler(expression, context, series);
   ZQ_RETURN_IF_ERROR(compiler.condition(expression.root(), negated));

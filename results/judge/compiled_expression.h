@@ -69,13 +69,12 @@ struct CompiledExpression {
 
 // Compiles a condition, or its negation if `negated`. A `baseline` (value before the faults) without data is unknown.
 // Returns kNotFound, with the source location, for a variable that is not in the context.
-Result<CompiledExpression> compile(const Expression& expression, bool negated,
-                                   const JudgeContext& context, const SeriesRefs& series);
+Result<CompiledExpression> compile(const Expression& expression, bool negated, const JudgeContext& context,
+                                   const SeriesRefs& series);
 
 // Returns the indices of the series that an aggregate selects. A missing label matches the empty string. An unquoted
 // value that names an entry of the experiment's [select] table matches any of that entry's zones or nodes.
-[[nodiscard]] std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate,
-                                                         const JudgeContext& context,
+[[nodiscard]] std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate, const JudgeContext& context,
                                                          std::span<const Series> series);
 
 // Evaluates a numeric expression at one instant.

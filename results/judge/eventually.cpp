@@ -40,20 +40,18 @@ Possibility doubt_from(const Timeline& timeline, std::size_t first) {
     }
   }
   if (spans[first].first.waiting) return {from, VerdictCode::kNoData, timeline.gap(spans[first])};
-  return {
-      from, VerdictCode::kClockUncertainty,
-      fmt::format(
-          "{} from {} on, but the clock uncertainty of {} and the time between queries leave it open whether the condition stayed true",
-          timeline.narrator().statement(spans[first].first), timeline.narrator().instant(from),
-          format_duration(timeline.uncertainty()))};
+  return {from, VerdictCode::kClockUncertainty,
+          fmt::format("{} from {} on, but the clock uncertainty of {} and the time between queries leave it open "
+                      "whether the condition stayed true",
+                      timeline.narrator().statement(spans[first].first), timeline.narrator().instant(from),
+                      format_duration(timeline.uncertainty()))};
 }
 
 Possibility cut_short(const Timeline& timeline, const TruthSpan& span, Nanos held, Nanos needed) {
-  return {
-      span.from, VerdictCode::kPhaseTooShort,
-      fmt::format("{} from {} on, but only for {} until '{}' ended; it must be observed for {}",
-                  timeline.narrator().statement(span.first), timeline.narrator().instant(span.from),
-                  format_duration(held), timeline.window().name, format_duration(needed))};
+  return {span.from, VerdictCode::kPhaseTooShort,
+          fmt::format("{} from {} on, but only for {} until '{}' ended; it must be observed for {}",
+                      timeline.narrator().statement(span.first), timeline.narrator().instant(span.from),
+                      format_duration(held), timeline.window().name, format_duration(needed))};
 }
 
 // Finds the earliest instant from which the condition holds to the end of the expectation's last phase.
@@ -93,22 +91,20 @@ Search search_lasting(const Timeline& timeline, const Expectation& expectation) 
   }
   // The length of a violation that outlasts the judged phases is unknown, so `tolerate` cannot cover it.
   if (const TruthSpan* const open = timeline.open_violation(); open != nullptr && possible) {
-    return {.possible = Possibility{spans[*possible].from, VerdictCode::kPhaseTooShort,
-                                    "the condition was still violated at the last observation: " +
-                                        timeline.violation(*open)}};
+    return {.possible =
+                Possibility{spans[*possible].from, VerdictCode::kPhaseTooShort,
+                            "the condition was still violated at the last observation: " + timeline.violation(*open)}};
   }
   if (!possible || search.success == &spans[*possible]) return search;
-  search.possible = held_briefly ? cut_short(timeline, spans[*possible], *held_briefly, needed)
-                                 : doubt_from(timeline, *possible);
+  search.possible =
+      held_briefly ? cut_short(timeline, spans[*possible], *held_briefly, needed) : doubt_from(timeline, *possible);
   return search;
 }
 
 // Finds the first instant at which the condition, having been false, stays true for the expectation's `for` duration.
 Search search_transient(const Timeline& timeline, const Expectation& expectation) {
   const auto& spans = timeline.spans();
-  const auto lasts = [&](Nanos length) {
-    return reach(length, expectation.hold, timeline.uncertainty());
-  };
+  const auto lasts = [&](Nanos length) { return reach(length, expectation.hold, timeline.uncertainty()); };
   Search search;
   const Truth before = timeline.truth_before();
   Truth was_false = Truth::kUnknown;
@@ -119,15 +115,14 @@ Search search_transient(const Timeline& timeline, const Expectation& expectation
       was_false = Truth::kTrue;
       continue;
     }
-    const auto next_false =
-        std::find_if(spans.begin() + static_cast<std::ptrdiff_t>(i), spans.end(),
-                     [](const TruthSpan& one) { return is(one, Truth::kFalse); });
+    const auto next_false = std::find_if(spans.begin() + static_cast<std::ptrdiff_t>(i), spans.end(),
+                                         [](const TruthSpan& one) { return is(one, Truth::kFalse); });
     if (span.first.waiting && next_false != spans.end() && &*next_false == &spans[i + 1]) continue;
     if (is(span, Truth::kUnknown) && !span.first.waiting) {
       was_false = std::max(was_false, Truth::kUnknown);
     }
-    const bool shown = is(span, Truth::kTrue) && lasts(span.length()) == Reach::kReached &&
-                       !timeline.may_be_empty(span);
+    const bool shown =
+        is(span, Truth::kTrue) && lasts(span.length()) == Reach::kReached && !timeline.may_be_empty(span);
     if (shown && was_false == Truth::kTrue) {
       search.success = &span;
     } else if (search.possible || was_false == Truth::kFalse) {
@@ -135,9 +130,9 @@ Search search_transient(const Timeline& timeline, const Expectation& expectation
     } else if (shown) {
       search.possible = {
           span.from, VerdictCode::kNoData,
-          fmt::format(
-              "{} from {} on, but 'once' requires a change from false to true, and no earlier query showed the condition to be false",
-              timeline.narrator().statement(span.first), timeline.narrator().instant(span.from))};
+          fmt::format("{} from {} on, but 'once' requires a change from false to true, and no earlier query showed the "
+                      "condition to be false",
+                      timeline.narrator().statement(span.first), timeline.narrator().instant(span.from))};
     } else if (is(span, Truth::kTrue) && i + 1 == spans.size()) {
       search.possible = cut_short(timeline, span, span.length(), expectation.hold);
     } else if (next_false == spans.end() || lasts(next_false->from - span.from) != Reach::kBelow) {
@@ -158,8 +153,7 @@ class Bounded {
         is_once_(expectation.temporal == Temporal::kOnce),
         deadline_(window_.from + within),
         bound_(format_duration(within)),
-        search_(is_once_ ? search_transient(timeline, expectation)
-                         : search_lasting(timeline, expectation)) {}
+        search_(is_once_ ? search_transient(timeline, expectation) : search_lasting(timeline, expectation)) {}
 
   Verdict judge() && {
     verdict_.unit = "s";
@@ -185,33 +179,30 @@ class Bounded {
     const Nanos blur = timeline_.uncertainty();
     if (margin > -blur && margin < blur) {
       decide(verdict_, VerdictCode::kClockUncertainty,
-             fmt::format("{}; the clocks cannot show if that met the bound of {} (uncertainty {})",
-                         success_text(), bound_, format_duration(blur)));
+             fmt::format("{}; the clocks cannot show if that met the bound of {} (uncertainty {})", success_text(),
+                         bound_, format_duration(blur)));
       return true;
     }
     if (margin < Nanos{}) return false;
     decide(verdict_, VerdictCode::kHeld,
-           fmt::format("{}, {} before the bound of {}: {}", success_text(), format_duration(margin),
-                       bound_, narrator_.cause(search_.success->first)));
+           fmt::format("{}, {} before the bound of {}: {}", success_text(), format_duration(margin), bound_,
+                       narrator_.cause(search_.success->first)));
     return true;
   }
 
   // Returns whether the expectation may have been met in time or could not be tested, and if so sets the verdict.
   bool doubt() {
     const auto& possible = search_.possible;
-    if (possible &&
-        (possible->from <= deadline_ || possible->from - deadline_ < timeline_.uncertainty())) {
+    if (possible && (possible->from <= deadline_ || possible->from - deadline_ < timeline_.uncertainty())) {
       decide(verdict_, possible->code,
-             search_.success == nullptr ? possible->evidence
-                                        : fmt::format("{}, after the bound of {}; but {}",
-                                                      success_text(), bound_, possible->evidence));
-    } else if (const auto seen = first_seen();
-               seen && *seen - timeline_.unobserved_before(*seen) <= deadline_) {
-      decide(
-          verdict_, VerdictCode::kNoData,
-          fmt::format("the condition was first observed at {}, but no query since the bound of "
-                      "{} showed that it was false, so it may have held in time; poll more often",
-                      narrator_.instant(*seen), bound_));
+             search_.success == nullptr
+                 ? possible->evidence
+                 : fmt::format("{}, after the bound of {}; but {}", success_text(), bound_, possible->evidence));
+    } else if (const auto seen = first_seen(); seen && *seen - timeline_.unobserved_before(*seen) <= deadline_) {
+      decide(verdict_, VerdictCode::kNoData,
+             fmt::format("the condition was first observed at {}, but no query since the bound of "
+                         "{} showed that it was false, so it may have held in time; poll more often",
+                         narrator_.instant(*seen), bound_));
     } else if (window_.until < deadline_) {
       decide(verdict_, VerdictCode::kPhaseTooShort,
              fmt::format("phase '{}' ended at {}, before the bound of {} (`within`)", window_.name,
@@ -229,33 +220,28 @@ class Bounded {
   }
 
   void refute() {
-    if (is_once_ && timeline_.truth_before() == Truth::kTrue &&
-        first_violation(window_.from, deadline_) == nullptr) {
-      return decide(
-          verdict_, VerdictCode::kAlreadyTrue,
-          fmt::format("'{}' was already true before phase '{}', and never false in its first {}",
-                      expectation_.condition.text(), window_.name, bound_));
+    if (is_once_ && timeline_.truth_before() == Truth::kTrue && first_violation(window_.from, deadline_) == nullptr) {
+      return decide(verdict_, VerdictCode::kAlreadyTrue,
+                    fmt::format("'{}' was already true before phase '{}', and never false in its first {}",
+                                expectation_.condition.text(), window_.name, bound_));
     }
     const TruthSpan* const success = search_.success;
     const TruthSpan* const held = is_once_ ? nullptr : last_hold_within_bound();
     if (held != nullptr) return refute_relapse(*held);
     if (success != nullptr) {
       decide(verdict_, VerdictCode::kLate,
-             fmt::format("{}, {} after the bound of {}: {}", success_text(),
-                         format_duration(success->from - deadline_), bound_,
-                         narrator_.cause(success->first)));
+             fmt::format("{}, {} after the bound of {}: {}", success_text(), format_duration(success->from - deadline_),
+                         bound_, narrator_.cause(success->first)));
     } else if (search_.possible && search_.possible->code == VerdictCode::kPhaseTooShort) {
       verdict_.measured = to_seconds(search_.possible->from - window_.from);
       decide(verdict_, VerdictCode::kLate,
-             fmt::format("the condition held only after its time limit of {}: {}", bound_,
-                         search_.possible->evidence));
+             fmt::format("the condition held only after its time limit of {}: {}", bound_, search_.possible->evidence));
     } else {
       decide(verdict_, VerdictCode::kNeverHeld, never_held());
     }
     const MonoTime until = success != nullptr ? success->from : window_.until;
     const Nanos waited = timeline_.cpu_wait(window_.from, until);
-    if (is_stall(waited, until - window_.from) ||
-        (success != nullptr && waited >= until - deadline_)) {
+    if (is_stall(waited, until - window_.from) || (success != nullptr && waited >= until - deadline_)) {
       excuse_by_cpu(verdict_, waited);
     }
   }
@@ -265,8 +251,8 @@ class Bounded {
     const TruthSpan& relapse = *first_violation(held.until, window_.until);
     verdict_.at = relapse.from;
     verdict_.deciding_series = narrator_.deciding_series(relapse.first);
-    std::string evidence = fmt::format("the condition held {}, but then {}",
-                                       timeline_.stretch(held), timeline_.violation(relapse));
+    std::string evidence =
+        fmt::format("the condition held {}, but then {}", timeline_.stretch(held), timeline_.violation(relapse));
     if (search_.success != nullptr) {
       evidence += fmt::format("; it held to the end only from {}, after the bound of {} (`within`)",
                               narrator_.instant(search_.success->from), bound_);
@@ -293,8 +279,7 @@ class Bounded {
       const bool lingers = span.from == window_.from && span.until <= deadline_;
       if (is(span, Truth::kTrue) && !lingers) last = &span;
     }
-    return last != nullptr && first_violation(last->until, window_.until) != nullptr ? last
-                                                                                     : nullptr;
+    return last != nullptr && first_violation(last->until, window_.until) != nullptr ? last : nullptr;
   }
 
   // Returns the first false span that begins in [from, until], or null.
@@ -306,10 +291,9 @@ class Bounded {
   }
 
   [[nodiscard]] std::string never_held() {
-    std::string text = fmt::format(
-        "the condition {} the end of '{}', at {}; its time limit was {}",
-        is_once_ ? fmt::format("did not become true{} by", for_hold()) : "did not hold at",
-        window_.name, narrator_.instant(window_.until), bound_);
+    std::string text = fmt::format("the condition {} the end of '{}', at {}; its time limit was {}",
+                                   is_once_ ? fmt::format("did not become true{} by", for_hold()) : "did not hold at",
+                                   window_.name, narrator_.instant(window_.until), bound_);
     const Evaluation* nearest = nullptr;
     for (const TruthSpan& span : timeline_.spans()) {
       if (!is(span, Truth::kFalse)) continue;
@@ -319,19 +303,16 @@ class Bounded {
     }
     if (nearest == nullptr) return text;
     verdict_.deciding_series = narrator_.deciding_series(*nearest);
-    return fmt::format("{}; the closest value was {} at {}: {}", text,
-                       narrator_.statement(*nearest), narrator_.instant(nearest->at),
-                       narrator_.cause(*nearest));
+    return fmt::format("{}; the closest value was {} at {}: {}", text, narrator_.statement(*nearest),
+                       narrator_.instant(nearest->at), narrator_.cause(*nearest));
   }
 
   // Returns a text like "sum(app.answers) = 3 (expected >= 3) from +12.3s in 'partition'".
   [[nodiscard]] std::string success_text() const {
-    std::string text = fmt::format(
-        "{} from {} in '{}'{}", narrator_.statement(search_.success->first),
-        narrator_.instant(search_.success->from), window_.name, is_once_ ? for_hold() : "");
+    std::string text = fmt::format("{} from {} in '{}'{}", narrator_.statement(search_.success->first),
+                                   narrator_.instant(search_.success->from), window_.name, is_once_ ? for_hold() : "");
     if (search_.violated <= Nanos{}) return text;
-    return fmt::format("{} (except for {}, which is tolerated)", text,
-                       format_duration(search_.violated));
+    return fmt::format("{} (except for {}, which is tolerated)", text, format_duration(search_.violated));
   }
 
   [[nodiscard]] std::string for_hold() const {

@@ -8,7 +8,6 @@
 namespace zq {
 
 // Judges an `eventually` or `once` expectation. Its deadline `within` counts from the start of its first phase.
-[[nodiscard]] Verdict judge_bounded(const Timeline& timeline, const Expectation& expectation,
-                                    Nanos within);
+[[nodiscard]] Verdict judge_bounded(const Timeline& timeline, const Expectation& expectation, Nanos within);
 
 }  // namespace zq

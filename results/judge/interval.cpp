@@ -15,9 +15,7 @@ constexpr double kInfinity = std::numeric_limits<double>::infinity();
 // 0 * inf and inf / inf (both NaN) count as 0. The other corners supply the rest of the result's range.
 double corner(double value) { return std::isnan(value) ? 0 : value; }
 
-Interval hull(std::initializer_list<double> corners) {
-  return Interval::between(std::min(corners), std::max(corners));
-}
+Interval hull(std::initializer_list<double> corners) { return Interval::between(std::min(corners), std::max(corners)); }
 
 Interval calculate_two(ArithmeticOp op, Interval a, Interval b) {
   switch (op) {
@@ -26,12 +24,10 @@ Interval calculate_two(ArithmeticOp op, Interval a, Interval b) {
     case ArithmeticOp::kSubtract:
       return Interval::between(a.low - b.high, a.high - b.low);
     case ArithmeticOp::kMultiply:
-      return hull({corner(a.low * b.low), corner(a.low * b.high), corner(a.high * b.low),
-                   corner(a.high * b.high)});
+      return hull({corner(a.low * b.low), corner(a.low * b.high), corner(a.high * b.low), corner(a.high * b.high)});
     case ArithmeticOp::kDivide:
       if (b.low <= 0 && b.high >= 0) return Interval::everything();
-      return hull({corner(a.low / b.low), corner(a.low / b.high), corner(a.high / b.low),
-                   corner(a.high / b.high)});
+      return hull({corner(a.low / b.low), corner(a.low / b.high), corner(a.high / b.low), corner(a.high / b.high)});
     case ArithmeticOp::kMin:
       return {std::min(a.low, b.low), std::min(a.high, b.high)};
     case ArithmeticOp::kMax:
@@ -92,15 +88,13 @@ bool compare(CompareOp op, double left, double right) {
 
 CompareOp opposite(CompareOp op) {
   using enum CompareOp;  // both tables follow the enumeration's order
-  static constexpr std::array kOpposites{kGreaterEqual, kGreater, kNotEqual,
-                                         kEqual,        kLess,    kLessEqual};
+  static constexpr std::array kOpposites{kGreaterEqual, kGreater, kNotEqual, kEqual, kLess, kLessEqual};
   return kOpposites.at(static_cast<std::size_t>(op));
 }
 
 CompareOp mirrored(CompareOp op) {
   using enum CompareOp;
-  static constexpr std::array kMirrored{kGreater,  kGreaterEqual, kEqual,
-                                        kNotEqual, kLessEqual,    kLess};
+  static constexpr std::array kMirrored{kGreater, kGreaterEqual, kEqual, kNotEqual, kLessEqual, kLess};
   return kMirrored.at(static_cast<std::size_t>(op));
 }
 

@@ -24,12 +24,10 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
     {"held", VerdictKind::kConfirmed,
      "The condition held as the expectation requires, according to queries made during its phase.",
      "Nothing needs to be done."},
-    {"violated", VerdictKind::kRefuted,
-     "The condition of an `always` was false, or that of a `never` was true.",
+    {"violated", VerdictKind::kRefuted, "The condition of an `always` was false, or that of a `never` was true.",
      "Check the system's logs at the instant that the evidence names. If short violations are "
      "acceptable, limit their total with `tolerate`."},
-    {"over-tolerance", VerdictKind::kRefuted,
-     "The violations add up to more than the expectation's `tolerate` allows.",
+    {"over-tolerance", VerdictKind::kRefuted, "The violations add up to more than the expectation's `tolerate` allows.",
      "The report's timeline shows each violation. Check the system's logs at those instants."},
     {"late", VerdictKind::kRefuted, "The condition became true only after the bound `within`.",
      "Compare the measured time with the system's timeouts, which `zonequake plan --live` shows."},
@@ -62,8 +60,7 @@ constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
     {"not-evaluated", VerdictKind::kInconclusive,
      "The phase never ran, or the condition or its bound uses a variable that has no value.",
      "The evidence names the cause. `zonequake plan --live` lists the cluster's bounds."},
-    {"searched", VerdictKind::kFound,
-     "An expectation with `among` reports in which phases it held, and cannot fail.",
+    {"searched", VerdictKind::kFound, "An expectation with `among` reports in which phases it held, and cannot fail.",
      "Nothing needs to be done."},
 });
 static_assert(kVerdictCodes.size() == static_cast<std::size_t>(VerdictCode::kSearched) + 1);
@@ -79,18 +76,15 @@ Verdict not_evaluated(std::string why) {
 
 // If the condition is only about coordinators, gives it their own bounds, which the variables have as "SYSTEM.NAME".
 // Other conditions keep the most cautious bound of all systems, because masters and apps wait for their coordinator.
-void use_own_bounds(const Expression& condition, std::span<const Series> series,
-                    JudgeContext& context) {
+void use_own_bounds(const Expression& condition, std::span<const Series> series, JudgeContext& context) {
   std::set<std::string> systems;
   bool only_coordinators = true;
   for_each_node(condition.root(), [&](const ExprNode& node) {
     const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
     if (aggregate == nullptr) return;
-    only_coordinators &=
-        aggregate->signal.starts_with("coordinator.") || aggregate->signal.starts_with("write.");
+    only_coordinators &= aggregate->signal.starts_with("coordinator.") || aggregate->signal.starts_with("write.");
     for (const std::size_t index : matching_series(*aggregate, context, series)) {
-      if (series[index].labels.contains("system"))
-        systems.insert(series[index].labels.at("system"));
+      if (series[index].labels.contains("system")) systems.insert(series[index].labels.at("system"));
     }
   });
   if (!only_coordinators || systems.size() != 1) return;
@@ -100,8 +94,7 @@ void use_own_bounds(const Expression& condition, std::span<const Series> series,
   }
 }
 
-Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run,
-                     std::span<const Series> series) {
+Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run, std::span<const Series> series) {
   JudgeContext context = of_run.in_phase(expectation.during);
   use_own_bounds(expectation.condition, series, context);
   const PhaseWindow* first = find_phase(context, expectation.during);
@@ -109,29 +102,24 @@ Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run,
     return not_evaluated(fmt::format("phase '{}' never ran", expectation.during));
   }
   const PhaseWindow* last = find_phase(context, expectation.last_phase());
-  const PhaseWindow window{
-      .name = last == first ? first->name : first->name + "' through '" + expectation.through,
-      .from = first->from,
-      .until = (last == nullptr ? context.phases.back() : *last).until};
-  const WindowSeries read =
-      series_in_window(expectation.condition, series, window.from, context.phases.back().until);
-  const auto compiled =
-      compile(expectation.condition, expectation.temporal == Temporal::kNever, context, read.all);
+  const PhaseWindow window{.name = last == first ? first->name : first->name + "' through '" + expectation.through,
+                           .from = first->from,
+                           .until = (last == nullptr ? context.phases.back() : *last).until};
+  const WindowSeries read = series_in_window(expectation.condition, series, window.from, context.phases.back().until);
+  const auto compiled = compile(expectation.condition, expectation.temporal == Temporal::kNever, context, read.all);
   if (!compiled) return not_evaluated(compiled.error().message);
   const Timeline timeline(*compiled, series, window, context.uncertainty);
 
   Verdict verdict;
   if (expectation.has_bound()) {
-    if (!expectation.within)
-      return not_evaluated("the expectation has no time limit (the key `within`)");
+    if (!expectation.within) return not_evaluated("the expectation has no time limit (the key `within`)");
     const auto within = evaluate_number(*expectation.within, context, series, window.from);
     if (!within) return not_evaluated(within.error().message);
     if (!within->is_point() || within->low < 0) {
       return not_evaluated(fmt::format("the bound '{}' {}", expectation.within->text(),
                                        within->is_point() ? "is negative" : "is unknown"));
     }
-    verdict = judge_bounded(timeline, expectation,
-                            from_seconds(std::min(within->low, kLongestBoundSeconds)));
+    verdict = judge_bounded(timeline, expectation, from_seconds(std::min(within->low, kLongestBoundSeconds)));
   } else {
     verdict = judge_always(timeline, expectation);
   }
@@ -142,39 +130,32 @@ Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run,
 }
 
 // Adds the rule of lost_nodes.h to judge_series().
-Verdict judge_statement(const Expectation& expectation, const JudgeContext& context,
-                        std::span<const Series> series) {
+Verdict judge_statement(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
   Verdict verdict = judge_series(expectation, context, series);
   if (context.lost_nodes.empty() || verdict.code == VerdictCode::kNotEvaluated) return verdict;
   const auto judge_remaining = [&](MonoTime since) {
-    return judge_series(expectation, context,
-                        remaining_series(expectation, context, series, since));
+    return judge_series(expectation, context, remaining_series(expectation, context, series, since));
   };
   const auto holds = [](const Verdict& one) { return one.kind == VerdictKind::kConfirmed; };
   // A lost node cannot be seen to recover in a later phase, but it may go on violating a safety property there.
-  const bool is_safety =
-      expectation.temporal == Temporal::kAlways || expectation.temporal == Temporal::kNever;
-  Verdict unchanged =
-      judge_remaining(is_safety ? MonoTime{} : find_phase(context, expectation.during)->from);
-  if (verdict.code == VerdictCode::kNoData && holds(unchanged) &&
-      holds(judge_remaining(MonoTime::max()))) {
+  const bool is_safety = expectation.temporal == Temporal::kAlways || expectation.temporal == Temporal::kNever;
+  Verdict unchanged = judge_remaining(is_safety ? MonoTime{} : find_phase(context, expectation.during)->from);
+  if (verdict.code == VerdictCode::kNoData && holds(unchanged) && holds(judge_remaining(MonoTime::max()))) {
     unchanged.evidence += "; lost nodes were observed only until their loss";
     return unchanged;
   }
   // The lost nodes' gaps would hide the one that keeps the expectation undecided.
-  if (verdict.code == VerdictCode::kNoData && unchanged.code == VerdictCode::kNoData)
-    return unchanged;
+  if (verdict.code == VerdictCode::kNoData && unchanged.code == VerdictCode::kNoData) return unchanged;
   // With `known`, the end of a series can decide a condition.
   if (verdict.kind != VerdictKind::kInconclusive && holds(verdict) != holds(unchanged))
-    decide(verdict, VerdictCode::kNoData,
-           verdict.evidence + "; but that depends on the missing data of a lost node");
+    decide(verdict, VerdictCode::kNoData, verdict.evidence + "; but that depends on the missing data of a lost node");
   return verdict;
 }
 
 // Calls `visit` with each aggregate over a user-defined signal and the indices of its series.
 template <class Visitor>
-void for_each_own(const Expression& condition, const JudgeContext& context,
-                  std::span<const Series> series, const Visitor& visit) {
+void for_each_own(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
+                  const Visitor& visit) {
   for_each_node(condition.root(), [&](const ExprNode& node) {
     const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
     if (aggregate == nullptr || !own_signal(aggregate->signal)) return;
@@ -183,8 +164,7 @@ void for_each_own(const Expression& condition, const JudgeContext& context,
 }
 
 // Judges an expectation in each of the phases that its key `among` lists, and stops at the first in which it fails.
-Verdict search(const Expectation& expectation, const JudgeContext& context,
-               std::span<const Series> series) {
+Verdict search(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
   Verdict verdict;
   std::vector<std::string> parts, held;
   const auto close = [&] {
@@ -202,8 +182,7 @@ Verdict search(const Expectation& expectation, const JudgeContext& context,
     }
     close();
     const bool failed = there.kind == VerdictKind::kRefuted;
-    parts.push_back(
-        fmt::format("{} in {}: {}", failed ? "did not hold" : "unknown", phase, there.evidence));
+    parts.push_back(fmt::format("{} in {}: {}", failed ? "did not hold" : "unknown", phase, there.evidence));
     if (!failed) continue;
     verdict.at = there.at;
     verdict.failed_in = phase;
@@ -226,23 +205,19 @@ JudgeContext JudgeContext::in_phase(const std::string& phase) const {
 }
 
 std::string_view to_string(VerdictKind kind) {
-  static constexpr std::string_view kNames[] = {"confirmed", "refuted", "inconclusive",
-                                                "known-deviation", "found"};
+  static constexpr std::string_view kNames[] = {"confirmed", "refuted", "inconclusive", "known-deviation", "found"};
   return kNames[static_cast<std::size_t>(kind)];
 }
 
 std::span<const VerdictCodeInfo> verdict_codes() { return kVerdictCodes; }
 
-const VerdictCodeInfo& info_of(VerdictCode code) {
-  return kVerdictCodes[static_cast<std::size_t>(code)];
-}
+const VerdictCodeInfo& info_of(VerdictCode code) { return kVerdictCodes[static_cast<std::size_t>(code)]; }
 
 std::string_view to_string(VerdictCode code) { return info_of(code).name; }
 
-Verdict judge_expectation(const Expectation& expectation, const JudgeContext& context,
-                          std::span<const Series> series) {
-  Verdict verdict = expectation.among.empty() ? judge_statement(expectation, context, series)
-                                              : search(expectation, context, series);
+Verdict judge_expectation(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
+  Verdict verdict =
+      expectation.among.empty() ? judge_statement(expectation, context, series) : search(expectation, context, series);
   verdict.expectation = expectation.id;
   // A failure that a CPU shortage could explain may still be caused by a known bug of the tested system.
   if (verdict.kind != VerdictKind::kRefuted && verdict.code != VerdictCode::kShortOfCpu) {
@@ -255,9 +230,8 @@ Verdict judge_expectation(const Expectation& expectation, const JudgeContext& co
     verdict.kind = VerdictKind::kKnownDeviation;
     verdict.deviation = deviation.id;
     // Say first what the system does instead, because summaries truncate the evidence text.
-    verdict.evidence =
-        fmt::format("{}; this is the known deviation {}: {}; {}", deviation.instead.title,
-                    deviation.id, verdict.evidence, instead.evidence);
+    verdict.evidence = fmt::format("{}; this is the known deviation {}: {}; {}", deviation.instead.title, deviation.id,
+                                   verdict.evidence, instead.evidence);
     break;
   }
   return verdict;
@@ -272,8 +246,7 @@ std::vector<Verdict> judge_all(const Experiment& experiment, const JudgeContext&
   return verdicts;
 }
 
-Result<std::optional<bool>> evaluate_condition(const Expression& condition,
-                                               const JudgeContext& context,
+Result<std::optional<bool>> evaluate_condition(const Expression& condition, const JudgeContext& context,
                                                std::span<const Series> series, MonoTime at) {
   ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, refs_to(series)));
   Truth truth = truth_at(compiled, at);
@@ -287,8 +260,7 @@ Result<std::optional<bool>> evaluate_condition(const Expression& condition,
   return std::optional<bool>{truth == Truth::kTrue};
 }
 
-std::vector<std::string> silent_own_signals(const Expression& condition,
-                                            const JudgeContext& context,
+std::vector<std::string> silent_own_signals(const Expression& condition, const JudgeContext& context,
                                             std::span<const Series> series, MonoTime at) {
   std::vector<std::string> silent;
   for_each_own(condition, context, series, [&](const ExprNode& node, const auto& members) {
@@ -300,24 +272,21 @@ std::vector<std::string> silent_own_signals(const Expression& condition,
   return silent;
 }
 
-std::set<std::pair<std::string, std::string>> used_own_signals(const Expression& condition,
-                                                               const JudgeContext& context,
+std::set<std::pair<std::string, std::string>> used_own_signals(const Expression& condition, const JudgeContext& context,
                                                                std::span<const Series> series) {
   std::set<std::pair<std::string, std::string>> requested;
   for_each_own(condition, context, series, [&](const ExprNode&, const auto& members) {
     for (const std::uint32_t member : members) {
       const Labels& labels = series[member].labels;
       const auto node = labels.find("node");
-      requested.emplace(*own_signal(series[member].signal),
-                        node == labels.end() ? "" : node->second);
+      requested.emplace(*own_signal(series[member].signal), node == labels.end() ? "" : node->second);
     }
   });
   return requested;
 }
 
-std::vector<std::string> checks_never_healthy(const Experiment& experiment,
-                                              std::span<const Series> series, MonoTime since,
-                                              MonoTime until) {
+std::vector<std::string> checks_never_healthy(const Experiment& experiment, std::span<const Series> series,
+                                              MonoTime since, MonoTime until) {
   std::map<std::string, bool> was_healthy;  // per health check, keyed by its signal NAME.ok
   for (const Series& one : series) {
     if (!own_signal(one.signal) || !one.signal.ends_with(".ok")) continue;
@@ -338,8 +307,8 @@ std::vector<std::string> checks_never_healthy(const Experiment& experiment,
   return names;
 }
 
-Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context,
-                           std::span<const Series> series, MonoTime from, MonoTime until) {
+Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
+                           MonoTime from, MonoTime until) {
   ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, refs_to(series)));
   TimeHeld time;
   for (const TruthSpan& span : truth_spans(compiled, from, until)) {

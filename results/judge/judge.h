@@ -147,34 +147,30 @@ struct Verdict {
 };
 
 // Judges one expectation. Missing data leads to kInconclusive, never to kConfirmed.
-Verdict judge_expectation(const Expectation& expectation, const JudgeContext& context,
-                          std::span<const Series> series);
+Verdict judge_expectation(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series);
 std::vector<Verdict> judge_all(const Experiment& experiment, const JudgeContext& context,
                                std::span<const Series> series);
 
 // Evaluates a steady-state or abort condition at one instant. The value is empty if it is unknown, for example before
 // the baseline has ended. Returns kNotFound, with the source location, for a variable that is not in the context.
-Result<std::optional<bool>> evaluate_condition(const Expression& condition,
-                                               const JudgeContext& context,
+Result<std::optional<bool>> evaluate_condition(const Expression& condition, const JudgeContext& context,
                                                std::span<const Series> series, MonoTime at);
 
 // Returns the series of user-defined signals that the condition uses and that have no data at that instant, such as
 // "shop.ok{node=b1,zone=b}". For an aggregate that matches no series, it returns the aggregate's text.
-std::vector<std::string> silent_own_signals(const Expression& condition,
-                                            const JudgeContext& context,
+std::vector<std::string> silent_own_signals(const Expression& condition, const JudgeContext& context,
                                             std::span<const Series> series, MonoTime at);
 
 // Returns the user-defined signals that a condition uses, each paired with a node that polls it. An empty node name
 // stands for the controller's machine.
-std::set<std::pair<std::string, std::string>> used_own_signals(const Expression& condition,
-                                                               const JudgeContext& context,
+std::set<std::pair<std::string, std::string>> used_own_signals(const Expression& condition, const JudgeContext& context,
                                                                std::span<const Series> series);
 
 // Returns the names of the health checks that expectations use and that were healthy on no node between the two
 // instants. Expectations on such a check would pass or fail regardless of the fault.
 [[nodiscard]] std::vector<std::string> checks_never_healthy(const Experiment& experiment,
-                                                            std::span<const Series> series,
-                                                            MonoTime since, MonoTime until);
+                                                            std::span<const Series> series, MonoTime since,
+                                                            MonoTime until);
 
 // How long a condition was true (`surely`) and unknown (`perhaps`) between two instants.
 struct TimeHeld {
@@ -183,8 +179,8 @@ struct TimeHeld {
   bool to_the_end = false;  // the condition was still true at the last observation
 };
 // Measures how long a condition held. The errors are those of evaluate_condition().
-Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context,
-                           std::span<const Series> series, MonoTime from, MonoTime until);
+Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
+                           MonoTime from, MonoTime until);
 
 // Returns whether a testbed's processes waited for a CPU for so long between the two instants that the observations
 // cannot be attributed to the system under test.

@@ -12,15 +12,13 @@ bool has_departed(const Series& series, const JudgeContext& context, MonoTime at
     const auto node = series.labels.find(label);
     return node != series.labels.end() && context.lost_nodes.contains(node->second);
   };
-  return !series.at(at) &&
-         std::ranges::any_of(std::array{"node", "seen_by", "from", "to"}, names_lost_node);
+  return !series.at(at) && std::ranges::any_of(std::array{"node", "seen_by", "from", "to"}, names_lost_node);
 }
 
 std::vector<Series> remaining_series(const Expectation& expectation, const JudgeContext& context,
                                      std::span<const Series> series, MonoTime since) {
   std::vector<std::string> signals = expectation.condition.signals();
-  if (expectation.within)
-    std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
+  if (expectation.within) std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
   const MonoTime end = context.phases.back().until;
   std::vector<Series> remaining;
   for (const Series& one : series) {

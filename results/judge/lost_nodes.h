@@ -18,10 +18,9 @@ namespace zq {
 // Returns whether the series is from or about a lost node, and has no data at that instant.
 [[nodiscard]] bool has_departed(const Series& series, const JudgeContext& context, MonoTime at);
 
-// Copies the series that the expectation reads. One that has departed keeps its last value to the end of the run if that
-// was queried from `since` on, and is otherwise left out.
-[[nodiscard]] std::vector<Series> remaining_series(const Expectation& expectation,
-                                                   const JudgeContext& context,
+// Copies the series that the expectation reads. One that has departed keeps its last value to the end of the run if
+// that was queried from `since` on, and is otherwise left out.
+[[nodiscard]] std::vector<Series> remaining_series(const Expectation& expectation, const JudgeContext& context,
                                                    std::span<const Series> series, MonoTime since);
 
 }  // namespace zq

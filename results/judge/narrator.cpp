@@ -31,19 +31,17 @@ std::string describe_aggregate(const AggregateExpr& aggregate) {
   std::vector<std::string> labels;
   for (const LabelMatcher& matcher : aggregate.matchers) {
     const std::string_view quote = matcher.quoted ? "\"" : "";
-    labels.push_back(
-        fmt::format("{}{}{}{}{}", matcher.label, symbol(matcher.op), quote, matcher.value, quote));
+    labels.push_back(fmt::format("{}{}{}{}{}", matcher.label, symbol(matcher.op), quote, matcher.value, quote));
   }
   std::string selector = aggregate.signal;
   if (!labels.empty()) selector += fmt::format("{{{}}}", fmt::join(labels, ", "));
   if (aggregate.function != SeriesFunction::kValue) {
     selector = fmt::format("{}({})", to_string(aggregate.function), selector);
   }
-  std::string text = fmt::format("{}({}{}", kNames[static_cast<std::size_t>(aggregate.op)],
-                                 aggregate.known ? "known " : "", selector);
+  std::string text =
+      fmt::format("{}({}{}", kNames[static_cast<std::size_t>(aggregate.op)], aggregate.known ? "known " : "", selector);
   if (aggregate.filter) {
-    text += fmt::format(" {} {}", describe(aggregate.filter->first),
-                        describe(aggregate.filter->second));
+    text += fmt::format(" {} {}", describe(aggregate.filter->first), describe(aggregate.filter->second));
   }
   return text + ")";
 }
@@ -64,9 +62,7 @@ std::string describe_arithmetic(const ArithmeticExpr& arithmetic) {
   return function.empty() ? text : fmt::format("{}({})", function, text);
 }
 
-std::string describe_value(const std::optional<double>& value) {
-  return value ? describe(*value) : "unknown";
-}
+std::string describe_value(const std::optional<double>& value) { return value ? describe(*value) : "unknown"; }
 
 // A change of a series' value. An empty value is unknown.
 struct Change {
@@ -94,8 +90,7 @@ std::optional<Change> last_change(const Series& series, MonoTime time) {
 }
 
 // Returns those of the series that changed last at or before `time`, each with its change.
-std::vector<std::pair<const Series*, Change>> latest_changes(const std::vector<const Series*>& all,
-                                                             MonoTime time) {
+std::vector<std::pair<const Series*, Change>> latest_changes(const std::vector<const Series*>& all, MonoTime time) {
   std::vector<std::pair<const Series*, Change>> changes;
   for (const Series* series : all) {
     const auto change = last_change(*series, time);
@@ -155,15 +150,13 @@ std::string Narrator::statement(const Evaluation& evaluation) const {
   if (!evaluation.measure) return fmt::format("{} {} {}", left, op, right);
   const Measure& measure = *evaluation.measure;
   const bool literal = std::holds_alternative<NumberExpr>(comparison.bound_source->value);
-  const std::string bound =
-      literal ? right : fmt::format("{}, which is {}", right, describe(measure.bound));
+  const std::string bound = literal ? right : fmt::format("{}, which is {}", right, describe(measure.bound));
   // If only a range is known, show the end of it that decides the comparison: "at least 5" violates "< 3".
   std::string_view about = "= ";
   if (!measure.exact) {
     about = measure.measured >= measure.bound ? "is at least " : "is at most ";
   }
-  return fmt::format("{} {}{} (expected {} {})", left, about, describe(measure.measured), op,
-                     bound);
+  return fmt::format("{} {}{} (expected {} {})", left, about, describe(measure.measured), op, bound);
 }
 
 std::vector<const Series*> Narrator::members(const Evaluation& evaluation) const {
@@ -188,11 +181,9 @@ std::string Narrator::cause(const Evaluation& evaluation) const {
   std::vector<std::string> texts;
   texts.reserve(changes.size());
   for (const auto& [series, change] : changes) {
-    texts.push_back(
-        change.first
-            ? fmt::format("{} began with {}", describe(*series), describe_value(change.after))
-            : fmt::format("{} went from {} to {}", describe(*series), describe_value(change.before),
-                          describe_value(change.after)));
+    texts.push_back(change.first ? fmt::format("{} began with {}", describe(*series), describe_value(change.after))
+                                 : fmt::format("{} went from {} to {}", describe(*series),
+                                               describe_value(change.before), describe_value(change.after)));
   }
   return fmt::format("{} at {}", name_some(texts), instant(changes.front().second.at));
 }
@@ -209,15 +200,13 @@ std::string Narrator::why_unknown(const Evaluation& evaluation) const {
   }
   std::vector<std::string> texts;
   for (const Series* series : members(evaluation)) {
-    if (series->segments.empty() || series->segments.front().from > evaluation.at ||
-        series->at(evaluation.at)) {
+    if (series->segments.empty() || series->segments.front().from > evaluation.at || series->at(evaluation.at)) {
       continue;
     }
     const auto change = last_change(*series, evaluation.at);
     texts.push_back(change && change->before
-                        ? fmt::format("{} was {} until {} and has had no data since",
-                                      describe(*series), describe(*change->before),
-                                      instant(change->at))
+                        ? fmt::format("{} was {} until {} and has had no data since", describe(*series),
+                                      describe(*change->before), instant(change->at))
                         : fmt::format("{} never had data", describe(*series)));
   }
   if (!texts.empty()) return name_some(texts);

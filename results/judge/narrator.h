@@ -24,8 +24,7 @@ namespace zq {
 class Narrator {
  public:
   // Times are relative to `start`. The expression must outlive this object.
-  Narrator(const CompiledExpression& compiled, MonoTime start)
-      : compiled_(compiled), start_(start) {}
+  Narrator(const CompiledExpression& compiled, MonoTime start) : compiled_(compiled), start_(start) {}
 
   // Returns a relative time, such as "+1.2s".
   [[nodiscard]] std::string instant(MonoTime time) const;

@@ -92,9 +92,7 @@ class SegmentTree {
 class AggregateTree {
  public:
   explicit AggregateTree(const CompiledAggregate& aggregate)
-      : aggregate_(aggregate),
-        roles_(aggregate.members.size(), kAbsent),
-        values_(roles_.size(), neutral()) {
+      : aggregate_(aggregate), roles_(aggregate.members.size(), kAbsent), values_(roles_.size(), neutral()) {
     in_role_[kAbsent] = roles_.size();
   }
 
@@ -152,8 +150,7 @@ class AggregateTree {
     if (!state.begun || (aggregate_.known && !state.value)) return kAbsent;
     if (!state.value || std::isnan(*state.value)) return kNoValue;
     const auto& filter = aggregate_.filter;
-    return filter && !compare(filter->first, *state.value, filter->second) ? kFilteredOut
-                                                                           : kCounted;
+    return filter && !compare(filter->first, *state.value, filter->second) ? kFilteredOut : kCounted;
   }
 
   [[nodiscard]] double neutral() const {
@@ -182,8 +179,7 @@ class Sweep {
       const auto& members = compiled.aggregates[i].members;
       for (std::size_t member = 0; member < members.size(); ++member) {
         const auto& segments = members[member]->segments;
-        cursors_.push_back({i, member, members[member],
-                            std::ranges::lower_bound(segments, from, {}, &Segment::from)});
+        cursors_.push_back({i, member, members[member], std::ranges::lower_bound(segments, from, {}, &Segment::from)});
       }
     }
     changes_ = {cursors_.size(), {}};
@@ -214,12 +210,11 @@ class Sweep {
     for (std::size_t i = 0; i < conditions_.size(); ++i) {
       const CompiledCondition& condition = compiled_.conditions[i];
       const auto* comparison = std::get_if<ComparisonRef>(&condition);
-      conditions_[i] = comparison != nullptr ? compare_now(comparison->index)
-                                             : join(std::get<CompiledJoint>(condition));
+      conditions_[i] =
+          comparison != nullptr ? compare_now(comparison->index) : join(std::get<CompiledJoint>(condition));
     }
     Evaluation whole = conditions_.back();
-    whole.waiting =
-        whole.truth == Truth::kUnknown && std::ranges::any_of(trees_, &AggregateTree::is_waiting);
+    whole.waiting = whole.truth == Truth::kUnknown && std::ranges::any_of(trees_, &AggregateTree::is_waiting);
     return whole;
   }
 
@@ -239,8 +234,7 @@ class Sweep {
   void catch_up(std::size_t index) {
     Cursor& cursor = cursors_[index];
     const auto& segments = cursor.series->segments;
-    for (; cursor.next != segments.end() && cursor.next->from <= now_; ++cursor.next)
-      changed_.push_back(cursor.series);
+    for (; cursor.next != segments.end() && cursor.next->from <= now_; ++cursor.next) changed_.push_back(cursor.series);
     // The CPU cannot follow thousands of interleaved arrays by itself.
     if (segments.end() - cursor.next > 1) __builtin_prefetch(&cursor.next[1]);
     MonoTime next = cursor.next == segments.end() ? MonoTime::max() : cursor.next->from;
@@ -257,8 +251,7 @@ class Sweep {
     changes_.set(index, {to_ns(next), index}, [](NextChange a, NextChange b) {
       // A mask instead of a branch, which would be mispredicted half of the time.
       const std::size_t b_is_first = -static_cast<std::size_t>(b.at_ns < a.at_ns);
-      return NextChange{b.at_ns < a.at_ns ? b.at_ns : a.at_ns,
-                        a.cursor ^ ((a.cursor ^ b.cursor) & b_is_first)};
+      return NextChange{b.at_ns < a.at_ns ? b.at_ns : a.at_ns, a.cursor ^ ((a.cursor ^ b.cursor) & b_is_first)};
     });
     trees_[cursor.aggregate].update(cursor.member, state);
   }
@@ -302,8 +295,7 @@ class Sweep {
   [[nodiscard]] Evaluation join(const CompiledJoint& joint) const {
     Truth truth = joint.all ? Truth::kTrue : Truth::kFalse;
     for (const std::size_t operand : joint.operands) {
-      truth = joint.all ? std::min(truth, conditions_[operand].truth)
-                        : std::max(truth, conditions_[operand].truth);
+      truth = joint.all ? std::min(truth, conditions_[operand].truth) : std::max(truth, conditions_[operand].truth);
     }
     const Evaluation* decides = nullptr;
     for (const std::size_t operand : joint.operands) {
@@ -313,8 +305,8 @@ class Sweep {
         if (is_mute(*decides)) decides = &evaluation;
         continue;
       }
-      const bool better = decides == nullptr || (joint.all ? less_margin(evaluation, *decides)
-                                                           : greater_margin(evaluation, *decides));
+      const bool better =
+          decides == nullptr || (joint.all ? less_margin(evaluation, *decides) : greater_margin(evaluation, *decides));
       if (better) decides = &evaluation;
     }
     return *decides;
@@ -334,20 +326,14 @@ class Sweep {
 
 }  // namespace
 
-Truth truth_at(const CompiledExpression& compiled, MonoTime at) {
-  return Sweep(compiled, at).evaluate().truth;
-}
+Truth truth_at(const CompiledExpression& compiled, MonoTime at) { return Sweep(compiled, at).evaluate().truth; }
 
-Interval number_at(const CompiledExpression& compiled, MonoTime at) {
-  return Sweep(compiled, at).number();
-}
+Interval number_at(const CompiledExpression& compiled, MonoTime at) { return Sweep(compiled, at).number(); }
 
-SeriesRefs series_changed_at(const CompiledExpression& compiled, MonoTime at) {
-  return Sweep(compiled, at).changed();
-}
+SeriesRefs series_changed_at(const CompiledExpression& compiled, MonoTime at) { return Sweep(compiled, at).changed(); }
 
-std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled, MonoTime from,
-                                   MonoTime until, MonoTime queried_since) {
+std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled, MonoTime from, MonoTime until,
+                                   MonoTime queried_since) {
   std::vector<TruthSpan> spans;
   Sweep sweep(compiled, from, queried_since);
   for (MonoTime now = from; now < until; now = spans.back().until) {

@@ -52,8 +52,7 @@ struct TruthSpan {
 
 // Returns the spans that make up [from, until), in order. Answers to queries that began before
 // `queried_since` do not count: their series is unknown meanwhile, and the spans are `waiting`.
-[[nodiscard]] std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled, MonoTime from,
-                                                 MonoTime until,
+[[nodiscard]] std::vector<TruthSpan> truth_spans(const CompiledExpression& compiled, MonoTime from, MonoTime until,
                                                  MonoTime queried_since = MonoTime::min());
 
 // Returns the first instant at which the segment's value no longer applies: the start of the next segment, or one

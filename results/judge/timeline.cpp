@@ -29,8 +29,8 @@ std::set<std::string_view> clocks_of(const SeriesRefs& all) {
 
 }  // namespace
 
-Timeline::Timeline(const CompiledExpression& compiled, std::span<const Series> series,
-                   const PhaseWindow& window, Nanos uncertainty)
+Timeline::Timeline(const CompiledExpression& compiled, std::span<const Series> series, const PhaseWindow& window,
+                   Nanos uncertainty)
     : compiled_(compiled),
       series_(series),
       window_(window),
@@ -92,9 +92,8 @@ Nanos Timeline::unconfirmed_end() const {
 }
 
 const TruthSpan* Timeline::open_violation() const {
-  const auto last = std::find_if(spans_.rbegin(), spans_.rend(), [](const TruthSpan& span) {
-    return span.first.truth != Truth::kUnknown;
-  });
+  const auto last = std::find_if(spans_.rbegin(), spans_.rend(),
+                                 [](const TruthSpan& span) { return span.first.truth != Truth::kUnknown; });
   if (last == spans_.rend() || last->first.truth == Truth::kTrue) return nullptr;
   return is_at_edge(*last) ? nullptr : &*last;
 }
@@ -105,29 +104,26 @@ bool Timeline::counts_events() const {
   });
 }
 
-Nanos Timeline::cpu_wait(MonoTime from, MonoTime until) const {
-  return waited_for_cpu(series_, from, until);
-}
+Nanos Timeline::cpu_wait(MonoTime from, MonoTime until) const { return waited_for_cpu(series_, from, until); }
 
 std::string Timeline::stretch(const TruthSpan& span) const {
   const std::string length = format_duration(span.length());
   if (span.from == window_.from && span.until == window_.until) {
     return fmt::format("throughout '{}' ({})", window_.name, length);
   }
-  const std::string end = span.until == window_.until ? fmt::format("the end of '{}'", window_.name)
-                                                      : narrator_.instant(span.until);
+  const std::string end =
+      span.until == window_.until ? fmt::format("the end of '{}'", window_.name) : narrator_.instant(span.until);
   return fmt::format("from {} to {} ({})", narrator_.instant(span.from), end, length);
 }
 
 std::string Timeline::violation(const TruthSpan& span) const {
-  return fmt::format("{} {}: {}", narrator_.statement(span.first), stretch(span),
-                     narrator_.cause(span.first));
+  return fmt::format("{} {}: {}", narrator_.statement(span.first), stretch(span), narrator_.cause(span.first));
 }
 
 std::string Timeline::gap(const TruthSpan& span) const {
-  return fmt::format("{} is unknown {}: {}", narrator_.statement(span.first), stretch(span),
-                     span.first.waiting ? "no query in this phase had been answered yet"
-                                        : narrator_.why_unknown(span.first));
+  return fmt::format(
+      "{} is unknown {}: {}", narrator_.statement(span.first), stretch(span),
+      span.first.waiting ? "no query in this phase had been answered yet" : narrator_.why_unknown(span.first));
 }
 
 Reach reach(Nanos length, Nanos limit, Nanos uncertainty) {
@@ -142,11 +138,10 @@ void decide(Verdict& verdict, VerdictCode code, std::string evidence) {
 }
 
 void excuse_by_cpu(Verdict& verdict, Nanos waited) {
-  decide(
-      verdict, VerdictCode::kShortOfCpu,
-      fmt::format("{}; but the testbed's processes were short of CPU for {} of that time; run it "
-                  "again with less load on the machine",
-                  verdict.evidence, format_duration(waited)));
+  decide(verdict, VerdictCode::kShortOfCpu,
+         fmt::format("{}; but the testbed's processes were short of CPU for {} of that time; run it "
+                     "again with less load on the machine",
+                     verdict.evidence, format_duration(waited)));
 }
 
 Nanos waited_for_cpu(std::span<const Series> all, MonoTime from, MonoTime until) {

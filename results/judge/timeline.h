@@ -17,8 +17,8 @@ namespace zq {
 class Timeline {
  public:
   // For a `never` expectation, `compiled` is the negated condition. The judged time window must not be empty.
-  Timeline(const CompiledExpression& compiled, std::span<const Series> series,
-           const PhaseWindow& window, Nanos uncertainty);
+  Timeline(const CompiledExpression& compiled, std::span<const Series> series, const PhaseWindow& window,
+           Nanos uncertainty);
 
   [[nodiscard]] const PhaseWindow& window() const { return window_; }
   [[nodiscard]] const std::vector<TruthSpan>& spans() const { return spans_; }

@@ -53,8 +53,8 @@ Series count_series(const Series& source, const AggregateExpr& aggregate, MonoTi
 
 }  // namespace
 
-WindowSeries series_in_window(const Expression& condition, std::span<const Series> recorded,
-                              MonoTime since, MonoTime end_of_record) {
+WindowSeries series_in_window(const Expression& condition, std::span<const Series> recorded, MonoTime since,
+                              MonoTime end_of_record) {
   if (condition.empty()) return {};
   std::map<std::string, const AggregateExpr*> counters;
   for_each_node(condition.root(), [&](const ExprNode& node) {

@@ -22,8 +22,7 @@ struct WindowSeries {
 //   value until it is stale, but afterwards the judge knows that nothing confirmed it.
 // - Each changes() and increase() gets series named by AggregateExpr::series_name(). They are 0 up to `since`, and
 //   unknown wherever their source is.
-[[nodiscard]] WindowSeries series_in_window(const Expression& condition,
-                                            std::span<const Series> recorded, MonoTime since,
-                                            MonoTime end_of_record);
+[[nodiscard]] WindowSeries series_in_window(const Expression& condition, std::span<const Series> recorded,
+                                            MonoTime since, MonoTime end_of_record);
 
 }  // namespace zq

@@ -18,11 +18,9 @@ constexpr std::size_t kRepeatsInFull = 5;  // so that five masters keep a line e
 }  // namespace
 
 std::string Digest::list(const std::vector<std::string>& nodes, std::string_view separator) const {
-  if (!is_large() || nodes.size() <= kNamesInFull)
-    return fmt::to_string(fmt::join(nodes, separator));
+  if (!is_large() || nodes.size() <= kNamesInFull) return fmt::to_string(fmt::join(nodes, separator));
   std::map<std::string, std::vector<std::string>> zones;
-  for (const std::string& node : nodes)
-    zones[zone_of_.contains(node) ? zone_of_.at(node) : ""].push_back(node);
+  for (const std::string& node : nodes) zones[zone_of_.contains(node) ? zone_of_.at(node) : ""].push_back(node);
   std::vector<std::string> parts;
   std::size_t whole = 0;
   for (const auto& [zone, names] : zones) {
@@ -33,13 +31,11 @@ std::string Digest::list(const std::vector<std::string>& nodes, std::string_view
     }
     const auto named = std::span(names).first(std::min(names.size(), kNamesPerZone));
     const std::size_t more = names.size() - named.size();
-    parts.push_back(fmt::format("{}{} {}", fmt::join(named, ", "),
-                                more > 0 ? fmt::format(" and {} more", more) : "",
+    parts.push_back(fmt::format("{}{} {}", fmt::join(named, ", "), more > 0 ? fmt::format(" and {} more", more) : "",
                                 zone.empty() ? "not in the cluster file" : "in zone " + zone));
   }
   if (whole == nodes.size() && whole == zone_of_.size()) return fmt::format("all {} nodes", whole);
-  if (whole > 0 && zones.size() == 1)
-    return fmt::format("all {} nodes of zone {}", whole, zones.begin()->first);
+  if (whole > 0 && zones.size() == 1) return fmt::format("all {} nodes of zone {}", whole, zones.begin()->first);
   if (parts.size() > kZonesListed) {
     parts.resize(kZonesListed - 1);
     parts.push_back(fmt::format("the others in {} more zones", zones.size() - parts.size()));

@@ -40,8 +40,7 @@ class Digest {
   [[nodiscard]] bool is_large() const { return zone_of_.size() > kLargestSmall; }
 
   // Joins a few names. Many become "902 nodes: all 900 in zone a; b4, b7 in zone b".
-  [[nodiscard]] std::string list(const std::vector<std::string>& nodes,
-                                 std::string_view separator = ", ") const;
+  [[nodiscard]] std::string list(const std::vector<std::string>& nodes, std::string_view separator = ", ") const;
   // Groups the messages, in the order of their first appearance.
   [[nodiscard]] std::vector<Similar> group(const std::vector<NodeMessage>& messages) const;
 
@@ -53,14 +52,12 @@ class Digest {
     std::vector<NodeMessage> messages;
     for (const Item& item : items) messages.push_back(describe(item));
     std::vector<Item> merged;
-    for (const auto& [index, suffix] : kept(messages))
-      merged.emplace_back(items[index]).*text += suffix;
+    for (const auto& [index, suffix] : kept(messages)) merged.emplace_back(items[index]).*text += suffix;
     return merged;
   }
   // These merge in the same way, and return the texts.
   [[nodiscard]] std::vector<std::string> texts(const std::vector<NodeMessage>& messages) const;
-  [[nodiscard]] std::vector<std::string> texts(const Findings& findings,
-                                               FindingEffect effect) const;
+  [[nodiscard]] std::vector<std::string> texts(const Findings& findings, FindingEffect effect) const;
   [[nodiscard]] std::vector<RunFinding> merge(const Findings& findings) const;
 
  private:
@@ -68,8 +65,7 @@ class Digest {
 
   [[nodiscard]] std::string pattern_of(std::string_view text) const;
   // Returns the indexes of the messages to show, each with the text to append.
-  [[nodiscard]] std::map<std::size_t, std::string> kept(
-      const std::vector<NodeMessage>& messages) const;
+  [[nodiscard]] std::map<std::size_t, std::string> kept(const std::vector<NodeMessage>& messages) const;
 
   std::map<std::string, std::string, std::less<>> zone_of_;
   std::map<std::string, std::size_t, std::less<>> zone_sizes_;

@@ -16,16 +16,13 @@ constexpr FindingType kFindingTypes[] = {
 }  // namespace
 
 std::string_view to_string(FindingEffect effect) {
-  static constexpr std::string_view kNames[] = {"aborted", "invalid", "unproven", "inconclusive",
-                                                "note"};
+  static constexpr std::string_view kNames[] = {"aborted", "invalid", "unproven", "inconclusive", "note"};
   return kNames[static_cast<std::size_t>(effect)];
 }
 
 std::span<const FindingType> finding_types() { return kFindingTypes; }
 
-const FindingType& type_of(FindingCode code) {
-  return kFindingTypes[static_cast<std::size_t>(code)];
-}
+const FindingType& type_of(FindingCode code) { return kFindingTypes[static_cast<std::size_t>(code)]; }
 
 std::string_view to_string(FindingCode code) { return type_of(code).code; }
 

@@ -46,11 +46,9 @@ FaultStart fault_start(MonoTime fault_at, const std::vector<FaultEvidenceRecord>
 
 std::string FaultStart::to_string() const {
   if (!spread) return "no packet was dropped at the fault's start (T)";
-  const auto dropped = std::ranges::count_if(
-      nodes, [](const AtNode& node) { return node.first_dropped.has_value(); });
-  return fmt::format(
-      "first drops spread over {} on {} nodes; largest gap between packets around T {}",
-      format_duration(*spread), dropped, largest_gap ? format_duration(*largest_gap) : "unknown");
+  const auto dropped = std::ranges::count_if(nodes, [](const AtNode& node) { return node.first_dropped.has_value(); });
+  return fmt::format("first drops spread over {} on {} nodes; largest gap between packets around T {}",
+                     format_duration(*spread), dropped, largest_gap ? format_duration(*largest_gap) : "unknown");
 }
 
 }  // namespace zq

@@ -51,7 +51,6 @@ struct FaultStart {
 
 // Computes the FaultStart from the packet counters, in both directions, of the fault intervals that begin at
 // `fault_at`. Each node's times are relative to the instant at which the fault began on that node.
-[[nodiscard]] FaultStart fault_start(MonoTime fault_at,
-                                     const std::vector<FaultEvidenceRecord>& evidence);
+[[nodiscard]] FaultStart fault_start(MonoTime fault_at, const std::vector<FaultEvidenceRecord>& evidence);
 
 }  // namespace zq

@@ -8,8 +8,7 @@
 namespace zq {
 
 std::string QueueBalance::to_string() const {
-  std::string text =
-      fmt::format("{}: {} enqueued {} {} sent", queue, given, balances() ? "=" : "but", sent);
+  std::string text = fmt::format("{}: {} enqueued {} {} sent", queue, given, balances() ? "=" : "but", sent);
   const auto add = [&](std::uint64_t packets, const char* what) {
     if (packets > 0) text += fmt::format(" + {} {}", packets, what);
   };
@@ -27,8 +26,7 @@ std::vector<QueueBalance> balance_queues(const std::vector<FaultEvidenceRecord>&
   std::uint64_t total = 0;
   for (const FaultEvidenceRecord& one : evidence) {
     const zonequake::WindowEvidence& reported = one.reported;
-    given[{one.node, one.egress(), reported.group(), reported.impairment()}] +=
-        reported.queued_segments();
+    given[{one.node, one.egress(), reported.group(), reported.impairment()}] += reported.queued_segments();
     total += reported.queued_segments();
   }
   std::vector<QueueBalance> balances;
@@ -36,9 +34,8 @@ std::vector<QueueBalance> balance_queues(const std::vector<FaultEvidenceRecord>&
   for (const QueueRecord& one : queues) {
     const zonequake::QueueEvidence& reported = one.reported;
     balances.push_back(
-        {.queue = fmt::format("{} {} group {}: {}", one.node,
-                              one.egress() ? "egress to" : "ingress from", reported.group(),
-                              one.requested),
+        {.queue = fmt::format("{} {} group {}: {}", one.node, one.egress() ? "egress to" : "ingress from",
+                              reported.group(), one.requested),
          .given = given[{one.node, one.egress(), reported.group(), reported.impairment()}],
          .sent = reported.sent_packets(),
          .dropped = reported.dropped_packets(),

@@ -15,14 +15,12 @@ struct QueueBalance {
   std::uint64_t given = 0;
   std::uint64_t sent = 0, dropped = 0, excess = 0, discarded = 0, held = 0;  // held: still queued
 
-  [[nodiscard]] bool balances() const {
-    return given == sent + dropped + excess + discarded + held;
-  }
+  [[nodiscard]] bool balances() const { return given == sent + dropped + excess + discarded + held; }
   // Returns a text like "a1 egress to group 1: delay 50ms: 100 enqueued = 93 sent + 7 held".
   [[nodiscard]] std::string to_string() const;
 };
 // Counts the packets into and out of each delay queue of a finished run. Returns nothing if none was enqueued.
-[[nodiscard]] std::vector<QueueBalance> balance_queues(
-    const std::vector<FaultEvidenceRecord>& evidence, const std::vector<QueueRecord>& queues);
+[[nodiscard]] std::vector<QueueBalance> balance_queues(const std::vector<FaultEvidenceRecord>& evidence,
+                                                       const std::vector<QueueRecord>& queues);
 
 }  // namespace zq

@@ -32,8 +32,7 @@ inline constexpr double kAllowedLoss = 0.1;
   const double allowed = std::max(path.allowed_loss, kAllowedLoss);
   if (path.received == 0) return allowed >= 1;
   const auto sent = static_cast<double>(path.sent);
-  return static_cast<double>(path.received) >= sent * (1 - allowed) - 1e-6 ||
-         path.received + 2 >= path.sent;
+  return static_cast<double>(path.received) >= sent * (1 - allowed) - 1e-6 || path.received + 2 >= path.sent;
 }
 
 // The requested and the measured value of one metric (like delay) between two nodes, before, during or after a fault.

@@ -16,11 +16,9 @@ namespace {
 
 using AlertState = AlertResult::State;
 
-AlertResult follow_alert(const RunReport& report, const Series& firing, MonoTime from,
-                         MonoTime until) {
+AlertResult follow_alert(const RunReport& report, const Series& firing, MonoTime from, MonoTime until) {
   Labels labels = firing.labels;
-  AlertResult alert{std::string(*own_signal(firing.signal)), labels["alertname"],
-                    labels["severity"]};
+  AlertResult alert{std::string(*own_signal(firing.signal)), labels["alertname"], labels["severity"]};
   const std::string preexisting = alert.signal + kAlertPreexisting;
   const auto predates = [&](const Series& one) {
     return one.signal == preexisting && one.labels == firing.labels && !one.segments.empty() &&
@@ -49,26 +47,21 @@ AlertResult follow_alert(const RunReport& report, const Series& firing, MonoTime
 }
 
 // `fault` names the fault from whose start the times count.
-std::string summarise_alerts(const std::vector<AlertResult>& rules, std::string_view fault,
-                             Nanos watched) {
+std::string summarise_alerts(const std::vector<AlertResult>& rules, std::string_view fault, Nanos watched) {
   constexpr std::size_t kFiredShown = 10, kOthersShown = 3;
   std::map<AlertState, std::vector<std::string>> names;
   for (const AlertResult& rule : rules) {
     std::string name = rule.alertname;
     if (!rule.severity.empty()) name += fmt::format(" ({})", rule.severity);
-    if (rule.after)
-      name +=
-          fmt::format(" {} {:.1f} s", rule.has_gap ? "within" : "after", to_seconds(*rule.after));
+    if (rule.after) name += fmt::format(" {} {:.1f} s", rule.has_gap ? "within" : "after", to_seconds(*rule.after));
     names[rule.state].push_back(std::move(name));
   }
   std::vector<std::string> sentences;
   const auto add = [&](AlertState state, const std::string& lead, std::size_t most) {
-    if (!names[state].empty())
-      sentences.push_back(fmt::format("{}: {}.", lead, join_first(names[state], most)));
+    if (!names[state].empty()) sentences.push_back(fmt::format("{}: {}.", lead, join_first(names[state], most)));
   };
   add(AlertState::kFired, fmt::format("Alerts that fired since {} began", fault), kFiredShown);
-  add(AlertState::kPreexisting, fmt::format("Alerts that were active before {}", fault),
-      kOthersShown);
+  add(AlertState::kPreexisting, fmt::format("Alerts that were active before {}", fault), kOthersShown);
   add(AlertState::kUnknown, "Alerts with missing data", kOthersShown);
   if (const std::size_t quiet = names[AlertState::kQuiet].size(); quiet > 0) {
     sentences.push_back(fmt::format("{} of {} did not fire in the {:.0f} s observed.", quiet,
@@ -80,8 +73,7 @@ std::string summarise_alerts(const std::vector<AlertResult>& rules, std::string_
 }  // namespace
 
 bool is_alert_signal(std::string_view signal) {
-  return own_signal(signal) &&
-         (signal.ends_with(kAlertFiring) || signal.ends_with(kAlertPreexisting));
+  return own_signal(signal) && (signal.ends_with(kAlertFiring) || signal.ends_with(kAlertPreexisting));
 }
 
 Alerts find_alerts(const RunReport& report, const std::vector<FaultProof>& faults) {
@@ -100,10 +92,8 @@ Alerts find_alerts(const RunReport& report, const std::vector<FaultProof>& fault
     if (own_signal(series.signal) && series.signal.ends_with(kAlertFiring))
       alerts.rules.push_back(follow_alert(report, series, from, until));
   }
-  std::ranges::stable_sort(alerts.rules, {},
-                           [](const AlertResult& one) { return std::pair(one.state, one.after); });
-  alerts.summary = summarise_alerts(
-      alerts.rules, starts.size() > 1 ? "the first fault" : "the fault", until - from);
+  std::ranges::stable_sort(alerts.rules, {}, [](const AlertResult& one) { return std::pair(one.state, one.after); });
+  alerts.summary = summarise_alerts(alerts.rules, starts.size() > 1 ? "the first fault" : "the fault", until - from);
   return alerts;
 }
 
@@ -111,13 +101,12 @@ nlohmann::json alerts_json(const Alerts& alerts) {
   constexpr std::array kStates{"fired", "preexisting", "unknown", "quiet"};
   nlohmann::json rules = nlohmann::json::array();
   for (const AlertResult& rule : alerts.rules) {
-    rules.push_back(
-        {{"signal", rule.signal},
-         {"alertname", rule.alertname},
-         {"severity", rule.severity},
-         {"state", kStates.at(static_cast<std::size_t>(rule.state))},
-         {"after_seconds", rule.after ? nlohmann::json(to_seconds(*rule.after)) : nlohmann::json()},
-         {"has_gap", rule.has_gap}});
+    rules.push_back({{"signal", rule.signal},
+                     {"alertname", rule.alertname},
+                     {"severity", rule.severity},
+                     {"state", kStates.at(static_cast<std::size_t>(rule.state))},
+                     {"after_seconds", rule.after ? nlohmann::json(to_seconds(*rule.after)) : nlohmann::json()},
+                     {"has_gap", rule.has_gap}});
   }
   return {{"summary", alerts.summary}, {"rules", std::move(rules)}};
 }

@@ -17,14 +17,12 @@ struct Transition {
   std::string_view rose, fell;
 };
 constexpr Transition kTransitions[] = {
-    {"coordinator.leads", "leads {system}", "became the leader of {system}",
-     "stopped leading {system}"},
+    {"coordinator.leads", "leads {system}", "became the leader of {system}", "stopped leading {system}"},
     {"master.leads", "leads {system}", "became the leader of {system}", "stopped leading {system}"},
-    {"scheduler.leads", "leads the schedulers of {system}",
-     "became the leading scheduler of {system}", "stopped leading the schedulers of {system}"},
+    {"scheduler.leads", "leads the schedulers of {system}", "became the leading scheduler of {system}",
+     "stopped leading the schedulers of {system}"},
     {"member.unreachable", "is marked unreachable by {seen_by} in {system}",
-     "marked unreachable by {seen_by} in {system}",
-     "no longer marked unreachable by {seen_by} in {system}"},
+     "marked unreachable by {seen_by} in {system}", "no longer marked unreachable by {seen_by} in {system}"},
     {"app.answers", "", "instance {instance} of {app} started answering",
      "instance {instance} of {app} stopped answering"},
     {"process.up", "", "{system} started listening", "{system} stopped listening"},
@@ -43,8 +41,7 @@ void add_transitions(const RunReport& report, const Series& series, const Transi
     if (!now.value) continue;
     std::string text(*now.value > 0 ? texts.rose : texts.fell);
     if (before == nullptr) {
-      if (!report.run.fault_mono_ns || to_ns(now.from) < *report.run.fault_mono_ns)
-        text = texts.at_first;
+      if (!report.run.fault_mono_ns || to_ns(now.from) < *report.run.fault_mono_ns) text = texts.at_first;
       if (*now.value > 0 && !text.empty()) events.push_back(event_of(series, now.from, text));
     } else if (before->value != now.value) {
       if (before + 1 != &now || now.from - before->last > series.stale_after)
@@ -60,8 +57,7 @@ void add_terms(const Series& series, std::vector<ClusterEvent>& events) {
   std::optional<double> term;
   for (const Segment& now : series.segments) {
     if (term && now.value > term) {
-      events.push_back(
-          event_of(series, now.from, fmt::format("entered term {} of {{system}}", *now.value)));
+      events.push_back(event_of(series, now.from, fmt::format("entered term {} of {{system}}", *now.value)));
     }
     term = std::max(term, now.value);
   }
@@ -69,17 +65,14 @@ void add_terms(const Series& series, std::vector<ClusterEvent>& events) {
 
 // A master that is also the scheduler reports one fact twice.
 bool repeats_master(const RunReport& report, const Series& series) {
-  return series.signal == "scheduler.leads" &&
-         std::ranges::any_of(report.series, [&](const Series& other) {
-           return other.signal == "master.leads" && other.labels == series.labels &&
-                  other.segments == series.segments;
+  return series.signal == "scheduler.leads" && std::ranges::any_of(report.series, [&](const Series& other) {
+           return other.signal == "master.leads" && other.labels == series.labels && other.segments == series.segments;
          });
 }
 
 // In a large cluster, thousands of members change in turn. Merges the similar events of each phase, if they are on
 // more nodes than can be candidates in an election.
-std::vector<ClusterEvent> merge_waves(const RunReport& report, const Digest& digest,
-                                      std::vector<ClusterEvent> events) {
+std::vector<ClusterEvent> merge_waves(const RunReport& report, const Digest& digest, std::vector<ClusterEvent> events) {
   constexpr std::size_t kMostVoters = 9;
   std::vector<NodeMessage> messages;
   for (const ClusterEvent& event : events) {
@@ -110,13 +103,11 @@ std::vector<ClusterEvent> cluster_events(const RunReport& report) {
     if (series.signal == "coordinator.term") add_terms(series, events);
   }
   std::ranges::stable_sort(events, {}, &ClusterEvent::at);
-  if (const Digest digest(report.nodes); digest.is_large())
-    events = merge_waves(report, digest, events);
+  if (const Digest digest(report.nodes); digest.is_large()) events = merge_waves(report, digest, events);
   // Only neighbours are merged, so that the order stays true.
   std::vector<ClusterEvent> merged;
   for (ClusterEvent& event : events) {
-    if (!merged.empty() && merged.back().text == event.text &&
-        event.at - merged.back().at < std::chrono::seconds(1)) {
+    if (!merged.empty() && merged.back().text == event.text && event.at - merged.back().at < std::chrono::seconds(1)) {
       add_once(merged.back().nodes, event.nodes.front());
     } else {
       merged.push_back(std::move(event));

@@ -49,16 +49,12 @@ void add(Boundary& boundary, const zonequake::WindowEvidence& reported) {
   keep_most(boundary.last_first_dropped, reported.first_dropped_mono_ns(), reported.from_mono_ns());
 }
 
-std::string offset(const std::optional<std::int64_t>& ns) {
-  return ns ? signed_duration(*ns) : "none";
-}
+std::string offset(const std::optional<std::int64_t>& ns) { return ns ? signed_duration(*ns) : "none"; }
 
 std::string first_drops(const Boundary& boundary) {
   if (!boundary.first_dropped) return "none";
-  if (*boundary.first_dropped == *boundary.last_first_dropped)
-    return offset(boundary.first_dropped);
-  return fmt::format("{} to {}", offset(boundary.first_dropped),
-                     offset(boundary.last_first_dropped));
+  if (*boundary.first_dropped == *boundary.last_first_dropped) return offset(boundary.first_dropped);
+  return fmt::format("{} to {}", offset(boundary.first_dropped), offset(boundary.last_first_dropped));
 }
 
 // Returns a line on how precisely the fault began, from the packet counters of the run's first fault.
@@ -84,8 +80,7 @@ bool as_expected(const PathRecord& path) {
 
 void add(Crossing& crossing, const PathRecord& path) {
   // On a blocked path, count the probes sent while it was blocked. A partition of only some traffic leaves that at 0.
-  const std::uint64_t sent =
-      path.expected_cut && path.sent_in_window > 0 ? path.sent_in_window : path.sent;
+  const std::uint64_t sent = path.expected_cut && path.sent_in_window > 0 ? path.sent_in_window : path.sent;
   ++crossing.paths;
   crossing.sent += sent;
   crossing.received += path.received;
@@ -103,8 +98,8 @@ Table::Cell crossing_cell(const std::string& stage, const Crossing& crossing) {
   if (crossing.paths == 0) return {stage, ""};
   if (crossing.wrong > 0) {
     return {stage,
-            fmt::format("{} on {} of {} paths, {}", crossing.leaks > 0 ? "LEAK" : "LOST",
-                        crossing.wrong, crossing.paths, counts),
+            fmt::format("{} on {} of {} paths, {}", crossing.leaks > 0 ? "LEAK" : "LOST", crossing.wrong,
+                        crossing.paths, counts),
             Style::kBad};
   }
   if (crossing.untested == crossing.paths) return {stage, "untested", Style::kWarning};
@@ -114,8 +109,7 @@ Table::Cell crossing_cell(const std::string& stage, const Crossing& crossing) {
                                 ? "blocked "
                                 : fmt::format("{} of {} blocked, ", crossing.cut, crossing.paths);
   if (crossing.untested == 0) return {stage, state + counts, Style::kGood};
-  return {stage,
-          fmt::format("{}{}, {} of {} untested", state, counts, crossing.untested, crossing.paths),
+  return {stage, fmt::format("{}{}, {} of {} untested", state, counts, crossing.untested, crossing.paths),
           Style::kWarning};
 }
 
@@ -176,8 +170,7 @@ std::string render_evidence(const RunReport& report) {
                {"Last pass", offset(boundary.last_passed)},
                {"First drop", first_drops(boundary)}});
   }
-  return report.heading(
-             "Partition counters: packets during each fault window; times from its start") +
+  return report.heading("Partition counters: packets during each fault window; times from its start") +
          table.render(report.width, report.color) + fault_start_line(report);
 }
 
@@ -207,8 +200,8 @@ std::string render_impairments(const RunReport& report) {
     keep_most(boundary.last, reported.last_impaired_mono_ns(), reported.until_mono_ns());
   }
   if (boundaries.empty()) return "";
-  const bool gray = std::ranges::any_of(
-      boundaries, [](const auto& boundary) { return boundary.second.connections > 0; });
+  const bool gray =
+      std::ranges::any_of(boundaries, [](const auto& boundary) { return boundary.second.connections > 0; });
   Table table;
   for (const auto& [key, boundary] : boundaries) {
     const double segments = static_cast<double>(boundary.segments);
@@ -222,16 +215,13 @@ std::string render_impairments(const RunReport& report) {
          boundary.silent == 0 ? Style::kPlain : Style::kWarning},
         {"Packets", boundary.packets, boundary.packets > 0 ? Style::kPlain : Style::kWarning},
         {"Segments per packet",
-         boundary.packets > 0
-             ? fmt::format("{:.2f}", segments / static_cast<double>(boundary.packets))
-             : "",
+         boundary.packets > 0 ? fmt::format("{:.2f}", segments / static_cast<double>(boundary.packets)) : "",
          Style::kPlain, Table::Align::kRight},
         {"Lost", boundary.lost},
         {"Duplicated", boundary.duplicated},
         {"Sent after end",
-         boundary.last_held
-             ? fmt::format("{}, to {}", boundary.held, signed_duration(*boundary.last_held))
-             : std::to_string(boundary.held),
+         boundary.last_held ? fmt::format("{}, to {}", boundary.held, signed_duration(*boundary.last_held))
+                            : std::to_string(boundary.held),
          Style::kPlain, Table::Align::kRight},
         {"First, last", boundary.first && boundary.last
                             ? fmt::format("{}, {}", offset(boundary.first), offset(boundary.last))
@@ -277,27 +267,25 @@ std::string render_dumps(const RunReport& report) {
       ++equal;
     } else {
       const bool left = !changes_between(node.dump_before, node.dump_after).left.empty();
-      differences.push_back(
-          {fmt::format("  {}: {}\n{}", node.name,
-                       left ? styled("zonequake left changes behind", Style::kBad, report.color)
-                            : styled("changed by other software", Style::kWarning, report.color),
-                       difference(node, report.color)),
-           node.name, left ? "left" : "changed"});
+      differences.push_back({fmt::format("  {}: {}\n{}", node.name,
+                                         left ? styled("zonequake left changes behind", Style::kBad, report.color)
+                                              : styled("changed by other software", Style::kWarning, report.color),
+                                         difference(node, report.color)),
+                             node.name, left ? "left" : "changed"});
     }
   }
   if (report.nodes.empty()) return "";
   std::string text = report.heading("Network configuration before and after the run");
   if (equal > 0) {
-    text += fmt::format("  {} on {} of {} nodes\n", styled("identical", Style::kGood, report.color),
-                        equal, with_agent);
+    text += fmt::format("  {} on {} of {} nodes\n", styled("identical", Style::kGood, report.color), equal, with_agent);
   }
   const Digest digest(report.nodes);
   for (const std::string& one : digest.texts(differences))
     text += one.ends_with('\n') ? one : fold(one + "\n", report.width);
   if (!missing.empty()) {
-    text += fold(fmt::format("  {} on: {}\n", styled("not captured", Style::kWarning, report.color),
-                             digest.list(missing)),
-                 report.width);
+    text +=
+        fold(fmt::format("  {} on: {}\n", styled("not captured", Style::kWarning, report.color), digest.list(missing)),
+             report.width);
   }
   return text;
 }

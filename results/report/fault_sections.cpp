@@ -30,8 +30,7 @@ std::string amount(const std::string& quantity, double value) {
 }
 
 std::string tolerance(const MeasurementRecord& one) {
-  if (is_share(one.quantity))
-    return fmt::format("{:.2f} .. {:.2f} %", one.low * 100, one.high * 100);
+  if (is_share(one.quantity)) return fmt::format("{:.2f} .. {:.2f} %", one.low * 100, one.high * 100);
   return fmt::format("{:.3f} .. {:.3f}", one.low, one.high);
 }
 
@@ -56,8 +55,7 @@ struct Requested {
 // Returns the deviation from the requested value, scaled so that 1 is the edge of the tolerance.
 double badness_of(const MeasurementRecord& one) {
   if (!one.measured) return 0;
-  const double room =
-      *one.measured < one.requested ? one.requested - one.low : one.high - one.requested;
+  const double room = *one.measured < one.requested ? one.requested - one.low : one.high - one.requested;
   const double off = std::abs(*one.measured - one.requested);
   return (one.within == "no" ? 1e6 : 0) + (room > 0 ? off / room : off);
 }
@@ -67,14 +65,12 @@ double badness_of(const MeasurementRecord& one) {
 std::string render_measurements(const RunReport& report) {
   if (report.measurements.empty()) return "";
   std::vector<std::string> stages;  // in the order of time
-  std::map<std::tuple<std::size_t, std::string, std::string, std::string, double>, Requested>
-      boundaries;
+  std::map<std::tuple<std::size_t, std::string, std::string, std::string, double>, Requested> boundaries;
   for (const MeasurementRecord& one : report.measurements) {
     auto stage = std::find(stages.begin(), stages.end(), one.stage);
     if (stage == stages.end()) stage = stages.insert(stages.end(), one.stage);
-    Requested& boundary =
-        boundaries[{static_cast<std::size_t>(stage - stages.begin()), report.group_of(one.from),
-                    report.group_of(one.to), one.quantity, one.requested}];
+    Requested& boundary = boundaries[{static_cast<std::size_t>(stage - stages.begin()), report.group_of(one.from),
+                                      report.group_of(one.to), one.quantity, one.requested}];
     ++boundary.pairs;
     if (one.within == "yes") ++boundary.within;
     if (const double badness = badness_of(one); badness > boundary.badness) {
@@ -92,32 +88,31 @@ std::string render_measurements(const RunReport& report) {
       untouched += boundary.pairs;
       continue;
     }
-    table.add({{"Stage", phase_of(stages[stage])},
-               {"From", from},
-               {"To", to},
-               {"Quantity", name_of(quantity)},
-               {"Requested", amount(quantity, requested), Style::kPlain, Align::kRight},
-               {"Measured", worst.measured ? amount(quantity, *worst.measured) : "no data",
-                Style::kPlain, Align::kRight},
-               {"Tolerance", tolerance(worst), Style::kPlain, Align::kRight},
-               {"Samples", worst.samples},
-               {"Within", some_of(boundary.within, boundary.pairs),
-                all                    ? Style::kGood
-                : worst.within == "no" ? Style::kBad
-                                       : Style::kWarning},
-               {"Worst pair", fmt::format("{} -> {}", worst.from, worst.to)}});
+    table.add(
+        {{"Stage", phase_of(stages[stage])},
+         {"From", from},
+         {"To", to},
+         {"Quantity", name_of(quantity)},
+         {"Requested", amount(quantity, requested), Style::kPlain, Align::kRight},
+         {"Measured", worst.measured ? amount(quantity, *worst.measured) : "no data", Style::kPlain, Align::kRight},
+         {"Tolerance", tolerance(worst), Style::kPlain, Align::kRight},
+         {"Samples", worst.samples},
+         {"Within", some_of(boundary.within, boundary.pairs),
+          all                    ? Style::kGood
+          : worst.within == "no" ? Style::kBad
+                                 : Style::kWarning},
+         {"Worst pair", fmt::format("{} -> {}", worst.from, worst.to)}});
   }
   std::string text =
       report.heading(
           "Requested and measured delay, loss and rate: the worst node pair between any two sides of a fault") +
       table.render(report.width, report.color);
   if (untouched > 0) {
-    text += hanging(
-        "  ",
-        fmt::format("{} of {} measurements were taken where no impairment was requested; all "
-                    "were within tolerance",
-                    untouched, report.measurements.size()),
-        report.width);
+    text += hanging("  ",
+                    fmt::format("{} of {} measurements were taken where no impairment was requested; all "
+                                "were within tolerance",
+                                untouched, report.measurements.size()),
+                    report.width);
   }
   return text;
 }
@@ -132,9 +127,8 @@ std::string render_queues(const RunReport& report) {
   std::map<std::tuple<BoundaryName, std::string, std::string>, Sum> queues;
   for (const QueueRecord& one : report.queues) {
     const zonequake::QueueEvidence& reported = one.reported;
-    Sum& sum =
-        queues[{boundary_name(report, one.node, reported.group(), one.egress()), one.requested,
-                reported.shaping_device() + (one.egress() ? ", egress" : ", ingress")}];
+    Sum& sum = queues[{boundary_name(report, one.node, reported.group(), one.egress()), one.requested,
+                       reported.shaping_device() + (one.egress() ? ", egress" : ", ingress")}];
     ++sum.nodes;
     sum.limit = std::max(sum.limit, reported.limit_packets());
     if (one.rate_bps > 0) sum.burst = std::max(sum.burst, reported.burst_bytes());
@@ -160,9 +154,8 @@ std::string render_queues(const RunReport& report) {
                {"Overflowed", sum.dropped, sum.dropped == 0 ? Style::kPlain : Style::kWarning},
                {"Discarded", sum.discarded}});
   }
-  std::string text =
-      report.heading("Delay queues: largest limit (packets) and burst (bytes); packet totals") +
-      table.render(report.width, report.color);
+  std::string text = report.heading("Delay queues: largest limit (packets) and burst (bytes); packet totals") +
+                     table.render(report.width, report.color);
   const auto balances = balance_queues(report.evidence, report.queues);
   std::uint64_t given = 0;
   std::vector<NodeMessage> unaccounted;
@@ -173,8 +166,7 @@ std::string render_queues(const RunReport& report) {
   for (const std::string& line : Digest(report.nodes).texts(unaccounted))
     text += "  " + styled(line, Style::kBad, report.color) + "\n";
   if (std::ranges::all_of(balances, &QueueBalance::balances) && !balances.empty()) {
-    text += hanging("  ", fmt::format("all {} enqueued packets are accounted for", given),
-                    report.width);
+    text += hanging("  ", fmt::format("all {} enqueued packets are accounted for", given), report.width);
   }
   return text;
 }
@@ -186,25 +178,21 @@ std::string render_processes(const RunReport& report) {
     const Nanos delay{one.done_mono_ns.value_or(0) - one.planned_mono_ns};
     // Steps that were not done, or much slower than the others, keep their own rows.
     const auto slowness = one.done_mono_ns ? delay / std::chrono::seconds(5) : -1;
-    return NodeMessage{
-        fmt::format("{} {} {}", one.target, one.error, one.output), one.node,
-        fmt::format("{} {} {}", one.step, one.planned_mono_ns / 1'000'000'000, slowness)};
+    return NodeMessage{fmt::format("{} {} {}", one.target, one.error, one.output), one.node,
+                       fmt::format("{} {} {}", one.step, one.planned_mono_ns / 1'000'000'000, slowness)};
   };
-  for (const ProcessRecord& one :
-       Digest(report.nodes).merge(report.processes, describe, &ProcessRecord::node)) {
+  for (const ProcessRecord& one : Digest(report.nodes).merge(report.processes, describe, &ProcessRecord::node)) {
     std::string result = one.error.empty() ? (one.done_mono_ns ? "done" : "not done") : one.error;
     if (!one.output.empty()) result += ": " + one.output;
-    table.add(
-        {{"Planned", report.instant(one.planned_mono_ns)},
-         {"Node", one.node},
-         {"Step", one.step},
-         {"Target", one.target},
-         {"By", one.by_agent ? "agent" : "controller"},
-         {"Began", report.instant_or_never(one.began_mono_ns)},
-         {"Done", report.instant_or_never(one.done_mono_ns)},
-         {"Processes", one.by_agent ? std::to_string(one.processes) : "", Style::kPlain,
-          Align::kRight},
-         {"Result", result, one.error.empty() && one.done_mono_ns ? Style::kPlain : Style::kBad}});
+    table.add({{"Planned", report.instant(one.planned_mono_ns)},
+               {"Node", one.node},
+               {"Step", one.step},
+               {"Target", one.target},
+               {"By", one.by_agent ? "agent" : "controller"},
+               {"Began", report.instant_or_never(one.began_mono_ns)},
+               {"Done", report.instant_or_never(one.done_mono_ns)},
+               {"Processes", one.by_agent ? std::to_string(one.processes) : "", Style::kPlain, Align::kRight},
+               {"Result", result, one.error.empty() && one.done_mono_ns ? Style::kPlain : Style::kBad}});
   }
   return report.heading("Process steps") + table.render(report.width, report.color);
 }
@@ -212,8 +200,7 @@ std::string render_processes(const RunReport& report) {
 std::string render_capabilities(const RunReport& report) {
   std::map<std::string, std::vector<std::string>> nodes_by_text;
   std::map<std::string, std::set<std::string>> shaping_devices;
-  for (const QueueRecord& queue : report.queues)
-    shaping_devices[queue.node].insert(queue.reported.shaping_device());
+  for (const QueueRecord& queue : report.queues) shaping_devices[queue.node].insert(queue.reported.shaping_device());
   std::vector<std::string> agentless;
   for (const NodeRecord& node : report.nodes) {
     if (node.agentless()) agentless.push_back(node.name);
@@ -227,8 +214,7 @@ std::string render_capabilities(const RunReport& report) {
     std::string text = fmt::format("has {}", fmt::join(present, ", "));
     if (!missing.empty()) text += fmt::format("; lacks {}", fmt::join(missing, ", "));
     if (!shaping_devices[node.name].empty()) {
-      text +=
-          fmt::format("; packets were queued by {}", fmt::join(shaping_devices[node.name], ", "));
+      text += fmt::format("; packets were queued by {}", fmt::join(shaping_devices[node.name], ", "));
     }
     nodes_by_text[text].push_back(node.name);
   }

@@ -76,16 +76,14 @@ struct InForce {
   // Adds one node's packet counters for one fault interval. `healed` is the time from which no fault was in force.
   void add(const NodeGroups& groups, const FaultEvidenceRecord& one, std::int64_t healed) {
     const zonequake::WindowEvidence& reported = one.reported;
-    const std::uint64_t count =
-        one.impairs() ? reported.impaired_packets() : reported.dropped_packets();
+    const std::uint64_t count = one.impairs() ? reported.impaired_packets() : reported.dropped_packets();
     nodes.insert(one.node);
     if (one.egress() || !groups.with_agents.contains(reported.group())) first.insert(one.node);
     if (count > 0) met.insert(one.node);
     std::uint32_t group = reported.group();
     if (const auto node = groups.of_node.find(one.node); node != groups.of_node.end()) {
       group = node->second;
-      boundaries.insert(one.egress() ? std::pair{group, reported.group()}
-                                     : std::pair{reported.group(), group});
+      boundaries.insert(one.egress() ? std::pair{group, reported.group()} : std::pair{reported.group(), group});
     }
     // Multicast and broadcast packets are counted separately from unicast under the same fault, so describe it once.
     std::string what = one.requested;
@@ -123,16 +121,14 @@ struct InForce {
   }
 
   [[nodiscard]] std::string on_nodes(const RunReport& report) const {
-    const auto agents = static_cast<std::size_t>(std::ranges::count_if(
-        report.nodes, [](const NodeRecord& node) { return !node.agentless(); }));
+    const auto agents = static_cast<std::size_t>(
+        std::ranges::count_if(report.nodes, [](const NodeRecord& node) { return !node.agentless(); }));
     const bool everywhere = agents > 1 && nodes.size() == agents;
-    const std::string all =
-        fmt::format("{}{}", everywhere ? "all " : "", plural(nodes.size(), "node"));
+    const std::string all = fmt::format("{}{}", everywhere ? "all " : "", plural(nodes.size(), "node"));
     // A receiver counts nothing if the senders have already dropped every packet.
-    const auto idle = static_cast<std::size_t>(
-        std::ranges::count_if(first, [&](const auto& node) { return !met.contains(node); }));
-    return idle == 0 || met.empty() ? all
-                                    : fmt::format("{} (proven on {})", all, nodes.size() - idle);
+    const auto idle =
+        static_cast<std::size_t>(std::ranges::count_if(first, [&](const auto& node) { return !met.contains(node); }));
+    return idle == 0 || met.empty() ? all : fmt::format("{} (proven on {})", all, nodes.size() - idle);
   }
 
   // Returns "was in force on 3 nodes for 20 s", or why that is not proven. Durations may differ between groups.
@@ -141,15 +137,13 @@ struct InForce {
     for (const auto& [boundary, spans] : windows) times.insert(lasted(spans));
     const Nanos shortest = *times.begin(), longest = *times.rbegin();
     const std::string_view more = report.run.is_cut_short() ? "at least " : "";
-    const std::string where =
-        longest - shortest < kSameTime
-            ? fmt::format("on {} for {}{}", on_nodes(report), more, rounded(longest))
-            : fmt::format("on {} for {}{} to {}, depending on the zones", on_nodes(report), more,
-                          rounded(shortest), rounded(longest));
+    const std::string where = longest - shortest < kSameTime
+                                  ? fmt::format("on {} for {}{}", on_nodes(report), more, rounded(longest))
+                                  : fmt::format("on {} for {}{} to {}, depending on the zones", on_nodes(report), more,
+                                                rounded(shortest), rounded(longest));
     if (packets > 0) return "was in force " + where;
-    return fmt::format(
-        "was injected {}, but {}", where,
-        passed > 0 ? "it affected no packets" : "no packet matched it, so it is not proven");
+    return fmt::format("was injected {}, but {}", where,
+                       passed > 0 ? "it affected no packets" : "no packet matched it, so it is not proven");
   }
 
  private:
@@ -188,17 +182,15 @@ struct InForce {
 };
 
 std::string describe_partition(const RunReport& report, const InForce& cut) {
-  const bool whole = std::ranges::all_of(cut.requested, [](const std::string& requested) {
-    return requested.empty() || requested == "drop";
-  });
-  const std::string text = fmt::format(
-      "The partition{}{} {}", cut.where(report),
-      whole ? "" : fmt::format(" ({})", fmt::join(cut.requested, ", ")), cut.proof(report));
+  const bool whole = std::ranges::all_of(
+      cut.requested, [](const std::string& requested) { return requested.empty() || requested == "drop"; });
+  const std::string text =
+      fmt::format("The partition{}{} {}", cut.where(report),
+                  whole ? "" : fmt::format(" ({})", fmt::join(cut.requested, ", ")), cut.proof(report));
   if (cut.packets + cut.passed == 0) return text + ".";
   // Give no number for the packets exempt from the partition, because both the sender and the receiver count each.
   return fmt::format("{}: {} packets dropped, {} passed{}.", text, grouped(cut.packets),
-                     cut.passed == 0 ? "none" : grouped(cut.passed),
-                     cut.exempt ? " apart from exempt traffic" : "");
+                     cut.passed == 0 ? "none" : grouped(cut.passed), cut.exempt ? " apart from exempt traffic" : "");
 }
 
 // Says whether the measurements during the fault match the request, and lists the requested quantities (such as "delay"
@@ -226,13 +218,11 @@ std::string describe_measurements(const RunReport& report, std::span<const Fault
   return text;
 }
 
-std::string describe_impairment(const RunReport& report, const InForce& impaired,
-                                std::span<const FaultProof> proofs) {
+std::string describe_impairment(const RunReport& report, const InForce& impaired, std::span<const FaultProof> proofs) {
   const std::size_t kinds = impaired.requested.size();
   std::string text =
-      fmt::format("{}{}{} {}", kinds == 1 ? *impaired.requested.begin() : "The impairment",
-                  impaired.where(report), kinds == 1 ? "" : fmt::format(" ({} settings)", kinds),
-                  impaired.proof(report));
+      fmt::format("{}{}{} {}", kinds == 1 ? *impaired.requested.begin() : "The impairment", impaired.where(report),
+                  kinds == 1 ? "" : fmt::format(" ({} settings)", kinds), impaired.proof(report));
   text.front() = absl::ascii_toupper(static_cast<unsigned char>(text.front()));
   if (impaired.packets == 0) return text + ".";
   return fmt::format("{}: {} packets matched{}", text, grouped(impaired.packets),
@@ -264,20 +254,17 @@ std::string describe_steps(const RunReport& report) {
 // installed, so a node without that record is untouched, unless the run's record is incomplete.
 bool touched_none(const RunReport& report) {
   return !report.run.is_cut_short() &&
-         std::ranges::all_of(report.nodes,
-                             [](const NodeRecord& node) { return node.dump_before.empty(); });
+         std::ranges::all_of(report.nodes, [](const NodeRecord& node) { return node.dump_before.empty(); });
 }
 
 // Returns "Not proven: kill in phase 'crash' [slow-stop]." for the faults with this status.
-std::string describe_unproven(std::span<const FaultProof> proofs, ProofStatus status,
-                              const char* what) {
+std::string describe_unproven(std::span<const FaultProof> proofs, ProofStatus status, const char* what) {
   constexpr std::size_t kNamed = 3;
   std::vector<std::string> names;
   for (const FaultProof& proof : proofs) {
     if (proof.status != status) continue;
     const std::vector<FindingCode> codes = proof.findings.codes();
-    add_once(names, codes.empty() ? proof.name()
-                                  : fmt::format("{} [{}]", proof.name(), to_string(codes.front())));
+    add_once(names, codes.empty() ? proof.name() : fmt::format("{} [{}]", proof.name(), to_string(codes.front())));
   }
   return names.empty() ? "" : fmt::format("{}: {}.", what, join_first(std::move(names), kNamed));
 }
@@ -342,13 +329,11 @@ std::string describe_injection(const RunReport& report, std::span<const FaultPro
   } else if (sentences.empty() && run.fault_mono_ns && run.verdict == RunVerdict::kInvalid) {
     sentences.emplace_back("No node reported whether the fault was injected.");
   } else if (sentences.empty()) {
-    sentences.emplace_back(run.verdict == RunVerdict::kPassed
-                               ? "No packets or processes were affected."
-                               : "No fault was injected.");
+    sentences.emplace_back(run.verdict == RunVerdict::kPassed ? "No packets or processes were affected."
+                                                              : "No fault was injected.");
   }
-  for (const std::string& doubts :
-       {describe_unproven(proofs, ProofStatus::kUnproven, "Not proven"),
-        describe_unproven(proofs, ProofStatus::kIncomplete, "Not fully checked")}) {
+  for (const std::string& doubts : {describe_unproven(proofs, ProofStatus::kUnproven, "Not proven"),
+                                    describe_unproven(proofs, ProofStatus::kIncomplete, "Not fully checked")}) {
     if (!doubts.empty()) sentences.push_back(doubts);
   }
   if (const auto early = std::ranges::find(report.events, EventKind::kEarlyEnd, &EventRecord::kind);
@@ -356,8 +341,7 @@ std::string describe_injection(const RunReport& report, std::span<const FaultPro
     sentences.push_back(fmt::format("Ended early: {}.", early->text));
   }
   if (run.is_cut_short()) {
-    sentences.push_back(
-        fmt::format("The record ends at {}.", report.instant(report.recorded_until_mono_ns)));
+    sentences.push_back(fmt::format("The record ends at {}.", report.instant(report.recorded_until_mono_ns)));
   }
   return fmt::format("{}", fmt::join(sentences, " "));
 }

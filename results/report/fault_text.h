@@ -11,8 +11,7 @@
 namespace zq {
 
 // Returns sentences on the packets and process steps, and on each fault that is not proven.
-[[nodiscard]] std::string describe_injection(const RunReport& report,
-                                             std::span<const FaultProof> proofs);
+[[nodiscard]] std::string describe_injection(const RunReport& report, std::span<const FaultProof> proofs);
 // Returns sentences on whether the nodes' network configuration was restored, and sets `restored` if that is known.
 [[nodiscard]] std::string describe_cleanup(const RunReport& report, std::optional<bool>& restored);
 

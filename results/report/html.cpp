@@ -55,15 +55,14 @@ std::vector<PathRecord> paths_by_zone(const RunReport& report) {
   std::map<std::tuple<std::size_t, Place, Place, bool, bool>, std::vector<const PathRecord*>> cells;
   for (const PathRecord& path : report.paths) {
     const std::size_t stage = stages.try_emplace(path.stage, stages.size()).first->second;
-    cells[{stage, places[path.from], places[path.to], path.expected_cut, path.received > 0}]
-        .push_back(&path);
+    cells[{stage, places[path.from], places[path.to], path.expected_cut, path.received > 0}].push_back(&path);
   }
   std::vector<PathRecord> sums;
   for (auto& [cell, paths] : cells) {
     std::ranges::sort(paths, {}, &PathRecord::rtt_p50_ns);
     PathRecord& sum = sums.emplace_back(*paths[paths.size() / 2]);
-    for (const auto counter : {&PathRecord::sent, &PathRecord::received,
-                               &PathRecord::sent_in_window, &PathRecord::received_in_window}) {
+    for (const auto counter :
+         {&PathRecord::sent, &PathRecord::received, &PathRecord::sent_in_window, &PathRecord::received_in_window}) {
       sum.*counter = 0;
       for (const PathRecord* path : paths) sum.*counter += path->*counter;
     }
@@ -86,8 +85,7 @@ void condense(const Digest& digest, RunReport& report, ReportModel& model) {
 // Returns whether the report draws this signal. Omitting the others removes most of a run's samples.
 bool is_drawn(const std::string& signal, bool impaired) {
   if (signal == "app.instances" || signal == "net.reachable") return false;
-  if (signal == "probe.latency_ms" || signal == "process.up" || signal == "process.restarts")
-    return false;
+  if (signal == "probe.latency_ms" || signal == "process.up" || signal == "process.restarts") return false;
   return impaired || (signal != "net.rtt_ms" && signal != "net.loss");
 }
 
@@ -102,8 +100,7 @@ json series_for_page(const Series& series, std::int64_t zero_ns) {
   for (const Segment& segment : series.segments) {
     const std::int64_t from = ms(segment.from);
     const std::int64_t last = ms(segment.last);
-    fmt::format_to(std::back_inserter(numbers), "{}{},{},", numbers.empty() ? "" : ",",
-                   from - before, last - from);
+    fmt::format_to(std::back_inserter(numbers), "{}{},{},", numbers.empty() ? "" : ",", from - before, last - from);
     if (!segment.value) {
       numbers += "null";
     } else if (*segment.value == std::round(*segment.value)) {
@@ -172,9 +169,8 @@ Result<json> report_document(const Store& store, RunId run) {
   if (const Digest digest(report.nodes); digest.is_large()) condense(digest, report, model);
   json document = run_document(report, model, /*texts=*/true);
   describe_dumps(document["nodes"]);
-  keep_only(document["nodes"],
-            {"name", "zone", "group", "roles", "addresses", "agentless", "dumps_taken",
-             "dumps_equal", "difference", "clock_uncertainty_ns"});
+  keep_only(document["nodes"], {"name", "zone", "group", "roles", "addresses", "agentless", "dumps_taken",
+                                "dumps_equal", "difference", "clock_uncertainty_ns"});
   for (const FaultEvidenceRecord& one : evidence) {
     document["evidence"].push_back({{"node", one.node},
                                     {"dropped_packets", one.reported.dropped_packets()},
@@ -183,14 +179,12 @@ Result<json> report_document(const Store& store, RunId run) {
   for (const char* key : {"queues", "measurements", "processes"}) document.erase(key);
   document["run"].erase("controller");
   if (json& plan = document["plan"]; plan.is_object()) {
-    for (const char* key : {"address_map", "faults", "systems", "path_targets", "environment"})
-      plan.erase(key);
+    for (const char* key : {"address_map", "faults", "systems", "path_targets", "environment"}) plan.erase(key);
   }
   hide_machine_paths(document);
 
   const json& header = document["run"];
-  const json& zero =
-      header[header["fault_mono_ns"].is_null() ? "started_mono_ns" : "fault_mono_ns"];
+  const json& zero = header[header["fault_mono_ns"].is_null() ? "started_mono_ns" : "fault_mono_ns"];
   const bool impaired = std::ranges::any_of(evidence, &FaultEvidenceRecord::impairs);
   json& drawn = document["series"] = json::array();
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));

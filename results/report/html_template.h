@@ -9,7 +9,6 @@ namespace zq {
 extern const std::string_view kReportHtml, kSiteHtml, kHistoryHtml;
 
 // Returns the page with the first `placeholder`, which must exist, replaced by `markup`.
-[[nodiscard]] std::string fill_page(std::string_view page, std::string_view placeholder,
-                                    std::string_view markup);
+[[nodiscard]] std::string fill_page(std::string_view page, std::string_view placeholder, std::string_view markup);
 
 }  // namespace zq

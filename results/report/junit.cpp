@@ -26,10 +26,9 @@ std::string unique_name(const std::string& name, std::set<std::string>* taken) {
 }
 
 std::string test_case(const std::string& place, std::string_view name, const std::string& content) {
-  const std::string begin = fmt::format(R"(    <testcase classname="{}" name="{}")",
-                                        escape_markup(place), escape_markup(name));
-  return content.empty() ? begin + "/>\n"
-                         : fmt::format("{}>\n      {}\n    </testcase>\n", begin, content);
+  const std::string begin =
+      fmt::format(R"(    <testcase classname="{}" name="{}")", escape_markup(place), escape_markup(name));
+  return content.empty() ? begin + "/>\n" : fmt::format("{}>\n      {}\n    </testcase>\n", begin, content);
 }
 
 // Counts an inconclusive expectation and returns its XML element name. CI servers show `skipped` as green, so it is
@@ -46,9 +45,8 @@ std::string outcome_of(const RunRecord& run, const ExpectationResult& result, Co
   std::string measured = display.measured;
   if (!display.bound.empty()) measured += (measured.empty() ? "" : ", ") + display.bound;
   const auto outcome = [&](std::string_view element) {
-    return fmt::format(R"(<{0} type="{1}" message="{2}">{3}</{0}>)", element,
-                       escape_markup(verdict.code), escape_markup(measured),
-                       escape_markup(verdict.evidence));
+    return fmt::format(R"(<{0} type="{1}" message="{2}">{3}</{0}>)", element, escape_markup(verdict.code),
+                       escape_markup(measured), escape_markup(verdict.evidence));
   };
   ++counts.tests;
   if (display.mark == "FAIL") {
@@ -56,18 +54,16 @@ std::string outcome_of(const RunRecord& run, const ExpectationResult& result, Co
     return outcome("failure");
   }
   if (display.mark == "?") return outcome(count_open(run, counts));
-  return fmt::format("<system-out>{}: {}</system-out>", escape_markup(measured),
-                     escape_markup(verdict.evidence));
+  return fmt::format("<system-out>{}: {}</system-out>", escape_markup(measured), escape_markup(verdict.evidence));
 }
 
-std::string suite(const std::string& name, const Counts& counts, Nanos took,
-                  std::int64_t began_wall_ns, const std::string& properties,
-                  const std::string& cases) {
+std::string suite(const std::string& name, const Counts& counts, Nanos took, std::int64_t began_wall_ns,
+                  const std::string& properties, const std::string& cases) {
   return fmt::format(
       "  <testsuite name=\"{}\" tests=\"{}\" failures=\"{}\" errors=\"{}\" skipped=\"{}\" "
       "time=\"{:.3f}\" timestamp=\"{}\">\n    <properties>\n{}    </properties>\n{}  </testsuite>\n",
-      escape_markup(name), counts.tests, counts.failures, counts.errors, counts.skipped,
-      to_seconds(took), format_wall(began_wall_ns).substr(0, 19), properties, cases);
+      escape_markup(name), counts.tests, counts.failures, counts.errors, counts.skipped, to_seconds(took),
+      format_wall(began_wall_ns).substr(0, 19), properties, cases);
 }
 
 }  // namespace
@@ -76,41 +72,36 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
   const RunRecord& run = report.run;
   const ReportModel model = make_report_model(report);
   const std::string experiment = std::filesystem::path(run.experiment_path).stem().string();
-  const std::string place =
-      unique_name(fmt::format("{}.{}", run.cluster_name, experiment), classes);
-  const std::string type =
-      model.codes.empty() ? std::string(to_string(run.verdict)) : model.codes.front();
+  const std::string place = unique_name(fmt::format("{}.{}", run.cluster_name, experiment), classes);
+  const std::string type = model.codes.empty() ? std::string(to_string(run.verdict)) : model.codes.front();
   const std::string faults = escape_markup(model.fault_summary());
   Counts counts{.tests = 1};
   std::string content;
   if (says_something(run.verdict)) {
     if (!model.reason.empty()) {
-      content = fmt::format(R"(<{} type="{}" message="{}"/>)", count_open(run, counts), type,
-                            escape_markup(model.reason));
+      content =
+          fmt::format(R"(<{} type="{}" message="{}"/>)", count_open(run, counts), type, escape_markup(model.reason));
     }
     content += fmt::format("<system-out>{}</system-out>", faults);
   } else {
     ++counts.errors;
-    content = fmt::format(R"(<error type="{}" message="{}">{}</error>)", type,
-                          escape_markup(model.reason), faults);
+    content = fmt::format(R"(<error type="{}" message="{}">{}</error>)", type, escape_markup(model.reason), faults);
   }
   std::set<std::string> names;
-  std::string cases =
-      test_case(place, unique_name("the fault was injected and healed", &names), content);
+  std::string cases = test_case(place, unique_name("the fault was injected and healed", &names), content);
   for (const ExpectationResult& one : model.expectations) {
     cases += test_case(place, unique_name(one.display.title, &names), outcome_of(run, one, counts));
   }
   std::string properties;
   const auto property = [&](std::string_view name, std::string_view value) {
-    properties += fmt::format("      <property name=\"{}\" value=\"{}\"/>\n", escape_markup(name),
-                              escape_markup(value));
+    properties +=
+        fmt::format("      <property name=\"{}\" value=\"{}\"/>\n", escape_markup(name), escape_markup(value));
   };
   property("run", std::to_string(run.id));
   property("verdict", to_string(run.verdict));
   for (const std::string& code : model.codes) property("finding", code);
   for (const std::string& remark : model.remarks) property("remark", remark);
-  for (const FaultProof& proof : model.proofs)
-    property("proof " + proof.name(), to_string(proof.status));
+  for (const FaultProof& proof : model.proofs) property("proof " + proof.name(), to_string(proof.status));
   for (const InvariantViolation& one : model.invariants.violations) {
     property(fmt::format("violation {}", to_string(one.code)), one.full_text());
   }
@@ -126,8 +117,7 @@ std::string junit_suite(const Error& error, std::set<std::string>* classes) {
   const std::string name = unique_name("zonequake", classes);
   return suite(name, {.tests = 1, .errors = 1}, {}, wall_now_ns(), "",
                test_case(name, "all requested experiments ran",
-                         fmt::format(R"(<error type="error" message="{}"/>)",
-                                     escape_markup(error.message))));
+                         fmt::format(R"(<error type="error" message="{}"/>)", escape_markup(error.message))));
 }
 
 std::string junit_comparison(RunVerdict verdict, const std::string& text) {
@@ -136,17 +126,16 @@ std::string junit_comparison(RunVerdict verdict, const std::string& text) {
   if (verdict != RunVerdict::kPassed) {
     const bool failed = verdict == RunVerdict::kFailed;
     ++(failed ? counts.failures : counts.errors);
-    content = fmt::format(R"(<{0} type="{1}" message="comparison {1}">{2}</{0}>)",
-                          failed ? "failure" : "error", to_string(verdict), escape_markup(text));
+    content = fmt::format(R"(<{0} type="{1}" message="comparison {1}">{2}</{0}>)", failed ? "failure" : "error",
+                          to_string(verdict), escape_markup(text));
   }
   return suite("comparison", counts, {}, wall_now_ns(), "",
                test_case("comparison", "the variants were compared", content));
 }
 
 std::string junit_document(std::span<const std::string> suites) {
-  return fmt::format(
-      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"zonequake\">\n{}</testsuites>\n",
-      fmt::join(suites, ""));
+  return fmt::format("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"zonequake\">\n{}</testsuites>\n",
+                     fmt::join(suites, ""));
 }
 
 }  // namespace zq

@@ -14,8 +14,7 @@ namespace zq {
 // the run failed anyway. The `type` attribute is the code. CI servers keep one test case per class and name, so a class
 // that is already in `classes` gets the suffix "-2", "-3" and so on, and is added to the set. Names are stable between
 // invocations.
-[[nodiscard]] std::string junit_suite(const RunReport& report,
-                                      std::set<std::string>* classes = nullptr);
+[[nodiscard]] std::string junit_suite(const RunReport& report, std::set<std::string>* classes = nullptr);
 // Returns a <testsuite> with an <error> for an error that ended a command.
 [[nodiscard]] std::string junit_suite(const Error& error, std::set<std::string>* classes = nullptr);
 // Returns a <testsuite> for a comparison. Unless it passed, `text` is in a <failure> or, if inconclusive, an <error>.

@@ -30,8 +30,8 @@ std::string_view icon_of(RunVerdict verdict) {
 }
 
 std::string row(const VerdictDisplay& display) {
-  return fmt::format("| {} | {} | {} | {} |\n", icon_of(display.mark), plain(display.title),
-                     plain(display.measured), plain(display.bound));
+  return fmt::format("| {} | {} | {} | {} |\n", icon_of(display.mark), plain(display.title), plain(display.measured),
+                     plain(display.bound));
 }
 
 }  // namespace
@@ -39,9 +39,8 @@ std::string row(const VerdictDisplay& display) {
 std::string render_markdown(const RunReport& report) {
   constexpr std::string_view kHead = "| | expectation | measured | bound |\n|---|---|---|---|\n";
   const RunRecord& run = report.run;
-  std::string text =
-      fmt::format("### {} {}: {}{}\n\n", icon_of(run.verdict), verdict_word(run), plain(run.title),
-                  run.caveat.empty() ? "" : fmt::format(" ({})", run.caveat));
+  std::string text = fmt::format("### {} {}: {}{}\n\n", icon_of(run.verdict), verdict_word(run), plain(run.title),
+                                 run.caveat.empty() ? "" : fmt::format(" ({})", run.caveat));
   const ReportModel model = make_report_model(report);
   if (!model.reason.empty()) {
     text += plain(model.reason);
@@ -65,9 +64,8 @@ std::string render_markdown(const RunReport& report) {
     text += fmt::format("⚠️ {} `{}`\n\n", plain(one.full_text()), to_string(one.code));
   }
   if (!model.alerts.rules.empty()) text += plain(model.alerts.summary) + "\n\n";
-  text +=
-      fmt::format("{} On {}{}, run {}.\n", plain(model.fault_summary()), plain(run.cluster_name),
-                  model.versions.empty() ? "" : " (" + plain(model.versions) + ")", run.id);
+  text += fmt::format("{} On {}{}, run {}.\n", plain(model.fault_summary()), plain(run.cluster_name),
+                      model.versions.empty() ? "" : " (" + plain(model.versions) + ")", run.id);
   if (held_count > 0) {
     text += fmt::format("\n<details><summary>{} held</summary>\n\n{}{}\n</details>\n",
                         plural(held_count, "expectation"), kHead, held);

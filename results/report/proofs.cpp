@@ -55,9 +55,8 @@ std::vector<const ProcessRecord*> steps_of(const RunReport& report, const FaultP
     if (!nodes.contains(step.node)) continue;
     if (step.planned_mono_ns < fault.from_mono_ns - kClockSlackNs) {
       earlier[step.node] = &step;
-    } else if (!step.undoes() &&
-               step.planned_mono_ns < std::max(fault.until_mono_ns - kClockSlackNs,
-                                               fault.from_mono_ns + kClockSlackNs)) {
+    } else if (!step.undoes() && step.planned_mono_ns < std::max(fault.until_mono_ns - kClockSlackNs,
+                                                                 fault.from_mono_ns + kClockSlackNs)) {
       steps.push_back(&step);
       injected.insert(step.node);
     }
@@ -79,8 +78,7 @@ bool counts_against(const RunReport& report, const RunFinding& finding, const Fa
     return finding.phase == fault.phase && finding.fault == fault.index;
   }
   // Ignore another node's finding only if it is about processes: packets are also dropped on the faulted nodes' peers.
-  if (type.subject == FindingSubject::kProcesses && !finding.node.empty() &&
-      !nodes.contains(finding.node)) {
+  if (type.subject == FindingSubject::kProcesses && !finding.node.empty() && !nodes.contains(finding.node)) {
     return false;
   }
   const auto phase = std::ranges::find(report.phases, finding.phase, &PhaseRecord::name);
@@ -116,21 +114,18 @@ ProofStatus status_of(const RunReport& report, const FaultProof& fault) {
   const RunRecord& run = report.run;
   if (run.goes_on()) return ProofStatus::kPending;
   if (fault.findings.has(FindingEffect::kInvalid) || fault.findings.has(FindingEffect::kUnproven) ||
-      (fault.packets && !counters_show(report, fault)) ||
-      (fault.processes && !steps_show(steps_of(report, fault)))) {
+      (fault.packets && !counters_show(report, fault)) || (fault.processes && !steps_show(steps_of(report, fault)))) {
     return ProofStatus::kUnproven;
   }
   // Hooks' effects (`witness` commands) and each direction's packet counters are checked only if a run reaches its end.
   const bool was_checked = !run.end_cause && !run.is_cut_short();
-  return was_checked && fault.findings.all().empty() ? ProofStatus::kProven
-                                                     : ProofStatus::kIncomplete;
+  return was_checked && fault.findings.all().empty() ? ProofStatus::kProven : ProofStatus::kIncomplete;
 }
 
 }  // namespace
 
 std::string_view to_string(ProofStatus status) {
-  static constexpr std::string_view kNames[] = {"proven", "incomplete", "unproven", "pending",
-                                                "not-injected"};
+  static constexpr std::string_view kNames[] = {"proven", "incomplete", "unproven", "pending", "not-injected"};
   return kNames[static_cast<std::size_t>(status)];
 }
 
@@ -147,8 +142,7 @@ std::vector<FaultProof> prove_faults(const RunReport& report) {
     if (fault.from_mono_ns >= healed) continue;
     fault.until_mono_ns = std::min(fault.until_mono_ns, healed);
     std::int64_t since = fault.from_mono_ns;
-    for (const ProcessRecord* step : steps_of(report, fault))
-      since = std::min(since, step->planned_mono_ns);
+    for (const ProcessRecord* step : steps_of(report, fault)) since = std::min(since, step->planned_mono_ns);
     const std::set<std::string_view> nodes(fault.nodes.begin(), fault.nodes.end());
     for (const RunFinding& finding : findings.all()) {
       if (counts_against(report, finding, fault, nodes, since)) fault.findings.add(finding);

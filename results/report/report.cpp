@@ -46,8 +46,7 @@ std::string observed(const VerdictRecord& verdict) {
   if (verdict.measured) text += ": " + quantity(*verdict.measured, verdict.unit);
   if (verdict.bound) text += " (bound " + quantity(*verdict.bound, verdict.unit) + ")";
   if (verdict.margin) {
-    text += (*verdict.margin > 0 ? ", margin +" : ", margin ") +
-            quantity(*verdict.margin, verdict.unit);
+    text += (*verdict.margin > 0 ? ", margin +" : ", margin ") + quantity(*verdict.margin, verdict.unit);
   }
   return text;
 }
@@ -60,8 +59,8 @@ std::string took(const RunRecord& run) {
 std::string render_title(const RunReport& report) {
   const RunRecord& run = report.run;
   return hanging("",
-                 fmt::format("Run {}, {}: {}{}", run.id, verdict_word(run),
-                             run.caveat.empty() ? "" : run.caveat + ", ", run.title),
+                 fmt::format("Run {}, {}: {}{}", run.id, verdict_word(run), run.caveat.empty() ? "" : run.caveat + ", ",
+                             run.title),
                  report.width);
 }
 
@@ -74,19 +73,16 @@ std::string render_setup(const RunReport& report) {
   if (!report.verdicts.empty()) {
     text += field(report, "judged by", fmt::format("rules {}", report.verdicts.front().rules));
   }
-  const auto judged =
-      std::find_if(report.events.rbegin(), report.events.rend(),
-                   [](const EventRecord& event) { return event.kind == EventKind::kJudged; });
+  const auto judged = std::find_if(report.events.rbegin(), report.events.rend(),
+                                   [](const EventRecord& event) { return event.kind == EventKind::kJudged; });
   if (judged != report.events.rend()) text += field(report, "", judged->full_text());
   text +=
       field(report, "cluster",
-            run.cluster_path.empty() ? run.cluster_name
-                                     : fmt::format("{} ({})", run.cluster_name, run.cluster_path));
+            run.cluster_path.empty() ? run.cluster_name : fmt::format("{} ({})", run.cluster_name, run.cluster_path));
   text += field(report, "experiment", run.experiment_path);
   const std::string lasted = took(run);
   text += field(report, "started",
-                fmt::format("{}{}", format_wall(run.started_wall_ns),
-                            lasted.empty() ? "" : ", took " + lasted));
+                fmt::format("{}{}", format_wall(run.started_wall_ns), lasted.empty() ? "" : ", took " + lasted));
   if (run.fault_mono_ns) {
     text += field(report, "fault at",
                   fmt::format("T = start {}; node clocks are accurate to {}",
@@ -111,31 +107,25 @@ std::string render_verdicts(const RunReport& report) {
   for (const VerdictRecord& verdict : report.verdicts) {
     const VerdictDisplay display = describe_verdict(report, verdict);
     const std::string below(6, ' ');  // the width of a mark such as "FAIL", plus a gap
-    text += std::string(4 - display.mark.size(), ' ') +
-            styled(display.mark, display.style, report.color) + "  ";
+    text += std::string(4 - display.mark.size(), ' ') + styled(display.mark, display.style, report.color) + "  ";
     text += hanging(below, display.title, report.width).substr(below.size());
-    if (!verdict.quote.empty())
-      text += hanging(below, fmt::format("“{}”", verdict.quote), report.width);
-    text += hanging(below, fmt::format("{}: {}", verdict.expectation, verdict.definition),
-                    report.width);
+    if (!verdict.quote.empty()) text += hanging(below, fmt::format("“{}”", verdict.quote), report.width);
+    text += hanging(below, fmt::format("{}: {}", verdict.expectation, verdict.definition), report.width);
     text += hanging(below,
                     fmt::format("{}: {}{}", observed(verdict), verdict.evidence,
                                 verdict.code.empty() ? "" : " [" + verdict.code + "]"),
                     report.width);
   }
-  const std::vector<InvariantViolation> violations =
-      merged_violations(report, make_report_model(report));
+  const std::vector<InvariantViolation> violations = merged_violations(report, make_report_model(report));
   if (!violations.empty()) text += report.heading("Violated invariants");
   for (const InvariantViolation& one : violations) {
-    text += hanging("   !  ", fmt::format("{} [{}]", one.full_text(), to_string(one.code)),
-                    report.width);
+    text += hanging("   !  ", fmt::format("{} [{}]", one.full_text(), to_string(one.code)), report.width);
     for (const Operation& operation : one.witness) {
       text += hanging(
           "        ",
           fmt::format("{} to {} (±{}) on {}: {}, {}", report.instant(operation.start_mono_ns),
-                      report.instant_or_never(operation.end_mono_ns),
-                      format_duration(Nanos{operation.uncertainty_ns}), operation.node,
-                      history::describe(operation), to_string(operation.outcome)),
+                      report.instant_or_never(operation.end_mono_ns), format_duration(Nanos{operation.uncertainty_ns}),
+                      operation.node, history::describe(operation), to_string(operation.outcome)),
           report.width);
     }
   }
@@ -149,18 +139,15 @@ std::string render_phases(const RunReport& report) {
   const bool is_replaced = has_event(report.events, EventKind::kEarlyEnd);
   for (const PhaseRecord& phase : report.phases) {
     const bool whole = phase.from_mono_ns && phase.until_mono_ns;
-    table.add(
-        {{"Phase", phase.name},
-         {is_replaced ? "Revised plan" : "Planned",
-          fmt::format("{} to {}", around_fault(phase.planned_from_ns),
-                      around_fault(phase.planned_until_ns))},
-         {"Actual",
-          phase.from_mono_ns ? fmt::format("{} to {}", report.instant_or_never(phase.from_mono_ns),
-                                           report.instant_or_never(phase.until_mono_ns))
-                             : "not reached",
-          whole ? Style::kPlain : Style::kWarning},
-         {"Lasted",
-          whole ? format_duration(Nanos{*phase.until_mono_ns - *phase.from_mono_ns}) : ""}});
+    table.add({{"Phase", phase.name},
+               {is_replaced ? "Revised plan" : "Planned",
+                fmt::format("{} to {}", around_fault(phase.planned_from_ns), around_fault(phase.planned_until_ns))},
+               {"Actual",
+                phase.from_mono_ns ? fmt::format("{} to {}", report.instant_or_never(phase.from_mono_ns),
+                                                 report.instant_or_never(phase.until_mono_ns))
+                                   : "not reached",
+                whole ? Style::kPlain : Style::kWarning},
+               {"Lasted", whole ? format_duration(Nanos{*phase.until_mono_ns - *phase.from_mono_ns}) : ""}});
   }
   return report.heading("Phases") + table.render(report.width, report.color);
 }
@@ -180,8 +167,7 @@ std::string render_events(const RunReport& report) {
         {{"When", report.instant(event.at_mono_ns)},
          {"Kind", std::string(to_string(event.kind)), violation ? Style::kBad : Style::kPlain},
          {"Node", event.node},
-         {"Message", event.code ? fmt::format("{} [{}]", event.text, to_string(*event.code))
-                                : event.full_text()}});
+         {"Message", event.code ? fmt::format("{} [{}]", event.text, to_string(*event.code)) : event.full_text()}});
   }
   std::string title = "Events";
   if (skipped > 0) {
@@ -224,8 +210,7 @@ std::string render_section(const RunReport& report, Section section) {
 }  // namespace
 
 bool says_something(RunVerdict verdict) {
-  return verdict == RunVerdict::kPassed || verdict == RunVerdict::kFailed ||
-         verdict == RunVerdict::kInconclusive;
+  return verdict == RunVerdict::kPassed || verdict == RunVerdict::kFailed || verdict == RunVerdict::kInconclusive;
 }
 
 Style style_of(RunVerdict verdict) {
@@ -268,15 +253,14 @@ std::string render_runs(std::span<const RunRecord> runs, bool color, std::size_t
   for (std::size_t columns = kRunColumns; columns >= kRunColumnsThatMatter; --columns) {
     table = Table();
     for (const RunRecord& run : runs) {
-      std::vector<Table::Cell> row{
-          {"Run", run.id},
-          {"Started", format_wall(run.started_wall_ns).substr(0, 19) + "Z"},
-          {"Took", took(run)},
-          {"Verdict", std::string(verdict_word(run)), style_of(run.verdict)},
-          {"Caveat", run.caveat},
-          {"Title", run.title},
-          {"Cluster", run.cluster_name},
-          {"Labels", join_map(run.labels, "=")}};
+      std::vector<Table::Cell> row{{"Run", run.id},
+                                   {"Started", format_wall(run.started_wall_ns).substr(0, 19) + "Z"},
+                                   {"Took", took(run)},
+                                   {"Verdict", std::string(verdict_word(run)), style_of(run.verdict)},
+                                   {"Caveat", run.caveat},
+                                   {"Title", run.title},
+                                   {"Cluster", run.cluster_name},
+                                   {"Labels", join_map(run.labels, "=")}};
       row.erase(row.begin() + static_cast<std::ptrdiff_t>(columns), row.end());
       table.add(std::move(row));
     }

@@ -29,8 +29,7 @@ Result<std::string> render_run(const Store& store, RunId run, const std::set<Sec
                                const Invocation& invocation, bool color, std::size_t width = 0);
 
 // Renders a table with a row per run. The cluster and label columns are omitted if space is short.
-[[nodiscard]] std::string render_runs(std::span<const RunRecord> runs, bool color,
-                                      std::size_t width = 0);
+[[nodiscard]] std::string render_runs(std::span<const RunRecord> runs, bool color, std::size_t width = 0);
 
 [[nodiscard]] Style style_of(RunVerdict verdict);
 // Returns the run's verdict as text, or "unfinished" in a backup that was made while the run was in progress.

@@ -18,15 +18,14 @@ namespace zq {
 namespace {
 
 std::size_t count_of(const ReportModel& model, VerdictKind kind) {
-  return static_cast<std::size_t>(std::ranges::count(
-      model.expectations, to_string(kind), [](const auto& one) { return one.record.verdict; }));
+  return static_cast<std::size_t>(
+      std::ranges::count(model.expectations, to_string(kind), [](const auto& one) { return one.record.verdict; }));
 }
 
 std::string score_of(const RunReport& report, const ReportModel& model) {
   const RunRecord& run = report.run;
   if (run.goes_on()) return "the run is still in progress";
-  if (run.verdict == RunVerdict::kInvalid)
-    return "the run is invalid, so the expectations were not judged";
+  if (run.verdict == RunVerdict::kInvalid) return "the run is invalid, so the expectations were not judged";
   const std::size_t all = report.verdicts.size() - count_of(model, VerdictKind::kFound);
   std::vector<std::string> parts;
   const auto add = [&](VerdictKind kind, const char* what) {
@@ -50,9 +49,8 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
   std::vector<std::string> remarks;
   for (const auto& [record, display] : model.expectations) {
     if (record.verdict != to_string(VerdictKind::kKnownDeviation)) continue;
-    remarks.push_back(fmt::format("KNOWN DEVIATION{}{}: '{}' did not hold",
-                                  record.deviation.empty() ? "" : " ", record.deviation,
-                                  display.title));
+    remarks.push_back(fmt::format("KNOWN DEVIATION{}{}: '{}' did not hold", record.deviation.empty() ? "" : " ",
+                                  record.deviation, display.title));
   }
   for (const RunFinding& finding : Digest(report.nodes).merge(model.findings)) {
     if (finding.effect() != FindingEffect::kNote) continue;
@@ -64,9 +62,9 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
         "`run --resume` do not count it [short-of-cpu]");
   }
   if (!report.verdicts.empty() && report.verdicts.front().rules != kJudgeRules) {
-    remarks.push_back(fmt::format(
-        "Judged by version {} of zonequake's evaluation rules; `zonequake judge` applies version {}",
-        report.verdicts.front().rules, kJudgeRules));
+    remarks.push_back(
+        fmt::format("Judged by version {} of zonequake's evaluation rules; `zonequake judge` applies version {}",
+                    report.verdicts.front().rules, kJudgeRules));
   }
   const auto judged = std::find_if(report.events.rbegin(), report.events.rend(),
                                    [](const auto& one) { return one.kind == EventKind::kJudged; });
@@ -88,9 +86,7 @@ nlohmann::json finding_list(const Findings& findings) {
 
 }  // namespace
 
-std::string ReportModel::fault_summary() const {
-  return cleanup.empty() ? injected : injected + " " + cleanup;
-}
+std::string ReportModel::fault_summary() const { return cleanup.empty() ? injected : injected + " " + cleanup; }
 
 ReportModel make_report_model(const RunReport& report) {
   const RunRecord& run = report.run;
@@ -101,8 +97,7 @@ ReportModel make_report_model(const RunReport& report) {
   model.cleanup = describe_cleanup(report, model.restored);
   model.alerts = find_alerts(report, model.proofs);
   // Violations of an invalid run may have the same cause that made it invalid.
-  if (run.verdict != RunVerdict::kInvalid)
-    model.invariants = check_invariants(report, model.proofs);
+  if (run.verdict != RunVerdict::kInvalid) model.invariants = check_invariants(report, model.proofs);
 
   const bool was_ended = run.verdict == RunVerdict::kAborted || run.is_cut_short();
   for (const VerdictRecord& verdict : report.verdicts) {
@@ -133,8 +128,7 @@ ReportModel make_report_model(const RunReport& report) {
   return model;
 }
 
-std::vector<InvariantViolation> merged_violations(const RunReport& report,
-                                                  const ReportModel& model) {
+std::vector<InvariantViolation> merged_violations(const RunReport& report, const ReportModel& model) {
   return Digest(report.nodes).merge(model.invariants.violations, [](const InvariantViolation& one) {
     return NodeMessage{one.text, one.node, fmt::format("{} {}", to_string(one.code), one.system)};
   });

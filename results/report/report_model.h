@@ -49,8 +49,7 @@ struct ReportModel {
 // Builds the model of a recorded run. It has no side effects.
 [[nodiscard]] ReportModel make_report_model(const RunReport& report);
 // These merge the violations, and the events of one phase, that many nodes of a large cluster repeat; see Digest.
-[[nodiscard]] std::vector<InvariantViolation> merged_violations(const RunReport& report,
-                                                                const ReportModel& model);
+[[nodiscard]] std::vector<InvariantViolation> merged_violations(const RunReport& report, const ReportModel& model);
 [[nodiscard]] std::vector<EventRecord> merged_events(const RunReport& report);
 // Returns the key "report" of results/run.schema.json.
 [[nodiscard]] nlohmann::json model_json(const ReportModel& model);

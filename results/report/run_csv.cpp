@@ -19,8 +19,7 @@ constexpr std::string_view kInstant = "_mono_ns";  // suffix of the columns that
 
 // Returns whether a spreadsheet would execute the cell. Texts may be untrusted, so such a cell gets an apostrophe.
 bool looks_like_formula(std::string_view text) {
-  return text.find_first_of("=+-@\t") == 0 &&
-         text.find_first_not_of("0123456789.e+-") != std::string_view::npos;
+  return text.find_first_of("=+-@\t") == 0 && text.find_first_not_of("0123456789.e+-") != std::string_view::npos;
 }
 
 class Csv {
@@ -88,22 +87,19 @@ std::string table_csv(const RunRecord& run, const std::vector<Record>& records) 
     name.remove_suffix(kInstant.size());
     csv.add_instant_names(name);
   };
-  std::apply([&](const auto&... column) { (add_name(column.name), ...); },
-             RecordTable<Record>::kColumns);
+  std::apply([&](const auto&... column) { (add_name(column.name), ...); }, RecordTable<Record>::kColumns);
   csv.end_row();
   for (const Record& record : records) {
     csv.add(run.id);
     const auto add_value = [&](const auto& column) {
       const auto& value = record.*column.member;
       using Value = std::remove_cvref_t<decltype(value)>;
-      if constexpr (std::is_same_v<Value, std::int64_t> ||
-                    std::is_same_v<Value, std::optional<std::int64_t>>) {
+      if constexpr (std::is_same_v<Value, std::int64_t> || std::is_same_v<Value, std::optional<std::int64_t>>) {
         if (column.name.ends_with(kInstant)) return csv.add_instant(value);
       }
       csv.add(value);
     };
-    std::apply([&](const auto&... column) { (add_value(column), ...); },
-               RecordTable<Record>::kColumns);
+    std::apply([&](const auto&... column) { (add_value(column), ...); }, RecordTable<Record>::kColumns);
     csv.end_row();
   }
   return csv.take();

@@ -42,8 +42,7 @@ void add_column(json& object, const Record& record, const Column<Record, Value>&
 template <class Record>
 json record_json(const Record& record) {
   json object = json::object();
-  std::apply([&](const auto&... column) { (add_column(object, record, column), ...); },
-             RecordTable<Record>::kColumns);
+  std::apply([&](const auto&... column) { (add_column(object, record, column), ...); }, RecordTable<Record>::kColumns);
   return object;
 }
 
@@ -108,9 +107,7 @@ json run_header(const RunRecord& run) {
           {"end_cause", value_json(run.end_cause)},
           {"session", run.session},
           {"controller",
-           {{"pid", run.controller_pid},
-            {"start_ticks", run.controller_start_ticks},
-            {"boot_id", run.boot_id}}}};
+           {{"pid", run.controller_pid}, {"start_ticks", run.controller_start_ticks}, {"boot_id", run.boot_id}}}};
 }
 
 Result<RunRecord> parse_run_header(std::string_view text) {
@@ -135,8 +132,7 @@ Result<RunRecord> parse_run_header(std::string_view text) {
     read_instant("ended_wall_ns", run.ended_wall_ns);
     read_instant("fault_mono_ns", run.fault_mono_ns);
     read("uncertainty_ns", run.uncertainty_ns);
-    run.verdict =
-        parse_run_verdict(header.at("verdict").get<std::string>()).value_or(RunVerdict::kInvalid);
+    run.verdict = parse_run_verdict(header.at("verdict").get<std::string>()).value_or(RunVerdict::kInvalid);
     read("reason", run.reason);
     // A results server may hold runs from older versions, which lack `session` and `end_cause`.
     run.session = header.value("session", "");
@@ -154,21 +150,20 @@ Result<RunRecord> parse_run_header(std::string_view text) {
 }
 
 json run_document(const RunReport& all, const ReportModel& model, bool texts) {
-  json document = {
-      {"format", "zonequake-run"},
-      {"schema_version", migrations().size()},
-      {"zonequake_version", ZQ_VERSION},
-      {"run", run_header(all.run)},
-      {"report", model_json(model)},
-      {"phases", list(all.phases, record_json<PhaseRecord>)},
-      {"nodes", list(all.nodes, [&](const NodeRecord& node) { return node_json(node, texts); })},
-      {"verdicts", list(all.verdicts, record_json<VerdictRecord>)},
-      {"evidence", list(all.evidence, record_json<FaultEvidenceRecord>)},
-      {"paths", list(all.paths, record_json<PathRecord>)},
-      {"measurements", list(all.measurements, record_json<MeasurementRecord>)},
-      {"queues", list(all.queues, record_json<QueueRecord>)},
-      {"processes", list(all.processes, record_json<ProcessRecord>)},
-      {"events", list(all.events, record_json<EventRecord>)}};
+  json document = {{"format", "zonequake-run"},
+                   {"schema_version", migrations().size()},
+                   {"zonequake_version", ZQ_VERSION},
+                   {"run", run_header(all.run)},
+                   {"report", model_json(model)},
+                   {"phases", list(all.phases, record_json<PhaseRecord>)},
+                   {"nodes", list(all.nodes, [&](const NodeRecord& node) { return node_json(node, texts); })},
+                   {"verdicts", list(all.verdicts, record_json<VerdictRecord>)},
+                   {"evidence", list(all.evidence, record_json<FaultEvidenceRecord>)},
+                   {"paths", list(all.paths, record_json<PathRecord>)},
+                   {"measurements", list(all.measurements, record_json<MeasurementRecord>)},
+                   {"queues", list(all.queues, record_json<QueueRecord>)},
+                   {"processes", list(all.processes, record_json<ProcessRecord>)},
+                   {"events", list(all.events, record_json<EventRecord>)}};
   if (texts) {
     document["run"]["experiment_text"] = all.run.experiment_text;
     document["run"]["cluster_text"] = all.run.cluster_text;

@@ -18,8 +18,7 @@ Result<std::string> run_json(const Store& store, RunId run);
 // Returns the whole run, including the experiment and cluster files, the plan, network dumps and all samples.
 Result<std::string> export_json(const Store& store, RunId run);
 // Builds the document of run_json(). With `texts`, it also has the input files, the plan and the network dumps.
-[[nodiscard]] nlohmann::json run_document(const RunReport& all, const ReportModel& model,
-                                          bool texts);
+[[nodiscard]] nlohmann::json run_document(const RunReport& all, const ReportModel& model, bool texts);
 // Convert a run's identity and verdict to and from JSON. Parsing returns kInput for any other text.
 [[nodiscard]] nlohmann::json run_header(const RunRecord& run);
 Result<RunRecord> parse_run_header(std::string_view text);

@@ -77,9 +77,8 @@ Result<RunReport> RunReport::load(const Store& store, RunId run) {
   ZQ_TRY(report.events, store.events(run));
   ZQ_TRY(report.operations, recorded_operations(store, run));
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
-  std::erase_if(signals, [](const std::string& name) {
-    return !is_used_by_invariants(name) && !is_alert_signal(name);
-  });
+  std::erase_if(signals,
+                [](const std::string& name) { return !is_used_by_invariants(name) && !is_alert_signal(name); });
   signals.emplace_back(kCpuWait);
   ZQ_TRY(report.series, store.series(run, signals));
   if (report.run.goes_on()) {
@@ -94,9 +93,7 @@ Result<RunReport> RunReport::load(const Store& store, RunId run) {
   return report;
 }
 
-std::string signed_duration(std::int64_t ns) {
-  return (ns < 0 ? "-" : "+") + format_duration(Nanos{std::abs(ns)});
-}
+std::string signed_duration(std::int64_t ns) { return (ns < 0 ? "-" : "+") + format_duration(Nanos{std::abs(ns)}); }
 
 std::string around_fault(std::int64_t ns) { return ns == 0 ? "T" : "T" + signed_duration(ns); }
 
@@ -128,8 +125,7 @@ std::string RunReport::group_of(const std::string& node) const {
   return found == group_of_node.end() ? node : found->second;
 }
 
-std::string place_name(const std::vector<NodeRecord>& nodes,
-                       const std::set<std::uint32_t>& groups) {
+std::string place_name(const std::vector<NodeRecord>& nodes, const std::set<std::uint32_t>& groups) {
   std::vector<std::string> zones;
   std::set<std::string> elsewhere;
   for (const NodeRecord& node : nodes) {
@@ -140,19 +136,15 @@ std::string place_name(const std::vector<NodeRecord>& nodes,
     }
   }
   std::string text = fmt::format("{}", fmt::join(zones, "+"));
-  const bool own_zones = std::ranges::none_of(
-      zones, [&](const std::string& zone) { return elsewhere.contains(zone); });
+  const bool own_zones = std::ranges::none_of(zones, [&](const std::string& zone) { return elsewhere.contains(zone); });
   if (own_zones) return text;
-  return fmt::format("group{} {} ({})", groups.size() == 1 ? "" : "s", fmt::join(groups, "+"),
-                     text);
+  return fmt::format("group{} {} ({})", groups.size() == 1 ? "" : "s", fmt::join(groups, "+"), text);
 }
 
-BoundaryName boundary_name(const RunReport& report, const std::string& node, std::uint32_t group,
-                           bool egress) {
+BoundaryName boundary_name(const RunReport& report, const std::string& node, std::uint32_t group, bool egress) {
   const auto peer = report.group_names.find(group);
   const std::string here = report.group_of(node);
-  const std::string there =
-      peer == report.group_names.end() ? fmt::format("group {}", group) : peer->second;
+  const std::string there = peer == report.group_names.end() ? fmt::format("group {}", group) : peer->second;
   return egress ? BoundaryName{here, there} : BoundaryName{there, here};
 }
 
@@ -169,9 +161,8 @@ EvidenceKey evidence_key(const RunReport& report, const FaultEvidenceRecord& one
   }
   const auto nearest = [&](std::int64_t mono_ns, auto boundary) {
     const std::int64_t at = mono_ns - *report.run.fault_mono_ns;
-    return std::ranges::min_element(report.phases, {}, [&](const PhaseRecord& phase) {
-      return std::abs(phase.*boundary - at);
-    });
+    return std::ranges::min_element(report.phases, {},
+                                    [&](const PhaseRecord& phase) { return std::abs(phase.*boundary - at); });
   };
   const auto first = nearest(one.reported.from_mono_ns(), &PhaseRecord::planned_from_ns);
   const auto last = nearest(one.reported.until_mono_ns(), &PhaseRecord::planned_until_ns);

@@ -52,8 +52,7 @@ struct RunReport {
 };
 
 // Names groups (nodes that the faults treat alike) by their zones, and also by number if other groups share the zones.
-[[nodiscard]] std::string place_name(const std::vector<NodeRecord>& nodes,
-                                     const std::set<std::uint32_t>& groups);
+[[nodiscard]] std::string place_name(const std::vector<NodeRecord>& nodes, const std::set<std::uint32_t>& groups);
 
 // The names of the sending and the receiving group (a set of nodes that the faults treat alike).
 struct BoundaryName {
@@ -61,8 +60,8 @@ struct BoundaryName {
   auto operator<=>(const BoundaryName&) const = default;
 };
 // Names the direction of a node's packets to (`egress`) or from a group of peers that the faults treat alike.
-[[nodiscard]] BoundaryName boundary_name(const RunReport& report, const std::string& node,
-                                         std::uint32_t group, bool egress);
+[[nodiscard]] BoundaryName boundary_name(const RunReport& report, const std::string& node, std::uint32_t group,
+                                         bool egress);
 
 // The key that groups the nodes' packet counters into table rows, and sorts the rows.
 struct EvidenceKey {

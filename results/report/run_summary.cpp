@@ -34,9 +34,7 @@ std::string paragraph(const RunReport& report, const std::string& text) {
   return hanging("", text, text_width(report));
 }
 
-std::size_t line_count(const std::string& text) {
-  return static_cast<std::size_t>(std::ranges::count(text, '\n'));
-}
+std::size_t line_count(const std::string& text) { return static_cast<std::size_t>(std::ranges::count(text, '\n')); }
 
 struct Line {
   VerdictDisplay display;
@@ -44,13 +42,12 @@ struct Line {
 };
 
 // Wraps an expectation's evidence to `most` lines. Truncation keeps the time series and instant that decided it.
-std::vector<std::string> in_lines(const RunReport& report, const VerdictRecord& verdict,
-                                  std::size_t width, std::size_t most) {
+std::vector<std::string> in_lines(const RunReport& report, const VerdictRecord& verdict, std::size_t width,
+                                  std::size_t most) {
   const std::string code = verdict.code.empty() ? "" : fmt::format(" [{}]", verdict.code);
   std::vector<std::string> lines = wrap(verdict.evidence + code, width);
   if (lines.size() <= most) return lines;
-  const std::string end =
-      (verdict.at_mono_ns ? " at " + report.instant(*verdict.at_mono_ns) : "") + code;
+  const std::string end = (verdict.at_mono_ns ? " at " + report.instant(*verdict.at_mono_ns) : "") + code;
   const std::size_t room = width - std::min(width, end.size() + 4);
   lines.resize(most);
   if (verdict.deciding_series.empty()) {
@@ -59,9 +56,9 @@ std::vector<std::string> in_lines(const RunReport& report, const VerdictRecord& 
     const std::string& series = verdict.deciding_series;
     // Shorten the series' name in the middle, because its last labels name the node and the zone.
     const std::size_t labels = std::min(series.find('{'), room), rest = room - labels;
-    lines.back() = series.size() <= room ? "... " + series + end
-                                         : series.substr(0, labels) + "{..." +
-                                               series.substr(series.size() - rest) + end;
+    lines.back() = series.size() <= room
+                       ? "... " + series + end
+                       : series.substr(0, labels) + "{..." + series.substr(series.size() - rest) + end;
   }
   return lines;
 }
@@ -77,13 +74,10 @@ struct Columns {
       bound = std::max(bound, length(line.display.bound));
     }
   }
-  [[nodiscard]] std::size_t beside_title() const {
-    return kMarks.size() + 2 + measured + 2 + bound;
-  }
+  [[nodiscard]] std::size_t beside_title() const { return kMarks.size() + 2 + measured + 2 + bound; }
 };
 
-std::string render_lines(const RunReport& report, std::vector<Line> lines,
-                         std::size_t observation_lines) {
+std::string render_lines(const RunReport& report, std::vector<Line> lines, std::size_t observation_lines) {
   Columns columns(lines);
   if (columns.title + columns.beside_title() > report.width) {
     for (Line& line : lines) replace_all(line.display.measured, " after the heal", " after heal");
@@ -91,16 +85,14 @@ std::string render_lines(const RunReport& report, std::vector<Line> lines,
   }
   const std::size_t measured = columns.measured;
   // An expectation's title is wrapped if it leaves no room for the measured value and the limit.
-  const std::size_t title = std::min(
-      columns.title,
-      std::max<std::size_t>(20, report.width - std::min(report.width, columns.beside_title())));
+  const std::size_t title =
+      std::min(columns.title, std::max<std::size_t>(20, report.width - std::min(report.width, columns.beside_title())));
   std::string text;
   for (const Line& line : lines) {
     const VerdictDisplay& display = line.display;
     const std::vector<std::string> titles = wrap(display.title, title);
-    std::string first =
-        fmt::format("{}{}  {}", std::string(4 - display.mark.size(), ' '),
-                    styled(display.mark, display.style, report.color), titles.front());
+    std::string first = fmt::format("{}{}  {}", std::string(4 - display.mark.size(), ' '),
+                                    styled(display.mark, display.style, report.color), titles.front());
     if (!display.measured.empty() || !display.bound.empty()) {
       first += std::string(title - length(titles.front()) + 2, ' ') + display.measured;
     }
@@ -125,16 +117,15 @@ int weight(const ExpectationResult* result) {
   return (timed ? 2 : 0) + (verdict.quote.empty() ? 0 : 1);
 }
 
-std::vector<const ExpectationResult*> most_informative(std::vector<const ExpectationResult*> held,
-                                                       std::size_t most) {
+std::vector<const ExpectationResult*> most_informative(std::vector<const ExpectationResult*> held, std::size_t most) {
   std::ranges::stable_sort(held, std::greater{}, weight);
   held.resize(std::min(held.size(), most));
   std::ranges::sort(held);  // Sorting the pointers restores the experiment file's order.
   return held;
 }
 
-std::string render_expectations(const RunReport& report, const ReportModel& model,
-                                const Invocation& invocation, std::size_t room) {
+std::string render_expectations(const RunReport& report, const ReportModel& model, const Invocation& invocation,
+                                std::size_t room) {
   std::vector<Line> open;
   std::vector<const ExpectationResult*> held;
   for (const std::string_view mark : {"FAIL", "?", "bug", "->"}) {
@@ -150,14 +141,13 @@ std::string render_expectations(const RunReport& report, const ReportModel& mode
     std::vector<Line> lines(open.begin(), open.begin() + static_cast<std::ptrdiff_t>(open_shown));
     // A line that says "1 more" takes as much space as the expectation itself.
     if (held.size() == held_shown + 1) ++held_shown;
-    for (const ExpectationResult* one : most_informative(held, held_shown))
-      lines.push_back({one->display});
+    for (const ExpectationResult* one : most_informative(held, held_shown)) lines.push_back({one->display});
     std::string text = render_lines(report, lines, observed);
     const std::size_t hidden = open.size() - open_shown;
     if (hidden > 0) text += fmt::format("{}{} more like these   {}\n", kMarks, hidden, all);
     if (held.size() > held_shown) {
-      text += fmt::format("  {}  {} more   {}\n", styled("ok", Style::kGood, report.color),
-                          held.size() - held_shown, hidden > 0 ? "" : all);
+      text += fmt::format("  {}  {} more   {}\n", styled("ok", Style::kGood, report.color), held.size() - held_shown,
+                          hidden > 0 ? "" : all);
     }
     return text;
   };
@@ -175,23 +165,20 @@ std::string render_expectations(const RunReport& report, const ReportModel& mode
 std::string headline(const RunReport& report) {
   const RunRecord& run = report.run;
   const std::string verdict = absl::AsciiStrToUpper(std::string(verdict_word(run)));
-  const std::string took =
-      run.ended_wall_ns ? rounded(Nanos{*run.ended_wall_ns - run.started_wall_ns}) : "";
-  const std::string title =
-      run.caveat.empty() ? run.title : fmt::format("{} ({})", run.title, run.caveat);
+  const std::string took = run.ended_wall_ns ? rounded(Nanos{*run.ended_wall_ns - run.started_wall_ns}) : "";
+  const std::string title = run.caveat.empty() ? run.title : fmt::format("{} ({})", run.title, run.caveat);
   const std::size_t width = text_width(report);
   const std::size_t beside = verdict.size() + 2 + (took.empty() ? 0 : took.size() + 2);
   const std::vector<std::string> lines = wrap(title, width - std::min(width, beside));
-  std::string text = styled(verdict, style_of(run.verdict), report.color) + "  " +
-                     styled(lines.front(), Style::kStrong, report.color);
+  std::string text =
+      styled(verdict, style_of(run.verdict), report.color) + "  " + styled(lines.front(), Style::kStrong, report.color);
   if (!took.empty()) {
     const std::size_t used = verdict.size() + 2 + length(lines.front()) + took.size();
     text += std::string(width == kWholeLines ? 2 : width - std::min(width, used), ' ') + took;
   }
   text += "\n";
   for (std::size_t i = 1; i < lines.size(); ++i) {
-    text += std::string(verdict.size() + 2, ' ') + styled(lines[i], Style::kStrong, report.color) +
-            "\n";
+    text += std::string(verdict.size() + 2, ' ') + styled(lines[i], Style::kStrong, report.color) + "\n";
   }
   return text;
 }
@@ -205,10 +192,9 @@ bool was_testbed(const RunRecord& run) {
 
 // Returns whether the run had a packet fault that no packet matched.
 bool met_nothing(const RunReport& report) {
-  return !report.evidence.empty() &&
-         std::ranges::none_of(report.evidence, [](const FaultEvidenceRecord& one) {
-           return one.reported.dropped_packets() + one.reported.impaired_packets() > 0;
-         });
+  return !report.evidence.empty() && std::ranges::none_of(report.evidence, [](const FaultEvidenceRecord& one) {
+    return one.reported.dropped_packets() + one.reported.impaired_packets() > 0;
+  });
 }
 
 // Returns advice for an inconclusive run. Repeating it unchanged helps only if observations were missing.
@@ -216,14 +202,12 @@ const char* how_to_decide(const RunReport& report, const ReportModel& model) {
   if (met_nothing(report)) {
     return "Add a workload whose traffic matches the fault, and run it again.";
   }
-  return model.reason.empty()
-             ? "Observations were missing. Run it again to decide it."
-             : "Missing evidence keeps the run from passing. Remove the cause, and run it again.";
+  return model.reason.empty() ? "Observations were missing. Run it again to decide it."
+                              : "Missing evidence keeps the run from passing. Remove the cause, and run it again.";
 }
 
 // Returns the commands and advice that fit the run's verdict.
-std::string next_steps(const RunReport& report, const ReportModel& model,
-                       const Invocation& invocation) {
+std::string next_steps(const RunReport& report, const ReportModel& model, const Invocation& invocation) {
   const RunRecord& run = report.run;
   std::vector<std::pair<std::string, std::string>> steps;
   switch (run.verdict) {
@@ -235,18 +219,15 @@ std::string next_steps(const RunReport& report, const ReportModel& model,
       steps.emplace_back(how_to_decide(report, model), "");
       break;
     case RunVerdict::kInvalid:
-      steps.emplace_back(
-          "The run is no evidence about the cluster. Remove the cause, and run it again.", "");
-      steps.emplace_back("Node capabilities:",
-                         invocation.command(fmt::format("show {} --nodes", run.id)));
+      steps.emplace_back("The run is no evidence about the cluster. Remove the cause, and run it again.", "");
+      steps.emplace_back("Node capabilities:", invocation.command(fmt::format("show {} --nodes", run.id)));
       break;
     case RunVerdict::kInterrupted:
       steps.emplace_back("Nodes heal automatically when their controller is gone.", "");
       if (was_testbed(run)) break;
-      steps.emplace_back(
-          "To check the nodes:",
-          fmt::format("{} doctor --cluster {}", invocation.program,
-                      shell_word(run.cluster_path.empty() ? run.cluster_name : run.cluster_path)));
+      steps.emplace_back("To check the nodes:",
+                         fmt::format("{} doctor --cluster {}", invocation.program,
+                                     shell_word(run.cluster_path.empty() ? run.cluster_name : run.cluster_path)));
       break;
     case RunVerdict::kPassed:
     case RunVerdict::kAborted:
@@ -254,12 +235,10 @@ std::string next_steps(const RunReport& report, const ReportModel& model,
       break;
   }
   if (!model.codes.empty() && run.end_cause != FindingCode::kStopped) {
-    steps.emplace_back("Cause and remedy:",
-                       fmt::format("{} explain {}", invocation.program, model.codes.front()));
+    steps.emplace_back("Cause and remedy:", fmt::format("{} explain {}", invocation.program, model.codes.front()));
   }
   if (Digest(report.nodes).merge(model.findings).size() < model.findings.all().size()) {
-    steps.emplace_back("The findings of each node:",
-                       invocation.command(fmt::format("show {} --json", run.id)));
+    steps.emplace_back("The findings of each node:", invocation.command(fmt::format("show {} --json", run.id)));
   }
   if (!run.goes_on()) {
     steps.emplace_back("HTML report:", invocation.command(fmt::format("report {}", run.id)));
@@ -270,28 +249,24 @@ std::string next_steps(const RunReport& report, const ReportModel& model,
   for (const auto& [what, command] : steps) {
     const std::string line = command.empty() ? what : what + " " + command;
     // A command is never wrapped, so that it can be copied.
-    text += command.empty() || length(line) <= text_width(report)
-                ? paragraph(report, line)
-                : fmt::format("{}\n  {}\n", what, command);
+    text += command.empty() || length(line) <= text_width(report) ? paragraph(report, line)
+                                                                  : fmt::format("{}\n  {}\n", what, command);
   }
   return text + paragraph(report, fmt::format("More: {}, or {}, --all",
-                                              invocation.command(fmt::format("show {} {}", run.id,
-                                                                             others.front())),
+                                              invocation.command(fmt::format("show {} {}", run.id, others.front())),
                                               fmt::join(others.begin() + 1, others.end(), ", ")));
 }
 
 // Renders the most important violations. The section --expectations lists all of them.
-std::string render_violations(const RunReport& report,
-                              const std::vector<InvariantViolation>& violations) {
+std::string render_violations(const RunReport& report, const std::vector<InvariantViolation>& violations) {
   const std::size_t most = report.width == kWholeLines ? violations.size() : kViolationsShown;
   std::string text;
   for (std::size_t i = 0; i < std::min(most, violations.size()); ++i) {
     const std::size_t hidden = i + 1 == most ? violations.size() - most : 0;
-    text +=
-        hanging("   !  ",
-                fmt::format("{} [{}]{}", violations[i].full_text(), to_string(violations[i].code),
-                            hidden == 0 ? "" : fmt::format("; {} more in --expectations", hidden)),
-                text_width(report));
+    text += hanging("   !  ",
+                    fmt::format("{} [{}]{}", violations[i].full_text(), to_string(violations[i].code),
+                                hidden == 0 ? "" : fmt::format("; {} more in --expectations", hidden)),
+                    text_width(report));
   }
   return text;
 }
@@ -301,17 +276,16 @@ std::string render_violations(const RunReport& report,
 std::string render_summary(const RunReport& report, const Invocation& invocation) {
   const std::string head = headline(report) + "\n";
   const ReportModel model = make_report_model(report);
-  const std::string tail =
-      render_violations(report, merged_violations(report, model)) + "\n" +
-      paragraph(report, model.fault_summary()) +
-      (model.alerts.rules.empty() ? "" : paragraph(report, model.alerts.summary)) +
-      (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
-      next_steps(report, model, invocation);
+  const std::string tail = render_violations(report, merged_violations(report, model)) + "\n" +
+                           paragraph(report, model.fault_summary()) +
+                           (model.alerts.rules.empty() ? "" : paragraph(report, model.alerts.summary)) +
+                           (model.versions.empty() ? "" : paragraph(report, "Versions: " + model.versions)) +
+                           next_steps(report, model, invocation);
   std::string middle;
   if (!model.reason.empty()) {
-    middle += paragraph(report, model.codes.empty() ? "Because: " + model.reason
-                                                    : fmt::format("Because: {} [{}]", model.reason,
-                                                                  fmt::join(model.codes, ", ")));
+    middle += paragraph(report, model.codes.empty()
+                                    ? "Because: " + model.reason
+                                    : fmt::format("Because: {} [{}]", model.reason, fmt::join(model.codes, ", ")));
   }
   for (const std::string& remark : model.remarks) {
     for (const std::string& line : wrap(remark, text_width(report))) {
@@ -322,9 +296,8 @@ std::string render_summary(const RunReport& report, const Invocation& invocation
   const bool is_whole = says_something(report.run.verdict);
   if (is_whole && verdicts.empty()) middle += "This experiment has no expectations.\n";
   if (!is_whole && !verdicts.empty()) {
-    middle += paragraph(report,
-                        fmt::format("Before the run ended, {} of {} did not hold:", verdicts.size(),
-                                    plural(report.verdicts.size(), "expectation")));
+    middle += paragraph(report, fmt::format("Before the run ended, {} of {} did not hold:", verdicts.size(),
+                                            plural(report.verdicts.size(), "expectation")));
   }
   if (!verdicts.empty()) {
     const std::size_t taken = line_count(head + middle + tail);

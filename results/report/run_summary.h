@@ -13,9 +13,7 @@ struct Invocation {
   std::string options;                // " --db FILE" unless it is the default
 
   // Returns a full command line, such as "zonequake show 7 --paths".
-  [[nodiscard]] std::string command(const std::string& display) const {
-    return program + " " + display + options;
-  }
+  [[nodiscard]] std::string command(const std::string& display) const { return program + " " + display + options; }
 };
 
 // The summary has at most this many lines at 80 columns, unless the reason for an invalid run needs more.

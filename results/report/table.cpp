@@ -211,8 +211,8 @@ std::string Table::paragraphs(std::size_t width, bool color) const {
         line.append(kGap + 1, ' ');
         used += kGap + 1;
       }
-      const std::vector<std::string> parts = wrap(
-          cell.text, std::max(kNarrowest, width - std::min(width, used + length(cell.title) + 1)));
+      const std::vector<std::string> parts =
+          wrap(cell.text, std::max(kNarrowest, width - std::min(width, used + length(cell.title) + 1)));
       line += styled(cell.title, Style::kFaint, color) + " ";
       for (std::size_t i = 0; i < parts.size(); ++i) {
         if (i > 0) line += "\n" + std::string(used + length(cell.title) + 1, ' ');
@@ -256,8 +256,7 @@ std::string Table::render(std::size_t width, bool color) const {
   for (std::size_t column = 0; column < column_widths.size(); ++column) {
     const Cell& first = rows_.front()[column];
     titles.emplace_back("", first.title, Style::kStrong, first.align);
-    rule.emplace_back("", std::string(std::min(column_widths[column], kLongestRule), '-'),
-                      Style::kFaint);
+    rule.emplace_back("", std::string(std::min(column_widths[column], kLongestRule), '-'), Style::kFaint);
   }
   emit(titles);
   emit(rule);

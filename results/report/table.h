@@ -28,8 +28,7 @@ inline constexpr std::size_t kWholeLines = 1'000'000;
 // broken, preferably after punctuation in the line's second half.
 [[nodiscard]] std::vector<std::string> wrap(std::string_view text, std::size_t width);
 // Wraps `text` after `head` with a hanging indent. Each line ends with a newline.
-[[nodiscard]] std::string hanging(const std::string& head, std::string_view text,
-                                  std::size_t width);
+[[nodiscard]] std::string hanging(const std::string& head, std::string_view text, std::size_t width);
 // Wraps the lines that exceed `width`. A continuation is indented to the line's last column, or else to two characters
 // after its start. Colour codes count towards the width.
 [[nodiscard]] std::string fold(std::string_view lines, std::size_t width);
@@ -38,8 +37,7 @@ class Table {
  public:
   enum class Align { kLeft, kRight };
   struct Cell {
-    Cell(std::string column, std::string content, Style cell_style = Style::kPlain,
-         Align side = Align::kLeft)
+    Cell(std::string column, std::string content, Style cell_style = Style::kPlain, Align side = Align::kLeft)
         : title(std::move(column)), text(std::move(content)), style(cell_style), align(side) {}
     template <std::integral Number>
     Cell(std::string column, Number number, Style cell_style = Style::kPlain)

@@ -65,13 +65,11 @@ Tally TallyLine::at(MonoTime time) const {
   return next == steps_.begin() ? Tally{} : std::prev(next)->second;
 }
 
-Stretches TallyLine::where(const std::function<bool(const Tally&)>& test, Stretch within,
-                           Nanos shortest) const {
+Stretches TallyLine::where(const std::function<bool(const Tally&)>& test, Stretch within, Nanos shortest) const {
   Stretches found;
   for (MonoTime from = within.from; from < within.until;) {
     const auto next = steps_.upper_bound(from);
-    const MonoTime until =
-        next == steps_.end() ? within.until : std::min(next->first, within.until);
+    const MonoTime until = next == steps_.end() ? within.until : std::min(next->first, within.until);
     if (test(at(from))) {
       if (found.empty() || found.back().until != from) found.push_back({from, until});
       found.back().until = until;

@@ -33,8 +33,7 @@ class TallyLine {
 
   [[nodiscard]] Tally at(MonoTime time) const;
   // Returns the stretches inside `within` in which `test` holds for longer than `shortest`, in order.
-  [[nodiscard]] Stretches where(const std::function<bool(const Tally&)>& test, Stretch within,
-                                Nanos shortest) const;
+  [[nodiscard]] Stretches where(const std::function<bool(const Tally&)>& test, Stretch within, Nanos shortest) const;
 
  private:
   std::map<MonoTime, Tally> steps_;  // Each tally holds until the next key's time.

@@ -17,8 +17,7 @@
 namespace zq {
 namespace {
 
-constexpr std::int64_t kSameInstant =
-    500'000'000;  // ns; phase and fault boundaries this close count as simultaneous
+constexpr std::int64_t kSameInstant = 500'000'000;  // ns; phase and fault boundaries this close count as simultaneous
 
 // The single comparison of an `always` or `never` expectation.
 struct Comparison {
@@ -48,8 +47,7 @@ std::optional<Comparison> comparison_of(const VerdictRecord& verdict) {
     if (observed->signal.ends_with("_ms")) comparison.unit = "ms";
     if (observed->signal.ends_with("_mbps")) comparison.unit = "Mbit/s";
     comparison.counts = observed->signal.starts_with("write.") && comparison.unit.empty() &&
-                        observed->signal != "write.lost" &&
-                        observed->function == SeriesFunction::kValue;
+                        observed->signal != "write.lost" && observed->function == SeriesFunction::kValue;
     comparison.is_check = observed->signal.ends_with(".ok") && observed->op == AggregateOp::kMin;
   }
   return comparison;
@@ -98,8 +96,7 @@ std::optional<std::int64_t> fault_of(const RunReport& report, const PhaseRecord&
   bool is_faulty = false;
   for (const FaultEvidenceRecord& one : report.evidence) {
     begins.insert(one.reported.from_mono_ns());
-    is_faulty =
-        is_faulty || (one.reported.from_mono_ns() <= start && one.reported.until_mono_ns() > start);
+    is_faulty = is_faulty || (one.reported.from_mono_ns() <= start && one.reported.until_mono_ns() > start);
   }
   for (const ProcessRecord& one : report.processes) {
     if (!one.undoes()) begins.insert(one.planned_mono_ns);
@@ -107,8 +104,7 @@ std::optional<std::int64_t> fault_of(const RunReport& report, const PhaseRecord&
   }
   if (begins.empty()) return report.run.fault_mono_ns;
   const auto next = begins.upper_bound(start);
-  const bool comes_in_it =
-      next != begins.end() && (!phase.until_mono_ns || *next < *phase.until_mono_ns);
+  const bool comes_in_it = next != begins.end() && (!phase.until_mono_ns || *next < *phase.until_mono_ns);
   const bool is_next = next == begins.begin() || (comes_in_it && !is_faulty);
   return is_next ? *next : *std::prev(next);
 }
@@ -125,21 +121,17 @@ Nanos since_fault(const RunReport& report, const std::string& name) {
 }
 
 // Formats the result of `eventually` and `once`. Times count from the fault or the heal, not from the phase's start.
-void describe_timing(const RunReport& report, const VerdictRecord& verdict,
-                     VerdictDisplay& display) {
+void describe_timing(const RunReport& report, const VerdictRecord& verdict, VerdictDisplay& display) {
   const bool healed = begins_with_heal(report, verdict.during);
   Nanos before = healed ? Nanos{} : since_fault(report, verdict.during);
   // If the time limit ends before the fault begins, show times from the phase's start instead of the fault's.
   if (verdict.bound && before + from_seconds(*verdict.bound) <= Nanos{0}) before = Nanos{0};
-  const auto in_full = [&](double seconds) {
-    return format_duration(before + from_seconds(seconds));
-  };
+  const auto in_full = [&](double seconds) { return format_duration(before + from_seconds(seconds)); };
   const std::string bound = verdict.bound ? rounded(before + from_seconds(*verdict.bound)) : "";
   if (verdict.bound) display.bound = "at most " + bound;
   if (!verdict.measured) {
     if (display.mark != "?" && verdict.watched) {
-      display.measured =
-          fmt::format("not within {}", rounded(before + from_seconds(*verdict.watched)));
+      display.measured = fmt::format("not within {}", rounded(before + from_seconds(*verdict.watched)));
       if (verdict.code == to_string(VerdictCode::kRelapsed)) display.measured = "did not last";
       display.used = 1;
     }
@@ -170,21 +162,17 @@ void describe_timing(const RunReport& report, const VerdictRecord& verdict,
 }
 
 // Returns how long an expectation's phases lasted, or nothing if they did not run.
-std::optional<Nanos> length_of_phase(const RunReport& report, const std::string& during,
-                                     const std::string& through) {
+std::optional<Nanos> length_of_phase(const RunReport& report, const std::string& during, const std::string& through) {
   const auto first = std::ranges::find(report.phases, during, &PhaseRecord::name);
-  const auto last =
-      std::ranges::find(report.phases, through.empty() ? during : through, &PhaseRecord::name);
-  if (first == report.phases.end() || last == report.phases.end() || !first->from_mono_ns ||
-      !last->until_mono_ns) {
+  const auto last = std::ranges::find(report.phases, through.empty() ? during : through, &PhaseRecord::name);
+  if (first == report.phases.end() || last == report.phases.end() || !first->from_mono_ns || !last->until_mono_ns) {
     return std::nullopt;
   }
   return Nanos{*last->until_mono_ns - *first->from_mono_ns};
 }
 
 // Formats the result of `always` and `never`.
-void describe_amounts(const RunReport& report, const VerdictRecord& verdict,
-                      VerdictDisplay& display) {
+void describe_amounts(const RunReport& report, const VerdictRecord& verdict, VerdictDisplay& display) {
   const bool held = display.mark == "ok";
   const bool at_times = held && verdict.violations > 0;
   const auto comparison = comparison_of(verdict);
@@ -192,8 +180,7 @@ void describe_amounts(const RunReport& report, const VerdictRecord& verdict,
   const bool compared = comparison && verdict.measured && verdict.bound && display.mark != "?";
   const std::string unit = comparison && !comparison->unit.empty() ? " " + comparison->unit : "";
   const auto amount = [&unit](double value) { return short_number(value) + unit; };
-  const bool ordered =
-      compared && comparison->op != CompareOp::kEqual && comparison->op != CompareOp::kNotEqual;
+  const bool ordered = compared && comparison->op != CompareOp::kEqual && comparison->op != CompareOp::kNotEqual;
   if (verdict.code == to_string(VerdictCode::kOverTolerance) && verdict.violated_seconds) {
     display.measured = "violated for " + rounded(from_seconds(*verdict.violated_seconds));
     display.bound = plural(verdict.violations, "time");
@@ -202,19 +189,15 @@ void describe_amounts(const RunReport& report, const VerdictRecord& verdict,
   // A counter's value is its total since the run began, so show only by how much it missed the limit.
   if (ordered && !held && comparison->counts) {
     const double excess = *verdict.measured - *verdict.bound;
-    display.measured = fmt::format(
-        "{} too {}", amount(std::max(std::abs(excess), 1.0)),
-        comparison->op == CompareOp::kLess || comparison->op == CompareOp::kLessEqual ? "many"
-                                                                                      : "few");
+    display.measured =
+        fmt::format("{} too {}", amount(std::max(std::abs(excess), 1.0)),
+                    comparison->op == CompareOp::kLess || comparison->op == CompareOp::kLessEqual ? "many" : "few");
     return;
   }
   // A value that stayed exactly at its bound is not worth showing.
-  if (ordered && (!held || at_times || *verdict.measured != *verdict.bound) &&
-      !(held && comparison->counts)) {
-    const bool floor =
-        comparison->op == CompareOp::kGreaterEqual || comparison->op == CompareOp::kGreater;
-    const bool strictly =
-        comparison->op == CompareOp::kLess || comparison->op == CompareOp::kGreater;
+  if (ordered && (!held || at_times || *verdict.measured != *verdict.bound) && !(held && comparison->counts)) {
+    const bool floor = comparison->op == CompareOp::kGreaterEqual || comparison->op == CompareOp::kGreater;
+    const bool strictly = comparison->op == CompareOp::kLess || comparison->op == CompareOp::kGreater;
     const std::string side = floor ? "below" : "above";
     const std::string measured = amount(*verdict.measured), bound = amount(*verdict.bound);
     display.measured = at_times ? fmt::format("{} {} only briefly", side, bound)
@@ -227,16 +210,13 @@ void describe_amounts(const RunReport& report, const VerdictRecord& verdict,
   if (held) {
     // Show how long the condition was checked.
     const auto lasted = length_of_phase(report, verdict.during, verdict.through);
-    display.measured = at_times ? "held with brief gaps"
-                       : lasted ? "held for " + rounded(*lasted)
-                                : "held throughout";
+    display.measured = at_times ? "held with brief gaps" : lasted ? "held for " + rounded(*lasted) : "held throughout";
   } else if (compared && comparison->is_check && *verdict.measured == 0) {
     display.measured = "was unhealthy";
     display.bound = "must stay healthy";
   } else if (compared) {
     display.measured = "was " + amount(*verdict.measured);
-    display.bound = (comparison->op == CompareOp::kEqual ? "must stay " : "must never be ") +
-                    amount(*verdict.bound);
+    display.bound = (comparison->op == CompareOp::kEqual ? "must stay " : "must never be ") + amount(*verdict.bound);
   } else if (display.mark != "?" && verdict.measured && verdict.bound) {
     // The stored result has both numbers of the comparison that decided it, but not the operator, so show none.
     display.measured = "was " + amount(*verdict.measured);
@@ -270,9 +250,7 @@ VerdictDisplay describe_verdict(const RunReport& report, const VerdictRecord& ve
   if (display.mark == "->") {
     display.measured = found(verdict);
   } else if (verdict.temporal == kInvariantKey) {
-    display.measured = display.mark == "ok"  ? "held"
-                       : display.mark == "?" ? "undecided"
-                                             : "violated";
+    display.measured = display.mark == "ok" ? "held" : display.mark == "?" ? "undecided" : "violated";
   } else if (verdict.unit == "s") {
     describe_timing(report, verdict, display);
   } else {

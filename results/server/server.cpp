@@ -51,8 +51,7 @@ bool ResultsServer::is_address(std::string_view text) {
 
 Result<ResultsServer> ResultsServer::connect(const std::string& address) {
   // libpq's parse error may quote the password, so it is not requested.
-  const std::unique_ptr<PQconninfoOption, FreedBy<PQconninfoFree>> options(
-      PQconninfoParse(address.c_str(), nullptr));
+  const std::unique_ptr<PQconninfoOption, FreedBy<PQconninfoFree>> options(PQconninfoParse(address.c_str(), nullptr));
   if (!options) {
     return fail(ErrorCode::kInput,
                 "cannot parse the address of the PostgreSQL server; write it like "
@@ -77,8 +76,7 @@ Result<ResultsServer> ResultsServer::connect(const std::string& address) {
   return ResultsServer(std::move(connection));
 }
 
-Result<ResultsServer::Rows> ResultsServer::query(const std::string& text,
-                                                 const std::vector<Parameter>& parameters,
+Result<ResultsServer::Rows> ResultsServer::query(const std::string& text, const std::vector<Parameter>& parameters,
                                                  bool binary) {
   std::vector<const char*> values;
   std::vector<int> lengths, formats;
@@ -87,8 +85,8 @@ Result<ResultsServer::Rows> ResultsServer::query(const std::string& text,
     lengths.push_back(static_cast<int>(parameter.text.size()));
     formats.push_back(parameter.is_binary ? 1 : 0);
   }
-  Rows rows(PQexecParams(connection_.get(), text.c_str(), static_cast<int>(values.size()), nullptr,
-                         values.data(), lengths.data(), formats.data(), binary ? 1 : 0));
+  Rows rows(PQexecParams(connection_.get(), text.c_str(), static_cast<int>(values.size()), nullptr, values.data(),
+                         lengths.data(), formats.data(), binary ? 1 : 0));
   const ExecStatusType status = PQresultStatus(rows.get());
   if (status == PGRES_COMMAND_OK || status == PGRES_TUPLES_OK) return rows;
   return fail(ErrorCode::kUnavailable, "cannot query the PostgreSQL server: {}",
@@ -116,8 +114,7 @@ Result<std::vector<RunRecord>> ResultsServer::runs() {
   std::vector<RunRecord> runs;
   ZQ_TRY(const bool has_runs, has_table());
   if (!has_runs) return runs;
-  ZQ_TRY(const Rows rows,
-         query("SELECT id, header FROM zonequake_runs ORDER BY started DESC, id DESC"));
+  ZQ_TRY(const Rows rows, query("SELECT id, header FROM zonequake_runs ORDER BY started DESC, id DESC"));
   for (int row = 0; row < PQntuples(rows.get()); ++row) {
     ZQ_TRY(RunRecord run, parse_run_header(PQgetvalue(rows.get(), row, 1)));
     run.id = number_at(rows.get(), row, 0);
@@ -129,15 +126,13 @@ Result<std::vector<RunRecord>> ResultsServer::runs() {
 Result<Store> ResultsServer::fetch(std::span<const RunRecord> runs) {
   ZQ_TRY(Store store, Store::in_memory());
   for (const RunRecord& run : runs) {
-    ZQ_TRY(const Rows rows, query("SELECT run FROM zonequake_runs WHERE id = $1::bigint",
-                                  {{std::to_string(run.id)}}, /*binary=*/true));
+    ZQ_TRY(const Rows rows,
+           query("SELECT run FROM zonequake_runs WHERE id = $1::bigint", {{std::to_string(run.id)}}, /*binary=*/true));
     if (PQntuples(rows.get()) != 1) {
       return fail(ErrorCode::kNotFound, "run {} is not on the server any more", run.id);
     }
-    const std::string_view bytes(PQgetvalue(rows.get(), 0, 0),
-                                 static_cast<std::size_t>(PQgetlength(rows.get(), 0, 0)));
-    ZQ_TRY(const Store single_run,
-           Store::of_bytes(fmt::format("run {} of the server", run.id), bytes));
+    const std::string_view bytes(PQgetvalue(rows.get(), 0, 0), static_cast<std::size_t>(PQgetlength(rows.get(), 0, 0)));
+    ZQ_TRY(const Store single_run, Store::of_bytes(fmt::format("run {} of the server", run.id), bytes));
     ZQ_TRY(const std::vector<RunIdentity> only, identify_runs(single_run));
     if (only.size() != 1) {
       return fail(ErrorCode::kInput, "run {} of the server is damaged; push it again", run.id);
@@ -152,8 +147,7 @@ Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run
   ZQ_TRY(const RunRecord record, store.run(run.id));
   MergedRun pushed{.from = run.id, .into = 0, .outcome = MergeOutcome::kGoesOn};
   if (record.goes_on()) return pushed;
-  ZQ_TRY(const Rows known,
-         query("SELECT id, revision FROM zonequake_runs WHERE origin = $1", {{run.origin}}));
+  ZQ_TRY(const Rows known, query("SELECT id, revision FROM zonequake_runs WHERE origin = $1", {{run.origin}}));
   const bool is_new = PQntuples(known.get()) == 0;
   if (!is_new && number_at(known.get(), 0, 1) >= run.revision) {
     pushed.into = number_at(known.get(), 0, 0);
@@ -164,26 +158,24 @@ Result<MergedRun> ResultsServer::push(const Store& store, const RunIdentity& run
   ZQ_RETURN_IF_ERROR(copy_run(store, run.id, single_run));
   ZQ_TRY(const std::string bytes, single_run.bytes());
   if (bytes.size() > kLargest) {
-    return fail(ErrorCode::kInput,
-                "cannot push run {}: it exceeds PostgreSQL's limit of 1 GB per value", run.id);
+    return fail(ErrorCode::kInput, "cannot push run {}: it exceeds PostgreSQL's limit of 1 GB per value", run.id);
   }
   const nlohmann::json header = run_header(record);
   const auto text_of = [&](const char* part) {
     return Parameter{header[part].dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
   };
-  ZQ_TRY(const Rows rows,
-         query(kPush, {{run.origin},
-                       {std::to_string(run.revision)},
-                       {own_host_name()},
-                       {format_wall(record.started_wall_ns)},
-                       {record.title},
-                       {record.caveat},
-                       {record.cluster_name},
-                       {std::string(to_string(record.verdict))},
-                       text_of("labels"),
-                       text_of("versions"),
-                       {header.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)},
-                       {bytes, /*is_binary=*/true}}));
+  ZQ_TRY(const Rows rows, query(kPush, {{run.origin},
+                                        {std::to_string(run.revision)},
+                                        {own_host_name()},
+                                        {format_wall(record.started_wall_ns)},
+                                        {record.title},
+                                        {record.caveat},
+                                        {record.cluster_name},
+                                        {std::string(to_string(record.verdict))},
+                                        text_of("labels"),
+                                        text_of("versions"),
+                                        {header.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)},
+                                        {bytes, /*is_binary=*/true}}));
   // Another controller may have pushed the same run meanwhile.
   if (PQntuples(rows.get()) == 0) return push(store, run);
   pushed.into = number_at(rows.get(), 0, 0);

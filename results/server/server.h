@@ -46,8 +46,7 @@ class ResultsServer {
   };
 
   explicit ResultsServer(Connection connection) : connection_(std::move(connection)) {}
-  Result<Rows> query(const std::string& text, const std::vector<Parameter>& parameters = {},
-                     bool binary = false);
+  Result<Rows> query(const std::string& text, const std::vector<Parameter>& parameters = {}, bool binary = false);
   Result<bool> has_table();
   Status make_table();
 

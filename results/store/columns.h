@@ -49,10 +49,10 @@ template <>
 struct RecordTable<PhaseRecord> {
   using R = PhaseRecord;
   static constexpr std::string_view kName = "phases", kOrder = "position";
-  static constexpr std::tuple kColumns{
-      Column{"name", &R::name}, Column{"planned_from_ns", &R::planned_from_ns},
-      Column{"planned_until_ns", &R::planned_until_ns}, Column{"from_mono_ns", &R::from_mono_ns},
-      Column{"until_mono_ns", &R::until_mono_ns}};
+  static constexpr std::tuple kColumns{Column{"name", &R::name}, Column{"planned_from_ns", &R::planned_from_ns},
+                                       Column{"planned_until_ns", &R::planned_until_ns},
+                                       Column{"from_mono_ns", &R::from_mono_ns},
+                                       Column{"until_mono_ns", &R::until_mono_ns}};
 };
 
 template <>
@@ -82,8 +82,7 @@ struct RecordTable<FaultEvidenceRecord> {
   using R = FaultEvidenceRecord;
   static constexpr std::string_view kName = "evidence", kOrder = "id";
   static constexpr std::tuple kColumns{Column{"node", &R::node}, Column{"scope", &R::scope},
-                                       Column{"requested", &R::requested},
-                                       Column{"reported", &R::reported}};
+                                       Column{"requested", &R::requested}, Column{"reported", &R::reported}};
 };
 
 template <>
@@ -91,8 +90,7 @@ struct RecordTable<QueueRecord> {
   using R = QueueRecord;
   static constexpr std::string_view kName = "queues", kOrder = "id";
   static constexpr std::tuple kColumns{Column{"node", &R::node}, Column{"requested", &R::requested},
-                                       Column{"rate_bps", &R::rate_bps},
-                                       Column{"reported", &R::reported}};
+                                       Column{"rate_bps", &R::rate_bps}, Column{"reported", &R::reported}};
 };
 
 template <>
@@ -116,24 +114,17 @@ template <>
 struct RecordTable<MeasurementRecord> {
   using R = MeasurementRecord;
   static constexpr std::string_view kName = "measurements", kOrder = "id";
-  static constexpr std::tuple kColumns{Column{"stage", &R::stage},
-                                       Column{"from", &R::from},
-                                       Column{"to", &R::to},
-                                       Column{"address", &R::address},
-                                       Column{"quantity", &R::quantity},
-                                       Column{"requested", &R::requested},
-                                       Column{"measured", &R::measured},
-                                       Column{"low", &R::low},
-                                       Column{"high", &R::high},
-                                       Column{"samples", &R::samples},
-                                       Column{"within", &R::within}};
+  static constexpr std::tuple kColumns{
+      Column{"stage", &R::stage},       Column{"from", &R::from},         Column{"to", &R::to},
+      Column{"address", &R::address},   Column{"quantity", &R::quantity}, Column{"requested", &R::requested},
+      Column{"measured", &R::measured}, Column{"low", &R::low},           Column{"high", &R::high},
+      Column{"samples", &R::samples},   Column{"within", &R::within}};
 };
 
 template <>
 struct RecordTable<ProcessRecord> {
   using R = ProcessRecord;
-  static constexpr std::string_view kName = "process_steps",
-                                    kOrder = "planned_mono_ns, step, node, target";
+  static constexpr std::string_view kName = "process_steps", kOrder = "planned_mono_ns, step, node, target";
   static constexpr std::tuple kColumns{Column{"node", &R::node},
                                        Column{"step", &R::step},
                                        Column{"target", &R::target},

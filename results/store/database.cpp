@@ -29,15 +29,13 @@ std::int64_t pragma(SQLite::Database& database, const char* name) {
 
 // Switching to WAL needs an exclusive lock, and SQLite's busy timeout does not apply to it, so this retries.
 void enable_wal(SQLite::Database& database) {
-  const auto deadline =
-      std::chrono::steady_clock::now() + std::chrono::milliseconds(kBusyTimeoutMs);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kBusyTimeoutMs);
   for (;;) {
     try {
       database.exec("PRAGMA journal_mode = WAL");
       return;
     } catch (const SQLite::Exception& exception) {
-      const bool busy =
-          exception.getErrorCode() == SQLITE_BUSY || exception.getErrorCode() == SQLITE_LOCKED;
+      const bool busy = exception.getErrorCode() == SQLITE_BUSY || exception.getErrorCode() == SQLITE_LOCKED;
       if (!busy || std::chrono::steady_clock::now() > deadline) throw;
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(5));
@@ -56,22 +54,18 @@ Status check_ours(SQLite::Database& database, const std::string& path) {
   const bool empty = id == 0 && pragma(database, "user_version") == 0 &&
                      database.execAndGet("SELECT count(*) FROM sqlite_schema").getInt64() == 0;
   if (empty) return {};
-  return fail(
-      ErrorCode::kInput,
-      "cannot use {}: it is a SQLite database of another program; choose another results file",
-      path);
+  return fail(ErrorCode::kInput,
+              "cannot use {}: it is a SQLite database of another program; choose another results file", path);
 }
 
-tl::unexpected<Error> newer_schema(const std::string& path, std::int64_t found,
-                                   std::int64_t newest) {
+tl::unexpected<Error> newer_schema(const std::string& path, std::int64_t found, std::int64_t newest) {
   return fail(ErrorCode::kRefused,
               "cannot use {}: it was written by a newer zonequake (schema {}, this version "
               "supports up to {}); upgrade zonequake or choose another file",
               path, found, newest);
 }
 
-Status migrate(SQLite::Database& database, const std::string& path,
-               std::span<const std::string_view> versions) {
+Status migrate(SQLite::Database& database, const std::string& path, std::span<const std::string_view> versions) {
   const auto newest = static_cast<std::int64_t>(versions.size());
   if (pragma(database, "user_version") == newest) return {};
   // If two processes open an old file, the immediate transaction makes one wait while the other migrates. That is why
@@ -92,13 +86,11 @@ Status migrate(SQLite::Database& database, const std::string& path,
 void copy_database(SQLite::Database& to, SQLite::Database& from) {
   // Copying in one step gives a consistent snapshot, and a concurrent writer cannot restart the backup.
   const int result = SQLite::Backup(to, from).executeStep(-1);
-  if (result != SQLITE_DONE)
-    throw SQLite::Exception("SQLite did not copy the whole database", result);
+  if (result != SQLITE_DONE) throw SQLite::Exception("SQLite did not copy the whole database", result);
 }
 
 std::unique_ptr<SQLite::Database> database_in_memory() {
-  auto database =
-      std::make_unique<SQLite::Database>(kInMemory, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
+  auto database = std::make_unique<SQLite::Database>(kInMemory, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
   database->exec("PRAGMA foreign_keys = ON");
   return database;
 }
@@ -123,9 +115,8 @@ Snapshot try_snapshot(const std::string& path, std::string_view options) {
   replace_all(escaped, "#", "%23");
   Snapshot snapshot;
   if (options.find("immutable") != std::string_view::npos) snapshot.unlocked.emplace(path);
-  snapshot.database =
-      std::make_unique<SQLite::Database>(fmt::format("file:{}?{}", escaped, options),
-                                         SQLite::OPEN_READONLY | SQLite::OPEN_URI, kBusyTimeoutMs);
+  snapshot.database = std::make_unique<SQLite::Database>(fmt::format("file:{}?{}", escaped, options),
+                                                         SQLite::OPEN_READONLY | SQLite::OPEN_URI, kBusyTimeoutMs);
   snapshot.database->exec("BEGIN");
   pragma(*snapshot.database, "user_version");  // the first read fixes the snapshot
   return snapshot;
@@ -145,11 +136,10 @@ Result<Snapshot> snapshot_of(const std::string& name) {
   const std::string path = real.string();
   ZQ_RETURN_IF_ERROR(check_no_folder(name));
   if (::access(path.c_str(), R_OK) != 0) {
-    return fail(ErrorCode::kInput, "cannot read {}: {}; its owner can grant access with chmod",
-                name, std::strerror(errno));
+    return fail(ErrorCode::kInput, "cannot read {}: {}; its owner can grant access with chmod", name,
+                std::strerror(errno));
   }
-  const auto deadline =
-      std::chrono::steady_clock::now() + std::chrono::milliseconds(kBusyTimeoutMs);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kBusyTimeoutMs);
   for (;;) {
     const std::string_view options = reading_options(path);
     try {
@@ -172,8 +162,7 @@ Result<Snapshot> snapshot_of(const std::string& name) {
 
 Status check_current(const Snapshot& snapshot, const std::string& path) {
   if (!snapshot.unlocked || snapshot.unlocked->is_current()) return {};
-  return fail(ErrorCode::kUnavailable,
-              "cannot read {}: another process wrote to it meanwhile; try again", path);
+  return fail(ErrorCode::kUnavailable, "cannot read {}: another process wrote to it meanwhile; try again", path);
 }
 
 }  // namespace
@@ -184,20 +173,17 @@ tl::unexpected<Error> sqlite_error(const std::exception& exception, std::string_
   switch (sqlite->getErrorCode()) {
     case SQLITE_NOTADB:
     case SQLITE_CORRUPT:
-      return fail(ErrorCode::kInput,
-                  "{}: the file is damaged or is not a SQLite database ({}); choose another file",
+      return fail(ErrorCode::kInput, "{}: the file is damaged or is not a SQLite database ({}); choose another file",
                   what, exception.what());
     case SQLITE_CANTOPEN:
-      return fail(ErrorCode::kInput, "{}: {}; check that the directory exists and is writable",
-                  what, exception.what());
+      return fail(ErrorCode::kInput, "{}: {}; check that the directory exists and is writable", what, exception.what());
     case SQLITE_READONLY:
     case SQLITE_PERM:
-      return fail(ErrorCode::kInput, "{}: {}; the file and its directory must be writable", what,
-                  exception.what());
+      return fail(ErrorCode::kInput, "{}: {}; the file and its directory must be writable", what, exception.what());
     case SQLITE_BUSY:
     case SQLITE_LOCKED:
-      return fail(ErrorCode::kUnavailable, "{}: another program keeps the database locked ({})",
-                  what, exception.what());
+      return fail(ErrorCode::kUnavailable, "{}: another program keeps the database locked ({})", what,
+                  exception.what());
     case SQLITE_FULL:
       return fail(ErrorCode::kKernel, "{}: no space is left on the disk", what);
     default:
@@ -217,13 +203,13 @@ FileVersion::Traits FileVersion::read_traits() const {
           .changed_ns = found.st_mtim.tv_sec * 1'000'000'000 + found.st_mtim.tv_nsec};
 }
 
-Result<std::unique_ptr<SQLite::Database>> open_database(
-    const std::string& path, std::span<const std::string_view> versions) {
+Result<std::unique_ptr<SQLite::Database>> open_database(const std::string& path,
+                                                        std::span<const std::string_view> versions) {
   return guarded(path, [&]() -> Result<std::unique_ptr<SQLite::Database>> {
     ZQ_RETURN_IF_ERROR(check_no_folder(path));
     if (path != kInMemory) (void)make_private_file(path);  // SQLite reports any failure
-    auto database = std::make_unique<SQLite::Database>(
-        path, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE, kBusyTimeoutMs);
+    auto database =
+        std::make_unique<SQLite::Database>(path, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE, kBusyTimeoutMs);
     // Check that the file is a zonequake store before writing, so that another program's database stays untouched.
     {
       const SQLite::Transaction read_transaction(*database);  // others may be creating the file
@@ -238,8 +224,7 @@ Result<std::unique_ptr<SQLite::Database>> open_database(
   });
 }
 
-Result<Snapshot> open_snapshot(const std::string& path,
-                               std::span<const std::string_view> versions) {
+Result<Snapshot> open_snapshot(const std::string& path, std::span<const std::string_view> versions) {
   return guarded(path, [&]() -> Result<Snapshot> {
     ZQ_TRY(Snapshot snapshot, snapshot_of(path));
     const std::int64_t found = pragma(*snapshot.database, "user_version");
@@ -258,8 +243,7 @@ Status back_up_database(const std::string& path, const std::string& copy) {
   return guarded(copy, [&]() -> Status {
     ZQ_TRY(const Snapshot snapshot, snapshot_of(path));
     if (!make_private_file(copy)) {
-      if (errno == EEXIST)
-        return fail(ErrorCode::kExists, "cannot create {}: it exists already", copy);
+      if (errno == EEXIST) return fail(ErrorCode::kExists, "cannot create {}: it exists already", copy);
       return fail(ErrorCode::kInput, "cannot create {}: {}", copy, std::strerror(errno));
     }
     Status copied = guarded(copy, [&]() -> Status {
@@ -283,8 +267,8 @@ Result<std::string> database_bytes(SQLite::Database& database) {
   return std::string(reinterpret_cast<const char*>(bytes.get()), static_cast<std::size_t>(size));
 }
 
-Result<std::unique_ptr<SQLite::Database>> database_of_bytes(
-    const std::string& name, std::string_view bytes, std::span<const std::string_view> versions) {
+Result<std::unique_ptr<SQLite::Database>> database_of_bytes(const std::string& name, std::string_view bytes,
+                                                            std::span<const std::string_view> versions) {
   return guarded(name, [&]() -> Result<std::unique_ptr<SQLite::Database>> {
     auto database = database_in_memory();
     auto* const buffer = static_cast<unsigned char*>(sqlite3_malloc64(bytes.size()));
@@ -293,8 +277,7 @@ Result<std::unique_ptr<SQLite::Database>> database_of_bytes(
     const auto size = static_cast<sqlite3_int64>(bytes.size());
     // SQLite frees the buffer, also when it fails.
     if (sqlite3_deserialize(database->getHandle(), "main", buffer, size, size,
-                            SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE) !=
-        SQLITE_OK) {
+                            SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE) != SQLITE_OK) {
       return fail(ErrorCode::kInput, "{}: not a SQLite database", name);
     }
     ZQ_RETURN_IF_ERROR(check_ours(*database, name));

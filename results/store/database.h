@@ -62,12 +62,11 @@ Status back_up_database(const std::string& path, const std::string& copy);
 
 // Serialise and deserialise an in-memory database in SQLite's file format. An older schema is migrated.
 Result<std::string> database_bytes(SQLite::Database& database);
-Result<std::unique_ptr<SQLite::Database>> database_of_bytes(
-    const std::string& name, std::string_view bytes, std::span<const std::string_view> versions);
+Result<std::unique_ptr<SQLite::Database>> database_of_bytes(const std::string& name, std::string_view bytes,
+                                                            std::span<const std::string_view> versions);
 
 // Converts a SQLite exception to an Error whose message begins with `what`.
-[[nodiscard]] tl::unexpected<Error> sqlite_error(const std::exception& exception,
-                                                 std::string_view what);
+[[nodiscard]] tl::unexpected<Error> sqlite_error(const std::exception& exception, std::string_view what);
 
 // Runs `work`, which returns a Result or Status, and turns exceptions into its error.
 template <class Work>
@@ -83,9 +82,7 @@ std::invoke_result_t<Work> guarded(std::string_view what, Work&& work) {
 inline void bind_one(SQLite::Statement& statement, int index, std::string_view value) {
   statement.bind(index, redact_urls(value));
 }
-inline void bind_one(SQLite::Statement& statement, int index, double value) {
-  statement.bind(index, value);
-}
+inline void bind_one(SQLite::Statement& statement, int index, double value) { statement.bind(index, value); }
 template <std::integral Integer>
 void bind_one(SQLite::Statement& statement, int index, Integer value) {
   statement.bind(index, static_cast<std::int64_t>(value));
@@ -93,9 +90,7 @@ void bind_one(SQLite::Statement& statement, int index, Integer value) {
 // Binds an enumeration by its name. read_stored() parses that name.
 template <class Enum>
 requires std::is_enum_v<Enum>
-void bind_one(SQLite::Statement& statement, int index, Enum value) {
-  bind_one(statement, index, to_string(value));
-}
+void bind_one(SQLite::Statement& statement, int index, Enum value) { bind_one(statement, index, to_string(value)); }
 template <class T>
 void bind_one(SQLite::Statement& statement, int index, const std::optional<T>& value) {
   if (value) {
@@ -128,9 +123,7 @@ class Row {
   explicit Row(SQLite::Statement& statement) : statement_(statement) {}
 
   // Replaces control characters, because the file may come from an untrusted source.
-  void read(std::string& value) {
-    value = to_plain_text(statement_.getColumn(next_++).getString());
-  }
+  void read(std::string& value) { value = to_plain_text(statement_.getColumn(next_++).getString()); }
   void read(double& value) { value = statement_.getColumn(next_++).getDouble(); }
   void read(bool& value) { value = get<std::int64_t>() != 0; }
   template <std::integral Integer>

@@ -8,18 +8,15 @@ namespace {
 
 // In the order of EventKind. The names are stored, so changing one needs a migration.
 constexpr auto kEventKinds = std::to_array<std::string_view>(
-    {"note", "phase", "fault", "process", "violation", "abort", "clock", "address", "name", "bound",
-     "external-traffic", "early-end", "silent", "unhealthy-before", "unhealthy-at-end", "finding",
-     "judged"});
+    {"note", "phase", "fault", "process", "violation", "abort", "clock", "address", "name", "bound", "external-traffic",
+     "early-end", "silent", "unhealthy-before", "unhealthy-at-end", "finding", "judged"});
 static_assert(kEventKinds.size() == static_cast<std::size_t>(EventKind::kJudged) + 1);
 
 }  // namespace
 
 std::string_view to_string(EventKind kind) { return kEventKinds[static_cast<std::size_t>(kind)]; }
 
-std::string EventRecord::full_text() const {
-  return detail.empty() ? text : text + " (" + detail + ")";
-}
+std::string EventRecord::full_text() const { return detail.empty() ? text : text + " (" + detail + ")"; }
 
 EventRecord finding_event(std::int64_t at_mono_ns, const RunFinding& finding) {
   return {.at_mono_ns = at_mono_ns,
@@ -45,8 +42,7 @@ bool has_event(std::span<const EventRecord> events, EventKind kind) {
 
 void read_stored(std::string_view name, EventKind& kind) {
   const auto found = std::ranges::find(kEventKinds, name);
-  kind = found == kEventKinds.end() ? EventKind::kNote
-                                    : static_cast<EventKind>(found - kEventKinds.begin());
+  kind = found == kEventKinds.end() ? EventKind::kNote : static_cast<EventKind>(found - kEventKinds.begin());
 }
 
 void read_stored(std::string_view name, FindingCode& code) {

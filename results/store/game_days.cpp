@@ -22,12 +22,10 @@ constexpr std::array<std::pair<GameDayEnd, std::string_view>, 6> kEnds{{
     {GameDayEnd::kInterrupted, "interrupted"},
 }};
 
-std::vector<GameDayExperimentRecord> read_experiments(SQLite::Database& database,
-                                                      std::int64_t day) {
-  SQLite::Statement select(
-      database,
-      "SELECT name, title, caveat, hypothesis, began_wall_ns, ended_wall_ns, run_wall_ns, "
-      "verdict, reason FROM game_day_experiments WHERE game_day = ? ORDER BY position");
+std::vector<GameDayExperimentRecord> read_experiments(SQLite::Database& database, std::int64_t day) {
+  SQLite::Statement select(database,
+                           "SELECT name, title, caveat, hypothesis, began_wall_ns, ended_wall_ns, run_wall_ns, "
+                           "verdict, reason FROM game_day_experiments WHERE game_day = ? ORDER BY position");
   bind_all(select, day);
   std::vector<GameDayExperimentRecord> experiments;
   while (select.executeStep()) {
@@ -47,8 +45,7 @@ std::vector<GameDayExperimentRecord> read_experiments(SQLite::Database& database
 }
 
 std::vector<GameDayEventRecord> read_day_events(SQLite::Database& database, std::int64_t day) {
-  SQLite::Statement select(
-      database, "SELECT at_wall_ns, text FROM game_day_events WHERE game_day = ? ORDER BY id");
+  SQLite::Statement select(database, "SELECT at_wall_ns, text FROM game_day_events WHERE game_day = ? ORDER BY id");
   bind_all(select, day);
   std::vector<GameDayEventRecord> events;
   while (select.executeStep()) {
@@ -61,11 +58,10 @@ std::vector<GameDayEventRecord> read_day_events(SQLite::Database& database, std:
 }
 
 std::vector<GameDayRecord> read_days(SQLite::Database& database) {
-  SQLite::Statement select(
-      database,
-      "SELECT started_wall_ns, path, text, title, timezone, cluster_name, ended_wall_ns, outcome, "
-      "reason, controller_pid, controller_start_ticks, boot_id FROM game_days "
-      "ORDER BY started_wall_ns DESC");
+  SQLite::Statement select(database,
+                           "SELECT started_wall_ns, path, text, title, timezone, cluster_name, ended_wall_ns, outcome, "
+                           "reason, controller_pid, controller_start_ticks, boot_id FROM game_days "
+                           "ORDER BY started_wall_ns DESC");
   std::vector<GameDayRecord> days;
   while (select.executeStep()) {
     Row row(select);
@@ -96,10 +92,8 @@ const RunRecord* run_of(const GameDayRecord& day, const GameDayExperimentRecord&
   const bool is_open = experiment.began_wall_ns && !experiment.ended_wall_ns;
   const auto found = std::ranges::find_if(newest_first, [&](const RunRecord& run) {
     if (experiment.run_wall_ns) return run.started_wall_ns == *experiment.run_wall_ns;
-    return is_open && run.started_wall_ns >= *experiment.began_wall_ns &&
-           run.controller_pid == day.controller.pid &&
-           run.controller_start_ticks == day.controller.start_ticks &&
-           run.boot_id == day.controller.boot_id;
+    return is_open && run.started_wall_ns >= *experiment.began_wall_ns && run.controller_pid == day.controller.pid &&
+           run.controller_start_ticks == day.controller.start_ticks && run.boot_id == day.controller.boot_id;
   });
   return found == newest_first.end() ? nullptr : &*found;
 }
@@ -107,11 +101,9 @@ const RunRecord* run_of(const GameDayRecord& day, const GameDayExperimentRecord&
 // Adds the facts that are not stored: whether the controller still lives, and the runs' current verdicts.
 void complete(GameDayRecord& day, std::span<const RunRecord> runs) {
   // A running game day has `reason` set only in a backup that was made while it ran; that is not an interruption.
-  if (day.end == GameDayEnd::kRunning && day.reason.empty() &&
-      life_of(day.controller) != Life::kAlive) {
+  if (day.end == GameDayEnd::kRunning && day.reason.empty() && life_of(day.controller) != Life::kAlive) {
     day.end = GameDayEnd::kInterrupted;
-    day.reason = fmt::format("its controller (pid {}) ended without finishing the game day",
-                             day.controller.pid);
+    day.reason = fmt::format("its controller (pid {}) ended without finishing the game day", day.controller.pid);
   }
   for (GameDayExperimentRecord& experiment : day.experiments) {
     if (const RunRecord* const run = run_of(day, experiment, runs)) {
@@ -120,8 +112,7 @@ void complete(GameDayRecord& day, std::span<const RunRecord> runs) {
       experiment.verdict = run->verdict;
       experiment.reason = run->reason;
     } else if (experiment.began_wall_ns && !experiment.verdict) {
-      experiment.verdict =
-          day.end == GameDayEnd::kRunning ? RunVerdict::kRunning : RunVerdict::kInterrupted;
+      experiment.verdict = day.end == GameDayEnd::kRunning ? RunVerdict::kRunning : RunVerdict::kInterrupted;
     }
   }
 }
@@ -138,14 +129,13 @@ Status put_game_day(Store& store, const GameDayRecord& record) {
     SQLite::Transaction transaction(database, SQLite::TransactionBehavior::IMMEDIATE);
     SQLite::Statement remove(database, "DELETE FROM game_days WHERE started_wall_ns = ?");
     execute(remove, record.started_wall_ns);
-    SQLite::Statement day(
-        database,
-        "INSERT INTO game_days (started_wall_ns, path, text, title, timezone, cluster_name, "
-        "ended_wall_ns, outcome, reason, controller_pid, controller_start_ticks, boot_id) "
-        "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
-    execute(day, record.started_wall_ns, record.path, record.text, record.title, record.timezone,
-            record.cluster_name, record.ended_wall_ns, to_string(record.end), record.reason,
-            record.controller.pid, record.controller.start_ticks, record.controller.boot_id);
+    SQLite::Statement day(database,
+                          "INSERT INTO game_days (started_wall_ns, path, text, title, timezone, cluster_name, "
+                          "ended_wall_ns, outcome, reason, controller_pid, controller_start_ticks, boot_id) "
+                          "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    execute(day, record.started_wall_ns, record.path, record.text, record.title, record.timezone, record.cluster_name,
+            record.ended_wall_ns, to_string(record.end), record.reason, record.controller.pid,
+            record.controller.start_ticks, record.controller.boot_id);
     SQLite::Statement experiment(
         database,
         "INSERT INTO game_day_experiments (game_day, position, name, title, caveat, hypothesis, "
@@ -153,12 +143,11 @@ Status put_game_day(Store& store, const GameDayRecord& record) {
         "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
     std::size_t position = 0;
     for (const GameDayExperimentRecord& one : record.experiments) {
-      execute(experiment, record.started_wall_ns, position++, one.name, one.title, one.caveat,
-              one.hypothesis, one.began_wall_ns, one.ended_wall_ns, one.run_wall_ns,
+      execute(experiment, record.started_wall_ns, position++, one.name, one.title, one.caveat, one.hypothesis,
+              one.began_wall_ns, one.ended_wall_ns, one.run_wall_ns,
               one.verdict ? to_string(*one.verdict) : std::string_view(), one.reason);
     }
-    SQLite::Statement event(
-        database, "INSERT INTO game_day_events (game_day, at_wall_ns, text) VALUES (?, ?, ?)");
+    SQLite::Statement event(database, "INSERT INTO game_day_events (game_day, at_wall_ns, text) VALUES (?, ?, ?)");
     for (const GameDayEventRecord& one : record.events) {
       execute(event, record.started_wall_ns, one.at_wall_ns, one.text);
     }
@@ -174,9 +163,8 @@ Result<std::vector<GameDayRecord>> game_days(const Store& store) {
 
 Result<std::vector<GameDayRecord>> game_days(const Store& store, std::span<const RunRecord> runs) {
   ZQ_TRY(std::vector<GameDayRecord> days,
-         guarded("cannot read the game days", [&]() -> Result<std::vector<GameDayRecord>> {
-           return read_days(store.database());
-         }));
+         guarded("cannot read the game days",
+                 [&]() -> Result<std::vector<GameDayRecord>> { return read_days(store.database()); }));
   // Every read of a Store detects a concurrent write to the file.
   ZQ_RETURN_IF_ERROR(store.runs({{}, {}, 0}));
   for (GameDayRecord& day : days) complete(day, runs);
@@ -189,8 +177,7 @@ Result<std::size_t> merge_game_days(const Store& from, Store& into) {
   std::size_t added = 0;
   for (const GameDayRecord& day : offered) {
     if (day.end == GameDayEnd::kRunning) continue;
-    const auto same =
-        std::ranges::find(known, day.started_wall_ns, &GameDayRecord::started_wall_ns);
+    const auto same = std::ranges::find(known, day.started_wall_ns, &GameDayRecord::started_wall_ns);
     if (same != known.end() && (same->ended_wall_ns || !day.ended_wall_ns)) continue;
     ZQ_RETURN_IF_ERROR(put_game_day(into, day));
     ++added;

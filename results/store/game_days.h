@@ -29,7 +29,7 @@ struct GameDayExperimentRecord {
   std::string name;  // as in the game day file
   std::string title, caveat, hypothesis;
   std::optional<std::int64_t> began_wall_ns, ended_wall_ns;  // both empty if it was not run
-  std::optional<std::int64_t> run_wall_ns;  // start of its run; identifies the run in any store
+  std::optional<std::int64_t> run_wall_ns;                   // start of its run; identifies the run in any store
   std::optional<RunVerdict> verdict;
   std::string reason;        // why it did not pass
   std::optional<RunId> run;  // the run's id in this store, if the run exists; not stored

@@ -32,8 +32,7 @@ Result<ProcessIdentity> own_identity() {
   identity.boot_id = read_boot_id();
   const auto stat = read_process_stat(identity.pid);
   if (!stat || identity.boot_id.empty()) {
-    return fail(ErrorCode::kInternal,
-                "cannot read /proc/{}/stat or /proc/sys/kernel/random/boot_id; is /proc mounted?",
+    return fail(ErrorCode::kInternal, "cannot read /proc/{}/stat or /proc/sys/kernel/random/boot_id; is /proc mounted?",
                 identity.pid);
   }
   identity.start_ticks = stat->start_ticks;

@@ -52,8 +52,7 @@ bool set_field(Message& message, const FieldDescriptor* field, const json& value
   } else if (type == FieldDescriptor::CPPTYPE_ENUM && value.is_number_integer()) {
     reflection.SetEnumValue(&message, field, value);
   } else if (type == FieldDescriptor::CPPTYPE_ENUM && value.is_string()) {
-    const auto* const known =
-        field->enum_type()->FindValueByName(absl::AsciiStrToUpper(value.get<std::string>()));
+    const auto* const known = field->enum_type()->FindValueByName(absl::AsciiStrToUpper(value.get<std::string>()));
     if (known != nullptr) reflection.SetEnum(&message, field, known);
   } else {
     return value.is_null();
@@ -66,8 +65,7 @@ bool set_field(Message& message, const FieldDescriptor* field, const json& value
 json message_json(const Message& message) {
   json object = json::object();
   const google::protobuf::Descriptor& type = *message.GetDescriptor();
-  for (int i = 0; i < type.field_count(); ++i)
-    object[type.field(i)->name()] = field_json(message, type.field(i));
+  for (int i = 0; i < type.field_count(); ++i) object[type.field(i)->name()] = field_json(message, type.field(i));
   return object;
 }
 
@@ -81,8 +79,7 @@ Status parse_message(const std::string& text, Message& message) {
   message.Clear();
   for (const auto& [name, value] : object.items()) {
     const FieldDescriptor* const field = message.GetDescriptor()->FindFieldByName(name);
-    if (field != nullptr && !set_field(message, field, value))
-      return refuse(name + " has the wrong type");
+    if (field != nullptr && !set_field(message, field, value)) return refuse(name + " has the wrong type");
   }
   return {};
 }

@@ -14,8 +14,7 @@ Status put_operations(Store& store, RunId run, std::span<const Operation> operat
 }
 
 Result<std::vector<Operation>> recorded_operations(const Store& store, RunId run) {
-  return guarded("cannot read the operations",
-                 [&] { return read_records<Operation>(store.database(), run); });
+  return guarded("cannot read the operations", [&] { return read_records<Operation>(store.database(), run); });
 }
 
 }  // namespace zq

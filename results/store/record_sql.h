@@ -21,8 +21,7 @@ template <class Value>
 inline constexpr bool kIsMessage = std::is_base_of_v<google::protobuf::Message, Value>;
 
 template <class Record, class Value>
-void bind_column(SQLite::Statement& statement, int index, const Record& record,
-                 const Column<Record, Value>& column) {
+void bind_column(SQLite::Statement& statement, int index, const Record& record, const Column<Record, Value>& column) {
   const Value& value = record.*column.member;
   if constexpr (kIsMessage<Value>) {
     bind_one(statement, index, message_json(value).dump());
@@ -56,8 +55,7 @@ std::string column_list(std::string_view format) {
     if (!list.empty()) list += ", ";
     list += fmt::format(fmt::runtime(format), name);
   };
-  std::apply([&](const auto&... column) { (add(column.name), ...); },
-             RecordTable<Record>::kColumns);
+  std::apply([&](const auto&... column) { (add(column.name), ...); }, RecordTable<Record>::kColumns);
   return list;
 }
 
@@ -71,9 +69,9 @@ std::string insert_sql() {
     values += fmt::format(", ?{}", i + 2);
   }
   if (kPositioned) values += ", ?";
-  return fmt::format("INSERT INTO {} (run, {}{}) VALUES (?1{}) ON CONFLICT DO UPDATE SET {}",
-                     T::kName, column_list<Record>("\"{0}\""), kPositioned ? ", position" : "",
-                     values, column_list<Record>("\"{0}\" = excluded.\"{0}\""));
+  return fmt::format("INSERT INTO {} (run, {}{}) VALUES (?1{}) ON CONFLICT DO UPDATE SET {}", T::kName,
+                     column_list<Record>("\"{0}\""), kPositioned ? ", position" : "", values,
+                     column_list<Record>("\"{0}\" = excluded.\"{0}\""));
 }
 
 template <class Record>
@@ -81,18 +79,16 @@ void insert_records(SQLite::Database& database, RunId run, std::span<const Recor
   SQLite::Statement statement(database, insert_sql<Record>());
   std::optional<std::int64_t> position;
   if (RecordTable<Record>::kOrder == "position") {
-    position =
-        database
-            .execAndGet(fmt::format("SELECT coalesce(max(position) + 1, 0) FROM {} WHERE run = {}",
-                                    RecordTable<Record>::kName, run))
-            .getInt64();
+    position = database
+                   .execAndGet(fmt::format("SELECT coalesce(max(position) + 1, 0) FROM {} WHERE run = {}",
+                                           RecordTable<Record>::kName, run))
+                   .getInt64();
   }
   for (const Record& record : records) {
     bind_all(statement, run);
     int index = 1;
-    std::apply(
-        [&](const auto&... column) { (bind_column(statement, ++index, record, column), ...); },
-        RecordTable<Record>::kColumns);
+    std::apply([&](const auto&... column) { (bind_column(statement, ++index, record, column), ...); },
+               RecordTable<Record>::kColumns);
     if (position) statement.bind(++index, (*position)++);
     statement.exec();
   }
@@ -100,21 +96,17 @@ void insert_records(SQLite::Database& database, RunId run, std::span<const Recor
 
 template <class Record>
 Result<std::vector<Record>> read_records(SQLite::Database& database, RunId run) {
-  SQLite::Statement select(
-      database,
-      fmt::format("SELECT {} FROM {} WHERE run = ? ORDER BY {}", column_list<Record>("\"{0}\""),
-                  RecordTable<Record>::kName, RecordTable<Record>::kOrder));
+  SQLite::Statement select(database,
+                           fmt::format("SELECT {} FROM {} WHERE run = ? ORDER BY {}", column_list<Record>("\"{0}\""),
+                                       RecordTable<Record>::kName, RecordTable<Record>::kOrder));
   bind_all(select, run);
   std::vector<Record> records;
   while (select.executeStep()) {
     Row row(select);
     Record record;
     Status read;
-    std::apply(
-        [&](const auto&... column) {
-          (void)((read = read_column(row, record, column)).has_value() && ...);
-        },
-        RecordTable<Record>::kColumns);
+    std::apply([&](const auto&... column) { (void)((read = read_column(row, record, column)).has_value() && ...); },
+               RecordTable<Record>::kColumns);
     ZQ_RETURN_IF_ERROR(read);
     records.push_back(std::move(record));
   }

@@ -9,8 +9,7 @@
 namespace zq {
 
 // Returns a context with the run's variables, clock uncertainty and actual phases, but no [select] zones or nodes.
-[[nodiscard]] JudgeContext recorded_context(const RunRecord& run,
-                                            std::span<const PhaseRecord> phases);
+[[nodiscard]] JudgeContext recorded_context(const RunRecord& run, std::span<const PhaseRecord> phases);
 
 // Returns whether a testbed's processes waited for a CPU for so much of the time from the first fault
 // on that the run's times say nothing about the system. `series` must include kCpuWait.

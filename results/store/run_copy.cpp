@@ -29,8 +29,8 @@ void bind_as_it_is(SQLite::Statement& statement, int index, const SQLite::Column
 }
 
 // Copies the rows of `table` whose `key` is `value`. Both databases must have the newest schema.
-void copy_rows(SQLite::Database& from, SQLite::Database& to, const std::string& table,
-               const std::string& key, std::int64_t value, const Replaced& replaced) {
+void copy_rows(SQLite::Database& from, SQLite::Database& to, const std::string& table, const std::string& key,
+               std::int64_t value, const Replaced& replaced) {
   SQLite::Statement select(from, fmt::format("SELECT * FROM \"{}\" WHERE \"{}\" = ?", table, key));
   bind_all(select, value);
   std::vector<std::string> columns, places;
@@ -38,8 +38,8 @@ void copy_rows(SQLite::Database& from, SQLite::Database& to, const std::string& 
     columns.push_back(fmt::format("\"{}\"", select.getColumnName(i)));
     places.emplace_back("?");
   }
-  SQLite::Statement insert(to, fmt::format("INSERT INTO \"{}\" ({}) VALUES ({})", table,
-                                           fmt::join(columns, ", "), fmt::join(places, ", ")));
+  SQLite::Statement insert(
+      to, fmt::format("INSERT INTO \"{}\" ({}) VALUES ({})", table, fmt::join(columns, ", "), fmt::join(places, ", ")));
   while (select.executeStep()) {
     insert.tryReset();
     for (int i = 0; i < select.getColumnCount(); ++i) {
@@ -101,12 +101,11 @@ Result<bool> is_disputed(const Store& one, RunId run, const Store& other, RunId 
 Result<std::vector<RunIdentity>> identify_runs(const Store& store) {
   return guarded("cannot list the runs", [&]() -> Result<std::vector<RunIdentity>> {
     // The third column is the revision. It grows with each event (judging again adds one) and when the run ends.
-    SQLite::Statement select(
-        store.database(),
-        "SELECT id, boot_id || '/' || controller_pid || '/' || started_mono_ns || '/' || "
-        "started_wall_ns || '/' || cluster_name, "
-        "2 * (SELECT count(*) FROM events WHERE run = runs.id) + (ended_wall_ns IS NOT NULL) "
-        "FROM runs ORDER BY started_wall_ns, id");
+    SQLite::Statement select(store.database(),
+                             "SELECT id, boot_id || '/' || controller_pid || '/' || started_mono_ns || '/' || "
+                             "started_wall_ns || '/' || cluster_name, "
+                             "2 * (SELECT count(*) FROM events WHERE run = runs.id) + (ended_wall_ns IS NOT NULL) "
+                             "FROM runs ORDER BY started_wall_ns, id");
     std::vector<RunIdentity> runs;
     while (select.executeStep()) {
       Row row(select);
@@ -172,8 +171,7 @@ Result<std::vector<MergedRun>> merge_runs(const Store& from, Store& into) {
       continue;
     }
     const bool is_new = same == known.end();
-    ZQ_TRY(result.into,
-           copy_run(from, run.id, into, is_new ? std::nullopt : std::optional(same->id)));
+    ZQ_TRY(result.into, copy_run(from, run.id, into, is_new ? std::nullopt : std::optional(same->id)));
     result.outcome = is_new ? MergeOutcome::kAdded : MergeOutcome::kUpdated;
   }
   return merged;

@@ -23,8 +23,7 @@ Result<std::vector<RunIdentity>> identify_runs(const Store& store);
 
 // Copies a run with all its records and returns its id in `to`. With `as`, the copy gets that id and replaces any run
 // that has it. Returns kRefused if the run is still running, and kNotFound if it does not exist.
-Result<RunId> copy_run(const Store& from, RunId run, Store& to,
-                       std::optional<RunId> as = std::nullopt);
+Result<RunId> copy_run(const Store& from, RunId run, Store& to, std::optional<RunId> as = std::nullopt);
 
 // kDisputed means that the run was re-evaluated in both results stores, with different verdicts, so it is not copied.
 enum class MergeOutcome { kAdded, kUpdated, kKnown, kGoesOn, kDisputed };

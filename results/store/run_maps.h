@@ -12,10 +12,8 @@ namespace zq {
 
 // Fills this field of each run.
 template <class Map>
-void read_maps(SQLite::Database& database, const char* table, std::span<RunRecord> runs,
-               Map RunRecord::*field) {
-  SQLite::Statement statement(database,
-                              fmt::format("SELECT name, value FROM {} WHERE run = ?", table));
+void read_maps(SQLite::Database& database, const char* table, std::span<RunRecord> runs, Map RunRecord::*field) {
+  SQLite::Statement statement(database, fmt::format("SELECT name, value FROM {} WHERE run = ?", table));
   for (RunRecord& run : runs) {
     statement.reset();
     bind_all(statement, run.id);
@@ -31,8 +29,7 @@ template <class Map>
 void replace_map(SQLite::Database& database, const char* table, RunId run, const Map& map) {
   SQLite::Statement remove(database, fmt::format("DELETE FROM {} WHERE run = ?", table));
   execute(remove, run);
-  SQLite::Statement insert(
-      database, fmt::format("INSERT INTO {} (run, name, value) VALUES (?, ?, ?)", table));
+  SQLite::Statement insert(database, fmt::format("INSERT INTO {} (run, name, value) VALUES (?, ?, ?)", table));
   for (const auto& [name, value] : map) execute(insert, run, name, value);
 }
 

@@ -6,15 +6,7 @@
 
 namespace zq {
 
-enum class RunVerdict {
-  kRunning,
-  kPassed,
-  kFailed,
-  kInconclusive,
-  kInvalid,
-  kAborted,
-  kInterrupted
-};
+enum class RunVerdict { kRunning, kPassed, kFailed, kInconclusive, kInvalid, kAborted, kInterrupted };
 [[nodiscard]] std::string_view to_string(RunVerdict verdict);
 [[nodiscard]] std::optional<RunVerdict> parse_run_verdict(std::string_view text);
 

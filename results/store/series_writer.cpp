@@ -58,9 +58,8 @@ SeriesWriter::SeriesWriter(SQLite::Database& database)
                       "SET last_ns = excluded.last_ns, took_ns = excluded.took_ns"),
       written_(std::chrono::steady_clock::now()) {
   // SQLITE_DIRECTONLY keeps the views and triggers of an untrusted file from calling it.
-  database.check(sqlite3_create_function(database.getHandle(), "collect_segments", 4,
-                                         SQLITE_UTF8 | SQLITE_DIRECTONLY, &collected_, nullptr,
-                                         collect_segment, sqlite3_result_null));
+  database.check(sqlite3_create_function(database.getHandle(), "collect_segments", 4, SQLITE_UTF8 | SQLITE_DIRECTONLY,
+                                         &collected_, nullptr, collect_segment, sqlite3_result_null));
 }
 
 Status SeriesWriter::add(RunId run, std::span<const Store::SeriesSample> samples) {
@@ -87,8 +86,7 @@ Result<SeriesWriter::Open*> SeriesWriter::find(RunId run, const Store::SeriesSam
   auto series = std::make_unique<Open>();
   series->run = run;
   series->signal = sample.sample->signal;
-  series->labels = nlohmann::json(sample.sample->labels)
-                       .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  series->labels = nlohmann::json(sample.sample->labels).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   series->stale_after = sample.stale_after.count();
   load(*series);
   return series_.emplace(key_, std::move(series)).first->second.get();
@@ -200,9 +198,8 @@ void SeriesWriter::save(const Open& series, const Segment& segment) {
 }
 
 void SeriesWriter::forget(RunId run) {
-  std::erase_if(series_, [&](const auto& entry) {
-    return entry.second->run == run && entry.second->saved == Saved::kYes;
-  });
+  std::erase_if(series_,
+                [&](const auto& entry) { return entry.second->run == run && entry.second->saved == Saved::kYes; });
   known_runs_.erase(run);
 }
 
@@ -212,8 +209,7 @@ std::vector<Series> SeriesWriter::read(RunId run, std::span<const std::string> s
       "SELECT id, signal, labels, stale_after_ns FROM series WHERE run = ?1 AND (?2 = '[]' OR signal "
       "IN (SELECT value FROM json_each(?2))) ORDER BY id");
   SQLite::Statement segments(
-      database_,
-      "SELECT collect_segments(from_ns, last_ns, value, took_ns) FROM segments WHERE series = ?");
+      database_, "SELECT collect_segments(from_ns, last_ns, value, took_ns) FROM segments WHERE series = ?");
   bind_all(headers, run, nlohmann::json(signals).dump());
   std::vector<Series> result;
   while (headers.executeStep()) {

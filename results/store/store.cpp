@@ -118,8 +118,7 @@ struct Store::Impl {
     return write(fmt::format("cannot store {}", RecordTable<Record>::kName), [&]() -> Status {
       ZQ_RETURN_IF_ERROR(require_run(run));
       if (anew) {
-        SQLite::Statement remove(
-            *database, fmt::format("DELETE FROM {} WHERE run = ?", RecordTable<Record>::kName));
+        SQLite::Statement remove(*database, fmt::format("DELETE FROM {} WHERE run = ?", RecordTable<Record>::kName));
         execute(remove, run);
       }
       insert_records(*database, run, records);
@@ -136,8 +135,7 @@ struct Store::Impl {
     });
     // The file changed during an unlocked read, so neither the result nor its error is reliable.
     if (unlocked && !unlocked->is_current()) {
-      return fail(ErrorCode::kUnavailable,
-                  "cannot read {}: another process wrote to it meanwhile; try again", path);
+      return fail(ErrorCode::kUnavailable, "cannot read {}: another process wrote to it meanwhile; try again", path);
     }
     return found;
   }
@@ -194,9 +192,7 @@ Result<Store> Store::of_bytes(const std::string& name, std::string_view bytes) {
 }
 
 Result<Store> Store::of(const std::string& name, Snapshot opened) {
-  return guarded(name, [&]() -> Result<Store> {
-    return Store(std::make_unique<Impl>(name, std::move(opened)));
-  });
+  return guarded(name, [&]() -> Result<Store> { return Store(std::make_unique<Impl>(name, std::move(opened))); });
 }
 
 SQLite::Database& Store::database() const { return *impl_->database; }
@@ -204,16 +200,14 @@ SQLite::Database& Store::database() const { return *impl_->database; }
 Result<RunId> Store::begin_run(const RunRecord& record) {
   const auto insert_run = [&]() -> Result<RunId> {
     SQLite::Database& database = *impl_->database;
-    SQLite::Statement insert(
-        database,
-        "INSERT INTO runs (title, caveat, experiment_path, experiment_text, cluster_name, "
-        "cluster_path, cluster_text, plan_json, started_wall_ns, started_mono_ns, fault_mono_ns, "
-        "uncertainty_ns, verdict, controller_pid, controller_start_ticks, boot_id, session) "
-        "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, ?)");
-    execute(insert, record.title, record.caveat, record.experiment_path, record.experiment_text,
-            record.cluster_name, record.cluster_path, record.cluster_text, record.plan_json,
-            record.started_wall_ns, record.started_mono_ns, record.fault_mono_ns,
-            record.uncertainty_ns, record.controller_pid, record.controller_start_ticks,
+    SQLite::Statement insert(database,
+                             "INSERT INTO runs (title, caveat, experiment_path, experiment_text, cluster_name, "
+                             "cluster_path, cluster_text, plan_json, started_wall_ns, started_mono_ns, fault_mono_ns, "
+                             "uncertainty_ns, verdict, controller_pid, controller_start_ticks, boot_id, session) "
+                             "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, ?)");
+    execute(insert, record.title, record.caveat, record.experiment_path, record.experiment_text, record.cluster_name,
+            record.cluster_path, record.cluster_text, record.plan_json, record.started_wall_ns, record.started_mono_ns,
+            record.fault_mono_ns, record.uncertainty_ns, record.controller_pid, record.controller_start_ticks,
             record.boot_id, record.session);
     const RunId run = database.getLastInsertRowid();
     replace_map(database, "run_labels", run, record.labels);
@@ -228,12 +222,11 @@ Status Store::update_run(const RunRecord& record) {
   return impl_->write(fmt::format("cannot update run {}", record.id), [&]() -> Status {
     ZQ_RETURN_IF_ERROR(impl_->require_run(record.id));
     SQLite::Database& database = *impl_->database;
-    SQLite::Statement update(
-        database,
-        "UPDATE runs SET plan_json = ?, fault_mono_ns = ?, uncertainty_ns = ?, "
-        "end_cause = ? WHERE id = ? AND verdict = 'running'");
-    if (execute(update, record.plan_json, record.fault_mono_ns, record.uncertainty_ns,
-                record.end_cause, record.id) == 0) {
+    SQLite::Statement update(database,
+                             "UPDATE runs SET plan_json = ?, fault_mono_ns = ?, uncertainty_ns = ?, "
+                             "end_cause = ? WHERE id = ? AND verdict = 'running'");
+    if (execute(update, record.plan_json, record.fault_mono_ns, record.uncertainty_ns, record.end_cause, record.id) ==
+        0) {
       return fail(ErrorCode::kRefused, "cannot update run {}: it has ended", record.id);
     }
     replace_map(database, "run_variables", record.id, record.variables);
@@ -267,19 +260,17 @@ Status Store::finish_run(RunId run, RunVerdict verdict, const std::string& reaso
         "UPDATE runs SET verdict = ?, reason = ?, ended_wall_ns = CASE WHEN verdict <> 'running' "
         "THEN ended_wall_ns WHEN boot_id = ? THEN started_wall_ns + ? - started_mono_ns ELSE ? END "
         "WHERE id = ?");
-    execute(update, to_string(verdict), reason, self.boot_id, to_ns(mono_now()), wall_now_ns(),
-            run);
+    execute(update, to_string(verdict), reason, self.boot_id, to_ns(mono_now()), wall_now_ns(), run);
     return {};
   };
-  Status finished = impl_->sync(
-      [&] { return impl_->write(fmt::format("cannot finish run {}", run), set_verdict); });
+  Status finished = impl_->sync([&] { return impl_->write(fmt::format("cannot finish run {}", run), set_verdict); });
   if (finished) impl_->series.forget(run);
   return finished;
 }
 
 Result<RunRecord> Store::run(RunId run) const {
-  const std::string sql = fmt::format(
-      "SELECT {}, experiment_text, cluster_text, plan_json FROM runs WHERE id = ?", kHeaderColumns);
+  const std::string sql =
+      fmt::format("SELECT {}, experiment_text, cluster_text, plan_json FROM runs WHERE id = ?", kHeaderColumns);
   ZQ_TRY(std::vector<RunRecord> found, impl_->read<RunRecord>(
                                            sql,
                                            [&](Row& row) {
@@ -291,8 +282,7 @@ Result<RunRecord> Store::run(RunId run) const {
                                            },
                                            run));
   if (found.empty()) {
-    return fail(ErrorCode::kNotFound, "there is no run {} in {}; `zonequake runs` lists the runs",
-                run, impl_->path);
+    return fail(ErrorCode::kNotFound, "there is no run {} in {}; `zonequake runs` lists the runs", run, impl_->path);
   }
   return std::move(found.front());
 }
@@ -327,14 +317,12 @@ Result<std::vector<RunRecord>> Store::runs(const RunFilter& filter) const {
 }
 
 Result<std::optional<std::int64_t>> Store::last_recorded_mono_ns(RunId run) const {
-  return guarded("cannot read " + impl_->path, [&]() -> Result<std::optional<std::int64_t>> {
-    return newest_instant(*impl_->database, run);
-  });
+  return guarded("cannot read " + impl_->path,
+                 [&]() -> Result<std::optional<std::int64_t>> { return newest_instant(*impl_->database, run); });
 }
 
 Result<std::vector<RunRecord>> Store::newly_interrupted() const {
-  const std::string sql =
-      fmt::format("SELECT {} FROM runs WHERE verdict = 'running' ORDER BY id", kHeaderColumns);
+  const std::string sql = fmt::format("SELECT {} FROM runs WHERE verdict = 'running' ORDER BY id", kHeaderColumns);
   ZQ_TRY(std::vector<RunRecord> running,
          impl_->read<RunRecord>(sql, [&](Row& row) { return read_header(*impl_->database, row); }));
   std::erase_if(running, [](const auto& one) { return one.verdict == RunVerdict::kRunning; });
@@ -350,16 +338,12 @@ Result<std::vector<RunRecord>> Store::mark_interrupted() {
     SQLite::Statement update(*impl_->database,
                              "UPDATE runs SET verdict = 'interrupted', reason = ? WHERE id = ? AND "
                              "verdict = 'running'");
-    std::erase_if(interrupted, [&](const RunRecord& record) {
-      return execute(update, record.reason, record.id) == 0;
-    });
+    std::erase_if(interrupted, [&](const RunRecord& record) { return execute(update, record.reason, record.id) == 0; });
     return interrupted;
   });
 }
 
-Status Store::put_nodes(RunId run, std::span<const NodeRecord> nodes) {
-  return impl_->put(run, nodes);
-}
+Status Store::put_nodes(RunId run, std::span<const NodeRecord> nodes) { return impl_->put(run, nodes); }
 Status Store::put_phases(RunId run, std::span<const PhaseRecord> phases) {
   return impl_->sync([&] { return impl_->put(run, phases); });
 }
@@ -369,49 +353,31 @@ Status Store::put_evidence(RunId run, std::span<const FaultEvidenceRecord> evide
 Status Store::put_queues(RunId run, std::span<const QueueRecord> queues) {
   return impl_->put(run, queues, /*anew=*/true);
 }
-Status Store::add_paths(RunId run, std::span<const PathRecord> paths) {
-  return impl_->put(run, paths);
-}
+Status Store::add_paths(RunId run, std::span<const PathRecord> paths) { return impl_->put(run, paths); }
 Status Store::add_measurements(RunId run, std::span<const MeasurementRecord> measurements) {
   return impl_->put(run, measurements);
 }
 Status Store::put_process(RunId run, const ProcessRecord& process) {
   return impl_->sync([&] { return impl_->put<ProcessRecord>(run, {&process, 1}); });
 }
-Status Store::add_event(RunId run, const EventRecord& event) {
-  return impl_->put<EventRecord>(run, {&event, 1});
-}
+Status Store::add_event(RunId run, const EventRecord& event) { return impl_->put<EventRecord>(run, {&event, 1}); }
 Status Store::put_verdicts(RunId run, std::span<const VerdictRecord> verdicts) {
   return impl_->put(run, verdicts, /*anew=*/true);
 }
 
-Result<std::vector<NodeRecord>> Store::nodes(RunId run) const {
-  return impl_->get<NodeRecord>(run);
-}
-Result<std::vector<PhaseRecord>> Store::phases(RunId run) const {
-  return impl_->get<PhaseRecord>(run);
-}
+Result<std::vector<NodeRecord>> Store::nodes(RunId run) const { return impl_->get<NodeRecord>(run); }
+Result<std::vector<PhaseRecord>> Store::phases(RunId run) const { return impl_->get<PhaseRecord>(run); }
 Result<std::vector<FaultEvidenceRecord>> Store::evidence(RunId run) const {
   return impl_->get<FaultEvidenceRecord>(run);
 }
-Result<std::vector<PathRecord>> Store::paths(RunId run) const {
-  return impl_->get<PathRecord>(run);
-}
-Result<std::vector<QueueRecord>> Store::queues(RunId run) const {
-  return impl_->get<QueueRecord>(run);
-}
+Result<std::vector<PathRecord>> Store::paths(RunId run) const { return impl_->get<PathRecord>(run); }
+Result<std::vector<QueueRecord>> Store::queues(RunId run) const { return impl_->get<QueueRecord>(run); }
 Result<std::vector<MeasurementRecord>> Store::measurements(RunId run) const {
   return impl_->get<MeasurementRecord>(run);
 }
-Result<std::vector<ProcessRecord>> Store::processes(RunId run) const {
-  return impl_->get<ProcessRecord>(run);
-}
-Result<std::vector<EventRecord>> Store::events(RunId run) const {
-  return impl_->get<EventRecord>(run);
-}
-Result<std::vector<VerdictRecord>> Store::verdicts(RunId run) const {
-  return impl_->get<VerdictRecord>(run);
-}
+Result<std::vector<ProcessRecord>> Store::processes(RunId run) const { return impl_->get<ProcessRecord>(run); }
+Result<std::vector<EventRecord>> Store::events(RunId run) const { return impl_->get<EventRecord>(run); }
+Result<std::vector<VerdictRecord>> Store::verdicts(RunId run) const { return impl_->get<VerdictRecord>(run); }
 
 Status Store::add_samples(RunId run, std::span<const SeriesSample> samples) {
   return guarded("cannot store samples", [&] { return impl_->series.add(run, samples); });
@@ -419,13 +385,11 @@ Status Store::add_samples(RunId run, std::span<const SeriesSample> samples) {
 
 Result<std::vector<std::string>> Store::signals(RunId run) const {
   return impl_->read<std::string>(
-      "SELECT DISTINCT signal FROM series WHERE run = ?",
-      [](Row& row) { return row.get<std::string>(); }, run);
+      "SELECT DISTINCT signal FROM series WHERE run = ?", [](Row& row) { return row.get<std::string>(); }, run);
 }
 
 Result<std::vector<Series>> Store::series(RunId run, std::span<const std::string> signals) const {
-  return impl_->read_checked(
-      [&]() -> Result<std::vector<Series>> { return impl_->series.read(run, signals); });
+  return impl_->read_checked([&]() -> Result<std::vector<Series>> { return impl_->series.read(run, signals); });
 }
 
 }  // namespace zq

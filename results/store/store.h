@@ -62,8 +62,7 @@ struct RunRecord {
   [[nodiscard]] bool goes_on() const { return verdict == RunVerdict::kRunning && reason.empty(); }
   // Returns whether the record is incomplete, because the controller died or this is a backup of a running run.
   [[nodiscard]] bool is_cut_short() const {
-    return verdict == RunVerdict::kInterrupted ||
-           (verdict == RunVerdict::kRunning && !reason.empty());
+    return verdict == RunVerdict::kInterrupted || (verdict == RunVerdict::kRunning && !reason.empty());
   }
 };
 

@@ -12,13 +12,12 @@ Result<std::vector<std::string>> undos_due(const Store& store, RunId run) {
   for (const ProcessRecord& step : steps) {
     if (step.undo.empty() || !step.began_mono_ns) continue;
     const bool undone = std::ranges::any_of(steps, [&](const ProcessRecord& other) {
-      return other.node == step.node && other.target == step.undo && other.done_mono_ns &&
-             other.error.empty() && *other.done_mono_ns >= *step.began_mono_ns;
+      return other.node == step.node && other.target == step.undo && other.done_mono_ns && other.error.empty() &&
+             *other.done_mono_ns >= *step.began_mono_ns;
     });
     if (undone) continue;
-    due.push_back(
-        fmt::format("the run's step '{}' on {} was started and not undone; run this now: {}",
-                    step.step, step.node, step.undo));
+    due.push_back(fmt::format("the run's step '{}' on {} was started and not undone; run this now: {}", step.step,
+                              step.node, step.undo));
   }
   return due;
 }

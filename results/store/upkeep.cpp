@@ -43,8 +43,7 @@ Status copy_results(const std::string& path, const std::string& copy) {
     // Refuse a damaged store too, because its backup might replace an older, intact one.
     const std::string found = database.execAndGet("PRAGMA integrity_check(1)").getString();
     if (found != "ok") {
-      return fail(ErrorCode::kInput,
-                  "cannot back up {}: it is damaged ({}); keep the older backups", path, found);
+      return fail(ErrorCode::kInput, "cannot back up {}: it is damaged ({}); keep the older backups", path, found);
     }
     SQLite::Statement end(database, "UPDATE runs SET verdict = ?, reason = ? WHERE id = ?");
     for (const RunRecord& run : interrupted) {
@@ -53,9 +52,8 @@ Status copy_results(const std::string& path, const std::string& copy) {
     SQLite::Statement others(database, "UPDATE runs SET reason = ? WHERE verdict = 'running'");
     execute(others, kStillRunning);
     if (!database.tableExists("game_days")) return {};  // an older schema
-    SQLite::Statement day(
-        database,
-        "UPDATE game_days SET reason = ? WHERE started_wall_ns = ? AND outcome = 'running'");
+    SQLite::Statement day(database,
+                          "UPDATE game_days SET reason = ? WHERE started_wall_ns = ? AND outcome = 'running'");
     for (const GameDayRecord& one : days) {
       if (one.end == GameDayEnd::kRunning) execute(day, kStillRunning, one.started_wall_ns);
     }

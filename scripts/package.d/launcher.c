@@ -1,9 +1,9 @@
 // Runs a program of the controller's archive with the archive's own C library, wherever the archive was unpacked.
 //
-// An executable names its dynamic loader by an absolute path, so it cannot be moved together with the loader. This static
-// program, installed as DIR/NAME, does the work of `DIR/lib/LOADER --library-path DIR/lib DIR/lib/NAME` instead. It maps
-// the loader into its own process and does not call exec, so that the process keeps its name and /proc/self/exe. The
-// programs use that path to find their files, to start themselves again and to write systemd units.
+// An executable names its dynamic loader by an absolute path, so it cannot be moved together with the loader. This
+// static program, installed as DIR/NAME, does the work of `DIR/lib/LOADER --library-path DIR/lib DIR/lib/NAME` instead.
+// It maps the loader into its own process and does not call exec, so that the process keeps its name and
+// /proc/self/exe. The programs use that path to find their files, to start themselves again and to write systemd units.
 #include <elf.h>
 #include <err.h>
 #include <fcntl.h>
@@ -16,7 +16,8 @@
 
 enum { kExitCannotRun = 126 };  // as in a shell
 
-// Maps the segments of a position-independent ELF file, as the kernel would, and returns its header at its base address.
+// Maps the segments of a position-independent ELF file, as the kernel would, and returns its header at its base
+// address.
 static const Elf64_Ehdr* map_loader(const char* path) {
   const int file = open(path, O_RDONLY);
   if (file < 0) err(kExitCannotRun, "cannot open %s", path);
@@ -34,8 +35,8 @@ static const Elf64_Ehdr* map_loader(const char* path) {
   if (base == MAP_FAILED) err(kExitCannotRun, "cannot map %s", path);
   for (const Elf64_Phdr* segment = first; segment < end; ++segment) {
     if (segment->p_type != PT_LOAD) continue;
-    const int protection = PROT_READ | (segment->p_flags & PF_W ? PROT_WRITE : 0) |
-                           (segment->p_flags & PF_X ? PROT_EXEC : 0);
+    const int protection =
+        PROT_READ | (segment->p_flags & PF_W ? PROT_WRITE : 0) | (segment->p_flags & PF_X ? PROT_EXEC : 0);
     char* const start = base + segment->p_vaddr;
     const size_t lead = segment->p_vaddr % page;
     if (mmap(start - lead, lead + segment->p_filesz, protection, MAP_PRIVATE | MAP_FIXED, file,
@@ -65,8 +66,7 @@ _Noreturn static void enter(uintptr_t entry, const uintptr_t* stack) {
 }
 
 int main(int argc, char** argv, char** environment) {
-  static char folder[PATH_MAX], libraries[PATH_MAX + 8], loader_path[2 * PATH_MAX],
-      program[2 * PATH_MAX];
+  static char folder[PATH_MAX], libraries[PATH_MAX + 8], loader_path[2 * PATH_MAX], program[2 * PATH_MAX];
   if (readlink("/proc/self/exe", folder, sizeof folder - 1) < 0) {
     errx(kExitCannotRun, "cannot find its own files: /proc/self/exe is missing; mount /proc");
   }
@@ -87,8 +87,7 @@ int main(int argc, char** argv, char** environment) {
     if (item->a_type == AT_ENTRY) item->a_un.a_val = entry;
   }
   // Copy that stack, with the loader's arguments in place of argv[0]. Options, unlike variables, do not reach children.
-  const char* const prefix[] = {loader_path, "--library-path", libraries,
-                                "--argv0",   argv[0],          program};
+  const char* const prefix[] = {loader_path, "--library-path", libraries, "--argv0", argv[0], program};
   const size_t prefix_count = sizeof prefix / sizeof *prefix;
   const size_t rest_count = (size_t)((uintptr_t*)(item + 1) - (uintptr_t*)(argv + 1));
   _Alignas(16) uintptr_t stack[1 + prefix_count + rest_count];

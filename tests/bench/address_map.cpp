@@ -21,8 +21,8 @@ std::vector<std::string> list_entries(bool networks) {
   std::vector<std::string> entries;
   for (std::size_t i = 0; i < kEntries; ++i) {
     const std::size_t host = 2 * i;
-    entries.push_back(fmt::format("10.{}.{}.{}{}", 80 + (host >> 16), host >> 8 & 255, host & 255,
-                                  networks ? "/31" : ""));
+    entries.push_back(
+        fmt::format("10.{}.{}.{}{}", 80 + (host >> 16), host >> 8 & 255, host & 255, networks ? "/31" : ""));
   }
   return entries;
 }
@@ -54,8 +54,7 @@ class Path {
   [[nodiscard]] std::vector<UniqueFd> add_empty_program() const {
     std::vector<UniqueFd> links;
     for (const Direction direction : {Direction::kEgress, Direction::kIngress}) {
-      links.push_back(put_ahead(nodes_.a, direction,
-                                foreign_program(BPF_PROG_TYPE_SCHED_CLS, "empty", TC_ACT_UNSPEC)));
+      links.push_back(put_ahead(nodes_.a, direction, foreign_program(BPF_PROG_TYPE_SCHED_CLS, "empty", TC_ACT_UNSPEC)));
     }
     return links;
   }
@@ -87,9 +86,7 @@ class Path {
  private:
   static constexpr std::size_t kTargets = 4096;
 
-  void nft(const std::string& args) const {
-    shell(fmt::format("ip netns exec {} nft {}", nodes_.a.name(), args));
-  }
+  void nft(const std::string& args) const { shell(fmt::format("ip netns exec {} nft {}", nodes_.a.name(), args)); }
 
   TwoNodes nodes_;
   std::optional<UdpSocket> source_, sink_;
@@ -145,18 +142,15 @@ void run() {
     for (Way& way : ways) way.measure(way.times);
   }
   const double nothing = ways.front().time();
-  std::printf("a small datagram from one socket to another\n%-26s %8s %8s %8s\n", "", "ns", "more",
-              "share");
+  std::printf("a small datagram from one socket to another\n%-26s %8s %8s %8s\n", "", "ns", "more", "share");
   for (const Way& way : ways) {
     const double more = way.time() - nothing;
-    std::printf("%-26s %8.0f %8.0f %7.1f%%\n", way.name.c_str(), way.time(), more,
-                100 * more / nothing);
+    std::printf("%-26s %8.0f %8.0f %7.1f%%\n", way.name.c_str(), way.time(), more, 100 * more / nothing);
   }
   const auto ratio = [&](std::size_t a, std::size_t b) {
     return (ways[a].time() - nothing) / (ways[b].time() - nothing);
   };
-  std::printf("gate against nftables: %.2f with addresses, %.2f with networks\n", ratio(3, 4),
-              ratio(5, 6));
+  std::printf("gate against nftables: %.2f with addresses, %.2f with networks\n", ratio(3, 4), ratio(5, 6));
 }
 
 }  // namespace

@@ -21,12 +21,10 @@ double mbit_per_s(const LineNodes& nodes) {
   return BulkTransfer(nodes.a, nodes.b, LineNodes::kB4).run(1s, 2s).mbit_per_s;
 }
 
-void print(const char* name, double requested_ms, const OneWay& latency, double throughput,
-           double plain_throughput) {
-  std::printf("%-18s %8.3f %8.3f %8.3f %8.3f %8zu %9.0f %7.2f\n", name,
-              latency.median() - requested_ms, latency.quantile(0.9) - requested_ms,
-              latency.quantile(0.99) - requested_ms, latency.quantile(1) - requested_ms,
-              latency.lost(), throughput, throughput / plain_throughput);
+void print(const char* name, double requested_ms, const OneWay& latency, double throughput, double plain_throughput) {
+  std::printf("%-18s %8.3f %8.3f %8.3f %8.3f %8zu %9.0f %7.2f\n", name, latency.median() - requested_ms,
+              latency.quantile(0.9) - requested_ms, latency.quantile(0.99) - requested_ms,
+              latency.quantile(1) - requested_ms, latency.lost(), throughput, throughput / plain_throughput);
 }
 
 void run() {
@@ -42,8 +40,8 @@ void run() {
   for (const Nanos delay : {0ms, 1ms, 10ms, 50ms}) {
     nodes.line->set_classes({line_class(1, delayed(delay))});
     const OneWay latency = one_way(nodes);
-    print(("line, " + format_duration(delay)).c_str(), to_seconds(delay) * 1e3, latency,
-          mbit_per_s(nodes), plain_throughput);
+    print(("line, " + format_duration(delay)).c_str(), to_seconds(delay) * 1e3, latency, mbit_per_s(nodes),
+          plain_throughput);
   }
   const SmallPackets small = send_small_packets(nodes.a, LineNodes::kA4, nodes.b, LineNodes::kB4);
   std::printf("%.0f small packets/s of 50,000 requested; %llu of %llu lost\n", small.per_second,

@@ -87,16 +87,14 @@ Measured measure(const Options& options, const SimulatedAgents& agents, const fs
   const UniqueFd log = open_file(folder / "run.log", O_WRONLY | O_CREAT | O_TRUNC).value();
   const MonoTime started = mono_now();
   const double agents_cpu = cpu_seconds(0);
-  Subprocess controller =
-      Subprocess::start({.argv = {options.controller, "run", "experiment.toml", "--cluster",
-                                  "cluster.toml", "--db", "results.db"},
-                         .env = {{"ZONEQUAKE_IDENTITY=identity.pem", "HOME=" + folder.string()}},
-                         .stdio = {-1, log.get(), log.get()},
-                         .directory = folder,
-                         .death_signal = SIGKILL})
-          .value();
-  const Nanos lasts =
-      from_seconds(options.interrupt_after > 0 ? options.interrupt_after : options.fault_seconds);
+  Subprocess controller = Subprocess::start({.argv = {options.controller, "run", "experiment.toml", "--cluster",
+                                                      "cluster.toml", "--db", "results.db"},
+                                             .env = {{"ZONEQUAKE_IDENTITY=identity.pem", "HOME=" + folder.string()}},
+                                             .stdio = {-1, log.get(), log.get()},
+                                             .directory = folder,
+                                             .death_signal = SIGKILL})
+                              .value();
+  const Nanos lasts = from_seconds(options.interrupt_after > 0 ? options.interrupt_after : options.fault_seconds);
   Measured measured;
   double cpu_before = 0;
   std::optional<MonoTime> fault_end;
@@ -120,8 +118,7 @@ Measured measure(const Options& options, const SimulatedAgents& agents, const fs
   // The controller's last reading of the paths ends the recovery.
   measured.verdict = to_seconds(mono_now() - agents.received("MeasurePaths").last);
   measured.exit_code = controller.wait();
-  measured.armed = to_seconds(agents.received("Arm").last + options.cluster.arming +
-                              options.cluster.delay - started);
+  measured.armed = to_seconds(agents.received("Arm").last + options.cluster.arming + options.cluster.delay - started);
   if (fault_end) measured.heal = to_seconds(agents.received("Heal").last - *fault_end);
   measured.agents_cpu = cpu_seconds(0) - agents_cpu;
   if (fs::exists(folder / "results.db"))
@@ -141,9 +138,8 @@ void print(const Options& options, const std::vector<Measured>& all) {
       {"peak memory (MiB)", &Measured::peak_mib},
       {"results file (MiB)", &Measured::results_mib},
       {"CPU of the simulated agents (s)", &Measured::agents_cpu}};
-  fmt::print(
-      "{:<38}{:>10}{:>9.1f}x\n", "agents", fmt::join(options.sizes, ""),
-      static_cast<double>(options.sizes.back()) / static_cast<double>(options.sizes.front()));
+  fmt::print("{:<38}{:>10}{:>9.1f}x\n", "agents", fmt::join(options.sizes, ""),
+             static_cast<double>(options.sizes.back()) / static_cast<double>(options.sizes.front()));
   for (const auto& [title, value] : rows) {
     fmt::print("{:<38}", title);
     for (const Measured& one : all) fmt::print("{:>10.3f}", one.*value);
@@ -161,10 +157,9 @@ int run(const Options& options) {
     cluster.agents = size;
     const SimulatedAgents agents(cluster, folder);
     if (options.checks) std::ofstream(folder / "cluster.toml", std::ios::app) << kCheck;
-    std::ofstream(folder / "experiment.toml") << fmt::format(
-        kExperiment, fmt::arg("seconds", options.fault_seconds),
-        fmt::arg("limits",
-                 options.max_churn.empty() ? "" : "max_churn = '" + options.max_churn + "'"));
+    std::ofstream(folder / "experiment.toml")
+        << fmt::format(kExperiment, fmt::arg("seconds", options.fault_seconds),
+                       fmt::arg("limits", options.max_churn.empty() ? "" : "max_churn = '" + options.max_churn + "'"));
     fmt::print(stderr, "{} agents; the files are in {}\n", size, fs::proximate(folder).string());
     if (options.serve) {
       fmt::print(stderr, "serving until Ctrl-C; set ZONEQUAKE_IDENTITY to identity.pem there\n");
@@ -195,19 +190,14 @@ int main(int argc, char** argv) {
       "Partitions zone b of a simulated cluster, and measures the controller.\n"
       "Node N is in zone a, b or c by turns; 0, 1 and 2 are masters.");
   int delay_ms = 0;
-  app.add_option("sizes", options.sizes, "Numbers of agents (default: 500 5000)")
-      ->check(CLI::Range(3, 15'000));
+  app.add_option("sizes", options.sizes, "Numbers of agents (default: 500 5000)")->check(CLI::Range(3, 15'000));
   app.add_option("--fault", options.fault_seconds, "Seconds that the partition lasts (30)");
-  app.add_option("--interrupt", options.interrupt_after,
-                 "Send Ctrl-C this many seconds into the fault");
+  app.add_option("--interrupt", options.interrupt_after, "Send Ctrl-C this many seconds into the fault");
   app.add_option("--delay", delay_ms, "Milliseconds by which each reply is late");
-  app.add_option("--pods", options.cluster.pods, "Pods on each node (4)")
-      ->check(CLI::Range(0, 110));
+  app.add_option("--pods", options.cluster.pods, "Pods on each node (4)")->check(CLI::Range(0, 110));
   app.add_option("--churn", options.cluster.pod_churn, "Pods that are replaced each second");
-  app.add_option("--die", options.cluster.dying, "Agents that exit 3 s into the fault")
-      ->delimiter(',');
-  app.add_option("--hang", options.cluster.hanging, "Agents that stop answering then")
-      ->delimiter(',');
+  app.add_option("--die", options.cluster.dying, "Agents that exit 3 s into the fault")->delimiter(',');
+  app.add_option("--hang", options.cluster.hanging, "Agents that stop answering then")->delimiter(',');
   app.add_option("--join", options.cluster.joining, "Number of nodes that join zone b then");
   app.add_option("--max-churn", options.max_churn, "The experiment's max_churn, such as 1%");
   app.add_flag("--checks", options.checks, "Run a health check on every node each second");

@@ -33,13 +33,12 @@ std::vector<Operation> as_recorded(const std::vector<RegisterAccess>& accesses) 
   std::vector<Operation> all;
   all.reserve(accesses.size());
   for (const RegisterAccess& one : accesses) {
-    all.push_back(
-        {.kind = one.kind,
-         .key = "w-register",
-         .outcome = one.end == kOpenEnd ? OperationOutcome::kUnknown : OperationOutcome::kOk,
-         .start_mono_ns = one.start,
-         .end_mono_ns = one.end,
-         .client = ClientKind::kRegisters});
+    all.push_back({.kind = one.kind,
+                   .key = "w-register",
+                   .outcome = one.end == kOpenEnd ? OperationOutcome::kUnknown : OperationOutcome::kOk,
+                   .start_mono_ns = one.start,
+                   .end_mono_ns = one.end,
+                   .client = ClientKind::kRegisters});
     if (one.value != kInitial) all.back().value = "e1-" + std::to_string(one.value);
   }
   return all;
@@ -58,8 +57,8 @@ bool run() {
     std::vector<RegisterAccess> copy = all;
     std::ranges::stable_sort(copy, {}, &RegisterAccess::start);
   });
-  std::printf("%zu operations; CPU seconds, and against sorting them\n%-32s %6.2f\n", kOperations,
-              "stable_sort", sorting);
+  std::printf("%zu operations; CPU seconds, and against sorting them\n%-32s %6.2f\n", kOperations, "stable_sort",
+              sorting);
   bool right = true;
   const auto measure = [&](const char* name, Holds expected, const auto& check) {
     const double took = cpu_seconds([&] { right = check().holds == expected && right; });
@@ -68,8 +67,7 @@ bool run() {
   measure("zones test", Holds::kYes, [&] { return test_zones(all); });
   measure("whole checker, from texts", Holds::kYes,
           [operations = as_recorded(all)] { return check_linearizable(operations); });
-  all.push_back(
-      {.value = all.back().value - 100, .start = all.back().start, .end = all.back().start});
+  all.push_back({.value = all.back().value - 100, .start = all.back().start, .end = all.back().start});
   measure("zones test, last read is stale", Holds::kNo, [&] { return test_zones(all); });
   return right;
 }

@@ -45,15 +45,13 @@ RunId record(const std::string& path, const std::vector<Series>& all) {
   SQLite::Statement header(database,
                            "INSERT INTO series (run, signal, labels, stale_after_ns) "
                            "VALUES (?, ?, json_object('from', ?), ?)");
-  SQLite::Statement row(
-      database,
-      "INSERT INTO segments (series, from_ns, last_ns, value, took_ns) VALUES (?, ?, ?, ?, ?)");
+  SQLite::Statement row(database,
+                        "INSERT INTO segments (series, from_ns, last_ns, value, took_ns) VALUES (?, ?, ?, ?, ?)");
   for (const Series& one : all) {
     execute(header, run, one.signal, one.labels.at("from"), one.stale_after.count());
     const std::int64_t id = database.getLastInsertRowid();
     for (const Segment& segment : one.segments) {
-      execute(row, id, to_ns(segment.from), to_ns(segment.last), segment.value,
-              segment.took.count());
+      execute(row, id, to_ns(segment.from), to_ns(segment.last), segment.value, segment.took.count());
     }
   }
   transaction.commit();
@@ -102,8 +100,7 @@ void run(std::size_t seconds) {
   const RunId id = record(path, all);
   const Store store = value_of(Store::open_to_read(path));
   std::vector<Series> read;
-  print("reading them from the store, once for a run",
-        cpu_seconds([&] { read = value_of(store.series(id)); }));
+  print("reading them from the store, once for a run", cpu_seconds([&] { read = value_of(store.series(id)); }));
   if (!std::ranges::equal(read, all, {}, &Series::segments, &Series::segments))
     throw std::runtime_error("the store returned other samples");
 }

@@ -10,18 +10,7 @@ namespace zq::test {
 namespace {
 
 // zonequake's ways, the rivals' mechanisms, and what batching would make of two of them.
-enum Way {
-  kUnarmed,
-  kArmed,
-  kScheduled,
-  kIptables,
-  kIpset,
-  kTc,
-  kNftables,
-  kIpsetBatch,
-  kTcBatch,
-  kWays
-};
+enum Way { kUnarmed, kArmed, kScheduled, kIptables, kIpset, kTc, kNftables, kIpsetBatch, kTcBatch, kWays };
 using Columns = std::array<Way, 4>;
 constexpr Columns kRivals{kIptables, kIpset, kTc, kNftables};
 constexpr Columns kBatched{kIptables, kIpsetBatch, kTcBatch, kNftables};
@@ -44,8 +33,7 @@ class Lab {
  public:
   explicit Lab(std::size_t addresses) : fleet_(kNodes) {
     // Every other address, so that no mechanism can merge them into prefixes.
-    for (std::size_t i = 1; i <= addresses; ++i)
-      far_.push_back(fmt::format("10.80.{}.{}", i / 128, i % 128 * 2));
+    for (std::size_t i = 1; i <= addresses; ++i) far_.push_back(fmt::format("10.80.{}.{}", i / 128, i % 128 * 2));
     add_address(fleet_.core(), "br0", "10.66.0.254/24");
     fleet_.core().ip("route add local 10.80.0.0/16 dev lo");
     for (std::size_t i = 0; i < kNodes; ++i) {
@@ -80,8 +68,7 @@ class Lab {
                 .spread = std::max(last.time() - first.time(), last.before - last.after),
                 .packet = extra_time(kSameSide),
                 .external_packet = extra_time(kExternal)};
-    const auto ended =
-        act(nodes, true, mono_now() + 20ms, [&](std::size_t i) { faults[i]->heal(); });
+    const auto ended = act(nodes, true, mono_now() + 20ms, [&](std::size_t i) { faults[i]->heal(); });
     round.heal = std::ranges::max(ended, {}, &Change::time).time();
     verify(nodes, true);
     for (const auto& fault : faults) fault->clean_up();
@@ -91,8 +78,8 @@ class Lab {
     return round;
   }
 
-  // Returns when traffic flowed again: for the four rivals' mechanisms, and then for a killed agent, a stopped agent and
-  // a lost controller. The lab is unusable afterwards.
+  // Returns when traffic flowed again: for the four rivals' mechanisms, and then for a killed agent, a stopped agent
+  // and a lost controller. The lab is unusable afterwards.
   std::vector<Change> kill_tools() {
     std::vector<std::unique_ptr<Mechanism>> faults;
     for (const Way way : kBatched) faults.push_back(make(way, faults.size()));
@@ -111,10 +98,8 @@ class Lab {
   std::unique_ptr<Mechanism> make(Way way, std::size_t index) {
     Node& node = fleet_[index];
     if (way == kIptables) return std::make_unique<Iptables>(node, far_);
-    if (way == kIpset || way == kIpsetBatch)
-      return std::make_unique<Ipset>(node, far_, way == kIpsetBatch);
-    if (way == kTc || way == kTcBatch)
-      return std::make_unique<TcFilters>(node, far_, way == kTcBatch);
+    if (way == kIpset || way == kIpsetBatch) return std::make_unique<Ipset>(node, far_, way == kIpsetBatch);
+    if (way == kTc || way == kTcBatch) return std::make_unique<TcFilters>(node, far_, way == kTcBatch);
     if (way == kNftables) return std::make_unique<Nftables>(node, far_);
     auto ours = std::make_unique<Zonequake>(node, far_);
     if (way != kUnarmed) ours->arm();
@@ -127,8 +112,7 @@ class Lab {
     std::promise<std::vector<Change>> seen;
     auto changes = seen.get_future();
     std::jthread watcher([&](const std::stop_token& stop) {
-      seen.set_value(
-          watch_paths(std::span(pingers_).first(nodes), {far_.back(), 0}, open, start, stop));
+      seen.set_value(watch_paths(std::span(pingers_).first(nodes), {far_.back(), 0}, open, start, stop));
     });
     std::vector<std::future<void>> actions;
     for (std::size_t i = 0; i < nodes; ++i) {
@@ -147,12 +131,10 @@ class Lab {
   // Throws unless every far address is as wanted on each node, and the node's own side answers.
   void verify(std::size_t nodes, bool open) const {
     for (const Pinger& pinger : std::span(pingers_).first(nodes)) {
-      if (!pinger.reaches({kSameSide, 0}))
-        throw std::runtime_error("an unaffected packet was lost");
+      if (!pinger.reaches({kSameSide, 0})) throw std::runtime_error("an unaffected packet was lost");
       for (const std::string& address : far_) {
         if (pinger.reaches({address, 0}) == open) continue;
-        throw std::runtime_error(
-            fmt::format("the {} had no effect on {}", open ? "heal" : "fault", address));
+        throw std::runtime_error(fmt::format("the {} had no effect on {}", open ? "heal" : "fault", address));
       }
     }
   }
@@ -174,9 +156,7 @@ class Lab {
   std::vector<Pinger> pingers_;
 };
 
-std::string rounded(double value) {
-  return value < 10 ? fmt::format("{:.2g}", value) : fmt::format("{:.0f}", value);
-}
+std::string rounded(double value) { return value < 10 ? fmt::format("{:.2g}", value) : fmt::format("{:.0f}", value); }
 
 std::string as_time(double seconds) {
   if (std::isinf(seconds)) return "stays";
@@ -203,8 +183,7 @@ void compare(Lab& lab) {
   for (int round = 1; round <= kRounds; ++round) {
     for (std::size_t way = 0; way < kWays; ++way) {
       if (spent[way] > 12s) continue;
-      show_progress(
-          fmt::format("  round {} of {}, step {} of {}", round, kRounds, way + 1, rounds.size()));
+      show_progress(fmt::format("  round {} of {}, step {} of {}", round, kRounds, way + 1, rounds.size()));
       const MonoTime start = mono_now();
       rounds[way].push_back(lab.measure(static_cast<Way>(way)));
       spent[way] += mono_now() - start;
@@ -264,15 +243,12 @@ int main(int argc, char** argv) {
   std::vector<std::size_t> sizes;
   for (int i = 1; i < argc; ++i) {
     // More addresses do not fit into one argument of iptables.
-    if (sizes.emplace_back(std::strtoul(argv[i], nullptr, 10)) > 0 && sizes.back() <= 10'000)
-      continue;
-    std::fputs("usage: scripts/bench rivals [ADDRESSES]...  (1 to 10000; default: 100 10000)\n",
-               stderr);
+    if (sizes.emplace_back(std::strtoul(argv[i], nullptr, 10)) > 0 && sizes.back() <= 10'000) continue;
+    std::fputs("usage: scripts/bench rivals [ADDRESSES]...  (1 to 10000; default: 100 10000)\n", stderr);
     return 64;
   }
   if (sizes.empty()) sizes = {100, 10'000};
-  for (const int signal : {SIGINT, SIGTERM})
-    std::signal(signal, [](int) { zq::test::interrupted = true; });
+  for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { zq::test::interrupted = true; });
   try {
     zq::test::run(sizes);
   } catch (const std::exception& error) {

@@ -68,10 +68,9 @@ silence = {{ alertname = "Zone.*" }}
                                         host_);
                   }};
   Running alertmanager_{
-      {"/usr/bin/prometheus-alertmanager", "--cluster.listen-address=",
-       "--web.listen-address=" + host_ + ":9093", "--storage.path=" + data_.path().string(),
-       "--config.file=" +
-           work_.file("alertmanager.yml", "route: {receiver: none}\nreceivers: [{name: none}]")}};
+      {"/usr/bin/prometheus-alertmanager", "--cluster.listen-address=", "--web.listen-address=" + host_ + ":9093",
+       "--storage.path=" + data_.path().string(),
+       "--config.file=" + work_.file("alertmanager.yml", "route: {receiver: none}\nreceivers: [{name: none}]")}};
 };
 
 TEST_F(Alerting, ASilenceIsALeaseAndThenLastsForItsGrace) {
@@ -110,9 +109,8 @@ TEST_F(Alerting, TheReportedDelayIsThatInPrometheus) {
   constexpr double kEvaluationSeconds = 2;
   // Only a ping that gets no reply counts, not one that fails because the testbed is not up yet.
   const Server exporter = Server::tcp([this](int connection) {
-    const Finished ping = run_to_end({"/usr/sbin/ip", "netns", "exec", work_.netns("a1"),
-                                      "/bin/busybox", "ping", "-c1", "-W1", "10.66.2.1"},
-                                     20s);
+    const Finished ping = run_to_end(
+        {"/usr/sbin/ip", "netns", "exec", work_.netns("a1"), "/bin/busybox", "ping", "-c1", "-W1", "10.66.2.1"}, 20s);
     const bool is_lost = ping.out.find("100% packet loss") != std::string::npos;
     probe_test::answer_http(fmt::format("lost {:d}\n", is_lost))(connection);
   });
@@ -134,10 +132,8 @@ scrape_configs: [{{job_name: ping, static_configs: [{{targets: ["127.0.0.1:{}"]}
                             "--config.file=" + work_.file("prometheus.yml", settings)});
 
   std::string experiment = partition_experiment("14s");
-  const std::map<std::string, std::string> verdicts{{"ZoneDown", "confirmed"},
-                                                    {"DiskFull", "refuted"},
-                                                    {"Watchdog", "inconclusive"},
-                                                    {"Misspelt", "inconclusive"}};
+  const std::map<std::string, std::string> verdicts{
+      {"ZoneDown", "confirmed"}, {"DiskFull", "refuted"}, {"Watchdog", "inconclusive"}, {"Misspelt", "inconclusive"}};
   for (const auto& [name, verdict] : verdicts) {
     experiment += fmt::format(R"(
 [[expect]]
@@ -156,18 +152,15 @@ within = "13s"
   EXPECT_THAT(done.out, testing::Not(HasSubstr("notice-failed")));
   EXPECT_TRUE(has_one_silence("expired"));
   std::map<std::string, std::string> judged;
-  for (const VerdictRecord& one : value_of(work_.store().verdicts(1)))
-    judged[one.title] = one.verdict;
+  for (const VerdictRecord& one : value_of(work_.store().verdicts(1))) judged[one.title] = one.verdict;
   EXPECT_THAT(judged, testing::IsSupersetOf(verdicts));
 
-  const json shown =
-      parse_json(run_to_end({zonequake(), "show", "1", "--json", "--db", work_.db()}, 60s).out);
+  const json shown = parse_json(run_to_end({zonequake(), "show", "1", "--json", "--db", work_.db()}, 60s).out);
   const double reported = shown.at("report").at("alerts").at("rules").at(0).at("after_seconds");
   const RunRecord run = value_of(work_.store().run(1));
   const Nanos began{run.started_wall_ns + run.fault_mono_ns.value() - run.started_mono_ns};
-  const json history =
-      get("http://" + host_ + ":9090/api/v1/query?query=" +
-          percent_encoded("ALERTS{alertname='ZoneDown',alertstate='firing'}[10m]"));
+  const json history = get("http://" + host_ + ":9090/api/v1/query?query=" +
+                           percent_encoded("ALERTS{alertname='ZoneDown',alertstate='firing'}[10m]"));
   const double fired = history.at("data").at("result").at(0).at("values").at(0).at(0);
   RecordProperty("reported", short_number(reported));
   RecordProperty("prometheus", short_number(fired - to_seconds(began)));

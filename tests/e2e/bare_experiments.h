@@ -6,8 +6,7 @@
 namespace zq::e2e {
 
 // Zone b is cut from everything for `seconds`; `limits` are lines of their table.
-inline std::string partition_experiment(const std::string& seconds,
-                                        const std::string& limits = "") {
+inline std::string partition_experiment(const std::string& seconds, const std::string& limits = "") {
   return R"(title  = "Zone b is cut off"
 caveat = "T1-C2"
 quote  = "apps will continue to run in that zone"

@@ -83,8 +83,7 @@ void Datagrams::send_all() {
       const test::SocketAddress address(target.address, kPort);
       const MonoTime now = mono_now();
       // The host cannot send while the address or a route is missing.
-      if (::sendto(sender.socket.get(), &number, sizeof number, 0, address.get(), address.size) <
-          0) {
+      if (::sendto(sender.socket.get(), &number, sizeof number, 0, address.get(), address.size) < 0) {
         continue;
       }
       sent_.push_back({.from = from, .to = to, .sent = now, .arrived = {}});

@@ -32,8 +32,7 @@ std::string read_request(int connection) {
 
 UniqueFd listen_at(int family, const void* address, socklen_t size) {
   UniqueFd listener(::socket(family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  if (::bind(listener.get(), static_cast<const sockaddr*>(address), size) != 0 ||
-      ::listen(listener.get(), 64) != 0) {
+  if (::bind(listener.get(), static_cast<const sockaddr*>(address), size) != 0 || ::listen(listener.get(), 64) != 0) {
     throw std::runtime_error("a socket for the test");
   }
   return listener;
@@ -81,8 +80,7 @@ void HttpOnSocket::serve(const std::stop_token& stop) const {
     ::setsockopt(connection, SOL_SOCKET, SO_RCVTIMEO, &time_limit, sizeof time_limit);
     const auto [status, body] = answer_(read_request(connection));
     const std::string text = "HTTP/1.1 " + std::to_string(status) +
-                             " X\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" +
-                             body;
+                             " X\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
     (void)::send(connection, text.data(), text.size(), MSG_NOSIGNAL);
     ::close(connection);
   }

@@ -1,4 +1,5 @@
-// Runs the controller against hundreds of simulated agents over gRPC. It asserts counts; `scripts/bench fleet` has times.
+// Runs the controller against hundreds of simulated agents over gRPC. It asserts counts; `scripts/bench fleet` has
+// times.
 #include <gmock/gmock.h>
 
 #include <fstream>
@@ -23,17 +24,16 @@ phase = [
 id = "expected"
 during = "partition"
 )";
-constexpr const char* kIsPartitioned =
-    "once = 'max(net.reachable{from_zone=a, to_zone=b}) == 0'\nwithin = '7s'";
+constexpr const char* kIsPartitioned = "once = 'max(net.reachable{from_zone=a, to_zone=b}) == 0'\nwithin = '7s'";
 
 class LargeRun {
  public:
   LargeRun(const test::SimulatedCluster& cluster, const std::string& expectation)
       : size_(static_cast<double>(cluster.agents)), agents_(cluster, folder_.path()) {
     std::ofstream(folder_.path() / "experiment.toml") << kPartition << expectation;
-    running_.emplace(std::vector<std::string>{
-        "/usr/bin/env", "-C", folder_.path(), "ZONEQUAKE_IDENTITY=identity.pem", zonequake(), "run",
-        "experiment.toml", "--cluster", "cluster.toml", "--db", "results.db"});
+    running_.emplace(std::vector<std::string>{"/usr/bin/env", "-C", folder_.path(), "ZONEQUAKE_IDENTITY=identity.pem",
+                                              zonequake(), "run", "experiment.toml", "--cluster", "cluster.toml",
+                                              "--db", "results.db"});
   }
   Finished wait() { return running_->wait(300s); }
   [[nodiscard]] double messages_per_agent(const std::string& rpc) const {

@@ -32,19 +32,18 @@ contains = "ready"
 class OwnService : public ::testing::Test {
  protected:
   void SetUp() override {
-    const auto up =
-        run_to_end({zonequake(), "testbed", "up", "--cluster", work_.cluster_file()}, seconds(90));
+    const auto up = run_to_end({zonequake(), "testbed", "up", "--cluster", work_.cluster_file()}, seconds(90));
     ASSERT_EQ(up.exit_code, 0) << up.out << up.err;
     const std::string page = work_.file("health", "the shop is ready\n");
-    server_.emplace(std::vector<std::string>{"/usr/sbin/ip", "netns", "exec", work_.netns("b1"),
-                                             "/bin/busybox", "httpd", "-f", "-p", "10.93.2.1:8080",
-                                             "-h", std::filesystem::path(page).parent_path()});
+    server_.emplace(std::vector<std::string>{"/usr/sbin/ip", "netns", "exec", work_.netns("b1"), "/bin/busybox",
+                                             "httpd", "-f", "-p", "10.93.2.1:8080", "-h",
+                                             std::filesystem::path(page).parent_path()});
   }
 
   Finished run(const std::string& experiment) const {
-    return run_to_end({zonequake(), "run", work_.file("e.toml", experiment), "--cluster",
-                       work_.cluster_file(), "--db", work_.db()},
-                      seconds(120));
+    return run_to_end(
+        {zonequake(), "run", work_.file("e.toml", experiment), "--cluster", work_.cluster_file(), "--db", work_.db()},
+        seconds(120));
   }
 
   Workspace work_{"bare-3-zones.toml", [](std::string& text) {
@@ -107,8 +106,7 @@ always = "min(shop.ok) == 1"
 )");
   EXPECT_EQ(done.exit_code, 1) << done.out << done.err;
   for (const VerdictRecord& verdict : value_of(work_.store().verdicts(1))) {
-    EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? "refuted" : "confirmed")
-        << verdict.evidence;
+    EXPECT_EQ(verdict.verdict, verdict.expectation == "shop-is-back" ? "refuted" : "confirmed") << verdict.evidence;
   }
 }
 
@@ -128,13 +126,12 @@ always = "max(shop.ok{zone!=cut}) == 0"
 }
 
 TEST_F(OwnService, EndsTheCutThatItSuffersFrom) {
-  const auto done =
-      run(partition_experiment("60s", "abort_if = \"min(shop.ok{zone!=cut}) < 1\"\n"));
+  const auto done = run(partition_experiment("60s", "abort_if = \"min(shop.ok{zone!=cut}) < 1\"\n"));
   EXPECT_EQ(done.exit_code, 3) << done.out << done.err;
   const Store store = work_.store();
   const RunRecord run = value_of(store.run(1));
-  EXPECT_THAT(run.reason, AllOf(HasSubstr("abort_if = \"min(shop.ok{zone!=cut}) < 1\" was reached"),
-                                HasSubstr("(shop from ")));
+  EXPECT_THAT(run.reason,
+              AllOf(HasSubstr("abort_if = \"min(shop.ok{zone!=cut}) < 1\" was reached"), HasSubstr("(shop from ")));
   const std::vector<EventRecord> events = value_of(store.events(1));
   const auto abort = std::ranges::find(events, EventKind::kAbort, &EventRecord::kind);
   ASSERT_NE(abort, events.end());
@@ -150,15 +147,13 @@ TEST(IllService, IsNotCutAtAll) {
     move_addresses(text);
     text += "\n[[signal]]\nname = \"orders\"\ncommand = [\"/bin/false\"]\n";
   });
-  const std::string limits =
-      "abort_if = \"min(orders.ok) < 1 for 60s\"\n[steady]\ntimeout = \"5s\"\n";
-  const auto done = run_to_end(
-      work.run_command(work.file("e.toml", partition_experiment("5s", limits))), seconds(90));
+  const std::string limits = "abort_if = \"min(orders.ok) < 1 for 60s\"\n[steady]\ntimeout = \"5s\"\n";
+  const auto done = run_to_end(work.run_command(work.file("e.toml", partition_experiment("5s", limits))), seconds(90));
   EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
   const RunRecord run = value_of(work.store().run(1));
   EXPECT_FALSE(run.fault_mono_ns) << "it was cut";
-  EXPECT_THAT(run.reason, AllOf(HasSubstr("abort_if = 'min(orders.ok) < 1' is true"),
-                                HasSubstr("no fault was injected")));
+  EXPECT_THAT(run.reason,
+              AllOf(HasSubstr("abort_if = 'min(orders.ok) < 1' is true"), HasSubstr("no fault was injected")));
 }
 
 TEST(SilentCheck, EndsARunAndIsSaidToBeSilent) {
@@ -168,18 +163,16 @@ TEST(SilentCheck, EndsARunAndIsSaidToBeSilent) {
   });
   const std::string command = work.file("orders", "#!/bin/sh\necho 42\n");
   std::filesystem::permissions(command, std::filesystem::perms::owner_all);
-  Running run(work.run_command(work.file(
-      "e.toml", partition_experiment("60s", "abort_if = \"min(orders.ok) < 1 for 1s\"\n"))));
+  Running run(
+      work.run_command(work.file("e.toml", partition_experiment("60s", "abort_if = \"min(orders.ok) < 1 for 1s\"\n"))));
   ASSERT_TRUE(run.wait_for_output("partition for", seconds(120))) << run.output();
   std::filesystem::remove(command);
   const Finished done = run.wait(seconds(60));
   EXPECT_EQ(done.exit_code, 3) << done.out << done.err;
   const std::string reason = value_of(work.store().run(1)).reason;
   std::printf("%s\n", reason.c_str());
-  EXPECT_THAT(
-      reason,
-      AllOf(HasSubstr("cannot determine whether the limit abort_if = \"min(orders.ok) < 1\""),
-            HasSubstr("no data for orders.ok"), HasSubstr("cannot run")));
+  EXPECT_THAT(reason, AllOf(HasSubstr("cannot determine whether the limit abort_if = \"min(orders.ok) < 1\""),
+                            HasSubstr("no data for orders.ok"), HasSubstr("cannot run")));
 }
 
 }  // namespace

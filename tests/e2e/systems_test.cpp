@@ -51,11 +51,9 @@ TEST(Help, ItsRecipeStarts) {
     replace_all(cluster, "{ name = \"b1\",", "{ name = \"b1\", roles = [\"agent\"],");
   });
   (void)work.file("help.toml", help.substr(from, help.find("```", from) - from));
-  const auto up =
-      run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(90));
+  const auto up = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(90));
   EXPECT_EQ(up.exit_code, 0) << up.out << up.err;
-  const auto down =
-      run_to_end({zonequake(), "testbed", "down", "--name", work.name()}, seconds(60));
+  const auto down = run_to_end({zonequake(), "testbed", "down", "--name", work.name()}, seconds(60));
   EXPECT_EQ(down.exit_code, 0) << down.out << down.err;
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }
@@ -79,10 +77,8 @@ TEST(UnsoundSystems, RedisSentinelLosesAcknowledgedWrites) {
   // The old master loses writes until it steps down, long after the heal.
   MonoTime stepped_down{}, last_write{};
   for (const Series& series : value_of(store.series(1))) {
-    if (series.signal == "write.attempted")
-      last_write = std::max(last_write, series.segments.back().from);
-    if (series.signal == "coordinator.leads")
-      stepped_down = std::max(stepped_down, series.segments.back().from);
+    if (series.signal == "write.attempted") last_write = std::max(last_write, series.segments.back().from);
+    if (series.signal == "coordinator.leads") stepped_down = std::max(stepped_down, series.segments.back().from);
   }
   EXPECT_GT(last_write, stepped_down);
   EXPECT_THAT(work.leftovers(), IsEmpty());
@@ -90,36 +86,33 @@ TEST(UnsoundSystems, RedisSentinelLosesAcknowledgedWrites) {
 
 INSTANTIATE_TEST_SUITE_P(
     Catalogue, Systems,
-    ::testing::Values(
-        Case{"SwarmControl", "control-scheduler", "swarm-one-zone.toml"},
-        Case{"SwarmAgentZonePartitioned", "t1-c2-agent-zone-partitioned", "swarm-one-zone.toml"},
-        Case{"SwarmAgentZoneFails", "t1-c1-agent-zone-fails", "swarm-one-zone.toml"},
-        Case{"SwarmMastersZoneFails", "t1-c3-masters-zone-fails", "swarm-one-zone.toml"},
-        Case{"SwarmAcrossZonesControl", "control-scheduler", "swarm-cross-zone.toml"},
-        Case{"ZookeeperControl", "control-coordinator", "zookeeper-3.toml"},
-        Case{"ZookeeperLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-3.toml"},
-        Case{"ZookeeperFiveLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-5.toml"},
-        Case{"EtcdControl", "control-coordinator", "etcd-3.toml"},
-        Case{"EtcdLeaderZone", "t2-c6-coordinator-leader-zone", "etcd-3.toml"}),
+    ::testing::Values(Case{"SwarmControl", "control-scheduler", "swarm-one-zone.toml"},
+                      Case{"SwarmAgentZonePartitioned", "t1-c2-agent-zone-partitioned", "swarm-one-zone.toml"},
+                      Case{"SwarmAgentZoneFails", "t1-c1-agent-zone-fails", "swarm-one-zone.toml"},
+                      Case{"SwarmMastersZoneFails", "t1-c3-masters-zone-fails", "swarm-one-zone.toml"},
+                      Case{"SwarmAcrossZonesControl", "control-scheduler", "swarm-cross-zone.toml"},
+                      Case{"ZookeeperControl", "control-coordinator", "zookeeper-3.toml"},
+                      Case{"ZookeeperLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-3.toml"},
+                      Case{"ZookeeperFiveLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-5.toml"},
+                      Case{"EtcdControl", "control-coordinator", "etcd-3.toml"},
+                      Case{"EtcdLeaderZone", "t2-c6-coordinator-leader-zone", "etcd-3.toml"}),
     [](const auto& one) { return std::string(one.param.name); });
 
 // These need `scripts/setup NAME`.
-INSTANTIATE_TEST_SUITE_P(
-    Files, Systems,
-    ::testing::Values(Case{"Consul", "t2-c6-coordinator-leader-zone", "consul-3.toml"},
-                      Case{"Mongodb", "t2-c6-coordinator-leader-zone", "mongodb-3.toml"},
-                      Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"},
-                      Case{"Rabbitmq", "t2-c6-coordinator-leader-zone", "rabbitmq-3.toml"}),
-    [](const auto& one) { return std::string(one.param.name); });
+INSTANTIATE_TEST_SUITE_P(Files, Systems,
+                         ::testing::Values(Case{"Consul", "t2-c6-coordinator-leader-zone", "consul-3.toml"},
+                                           Case{"Mongodb", "t2-c6-coordinator-leader-zone", "mongodb-3.toml"},
+                                           Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"},
+                                           Case{"Rabbitmq", "t2-c6-coordinator-leader-zone", "rabbitmq-3.toml"}),
+                         [](const auto& one) { return std::string(one.param.name); });
 
 // The run's verdict varies, because Nomad also marks healthy clients down if they happen to use the isolated server.
 TEST(Nomad, ReschedulesTheCanariesOfAnIsolatedZone) {
   Workspace work("nomad-3.toml");
   const auto done = run_to_end(work.run_command("t2-c5-follower-zone"), seconds(420));
   EXPECT_THAT(value_of(work.store().verdicts(1)),
-              testing::Contains(testing::AllOf(
-                  testing::Field(&VerdictRecord::expectation, "rescheduled-elsewhere"),
-                  testing::Field(&VerdictRecord::verdict, "confirmed"))))
+              testing::Contains(testing::AllOf(testing::Field(&VerdictRecord::expectation, "rescheduled-elsewhere"),
+                                               testing::Field(&VerdictRecord::verdict, "confirmed"))))
       << done.out << done.err;
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }

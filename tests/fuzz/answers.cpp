@@ -34,9 +34,8 @@ std::string endpoint_of(std::string_view kind) {
 Cluster cluster_of_all_kinds() {
   std::string text = kNodes;
   for (const SystemKind* const kind : system_kinds()) {
-    text += fmt::format(
-        "[[system]]\nname = \"{0}\"\nkind = \"{0}\"\nnodes = \"all\"\nendpoint = \"{1}\"\n",
-        kind->name, endpoint_of(kind->name));
+    text += fmt::format("[[system]]\nname = \"{0}\"\nkind = \"{0}\"\nnodes = \"all\"\nendpoint = \"{1}\"\n", kind->name,
+                        endpoint_of(kind->name));
   }
   text += "[[app]]\nname = \"web\"\nsystem = \"kubernetes\"\n";
   auto cluster = parse_cluster_offline(text, "c.toml");
@@ -60,14 +59,11 @@ void answer_all(const std::string& body, int status, std::optional<std::uint8_t>
     // The adapter of a system file is kept, because it starts a process.
     static std::map<std::string, Result<std::unique_ptr<Adapter>>> adapters;
     auto& adapter = adapters[system.name];
-    if (!*adapter || find_kind(system.kind)->file == nullptr)
-      adapter = make_adapter(kCluster, system);
+    if (!*adapter || find_kind(system.kind)->file == nullptr) adapter = make_adapter(kCluster, system);
     fuzz::require(adapter.has_value(), adapter ? "" : adapter.error().message);
     for (const NodeProbe& probe : (*adapter)->probes()) {
-      Answer answer{.node = probe.node,
-                    .probe = probe.probe.id(),
-                    .at = mono_from_ns(1'000'000'000),
-                    .observation = {}};
+      Answer answer{
+          .node = probe.node, .probe = probe.probe.id(), .at = mono_from_ns(1'000'000'000), .observation = {}};
       answer.observation.set_probe(answer.probe);
       answer.observation.set_outcome(zonequake::Observation::ANSWER);
       answer.observation.set_status(status);
@@ -102,8 +98,7 @@ void tell_tasks(const std::string& body) {
 
 extern "C" std::size_t LLVMFuzzerMutate(std::uint8_t* data, std::size_t size, std::size_t most);
 
-extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t size,
-                                               std::size_t most, unsigned seed) {
+extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t size, std::size_t most, unsigned seed) {
   if (most <= 2) return size;
   const auto choice = zq::take_choice(data, size).value_or(static_cast<std::uint8_t>(seed));
   size = LLVMFuzzerMutate(data, std::min(size, most - 2), most - 2);

@@ -13,11 +13,10 @@
 namespace {
 
 // Kinds of systems, by the names in the files that the fuzzer starts from.
-const zq::KnownKinds kKinds{
-    {"swarm", {.scheduler = true, .masters = true, .voters = zq::Voters::kMasters}},
-    {"mesos", {.masters = true, .launches = true}},
-    {"marathon", {.scheduler = true}},
-    {"etcd", {.coordinator = true, .voters = zq::Voters::kAll, .writes = true}}};
+const zq::KnownKinds kKinds{{"swarm", {.scheduler = true, .masters = true, .voters = zq::Voters::kMasters}},
+                            {"mesos", {.masters = true, .launches = true}},
+                            {"marathon", {.scheduler = true}},
+                            {"etcd", {.coordinator = true, .voters = zq::Voters::kAll, .writes = true}}};
 
 // A resolver that queries no name server.
 std::vector<zq::FoundName> resolve_nothing(const std::vector<std::string>& names) {

@@ -21,8 +21,7 @@ inline void require(bool holds, std::string_view what) {
 // Takes an input apart from its front. Where it has ended there are zeros, and no text.
 class Input {
  public:
-  Input(const std::uint8_t* data, std::size_t size)
-      : left_(reinterpret_cast<const char*>(data), size) {}
+  Input(const std::uint8_t* data, std::size_t size) : left_(reinterpret_cast<const char*>(data), size) {}
 
   [[nodiscard]] bool empty() const { return left_.empty(); }
   std::uint8_t byte() {

@@ -43,15 +43,13 @@ Loaded load() {
   const Window always{Nanos{0}, std::chrono::hours(1000)};
   Scope port;
   port.ports = {{kPort, kPort}};
-  const FaultSchedule schedule{
-      .entries = {{Direction::kEgress, 1, {{.window = always}}},
-                  {Direction::kEgress, 2, {{.window = always, .scope = port}}}},
-      .impairments = {},
-      .start = mono_now()};
+  const FaultSchedule schedule{.entries = {{Direction::kEgress, 1, {{.window = always}}},
+                                           {Direction::kEgress, 2, {{.window = always, .scope = port}}}},
+                               .impairments = {},
+                               .start = mono_now()};
   KernelSchedule kernel(gate->schedule_maps());
   if (const Status done = kernel.load(schedule, {}); !done) fail(done.error());
-  const auto lease =
-      gate->run_lease(static_cast<std::uint64_t>(Nanos(std::chrono::hours(1000)).count()));
+  const auto lease = gate->run_lease(static_cast<std::uint64_t>(Nanos(std::chrono::hours(1000)).count()));
   if (!lease) fail(lease.error());
   return {std::move(*gate), std::move(kernel)};
 }
@@ -77,15 +75,9 @@ class Frame {
   }
 
  private:
-  [[nodiscard]] bool has(std::size_t at, std::size_t size) const {
-    return at + size <= bytes_.size();
-  }
-  [[nodiscard]] std::uint8_t u8(std::size_t at) const {
-    return static_cast<std::uint8_t>(bytes_[at]);
-  }
-  [[nodiscard]] std::uint16_t u16(std::size_t at) const {
-    return static_cast<std::uint16_t>(u8(at) << 8 | u8(at + 1));
-  }
+  [[nodiscard]] bool has(std::size_t at, std::size_t size) const { return at + size <= bytes_.size(); }
+  [[nodiscard]] std::uint8_t u8(std::size_t at) const { return static_cast<std::uint8_t>(bytes_[at]); }
+  [[nodiscard]] std::uint16_t u16(std::size_t at) const { return static_cast<std::uint16_t>(u8(at) << 8 | u8(at + 1)); }
 
   // Group of an address in the address map, or -1.
   [[nodiscard]] int group_v4(std::size_t at) const {
@@ -124,8 +116,8 @@ class Frame {
     if (to <= 0 || from > 0) return false;
     if (transport.of_later_fragment) return to == 1 ? std::optional(true) : std::nullopt;
     // Neighbours find each other through every fault.
-    const bool finds = transport.protocol == IPPROTO_ICMPV6 && has(transport.at, 1) &&
-                       u8(transport.at) >= 133 && u8(transport.at) <= 137;
+    const bool finds = transport.protocol == IPPROTO_ICMPV6 && has(transport.at, 1) && u8(transport.at) >= 133 &&
+                       u8(transport.at) <= 137;
     return !finds && (to == 1 || has_port(transport));
   }
 
@@ -133,13 +125,11 @@ class Frame {
   [[nodiscard]] bool may_be_envelope(const Transport& transport) const {
     const int protocol = transport.protocol;
     if (protocol == IPPROTO_UDP) return has(transport.at + 8, 20);
-    return (protocol == IPPROTO_IPIP || protocol == IPPROTO_IPV6 || protocol == IPPROTO_GRE) &&
-           has(transport.at, 20);
+    return (protocol == IPPROTO_IPIP || protocol == IPPROTO_IPV6 || protocol == IPPROTO_GRE) && has(transport.at, 20);
   }
 
   [[nodiscard]] bool has_port(const Transport& transport) const {
-    for (const int known :
-         {IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP, IPPROTO_UDPLITE, IPPROTO_DCCP}) {
+    for (const int known : {IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP, IPPROTO_UDPLITE, IPPROTO_DCCP}) {
       if (transport.protocol != known) continue;
       return has(transport.at, 4) && (u16(transport.at) == kPort || u16(transport.at + 2) == kPort);
     }
@@ -149,9 +139,8 @@ class Frame {
   [[nodiscard]] Transport find_transport(std::size_t at, int protocol, bool v4) const {
     for (int headers = 0; headers < 6; ++headers) {
       const bool is_extension =
-          protocol == IPPROTO_AH ||
-          (!v4 && (protocol == IPPROTO_HOPOPTS || protocol == IPPROTO_ROUTING ||
-                   protocol == IPPROTO_DSTOPTS || protocol == IPPROTO_FRAGMENT));
+          protocol == IPPROTO_AH || (!v4 && (protocol == IPPROTO_HOPOPTS || protocol == IPPROTO_ROUTING ||
+                                             protocol == IPPROTO_DSTOPTS || protocol == IPPROTO_FRAGMENT));
       if (!is_extension) return {protocol, at};
       if (!has(at, 8)) return {};
       if (protocol == IPPROTO_FRAGMENT && (u16(at + 2) & 0xfff8) != 0) return {-1, at, true};
@@ -174,14 +163,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace zq;
   static const Loaded kLoaded = load();
   if (size <= ETH_HLEN + 1 || size > 1500) return -1;  // the kernel tries no others
-  LIBBPF_OPTS(bpf_test_run_opts, run, .data_in = data, .data_size_in = static_cast<__u32>(size),
-              .repeat = 1);
+  LIBBPF_OPTS(bpf_test_run_opts, run, .data_in = data, .data_size_in = static_cast<__u32>(size), .repeat = 1);
   const int error = bpf_prog_test_run_opts(kLoaded.gate.program_fd(Direction::kEgress), &run);
   if (error == -EINVAL) return -1;
   fuzz::require(error == 0, std::strerror(-error));
   fuzz::require(run.retval == kDropped || run.retval == kPassed, "no verdict of the gate's");
   const auto dropped = Frame({reinterpret_cast<const char*>(data), size}).is_dropped();
-  if (dropped)
-    fuzz::require(*dropped == (run.retval == kDropped), "the gate has read another packet");
+  if (dropped) fuzz::require(*dropped == (run.retval == kDropped), "the gate has read another packet");
   return 0;
 }

@@ -33,17 +33,14 @@ void check_stored(const std::string& bytes) {
   Message message;
   if (!message.ParseFromString(bytes)) return;
   Message again;
-  fuzz::require(parse_message(message_json(message).dump(), again).has_value(),
-                "a stored message is not read");
+  fuzz::require(parse_message(message_json(message).dump(), again).has_value(), "a stored message is not read");
   const auto& fields = *message.GetReflection();
   for (int i = 0; i < message.GetDescriptor()->field_count(); ++i) {
     const auto* const field = message.GetDescriptor()->field(i);
-    if (field->type() != google::protobuf::FieldDescriptor::TYPE_STRING || field->is_repeated())
-      continue;
+    if (field->type() != google::protobuf::FieldDescriptor::TYPE_STRING || field->is_repeated()) continue;
     fields.SetString(&message, field, to_plain_text(fields.GetString(message, field)));
   }
-  fuzz::require(again.SerializeAsString() == message.SerializeAsString() ||
-                    !fields.GetUnknownFields(message).empty(),
+  fuzz::require(again.SerializeAsString() == message.SerializeAsString() || !fields.GetUnknownFields(message).empty(),
                 "a stored message is another");
 }
 
@@ -60,8 +57,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     check<zonequake::FaultSchedule>(bytes, [](const auto& m) { return read_schedule(m, kGroups); });
   }
   if (kind == 2) {
-    check<zonequake::AddressMapRequest>(
-        bytes, [](const auto& m) { return read_address_map_change(m, kGroups); });
+    check<zonequake::AddressMapRequest>(bytes, [](const auto& m) { return read_address_map_change(m, kGroups); });
   }
   if (kind == 3) check<zonequake::Inventory>(bytes, read_inventory);
   if (kind == 4) {

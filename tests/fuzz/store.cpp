@@ -23,9 +23,7 @@ T value_of(Result<T> result) {
   fuzz::require(result.has_value(), result ? "" : result.error().message);
   return std::move(*result);
 }
-void check(const Status& status) {
-  fuzz::require(status.has_value(), status ? "" : status.error().message);
-}
+void check(const Status& status) { fuzz::require(status.has_value(), status ? "" : status.error().message); }
 
 // A run with something of everything.
 std::string sound_store() {
@@ -103,8 +101,7 @@ void change_values(Store& store, fuzz::Input& input) {
     const std::uint8_t size = input.byte();
     const std::string value = input.bytes(size & 0x7fU);
     try {
-      SQLite::Statement change(
-          database, "UPDATE OR IGNORE \"" + column.table + "\" SET \"" + column.name + "\" = ?");
+      SQLite::Statement change(database, "UPDATE OR IGNORE \"" + column.table + "\" SET \"" + column.name + "\" = ?");
       if (size == 0) {
         change.bind(1);
       } else if ((size & 0x80U) != 0) {

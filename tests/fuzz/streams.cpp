@@ -13,8 +13,7 @@ std::vector<std::string> events(Framing& framing, std::string_view stream, std::
   while (!stream.empty()) {
     const std::string_view bytes = stream.substr(0, piece);
     stream.remove_prefix(bytes.size());
-    if (framing.take(bytes, [&](std::string event) { events.push_back(std::move(event)); }))
-      continue;
+    if (framing.take(bytes, [&](std::string event) { events.push_back(std::move(event)); })) continue;
     events.emplace_back("end");
     break;
   }

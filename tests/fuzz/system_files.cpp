@@ -7,8 +7,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string text = zq::fuzz::Input(data, size).rest();
   // Compiling starts a process, which takes as long as parsing hundreds of inputs.
-  if (const auto file = zq::described::parse_system_file(text, "f.toml"); file && size % 64 == 0)
-    (void)compile(**file);
+  if (const auto file = zq::described::parse_system_file(text, "f.toml"); file && size % 64 == 0) (void)compile(**file);
   (void)zq::described::parse_test_case(text, "f.json");
   if (const auto reply = zq::parse_client_reply(text, 1, true)) {
     zq::fuzz::require(zq::parse_json(text).at("outcome") == to_string(reply->outcome),

@@ -70,8 +70,7 @@ struct Finished {
   int code = 0;
   std::string output;
 };
-inline Finished run_agent(std::vector<std::string> arguments,
-                          std::vector<std::string> through = {}) {
+inline Finished run_agent(std::vector<std::string> arguments, std::vector<std::string> through = {}) {
   const TempDir dir;
   through.push_back(kAgent);
   through.insert(through.end(), arguments.begin(), arguments.end());

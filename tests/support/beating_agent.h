@@ -10,9 +10,8 @@ namespace zq::test {
 
 class BeatingAgent : public zonequake::Agent::Service {
  public:
-  grpc::Status Heartbeat(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
+  grpc::Status Heartbeat(grpc::ServerContext*,
+                         grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
     zonequake::Beat beat;
     while (stream->Read(&beat)) {
       zonequake::BeatReply reply;

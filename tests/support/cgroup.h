@@ -31,8 +31,7 @@ class TestCgroup {
   [[nodiscard]] std::string directory(const std::string& child = "") const {
     return value_of(cgroup2_mount()) + "/" + name_ + (child.empty() ? "" : "/" + child);
   }
-  void write(const std::string& file, const std::string& text,
-             const std::string& child = "") const {
+  void write(const std::string& file, const std::string& text, const std::string& child = "") const {
     std::ofstream(directory(child) + "/" + file) << text;
   }
   // Moves a process in; the child cgroup is made.
@@ -40,15 +39,9 @@ class TestCgroup {
     std::filesystem::create_directories(directory(child));
     write("cgroup.procs", std::to_string(pid), child);
   }
-  [[nodiscard]] std::string read(const std::string& file) const {
-    return read_file(directory() + "/" + file);
-  }
-  [[nodiscard]] bool frozen() const {
-    return read("cgroup.events").find("frozen 1") != std::string::npos;
-  }
-  [[nodiscard]] std::size_t processes() const {
-    return value_of(ProcessCgroup::find(name_)).processes().size();
-  }
+  [[nodiscard]] std::string read(const std::string& file) const { return read_file(directory() + "/" + file); }
+  [[nodiscard]] bool frozen() const { return read("cgroup.events").find("frozen 1") != std::string::npos; }
+  [[nodiscard]] std::size_t processes() const { return value_of(ProcessCgroup::find(name_)).processes().size(); }
 
  private:
   static bool remove(const std::string& directory) {

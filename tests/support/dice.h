@@ -10,9 +10,7 @@ namespace zq::test {
 class Dice {
  public:
   explicit Dice(unsigned seed) : engine_(seed) {}
-  unsigned roll(unsigned from, unsigned to) {
-    return std::uniform_int_distribution<unsigned>(from, to)(engine_);
-  }
+  unsigned roll(unsigned from, unsigned to) { return std::uniform_int_distribution<unsigned>(from, to)(engine_); }
   bool once_in(unsigned count) { return roll(1, count) == 1; }
   template <class T>
   const T& one_of(const std::vector<T>& list) {

@@ -14,8 +14,8 @@ namespace zq::test {
 
 // Fails unless the document, named from the checkout's root, has the text between the two marks. With ZQ_WRITE=1 in the
 // environment, writes it there.
-inline void expect_document_has(std::string_view document, std::string_view begin_mark,
-                                std::string_view end_mark, const std::string& text) {
+inline void expect_document_has(std::string_view document, std::string_view begin_mark, std::string_view end_mark,
+                                const std::string& text) {
   const std::string path = fmt::format("{}/{}", ZQ_SOURCE_DIR, document);
   std::ostringstream found;
   found << std::ifstream(path).rdbuf();

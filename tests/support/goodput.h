@@ -23,8 +23,7 @@ struct TcpPath {
 namespace detail {
 
 inline UniqueFd measuring_socket(const TestNetns& netns, const SocketAddress& peer) {
-  UniqueFd fd = netns.run(
-      [&] { return UniqueFd(::socket(peer.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0)); });
+  UniqueFd fd = netns.run([&] { return UniqueFd(::socket(peer.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0)); });
   // Closing resets the connection, so that nothing lingers in the queue under test.
   const linger at_once{1, 0};
   if (!fd || ::setsockopt(fd.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once) != 0) {
@@ -87,8 +86,7 @@ inline double receive(int listener, Nanos lead, Nanos span) {
     throw std::runtime_error("setting up the sender");
   }
 
-  auto received =
-      std::async(std::launch::async, [&] { return detail::receive(listener.get(), lead, span); });
+  auto received = std::async(std::launch::async, [&] { return detail::receive(listener.get(), lead, span); });
   const std::vector<char> data(1 << 16, 'z');
   // The connection itself may be slow where delays are long.
   const MonoTime time_limit = mono_now() + 20s;

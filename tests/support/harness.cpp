@@ -54,8 +54,7 @@ sockaddr_un unix_address(const std::string& path) {
 UniqueFd listen_unix(const std::string& path, int backlog) {
   UniqueFd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0));
   const sockaddr_un address = unix_address(path);
-  require(::bind(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0,
-          "bind");
+  require(::bind(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0, "bind");
   require(::listen(fd.get(), backlog) == 0, "listen");
   return fd;
 }
@@ -80,8 +79,7 @@ std::size_t Collector::alive(const std::string& probe) {
 }
 
 std::optional<Observation> Collector::wait(const std::string& probe,
-                                           const std::function<bool(const Observation&)>& matches,
-                                           Nanos within) {
+                                           const std::function<bool(const Observation&)>& matches, Nanos within) {
   std::unique_lock lock(mutex_);
   const auto newest_matches = [&] {
     const auto& results = results_[probe];
@@ -98,8 +96,7 @@ std::vector<Observation> Collector::all(const std::string& probe) {
 
 bool Collector::wait_count(const std::string& probe, std::size_t count, Nanos within) {
   std::unique_lock lock(mutex_);
-  return arrived_.wait_until(lock, mono_now() + within,
-                             [&] { return results_[probe].size() >= count; });
+  return arrived_.wait_until(lock, mono_now() + within, [&] { return results_[probe].size() >= count; });
 }
 
 Observation first_result(zonequake::Probe probe, const std::string& load_program) {
@@ -110,8 +107,7 @@ Observation first_result(zonequake::Probe probe, const std::string& load_program
   return collector.all(probe.id()).front();
 }
 
-zonequake::Probe make_probe(const std::string& id, std::uint32_t interval_ms,
-                            std::uint32_t timeout_ms) {
+zonequake::Probe make_probe(const std::string& id, std::uint32_t interval_ms, std::uint32_t timeout_ms) {
   zonequake::Probe probe;
   probe.set_id(id);
   probe.set_interval_ms(interval_ms);
@@ -199,9 +195,7 @@ Server::~Server() {
   for (std::thread& thread : state_->threads) thread.join();
 }
 
-std::string Server::url(const std::string& path) const {
-  return fmt::format("http://127.0.0.1:{}{}", port_, path);
-}
+std::string Server::url(const std::string& path) const { return fmt::format("http://127.0.0.1:{}{}", port_, path); }
 
 std::size_t Server::accepted() const { return state_->accepted; }
 
@@ -228,8 +222,7 @@ void write_all(int connection, const std::string& text) {
 Server::Handler answer_http(const std::string& body, int status) {
   return [body, status](int connection) {
     read_head(connection);
-    write_all(connection, fmt::format("HTTP/1.1 {} X\r\nContent-Length: {}\r\n\r\n{}", status,
-                                      body.size(), body));
+    write_all(connection, fmt::format("HTTP/1.1 {} X\r\nContent-Length: {}\r\n\r\n{}", status, body.size(), body));
   };
 }
 
@@ -245,8 +238,7 @@ FullQueue full_tcp_queue() {
   const sockaddr_in address = loopback(queue.port);
   while (true) {
     UniqueFd fd(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    const int made =
-        ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address));
+    const int made = ::connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address));
     require(made == 0 || errno == EINPROGRESS, "connect");
     pollfd wait{.fd = fd.get(), .events = POLLOUT, .revents = 0};
     const bool connected = ::poll(&wait, 1, 100) > 0;

@@ -34,8 +34,7 @@ class Collector {
   ProbeEngine::Sink sink();
   std::size_t alive(const std::string& probe);  // signs of life so far
   // The newest result of the probe, or of any later one, that `matches`.
-  std::optional<Observation> wait(const std::string& probe,
-                                  const std::function<bool(const Observation&)>& matches,
+  std::optional<Observation> wait(const std::string& probe, const std::function<bool(const Observation&)>& matches,
                                   Nanos within = 20s);
   std::optional<Observation> wait(const std::string& probe) {
     return wait(probe, [](const Observation&) { return true; });
@@ -54,8 +53,7 @@ class Collector {
 // Runs one probe once and returns its first result; an empty one (id unset) if none comes.
 Observation first_result(zonequake::Probe probe, const std::string& load_program = {});
 
-zonequake::Probe make_probe(const std::string& id, std::uint32_t interval_ms = 200,
-                            std::uint32_t timeout_ms = 1000);
+zonequake::Probe make_probe(const std::string& id, std::uint32_t interval_ms = 200, std::uint32_t timeout_ms = 1000);
 zonequake::ProbeSet make_set(const std::vector<zonequake::Probe>& probes);
 
 // A directory under the temporary one, removed with everything in it.

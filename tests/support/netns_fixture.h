@@ -142,15 +142,13 @@ class TestNetns {
 // Joins two namespaces by a veth pair; both ends are up.
 inline void connect_veth(const TestNetns& a, const std::string& device_a, const TestNetns& b,
                          const std::string& device_b) {
-  shell(fmt::format("ip -n {} link add {} type veth peer name {} netns {}", a.name(), device_a,
-                    device_b, b.name()));
+  shell(fmt::format("ip -n {} link add {} type veth peer name {} netns {}", a.name(), device_a, device_b, b.name()));
   a.ip("link set " + device_a + " up");
   b.ip("link set " + device_b + " up");
 }
 
 // Adds an address ("10.66.0.1/24", "fd66::1/64") that is usable at once.
-inline void add_address(const TestNetns& netns, const std::string& device,
-                        const std::string& address) {
+inline void add_address(const TestNetns& netns, const std::string& device, const std::string& address) {
   const bool v6 = address.find(':') != std::string::npos;
   netns.ip(fmt::format("addr add {} dev {}{}", address, device, v6 ? " nodad" : ""));
 }
@@ -163,15 +161,13 @@ struct SocketAddress {
       auto* v6 = reinterpret_cast<sockaddr_in6*>(&storage);
       v6->sin6_family = AF_INET6;
       v6->sin6_port = htons(port);
-      if (::inet_pton(AF_INET6, address.c_str(), &v6->sin6_addr) != 1)
-        throw std::runtime_error(address);
+      if (::inet_pton(AF_INET6, address.c_str(), &v6->sin6_addr) != 1) throw std::runtime_error(address);
       size = sizeof *v6;
     } else {
       auto* v4 = reinterpret_cast<sockaddr_in*>(&storage);
       v4->sin_family = AF_INET;
       v4->sin_port = htons(port);
-      if (::inet_pton(AF_INET, address.c_str(), &v4->sin_addr) != 1)
-        throw std::runtime_error(address);
+      if (::inet_pton(AF_INET, address.c_str(), &v4->sin_addr) != 1) throw std::runtime_error(address);
       size = sizeof *v4;
     }
   }

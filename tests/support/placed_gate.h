@@ -24,8 +24,7 @@ class PlacedGate {
   static constexpr std::uint16_t kPort = 7001;  // of both ends of an exchange
 
   // `own`: addresses of the node and of its containers and VMs; `others`: of other nodes.
-  PlacedGate(const TestNetns& node, const std::vector<std::string>& own,
-             const std::vector<std::string>& others)
+  PlacedGate(const TestNetns& node, const std::vector<std::string>& own, const std::vector<std::string>& others)
       : gate_(attach(node, own, others)) {}
 
   [[nodiscard]] const std::vector<std::string>& devices() const { return devices_; }
@@ -53,8 +52,7 @@ class PlacedGate {
   }
 
  private:
-  Gate attach(const TestNetns& node, const std::vector<std::string>& own,
-              const std::vector<std::string>& others) {
+  Gate attach(const TestNetns& node, const std::vector<std::string>& own, const std::vector<std::string>& others) {
     GateConfig config;
     config.groups = 2;
     std::vector<IpAddress> peers;

@@ -27,11 +27,10 @@ class PrivateSystemd {
         "HOME={0} /lib/systemd/systemd --user --log-level=warning --unit=default.target",
         folder(), socket());
     child_ = std::make_unique<Child>(
-        std::vector<std::string>{
-            "sh", "-c",
-            fmt::format("mkdir -p /run/systemd && echo $$ > {}/cgroup.procs && "
-                        "exec unshare --mount sh -c '{}'",
-                        cgroup_.directory(), boot)},
+        std::vector<std::string>{"sh", "-c",
+                                 fmt::format("mkdir -p /run/systemd && echo $$ > {}/cgroup.procs && "
+                                             "exec unshare --mount sh -c '{}'",
+                                             cgroup_.directory(), boot)},
         folder() + "/log");
     if (!wait_until([&] { return std::filesystem::exists(socket()); }, std::chrono::seconds(20)))
       throw std::runtime_error("systemd does not answer:\n" + output());
@@ -42,9 +41,7 @@ class PrivateSystemd {
   [[nodiscard]] std::string socket() const { return folder() + "/run/systemd/private"; }
   [[nodiscard]] std::string output() const { return child_->output(); }
   void signal(int number) const { child_->signal(number); }
-  void add(const std::string& name, const std::string& text) const {
-    std::ofstream(folder() + "/" + name) << text;
-  }
+  void add(const std::string& name, const std::string& text) const { std::ofstream(folder() + "/" + name) << text; }
   // The command as on a machine that this systemd has booted, so that `systemctl` talks to it.
   [[nodiscard]] std::vector<std::string> around(const std::vector<std::string>& command) const {
     std::vector<std::string> command_line{"/usr/bin/nsenter",

@@ -21,8 +21,8 @@ void Store::start() {
       "ready", [this](const Observation& o) { return is_ready(o); }, 40s);
   if (answer) return;
   std::ifstream file(log);
-  throw std::runtime_error(fmt::format("{} did not come up: {}", kind(),
-                                       std::string(std::istreambuf_iterator<char>(file), {})));
+  throw std::runtime_error(
+      fmt::format("{} did not come up: {}", kind(), std::string(std::istreambuf_iterator<char>(file), {})));
 }
 
 void Store::kill() { process_.reset(); }
@@ -49,25 +49,19 @@ std::vector<std::string> lines_of(const std::string& text) {
 class Etcd : public Store {
  public:
   [[nodiscard]] std::string kind() const override { return "etcd"; }
-  [[nodiscard]] std::string endpoint() const override {
-    return fmt::format("http://{}:2379", host_);
-  }
+  [[nodiscard]] std::string endpoint() const override { return fmt::format("http://{}:2379", host_); }
   bool remove(const std::string& prefix, const std::string& name) override {
     return run(client({"del", prefix + name})) == "1\n";
   }
   bool overwrite(const std::string& prefix, const std::string& name) override {
     return run(client({"put", prefix + name, "other"})) == "OK\n";
   }
-  bool add(const std::string& prefix, const std::string& name) override {
-    return overwrite(prefix, name);
-  }
+  bool add(const std::string& prefix, const std::string& name) override { return overwrite(prefix, name); }
   bool expires(const std::string& prefix, const std::string& name) override {
-    return run(client({"get", "--write-out=json", prefix + name})).find("\"lease\":") !=
-           std::string::npos;
+    return run(client({"get", "--write-out=json", prefix + name})).find("\"lease\":") != std::string::npos;
   }
   std::vector<std::string> names(const std::string& prefix) override {
-    std::vector<std::string> names =
-        lines_of(run(client({"get", "--prefix", "--keys-only", prefix})));
+    std::vector<std::string> names = lines_of(run(client({"get", "--prefix", "--keys-only", prefix})));
     for (std::string& name : names) name.erase(0, prefix.size());
     return names;
   }
@@ -101,13 +95,10 @@ class Etcd : public Store {
     probe.mutable_http()->set_url(endpoint() + "/health");
     return probe;
   }
-  [[nodiscard]] bool is_ready(const Observation& answer) const override {
-    return answer.status() == 200;
-  }
+  [[nodiscard]] bool is_ready(const Observation& answer) const override { return answer.status() == 200; }
 
  private:
-  [[nodiscard]] std::vector<std::string> client(
-      const std::vector<std::string>& command_line) const {
+  [[nodiscard]] std::vector<std::string> client(const std::vector<std::string>& command_line) const {
     std::vector<std::string> argv{"env", "ETCDCTL_API=3", "etcdctl", "--endpoints", endpoint()};
     argv.insert(argv.end(), command_line.begin(), command_line.end());
     return argv;
@@ -137,13 +128,11 @@ class OwnClientStore : public Store {
 
  private:
   [[nodiscard]] std::unique_ptr<WriteTarget> target(const std::string& prefix) const {
-    auto opened =
-        open({.endpoint = endpoint(), .prefix = prefix, .timeout = 5s, .stop = std::stop_token()});
+    auto opened = open({.endpoint = endpoint(), .prefix = prefix, .timeout = 5s, .stop = std::stop_token()});
     if (!opened) throw std::runtime_error(opened.error().message);
     return std::move(*opened);
   }
-  [[nodiscard]] virtual Result<std::unique_ptr<WriteTarget>> open(
-      WriteTargetOptions options) const = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<WriteTarget>> open(WriteTargetOptions options) const = 0;
 };
 
 class ZooKeeper : public OwnClientStore {
@@ -179,8 +168,7 @@ class ZooKeeper : public OwnClientStore {
   }
 
  private:
-  [[nodiscard]] Result<std::unique_ptr<WriteTarget>> open(
-      WriteTargetOptions options) const override {
+  [[nodiscard]] Result<std::unique_ptr<WriteTarget>> open(WriteTargetOptions options) const override {
     return kZooKeeperStore.open(std::move(options));
   }
 };
@@ -220,8 +208,7 @@ class Postgres : public OwnClientStore {
   }
 
  private:
-  [[nodiscard]] Result<std::unique_ptr<WriteTarget>> open(
-      WriteTargetOptions options) const override {
+  [[nodiscard]] Result<std::unique_ptr<WriteTarget>> open(WriteTargetOptions options) const override {
     return kPatroniStore.open(std::move(options));
   }
 };
@@ -230,18 +217,14 @@ class Postgres : public OwnClientStore {
 class Redis : public Store {
  public:
   [[nodiscard]] std::string kind() const override { return "redis-sentinel"; }
-  [[nodiscard]] std::string endpoint() const override {
-    return fmt::format("{}:26379/main", host_);
-  }
+  [[nodiscard]] std::string endpoint() const override { return fmt::format("{}:26379/main", host_); }
   bool remove(const std::string& prefix, const std::string& name) override {
     return run(client({"DEL", prefix + name})) == "1\n";
   }
   bool overwrite(const std::string& prefix, const std::string& name) override {
     return run(client({"SET", prefix + name, "other"})) == "OK\n";
   }
-  bool add(const std::string& prefix, const std::string& name) override {
-    return overwrite(prefix, name);
-  }
+  bool add(const std::string& prefix, const std::string& name) override { return overwrite(prefix, name); }
   bool expires(const std::string& prefix, const std::string& name) override {
     return std::stol(run(client({"TTL", prefix + name}))) > 0;
   }
@@ -254,11 +237,11 @@ class Redis : public Store {
  protected:
   std::vector<std::string> command() override {
     const auto config = dir_.path() / "sentinel.conf";
-    std::ofstream(config) << fmt::format(
-        "bind {0}\nport 26379\nprotected-mode no\nsentinel monitor main {0} 6379 1\n", host_);
+    std::ofstream(config) << fmt::format("bind {0}\nport 26379\nprotected-mode no\nsentinel monitor main {0} 6379 1\n",
+                                         host_);
     sentinel_.reset();
-    sentinel_ = std::make_unique<ChildProcess>(
-        std::vector<std::string>{"/usr/bin/redis-sentinel", config}, dir_.path() / "sentinel.log");
+    sentinel_ = std::make_unique<ChildProcess>(std::vector<std::string>{"/usr/bin/redis-sentinel", config},
+                                               dir_.path() / "sentinel.log");
     return {"/usr/bin/redis-server",
             "--bind",
             host_,
@@ -277,19 +260,15 @@ class Redis : public Store {
     zonequake::Probe probe = make_probe("ready", 50);
     for (const std::string& word :
          {std::string("sh"), std::string("-c"),
-          fmt::format("redis-cli -h {0} PING | grep -q PONG && redis-cli -h {0} -p 26379 PING",
-                      host_)}) {
+          fmt::format("redis-cli -h {0} PING | grep -q PONG && redis-cli -h {0} -p 26379 PING", host_)}) {
       probe.mutable_exec()->add_argv(word);
     }
     return probe;
   }
-  [[nodiscard]] bool is_ready(const Observation& answer) const override {
-    return answer.body() == "PONG\n";
-  }
+  [[nodiscard]] bool is_ready(const Observation& answer) const override { return answer.body() == "PONG\n"; }
 
  private:
-  [[nodiscard]] std::vector<std::string> client(
-      const std::vector<std::string>& command_line) const {
+  [[nodiscard]] std::vector<std::string> client(const std::vector<std::string>& command_line) const {
     std::vector<std::string> argv{"redis-cli", "-h", host_};
     argv.insert(argv.end(), command_line.begin(), command_line.end());
     return argv;

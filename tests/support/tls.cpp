@@ -37,14 +37,13 @@ Certificate::Certificate()
   X509_gmtime_adj(X509_getm_notAfter(certificate), 3600);
   X509_set_pubkey(certificate, key_.get());
   X509_NAME* const name = X509_get_subject_name(certificate);
-  X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC,
-                             reinterpret_cast<const unsigned char*>("zonequake test"), -1, -1, 0);
+  X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, reinterpret_cast<const unsigned char*>("zonequake test"), -1, -1,
+                             0);
   X509_set_issuer_name(certificate, name);
   add_extension(certificate, NID_basic_constraints, "critical,CA:TRUE");
   add_extension(certificate, NID_subject_alt_name, "IP:127.0.0.1");
   check_openssl(X509_sign(certificate, key_.get(), EVP_sha256()) > 0, "X509_sign");
-  check_openssl(SSL_CTX_use_certificate(server_.get(), certificate) == 1,
-                "SSL_CTX_use_certificate");
+  check_openssl(SSL_CTX_use_certificate(server_.get(), certificate) == 1, "SSL_CTX_use_certificate");
   check_openssl(SSL_CTX_use_PrivateKey(server_.get(), key_.get()) == 1, "SSL_CTX_use_PrivateKey");
 }
 

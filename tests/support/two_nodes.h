@@ -59,8 +59,7 @@ struct Family {
   const char* a;
   const char* b;
 };
-inline constexpr Family kFamilies[] = {{"IPv4", TwoNodes::kA4, TwoNodes::kB4},
-                                       {"IPv6", TwoNodes::kA6, TwoNodes::kB6}};
+inline constexpr Family kFamilies[] = {{"IPv4", TwoNodes::kA4, TwoNodes::kB4}, {"IPv6", TwoNodes::kA6, TwoNodes::kB6}};
 
 // Returns the time now in the form that windows have in a fault schedule without a `start`.
 inline Nanos since_boot() { return mono_now().time_since_epoch(); }

@@ -20,10 +20,9 @@ class UserHome : public testing::Test {
 
   // Runs a shell command in ~/work, with zonequake on its PATH and no other settings in its environment.
   [[nodiscard]] e2e::Finished shell(const std::string& command) const {
-    return e2e::run_to_end(
-        {"/usr/bin/env", "-i", "HOME=" + home(), "PATH=" ZQ_BIN_DIR ":/usr/bin:/bin",
-         "LANG=C.UTF-8", "sh", "-c", "umask 022 && mkdir -p ~/work && cd ~/work && " + command},
-        std::chrono::seconds(300));
+    return e2e::run_to_end({"/usr/bin/env", "-i", "HOME=" + home(), "PATH=" ZQ_BIN_DIR ":/usr/bin:/bin", "LANG=C.UTF-8",
+                            "sh", "-c", "umask 022 && mkdir -p ~/work && cd ~/work && " + command},
+                           std::chrono::seconds(300));
   }
   // Writes a file that only its owner can change. `name` is relative to ~/work.
   void write(const std::string& name, const std::string& text) const {

@@ -18,8 +18,7 @@ namespace zq::test {
 // A TAP device on either side, and a thread that carries the frames between them. The devices go with it.
 class VirtualNic {
  public:
-  VirtualNic(const TestNetns& machine, const std::string& port, const TestNetns& container,
-             const std::string& nic)
+  VirtualNic(const TestNetns& machine, const std::string& port, const TestNetns& container, const std::string& nic)
       : ends_{open(machine, port), open(container, nic)},
         thread_([this](const std::stop_token& stop) { carry(stop); }) {}
 
@@ -41,12 +40,10 @@ class VirtualNic {
   void carry(const std::stop_token& stop) const {
     std::array<char, 65536> frame{};
     while (!stop.stop_requested()) {
-      std::array<pollfd, 2> wait{pollfd{ends_[0].get(), POLLIN, 0},
-                                 pollfd{ends_[1].get(), POLLIN, 0}};
+      std::array<pollfd, 2> wait{pollfd{ends_[0].get(), POLLIN, 0}, pollfd{ends_[1].get(), POLLIN, 0}};
       (void)::poll(wait.data(), wait.size(), 10);
       for (std::size_t from = 0; from < 2; ++from) {
-        for (ssize_t size = 0;
-             (size = ::read(ends_[from].get(), frame.data(), frame.size())) > 0;) {
+        for (ssize_t size = 0; (size = ::read(ends_[from].get(), frame.data(), frame.size())) > 0;) {
           (void)!::write(ends_[1 - from].get(), frame.data(), static_cast<std::size_t>(size));
         }
       }

@@ -10,8 +10,7 @@ namespace zq::probe_test {
 
 inline const std::string kLoadProgram = ZQ_BIN_DIR "/zonequake-load";
 
-inline zonequake::Probe workload_probe(const std::string& id,
-                                       const std::vector<std::string>& arguments) {
+inline zonequake::Probe workload_probe(const std::string& id, const std::vector<std::string>& arguments) {
   zonequake::Probe probe = make_probe(id);
   *probe.mutable_workload()->mutable_arguments() = {arguments.begin(), arguments.end()};
   return probe;

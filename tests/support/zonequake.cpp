@@ -49,8 +49,7 @@ std::set<std::uint32_t> gate_programs() {
   std::set<std::uint32_t> ids;
   for (const auto& program : programs) {
     const std::string name = program.value("name", "");
-    if (name.starts_with("zq_gate_") || name == "zq_lease_renew")
-      ids.insert(program.at("id").get<std::uint32_t>());
+    if (name.starts_with("zq_gate_") || name == "zq_lease_renew") ids.insert(program.at("id").get<std::uint32_t>());
   }
   return ids;
 }
@@ -82,8 +81,7 @@ void find_cgroups(const std::string& name, std::vector<std::string>& found) {
   fs::recursive_directory_iterator entries("/sys/fs/cgroup", error), end;
   while (!error && entries != end) {
     std::error_code gone;
-    if (entries->is_directory(gone) &&
-        entries->path().filename().string().find(name) != std::string::npos) {
+    if (entries->is_directory(gone) && entries->path().filename().string().find(name) != std::string::npos) {
       found.push_back("cgroup " + entries->path().string());
       entries.disable_recursion_pending();
     }
@@ -110,10 +108,10 @@ Running::Running(const std::vector<std::string>& argv) {
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, out_path_.c_str(),
-                                   O_CREAT | O_TRUNC | O_WRONLY | O_APPEND, 0600);
-  posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, err_path_.c_str(),
-                                   O_CREAT | O_TRUNC | O_WRONLY | O_APPEND, 0600);
+  posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, out_path_.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_APPEND,
+                                   0600);
+  posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, err_path_.c_str(), O_CREAT | O_TRUNC | O_WRONLY | O_APPEND,
+                                   0600);
   const int error = posix_spawn(&pid_, arguments[0], &actions, nullptr, arguments.data(), environ);
   posix_spawn_file_actions_destroy(&actions);
   if (error != 0) throw std::runtime_error("cannot start " + argv[0]);
@@ -141,8 +139,7 @@ bool Running::wait_for_output(const std::string& text, std::chrono::seconds with
     found = output().find(text) != std::string::npos;
     siginfo_t info{};
     const bool ended =
-        ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
-        info.si_pid == pid_;
+        ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == pid_;
     return found || ended;
   });
   return found;
@@ -170,9 +167,8 @@ Workspace::Workspace(const std::string& cluster, const std::function<void(std::s
       name_(unique_name()),
       dir_((fs::temp_directory_path() / ("zq-e2e-" + name_)).string()) {
   fs::create_directories(dir_);
-  const fs::path path = fs::path(source_dir()) /
-                        (cluster.find('/') == std::string::npos ? "experiments/clusters" : "") /
-                        cluster;
+  const fs::path path =
+      fs::path(source_dir()) / (cluster.find('/') == std::string::npos ? "experiments/clusters" : "") / cluster;
   std::string text = text_of(path);
   text = std::regex_replace(text, std::regex("name = \"[^\"]+\""), "name = \"" + name_ + "\"",
                             std::regex_constants::format_first_only);
@@ -199,8 +195,7 @@ std::string Workspace::node_dir(const std::string& node) const {
 
 std::vector<std::string> Workspace::run_command(const std::string& experiment,
                                                 const std::vector<std::string>& more) const {
-  std::vector<std::string> argv{zonequake(),   "run",  experiment, "--cluster",
-                                cluster_file_, "--db", db(),       "--testbed"};
+  std::vector<std::string> argv{zonequake(), "run", experiment, "--cluster", cluster_file_, "--db", db(), "--testbed"};
   argv.insert(argv.end(), more.begin(), more.end());
   return argv;
 }
@@ -214,8 +209,7 @@ Store Workspace::store() const {
 std::vector<std::string> Workspace::leftovers() const {
   std::vector<std::string> found;
   std::error_code error;
-  for (const char* folder :
-       {"/run/netns", "/run/zonequake/testbed", "/var/lib/zonequake/testbed"}) {
+  for (const char* folder : {"/run/netns", "/run/zonequake/testbed", "/var/lib/zonequake/testbed"}) {
     for (const auto& entry : fs::directory_iterator(folder, error)) {
       if (entry.path().filename().string().find(name_) != std::string::npos) {
         found.push_back(entry.path().string());
@@ -253,8 +247,7 @@ pid_t Workspace::agent_pid(const std::string& node) const {
   const std::string socket = node_dir(node) + "/agent.sock";
   for (const auto& entry : fs::directory_iterator("/proc", error)) {
     const std::string command = text_of(entry.path().string() + "/cmdline");
-    if (command.find("zonequake-agent") != std::string::npos &&
-        command.find(socket) != std::string::npos) {
+    if (command.find("zonequake-agent") != std::string::npos && command.find(socket) != std::string::npos) {
       return static_cast<pid_t>(std::stol(entry.path().filename().string()));
     }
   }

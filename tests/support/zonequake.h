@@ -54,8 +54,7 @@ class Workspace {
  public:
   // `cluster` is a file of experiments/clusters, or with folders one of the sources; it is copied
   // under a unique name. `edit` may change the text before it is written.
-  explicit Workspace(const std::string& cluster,
-                     const std::function<void(std::string&)>& edit = nullptr);
+  explicit Workspace(const std::string& cluster, const std::function<void(std::string&)>& edit = nullptr);
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
   ~Workspace();
@@ -64,13 +63,11 @@ class Workspace {
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::string db() const { return dir_ + "/results.db"; }
   [[nodiscard]] std::string file(const std::string& name, const std::string& text) const;
-  [[nodiscard]] std::string netns(const std::string& node) const {
-    return "zq-" + name_ + "-" + node;
-  }
+  [[nodiscard]] std::string netns(const std::string& node) const { return "zq-" + name_ + "-" + node; }
   [[nodiscard]] std::string node_dir(const std::string& node) const;
   // `zonequake run EXPERIMENT --cluster ... --testbed --db ...` plus `more`.
-  [[nodiscard]] std::vector<std::string> run_command(
-      const std::string& experiment, const std::vector<std::string>& more = {}) const;
+  [[nodiscard]] std::vector<std::string> run_command(const std::string& experiment,
+                                                     const std::vector<std::string>& more = {}) const;
   [[nodiscard]] Store store() const;
   // Namespaces, mounts, processes, cgroups and folders that still carry this workspace's name, and
   // the gate's programs that were loaded since it began and that no living process answers for

@@ -21,24 +21,21 @@ grpc_event after_its_start(grpc_event event) {
 }  // namespace
 
 // gRPC promises that what came before the start of a batch comes before its completion, on whichever thread.
-extern "C" grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op* ops, size_t nops,
-                                                 void* tag, void* reserved) {
+extern "C" grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op* ops, size_t nops, void* tag,
+                                                 void* reserved) {
   __tsan_release(tag);
   return original<decltype(grpc_call_start_batch)>(__func__)(call, ops, nops, tag, reserved);
 }
 
-extern "C" grpc_event grpc_completion_queue_next(grpc_completion_queue* cq, gpr_timespec deadline,
-                                                 void* reserved) {
-  return after_its_start(
-      original<decltype(grpc_completion_queue_next)>(__func__)(cq, deadline, reserved));
+extern "C" grpc_event grpc_completion_queue_next(grpc_completion_queue* cq, gpr_timespec deadline, void* reserved) {
+  return after_its_start(original<decltype(grpc_completion_queue_next)>(__func__)(cq, deadline, reserved));
 }
 
 // The sanitizer calls these two by their names.
 // NOLINTBEGIN(bugprone-reserved-identifier, readability-identifier-naming)
 extern "C" const char* __tsan_default_options() {
   // Reports go to files, because tests do not read an agent's output. Some tests start threads in a child of fork().
-  return "log_path='" ZQ_BUILD_DIR
-         "/race' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer";
+  return "log_path='" ZQ_BUILD_DIR "/race' die_after_fork=0 external_symbolizer_path=/usr/bin/llvm-symbolizer";
 }
 
 // What gRPC and the libraries that it calls under its locks copy, compare and free.

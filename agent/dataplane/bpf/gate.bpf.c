@@ -40,8 +40,7 @@
 char zq_license[] SEC("license") = "Dual BSD/GPL";
 
 // Reports a rejected packet to the agent, which sends the TCP reset or ICMP error.
-__attribute__((noinline)) int report_rejected(struct __sk_buff* skb, packet_ref lent,
-                                              __u32 direction) {
+__attribute__((noinline)) int report_rejected(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   struct zq_rejected* event = bpf_ringbuf_reserve(&zq_rejects, sizeof *event, 0);
@@ -78,16 +77,14 @@ __attribute__((noinline)) int report_rejected(struct __sk_buff* skb, packet_ref 
 static __always_inline bool send_copy(struct __sk_buff* skb, __u32 direction, __u32 class_id) {
   const __u16 before = (__u16)skb->tc_index;
   skb->tc_index = (__u16)(ZQ_STAMP_COPY | class_id);
-  const long failed =
-      bpf_clone_redirect(skb, skb->ifindex, direction == ZQ_INGRESS ? BPF_F_INGRESS : 0);
+  const long failed = bpf_clone_redirect(skb, skb->ifindex, direction == ZQ_INGRESS ? BPF_F_INGRESS : 0);
   skb->tc_index = before;
   return failed == 0;
 }
 
 static __always_inline int impair(struct __sk_buff* skb, const struct packet* packet,
-                                  const struct zq_schedule_entry* entry,
-                                  const struct zq_segment* segment, struct zq_evidence* evidence,
-                                  struct zq_counter* counter, __u64 transport, __u64 now,
+                                  const struct zq_schedule_entry* entry, const struct zq_segment* segment,
+                                  struct zq_evidence* evidence, struct zq_counter* counter, __u64 transport, __u64 now,
                                   const __u32 direction) {
   const __u32 wire_packets = skb->gso_segs;
   evidence->impaired_packets += 1;
@@ -98,8 +95,7 @@ static __always_inline int impair(struct __sk_buff* skb, const struct packet* pa
 
   __u32 class_id = segment->class_id & ZQ_CLASS_MASK;
   // A decrypted packet would lose its IPsec state in a shaping device or in a copy, and the kernel would then drop it.
-  const bool unserved =
-      class_id != 0 && (packet->unwrapped || !shaping_device_alive(direction, now));
+  const bool unserved = class_id != 0 && (packet->unwrapped || !shaping_device_alive(direction, now));
   if (unserved) class_id = 0;
   if (segment->probability != 0) {
     __u32 key = segment->probability - 1;
@@ -141,10 +137,9 @@ static __always_inline int impair(struct __sk_buff* skb, const struct packet* pa
   return TC_ACT_UNSPEC;
 }
 
-static __always_inline int treat(struct __sk_buff* skb, struct packet* packet,
-                                 const struct zq_schedule_entry* entry,
-                                 const struct zq_segment* segment, struct zq_counter* counter,
-                                 __u64 transport, __u64 now, const __u32 direction) {
+static __always_inline int treat(struct __sk_buff* skb, struct packet* packet, const struct zq_schedule_entry* entry,
+                                 const struct zq_segment* segment, struct zq_counter* counter, __u64 transport,
+                                 __u64 now, const __u32 direction) {
   struct zq_evidence* evidence = find_evidence(entry, segment);
   if (!evidence) return TC_ACT_UNSPEC;
   const enum lease_state lease = read_lease(now);
@@ -157,8 +152,7 @@ static __always_inline int treat(struct __sk_buff* skb, struct packet* packet,
   }
   if (lease != LEASE_HELD) {
     evidence->passed_packets += 1;
-    if (lease == LEASE_LAPSED && evidence->first_passed_mono_ns == 0)
-      evidence->first_passed_mono_ns = now;
+    if (lease == LEASE_LAPSED && evidence->first_passed_mono_ns == 0) evidence->first_passed_mono_ns = now;
     count_passed(counter, skb);
     return TC_ACT_UNSPEC;
   }
@@ -174,8 +168,8 @@ static __always_inline int treat(struct __sk_buff* skb, struct packet* packet,
 
 // Returns the verdict for a packet that comes back from a delay or rate queue. The gate counted it before queueing it.
 static __always_inline int second_pass(struct __sk_buff* skb, struct packet* packet,
-                                       const struct zq_schedule_entry* entry, __u32 found,
-                                       __u32 class_id, __u64 now, const __u32 direction) {
+                                       const struct zq_schedule_entry* entry, __u32 found, __u32 class_id, __u64 now,
+                                       const __u32 direction) {
   if (found != NO_SEGMENT) {
     const struct zq_segment* segment = segment_at(entry, found);
     if (segment->treatment != ZQ_IMPAIR && read_lease(now) == LEASE_HELD &&
@@ -206,13 +200,10 @@ static __always_inline int pass_copy(struct __sk_buff* skb) {
   return TC_ACT_UNSPEC;
 }
 
-static __always_inline __u16 routed_here(void) {
-  return ZQ_STAMP_ROUTED | (seen_here & ZQ_CLASS_MASK);
-}
+static __always_inline __u16 routed_here(void) { return ZQ_STAMP_ROUTED | (seen_here & ZQ_CLASS_MASK); }
 
 // Sets the packet's source to that of its outer IPsec packet. Returns whether that address is IPv4.
-static __always_inline bool take_sender(struct packet* packet,
-                                        const struct bpf_xfrm_state* envelope) {
+static __always_inline bool take_sender(struct packet* packet, const struct bpf_xfrm_state* envelope) {
   packet->unwrapped = true;
   if (envelope->family == FAMILY_V4) {
     map_v4(&packet->source, envelope->remote_ipv4);
@@ -228,8 +219,7 @@ __attribute__((noinline)) int drops_all(__u32 group, __u32 direction) {
   if (!entry) return false;
   const __u64 now = bpf_ktime_get_ns();
   const __u32 found = find_segment(entry, 0, now, true);
-  return found != NO_SEGMENT && segment_at(entry, found)->treatment != ZQ_IMPAIR &&
-         read_lease(now) == LEASE_HELD;
+  return found != NO_SEGMENT && segment_at(entry, found)->treatment != ZQ_IMPAIR && read_lease(now) == LEASE_HELD;
 }
 
 // Returns whether to drop an ARP or NDP message because its sender claims an address from across a partition.
@@ -241,9 +231,8 @@ static __always_inline bool hides_claim(struct __sk_buff* skb, struct packet* pa
 // Chooses the group whose faults apply to a packet whose remote address belongs to no node. Returns it as an address
 // map value (group and network), or NO_GROUP if no fault applies. `place` is that value for the remote address. Also
 // counts traffic with undeclared addresses.
-static __always_inline __u32 place_external(struct __sk_buff* skb, struct packet* packet,
-                                            __u32 place, const bool first_pass,
-                                            const __u32 direction) {
+static __always_inline __u32 place_external(struct __sk_buff* skb, struct packet* packet, __u32 place,
+                                            const bool first_pass, const __u32 direction) {
   if (first_external_group != 0) {
     const int audience = find_audience(skb, ref_of(packet), direction);
     if (audience == FOR_THE_LINK) return NO_GROUP;
@@ -259,9 +248,8 @@ static __always_inline __u32 place_external(struct __sk_buff* skb, struct packet
 // Returns the verdict for a packet whose group has a fault schedule. The `place` arguments are address map values
 // (group and network). `held` is FIRST_PASS, or the class of the queue that the packet comes from.
 static __always_inline int follow_schedule(struct __sk_buff* skb, struct packet* packet,
-                                           const struct zq_schedule_entry* entry,
-                                           struct zq_counter* counter, const __u32 peer_place,
-                                           const __u32 local_place, const __u32 held,
+                                           const struct zq_schedule_entry* entry, struct zq_counter* counter,
+                                           const __u32 peer_place, const __u32 local_place, const __u32 held,
                                            const __u32 direction) {
   const __u64 now = bpf_ktime_get_ns();
   __u64 transport = 0, inside = 0;
@@ -286,8 +274,7 @@ static __always_inline int follow_schedule(struct __sk_buff* skb, struct packet*
   }
   if (found != NO_SEGMENT) {
     const struct zq_segment* segment = segment_at(entry, found);
-    if (direction != ZQ_EGRESS || segment->treatment != ZQ_IMPAIR ||
-        skb->tc_index != routed_here()) {
+    if (direction != ZQ_EGRESS || segment->treatment != ZQ_IMPAIR || skb->tc_index != routed_here()) {
       return treat(skb, packet, entry, segment, counter, transport, now, direction);
     }
   }
@@ -307,10 +294,9 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
   const bool egress = direction == ZQ_EGRESS;
   const bool parsed = parse(skb, packet);
   if (!parsed && first_pass) count_unreadable(skb, direction);
-  const bool finds_neighbours = parsed ? !packet->v4 && packet->protocol == IPPROTO_ICMPV6
-                                       : (__u16)skb->protocol == bpf_htons(ETH_P_ARP);
-  if (finds_neighbours && !egress && !transit_zones && !has_container_ports &&
-      hides_claim(skb, packet)) {
+  const bool finds_neighbours =
+      parsed ? !packet->v4 && packet->protocol == IPPROTO_ICMPV6 : (__u16)skb->protocol == bpf_htons(ETH_P_ARP);
+  if (finds_neighbours && !egress && !transit_zones && !has_container_ports && hides_claim(skb, packet)) {
     return TC_ACT_STOLEN;
   }
   if (!parsed) return TC_ACT_UNSPEC;
@@ -338,8 +324,7 @@ static __always_inline int decide(struct __sk_buff* skb, const __u32 direction, 
     group = egress ? find_transit(local, group) : find_transit(group, local);
     if (group == NO_GROUP) return TC_ACT_UNSPEC;
   }
-  if (egress && first_pass && !transit_zones && local != own_group)
-    note_sighting(skb, ref_of(packet));
+  if (egress && first_pass && !transit_zones && local != own_group) note_sighting(skb, ref_of(packet));
   const __u32 index = group * ZQ_DIRECTIONS + direction;
   struct zq_counter* counter = bpf_map_lookup_elem(&zq_counters, &index);
   if (!counter) return TC_ACT_UNSPEC;
@@ -412,14 +397,12 @@ int zq_gate_ingress(struct __sk_buff* skb) {
   // The gate sees a packet of an IPsec tunnel twice: encrypted, then decrypted. But if the kernel's ESP offload modules
   // are loaded, it sees only the decrypted packet.
   struct bpf_xfrm_state envelope = {};
-  const bool unwrapped =
-      knows_ipsec && bpf_skb_get_xfrm_state(skb, 0, &envelope, sizeof envelope, 0) == 0;
+  const bool unwrapped = knows_ipsec && bpf_skb_get_xfrm_state(skb, 0, &envelope, sizeof envelope, 0) == 0;
   if (unwrapped && skb->tc_index == seen_here) return TC_ACT_UNSPEC;
   const __u32 stamp = stamp_of(skb);
   if (stamp == ZQ_STAMP_COPY) return conclude(skb, pass_copy(skb), ZQ_INGRESS);
   // tc_index survives a move between namespaces, so clear any stamp that another node's gate has set.
-  if (stamp == ZQ_STAMP_QUEUE || stamp == ZQ_STAMP_HELD || stamp == ZQ_STAMP_ROUTED)
-    skb->tc_index = 0;
+  if (stamp == ZQ_STAMP_QUEUE || stamp == ZQ_STAMP_HELD || stamp == ZQ_STAMP_ROUTED) skb->tc_index = 0;
   return conclude(skb, decide(skb, ZQ_INGRESS, held, unwrapped ? &envelope : NULL), ZQ_INGRESS);
 }
 
@@ -429,8 +412,7 @@ SEC("tc")
 int zq_lease_renew(struct __sk_buff* skb) {
   __u64 length = 0;
   __u32 zero = 0;
-  if (bpf_skb_load_bytes(skb, ZQ_REQUEST_OFFSET, &length, sizeof length) != 0)
-    return ZQ_BAD_REQUEST;
+  if (bpf_skb_load_bytes(skb, ZQ_REQUEST_OFFSET, &length, sizeof length) != 0) return ZQ_BAD_REQUEST;
   volatile struct zq_lease* lease = bpf_map_lookup_elem(&zq_lease, &zero);
   if (!lease) return ZQ_BAD_REQUEST;
   const __u64 now = bpf_ktime_get_ns();

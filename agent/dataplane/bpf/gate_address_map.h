@@ -33,14 +33,11 @@ static __always_inline __u32 find_place(const struct zq_address* address, bool v
   return place ? *place : NO_GROUP;
 }
 
-static __always_inline __u32 group_at(__u32 place) {
-  return place == NO_GROUP ? NO_GROUP : place & ZQ_GROUP_MASK;
-}
+static __always_inline __u32 group_at(__u32 place) { return place == NO_GROUP ? NO_GROUP : place & ZQ_GROUP_MASK; }
 
 // Returns whether an address map value is that of an address that belongs to no node.
 static __always_inline bool is_external(__u32 place) {
-  return place == NO_GROUP ||
-         (first_external_group != 0 && (place & ZQ_GROUP_MASK) >= first_external_group);
+  return place == NO_GROUP || (first_external_group != 0 && (place & ZQ_GROUP_MASK) >= first_external_group);
 }
 
 // Returns the address map value of a packet's local end. A node treats packets that it forwards for an external address
@@ -62,18 +59,15 @@ static __always_inline __u32 find_transit(__u32 source, __u32 destination) {
   return group ? *group : NO_GROUP;
 }
 
-static __always_inline bool in_prefix(const struct zq_address* address,
-                                      const volatile struct zq_exemption* rule) {
+static __always_inline bool in_prefix(const struct zq_address* address, const volatile struct zq_exemption* rule) {
   __u32 difference = 0;
-  for (int i = 0; i < 4; ++i)
-    difference |= (address->word[i] & rule->mask.word[i]) ^ rule->address.word[i];
+  for (int i = 0; i < 4; ++i) difference |= (address->word[i] & rule->mask.word[i]) ^ rule->address.word[i];
   return difference == 0;
 }
 
 // Returns 1 + the index in zq_exempted of the rule that exempts the packet, or 0 if there is none. The loop is bounded
 // by kMaxExemptions, and runs only for packets that a fault matches.
-__attribute__((noinline)) int find_exemption(struct __sk_buff* skb, packet_ref lent,
-                                             __u32 direction) {
+__attribute__((noinline)) int find_exemption(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   if (packet->exempt) return packet->exempt;

@@ -28,18 +28,16 @@ __attribute__((noinline)) int stop_in_tunnel(struct __sk_buff* skb, __u32 direct
   read_transport(skb, ref_of(packet));
   if (entry->pod_sets) find_pod_sets(ref_of(packet), false, entry->pod_sets, direction);
   const __u32 size = entry->sized ? find_wire_size(skb, ref_of(packet)) : 0;
-  const __u64 transport =
-      with_size(transport_word(packet, network_bit(peer) | network_bit(local)), size);
+  const __u64 transport = with_size(transport_word(packet, network_bit(peer) | network_bit(local)), size);
   const bool to_many = !egress && local == NO_GROUP && is_sent_to_many(skb, packet, direction);
   const __u32 found = find_segment(entry, transport, now, to_many);
-  if (found == NO_SEGMENT || read_lease(now) != LEASE_HELD ||
-      find_exemption(skb, ref_of(packet), direction)) {
+  if (found == NO_SEGMENT || read_lease(now) != LEASE_HELD || find_exemption(skb, ref_of(packet), direction)) {
     return TC_ACT_UNSPEC;
   }
   const struct zq_segment* segment = segment_at(entry, found);
   if (segment->treatment == ZQ_IMPAIR) {
-    const bool is_proven = role_of_device(skb) == ZQ_PROBED_BACKSTOP && segment->protocol == 0 &&
-                           segment->sides == 0 && segment->pod_set == 0;
+    const bool is_proven = role_of_device(skb) == ZQ_PROBED_BACKSTOP && segment->protocol == 0 && segment->sides == 0 &&
+                           segment->pod_set == 0;
     struct zq_unattributed* counts = is_proven ? NULL : find_unattributed(skb);
     if (counts) counts->tunnelled_packets += 1;
     return TC_ACT_UNSPEC;

@@ -30,8 +30,7 @@ static __always_inline __u32 find_frame_sender(struct __sk_buff* skb) {
 }
 
 // Returns whether the packet announces an IP address as its sender's (ARP, NDP). Sets `holder` to that address's group.
-static __always_inline bool read_claim(struct __sk_buff* skb, const struct packet* packet,
-                                       __u32* holder) {
+static __always_inline bool read_claim(struct __sk_buff* skb, const struct packet* packet, __u32* holder) {
   if ((__u16)skb->protocol == bpf_htons(ETH_P_ARP)) {
     __u32 address;
     if (!read_bytes(skb, BPF_HDR_START_NET, ARP_SENDER, &address, sizeof address)) return false;
@@ -44,8 +43,7 @@ static __always_inline bool read_claim(struct __sk_buff* skb, const struct packe
     return false;
   struct zq_address address = packet->source;
   if (type == ND_ADVERTISEMENT) {
-    if (!read_bytes(skb, packet->start, packet->payload + ND_TARGET, &address, sizeof address))
-      return false;
+    if (!read_bytes(skb, packet->start, packet->payload + ND_TARGET, &address, sizeof address)) return false;
   } else if (type != ND_SOLICITATION) {
     return false;
   }

@@ -27,7 +27,6 @@ static __always_inline bool is_frame_for_many(struct __sk_buff* skb, __u32 direc
 }
 
 // Returns whether a packet whose destination is in no group is a multicast or a broadcast.
-static __always_inline bool is_sent_to_many(struct __sk_buff* skb, const struct packet* packet,
-                                            __u32 direction) {
+static __always_inline bool is_sent_to_many(struct __sk_buff* skb, const struct packet* packet, __u32 direction) {
   return is_of_many(&packet->destination, packet->v4) || is_frame_for_many(skb, direction);
 }

@@ -25,9 +25,7 @@
     bpf_map_update_elem(&lent_##T, &key, value, BPF_ANY);          \
     return key;                                                    \
   }                                                                \
-  static __always_inline struct T* T##_at(T##_ref slot) {          \
-    return bpf_map_lookup_elem(&lent_##T, &slot);                  \
-  }
+  static __always_inline struct T* T##_at(T##_ref slot) { return bpf_map_lookup_elem(&lent_##T, &slot); }
 
 #else
 

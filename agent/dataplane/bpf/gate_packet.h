@@ -91,12 +91,9 @@ static __always_inline __u32 role_of_device(const struct __sk_buff* skb) {
   return role ? *role : 0;
 }
 
-static __always_inline __u32 stamp_of(const struct __sk_buff* skb) {
-  return skb->tc_index & ZQ_STAMP_MASK;
-}
+static __always_inline __u32 stamp_of(const struct __sk_buff* skb) { return skb->tc_index & ZQ_STAMP_MASK; }
 
-static __always_inline bool read_bytes(struct __sk_buff* skb, __u32 start, __u32 offset, void* to,
-                                       const __u32 size) {
+static __always_inline bool read_bytes(struct __sk_buff* skb, __u32 start, __u32 offset, void* to, const __u32 size) {
   if (bpf_skb_load_bytes_relative(skb, offset, to, size, start) == 0) return true;
   // Headers are usually in the linear part of the skb, but some drivers leave them in page fragments.
   if (bpf_skb_pull_data(skb, skb->len < PULLED_BYTES ? skb->len : PULLED_BYTES) != 0) return false;
@@ -247,11 +244,9 @@ __attribute__((noinline)) int read_transport(struct __sk_buff* skb, packet_ref l
   if (!packet->v4 && kind == IPPROTO_ICMPV6) {
     __u8 type = 0;
     packet->neighbour_discovery =
-        read_bytes(skb, packet->start, packet->payload, &type, sizeof type) && type >= ND_FIRST &&
-        type <= ND_LAST;
+        read_bytes(skb, packet->start, packet->payload, &type, sizeof type) && type >= ND_FIRST && type <= ND_LAST;
   } else if (carries_ports(kind)) {
-    packet->has_ports =
-        read_bytes(skb, packet->start, packet->payload, packet->port, sizeof packet->port);
+    packet->has_ports = read_bytes(skb, packet->start, packet->payload, packet->port, sizeof packet->port);
   }
   if (packet->first_fragment) remember_first_fragment(packet);
   return 0;

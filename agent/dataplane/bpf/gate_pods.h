@@ -30,9 +30,7 @@ struct {
   __type(value, __u32);
 } zq_pod_sets SEC(".maps");
 
-static __always_inline __u32* current_pod_sets(void) {
-  return bpf_map_lookup_elem(&zq_pod_sets, &(__u32){0});
-}
+static __always_inline __u32* current_pod_sets(void) { return bpf_map_lookup_elem(&zq_pod_sets, &(__u32){0}); }
 
 static __always_inline __u32 pod_sets_of(const struct packet* packet) {
   const __u8* source = bpf_map_lookup_elem(&zq_pods, &packet->source);
@@ -43,8 +41,7 @@ static __always_inline __u32 pod_sets_of(const struct packet* packet) {
 
 // Sets current_pod_sets(). `has_inside` says that read_inside() has found an inner packet. `selected` has the sets
 // that faults on the packet's path select.
-__attribute__((noinline)) int find_pod_sets(packet_ref lent, __u32 has_inside, __u32 selected,
-                                            __u32 direction) {
+__attribute__((noinline)) int find_pod_sets(packet_ref lent, __u32 has_inside, __u32 selected, __u32 direction) {
   const struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   __u32* sets = current_pod_sets();

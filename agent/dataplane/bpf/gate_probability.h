@@ -6,9 +6,7 @@
 #include "bpf/gate_maps.h"
 #include "bpf/gate_packet.h"
 
-static __always_inline bool happens(__u32 threshold) {
-  return threshold != 0 && bpf_get_prandom_u32() <= threshold;
-}
+static __always_inline bool happens(__u32 threshold) { return threshold != 0 && bpf_get_prandom_u32() <= threshold; }
 
 // Returns a random number that is correlated with the previous one, like netem's get_crandom().
 static __always_inline __u32 next_random(__u32 correlation, volatile __u32* last) {
@@ -92,16 +90,14 @@ __attribute__((noinline)) int connection_number(packet_ref lent) {
   if (packet->inside == IP_INSIDE) return (int)packet->connection;
   const __u32 from = packet->has_ports ? bpf_ntohs(packet->port[0]) : 0;
   const __u32 to = packet->has_ports ? bpf_ntohs(packet->port[1]) : 0;
-  return (int)zq_flow_hash(flow_seed, packet->protocol,
-                           zq_end_hash(flow_seed, packet->source.word, from),
+  return (int)zq_flow_hash(flow_seed, packet->protocol, zq_end_hash(flow_seed, packet->source.word, from),
                            zq_end_hash(flow_seed, packet->destination.word, to));
 }
 
 // Returns whether a gray failure drops the packet's connection. A fragment that arrives before the first fragment has
 // no known connection. It passes, because dropping the first fragment is enough to lose the datagram.
 static __always_inline bool in_gray_connection(const struct packet* packet, __u32 threshold,
-                                               const struct zq_schedule_entry* entry,
-                                               const struct zq_segment* segment,
+                                               const struct zq_schedule_entry* entry, const struct zq_segment* segment,
                                                struct zq_evidence* evidence) {
   if (packet->inside == NO_IP_INSIDE) return false;
   if (!packet->has_ports && (packet->truncated || carries_ports(packet->protocol))) return false;

@@ -10,8 +10,8 @@ __attribute__((noinline)) int count_probe(struct __sk_buff* skb, packet_ref lent
   if (!packet) return 0;
   read_transport(skb, ref_of(packet));
   const __u16 port = probe_port;
-  const bool seen = packet->protocol == IPPROTO_UDP && packet->has_ports &&
-                    packet->port[0] == port && packet->port[1] == port;
+  const bool seen =
+      packet->protocol == IPPROTO_UDP && packet->has_ports && packet->port[0] == port && packet->port[1] == port;
   if (!seen && !is_encrypted(packet)) return 0;
   struct zq_probe_key key = {.ifindex = skb->ifindex, .direction = direction};
   key.peer = direction == ZQ_EGRESS ? packet->destination : packet->source;

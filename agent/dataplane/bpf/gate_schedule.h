@@ -5,8 +5,7 @@
 #include "bpf/gate_maps.h"
 
 // Returns the fault schedule's entry for a peer group and direction, or NULL.
-static __always_inline const struct zq_schedule_entry* find_entry(__u32 group,
-                                                                  const __u32 direction) {
+static __always_inline const struct zq_schedule_entry* find_entry(__u32 group, const __u32 direction) {
   if (!scheduled[(group * ZQ_DIRECTIONS + direction) % ZQ_SCHEDULE_FLAGS]) return NULL;
   __u32 zero = 0;
   void* schedule = bpf_map_lookup_elem(&zq_schedule, &zero);

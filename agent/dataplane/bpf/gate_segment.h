@@ -13,8 +13,7 @@
 #define SIZE_SHIFT 49
 
 // Returns a fault schedule segment. `index` is masked in assembly, so the verifier sees the bound on the register used.
-static __always_inline const struct zq_segment* segment_at(const struct zq_schedule_entry* entry,
-                                                           __u32 index) {
+static __always_inline const struct zq_segment* segment_at(const struct zq_schedule_entry* entry, __u32 index) {
   _Static_assert((ZQ_MAX_SEGMENTS & (ZQ_MAX_SEGMENTS - 1)) == 0, "the mask");
   __u64 place = index;
   asm volatile("%0 &= %1" : "+r"(place) : "i"(ZQ_MAX_SEGMENTS - 1));
@@ -40,8 +39,7 @@ static __always_inline __u64 with_size(__u64 transport, __u64 size) {
 }
 
 static __always_inline bool is_too_small(const struct zq_segment* segment, __u64 transport) {
-  return segment->larger_than != 0 &&
-         (transport >> SIZE_SHIFT & ZQ_MAX_SIZE) <= segment->larger_than;
+  return segment->larger_than != 0 && (transport >> SIZE_SHIFT & ZQ_MAX_SIZE) <= segment->larger_than;
 }
 
 ZQ_LENDABLE(zq_segment)
@@ -99,25 +97,24 @@ struct search {
 #ifdef ZQ_OLDER_KERNEL
 // The verifier walks every iteration of a loop, so each loop exists only once, in a global function.
 ZQ_LENDABLE(zq_schedule_entry)
-#define SEARCH_STEP(step)                                                                    \
-  __attribute__((noinline)) __u32 step##_in_turn(__u64 transport, __u64 now, __u32 class_id, \
-                                                 __u32 to_many, __u32 encrypted) {           \
-    struct search search = {.entry = zq_schedule_entry_at(0),                                \
-                            .transport = transport,                                          \
-                            .now = now,                                                      \
-                            .class_id = class_id,                                            \
-                            .found = NO_SEGMENT,                                             \
-                            .to_many = to_many,                                              \
-                            .encrypted = encrypted};                                         \
-    for (__u32 i = 0; search.entry && i < ZQ_MAX_SEGMENTS; ++i) {                            \
-      if (i >= search.entry->segments || step(i, &search)) break;                            \
-    }                                                                                        \
-    return search.found;                                                                     \
+#define SEARCH_STEP(step)                                                                            \
+  __attribute__((noinline))                                                                          \
+  __u32 step##_in_turn(__u64 transport, __u64 now, __u32 class_id, __u32 to_many, __u32 encrypted) { \
+    struct search search = {.entry = zq_schedule_entry_at(0),                                        \
+                            .transport = transport,                                                  \
+                            .now = now,                                                              \
+                            .class_id = class_id,                                                    \
+                            .found = NO_SEGMENT,                                                     \
+                            .to_many = to_many,                                                      \
+                            .encrypted = encrypted};                                                 \
+    for (__u32 i = 0; search.entry && i < ZQ_MAX_SEGMENTS; ++i) {                                    \
+      if (i >= search.entry->segments || step(i, &search)) break;                                    \
+    }                                                                                                \
+    return search.found;                                                                             \
   }
-#define SEARCH(step, search)                                                                   \
-  lend_zq_schedule_entry(search.entry);                                                        \
-  search.found = step##_in_turn(search.transport, search.now, search.class_id, search.to_many, \
-                                search.encrypted)
+#define SEARCH(step, search)            \
+  lend_zq_schedule_entry(search.entry); \
+  search.found = step##_in_turn(search.transport, search.now, search.class_id, search.to_many, search.encrypted)
 #else
 // With bpf_loop() the verifier checks only one iteration.
 #define SEARCH_STEP(step)
@@ -135,10 +132,8 @@ static long look_for_match(__u32 index, struct search* search) {
 SEARCH_STEP(look_for_match)
 
 // Returns the index of the first fault schedule segment that is active and matches the packet, or NO_SEGMENT.
-static __noinline __u32 find_segment(const struct zq_schedule_entry* entry, __u64 transport,
-                                     __u64 now, bool to_many) {
-  struct search search = {
-      .entry = entry, .transport = transport, .now = now, .found = NO_SEGMENT, .to_many = to_many};
+static __noinline __u32 find_segment(const struct zq_schedule_entry* entry, __u64 transport, __u64 now, bool to_many) {
+  struct search search = {.entry = entry, .transport = transport, .now = now, .found = NO_SEGMENT, .to_many = to_many};
   SEARCH(look_for_match, search);
   return search.found;
 }
@@ -152,17 +147,15 @@ static long look_for_ports(__u32 index, struct search* search) {
   const __u64 transport = search->transport;
   if (segment->networks != 0 && (segment->networks & (transport >> NETWORKS_SHIFT)) == 0) return 0;
   if (is_too_small(segment, transport)) return 0;
-  if (!search->encrypted && segment->protocol != 0 &&
-      segment->protocol != ((transport >> 32) & 0xff))
-    return 0;
+  if (!search->encrypted && segment->protocol != 0 && segment->protocol != ((transport >> 32) & 0xff)) return 0;
   search->found = index;
   return 1;
 }
 SEARCH_STEP(look_for_ports)
 
 // Returns whether a packet with unknown ports could match a port or protocol fault in a segment before index `decided`.
-static __noinline bool may_match(const struct zq_schedule_entry* entry, const struct packet* packet,
-                                 __u64 transport, __u32 decided) {
+static __noinline bool may_match(const struct zq_schedule_entry* entry, const struct packet* packet, __u64 transport,
+                                 __u32 decided) {
   struct search search = {.entry = entry,
                           .transport = transport,
                           .now = bpf_ktime_get_ns(),
@@ -190,8 +183,7 @@ static long look_for_end(__u32 index, struct search* search) {
 SEARCH_STEP(look_for_end)
 
 // Returns the fault schedule segment that filled queue `class_id` if its time window has ended, else NO_SEGMENT.
-static __noinline __u32 find_ended(const struct zq_schedule_entry* entry, __u32 class_id,
-                                   __u64 now) {
+static __noinline __u32 find_ended(const struct zq_schedule_entry* entry, __u32 class_id, __u64 now) {
   struct search search = {.entry = entry, .now = now, .class_id = class_id, .found = NO_SEGMENT};
   SEARCH(look_for_end, search);
   return search.found;
@@ -225,8 +217,7 @@ static long note_at(__u32 index, struct search* search) {
 SEARCH_STEP(note_at)
 
 // Records a passing packet's time as the last one before upcoming fault windows, or the first one after past windows.
-static __noinline int note_passage(const struct zq_schedule_entry* entry, __u64 transport,
-                                   __u64 now) {
+static __noinline int note_passage(const struct zq_schedule_entry* entry, __u64 transport, __u64 now) {
   struct search search = {.entry = entry, .transport = transport, .now = now};
   SEARCH(note_at, search);
   return 0;

@@ -14,8 +14,7 @@
 
 // Finds which end of a packet is the server from this node's sockets (not those of containers or VMs). A listening port
 // means that this node is the server, because the kernel never assigns it to a client.
-static __always_inline int server_by_sockets(struct __sk_buff* skb, const struct packet* packet,
-                                             __u32 direction) {
+static __always_inline int server_by_sockets(struct __sk_buff* skb, const struct packet* packet, __u32 direction) {
   const bool egress = direction == ZQ_EGRESS;
   const struct zq_address* near = egress ? &packet->source : &packet->destination;
   const struct zq_address* far = egress ? &packet->destination : &packet->source;
@@ -58,13 +57,11 @@ static __always_inline bool is_clients(__u16 port) {
 }
 
 // Returns which end of the packet is the server: ZQ_SOURCE, ZQ_DESTINATION or SERVER_UNKNOWN.
-static __always_inline int find_server(struct __sk_buff* skb, const struct packet* packet,
-                                       __u32 direction) {
+static __always_inline int find_server(struct __sk_buff* skb, const struct packet* packet, __u32 direction) {
   if (packet->protocol == IPPROTO_TCP) {
     __u8 flags = 0;
     const __u32 at = packet->payload + TCP_FLAGS_OFFSET;
-    if (!packet->later_fragment && read_bytes(skb, packet->start, at, &flags, sizeof flags) &&
-        (flags & TCP_SYN)) {
+    if (!packet->later_fragment && read_bytes(skb, packet->start, at, &flags, sizeof flags) && (flags & TCP_SYN)) {
       return flags & TCP_ACK ? ZQ_SOURCE : ZQ_DESTINATION;
     }
     const int server = server_by_sockets(skb, packet, direction);
@@ -76,8 +73,7 @@ static __always_inline int find_server(struct __sk_buff* skb, const struct packe
 }
 
 // Returns whether the end of the packet that uses `port` (network byte order) is the server.
-__attribute__((noinline)) int is_served(struct __sk_buff* skb, packet_ref lent, __u32 port,
-                                        __u32 direction) {
+__attribute__((noinline)) int is_served(struct __sk_buff* skb, packet_ref lent, __u32 port, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet || !packet->has_ports) return false;
   const bool to = port == packet->port[1];

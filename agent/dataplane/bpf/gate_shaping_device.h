@@ -52,8 +52,7 @@ static __always_inline bool add_link_header(struct __sk_buff* skb) {
   if (!bare) return true;
   const __u16 protocol = (__u16)skb->protocol;
   return bpf_skb_change_head(skb, ETH_HLEN, 0) == 0 &&
-         bpf_skb_store_bytes(skb, offsetof(struct ethhdr, h_proto), &protocol, sizeof protocol,
-                             0) == 0;
+         bpf_skb_store_bytes(skb, offsetof(struct ethhdr, h_proto), &protocol, sizeof protocol, 0) == 0;
 }
 
 // Sends a packet to the shaping device with its queue. This is a tail call, as the kernel clears the program array when
@@ -76,8 +75,7 @@ int zq_enter_shaper(struct __sk_buff* skb) {
     return TC_ACT_UNSPEC;
   }
   const __u32 class_id = skb->tc_index & ZQ_CLASS_MASK;
-  const bool timed =
-      !(shaping_device & ZQ_IS_DELAY_LINE) && bpf_map_lookup_elem(&zq_jitters, &class_id) != NULL;
+  const bool timed = !(shaping_device & ZQ_IS_DELAY_LINE) && bpf_map_lookup_elem(&zq_jitters, &class_id) != NULL;
   const __u32 flow = timed ? flow_of(skb, direction) : 0;
   if (!add_link_header(skb)) return bpf_redirect(0, 0);  // out of memory
   if (timed) {

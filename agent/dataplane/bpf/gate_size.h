@@ -21,8 +21,8 @@ __attribute__((noinline)) __u32 find_wire_size(struct __sk_buff* skb, packet_ref
   const struct packet* packet = packet_at(lent);
   __u8 ip[6];
   if (!packet || !read_bytes(skb, packet->start, packet->outermost, ip, sizeof ip)) return 0;
-  __u32 size = ip[0] >> 4 == 4 ? (__u32)ip[2] << 8 | ip[3]
-                               : ((__u32)ip[4] << 8 | ip[5]) + (__u32)sizeof(struct ipv6hdr);
+  __u32 size =
+      ip[0] >> 4 == 4 ? (__u32)ip[2] << 8 | ip[3] : ((__u32)ip[4] << 8 | ip[5]) + (__u32)sizeof(struct ipv6hdr);
   const __u32 payload = skb->gso_size;
   if (payload != 0) {
     // Each wire packet of an offloaded (GSO) skb repeats all headers up to those of the innermost transport.
@@ -34,8 +34,7 @@ __attribute__((noinline)) __u32 find_wire_size(struct __sk_buff* skb, packet_ref
     const bool tcp = (tunnelled ? inside->protocol : packet->protocol) == IPPROTO_TCP;
     __u8 words = 0;
     if (tcp && !read_bytes(skb, packet->start, transport + TCP_DATA_OFFSET, &words, 1)) return 0;
-    const __u32 first =
-        transport - packet->outermost + (tcp ? (words >> 4) * 4U : UDP_HEADER) + payload;
+    const __u32 first = transport - packet->outermost + (tcp ? (words >> 4) * 4U : UDP_HEADER) + payload;
     // An offloaded (GSO) skb of more than 64 KiB has a length of 0 in its IP header.
     if (first < size || size <= sizeof(struct ipv6hdr)) size = first;
   }

@@ -25,8 +25,7 @@ struct next {
   __u16 protocol; /* network byte order; ETH_P_TEB = an Ethernet frame */
 };
 
-static __always_inline bool skip_gre(struct __sk_buff* skb, const struct packet* packet,
-                                     struct next* next) {
+static __always_inline bool skip_gre(struct __sk_buff* skb, const struct packet* packet, struct next* next) {
   __u16 header[2];
   if (!read_bytes(skb, packet->start, next->offset, header, sizeof header)) return false;
   const __u16 flags = bpf_ntohs(header[0]) & GRE_FIELDS;
@@ -36,12 +35,10 @@ static __always_inline bool skip_gre(struct __sk_buff* skb, const struct packet*
 }
 
 // Skips the headers of a UDP tunnel. Tunnels can use any port, so this recognises them by their headers.
-static __always_inline bool skip_udp(struct __sk_buff* skb, struct packet* packet,
-                                     struct next* next) {
+static __always_inline bool skip_udp(struct __sk_buff* skb, struct packet* packet, struct next* next) {
   // The UDP header and the 8 bytes after it.
   __u32 header[4];
-  if (!packet->has_ports || !read_bytes(skb, packet->start, next->offset, header, sizeof header))
-    return false;
+  if (!packet->has_ports || !read_bytes(skb, packet->start, next->offset, header, sizeof header)) return false;
   const __u32 length = (bpf_ntohl(header[1]) >> 16) - TUNNEL_HEADER;
   const __u32 first = bpf_ntohl(header[2]);
   const __u32 second = bpf_ntohl(header[3]);
@@ -65,12 +62,10 @@ static __always_inline bool skip_udp(struct __sk_buff* skb, struct packet* packe
   }
   next->protocol = bpf_htons(type);
   next->offset += (first >> 24 & 0x3f) * 4;
-  return (first & GENEVE_FIXED) == 0 &&
-         (type == ETH_P_TEB || type == ETH_P_IP || type == ETH_P_IPV6);
+  return (first & GENEVE_FIXED) == 0 && (type == ETH_P_TEB || type == ETH_P_IP || type == ETH_P_IPV6);
 }
 
-static __always_inline bool skip_envelope(struct __sk_buff* skb, struct packet* packet,
-                                          struct next* next) {
+static __always_inline bool skip_envelope(struct __sk_buff* skb, struct packet* packet, struct next* next) {
   switch (packet->protocol) {
     case IPPROTO_IPIP:
       next->protocol = bpf_htons(ETH_P_IP);
@@ -95,8 +90,7 @@ __attribute__((noinline)) int open_envelope(struct __sk_buff* skb, packet_ref le
   if (!skip_envelope(skb, packet, &next)) return NOTHING_INSIDE;
   if (next.protocol == bpf_htons(ETH_P_TEB)) {
     __u16 types[1 + 2];  // the EtherType, and the one after a VLAN tag
-    if (!read_bytes(skb, packet->start, next.offset + 12, types, sizeof types))
-      return NOTHING_INSIDE;
+    if (!read_bytes(skb, packet->start, next.offset + 12, types, sizeof types)) return NOTHING_INSIDE;
     next.protocol = is_vlan(types[0]) ? types[2] : types[0];
     next.offset += is_vlan(types[0]) ? ETH_HLEN + 4 : ETH_HLEN;
   }
@@ -115,8 +109,7 @@ __attribute__((noinline)) int open_envelope(struct __sk_buff* skb, packet_ref le
 
 // Returns transport_word() of the innermost packet, or 0 if there is none, and records its properties in the outer
 // packet. If the inner ports are unknown, the outer packet counts as having unknown ports. Call read_transport() first.
-__attribute__((noinline)) __u64 read_inside(struct __sk_buff* skb, packet_ref lent, __u64 networks,
-                                            __u32 direction) {
+__attribute__((noinline)) __u64 read_inside(struct __sk_buff* skb, packet_ref lent, __u64 networks, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet || packet->later_fragment) return 0;
   struct packet* inside = keep_packet(packet, INSIDE);
@@ -140,8 +133,7 @@ __attribute__((noinline)) __u64 read_inside(struct __sk_buff* skb, packet_ref le
 
 // Handles a packet whose remote address belongs to no node. If it tunnels a packet between this node and another,
 // replaces it with the inner packet and returns the other node's address map value. Otherwise returns NO_GROUP.
-__attribute__((noinline)) __u32 find_relayed(struct __sk_buff* skb, packet_ref lent,
-                                             __u32 direction) {
+__attribute__((noinline)) __u32 find_relayed(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet) return NO_GROUP;
   read_transport(skb, ref_of(packet));
@@ -150,8 +142,7 @@ __attribute__((noinline)) __u32 find_relayed(struct __sk_buff* skb, packet_ref l
   const struct zq_address* near = direction == ZQ_EGRESS ? &inside->source : &inside->destination;
   const struct zq_address* far = direction == ZQ_EGRESS ? &inside->destination : &inside->source;
   // Check the inner packet's local address too, because an unrelated overlay network may reuse a node's address.
-  if (group_at(find_place(near, inside->v4)) != own_group && !is_of_many(near, inside->v4))
-    return NO_GROUP;
+  if (group_at(find_place(near, inside->v4)) != own_group && !is_of_many(near, inside->v4)) return NO_GROUP;
   const __u32 place = find_place(far, inside->v4);
   if (place != NO_GROUP) copy_packet(packet, inside);
   return place;

@@ -47,8 +47,7 @@ static __always_inline bool is_of_the_link(__u16 protocol) {
 // Returns whether routers use this EtherType to carry IP packets.
 static __always_inline bool may_carry_ip(__u16 protocol) {
   return protocol == ETH_P_MPLS_UC || protocol == ETH_P_MPLS_MC || protocol == ETH_P_PPP_SES ||
-         protocol == ETH_P_8021Q || protocol == ETH_P_8021AD || protocol == ETH_P_IP ||
-         protocol == ETH_P_IPV6;
+         protocol == ETH_P_8021Q || protocol == ETH_P_8021AD || protocol == ETH_P_IP || protocol == ETH_P_IPV6;
 }
 
 // Counts a frame that the gate cannot parse, if a node may have sent it. Switches send frames of their own types.
@@ -58,8 +57,7 @@ __attribute__((noinline)) int count_unreadable(struct __sk_buff* skb, __u32 dire
   struct zq_unattributed* counts = find_unattributed(skb);
   if (!counts) return 0;
   const __u32 came_by = skb->ingress_ifindex;
-  const bool starts_here =
-      direction == ZQ_EGRESS && bpf_map_lookup_elem(&zq_unattributed, &came_by) == NULL;
+  const bool starts_here = direction == ZQ_EGRESS && bpf_map_lookup_elem(&zq_unattributed, &came_by) == NULL;
   if (!starts_here && !may_carry_ip(protocol) && find_frame_sender(skb) == NO_GROUP) return 0;
   counts->unreadable_packets += 1;
   counts->unreadable_protocol = protocol;
@@ -92,8 +90,7 @@ enum audience { FOR_ONE, FOR_MANY, FOR_THE_LINK };
 
 // Classifies a packet whose remote address belongs to no node. FOR_MANY is multicast and broadcast at egress.
 // FOR_THE_LINK is neighbour discovery and multicast group management, which no fault affects.
-__attribute__((noinline)) int find_audience(struct __sk_buff* skb, packet_ref lent,
-                                            __u32 direction) {
+__attribute__((noinline)) int find_audience(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet) return FOR_ONE;
   const bool to_many = is_sent_to_many(skb, packet, direction);
@@ -131,11 +128,8 @@ __attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_r
     return 0;
   }
   __u16 ip_length = 0;
-  if (!read_bytes(skb, packet->start, packet->header + (packet->v4 ? 2 : 4), &ip_length,
-                  sizeof ip_length))
-    return 0;
-  const __u32 end =
-      packet->header + bpf_ntohs(ip_length) + (packet->v4 ? 0 : sizeof(struct ipv6hdr));
+  if (!read_bytes(skb, packet->start, packet->header + (packet->v4 ? 2 : 4), &ip_length, sizeof ip_length)) return 0;
+  const __u32 end = packet->header + bpf_ntohs(ip_length) + (packet->v4 ? 0 : sizeof(struct ipv6hdr));
   const __u32 length = end - packet->payload - (words >> 4) * 4U;
   if (length < FEWEST_PIECES * PIECE_BYTES || length > skb->len) return 0;
   const __u32 from = skb->len - length;
@@ -156,8 +150,7 @@ __attribute__((noinline)) __u64 take_fingerprint(struct __sk_buff* skb, packet_r
 }
 
 // Counts a packet whose remote address is undeclared, multicast or broadcast.
-__attribute__((noinline)) int count_undeclared_peer(struct __sk_buff* skb, packet_ref lent,
-                                                    __u32 direction) {
+__attribute__((noinline)) int count_undeclared_peer(struct __sk_buff* skb, packet_ref lent, __u32 direction) {
   struct packet* packet = packet_at(lent);
   if (!packet) return 0;
   struct zq_unattributed* counts = find_unattributed(skb);

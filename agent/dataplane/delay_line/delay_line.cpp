@@ -57,19 +57,16 @@ Capability delay_line_capability() {
     return {capability::kDelayLine, true,
             "delay and jitter work in user space, through a TAP device and a real-time thread"};
   }
-  return {
-      capability::kDelayLine, true,
-      "delay and jitter through a TAP device; real-time scheduling is denied (needs CAP_SYS_NICE "
-      "and a cgroup with cpu.rt_runtime_us), so delays may be tens of ms too long while the "
-      "node is busy"};
+  return {capability::kDelayLine, true,
+          "delay and jitter through a TAP device; real-time scheduling is denied (needs CAP_SYS_NICE "
+          "and a cgroup with cpu.rt_runtime_us), so delays may be tens of ms too long while the "
+          "node is busy"};
 }
 
 Result<std::unique_ptr<DelayLine>> DelayLine::start(const Options& options) {
   if (options.uplinks.size() > kMaxLineUplinks) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot start the user-space delay queue: it supports at most {} interfaces, not {}",
-        kMaxLineUplinks, options.uplinks.size());
+    return fail(ErrorCode::kInput, "cannot start the user-space delay queue: it supports at most {} interfaces, not {}",
+                kMaxLineUplinks, options.uplinks.size());
   }
   ZQ_TRY(FramePool pool, FramePool::make(options.max_bytes));
   ZQ_TRY(Tap tap, Tap::make(options.device));

@@ -33,12 +33,10 @@ std::int64_t draw_delay(const LineDelay& delay, LineDrawState& state, LineRandom
   std::int64_t offset = 0;
   if (delay.table.empty()) {
     const double share = number / 4294967296.0;  // in [0, 1)
-    offset = static_cast<std::int64_t>(2.0 * share * static_cast<double>(delay.jitter_ns)) -
-             delay.jitter_ns;
+    offset = static_cast<std::int64_t>(2.0 * share * static_cast<double>(delay.jitter_ns)) - delay.jitter_ns;
   } else {
     const std::int64_t value = delay.table[number % delay.table.size()];
-    offset =
-        delay.jitter_ns / kTableScale * value + delay.jitter_ns % kTableScale * value / kTableScale;
+    offset = delay.jitter_ns / kTableScale * value + delay.jitter_ns % kTableScale * value / kTableScale;
   }
   return std::max<std::int64_t>(0, delay.delay_ns + offset);
 }

@@ -27,7 +27,6 @@ struct LineDrawState {
 };
 
 // Returns the delay of the next packet in ns. The result is never negative.
-[[nodiscard]] std::int64_t draw_delay(const LineDelay& delay, LineDrawState& state,
-                                      LineRandom& random);
+[[nodiscard]] std::int64_t draw_delay(const LineDelay& delay, LineDrawState& state, LineRandom& random);
 
 }  // namespace zq

@@ -67,15 +67,13 @@ struct Dissected {
 };
 
 // Records the datagram that a fragment belongs to. `hash` must already include the addresses.
-void note_fragment(Hash hash, std::span<const std::uint8_t> identification, bool is_later,
-                   Dissected& found) {
+void note_fragment(Hash hash, std::span<const std::uint8_t> identification, bool is_later, Dissected& found) {
   hash.add(identification);
   found.datagram = hash.value() | 1;
   found.is_later_fragment = is_later;
 }
 
-std::size_t transport(const Reader& packet, std::size_t at, std::uint8_t protocol, bool is_later,
-                      Hash& hash) {
+std::size_t transport(const Reader& packet, std::size_t at, std::uint8_t protocol, bool is_later, Hash& hash) {
   hash.add(protocol);
   if (is_later || !has_ports(protocol) || !packet.has(at, 4)) return at;
   hash.add(packet.part(at, 4));
@@ -165,8 +163,7 @@ std::optional<SteeredFrame> take_steering_tag(std::span<std::uint8_t> head, std:
   frame.flow = dissected.flow;
   frame.datagram = dissected.datagram;
   frame.is_later_fragment = dissected.is_later_fragment;
-  correct_virtio_header(head.data(), dissected.header_size,
-                        size - kSteeringTagSize - kVnetHeaderSize);
+  correct_virtio_header(head.data(), dissected.header_size, size - kSteeringTagSize - kVnetHeaderSize);
   return frame;
 }
 

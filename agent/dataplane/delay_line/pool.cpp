@@ -17,12 +17,10 @@ constexpr std::size_t kResidentBytes = std::size_t{16} << 20;
 Result<FramePool> FramePool::make(std::uint64_t max_bytes) {
   const std::size_t chunks = std::max<std::uint64_t>(max_bytes, kMaxFrameSize * 2) / kChunkSize;
   if (chunks >= kNone)
-    return fail(ErrorCode::kInput,
-                "cannot start the user-space delay queue: a buffer of {} bytes is too large",
+    return fail(ErrorCode::kInput, "cannot start the user-space delay queue: a buffer of {} bytes is too large",
                 max_bytes);
   const std::size_t size = chunks * kChunkSize;
-  void* memory = ::mmap(nullptr, size, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  void* memory = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   if (memory == MAP_FAILED) {
     return fail_errno(errno, fmt::format("cannot reserve {} MiB for delayed packets", size >> 20));
   }

@@ -41,12 +41,12 @@ Result<LineUplink> LineUplink::open(const Uplink& uplink, FramePool& pool, LineC
   // Protocol 0 makes the socket send-only.
   UniqueFd fd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
   if (!fd) return fail_errno(errno, "cannot open a packet socket");
-  ZQ_RETURN_IF_ERROR(set_option(fd.get(), SOL_PACKET, PACKET_VNET_HDR, int{1},
-                      "cannot enable offloads on a packet socket"));
-  ZQ_RETURN_IF_ERROR(set_option(fd.get(), SOL_SOCKET, SO_MARK, std::uint32_t{ZQ_LINE_MARK},
-                      "cannot set SO_MARK on a packet socket"));
-  ZQ_RETURN_IF_ERROR(set_option(fd.get(), SOL_SOCKET, SO_SNDBUFFORCE, kSendBuffer,
-                      "cannot set the send buffer of a packet socket"));
+  ZQ_RETURN_IF_ERROR(
+      set_option(fd.get(), SOL_PACKET, PACKET_VNET_HDR, int{1}, "cannot enable offloads on a packet socket"));
+  ZQ_RETURN_IF_ERROR(
+      set_option(fd.get(), SOL_SOCKET, SO_MARK, std::uint32_t{ZQ_LINE_MARK}, "cannot set SO_MARK on a packet socket"));
+  ZQ_RETURN_IF_ERROR(
+      set_option(fd.get(), SOL_SOCKET, SO_SNDBUFFORCE, kSendBuffer, "cannot set the send buffer of a packet socket"));
   sockaddr_ll address{};
   address.sll_family = AF_PACKET;
   address.sll_ifindex = static_cast<int>(uplink.index);
@@ -117,8 +117,7 @@ void LineUplink::send_due(std::int64_t now_ns) {
   collect(now_ns);
   while (!due_.empty() && now_ns >= retry_ns_) {
     describe_messages();
-    const int sent = ::sendmmsg(socket_.get(), messages_.data(), static_cast<unsigned>(due_.size()),
-                                MSG_DONTWAIT);
+    const int sent = ::sendmmsg(socket_.get(), messages_.data(), static_cast<unsigned>(due_.size()), MSG_DONTWAIT);
     if (sent > 0) {
       finish(static_cast<std::size_t>(sent), true);
     } else {

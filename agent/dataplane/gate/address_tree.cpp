@@ -16,9 +16,7 @@ namespace {
 
 constexpr unsigned kHostLength = 32;
 
-std::uint32_t first_bits(std::uint32_t address, unsigned count) {
-  return count == 0 ? 0 : address >> (32 - count);
-}
+std::uint32_t first_bits(std::uint32_t address, unsigned count) { return count == 0 ? 0 : address >> (32 - count); }
 
 }  // namespace
 
@@ -37,8 +35,7 @@ std::size_t AddressTree::nodes_for(const std::vector<Entry>& entries) {
 }
 
 Result<AddressTree> AddressTree::fill(int map_fd, std::size_t nodes, std::vector<Entry> entries) {
-  void* const memory = ::mmap(nullptr, nodes * sizeof(zq_address_node), PROT_READ | PROT_WRITE,
-                              MAP_SHARED, map_fd, 0);
+  void* const memory = ::mmap(nullptr, nodes * sizeof(zq_address_node), PROT_READ | PROT_WRITE, MAP_SHARED, map_fd, 0);
   if (memory == MAP_FAILED) return fail_errno(errno, "cannot mmap the packet filter's addresses");
   AddressTree tree;
   tree.nodes_ = {static_cast<zq_address_node*>(memory), nodes};
@@ -62,15 +59,12 @@ AddressTree::~AddressTree() {
   if (!nodes_.empty()) ::munmap(nodes_.data(), nodes_.size_bytes());
 }
 
-Status AddressTree::put(const Entry& host) {
-  return set(host.address, kHostLength, host.place + 1);
-}
+Status AddressTree::put(const Entry& host) { return set(host.address, kHostLength, host.place + 1); }
 
 Status AddressTree::remove(std::uint32_t host) {
-  const auto around =
-      std::ranges::find_if(networks_ | std::views::reverse, [&](const Entry& network) {
-        return first_bits(host, network.length) == first_bits(network.address, network.length);
-      });
+  const auto around = std::ranges::find_if(networks_ | std::views::reverse, [&](const Entry& network) {
+    return first_bits(host, network.length) == first_bits(network.address, network.length);
+  });
   return set(host, kHostLength, around == networks_.rend() ? 0 : around->place + 1);
 }
 
@@ -87,8 +81,7 @@ Status AddressTree::set(std::uint32_t address, unsigned length, std::uint32_t va
       }
       // Fill the new trie node before linking it in, because the gate reads concurrently.
       std::ranges::fill(nodes_[used_].slot, slot);
-      std::atomic_ref(slot).store(ZQ_DEEPER | static_cast<std::uint32_t>(used_++),
-                                  std::memory_order_release);
+      std::atomic_ref(slot).store(ZQ_DEEPER | static_cast<std::uint32_t>(used_++), std::memory_order_release);
     }
     node = &nodes_[slot & ~ZQ_DEEPER];
   }

@@ -41,17 +41,16 @@ constexpr MapKind kMapKinds[] = {
 
 void probe_bpf(std::vector<std::string>& missing) {
   if (const int rc = libbpf_probe_bpf_prog_type(BPF_PROG_TYPE_SCHED_CLS, nullptr); rc != 1) {
-    missing.push_back(fmt::format(
-        "BPF programs for traffic control{}: no fault can be injected on this node (needs root or "
-        "CAP_BPF, and a kernel with CONFIG_BPF_SYSCALL)",
-        rc < 0 ? fmt::format(" ({})", std::strerror(-rc)) : ""));
+    missing.push_back(
+        fmt::format("BPF programs for traffic control{}: no fault can be injected on this node (needs root or "
+                    "CAP_BPF, and a kernel with CONFIG_BPF_SYSCALL)",
+                    rc < 0 ? fmt::format(" ({})", std::strerror(-rc)) : ""));
     return;
   }
   for (const MapKind& kind : kMapKinds) {
     if (libbpf_probe_bpf_map_type(kind.type, nullptr) != 1) {
       missing.push_back(fmt::format(
-          "BPF map type '{}': no fault can be injected on this node (needs Linux 5.10 or newer)",
-          kind.name));
+          "BPF map type '{}': no fault can be injected on this node (needs Linux 5.10 or newer)", kind.name));
     }
   }
 }
@@ -76,8 +75,7 @@ Status try_gate() {
 
 Capability report_gate() {
   const auto missing = missing_capabilities();
-  if (missing.empty())
-    return {capability::kGate, true, "BPF can inject drops, loss, duplicates and flapping"};
+  if (missing.empty()) return {capability::kGate, true, "BPF can inject drops, loss, duplicates and flapping"};
   return {capability::kGate, false, fmt::format("{}", fmt::join(missing, "; "))};
 }
 
@@ -86,10 +84,9 @@ Capability report_tcx() {
     return {capability::kTcx, true,
             "the BPF packet filter runs before all tc filters and attaches without packet loss"};
   }
-  return {
-      capability::kTcx, false,
-      "the packet filter uses clsact (tcx needs Linux 6.6): a device that has no clsact qdisc drops outgoing "
-      "packets for 0.5 to 12 ms when the filter is attached and when it is detached"};
+  return {capability::kTcx, false,
+          "the packet filter uses clsact (tcx needs Linux 6.6): a device that has no clsact qdisc drops outgoing "
+          "packets for 0.5 to 12 ms when the filter is attached and when it is detached"};
 }
 
 Capability report_reject() {
@@ -100,8 +97,7 @@ Capability report_reject() {
     missing = fmt::format("raw sockets ({}; they need root or CAP_NET_RAW)", std::strerror(errno));
   }
   if (missing.empty()) return {capability::kReject, true, "raw sockets: packets can be rejected"};
-  return {capability::kReject, false,
-          missing + ": packets can be dropped on this node, but not rejected"};
+  return {capability::kReject, false, missing + ": packets can be dropped on this node, but not rejected"};
 }
 
 }  // namespace
@@ -114,11 +110,10 @@ Status check_kernel_clock() {
   std::int64_t nanoseconds = 0;
   while (offsets >> clock >> seconds >> nanoseconds) {
     if (clock == "monotonic" && (seconds != 0 || nanoseconds != 0)) {
-      return fail(
-          ErrorCode::kRefused,
-          "this process runs in a time namespace whose monotonic clock is {} s {} ns off the "
-          "kernel's: start the agent in the initial time namespace",
-          seconds, nanoseconds);
+      return fail(ErrorCode::kRefused,
+                  "this process runs in a time namespace whose monotonic clock is {} s {} ns off the "
+                  "kernel's: start the agent in the initial time namespace",
+                  seconds, nanoseconds);
     }
   }
   return {};
@@ -132,11 +127,11 @@ std::vector<std::string> missing_capabilities() {
   probe_bpf(missing);
   if (missing.empty()) {
     if (const Status tried = in_new_netns(try_gate); !tried) {
-      missing.push_back(fmt::format(
-          "BPF programs on network devices ({}): no fault can be injected on this node (needs root or "
-          "CAP_NET_ADMIN and CAP_SYS_ADMIN, and Linux 5.10 or newer; before 6.6 with "
-          "CONFIG_NET_CLS_ACT and CONFIG_NET_CLS_BPF)",
-          tried.error().message));
+      missing.push_back(
+          fmt::format("BPF programs on network devices ({}): no fault can be injected on this node (needs root or "
+                      "CAP_NET_ADMIN and CAP_SYS_ADMIN, and Linux 5.10 or newer; before 6.6 with "
+                      "CONFIG_NET_CLS_ACT and CONFIG_NET_CLS_BPF)",
+                      tried.error().message));
     }
   }
   if (auto clock = check_kernel_clock(); !clock) missing.push_back(clock.error().message);

@@ -34,8 +34,7 @@ constexpr int kWatchShare = 20;
 using Mac = std::vector<std::uint8_t>;
 
 // Returns the bridge ports that lack a gate, on bridges where another port's traffic passes a gate.
-std::set<unsigned> find_container_ports(const std::vector<Link>& links,
-                                        const std::set<unsigned>& gates) {
+std::set<unsigned> find_container_ports(const std::vector<Link>& links, const std::set<unsigned>& gates) {
   std::set<unsigned> joined;  // bridges with a port whose traffic passes a gate
   std::map<unsigned, unsigned> inside;
   for (const Link& port : links) {
@@ -70,13 +69,9 @@ struct Neighbour {
   ndmsg entry{};
   Mac mac;  // empty = unknown
 
-  [[nodiscard]] bool pending() const {
-    return (entry.ndm_state & (NUD_INCOMPLETE | NUD_PROBE)) != 0;
-  }
+  [[nodiscard]] bool pending() const { return (entry.ndm_state & (NUD_INCOMPLETE | NUD_PROBE)) != 0; }
   // Returns whether the kernel resolved the neighbour entry dynamically, as opposed to a static entry.
-  [[nodiscard]] bool learnt() const {
-    return !mac.empty() && (entry.ndm_state & (NUD_PERMANENT | NUD_NOARP)) == 0;
-  }
+  [[nodiscard]] bool learnt() const { return !mac.empty() && (entry.ndm_state & (NUD_PERMANENT | NUD_NOARP)) == 0; }
 };
 using Neighbours = std::map<IpAddress, Neighbour>;
 
@@ -91,16 +86,14 @@ Result<Neighbours> list_neighbours(NetlinkSocket& socket, const std::set<IpAddre
         const auto attributes = Attributes<NDA_MAX + 1>::of(header, sizeof(ndmsg));
         const auto address = attributes.address(NDA_DST);
         if (!address || !nodes.contains(*address)) return;
-        neighbours[*address] = {*static_cast<const ndmsg*>(nlmsg_data(header)),
-                                attributes.bytes(NDA_LLADDR)};
+        neighbours[*address] = {*static_cast<const ndmsg*>(nlmsg_data(header)), attributes.bytes(NDA_LLADDR)};
       });
   ZQ_RETURN_IF_ERROR(answer.status("cannot list neighbours"));
   return neighbours;
 }
 
 // Updates or deletes a neighbour entry; `type` is RTM_*. Errors are ignored, because the entry may have expired.
-void change_neighbour(NetlinkSocket& socket, int type, const IpAddress& address,
-                      const ndmsg& entry) {
+void change_neighbour(NetlinkSocket& socket, int type, const IpAddress& address, const ndmsg& entry) {
   NetlinkMessage message(type, type == RTM_NEWNEIGH ? NLM_F_REPLACE : 0);
   message.header(entry);
   if (address.is_v4()) {
@@ -116,15 +109,13 @@ Status trigger_resolution(const IpAddress& node) {
   const UniqueFd fd(::socket(node.is_v4() ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   if (!fd) return fail_errno(errno, "cannot open a socket");
   const SocketAddress to = socket_address(node, kDiscardPort);
-  (void)::sendto(fd.get(), nullptr, 0, MSG_DONTWAIT, reinterpret_cast<const sockaddr*>(&to.storage),
-                 to.length);
+  (void)::sendto(fd.get(), nullptr, 0, MSG_DONTWAIT, reinterpret_cast<const sockaddr*>(&to.storage), to.length);
   return {};
 }
 
 // Resolves all addresses and returns the MAC addresses of the nodes that reply in time. The replies also refresh the
 // bridge's forwarding table, which drops a host after a few minutes of silence.
-Result<std::map<IpAddress, Mac>> resolve_macs(NetlinkSocket& socket,
-                                              const std::set<IpAddress>& nodes, MonoTime until) {
+Result<std::map<IpAddress, Mac>> resolve_macs(NetlinkSocket& socket, const std::set<IpAddress>& nodes, MonoTime until) {
   ZQ_TRY(const Neighbours before, list_neighbours(socket, nodes));
   for (const IpAddress& node : nodes) {
     const auto known = before.find(node);
@@ -139,8 +130,8 @@ Result<std::map<IpAddress, Mac>> resolve_macs(NetlinkSocket& socket,
   Neighbours neighbours;
   for (bool is_last = false;;) {
     ZQ_TRY(neighbours, list_neighbours(socket, nodes));
-    const bool pending = std::ranges::any_of(
-        neighbours, [](const auto& neighbour) { return neighbour.second.pending(); });
+    const bool pending =
+        std::ranges::any_of(neighbours, [](const auto& neighbour) { return neighbour.second.pending(); });
     if (!pending || is_last) break;
     std::this_thread::sleep_for(kPollInterval);
     is_last = mono_now() >= until;
@@ -174,10 +165,7 @@ Result<std::map<Mac, std::set<unsigned>>> list_heard(NetlinkSocket& socket) {
 }
 
 Uplink container_port_at(const std::vector<Link>& links, unsigned port) {
-  return {.device = find_link(links, port)->name,
-          .index = port,
-          .is_container_port = true,
-          .may_go = true};
+  return {.device = find_link(links, port)->name, .index = port, .is_container_port = true, .may_go = true};
 }
 
 Result<Surroundings> list_links_and_routes() {
@@ -214,8 +202,7 @@ Result<std::map<IpAddress, Uplink>> find_container_nodes(const std::vector<Uplin
     const auto ports = heard.find(mac);
     if (ports == heard.end()) continue;
     for (const unsigned port : ports->second) {
-      if (container_ports.contains(port))
-        containers.emplace(address, container_port_at(links, port));
+      if (container_ports.contains(port)) containers.emplace(address, container_port_at(links, port));
     }
   }
   return containers;
@@ -225,8 +212,7 @@ Result<std::vector<Uplink>> find_container_ports(const std::vector<Uplink>& upli
                                                  const std::vector<IpAddress>& nodes) {
   ZQ_TRY(const auto containers, find_container_nodes(uplinks, nodes));
   std::map<unsigned, Uplink> container_ports;
-  for (const auto& [node, container_port] : containers)
-    container_ports.emplace(container_port.index, container_port);
+  for (const auto& [node, container_port] : containers) container_ports.emplace(container_port.index, container_port);
   std::vector<Uplink> found;
   for (const auto& [index, container_port] : container_ports) found.push_back(container_port);
   return found;

@@ -22,9 +22,7 @@ namespace {
 
 using Bytes = std::span<const std::uint8_t>;
 
-std::string hex(Bytes bytes) {
-  return bytes.empty() ? "-" : fmt::format("{:02x}", fmt::join(bytes, ""));
-}
+std::string hex(Bytes bytes) { return bytes.empty() ? "-" : fmt::format("{:02x}", fmt::join(bytes, "")); }
 
 std::string handle_text(std::uint32_t handle) {
   return fmt::format("{:x}:{:x}", TC_H_MAJ(handle) >> 16, TC_H_MIN(handle));
@@ -42,8 +40,8 @@ std::vector<Attribute> split(Bytes bytes) {
     nlattr header{};
     std::memcpy(&header, bytes.data(), sizeof header);
     if (header.nla_len < sizeof header || header.nla_len > bytes.size()) return {};
-    attributes.push_back({header.nla_type & NLA_TYPE_MASK,
-                          bytes.subspan(sizeof header, header.nla_len - sizeof header)});
+    attributes.push_back(
+        {header.nla_type & NLA_TYPE_MASK, bytes.subspan(sizeof header, header.nla_len - sizeof header)});
     bytes = bytes.subspan(std::min<std::size_t>(NLA_ALIGN(header.nla_len), bytes.size()));
   }
   return attributes;
@@ -127,8 +125,7 @@ std::string htb_options(Bytes options) {
   for (const Attribute& attribute : split(options)) {
     std::vector<std::uint8_t> payload(attribute.payload.begin(), attribute.payload.end());
     if (attribute.type == TCA_HTB_INIT && payload.size() == sizeof(tc_htb_glob)) {
-      std::memset(payload.data() + offsetof(tc_htb_glob, direct_pkts), 0,
-                  sizeof(tc_htb_glob::direct_pkts));
+      std::memset(payload.data() + offsetof(tc_htb_glob, direct_pkts), 0, sizeof(tc_htb_glob::direct_pkts));
     }
     parts.push_back(fmt::format("{}={}", attribute.type, hex(payload)));
   }
@@ -137,25 +134,23 @@ std::string htb_options(Bytes options) {
 
 // Formats a device without the flags that change on their own or under tcpdump, such as carrier and promiscuous mode.
 std::string canonical_link(const Link& link) {
-  constexpr unsigned kPassing = IFF_RUNNING | IFF_PROMISC | IFF_ALLMULTI | 0x10000 /* LOWER_UP */ |
-                                0x20000 /* DORMANT */ | 0x40000 /* ECHO */;
-  return fmt::format(
-      "link {} index {} mtu {} flags {:#x} master {} kind {} xdp {}", link.name, link.index,
-      link.mtu, link.flags & ~kPassing, link.master, link.kind.empty() ? "-" : link.kind,
-      link.xdp_programs.empty() ? "-" : fmt::format("{}", fmt::join(link.xdp_programs, ",")));
+  constexpr unsigned kPassing =
+      IFF_RUNNING | IFF_PROMISC | IFF_ALLMULTI | 0x10000 /* LOWER_UP */ | 0x20000 /* DORMANT */ | 0x40000 /* ECHO */;
+  return fmt::format("link {} index {} mtu {} flags {:#x} master {} kind {} xdp {}", link.name, link.index, link.mtu,
+                     link.flags & ~kPassing, link.master, link.kind.empty() ? "-" : link.kind,
+                     link.xdp_programs.empty() ? "-" : fmt::format("{}", fmt::join(link.xdp_programs, ",")));
 }
 
 std::string canonical_qdisc(const TcObject& qdisc, const std::string& device) {
-  return fmt::format("qdisc {} {} handle {} parent {} options {}", device, qdisc.kind,
-                     handle_text(qdisc.handle), handle_text(qdisc.parent),
-                     qdisc.kind == "htb" ? htb_options(qdisc.options) : hex(qdisc.options));
+  return fmt::format("qdisc {} {} handle {} parent {} options {}", device, qdisc.kind, handle_text(qdisc.handle),
+                     handle_text(qdisc.parent), qdisc.kind == "htb" ? htb_options(qdisc.options) : hex(qdisc.options));
 }
 
 std::string canonical_class(const TcObject& tc_class, const std::string& device) {
   // tcm_info is the handle of the leaf qdisc.
   return fmt::format("class {} {} handle {} parent {} leaf {} options {}", device, tc_class.kind,
-                     handle_text(tc_class.handle), handle_text(tc_class.parent),
-                     handle_text(tc_class.info), hex(tc_class.options));
+                     handle_text(tc_class.handle), handle_text(tc_class.parent), handle_text(tc_class.info),
+                     hex(tc_class.options));
 }
 
 // Returns whether a qdisc kind lists flows as classes. Such classes depend on traffic, not on configuration.
@@ -186,8 +181,7 @@ Status dump_device(NetlinkSocket& socket, const Link& link, const std::vector<Tc
   for (const Direction direction : kHooks) {
     ZQ_TRY(const auto programs, tcx_programs(link.index, direction));
     for (const std::uint32_t id : programs) {
-      lines.push_back(
-          fmt::format("hook {} {} tcx {}", link.name, to_string(direction), describe_program(id)));
+      lines.push_back(fmt::format("hook {} {} tcx {}", link.name, to_string(direction), describe_program(id)));
     }
   }
   return {};
@@ -210,15 +204,13 @@ Result<std::string> dump(const std::function<bool(const Link&)>& wanted) {
 }  // namespace
 
 std::string canonical_filter(const TcObject& filter, const std::string& device) {
-  return fmt::format(
-      "filter {} parent {} pref {} protocol {:#06x} chain {} {} handle {:#x} options {}", device,
-      handle_text(filter.parent), filter.priority(),
-      ntohs(static_cast<std::uint16_t>(filter.info & 0xffff)), filter.chain, filter.kind,
-      filter.handle, filter_options(filter));
+  return fmt::format("filter {} parent {} pref {} protocol {:#06x} chain {} {} handle {:#x} options {}", device,
+                     handle_text(filter.parent), filter.priority(),
+                     ntohs(static_cast<std::uint16_t>(filter.info & 0xffff)), filter.chain, filter.kind, filter.handle,
+                     filter_options(filter));
 }
 
-Result<std::vector<std::string>> queue_lines(NetlinkSocket& socket, unsigned index,
-                                             const std::string& device,
+Result<std::vector<std::string>> queue_lines(NetlinkSocket& socket, unsigned index, const std::string& device,
                                              const std::vector<TcObject>& qdiscs) {
   std::vector<std::string> lines;
   for (const TcObject& qdisc : qdiscs) {
@@ -240,8 +232,7 @@ Result<std::vector<std::string>> queue_lines(NetlinkSocket& socket, unsigned ind
 
 Result<std::string> dump_network(const std::vector<Uplink>& uplinks) {
   return dump([&](const Link& link) {
-    return is_shaping_device(link) ||
-           std::ranges::find(uplinks, link.index, &Uplink::index) != uplinks.end();
+    return is_shaping_device(link) || std::ranges::find(uplinks, link.index, &Uplink::index) != uplinks.end();
   });
 }
 

@@ -13,8 +13,7 @@ namespace zq {
 [[nodiscard]] std::string canonical_filter(const TcObject& filter, const std::string& device);
 
 // Returns an unordered line for each qdisc, class and filter of a device. `qdiscs` lists those of all devices.
-Result<std::vector<std::string>> queue_lines(NetlinkSocket& socket, unsigned index,
-                                             const std::string& device,
+Result<std::vector<std::string>> queue_lines(NetlinkSocket& socket, unsigned index, const std::string& device,
                                              const std::vector<TcObject>& qdiscs);
 
 // Returns one line for each uplink and shaping device and for each of their qdiscs, classes, filters and tcx programs.

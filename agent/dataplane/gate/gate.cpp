@@ -37,9 +37,8 @@ std::pair<MonoTime, MonoTime> faults_of(const FaultSchedule& schedule) {
 
 bool any_segment(const FaultSchedule& schedule, Treatment treatment) {
   return std::ranges::any_of(schedule.entries, [&](const ScheduleEntry& entry) {
-    return std::ranges::any_of(entry.segments, [&](const FaultSegment& segment) {
-      return segment.treatment == treatment;
-    });
+    return std::ranges::any_of(entry.segments,
+                               [&](const FaultSegment& segment) { return segment.treatment == treatment; });
   });
 }
 
@@ -118,14 +117,13 @@ void Gate::Impl::stop_rejector() {
   const Rejector::Stats stats = rejector->stats();
   rejector.reset();
   const std::uint64_t unheard = object.rejects_unheard();
-  spdlog::info("reject fault: replied to {} packets; {} more needed no reply (such as TCP resets)",
-               stats.answered, stats.silent);
+  spdlog::info("reject fault: replied to {} packets; {} more needed no reply (such as TCP resets)", stats.answered,
+               stats.silent);
   if (stats.excess + stats.failed + unheard > 0) {
     spdlog::warn(
         "reject fault: dropped {} packets without a reply: {} over the limit of {} replies/s, {} "
         "send errors, {} ring buffer overflows",
-        stats.excess + stats.failed + unheard, stats.excess, kMaxAnswersPerSecond, stats.failed,
-        unheard);
+        stats.excess + stats.failed + unheard, stats.excess, kMaxAnswersPerSecond, stats.failed, unheard);
   }
 }
 
@@ -164,23 +162,21 @@ Gate::~Gate() = default;
 
 Result<Gate> Gate::attach(const GateConfig& config, const std::string& state_dir) {
   if (config.uplinks.empty()) {
-    return fail(ErrorCode::kInput,
-                "cannot attach the packet filter: this node has no route to any peer node");
+    return fail(ErrorCode::kInput, "cannot attach the packet filter: this node has no route to any peer node");
   }
   ZQ_RETURN_IF_ERROR(check_kernel_clock());
   ZQ_TRY(const auto leftover, read_journal(state_dir));
   if (leftover) {
-    return fail(
-        ErrorCode::kRefused,
-        "cannot attach the packet filter: state directory {} still has the journal (cleanup record) of a previous packet filter, which may still be attached; run 'zonequake-agent clean'",
-        state_dir);
+    return fail(ErrorCode::kRefused,
+                "cannot attach the packet filter: state directory {} still has the journal (cleanup record) of a "
+                "previous packet filter, which may still be attached; run 'zonequake-agent clean'",
+                state_dir);
   }
   ZQ_RETURN_IF_ERROR(check_no_gate(config.uplinks));
   ZQ_TRY(auto socket, NetlinkSocket::open());
   ZQ_TRY(auto object, GateObject::load(config));
   ZQ_TRY(auto shaper, Shaper::make(config.uplinks, object.shaper_programs()));
-  auto impl =
-      std::make_unique<Impl>(std::move(socket), std::move(object), GateQueues(std::move(shaper)));
+  auto impl = std::make_unique<Impl>(std::move(socket), std::move(object), GateQueues(std::move(shaper)));
   impl->groups = config.groups;
   ZQ_TRY(impl->netns_inode, current_netns_inode());
   ZQ_TRY(impl->netns, open_netns("/proc/thread-self/ns/net"));
@@ -196,14 +192,12 @@ Result<Gate> Gate::attach(const GateConfig& config, const std::string& state_dir
 }
 
 Status Gate::load(const FaultSchedule& schedule) {
-  const bool heals = std::ranges::all_of(
-      schedule.entries, [](const ScheduleEntry& entry) { return entry.segments.empty(); });
+  const bool heals =
+      std::ranges::all_of(schedule.entries, [](const ScheduleEntry& entry) { return entry.segments.empty(); });
   return heals ? impl_->heal() : impl_->load(schedule);
 }
 
-Status Gate::change_address_map(const AddressMapChange& change) {
-  return impl_->object.change_address_map(change);
-}
+Status Gate::change_address_map(const AddressMapChange& change) { return impl_->object.change_address_map(change); }
 
 Status Gate::add_uplink(const Uplink& uplink) {
   // Attach last, so that the device's first packet finds the queues and maps ready.
@@ -223,11 +217,9 @@ Status Gate::add_backstop(const Backstop& backstop) {
 
 Result<bool> Gate::renew_lease(Nanos length) {
   if (length <= Nanos::zero()) {
-    return fail(ErrorCode::kInput, "the faults' timeout must be a positive duration, not {} ns",
-                length.count());
+    return fail(ErrorCode::kInput, "the faults' timeout must be a positive duration, not {} ns", length.count());
   }
-  ZQ_TRY(const zq_renewal renewal,
-         impl_->object.run_lease(static_cast<std::uint64_t>(length.count())));
+  ZQ_TRY(const zq_renewal renewal, impl_->object.run_lease(static_cast<std::uint64_t>(length.count())));
   return renewal == ZQ_RENEWED;
 }
 

@@ -30,8 +30,7 @@ constexpr std::uint32_t kMaxTransitZones = 1000;
 constexpr std::size_t kLaterUplinks = 1000;
 
 static_assert(kMaxExemptions == ZQ_MAX_EXEMPTIONS);
-static_assert(static_cast<int>(Direction::kEgress) == ZQ_EGRESS &&
-              static_cast<int>(Direction::kIngress) == ZQ_INGRESS);
+static_assert(static_cast<int>(Direction::kEgress) == ZQ_EGRESS && static_cast<int>(Direction::kIngress) == ZQ_INGRESS);
 
 zq_exemption to_kernel(const GateExemption& exemption) {
   zq_exemption result{};
@@ -84,19 +83,18 @@ Status replace_pods(int map, const PodAddresses& before, const PodAddresses& aft
 
 Status check_transit(const GateConfig& config) {
   const GateTransit& transit = config.transit;
-  if (transit.zones > kMaxTransitZones ||
-      transit.groups.size() != std::size_t{transit.zones} * transit.zones) {
-    return fail(
-        ErrorCode::kInput,
-        "invalid packet filter settings: {} groups for the pairs of {} zones; on a router, the filter needs one traffic group for each (source zone, destination zone), and supports at most {} zones",
-        transit.groups.size(), transit.zones, kMaxTransitZones);
+  if (transit.zones > kMaxTransitZones || transit.groups.size() != std::size_t{transit.zones} * transit.zones) {
+    return fail(ErrorCode::kInput,
+                "invalid packet filter settings: {} groups for the pairs of {} zones; on a router, the filter needs "
+                "one traffic group for each (source zone, destination zone), and supports at most {} zones",
+                transit.groups.size(), transit.zones, kMaxTransitZones);
   }
   for (const std::uint32_t group : transit.groups) {
     if (group == kNoGroup || group < config.groups) continue;
-    return fail(
-        ErrorCode::kInput,
-        "invalid packet filter settings: the traffic between two zones is assigned to group {}, but there are {} groups",
-        group, config.groups);
+    return fail(ErrorCode::kInput,
+                "invalid packet filter settings: the traffic between two zones is assigned to group {}, but there are "
+                "{} groups",
+                group, config.groups);
   }
   return {};
 }
@@ -113,10 +111,8 @@ Status fill_tails(const ::gate& skeleton) {
                                      bpf_program__fd(skeleton.progs.zq_gate_ingress),
                                      bpf_program__fd(skeleton.progs.zq_enter_shaper)};
   for (std::size_t i = 0; i < places.size(); ++i) {
-    if (bpf_map_update_elem(bpf_map__fd(skeleton.maps.zq_tails), &places[i], &programs[i],
-                            BPF_ANY) != 0) {
-      return fail_errno(errno,
-                        "cannot store the packet filter's BPF programs in its tail call map");
+    if (bpf_map_update_elem(bpf_map__fd(skeleton.maps.zq_tails), &places[i], &programs[i], BPF_ANY) != 0) {
+      return fail_errno(errno, "cannot store the packet filter's BPF programs in its tail call map");
     }
   }
   return {};
@@ -129,8 +125,8 @@ Status set_role(const ::gate& skeleton, const Uplink& device, zq_role role) {
 
 Status begin_counts(const ::gate& skeleton, const Uplink& device) {
   ZQ_TRY(const std::size_t cpus, possible_cpus());
-  return fill_map(bpf_map__fd(skeleton.maps.zq_unattributed), "zq_unattributed",
-                  std::vector{device.index}, std::vector<zq_unattributed>(cpus));
+  return fill_map(bpf_map__fd(skeleton.maps.zq_unattributed), "zq_unattributed", std::vector{device.index},
+                  std::vector<zq_unattributed>(cpus));
 }
 
 // Sums the per-CPU counters.
@@ -180,10 +176,10 @@ GateObject::~GateObject() = default;
 Result<GateObject> GateObject::load(const GateConfig& config) {
   constexpr std::uint32_t kMaxGroups = ZQ_GROUP_MASK;
   if (config.groups == 0 || config.groups > kMaxGroups || config.own_group >= config.groups) {
-    return fail(
-        ErrorCode::kInput,
-        "invalid packet filter settings: this node is in group {} of {} groups of nodes (numbered from 0; 1 to {} groups are allowed)",
-        config.own_group, config.groups, kMaxGroups);
+    return fail(ErrorCode::kInput,
+                "invalid packet filter settings: this node is in group {} of {} groups of nodes (numbered from 0; 1 to "
+                "{} groups are allowed)",
+                config.own_group, config.groups, kMaxGroups);
   }
   if (config.exempt.size() > kMaxExemptions) {
     return fail(
@@ -193,8 +189,7 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   }
   ZQ_RETURN_IF_ERROR(check_transit(config));
   ZQ_TRY(KernelAddressMap address_map,
-         sort_address_map(config.address_map,
-                          config.transit.zones != 0 ? config.transit.zones : config.groups));
+         sort_address_map(config.address_map, config.transit.zones != 0 ? config.transit.zones : config.groups));
   ZQ_TRY(const std::vector<unsigned> bare, list_bare(config.uplinks));
   ZQ_TRY(const std::uint64_t netns, current_netns_inode());
 
@@ -211,12 +206,10 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   for (std::size_t i = 0; i < config.exempt.size(); ++i) {
     skeleton->rodata->exemption[i] = to_kernel(config.exempt[i]);
   }
-  skeleton->rodata->has_container_ports =
-      std::ranges::any_of(config.uplinks, &Uplink::is_container_port) ? 1 : 0;
+  skeleton->rodata->has_container_ports = std::ranges::any_of(config.uplinks, &Uplink::is_container_port) ? 1 : 0;
   skeleton->rodata->knows_ipsec = knows_ipsec() ? 1 : 0;
   // tc_index survives a move between namespaces, so derive the stamp from this namespace's inode.
-  skeleton->rodata->seen_here =
-      static_cast<std::uint16_t>(ZQ_STAMP_SEEN | (netns & std::uint64_t{ZQ_CLASS_MASK}));
+  skeleton->rodata->seen_here = static_cast<std::uint16_t>(ZQ_STAMP_SEEN | (netns & std::uint64_t{ZQ_CLASS_MASK}));
   const PortRange clients = client_ports();
   skeleton->rodata->first_client_port = clients.first;
   skeleton->rodata->last_client_port = clients.last;
@@ -232,8 +225,8 @@ Result<GateObject> GateObject::load(const GateConfig& config) {
   set_size(skeleton->maps.zq_unattributed, config.uplinks.size() + kLaterUplinks);
   set_size(skeleton->maps.zq_roles, config.uplinks.size() + kLaterUplinks);
   ZQ_RETURN_IF_ERROR(load_skeleton(*skeleton));
-  ZQ_TRY(object.addresses4_, AddressTree::fill(bpf_map__fd(skeleton->maps.zq_addresses4), nodes,
-                                               std::move(address_map.v4)));
+  ZQ_TRY(object.addresses4_,
+         AddressTree::fill(bpf_map__fd(skeleton->maps.zq_addresses4), nodes, std::move(address_map.v4)));
   ZQ_RETURN_IF_ERROR(fill_part(skeleton->maps.zq_hosts6, address_map.hosts6));
   ZQ_RETURN_IF_ERROR(fill_part(skeleton->maps.zq_prefixes6, address_map.prefixes6));
   ZQ_RETURN_IF_ERROR(fill_transit(*skeleton, config.transit));
@@ -262,7 +255,7 @@ Status GateObject::change_address_map(const AddressMapChange& change) {
     if (!prefix.is_host()) return refuse(prefix);
     const zq_address address = to_kernel(prefix.address());
     ZQ_RETURN_IF_ERROR(prefix.is_v4() ? addresses4_.remove(ntohl(address.word[3]))
-                            : remove_from_map(bpf_map__fd(hosts6), "zq_hosts6", &address));
+                                      : remove_from_map(bpf_map__fd(hosts6), "zq_hosts6", &address));
   }
   for (const AddressTree::Entry& host : put.v4) ZQ_RETURN_IF_ERROR(addresses4_.put(host));
   ZQ_RETURN_IF_ERROR(fill_part(hosts6, put.hosts6));
@@ -276,12 +269,11 @@ Result<std::vector<IpAddress>> GateObject::late_pods() const {
   if (pods_.empty()) return late;
   std::vector<zq_address> addresses(ZQ_MAX_SPARED);
   std::vector<std::uint8_t> spared(addresses.size());
-  ZQ_TRY(const std::size_t count, read_map(bpf_map__fd(skeleton_->maps.zq_spared), "zq_spared",
-                                           addresses.data(), spared.data(), addresses.size()));
+  ZQ_TRY(const std::size_t count, read_map(bpf_map__fd(skeleton_->maps.zq_spared), "zq_spared", addresses.data(),
+                                           spared.data(), addresses.size()));
   for (std::size_t i = 0; i < count; ++i) {
     const auto pod = pods_.find(from_kernel(addresses[i]));
-    if (pod != pods_.end() && (pod->second == 0 || (pod->second & spared[i]) != 0))
-      late.push_back(pod->first);
+    if (pod != pods_.end() && (pod->second == 0 || (pod->second & spared[i]) != 0)) late.push_back(pod->first);
   }
   return late;
 }
@@ -293,8 +285,7 @@ Status GateObject::add_uplink(const Uplink& uplink, std::size_t slot) const {
 }
 
 Status GateObject::add_backstop(const Backstop& backstop) const {
-  ZQ_RETURN_IF_ERROR(
-      set_role(*skeleton_, backstop.tunnel, backstop.is_probed ? ZQ_PROBED_BACKSTOP : ZQ_BACKSTOP));
+  ZQ_RETURN_IF_ERROR(set_role(*skeleton_, backstop.tunnel, backstop.is_probed ? ZQ_PROBED_BACKSTOP : ZQ_BACKSTOP));
   skeleton_->bss->has_backstops = 1;
   return begin_counts(*skeleton_, backstop.tunnel);
 }
@@ -313,15 +304,12 @@ Result<UniqueFd> GateObject::make_front(Direction direction) const {
       {BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, TC_ACT_UNSPEC},
       {BPF_JMP | BPF_EXIT, 0, 0, 0, 0},
   };
-  const char* name =
-      bpf_program__name(direction == Direction::kEgress ? skeleton_->progs.zq_gate_egress
-                                                        : skeleton_->progs.zq_gate_ingress);
-  UniqueFd fd(
-      bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, name, "Dual BSD/GPL", code, std::size(code), nullptr));
+  const char* name = bpf_program__name(direction == Direction::kEgress ? skeleton_->progs.zq_gate_egress
+                                                                       : skeleton_->progs.zq_gate_ingress);
+  UniqueFd fd(bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, name, "Dual BSD/GPL", code, std::size(code), nullptr));
   if (!fd)
     return fail_errno(
-        errno,
-        "cannot load the helper BPF program that moves the packet filter back in front of other tcx programs");
+        errno, "cannot load the helper BPF program that moves the packet filter back in front of other tcx programs");
   return fd;
 }
 
@@ -364,8 +352,7 @@ Result<zq_renewal> GateObject::run_lease(std::uint64_t length_ns) const {
     return fail_errno(errno, "cannot renew the lease; faults end when it expires");
   }
   if (options.retval != ZQ_RENEWED && options.retval != ZQ_LAPSED) {
-    return fail(ErrorCode::kInternal,
-                "the BPF program that renews the lease returned the unexpected value {}",
+    return fail(ErrorCode::kInternal, "the BPF program that renews the lease returned the unexpected value {}",
                 options.retval);
   }
   return static_cast<zq_renewal>(options.retval);
@@ -395,18 +382,16 @@ Result<std::vector<GateCounter>> GateObject::counters() const {
   return counters;
 }
 
-Result<std::vector<UnattributedPackets>> GateObject::unattributed(
-    const std::vector<Uplink>& uplinks) const {
+Result<std::vector<UnattributedPackets>> GateObject::unattributed(const std::vector<Uplink>& uplinks) const {
   const bpf_map* const map = skeleton_->maps.zq_undeclared;
   std::vector<zq_undeclared_peer> undeclared_peers(bpf_map__max_entries(map));
   std::vector<zq_talk> talks(undeclared_peers.size());
   ZQ_TRY(const std::size_t count,
-         read_map(bpf_map__fd(map), "zq_undeclared", undeclared_peers.data(), talks.data(),
-                  undeclared_peers.size()));
+         read_map(bpf_map__fd(map), "zq_undeclared", undeclared_peers.data(), talks.data(), undeclared_peers.size()));
   std::vector<UnattributedPackets> of_uplinks;
   for (const Uplink& uplink : uplinks) {
-    ZQ_TRY(const auto values, read_per_cpu<zq_unattributed>(
-                                  bpf_map__fd(skeleton_->maps.zq_unattributed), uplink.index));
+    ZQ_TRY(const auto values,
+           read_per_cpu<zq_unattributed>(bpf_map__fd(skeleton_->maps.zq_unattributed), uplink.index));
     UnattributedPackets& traffic = of_uplinks.emplace_back(sum_up(values));
     traffic.device = uplink.device;
     for (std::size_t i = 0; i < count; ++i) {
@@ -416,12 +401,10 @@ Result<std::vector<UnattributedPackets>> GateObject::unattributed(
                                           .sent = fingerprints_of(talks[i], ZQ_EGRESS),
                                           .received = fingerprints_of(talks[i], ZQ_INGRESS)});
     }
-    const auto shown =
-        std::min(traffic.undeclared_peers.size(), UnattributedPackets::kUndeclaredPeersNamed);
+    const auto shown = std::min(traffic.undeclared_peers.size(), UnattributedPackets::kUndeclaredPeersNamed);
     std::ranges::partial_sort(traffic.undeclared_peers,
                               traffic.undeclared_peers.begin() + static_cast<std::ptrdiff_t>(shown),
-                              std::ranges::greater{},
-                              &UnattributedPackets::UndeclaredPeer::packets);
+                              std::ranges::greater{}, &UnattributedPackets::UndeclaredPeer::packets);
     traffic.undeclared_peers.resize(shown);
   }
   return of_uplinks;
@@ -431,9 +414,8 @@ Result<std::vector<Sighting>> GateObject::sightings() const {
   if (skeleton_->bss->has_sightings == 0) return std::vector<Sighting>();
   std::vector<zq_address> addresses(ZQ_MAX_SIGHTINGS);
   std::vector<zq_sighting> values(addresses.size());
-  ZQ_TRY(const std::size_t count,
-         read_map(bpf_map__fd(skeleton_->maps.zq_sightings), "zq_sightings", addresses.data(),
-                  values.data(), addresses.size()));
+  ZQ_TRY(const std::size_t count, read_map(bpf_map__fd(skeleton_->maps.zq_sightings), "zq_sightings", addresses.data(),
+                                           values.data(), addresses.size()));
   std::vector<Sighting> sightings;
   for (std::size_t i = 0; i < count; ++i) {
     sightings.push_back({.address = from_kernel(addresses[i]),
@@ -456,9 +438,7 @@ Result<std::vector<zq_exempted>> GateObject::exempted() const {
   return exempted;
 }
 
-void GateObject::count_probes(std::uint16_t port) const {
-  skeleton_->bss->probe_port = htons(port);
-}
+void GateObject::count_probes(std::uint16_t port) const { skeleton_->bss->probe_port = htons(port); }
 
 Result<std::vector<ProbeCount>> GateObject::probe_counts() const {
   const int fd = bpf_map__fd(skeleton_->maps.zq_probes);
@@ -476,8 +456,7 @@ Result<std::vector<ProbeCount>> GateObject::probe_counts() const {
                       .seen = value.seen,
                       .veiled = value.veiled});
   }
-  if (errno != ENOENT)
-    return fail_errno(errno, "cannot read the packet filter's counters of node-to-node probes");
+  if (errno != ENOENT) return fail_errno(errno, "cannot read the packet filter's counters of node-to-node probes");
   return counts;
 }
 

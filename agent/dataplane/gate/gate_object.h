@@ -50,8 +50,7 @@ class GateObject {
   // Returns the gate's packet counters summed over all CPUs, ordered by group of nodes and then by direction.
   [[nodiscard]] Result<std::vector<GateCounter>> counters() const;
   // Returns, for each of `uplinks`, the packets that the gate could attribute to no node. All must be registered here.
-  [[nodiscard]] Result<std::vector<UnattributedPackets>> unattributed(
-      const std::vector<Uplink>& uplinks) const;
+  [[nodiscard]] Result<std::vector<UnattributedPackets>> unattributed(const std::vector<Uplink>& uplinks) const;
   [[nodiscard]] Result<std::vector<Sighting>> sightings() const;
   // Returns the packet counters of each configured exemption (a rule for traffic that faults do not affect).
   [[nodiscard]] Result<std::vector<zq_exempted>> exempted() const;

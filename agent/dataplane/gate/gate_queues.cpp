@@ -30,8 +30,7 @@ Result<QueueIds> GateQueues::prepare(const FaultSchedule& schedule) {
       const auto key = std::tuple(entry.direction, entry.peer, segment.impairment);
       if (in_use.contains(key)) continue;
       const auto known = std::ranges::find_if(classes, [&](const QueueClass& queue) {
-        return queue.direction == entry.direction && queue.group == entry.peer &&
-               queue.impairment == impairment;
+        return queue.direction == entry.direction && queue.group == entry.peer && queue.impairment == impairment;
       });
       if (known != classes.end()) {
         known->impairment_index = segment.impairment;

@@ -12,8 +12,7 @@
 namespace zq {
 namespace {
 
-constexpr const char* kAheadAdvice =
-    "remove it (a filter may stay if its priority number is above 1), then run again";
+constexpr const char* kAheadAdvice = "remove it (a filter may stay if its priority number is above 1), then run again";
 constexpr std::string_view kGatePrograms = "zq_gate_";
 
 class ClsactHold : public Hold {
@@ -26,19 +25,17 @@ class ClsactHold : public Hold {
   Result<std::vector<JournalDevice>> survey(const std::vector<Uplink>& uplinks) {
     ZQ_TRY(const auto ahead, list_ahead(socket_, uplinks));
     if (!ahead.empty()) {
-      return fail(ErrorCode::kRefused,
-                  "cannot attach the packet filter: {} would see packets first; {}",
+      return fail(ErrorCode::kRefused, "cannot attach the packet filter: {} would see packets first; {}",
                   fmt::join(ahead, ", "), kAheadAdvice);
     }
     std::vector<JournalDevice> devices;
     for (const Uplink& uplink : uplinks) {
       ZQ_TRY(const std::string kind, ingress_qdisc(socket_, uplink.index));
       if (!kind.empty() && kind != "clsact") {
-        return fail(
-            ErrorCode::kRefused,
-            "{} has an '{}' qdisc where the packet filter needs clsact; replace it with clsact, which "
-            "supports the same filters, then run again",
-            uplink.device, kind);
+        return fail(ErrorCode::kRefused,
+                    "{} has an '{}' qdisc where the packet filter needs clsact; replace it with clsact, which "
+                    "supports the same filters, then run again",
+                    uplink.device, kind);
       }
       devices.push_back({uplink, kind == "clsact"});
     }
@@ -67,8 +64,7 @@ class ClsactHold : public Hold {
     // Check again that no tc filter runs before the gate: other software may have added one since survey().
     ZQ_TRY(const auto found, violations());
     if (!found.empty()) {
-      return fail(ErrorCode::kRefused, "cannot attach the gate: {}; {}", fmt::join(found, ", "),
-                  kAheadAdvice);
+      return fail(ErrorCode::kRefused, "cannot attach the gate: {}; {}", fmt::join(found, ", "), kAheadAdvice);
     }
     return {};
   }
@@ -129,8 +125,7 @@ class ClsactHold : public Hold {
 
 }  // namespace
 
-Result<std::unique_ptr<Hold>> hold_by_clsact(const GateObject& object,
-                                             const std::vector<Uplink>& uplinks,
+Result<std::unique_ptr<Hold>> hold_by_clsact(const GateObject& object, const std::vector<Uplink>& uplinks,
                                              const std::string& state_dir) {
   ZQ_TRY(auto socket, NetlinkSocket::open());
   auto hold = std::make_unique<ClsactHold>(object, std::move(socket), state_dir);
@@ -149,15 +144,14 @@ Status check_no_gate(const std::vector<Uplink>& uplinks) {
   for (const Hook& hook : hooks_of(uplinks)) {
     ZQ_TRY(const auto filters, list_filters(socket, hook));
     ZQ_TRY(const auto programs, tcx_programs(hook.uplink.index, hook.direction));
-    const bool gated = std::ranges::any_of(
-        programs, [](std::uint32_t id) { return program_name(id).starts_with(kGatePrograms); });
+    const bool gated =
+        std::ranges::any_of(programs, [](std::uint32_t id) { return program_name(id).starts_with(kGatePrograms); });
     if (!gated && find_filter(filters, kGateFilter) == nullptr) continue;
-    return fail(
-        ErrorCode::kRefused,
-        "{} has a packet filter already: another zonequake agent runs in this network namespace, or one "
-        "with a different state directory was killed; stop it, or start an agent once with that "
-        "directory to clean up",
-        to_string(hook));
+    return fail(ErrorCode::kRefused,
+                "{} has a packet filter already: another zonequake agent runs in this network namespace, or one "
+                "with a different state directory was killed; stop it, or start an agent once with that "
+                "directory to clean up",
+                to_string(hook));
   }
   return {};
 }

@@ -46,13 +46,12 @@ class TcxHold : public Hold {
       } else if (ours != programs.begin()) {
         const std::string first = "tcx " + describe_program(programs.front());
         if (++place.overtakes > kMaxOvertakes) {
-          found.push_back(fmt::format("{}: {} repeatedly moves in front of the packet filter",
-                                      to_string(hook), first));
+          found.push_back(fmt::format("{}: {} repeatedly moves in front of the packet filter", to_string(hook), first));
           continue;
         }
         ZQ_RETURN_IF_ERROR(overtake(place));
-        spdlog::warn("{}: {} got in front of the packet filter; moved the filter back to the front",
-                     to_string(hook), first);
+        spdlog::warn("{}: {} got in front of the packet filter; moved the filter back to the front", to_string(hook),
+                     first);
       }
     }
     return found;
@@ -96,8 +95,7 @@ class TcxHold : public Hold {
 
 }  // namespace
 
-Result<std::unique_ptr<Hold>> hold_by_tcx(const GateObject& object,
-                                          const std::vector<Uplink>& uplinks) {
+Result<std::unique_ptr<Hold>> hold_by_tcx(const GateObject& object, const std::vector<Uplink>& uplinks) {
   auto hold = std::make_unique<TcxHold>(object);
   ZQ_TRY(const bool possible, hold->attach(uplinks));
   if (!possible) hold.reset();

@@ -13,7 +13,6 @@ namespace zq {
 
 // Attaches the gate to devices in the calling thread's namespace. `object` must outlive the result. Returns nullptr if
 // this kernel has no tcx. violations() moves the gate back to the front if another program takes that position.
-Result<std::unique_ptr<Hold>> hold_by_tcx(const GateObject& object,
-                                          const std::vector<Uplink>& uplinks);
+Result<std::unique_ptr<Hold>> hold_by_tcx(const GateObject& object, const std::vector<Uplink>& uplinks);
 
 }  // namespace zq

@@ -6,8 +6,7 @@
 
 namespace zq {
 
-Result<std::vector<std::string>> list_ahead(NetlinkSocket& socket,
-                                            const std::vector<Uplink>& uplinks) {
+Result<std::vector<std::string>> list_ahead(NetlinkSocket& socket, const std::vector<Uplink>& uplinks) {
   std::vector<std::string> ahead;
   for (const Hook& hook : hooks_of(uplinks)) {
     ZQ_TRY(const auto programs, tcx_programs(hook.uplink.index, hook.direction));

@@ -13,8 +13,7 @@ namespace zq {
 // Describes each filter or tcx program that would see packets before a clsact gate, such as "veth0 ingress: filter pref
 // 1 bpf handle 0x1 'other'". Queries tcx in the calling thread's namespace and filters in the socket's. XDP programs
 // are not listed, because the gate still sees the packets that they pass.
-Result<std::vector<std::string>> list_ahead(NetlinkSocket& socket,
-                                            const std::vector<Uplink>& uplinks);
+Result<std::vector<std::string>> list_ahead(NetlinkSocket& socket, const std::vector<Uplink>& uplinks);
 
 // Describes what prevents attaching the gate to these devices of the calling thread's namespace. With tcx nothing does.
 Result<std::vector<std::string>> list_obstacles(const std::vector<Uplink>& uplinks);

@@ -33,7 +33,6 @@ struct KernelAddressMap {
 };
 
 // Splits the address prefixes by BPF map. Fails with kInput on a duplicate, or an unknown group of nodes or network.
-Result<KernelAddressMap> sort_address_map(const std::vector<MappedPrefix>& entries,
-                                          std::uint32_t groups);
+Result<KernelAddressMap> sort_address_map(const std::vector<MappedPrefix>& entries, std::uint32_t groups);
 
 }  // namespace zq

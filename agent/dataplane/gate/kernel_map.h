@@ -11,19 +11,17 @@
 namespace zq {
 
 // Creates a map that is used as the inner map of another.
-Result<UniqueFd> create_map(unsigned type, const char* name, std::uint32_t key_size,
-                            std::uint32_t value_size, std::size_t entries);
+Result<UniqueFd> create_map(unsigned type, const char* name, std::uint32_t key_size, std::uint32_t value_size,
+                            std::size_t entries);
 
 // Writes `count` entries, 1000 per system call. In a per-CPU map, `value_size` covers the values of all possible CPUs.
-Status fill_map(int fd, const char* name, const void* keys, std::size_t key_size,
-                const void* values, std::size_t value_size, std::size_t count);
+Status fill_map(int fd, const char* name, const void* keys, std::size_t key_size, const void* values,
+                std::size_t value_size, std::size_t count);
 
 template <class Key, class Value>
-Status fill_map(int fd, const char* name, const std::vector<Key>& keys,
-                const std::vector<Value>& values) {
+Status fill_map(int fd, const char* name, const std::vector<Key>& keys, const std::vector<Value>& values) {
   const std::size_t per_key = keys.empty() ? 1 : values.size() / keys.size();
-  return fill_map(fd, name, keys.data(), sizeof(Key), values.data(), sizeof(Value) * per_key,
-                  keys.size());
+  return fill_map(fd, name, keys.data(), sizeof(Key), values.data(), sizeof(Value) * per_key, keys.size());
 }
 
 // Removes a key. Succeeds if the key is absent.

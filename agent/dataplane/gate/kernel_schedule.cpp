@@ -19,8 +19,7 @@ namespace {
 
 static_assert(kMaxSegments == ZQ_MAX_SEGMENTS && kMaxPortRanges == ZQ_MAX_RANGES);
 static_assert(kGreatestSizeLimit < ZQ_MAX_SIZE);
-static_assert(static_cast<int>(Treatment::kDrop) == ZQ_DROP &&
-              static_cast<int>(Treatment::kReject) == ZQ_REJECT &&
+static_assert(static_cast<int>(Treatment::kDrop) == ZQ_DROP && static_cast<int>(Treatment::kReject) == ZQ_REJECT &&
               static_cast<int>(Treatment::kImpair) == ZQ_IMPAIR);
 static_assert(static_cast<int>(LossModel::Kind::kRandom) == ZQ_RANDOM &&
               static_cast<int>(LossModel::Kind::kGilbertElliott) == ZQ_GILBERT_ELLIOTT &&
@@ -81,8 +80,7 @@ void put_notes(zq_segment& in_kernel, const FaultSegment& segment, const Schedul
 // Converts a fault schedule entry to the BPF layout. `links` has one element per segment (time window of a fault).
 // Segment i counts its packets under key evidence_first + i of the evidence map.
 zq_schedule_entry kernel_entry(const ScheduleEntry& entry, const std::vector<SegmentLinks>& links,
-                               std::uint32_t evidence_slot, std::uint32_t evidence_first,
-                               const ScheduleSpan& span) {
+                               std::uint32_t evidence_slot, std::uint32_t evidence_first, const ScheduleSpan& span) {
   zq_schedule_entry result{};
   result.evidence_slot = evidence_slot;
   for (std::size_t i = 0; i < entry.segments.size(); ++i) {
@@ -115,15 +113,12 @@ zq_probability kernel_probability(const Impairment& impairment) {
   probability.loss = static_cast<std::uint32_t>(impairment.loss.kind);
   probability.duplicate = random_threshold(impairment.duplicate);
   probability.gray = random_threshold(impairment.gray);
-  std::ranges::transform(impairment.loss.parameters, std::begin(probability.parameter),
-                         random_threshold);
+  std::ranges::transform(impairment.loss.parameters, std::begin(probability.parameter), random_threshold);
   return probability;
 }
 
 // Returns the earlier of two timestamps, where 0 means never.
-std::int64_t earlier(std::int64_t a, std::int64_t b) {
-  return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b);
-}
+std::int64_t earlier(std::int64_t a, std::int64_t b) { return a == 0 || b == 0 ? std::max(a, b) : std::min(a, b); }
 
 void add(zq_evidence& sum, const zq_evidence& value) {
 #define ZQ_SUM(name) sum.name += value.name;
@@ -144,11 +139,9 @@ void bridge_gaps(std::vector<WindowEvidence>& evidence, std::size_t first) {
     if (planned.treatment != Treatment::kImpair) chains[planned.scope].push_back(&evidence[i]);
   }
   for (auto& [scope, chain] : chains) {
-    std::ranges::stable_sort(chain, {},
-                             [](const WindowEvidence* e) { return e->planned.window.from; });
+    std::ranges::stable_sort(chain, {}, [](const WindowEvidence* e) { return e->planned.window.from; });
     for (std::size_t i = 1; i < chain.size(); ++i) {
-      if (chain[i]->last_passed_mono_ns == 0)
-        chain[i]->last_passed_mono_ns = chain[i - 1]->last_passed_mono_ns;
+      if (chain[i]->last_passed_mono_ns == 0) chain[i]->last_passed_mono_ns = chain[i - 1]->last_passed_mono_ns;
     }
     for (std::size_t i = chain.size(); i-- > 1;) {
       if (chain[i - 1]->first_passed_mono_ns == 0) {
@@ -160,17 +153,14 @@ void bridge_gaps(std::vector<WindowEvidence>& evidence, std::size_t first) {
 
 Status set_inner(int outer_fd, std::uint32_t slot, int inner_fd, const char* what) {
   if (bpf_map_update_elem(outer_fd, &slot, &inner_fd, BPF_ANY) != 0) {
-    return fail_errno(
-        errno,
-        fmt::format("cannot switch the packet filter to the new schedule's '{}' BPF map", what));
+    return fail_errno(errno, fmt::format("cannot switch the packet filter to the new schedule's '{}' BPF map", what));
   }
   return {};
 }
 
 }  // namespace
 
-Result<KernelSchedule::Linked> KernelSchedule::link(const FaultSchedule& schedule,
-                                                    const QueueIds& queues,
+Result<KernelSchedule::Linked> KernelSchedule::link(const FaultSchedule& schedule, const QueueIds& queues,
                                                     std::uint32_t slot) const {
   Linked linked{.entries = {}, .start = schedule.start, .load = linked_.load + 1};
   std::vector<std::uint32_t> keys;
@@ -185,8 +175,7 @@ Result<KernelSchedule::Linked> KernelSchedule::link(const FaultSchedule& schedul
       }
       const auto [found, fresh] = known.try_emplace(segment.impairment);
       const Impairment& impairment = schedule.impairments[segment.impairment];
-      const bool probability =
-          impairment.uses(Means::kGate) || impairment.loss.kind != LossModel::Kind::kNone;
+      const bool probability = impairment.uses(Means::kGate) || impairment.loss.kind != LossModel::Kind::kNone;
       if (fresh && probability) {
         keys.push_back(slot * ZQ_MAX_LOSS_MODELS + static_cast<std::uint32_t>(keys.size()));
         loss_models.push_back(kernel_probability(impairment));
@@ -199,11 +188,10 @@ Result<KernelSchedule::Linked> KernelSchedule::link(const FaultSchedule& schedul
     linked.entries.push_back({entry, std::move(links)});
   }
   if (keys.size() > ZQ_MAX_LOSS_MODELS) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot load the fault schedule: {} combinations of peer nodes and impairment use loss, "
-        "duplication or a gray failure, but the packet filter supports at most {}",
-        keys.size(), ZQ_MAX_LOSS_MODELS);
+    return fail(ErrorCode::kInput,
+                "cannot load the fault schedule: {} combinations of peer nodes and impairment use loss, "
+                "duplication or a gray failure, but the packet filter supports at most {}",
+                keys.size(), ZQ_MAX_LOSS_MODELS);
   }
   ZQ_RETURN_IF_ERROR(fill_map(maps_.loss_models_fd, "zq_loss_models", keys, loss_models));
   return linked;
@@ -219,8 +207,8 @@ Status KernelSchedule::load(const FaultSchedule& schedule, const QueueIds& queue
   std::vector<std::uint32_t> keys(segments);
   std::iota(keys.begin(), keys.end(), 0U);
   const std::vector<zq_evidence> blank(keys.size() * cpus);
-  ZQ_TRY(UniqueFd evidence, create_map(BPF_MAP_TYPE_PERCPU_HASH, "zq_evidence", sizeof(keys[0]),
-                                       sizeof(zq_evidence), keys.size()));
+  ZQ_TRY(UniqueFd evidence,
+         create_map(BPF_MAP_TYPE_PERCPU_HASH, "zq_evidence", sizeof(keys[0]), sizeof(zq_evidence), keys.size()));
   ZQ_RETURN_IF_ERROR(fill_map(evidence.get(), "zq_evidence", keys, blank));
 
   ZQ_RETURN_IF_ERROR(set_inner(maps_.evidences_fd, slot, evidence.get(), "evidence"));
@@ -252,9 +240,8 @@ Result<std::vector<zq_evidence>> KernelSchedule::hand_over(const FaultSchedule& 
       // Ignore the end time and the impairment index, because an update of the fault schedule may change them.
       const auto same = std::ranges::find_if(known, [&](const WindowEvidence& one) {
         return one.direction == entry.direction && one.group == entry.peer &&
-               one.planned.window.from == segment.window.from &&
-               one.planned.treatment == segment.treatment && one.planned.scope == segment.scope &&
-               one.planned.period == segment.period;
+               one.planned.window.from == segment.window.from && one.planned.treatment == segment.treatment &&
+               one.planned.scope == segment.scope && one.planned.period == segment.period;
       });
       result.push_back(same == known.end() ? zq_evidence{} : static_cast<zq_evidence>(*same));
     }
@@ -275,12 +262,11 @@ Status KernelSchedule::put(const Linked& linked, std::uint32_t slot, MonoTime en
     entries.back().load = linked.load;
     evidence += static_cast<std::uint32_t>(entry.segments.size());
   }
-  ZQ_TRY(const UniqueFd map, create_map(BPF_MAP_TYPE_HASH, "zq_schedule", sizeof(zq_schedule_key),
-                                        sizeof(zq_schedule_entry), keys.size()));
+  ZQ_TRY(const UniqueFd map,
+         create_map(BPF_MAP_TYPE_HASH, "zq_schedule", sizeof(zq_schedule_key), sizeof(zq_schedule_entry), keys.size()));
   ZQ_RETURN_IF_ERROR(fill_map(map.get(), "zq_schedule", keys, entries));
   // Keep the old fault schedule's entries marked in `scheduled` until it is replaced: packets may still use them.
-  std::transform(scheduled.begin(), scheduled.end(), maps_.scheduled, maps_.scheduled,
-                 std::bit_or<std::uint8_t>{});
+  std::transform(scheduled.begin(), scheduled.end(), maps_.scheduled, maps_.scheduled, std::bit_or<std::uint8_t>{});
   ZQ_RETURN_IF_ERROR(set_inner(maps_.schedules_fd, 0, map.get(), "schedule"));
   std::ranges::copy(scheduled, maps_.scheduled);
   return {};

@@ -53,8 +53,7 @@ class KernelSchedule {
     std::uint32_t load = 0;  // sequence number of this load of a fault schedule
   };
   // Writes the loss settings of each schedule entry's impairments into half `slot` (0 or 1) of BPF map zq_loss_models.
-  Result<Linked> link(const FaultSchedule& schedule, const QueueIds& queues,
-                      std::uint32_t slot) const;
+  Result<Linked> link(const FaultSchedule& schedule, const QueueIds& queues, std::uint32_t slot) const;
   // Returns the packet counters that each fault window of an updated schedule inherits from the active schedule.
   [[nodiscard]] Result<std::vector<zq_evidence>> hand_over(const FaultSchedule& schedule) const;
   // Activates the schedule's entries, which count packets in BPF map `slot` (0 or 1). No fault window lasts past `end`.

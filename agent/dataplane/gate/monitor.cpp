@@ -64,8 +64,7 @@ void take_filter(HookWatch& watch, const nlmsghdr* header) {
 // Notes the index of each new shaping device. Those of removed devices are harmless, as the kernel rarely reuses them.
 void take_link(HookWatch& watch, const nlmsghdr* header) {
   const auto* info = static_cast<const ifinfomsg*>(nlmsg_data(header));
-  const std::string name =
-      Attributes<IFLA_MAX + 1>::of(header, sizeof(ifinfomsg)).string(IFLA_IFNAME);
+  const std::string name = Attributes<IFLA_MAX + 1>::of(header, sizeof(ifinfomsg)).string(IFLA_IFNAME);
   if (is_shaping_device_name(name)) {
     watch.shaping_devices.insert(static_cast<unsigned>(info->ifi_index));
   }
@@ -114,8 +113,7 @@ Result<FilterMonitor> FilterMonitor::open(const std::vector<Uplink>& uplinks, bo
   if (rc >= 0) rc = nl_socket_set_buffer_size(socket, kReceiveBuffer, 0);
   if (rc < 0) return fail(ErrorCode::kKernel, "netlink monitor: {}", nl_geterror(rc));
   // SO_RCVBUF is capped by net.core.rmem_max, which a burst of notifications may exceed.
-  (void)::setsockopt(monitor.fd(), SOL_SOCKET, SO_RCVBUFFORCE, &kReceiveBuffer,
-                     sizeof kReceiveBuffer);
+  (void)::setsockopt(monitor.fd(), SOL_SOCKET, SO_RCVBUFFORCE, &kReceiveBuffer, sizeof kReceiveBuffer);
   return monitor;
 }
 
@@ -134,8 +132,7 @@ Result<bool> FilterMonitor::relevant_change() {
   if (!callbacks) return fail(ErrorCode::kKernel, "netlink monitor: out of memory");
   nl_cb_set(callbacks.get(), NL_CB_VALID, NL_CB_CUSTOM, on_notice, &watch_);
   nl_cb_set(
-      callbacks.get(), NL_CB_SEQ_CHECK, NL_CB_CUSTOM, [](nl_msg*, void*) -> int { return NL_OK; },
-      nullptr);
+      callbacks.get(), NL_CB_SEQ_CHECK, NL_CB_CUSTOM, [](nl_msg*, void*) -> int { return NL_OK; }, nullptr);
   for (;;) {
     errno = 0;
     const int rc = nl_recvmsgs(socket_.get(), callbacks.get());

@@ -22,11 +22,10 @@ enum class Nature {
 };
 
 constexpr std::string_view kSilentKinds[] = {"dummy", "ifb", "nlmon", "vsockmon", "vcan", "vxcan"};
-constexpr std::string_view kMasterKinds[] = {"bridge", "bond",        "team",  "vrf",
-                                             "hsr",    "openvswitch", "batadv"};
-constexpr std::string_view kTunnelKinds[] = {
-    "vxlan", "geneve", "gre", "gretap", "erspan", "ip6gre", "ip6gretap", "ip6erspan", "ipip",
-    "sit",   "ip6tnl", "vti", "vti6",   "xfrm",   "tun",    "wireguard", "bareudp",   "gtp"};
+constexpr std::string_view kMasterKinds[] = {"bridge", "bond", "team", "vrf", "hsr", "openvswitch", "batadv"};
+constexpr std::string_view kTunnelKinds[] = {"vxlan",     "geneve",    "gre",  "gretap",    "erspan",  "ip6gre",
+                                             "ip6gretap", "ip6erspan", "ipip", "sit",       "ip6tnl",  "vti",
+                                             "vti6",      "xfrm",      "tun",  "wireguard", "bareudp", "gtp"};
 // The gate on a NIC can parse the inner packets of these tunnels; see bpf/gate_tunnel.h.
 constexpr std::string_view kReadableKinds[] = {"vxlan",     "geneve", "gre", "gretap", "ip6gre",
                                                "ip6gretap", "ipip",   "sit", "ip6tnl"};
@@ -108,8 +107,7 @@ class Placement {
   }
   static bool is_readable(const Link& tunnel) { return contains(kReadableKinds, tunnel.kind); }
   [[nodiscard]] bool leads_to_node(const Link& tunnel) const {
-    return std::ranges::any_of(tunnel.far_ends,
-                               [&](const IpAddress& end) { return around_.nodes.contains(end); });
+    return std::ranges::any_of(tunnel.far_ends, [&](const IpAddress& end) { return around_.nodes.contains(end); });
   }
 
   static Nature nature_of(const Device& device) {
@@ -192,8 +190,7 @@ class Placement {
       const auto container_ports = select(bottoms, Nature::kContainerPort);
       if (is_container_) {
         gated_.insert(container_ports.begin(), container_ports.end());
-      } else if (!container_ports.empty() && select(bottoms, Nature::kTunnel).empty() &&
-                 !any_gated(bottoms)) {
+      } else if (!container_ports.empty() && select(bottoms, Nature::kTunnel).empty() && !any_gated(bottoms)) {
         // Ports appear and disappear with their containers, so gate the bridge that joins them.
         gated_.insert(base_of(way));
       }
@@ -258,9 +255,7 @@ class Placement {
 
 std::set<unsigned> place_gates(const Surroundings& around) { return Placement(around).place(); }
 
-std::set<unsigned> find_ways_out(const Surroundings& around) {
-  return Placement(around).ways_out();
-}
+std::set<unsigned> find_ways_out(const Surroundings& around) { return Placement(around).ways_out(); }
 
 std::set<unsigned> place_backstops(const Surroundings& around, const std::set<unsigned>& gates) {
   return Placement(around).backstops(gates);

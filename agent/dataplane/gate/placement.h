@@ -29,8 +29,7 @@ struct Surroundings {
 [[nodiscard]] std::set<unsigned> find_ways_out(const Surroundings& around);
 
 // Returns the tunnels that need a drop-only gate (Backstop in uplink.h) in addition to the devices in `gates`.
-[[nodiscard]] std::set<unsigned> place_backstops(const Surroundings& around,
-                                                 const std::set<unsigned>& gates);
+[[nodiscard]] std::set<unsigned> place_backstops(const Surroundings& around, const std::set<unsigned>& gates);
 
 // How the packets that are sent on a device leave the node.
 enum class WayOut {
@@ -38,7 +37,6 @@ enum class WayOut {
   kTunnel,   // encapsulated in packets with other addresses
   kUngated,  // without passing a gate
 };
-[[nodiscard]] WayOut way_out(const std::vector<Link>& links, const std::set<unsigned>& gates,
-                             unsigned device);
+[[nodiscard]] WayOut way_out(const std::vector<Link>& links, const std::set<unsigned>& gates, unsigned device);
 
 }  // namespace zq

@@ -11,8 +11,7 @@ namespace {
 using CountsOfPeer = std::vector<const ProbeCount*>;
 
 // Returns whether the `expected` probes were counted by no device or by several, and appends those devices.
-bool is_unbalanced(std::uint64_t expected, const CountsOfPeer& counts,
-                   std::vector<unsigned>& devices) {
+bool is_unbalanced(std::uint64_t expected, const CountsOfPeer& counts, std::vector<unsigned>& devices) {
   std::uint64_t seen = 0;
   std::uint64_t veiled = 0;
   for (const ProbeCount* count : counts) {

@@ -34,7 +34,7 @@ struct Imbalance {
 
 // Returns the peers and directions whose probes were not counted exactly once. Skips peers with too few probes in
 // either direction.
-[[nodiscard]] std::vector<Imbalance> find_imbalances(
-    const std::map<IpAddress, ProbeTraffic>& traffic, const std::vector<ProbeCount>& counts);
+[[nodiscard]] std::vector<Imbalance> find_imbalances(const std::map<IpAddress, ProbeTraffic>& traffic,
+                                                     const std::vector<ProbeCount>& counts);
 
 }  // namespace zq

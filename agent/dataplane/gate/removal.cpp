@@ -22,9 +22,8 @@ std::string journal_path(const std::string& state_dir) { return state_dir + "/ga
 std::string encode(const Journal& journal) {
   nlohmann::json devices = nlohmann::json::array();
   for (const JournalDevice& device : journal.devices) {
-    devices.push_back({{"name", device.uplink.device},
-                       {"index", device.uplink.index},
-                       {"had_clsact", device.had_clsact}});
+    devices.push_back(
+        {{"name", device.uplink.device}, {"index", device.uplink.index}, {"had_clsact", device.had_clsact}});
   }
   const nlohmann::json document = {{"version", kVersion},
                                    {"boot_id", journal.boot_id},
@@ -42,9 +41,8 @@ Journal decode_journal(const std::string& text) {
   journal.boot_id = document.at("boot_id").get<std::string>();
   journal.netns_inode = document.at("netns_inode").get<std::uint64_t>();
   for (const auto& device : document.at("devices")) {
-    journal.devices.push_back(
-        {{device.at("name").get<std::string>(), device.at("index").get<unsigned>()},
-         device.at("had_clsact").get<bool>()});
+    journal.devices.push_back({{device.at("name").get<std::string>(), device.at("index").get<unsigned>()},
+                               device.at("had_clsact").get<bool>()});
   }
   return journal;
 }
@@ -75,8 +73,7 @@ bool has_holder(std::uint32_t program) {
     const std::string of_process = fmt::format("/proc/{}", process);
     std::error_code error;
     std::filesystem::directory_iterator descriptor(of_process + "/fd", error);
-    for (; !error && descriptor != std::filesystem::directory_iterator();
-         descriptor.increment(error)) {
+    for (; !error && descriptor != std::filesystem::directory_iterator(); descriptor.increment(error)) {
       std::error_code closed;
       const auto target = std::filesystem::read_symlink(descriptor->path(), closed);
       if (target != "anon_inode:bpf-prog") continue;
@@ -107,18 +104,16 @@ Result<std::optional<Journal>> read_journal(const std::string& state_dir) {
   try {
     return std::optional<Journal>(decode_journal(*text));
   } catch (const nlohmann::json::exception& error) {
-    return fail(
-        ErrorCode::kInput,
-        "journal {} is damaged ({}); delete it, then run 'zonequake-agent clean' to remove the "
-        "filters named 'zonequake_gate' that are left on this node",
-        path, error.what());
+    return fail(ErrorCode::kInput,
+                "journal {} is damaged ({}); delete it, then run 'zonequake-agent clean' to remove the "
+                "filters named 'zonequake_gate' that are left on this node",
+                path, error.what());
   }
 }
 
 Status remove_journal(const std::string& state_dir) { return remove_file(journal_path(state_dir)); }
 
-Result<std::vector<std::string>> remove_gate(NetlinkSocket& socket,
-                                             const std::vector<JournalDevice>& devices) {
+Result<std::vector<std::string>> remove_gate(NetlinkSocket& socket, const std::vector<JournalDevice>& devices) {
   std::vector<std::string> removed;
   std::string errors;
   const auto step = [&](Result<bool> done, const std::string& what) {
@@ -133,8 +128,7 @@ Result<std::vector<std::string>> remove_gate(NetlinkSocket& socket,
       step(remove_filter(socket, hook, kGateFilter), to_string(hook) + ": the gate's filter");
     }
     if (!device.had_clsact) {
-      step(remove_clsact_if_empty(socket, device.uplink),
-           fmt::format("{}: clsact", device.uplink.device));
+      step(remove_clsact_if_empty(socket, device.uplink), fmt::format("{}: clsact", device.uplink.device));
     }
   }
   if (!errors.empty()) return fail(ErrorCode::kKernel, "cannot detach the gate: {}", errors);

@@ -36,8 +36,7 @@ Status remove_journal(const std::string& state_dir);
 
 // Removes the gate's filters from the devices, and each clsact that the gate created and that is now empty. Returns a
 // line for each removed object. Continues after errors and reports them together.
-Result<std::vector<std::string>> remove_gate(NetlinkSocket& socket,
-                                             const std::vector<JournalDevice>& devices);
+Result<std::vector<std::string>> remove_gate(NetlinkSocket& socket, const std::vector<JournalDevice>& devices);
 
 // Removes what a previous agent process left in the calling thread's namespace, according to the journal in
 // `state_dir`. Returns a line for each removed object.

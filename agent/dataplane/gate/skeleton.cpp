@@ -58,9 +58,7 @@ class LogCapture {
   libbpf_print_fn_t previous_;
 };
 
-bool has_helper(bpf_func_id helper) {
-  return libbpf_probe_bpf_helper(BPF_PROG_TYPE_SCHED_CLS, helper, nullptr) == 1;
-}
+bool has_helper(bpf_func_id helper) { return libbpf_probe_bpf_helper(BPF_PROG_TYPE_SCHED_CLS, helper, nullptr) == 1; }
 
 }  // namespace
 
@@ -84,8 +82,8 @@ Status load_skeleton(::gate& skeleton) {
   const LogCapture log;
   const int rc = gate__load(&skeleton);
   if (rc == 0) return {};
-  return fail(ErrorCode::kKernel, "cannot load the packet filter into the kernel: {}{}{}",
-              std::strerror(-rc), log.text().empty() ? "" : ": ", log.text());
+  return fail(ErrorCode::kKernel, "cannot load the packet filter into the kernel: {}{}{}", std::strerror(-rc),
+              log.text().empty() ? "" : ": ", log.text());
 }
 
 bool knows_ipsec() {

@@ -68,9 +68,8 @@ Result<std::vector<Uplink>> resolve_uplinks(const std::vector<IpAddress>& peers)
   if (around.ways.empty()) return uplinks;
   const std::set<unsigned> gates = place_gates(around);
   for (const unsigned index : gates) {
-    const bool is_used = std::ranges::any_of(around.ways, [&](unsigned way) {
-      return way_out(around.links, {index}, way) != WayOut::kUngated;
-    });
+    const bool is_used = std::ranges::any_of(
+        around.ways, [&](unsigned way) { return way_out(around.links, {index}, way) != WayOut::kUngated; });
     const Link& link = *find_link(around.links, index);
     uplinks.push_back({.device = link.name,
                        .index = index,
@@ -80,8 +79,7 @@ Result<std::vector<Uplink>> resolve_uplinks(const std::vector<IpAddress>& peers)
   return uplinks;
 }
 
-Result<std::vector<Backstop>> resolve_backstops(const std::vector<Uplink>& uplinks,
-                                                const std::vector<IpAddress>& peers,
+Result<std::vector<Backstop>> resolve_backstops(const std::vector<Uplink>& uplinks, const std::vector<IpAddress>& peers,
                                                 const std::set<IpAddress>& probed) {
   ZQ_TRY(auto socket, NetlinkSocket::open());
   std::vector<Backstop> backstops;
@@ -93,12 +91,9 @@ Result<std::vector<Backstop>> resolve_backstops(const std::vector<Uplink>& uplin
   ZQ_TRY(const Surroundings around, read_surroundings(socket, peers));
   ZQ_TRY(const Ways of_probes, list_ways(socket, around.links, probed));
   for (const unsigned index : place_backstops(around, indexes_of(uplinks))) {
-    const bool is_probed = std::ranges::any_of(of_probes, [&](const auto& way) {
-      return way_out(around.links, {index}, way.first) == WayOut::kGated;
-    });
-    backstops.push_back(
-        {{.device = find_link(around.links, index)->name, .index = index, .may_go = true},
-         is_probed});
+    const bool is_probed = std::ranges::any_of(
+        of_probes, [&](const auto& way) { return way_out(around.links, {index}, way.first) == WayOut::kGated; });
+    backstops.push_back({{.device = find_link(around.links, index)->name, .index = index, .may_go = true}, is_probed});
   }
   return backstops;
 }
@@ -126,9 +121,8 @@ Result<bool> is_in_tunnel(const std::vector<Uplink>& uplinks, const IpAddress& p
   ZQ_TRY(auto socket, NetlinkSocket::open());
   ZQ_TRY(const auto links, list_links(socket));
   ZQ_TRY(const auto ways, list_ways(socket, links, {peer}));
-  return std::ranges::any_of(ways, [&](const auto& way) {
-    return way_out(links, indexes_of(uplinks), way.first) == WayOut::kTunnel;
-  });
+  return std::ranges::any_of(
+      ways, [&](const auto& way) { return way_out(links, indexes_of(uplinks), way.first) == WayOut::kTunnel; });
 }
 
 }  // namespace zq

@@ -38,8 +38,7 @@ struct Backstop {
 Result<std::vector<Uplink>> resolve_uplinks(const std::vector<IpAddress>& peers);
 
 // Returns the tunnels that need a drop-only gate in addition to `uplinks`. `probed` lists the probed peer addresses.
-Result<std::vector<Backstop>> resolve_backstops(const std::vector<Uplink>& uplinks,
-                                                const std::vector<IpAddress>& peers,
+Result<std::vector<Backstop>> resolve_backstops(const std::vector<Uplink>& uplinks, const std::vector<IpAddress>& peers,
                                                 const std::set<IpAddress>& probed);
 
 // Returns the peers whose route bypasses the gates on `uplinks`, each with the device that it uses. `own` lists this

@@ -21,8 +21,7 @@ bool is_in_use(unsigned flags) {
   return (flags & IFA_F_TENTATIVE) == 0 || (flags & IFA_F_OPTIMISTIC) != 0;
 }
 
-Result<std::vector<AssignedAddress>> dump_addresses(NetlinkSocket& socket,
-                                                    const std::vector<Link>& links,
+Result<std::vector<AssignedAddress>> dump_addresses(NetlinkSocket& socket, const std::vector<Link>& links,
                                                     const NetlinkMessage& message) {
   std::vector<AssignedAddress> addresses;
   const NetlinkAnswer answer = socket.dump(
@@ -45,15 +44,14 @@ Result<std::vector<AssignedAddress>> dump_addresses(NetlinkSocket& socket,
 
 }  // namespace
 
-Result<std::vector<AssignedAddress>> list_addresses(NetlinkSocket& socket,
-                                                    const std::vector<Link>& links) {
+Result<std::vector<AssignedAddress>> list_addresses(NetlinkSocket& socket, const std::vector<Link>& links) {
   NetlinkMessage message(RTM_GETADDR, 0);
   message.header(ifaddrmsg{});
   return dump_addresses(socket, links, message);
 }
 
-Result<std::vector<AssignedAddress>> list_addresses_of(NetlinkSocket& socket,
-                                                       const std::vector<Link>& links, int netns) {
+Result<std::vector<AssignedAddress>> list_addresses_of(NetlinkSocket& socket, const std::vector<Link>& links,
+                                                       int netns) {
   NetlinkMessage message(RTM_GETADDR, 0);
   message.header(ifaddrmsg{}).put(IFA_TARGET_NETNSID, netns);
   return dump_addresses(socket, links, message);

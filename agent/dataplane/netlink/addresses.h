@@ -19,10 +19,9 @@ struct AssignedAddress {
 // Lists the addresses on all devices at which other machines can reach this one, including service addresses on
 // loopback. Omits 127.0.0.0/8, ::1, tentative and duplicate IPv6 addresses, and the unused link-local addresses of
 // bridge and bond ports, of which every container adds one. `links` must be those of the same namespace.
-Result<std::vector<AssignedAddress>> list_addresses(NetlinkSocket& socket,
-                                                    const std::vector<Link>& links);
+Result<std::vector<AssignedAddress>> list_addresses(NetlinkSocket& socket, const std::vector<Link>& links);
 // Lists the addresses of another namespace. The socket must come from NetlinkSocket::open_for_all().
-Result<std::vector<AssignedAddress>> list_addresses_of(NetlinkSocket& socket,
-                                                       const std::vector<Link>& links, int netns);
+Result<std::vector<AssignedAddress>> list_addresses_of(NetlinkSocket& socket, const std::vector<Link>& links,
+                                                       int netns);
 
 }  // namespace zq

@@ -33,12 +33,10 @@ Result<std::vector<TranslatedConnection>> list_translated_connections() {
     TranslatedConnection one;
     one.client = decode_tuple(entry[CTA_TUPLE_ORIG], one.protocol);
     one.server = decode_tuple(entry[CTA_TUPLE_REPLY], one.protocol);
-    if (one.client.peer != one.server.address || one.server.peer != one.client.address)
-      all.push_back(one);
+    if (one.client.peer != one.server.address || one.server.peer != one.client.address) all.push_back(one);
   };
   const auto begin = [&] { all.clear(); };
-  ZQ_RETURN_IF_ERROR(
-      socket.dump(message, begin, add).status("cannot list connections (nf_conntrack_netlink)"));
+  ZQ_RETURN_IF_ERROR(socket.dump(message, begin, add).status("cannot list connections (nf_conntrack_netlink)"));
   return all;
 }
 

@@ -86,8 +86,7 @@ Link decode_link(const nlmsghdr* header) {
   link.flags = info->ifi_flags;
   link.framing = framing_of(info->ifi_type);
   link.name = attributes.string(IFLA_IFNAME);
-  link.by_hardware =
-      info->ifi_type == ARPHRD_ETHER ? decode_hardware(attributes[IFLA_ADDRESS]) : std::nullopt;
+  link.by_hardware = info->ifi_type == ARPHRD_ETHER ? decode_hardware(attributes[IFLA_ADDRESS]) : std::nullopt;
   link.mtu = attributes.u32(IFLA_MTU);
   link.master = attributes.u32(IFLA_MASTER);
   link.lower_away = attributes[IFLA_LINK_NETNSID] != nullptr;
@@ -100,8 +99,7 @@ Link decode_link(const nlmsghdr* header) {
   if (nlattr* nest = attributes[IFLA_LINKINFO]; nest != nullptr) decode_kind(nest, link);
   if (nlattr* counts = attributes[IFLA_STATS64]; counts != nullptr) {
     rtnl_link_stats64 stats{};
-    std::memcpy(&stats, nla_data(counts),
-                std::min(sizeof stats, static_cast<std::size_t>(nla_len(counts))));
+    std::memcpy(&stats, nla_data(counts), std::min(sizeof stats, static_cast<std::size_t>(nla_len(counts))));
     link.rx_packets = stats.rx_packets;
     link.tx_packets = stats.tx_packets;
     link.rx_dropped = stats.rx_dropped;
@@ -109,8 +107,7 @@ Link decode_link(const nlmsghdr* header) {
   }
   if (nlattr* nest = attributes[IFLA_XDP]; nest != nullptr) {
     const auto xdp = Attributes<IFLA_XDP_MAX + 1>::nested(nest);
-    for (const int type :
-         {IFLA_XDP_PROG_ID, IFLA_XDP_DRV_PROG_ID, IFLA_XDP_SKB_PROG_ID, IFLA_XDP_HW_PROG_ID}) {
+    for (const int type : {IFLA_XDP_PROG_ID, IFLA_XDP_DRV_PROG_ID, IFLA_XDP_SKB_PROG_ID, IFLA_XDP_HW_PROG_ID}) {
       const std::uint32_t id = xdp.u32(type);
       if (id != 0 && std::ranges::find(link.xdp_programs, id) == link.xdp_programs.end()) {
         link.xdp_programs.push_back(id);

@@ -55,8 +55,7 @@ Result<int> find_id(NetlinkSocket& socket, int netns_fd) {
   NetlinkMessage message(RTM_GETNSID, 0);
   message.header(rtgenmsg{}).put(NETNSA_FD, netns_fd);
   int id = kNoNetns;
-  const NetlinkAnswer answer =
-      socket.request(message, [&](const nlmsghdr* header) { id = decode_id(header); });
+  const NetlinkAnswer answer = socket.request(message, [&](const nlmsghdr* header) { id = decode_id(header); });
   ZQ_RETURN_IF_ERROR(answer.status("cannot query the id of a network namespace"));
   return id;
 }

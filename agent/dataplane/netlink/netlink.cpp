@@ -33,8 +33,7 @@ std::string extended_text(const nlmsghdr* header, std::size_t offset) {
   auto* first = reinterpret_cast<nlattr*>(static_cast<char*>(nlmsg_data(header)) + offset);
   nlattr* text = nla_find(first, static_cast<int>(total - offset), NLMSGERR_ATTR_MSG);
   if (text == nullptr) return {};
-  const std::string_view raw(static_cast<const char*>(nla_data(text)),
-                             static_cast<std::size_t>(nla_len(text)));
+  const std::string_view raw(static_cast<const char*>(nla_data(text)), static_cast<std::size_t>(nla_len(text)));
   return std::string(raw.substr(0, raw.find('\0')));
 }
 
@@ -46,8 +45,7 @@ NetlinkAnswer answer_of(int error, const std::string& extended) {
 
 int on_error(sockaddr_nl* /*from*/, nlmsgerr* error, void* context) {
   auto* exchange = static_cast<Exchange*>(context);
-  const auto* header =
-      reinterpret_cast<const nlmsghdr*>(reinterpret_cast<const char*>(error) - NLMSG_HDRLEN);
+  const auto* header = reinterpret_cast<const nlmsghdr*>(reinterpret_cast<const char*>(error) - NLMSG_HDRLEN);
   // The error is followed by a copy of the request, whose payload the kernel may omit.
   std::size_t size = sizeof(nlmsgerr);
   if ((header->nlmsg_flags & NLM_F_CAPPED) == 0 && error->msg.nlmsg_len > NLMSG_HDRLEN) {
@@ -104,15 +102,13 @@ int run_exchange(nl_sock* socket, const NetlinkMessage& message, bool dump, Exch
   return 0;
 }
 
-NetlinkAnswer local_failure(int libnl_error) {
-  return {EIO, fmt::format("netlink: {}", nl_geterror(libnl_error))};
-}
+NetlinkAnswer local_failure(int libnl_error) { return {EIO, fmt::format("netlink: {}", nl_geterror(libnl_error))}; }
 
 }  // namespace
 
 NetlinkMessage::NetlinkMessage(int type, int flags) : message_(nlmsg_alloc_size(kMessageBytes)) {
-  if (message_ == nullptr || nlmsg_put(message_.get(), NL_AUTO_PORT, NL_AUTO_SEQ, type, 0,
-                                       NLM_F_REQUEST | flags) == nullptr) {
+  if (message_ == nullptr ||
+      nlmsg_put(message_.get(), NL_AUTO_PORT, NL_AUTO_SEQ, type, 0, NLM_F_REQUEST | flags) == nullptr) {
     overflowed_ = true;
   }
 }
@@ -135,8 +131,7 @@ NetlinkMessage& NetlinkMessage::put_string(int attribute, const std::string& val
   return put_bytes(attribute, value.c_str(), value.size() + 1);
 }
 
-NetlinkMessage& NetlinkMessage::nest(int attribute,
-                                     const std::function<void(NetlinkMessage&)>& fill) {
+NetlinkMessage& NetlinkMessage::nest(int attribute, const std::function<void(NetlinkMessage&)>& fill) {
   if (overflowed_) return *this;
   nlattr* start = nla_nest_start(message_.get(), attribute);
   if (start == nullptr) {
@@ -176,8 +171,7 @@ Result<NetlinkSocket> NetlinkSocket::open(int protocol) {
 Result<NetlinkSocket> NetlinkSocket::open_for_all() {
   ZQ_TRY(NetlinkSocket socket, open());
   const int on = 1;
-  if (::setsockopt(nl_socket_get_fd(socket.socket_.get()), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on,
-                   sizeof on) != 0) {
+  if (::setsockopt(nl_socket_get_fd(socket.socket_.get()), SOL_NETLINK, NETLINK_GET_STRICT_CHK, &on, sizeof on) != 0) {
     return fail_errno(errno, "cannot enable strict checking on a netlink socket");
   }
   return socket;

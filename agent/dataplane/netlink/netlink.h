@@ -78,8 +78,7 @@ class NetlinkSocket {
   NetlinkAnswer request(const NetlinkMessage& message, const Receiver& receive = nullptr);
   // Sends a dump request, and retries if the kernel marks the dump as inconsistent. Calls `begin` before every attempt,
   // so that the caller can discard partial results.
-  NetlinkAnswer dump(const NetlinkMessage& message, const std::function<void()>& begin,
-                     const Receiver& receive);
+  NetlinkAnswer dump(const NetlinkMessage& message, const std::function<void()>& begin, const Receiver& receive);
 
  private:
   explicit NetlinkSocket(nl_sock* socket) : socket_(socket) {}
@@ -98,14 +97,12 @@ struct Attributes {
 
   static Attributes of(const nlmsghdr* header, int header_size) {
     Attributes result;
-    nlmsg_parse(const_cast<nlmsghdr*>(header), header_size, result.by_type, static_cast<int>(N) - 1,
-                nullptr);
+    nlmsg_parse(const_cast<nlmsghdr*>(header), header_size, result.by_type, static_cast<int>(N) - 1, nullptr);
     return result;
   }
   static Attributes nested(nlattr* nest) {
     Attributes result;
-    nla_parse(result.by_type, static_cast<int>(N) - 1, static_cast<nlattr*>(nla_data(nest)),
-              nla_len(nest), nullptr);
+    nla_parse(result.by_type, static_cast<int>(N) - 1, static_cast<nlattr*>(nla_data(nest)), nla_len(nest), nullptr);
     return result;
   }
   [[nodiscard]] nlattr* operator[](int type) const { return by_type[type]; }
@@ -127,9 +124,7 @@ struct Attributes {
     const auto* data = static_cast<const std::uint8_t*>(nla_data(attribute));
     return {data, data + nla_len(attribute)};
   }
-  [[nodiscard]] std::optional<IpAddress> address(int type) const {
-    return decode_address(bytes(type));
-  }
+  [[nodiscard]] std::optional<IpAddress> address(int type) const { return decode_address(bytes(type)); }
 };
 
 }  // namespace zq

@@ -23,14 +23,12 @@ Result<Notices> Notices::open(unsigned groups) {
 Result<Notices> Notices::open_for_all(unsigned groups) {
   ZQ_TRY(Notices notices, open(groups));
   const int on = 1;
-  notices.misses_others_ =
-      ::setsockopt(notices.fd_.get(), SOL_NETLINK, NETLINK_LISTEN_ALL_NSID, &on, sizeof on) != 0;
+  notices.misses_others_ = ::setsockopt(notices.fd_.get(), SOL_NETLINK, NETLINK_LISTEN_ALL_NSID, &on, sizeof on) != 0;
   return notices;
 }
 
 Result<bool> Notices::any() const {
-  return changed_namespaces().map(
-      [](const std::set<int>& changed_namespaces) { return !changed_namespaces.empty(); });
+  return changed_namespaces().map([](const std::set<int>& changed_namespaces) { return !changed_namespaces.empty(); });
 }
 
 Result<std::set<int>> Notices::changed_namespaces() const {

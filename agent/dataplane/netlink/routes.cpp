@@ -31,8 +31,7 @@ void for_each_hop(const RouteAttributes& route, const std::function<void(unsigne
   const auto* hop = static_cast<const rtnexthop*>(nla_data(multipath));
   while (left >= sizeof *hop && hop->rtnh_len >= sizeof *hop && hop->rtnh_len <= left) {
     RouteAttributes attributes;
-    nla_parse(attributes.by_type, RTA_MAX,
-              reinterpret_cast<nlattr*>(const_cast<rtnexthop*>(hop + 1)),
+    nla_parse(attributes.by_type, RTA_MAX, reinterpret_cast<nlattr*>(const_cast<rtnexthop*>(hop + 1)),
               static_cast<int>(hop->rtnh_len - sizeof *hop), nullptr);
     take(static_cast<unsigned>(hop->rtnh_ifindex), names_gateway(attributes));
     const std::size_t step = std::min<std::size_t>(RTNH_ALIGN(hop->rtnh_len), left);
@@ -50,8 +49,7 @@ bool is_on_every_link(const IpAddress& destination) {
 
 // Returns whether the error of a route lookup means that the address is unreachable.
 bool means_unreachable(int error) {
-  return error == ENETUNREACH || error == EHOSTUNREACH || error == EACCES || error == EINVAL ||
-         error == ENETDOWN;
+  return error == ENETUNREACH || error == EHOSTUNREACH || error == EACCES || error == EINVAL || error == ENETDOWN;
 }
 
 // Passes the route for the address to `take`, unless the address is unreachable or local.
@@ -101,9 +99,7 @@ Result<std::vector<Route>> list_routes(NetlinkSocket& socket) {
         const auto destination = attributes.address(RTA_DST);  // absent for a default route
         if (destination && is_on_every_link(*destination)) return;
         const bool one_host = route->rtm_dst_len == (v4 ? 32 : 128);
-        for_each_hop(attributes, [&](unsigned device, bool gateway) {
-          routes.push_back({device, gateway, one_host});
-        });
+        for_each_hop(attributes, [&](unsigned device, bool gateway) { routes.push_back({device, gateway, one_host}); });
       });
   ZQ_RETURN_IF_ERROR(answer.status("cannot list routes"));
   return routes;
@@ -135,8 +131,7 @@ Result<std::vector<IpPrefix>> list_local_networks(NetlinkSocket& socket) {
   return std::vector<IpPrefix>(networks.begin(), networks.end());
 }
 
-Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address,
-                                     const WaySearch& search) {
+Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address, const WaySearch& search) {
   std::set<unsigned> devices;
   ZQ_RETURN_IF_ERROR(look_up(socket, address, search, [&](const RouteAttributes& route) {
     for_each_hop(route, [&](unsigned device, bool /*gateway*/) { devices.insert(device); });
@@ -152,8 +147,7 @@ Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address) 
   return hops == std::set<bool>{true};
 }
 
-Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links,
-                                 const IpAddress& address) {
+Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links, const IpAddress& address) {
   std::string text = "none";
   ZQ_RETURN_IF_ERROR(look_up(socket, address, {}, [&](const RouteAttributes& route) {
     std::vector<std::string> devices;
@@ -167,8 +161,8 @@ Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>&
   return text;
 }
 
-Result<Ways> list_ways(NetlinkSocket& socket, const std::vector<Link>& links,
-                       const std::set<IpAddress>& addresses, const std::vector<IpAddress>& own) {
+Result<Ways> list_ways(NetlinkSocket& socket, const std::vector<Link>& links, const std::set<IpAddress>& addresses,
+                       const std::vector<IpAddress>& own) {
   Ways ways;
   for (const IpAddress& address : addresses) {
     ZQ_TRY(auto found, find_ways(socket, address));

@@ -33,21 +33,18 @@ struct WaySearch {
 };
 // Returns the devices that the kernel would use to reach an address: several for a multipath route, and none if the
 // address is unreachable or local.
-Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address,
-                                     const WaySearch& search = {});
+Result<std::set<unsigned>> find_ways(NetlinkSocket& socket, const IpAddress& address, const WaySearch& search = {});
 
 // Returns whether there is a route to the address and all of its next hops are gateways.
 Result<bool> is_behind_gateway(NetlinkSocket& socket, const IpAddress& address);
 
 // Describes the default-VRF route to the address: "eth0 via 10.0.0.1", "eth0+eth1" for a multipath route, or "none".
-Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links,
-                                 const IpAddress& address);
+Result<std::string> describe_way(NetlinkSocket& socket, const std::vector<Link>& links, const IpAddress& address);
 
 // list_ways() maps each outgoing device to the addresses that it leads to. It tries the VRFs for an address that has no
 // other route, and includes the routes for packets from each of the node's `own` addresses.
 using Ways = std::map<unsigned, std::set<IpAddress>>;
-Result<Ways> list_ways(NetlinkSocket& socket, const std::vector<Link>& links,
-                       const std::set<IpAddress>& addresses,
+Result<Ways> list_ways(NetlinkSocket& socket, const std::vector<Link>& links, const std::set<IpAddress>& addresses,
                        const std::vector<IpAddress>& own = {});
 
 }  // namespace zq

@@ -18,13 +18,9 @@ constexpr std::uint32_t kTcxEgress = 47;
 constexpr std::uint32_t kBefore = 1U << 3;  // BPF_F_BEFORE; without a target it means first
 constexpr std::uint32_t kMaxPrograms = 64;  // the kernel's own limit per hook
 
-std::uint32_t attach_type(Direction direction) {
-  return direction == Direction::kEgress ? kTcxEgress : kTcxIngress;
-}
+std::uint32_t attach_type(Direction direction) { return direction == Direction::kEgress ? kTcxEgress : kTcxIngress; }
 
-long call_bpf(int command, bpf_attr& attributes) {
-  return ::syscall(SYS_bpf, command, &attributes, sizeof attributes);
-}
+long call_bpf(int command, bpf_attr& attributes) { return ::syscall(SYS_bpf, command, &attributes, sizeof attributes); }
 
 // Lists the programs on a hook. Returns 0 or an errno, which is EINVAL on a kernel without tcx.
 int query(unsigned index, Direction direction, std::vector<std::uint32_t>& programs) {

@@ -25,8 +25,7 @@ template <class Value>
 Value as(nlattr* attribute) {
   Value value{};
   if (attribute != nullptr) {
-    std::memcpy(&value, nla_data(attribute),
-                std::min(sizeof value, static_cast<std::size_t>(nla_len(attribute))));
+    std::memcpy(&value, nla_data(attribute), std::min(sizeof value, static_cast<std::size_t>(nla_len(attribute))));
   }
   return value;
 }
@@ -49,8 +48,8 @@ TcCounts decode_counts(nlattr* nest) {
   return counts;
 }
 
-Result<std::vector<TcObject>> list(NetlinkSocket& socket, int request, int reply,
-                                   const tcmsg& header, const char* what) {
+Result<std::vector<TcObject>> list(NetlinkSocket& socket, int request, int reply, const tcmsg& header,
+                                   const char* what) {
   NetlinkMessage message(request, 0);
   message.header(header);
   std::vector<TcObject> objects;
@@ -69,8 +68,8 @@ tcmsg place_of(const OwnFilter& filter, unsigned index, std::uint32_t parent) {
 }
 
 // Adds a filter that runs a BPF program. `flags` are TCA_BPF_FLAG_*.
-NetlinkAnswer put_filter(NetlinkSocket& socket, const OwnFilter& filter, unsigned index,
-                         std::uint32_t parent, int program_fd, std::uint32_t flags) {
+NetlinkAnswer put_filter(NetlinkSocket& socket, const OwnFilter& filter, unsigned index, std::uint32_t parent,
+                         int program_fd, std::uint32_t flags) {
   NetlinkMessage message(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL);
   message.header(place_of(filter, index, parent))
       .put_string(TCA_KIND, "bpf")
@@ -111,13 +110,10 @@ TcObject decode_tc_object(const nlmsghdr* header) {
 
 std::uint32_t hook_parent(Direction direction) {
   return TC_H_MAKE(TC_H_CLSACT,
-                   static_cast<std::uint32_t>(direction == Direction::kEgress ? TC_H_MIN_EGRESS
-                                                                              : TC_H_MIN_INGRESS));
+                   static_cast<std::uint32_t>(direction == Direction::kEgress ? TC_H_MIN_EGRESS : TC_H_MIN_INGRESS));
 }
 
-std::string to_string(const Hook& hook) {
-  return fmt::format("{} {}", hook.uplink.device, to_string(hook.direction));
-}
+std::string to_string(const Hook& hook) { return fmt::format("{} {}", hook.uplink.device, to_string(hook.direction)); }
 
 std::vector<Hook> hooks_of(const std::vector<Uplink>& uplinks) {
   std::vector<Hook> hooks;
@@ -151,19 +147,15 @@ bool OwnFilter::is(const TcObject& filter) const {
   return bpf && bpf->name == name;
 }
 
-bool is_own_filter(const TcObject& filter) {
-  return kGateFilter.is(filter) || kClassFilter.is(filter);
-}
+bool is_own_filter(const TcObject& filter) { return kGateFilter.is(filter) || kClassFilter.is(filter); }
 
 const TcObject* find_filter(const std::vector<TcObject>& filters, const OwnFilter& wanted) {
-  const auto found =
-      std::ranges::find_if(filters, [&](const TcObject& filter) { return wanted.is(filter); });
+  const auto found = std::ranges::find_if(filters, [&](const TcObject& filter) { return wanted.is(filter); });
   return found == filters.end() ? nullptr : &*found;
 }
 
 std::string describe_filter(const TcObject& filter) {
-  std::string text =
-      fmt::format("filter pref {} {} handle {:#x}", filter.priority(), filter.kind, filter.handle);
+  std::string text = fmt::format("filter pref {} {} handle {:#x}", filter.priority(), filter.kind, filter.handle);
   if (const auto bpf = as_bpf_filter(filter); bpf && !bpf->name.empty()) {
     text += fmt::format(" '{}'", bpf->name);
   }
@@ -182,13 +174,10 @@ Result<std::vector<TcObject>> list_classes(NetlinkSocket& socket, unsigned index
   return list(socket, RTM_GETTCLASS, RTM_NEWTCLASS, tc_header(index), "cannot list classes");
 }
 
-Result<std::vector<TcObject>> list_filters(NetlinkSocket& socket, unsigned index,
-                                           std::uint32_t parent) {
-  ZQ_TRY(auto filters, list(socket, RTM_GETTFILTER, RTM_NEWTFILTER, tc_header(index, parent),
-                            "cannot list filters"));
+Result<std::vector<TcObject>> list_filters(NetlinkSocket& socket, unsigned index, std::uint32_t parent) {
+  ZQ_TRY(auto filters, list(socket, RTM_GETTFILTER, RTM_NEWTFILTER, tc_header(index, parent), "cannot list filters"));
   // The kernel also lists each priority's head, which has no handle and no options.
-  std::erase_if(
-      filters, [](const TcObject& filter) { return filter.handle == 0 && filter.options.empty(); });
+  std::erase_if(filters, [](const TcObject& filter) { return filter.handle == 0 && filter.options.empty(); });
   return filters;
 }
 
@@ -206,8 +195,7 @@ Result<std::string> ingress_qdisc(NetlinkSocket& socket, unsigned index) {
 
 Result<bool> add_clsact(NetlinkSocket& socket, const Uplink& uplink) {
   NetlinkMessage message(RTM_NEWQDISC, NLM_F_CREATE | NLM_F_EXCL);
-  message.header(tc_header(uplink.index, TC_H_CLSACT, kClsactHandle))
-      .put_string(TCA_KIND, "clsact");
+  message.header(tc_header(uplink.index, TC_H_CLSACT, kClsactHandle)).put_string(TCA_KIND, "clsact");
   const NetlinkAnswer answer = socket.request(message);
   if (answer.error == EEXIST) return false;
   ZQ_RETURN_IF_ERROR(answer.status("cannot add clsact to " + uplink.device));
@@ -222,8 +210,7 @@ Result<bool> remove_clsact_if_empty(NetlinkSocket& socket, const Uplink& uplink)
     if (!filters.empty()) return false;
   }
   NetlinkMessage message(RTM_DELQDISC, 0);
-  message.header(tc_header(uplink.index, TC_H_CLSACT, kClsactHandle))
-      .put_string(TCA_KIND, "clsact");
+  message.header(tc_header(uplink.index, TC_H_CLSACT, kClsactHandle)).put_string(TCA_KIND, "clsact");
   return socket.request(message).removed("cannot remove clsact from " + uplink.device);
 }
 
@@ -242,10 +229,8 @@ Result<bool> remove_filter(NetlinkSocket& socket, const Hook& hook, const OwnFil
   ZQ_TRY(const auto filters, list_filters(socket, hook));
   if (find_filter(filters, filter) == nullptr) return false;
   NetlinkMessage message(RTM_DELTFILTER, 0);
-  message.header(place_of(filter, hook.uplink.index, hook_parent(hook.direction)))
-      .put_string(TCA_KIND, "bpf");
-  return socket.request(message).removed(
-      fmt::format("cannot remove {} from {}", filter.description, to_string(hook)));
+  message.header(place_of(filter, hook.uplink.index, hook_parent(hook.direction))).put_string(TCA_KIND, "bpf");
+  return socket.request(message).removed(fmt::format("cannot remove {} from {}", filter.description, to_string(hook)));
 }
 
 }  // namespace zq

@@ -65,8 +65,7 @@ inline constexpr OwnFilter kGateFilter{"the gate", "zonequake_gate", 0x7a71, 1};
 inline constexpr OwnFilter kClassFilter{"the class filter", "zonequake_class", 0x7a73, 1};
 [[nodiscard]] bool is_own_filter(const TcObject& filter);
 // Returns the wanted filter, or nullptr if it is not in the list.
-[[nodiscard]] const TcObject* find_filter(const std::vector<TcObject>& filters,
-                                          const OwnFilter& wanted);
+[[nodiscard]] const TcObject* find_filter(const std::vector<TcObject>& filters, const OwnFilter& wanted);
 
 // Returns a description such as "filter pref 1 bpf handle 0x1 'NAME'".
 [[nodiscard]] std::string describe_filter(const TcObject& filter);
@@ -90,8 +89,7 @@ Result<std::vector<TcObject>> list_qdiscs(NetlinkSocket& socket);
 // Lists the classes of a device, or none if the device does not exist.
 Result<std::vector<TcObject>> list_classes(NetlinkSocket& socket, unsigned index);
 // Lists the filters in execution order, or none if the device or the parent does not exist.
-Result<std::vector<TcObject>> list_filters(NetlinkSocket& socket, unsigned index,
-                                           std::uint32_t parent);
+Result<std::vector<TcObject>> list_filters(NetlinkSocket& socket, unsigned index, std::uint32_t parent);
 Result<std::vector<TcObject>> list_filters(NetlinkSocket& socket, const Hook& hook);
 
 // Returns the kind of the device's ingress or clsact qdisc, or "" if it has neither.

@@ -34,8 +34,7 @@ Result<int> find_family(NetlinkSocket& socket) {
 // An endpoint is a sockaddr_in or a sockaddr_in6.
 std::optional<IpAddress> decode_endpoint(const std::vector<std::uint8_t>& bytes) {
   const bool v6 = bytes.size() >= sizeof(sockaddr_in6);
-  const std::size_t start =
-      v6 ? offsetof(sockaddr_in6, sin6_addr) : offsetof(sockaddr_in, sin_addr);
+  const std::size_t start = v6 ? offsetof(sockaddr_in6, sin6_addr) : offsetof(sockaddr_in, sin_addr);
   const std::size_t size = v6 ? sizeof(in6_addr) : sizeof(in_addr);
   if (bytes.size() < start + size) return std::nullopt;
   return decode_address({bytes.data() + start, size});
@@ -49,8 +48,7 @@ void decode_allowed(nlattr* list, WireguardPeer& peer) {
     const auto address = attributes.address(WGALLOWEDIP_A_IPADDR);
     nlattr* length = attributes[WGALLOWEDIP_A_CIDR_MASK];
     if (!address || length == nullptr) continue;
-    const auto prefix =
-        IpPrefix::parse(fmt::format("{}/{}", address->to_string(), nla_get_u8(length)));
+    const auto prefix = IpPrefix::parse(fmt::format("{}/{}", address->to_string(), nla_get_u8(length)));
     if (prefix) peer.allowed.push_back(*prefix);
   }
 }
@@ -76,8 +74,7 @@ Result<std::vector<WireguardPeer>> list_wireguard_peers(unsigned device) {
         nla_for_each_nested(one, list, left) {
           const auto fields = Attributes<WGPEER_A_MAX + 1>::nested(one);
           WireguardPeer& peer = peers[fields.bytes(WGPEER_A_PUBLIC_KEY)];
-          if (const auto end = decode_endpoint(fields.bytes(WGPEER_A_ENDPOINT)))
-            peer.endpoint = end;
+          if (const auto end = decode_endpoint(fields.bytes(WGPEER_A_ENDPOINT))) peer.endpoint = end;
           if (nlattr* allowed = fields[WGPEER_A_ALLOWEDIPS]; allowed != nullptr) {
             decode_allowed(allowed, peer);
           }

@@ -20,7 +20,7 @@ struct WireguardPeer {
 Result<std::vector<WireguardPeer>> list_wireguard_peers(unsigned device);
 
 // Maps each inner address to the endpoint of its peer. Omits addresses that have no peer or no endpoint yet.
-[[nodiscard]] std::map<IpAddress, IpAddress> find_outer_ends(
-    const std::vector<WireguardPeer>& peers, const std::set<IpAddress>& inner);
+[[nodiscard]] std::map<IpAddress, IpAddress> find_outer_ends(const std::vector<WireguardPeer>& peers,
+                                                             const std::set<IpAddress>& inner);
 
 }  // namespace zq

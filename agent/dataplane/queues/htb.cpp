@@ -40,13 +40,12 @@ tc_ratespec rate_spec(std::uint64_t bytes_per_second) {
   tc_ratespec spec{};
   // With TC_LINKLAYER_UNAWARE the kernel would require a rate table instead of computing times from the rate.
   spec.linklayer = TC_LINKLAYER_ETHERNET;
-  spec.rate = static_cast<std::uint32_t>(
-      std::min<std::uint64_t>(bytes_per_second, std::numeric_limits<std::uint32_t>::max()));
+  spec.rate =
+      static_cast<std::uint32_t>(std::min<std::uint64_t>(bytes_per_second, std::numeric_limits<std::uint32_t>::max()));
   return spec;
 }
 
-NetlinkAnswer add_class(NetlinkSocket& socket, unsigned index, std::uint32_t handle,
-                        const ShaperNumbers& numbers) {
+NetlinkAnswer add_class(NetlinkSocket& socket, unsigned index, std::uint32_t handle, const ShaperNumbers& numbers) {
   const std::uint64_t rate = numbers.rate_bytes_per_second;
   tc_htb_opt options{};
   options.rate = rate_spec(rate);
@@ -69,15 +68,12 @@ NetlinkAnswer add_splitter(NetlinkSocket& socket, unsigned index, const QueueQdi
   options.rate = rate_spec(kNoRate);
   return add_qdisc(socket, index, qdisc, [&](NetlinkMessage& message) {
     message.nest(TCA_OPTIONS, [&](NetlinkMessage& nest) {
-      nest.put(TCA_TBF_PARMS, options)
-          .put(TCA_TBF_RATE64, kNoRate)
-          .put(TCA_TBF_BURST, largest_frame);
+      nest.put(TCA_TBF_PARMS, options).put(TCA_TBF_RATE64, kNoRate).put(TCA_TBF_BURST, largest_frame);
     });
   });
 }
 
-NetlinkAnswer add_fifo(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc,
-                       std::uint32_t bytes) {
+NetlinkAnswer add_fifo(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc, std::uint32_t bytes) {
   return add_qdisc(socket, index, qdisc,
                    [&](NetlinkMessage& message) { message.put(TCA_OPTIONS, tc_fifo_qopt{bytes}); });
 }
@@ -130,16 +126,15 @@ std::vector<QueueQdisc> queue_qdiscs(std::uint16_t id, const ShaperNumbers& numb
   return qdiscs;
 }
 
-Status add_queue(NetlinkSocket& socket, unsigned index, std::uint16_t id,
-                 const Impairment& impairment, const ShaperNumbers& numbers,
-                 std::uint32_t largest_frame) {
+Status add_queue(NetlinkSocket& socket, unsigned index, std::uint16_t id, const Impairment& impairment,
+                 const ShaperNumbers& numbers, std::uint32_t largest_frame) {
   const ShaperNumbers unlimited = shaper_numbers({});
   for (const std::uint32_t handle : queue_classes(id, numbers)) {
     const bool timed = (handle & ZQ_TIMED_CLASS) != 0;
     const ShaperNumbers& of_class = timed ? unlimited : numbers;
-    ZQ_RETURN_IF_ERROR(add_class(socket, index, handle, of_class)
-                 .status(fmt::format("cannot add an HTB class of {} bytes/s",
-                                     of_class.rate_bytes_per_second)));
+    ZQ_RETURN_IF_ERROR(
+        add_class(socket, index, handle, of_class)
+            .status(fmt::format("cannot add an HTB class of {} bytes/s", of_class.rate_bytes_per_second)));
   }
   for (const QueueQdisc& qdisc : queue_qdiscs(id, numbers)) {
     NetlinkAnswer answer;

@@ -28,15 +28,13 @@ struct QueueQdisc {
 };
 [[nodiscard]] std::uint32_t class_handle(std::uint16_t id);
 // Returns the class handles of a queue, in the order in which packets pass them.
-[[nodiscard]] std::vector<std::uint32_t> queue_classes(std::uint16_t id,
-                                                       const ShaperNumbers& numbers);
+[[nodiscard]] std::vector<std::uint32_t> queue_classes(std::uint16_t id, const ShaperNumbers& numbers);
 [[nodiscard]] std::vector<QueueQdisc> queue_qdiscs(std::uint16_t id, const ShaperNumbers& numbers);
 
 // Adds the classes and qdiscs of a queue. `largest_frame` is the size in bytes, with headers, of the largest frame that
 // is not an offloaded unit.
-Status add_queue(NetlinkSocket& socket, unsigned index, std::uint16_t id,
-                 const Impairment& impairment, const ShaperNumbers& numbers,
-                 std::uint32_t largest_frame);
+Status add_queue(NetlinkSocket& socket, unsigned index, std::uint16_t id, const Impairment& impairment,
+                 const ShaperNumbers& numbers, std::uint32_t largest_frame);
 
 // Adds a qdisc that must not exist yet. `fill` writes TCA_OPTIONS.
 NetlinkAnswer add_qdisc(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc,

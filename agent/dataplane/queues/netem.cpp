@@ -14,12 +14,11 @@ Nanos longest_hold(const Impairment& impairment) {
   const std::vector<std::int16_t>& table = delay_table(impairment);
   if (table.empty()) return impairment.delay + impairment.jitter;
   const double largest = *std::ranges::max_element(table);
-  return impairment.delay +
-         from_seconds(to_seconds(impairment.jitter) * std::max(largest, 0.0) / 8192);
+  return impairment.delay + from_seconds(to_seconds(impairment.jitter) * std::max(largest, 0.0) / 8192);
 }
 
-NetlinkAnswer add_netem(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc,
-                        const Impairment& impairment, const ShaperNumbers& numbers) {
+NetlinkAnswer add_netem(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc, const Impairment& impairment,
+                        const ShaperNumbers& numbers) {
   const Nanos delay = numbers.fq ? Nanos{0} : impairment.delay;
   const Nanos jitter = numbers.fq ? Nanos{0} : impairment.jitter;
   tc_netem_qopt options{};
@@ -34,8 +33,7 @@ NetlinkAnswer add_netem(NetlinkSocket& socket, unsigned index, const QueueQdisc&
           .put(TCA_NETEM_LATENCY64, std::int64_t{delay.count()})
           .put(TCA_NETEM_JITTER64, std::int64_t{jitter.count()});
       if (jitter > Nanos{0} && impairment.delay_correlation > 0) {
-        nest.put(TCA_NETEM_CORR,
-                 tc_netem_corr{random_threshold(impairment.delay_correlation), 0, 0});
+        nest.put(TCA_NETEM_CORR, tc_netem_corr{random_threshold(impairment.delay_correlation), 0, 0});
       }
       if (impairment.reorder > 0) {
         nest.put(TCA_NETEM_REORDER, tc_netem_reorder{random_threshold(impairment.reorder), 0});
@@ -51,8 +49,7 @@ NetlinkAnswer add_netem(NetlinkSocket& socket, unsigned index, const QueueQdisc&
   });
 }
 
-NetlinkAnswer add_fq(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc,
-                     const ShaperNumbers& numbers) {
+NetlinkAnswer add_fq(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc, const ShaperNumbers& numbers) {
   // fq drops packets whose departure time is more than `horizon` away. It is generous because a packet may have to wait
   // behind those of an earlier fault with a longer delay.
   constexpr std::chrono::microseconds horizon = std::chrono::minutes(10);

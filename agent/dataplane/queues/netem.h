@@ -18,11 +18,10 @@ inline constexpr Nanos kMaxNetemJitter = Nanos(0x7fffffff);
 [[nodiscard]] Nanos longest_hold(const Impairment& impairment);
 
 // Adds netem for corruption and reordering, and for delay unless fq does it. Our BPF filter does loss and duplication.
-NetlinkAnswer add_netem(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc,
-                        const Impairment& impairment, const ShaperNumbers& numbers);
+NetlinkAnswer add_netem(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc, const Impairment& impairment,
+                        const ShaperNumbers& numbers);
 
 // Adds an fq qdisc that only holds each packet until the departure time set by the class filter (gate_jitter.h).
-NetlinkAnswer add_fq(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc,
-                     const ShaperNumbers& numbers);
+NetlinkAnswer add_fq(NetlinkSocket& socket, unsigned index, const QueueQdisc& qdisc, const ShaperNumbers& numbers);
 
 }  // namespace zq

@@ -43,15 +43,13 @@ void fill_values(const Impairment& impairment, zq_jitter& jitter) {
   std::ranges::sort(table);
   for (std::size_t i = 0; i < ZQ_JITTER_VALUES; ++i) {
     const double rank = (static_cast<double>(i) + 0.5) / ZQ_JITTER_VALUES;
-    jitter.value[i] =
-        table.empty() ? static_cast<std::int16_t>(std::lround((2 * rank - 1) * 8192))
-                      : table[static_cast<std::size_t>(rank * static_cast<double>(table.size()))];
+    jitter.value[i] = table.empty() ? static_cast<std::int16_t>(std::lround((2 * rank - 1) * 8192))
+                                    : table[static_cast<std::size_t>(rank * static_cast<double>(table.size()))];
   }
 }
 
 // Writes a new queue's jitter settings to the gate's map, or removes the stale entry of an earlier queue.
-Status write_jitter(int map_fd, const ShapingDevice& shaping_device,
-                    const ShapingDevice::Queue& queue) {
+Status write_jitter(int map_fd, const ShapingDevice& shaping_device, const ShapingDevice::Queue& queue) {
   const std::uint32_t id = queue.queue.id;
   if (!queue.numbers.fq) return remove_from_map(map_fd, "zq_jitters", &id);
   const Impairment& impairment = queue.queue.impairment;
@@ -68,21 +66,21 @@ Status write_jitter(int map_fd, const ShapingDevice& shaping_device,
 // Returns the shaping device that currently receives the packets of a direction, or nullptr.
 template <class ShapingDevices>
 auto* find_shaping_device(ShapingDevices& shaping_devices, Direction direction) {
-  const auto found = std::find_if(
-      shaping_devices.rbegin(), shaping_devices.rend(),
-      [&](const ShapingDevice& shaping_device) { return shaping_device.direction == direction; });
+  const auto found =
+      std::find_if(shaping_devices.rbegin(), shaping_devices.rend(),
+                   [&](const ShapingDevice& shaping_device) { return shaping_device.direction == direction; });
   return found == shaping_devices.rend() ? nullptr : &*found;
 }
 
 }  // namespace
 
 std::uint64_t quarter_of_memory() {
-  return static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-         static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) / 4;
+  return static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE)) /
+         4;
 }
 
-Shaper::Shaper(NetlinkSocket socket, UniqueFd netns, std::vector<Uplink> uplinks,
-               const ShaperPrograms& programs, std::uint64_t most_memory)
+Shaper::Shaper(NetlinkSocket socket, UniqueFd netns, std::vector<Uplink> uplinks, const ShaperPrograms& programs,
+               std::uint64_t most_memory)
     : socket_(std::move(socket)),
       netns_(std::move(netns)),
       uplinks_(std::move(uplinks)),
@@ -108,8 +106,7 @@ Status Shaper::check_possible(const QueueClass& queue) const {
     return fail(ErrorCode::kInput, "invalid queue id {}: expected 1 to {}", queue.id, kMaxQueues);
   }
   if (!impairment.queues()) {
-    return fail(ErrorCode::kInput, "queue {} has an impairment that needs no queue: {}", queue.id,
-                describe(queue));
+    return fail(ErrorCode::kInput, "queue {} has an impairment that needs no queue: {}", queue.id, describe(queue));
   }
   if (!support_->htb.empty()) return refuse("HTB is not in this kernel (" + support_->htb + ")");
   const bool egress = queue.direction == Direction::kEgress;
@@ -119,14 +116,12 @@ Status Shaper::check_possible(const QueueClass& queue) const {
                   support_->shaping_device + ")");
   }
   if (!egress && !odd_uplink_.empty()) {
-    return refuse(fmt::format(
-        "{} is not an Ethernet device, so its incoming packets cannot be queued", odd_uplink_));
+    return refuse(fmt::format("{} is not an Ethernet device, so its incoming packets cannot be queued", odd_uplink_));
   }
   if (!needs_netem(impairment)) return {};
   if (!support_->netem.empty()) {
     const std::string& missing = support_->netem;
-    if (!egress)
-      return refuse(missing + ", and the user-space fallback delays only outgoing packets");
+    if (!egress) return refuse(missing + ", and the user-space fallback delays only outgoing packets");
     std::string_view key;
     for_each_field([&](const auto& field) {
       if (field.means == Means::kNetem && field.set_in(impairment)) key = field.key;
@@ -134,8 +129,7 @@ Status Shaper::check_possible(const QueueClass& queue) const {
     return key.empty() ? Status{} : refuse(fmt::format("{}, and '{}' needs it", missing, key));
   }
   if (impairment.jitter > kMaxNetemJitter && impairment.reorder > 0) {
-    return refuse(
-        fmt::format("sch_netem supports at most {} of jitter", format_duration(kMaxNetemJitter)));
+    return refuse(fmt::format("sch_netem supports at most {} of jitter", format_duration(kMaxNetemJitter)));
   }
   if (impairment.uses(Means::kNetem) && !support_->netem_extras.empty()) {
     return refuse("this kernel's netem cannot corrupt or reorder (" + support_->netem_extras + ")");
@@ -150,8 +144,7 @@ Status Shaper::prepare(const std::vector<QueueClass>& classes) {
     if (earlier == known_.end()) {
       fresh.push_back(queue);
     } else if (!same(*earlier, queue)) {
-      return fail(ErrorCode::kInternal,
-                  "queue {} was created for {} and cannot become a queue for {}", queue.id,
+      return fail(ErrorCode::kInternal, "queue {} was created for {} and cannot become a queue for {}", queue.id,
                   describe(*earlier), describe(queue));
     }
   }
@@ -170,9 +163,8 @@ Status Shaper::prepare(const std::vector<QueueClass>& classes) {
 }
 
 Status Shaper::add_uplink(const Uplink& uplink) {
-  if (std::ranges::any_of(shaping_devices_, [](const ShapingDevice& shaping_device) {
-        return shaping_device.line != nullptr;
-      })) {
+  if (std::ranges::any_of(shaping_devices_,
+                          [](const ShapingDevice& shaping_device) { return shaping_device.line != nullptr; })) {
     return fail(ErrorCode::kRefused,
                 "cannot delay packets on {}: the device appeared after the user-space delay queue "
                 "had started",
@@ -196,9 +188,8 @@ Status Shaper::inspect_uplinks() {
 }
 
 Status Shaper::prepare_direction(Direction direction, const std::vector<QueueClass>& fresh) {
-  const bool with_line = !support_->netem.empty() && std::ranges::any_of(fresh, [](const auto& of) {
-    return needs_netem(of.impairment);
-  });
+  const bool with_line =
+      !support_->netem.empty() && std::ranges::any_of(fresh, [](const auto& of) { return needs_netem(of.impairment); });
   ShapingDevice* shaping_device = find_shaping_device(shaping_devices_, direction);
   const bool new_shaping_device = shaping_device == nullptr || (with_line && !shaping_device->line);
   if (new_shaping_device) {
@@ -206,8 +197,7 @@ Status Shaper::prepare_direction(Direction direction, const std::vector<QueueCla
     // The new shaping device takes over all traffic of its direction, so recreate the existing queues on it.
     std::vector<QueueClass> earlier;
     if (shaping_device != nullptr) {
-      for (const ShapingDevice::Queue& queue : shaping_device->queues)
-        earlier.push_back(queue.queue);
+      for (const ShapingDevice::Queue& queue : shaping_device->queues) earlier.push_back(queue.queue);
     }
     shaping_device = &shaping_devices_.emplace_back(std::move(made));
     ZQ_RETURN_IF_ERROR(add_queues(*shaping_device, earlier));
@@ -216,17 +206,14 @@ Status Shaper::prepare_direction(Direction direction, const std::vector<QueueCla
   known_.insert(known_.end(), fresh.begin(), fresh.end());
   ZQ_TRY(shaping_device->made, tree_of(socket_, *shaping_device));
   if (!new_shaping_device) return {};
-  return send_to(direction, shaping_device->line ? shaping_device->index | ZQ_IS_DELAY_LINE
-                                                 : shaping_device->index);
+  return send_to(direction, shaping_device->line ? shaping_device->index | ZQ_IS_DELAY_LINE : shaping_device->index);
 }
 
 Status Shaper::send_to(Direction direction, std::uint32_t shaping_device) const {
   const auto key = static_cast<std::uint32_t>(direction);
-  if (bpf_map_update_elem(programs_.shaping_devices_map_fd, &key, &shaping_device, BPF_ANY) == 0)
-    return {};
+  if (bpf_map_update_elem(programs_.shaping_devices_map_fd, &key, &shaping_device, BPF_ANY) == 0) return {};
   return fail_errno(
-      errno,
-      "cannot register the shaping device (the virtual interface that queues packets) with the packet filter");
+      errno, "cannot register the shaping device (the virtual interface that queues packets) with the packet filter");
 }
 
 Status Shaper::make_exit() {
@@ -256,8 +243,7 @@ Result<ShapingDevice> Shaper::make_shaping_device(Direction direction, bool with
   };
   if (auto built = build(); !built) {
     (void)remove_shaping_device(shaping_device);
-    return tl::unexpected<Error>(
-        std::move(built).error().with_context("device " + shaping_device.device));
+    return tl::unexpected<Error>(std::move(built).error().with_context("device " + shaping_device.device));
   }
   return shaping_device;
 }
@@ -285,8 +271,8 @@ Status Shaper::add_queues(ShapingDevice& shaping_device, const std::vector<Queue
       made.in_tree = queue.impairment.rate_bps > 0;
     }
     if (made.in_tree) {
-      if (auto added = add_queue(socket_, shaping_device.index, queue.id, queue.impairment,
-                                 made.numbers, largest_frame_);
+      if (auto added =
+              add_queue(socket_, shaping_device.index, queue.id, queue.impairment, made.numbers, largest_frame_);
           !added) {
         return tl::unexpected<Error>(std::move(added).error().with_context(
             fmt::format("{}, queue {} ({})", shaping_device.device, queue.id, describe(queue))));
@@ -321,16 +307,14 @@ Result<std::vector<std::string>> Shaper::violations() const {
   std::vector<std::string> found;
   std::uint64_t memory = 0;
   for (const ShapingDevice& shaping_device : shaping_devices_) {
-    ZQ_TRY(const auto of_shaping_device,
-           shaping_device_violations(socket_, shaping_device, programs_.class_fd));
+    ZQ_TRY(const auto of_shaping_device, shaping_device_violations(socket_, shaping_device, programs_.class_fd));
     found.insert(found.end(), of_shaping_device.begin(), of_shaping_device.end());
     ZQ_TRY(const std::uint64_t taken, shaping_device_memory(socket_, shaping_device.index));
     memory += taken;
   }
   if (memory > most_memory_) {
-    found.push_back(
-        fmt::format("queued packets use {} MiB of this node's memory; the limit is {} MiB",
-                    memory >> 20, most_memory_ >> 20));
+    found.push_back(fmt::format("queued packets use {} MiB of this node's memory; the limit is {} MiB", memory >> 20,
+                                most_memory_ >> 20));
   }
   if (exit_) {
     ZQ_TRY(const auto of_exit, exit_->violations(socket_));
@@ -373,8 +357,7 @@ Status Shaper::remove(Nanos time_limit) {
   const auto note = [&](const auto& result) {
     if (!result) errors += (errors.empty() ? "" : "; ") + result.error().message;
   };
-  for (const ShapingDevice& shaping_device : shaping_devices_)
-    note(send_to(shaping_device.direction, 0));
+  for (const ShapingDevice& shaping_device : shaping_devices_) note(send_to(shaping_device.direction, 0));
   note(wait_until_empty(time_limit));
   if (auto now = states(); now) {
     last_states_ = std::move(*now);
@@ -384,8 +367,7 @@ Status Shaper::remove(Nanos time_limit) {
   } else {
     note(now);
   }
-  for (ShapingDevice& shaping_device : shaping_devices_)
-    note(remove_shaping_device(shaping_device));
+  for (ShapingDevice& shaping_device : shaping_devices_) note(remove_shaping_device(shaping_device));
   if (!errors.empty()) return fail(ErrorCode::kKernel, "cannot remove the queues: {}", errors);
   shaping_devices_.clear();
   exit_.reset();

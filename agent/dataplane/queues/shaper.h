@@ -86,8 +86,8 @@ class Shaper {
   Status remove(Nanos time_limit);
 
  private:
-  Shaper(NetlinkSocket socket, UniqueFd netns, std::vector<Uplink> uplinks,
-         const ShaperPrograms& programs, std::uint64_t most_memory);
+  Shaper(NetlinkSocket socket, UniqueFd netns, std::vector<Uplink> uplinks, const ShaperPrograms& programs,
+         std::uint64_t most_memory);
   [[nodiscard]] Status check_possible(const QueueClass& queue) const;
   Status prepare_direction(Direction direction, const std::vector<QueueClass>& fresh);
   Result<ShapingDevice> make_shaping_device(Direction direction, bool with_line);

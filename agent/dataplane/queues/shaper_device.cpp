@@ -79,14 +79,11 @@ void add_drops(const ShapingDevice::Queue& queue, const Counts& counts, QueueSta
 }
 
 // Returns a line of tree_of() without its options, such as "qdisc zq-egress netem handle 2001:0 parent 7a71:1".
-std::string without_options(const std::string& line) {
-  return line.substr(0, line.find(" options"));
-}
+std::string without_options(const std::string& line) { return line.substr(0, line.find(" options")); }
 
 }  // namespace
 
-Result<std::vector<std::string>> tree_of(NetlinkSocket& socket,
-                                         const ShapingDevice& shaping_device) {
+Result<std::vector<std::string>> tree_of(NetlinkSocket& socket, const ShapingDevice& shaping_device) {
   ZQ_TRY(const auto qdiscs, list_qdiscs(socket));
   ZQ_TRY(auto lines, queue_lines(socket, shaping_device.index, shaping_device.device, qdiscs));
   std::ranges::sort(lines);
@@ -97,8 +94,7 @@ Status add_states(NetlinkSocket& socket, const ShapingDevice& shaping_device, Qu
   ZQ_TRY(const Counts counts, count(socket, shaping_device.index));
   std::map<std::uint16_t, DelayLine::ClassCount> in_line;
   if (shaping_device.line) {
-    for (const DelayLine::ClassCount& count : shaping_device.line->class_counts())
-      in_line[count.id] = count;
+    for (const DelayLine::ClassCount& count : shaping_device.line->class_counts()) in_line[count.id] = count;
   }
   for (const ShapingDevice::Queue& queue : shaping_device.queues) {
     const std::uint16_t id = queue.queue.id;
@@ -135,28 +131,23 @@ Result<std::uint64_t> packets_inside(NetlinkSocket& socket, const ShapingDevice&
   return in_device + shaping_device.line->stats().held_packets;
 }
 
-Result<std::vector<std::string>> shaping_device_violations(NetlinkSocket& socket,
-                                                           const ShapingDevice& shaping_device,
+Result<std::vector<std::string>> shaping_device_violations(NetlinkSocket& socket, const ShapingDevice& shaping_device,
                                                            int class_fd) {
   std::vector<std::string> found;
   ZQ_TRY(const auto links, list_links(socket));
   const Link* link = find_link(links, shaping_device.index);
-  if (link == nullptr)
-    return std::vector{fmt::format("device {} went away", shaping_device.device)};
-  if ((link->flags & IFF_UP) == 0)
-    found.push_back(fmt::format("device {} is down", shaping_device.device));
+  if (link == nullptr) return std::vector{fmt::format("device {} went away", shaping_device.device)};
+  if ((link->flags & IFF_UP) == 0) found.push_back(fmt::format("device {} is down", shaping_device.device));
   ZQ_TRY(const auto now, tree_of(socket, shaping_device));
   std::vector<std::string> gone;
   std::vector<std::string> come;
   std::ranges::set_difference(shaping_device.made, now, std::back_inserter(gone));
   std::ranges::set_difference(now, shaping_device.made, std::back_inserter(come));
   for (const std::string& line : gone) {
-    found.push_back(
-        fmt::format("{}: removed or changed: {}", shaping_device.device, without_options(line)));
+    found.push_back(fmt::format("{}: removed or changed: {}", shaping_device.device, without_options(line)));
   }
   for (const std::string& line : come) {
-    found.push_back(
-        fmt::format("{}: added or changed: {}", shaping_device.device, without_options(line)));
+    found.push_back(fmt::format("{}: added or changed: {}", shaping_device.device, without_options(line)));
   }
   // The text from tree_of() omits the BPF program ids of zonequake's tc filters, so compare those separately.
   ZQ_TRY(const std::uint32_t program, program_id(class_fd));
@@ -164,8 +155,7 @@ Result<std::vector<std::string>> shaping_device_violations(NetlinkSocket& socket
   for (const TcObject& filter : filters) {
     if (is_own_filter(filter) && as_bpf_filter(filter)->program_id != program) {
       found.push_back(
-          fmt::format("{}: the tc filter that assigns packets to queues runs another program",
-                      shaping_device.device));
+          fmt::format("{}: the tc filter that assigns packets to queues runs another program", shaping_device.device));
     }
   }
   if (shaping_device.line) {
@@ -174,9 +164,9 @@ Result<std::vector<std::string>> shaping_device_violations(NetlinkSocket& socket
     const DelayLineStats stats = shaping_device.line->stats();
     if (!stats.serving) found.push_back(shaping_device.device + ": the delay line stalled");
     if (const std::uint64_t lost = stats.overflowed + stats.send_errors; lost > 0) {
-      found.push_back(fmt::format(
-          "{}: the user-space delay queue lost {} packets ({} refused by the outgoing interface)",
-          shaping_device.device, lost, stats.send_errors));
+      found.push_back(
+          fmt::format("{}: the user-space delay queue lost {} packets ({} refused by the outgoing interface)",
+                      shaping_device.device, lost, stats.send_errors));
     }
   }
   return found;

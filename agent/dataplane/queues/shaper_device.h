@@ -29,8 +29,7 @@ struct ShapingDevice {
 };
 
 // Describes each of the device's qdiscs, classes and filters in one line of text (see gate/dump.h), sorted.
-Result<std::vector<std::string>> tree_of(NetlinkSocket& socket,
-                                         const ShapingDevice& shaping_device);
+Result<std::vector<std::string>> tree_of(NetlinkSocket& socket, const ShapingDevice& shaping_device);
 
 // Adds the counters of the device's queues to `states`.
 Status add_states(NetlinkSocket& socket, const ShapingDevice& shaping_device, QueueStates& states);
@@ -39,8 +38,7 @@ Status add_states(NetlinkSocket& socket, const ShapingDevice& shaping_device, Qu
 Result<std::uint64_t> packets_inside(NetlinkSocket& socket, const ShapingDevice& shaping_device);
 
 // Returns a message for each part of the device that has been changed or does not work.
-Result<std::vector<std::string>> shaping_device_violations(NetlinkSocket& socket,
-                                                           const ShapingDevice& shaping_device,
+Result<std::vector<std::string>> shaping_device_violations(NetlinkSocket& socket, const ShapingDevice& shaping_device,
                                                            int class_fd);
 
 }  // namespace zq

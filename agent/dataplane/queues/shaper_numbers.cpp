@@ -61,8 +61,7 @@ ShaperNumbers shaper_numbers(const Impairment& impairment, bool can_split) {
   ShaperNumbers numbers;
   const Nanos longest = longest_hold(impairment);
   const bool capped = impairment.rate_bps > 0;
-  const std::uint64_t rate =
-      capped ? std::max<std::uint64_t>(impairment.rate_bps / 8, 1) : kUnlimited;
+  const std::uint64_t rate = capped ? std::max<std::uint64_t>(impairment.rate_bps / 8, 1) : kUnlimited;
   numbers.rate_bytes_per_second = rate;
   // HTB sends a GSO packet of any size as soon as its token count is not negative, then waits for the tokens to refill.
   // Large ones therefore cost no throughput and need no burst. But at 1 Mbit/s a receiver would see 64 KiB at once and
@@ -71,8 +70,7 @@ ShaperNumbers shaper_numbers(const Impairment& impairment, bool can_split) {
   numbers.split = capped && can_split && kOffloadUnit * 1000 > rate;
   // The burst is 10 ms of traffic and at least one frame. That compensates for a kernel timer that is two ticks late
   // (HZ may be 250), and is 1% of a one-second measurement.
-  numbers.burst_bytes =
-      static_cast<std::uint32_t>(std::max(kFrame, bytes_in(rate, std::chrono::milliseconds(10))));
+  numbers.burst_bytes = static_cast<std::uint32_t>(std::max(kFrame, bytes_in(rate, std::chrono::milliseconds(10))));
   // Classes have their own rates and never borrow, so the quantum affects only the order in which they send.
   numbers.quantum_bytes = kOffloadUnit;
   numbers.drain = longest;

@@ -21,9 +21,8 @@ constexpr Direction kOut = Direction::kEgress;
 // Returns the counters of the root qdisc, which include all queues below it.
 Result<TcCounts> count_root(NetlinkSocket& socket, unsigned index) {
   ZQ_TRY(const auto qdiscs, list_qdiscs(socket));
-  const auto root = std::ranges::find_if(qdiscs, [&](const TcObject& qdisc) {
-    return qdisc.index == index && qdisc.parent == TC_H_ROOT;
-  });
+  const auto root = std::ranges::find_if(
+      qdiscs, [&](const TcObject& qdisc) { return qdisc.index == index && qdisc.parent == TC_H_ROOT; });
   return root == qdiscs.end() ? TcCounts() : root->counts;
 }
 
@@ -54,24 +53,21 @@ Result<std::vector<std::string>> ShapingExit::violations(NetlinkSocket& socket) 
     attached = find_filter(filters, kGateFilter) != nullptr;
   }
   if (!attached)
-    found.push_back(fmt::format(
-        "{}: the BPF program that returns queued packets to their original interface is gone",
-        kExitDevice));
+    found.push_back(fmt::format("{}: the BPF program that returns queued packets to their original interface is gone",
+                                kExitDevice));
   return found;
 }
 
-Result<unsigned> add_shaping_device(NetlinkSocket& socket, const std::string& name,
-                                    const ShapingExit& exit) {
+Result<unsigned> add_shaping_device(NetlinkSocket& socket, const std::string& name, const ShapingExit& exit) {
   NetlinkMessage message(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
   message.header(link_header(0))
       .put_string(IFLA_IFNAME, name)
       .put(IFLA_LINK, std::uint32_t{exit.index()})
       .nest(IFLA_LINKINFO, [](NetlinkMessage& info) {
-        info.put_string(IFLA_INFO_KIND, "macvlan")
-            .nest(IFLA_INFO_DATA, [](NetlinkMessage& options) {
-              // In other modes, macvlan would deliver packets to the other macvlans of the same parent device.
-              options.put(IFLA_MACVLAN_MODE, std::uint32_t{MACVLAN_MODE_PRIVATE});
-            });
+        info.put_string(IFLA_INFO_KIND, "macvlan").nest(IFLA_INFO_DATA, [](NetlinkMessage& options) {
+          // In other modes, macvlan would deliver packets to the other macvlans of the same parent device.
+          options.put(IFLA_MACVLAN_MODE, std::uint32_t{MACVLAN_MODE_PRIVATE});
+        });
       });
   const NetlinkAnswer answer = socket.request(message);
   if (answer.error == EEXIST) {
@@ -83,8 +79,7 @@ Result<unsigned> add_shaping_device(NetlinkSocket& socket, const std::string& na
   ZQ_RETURN_IF_ERROR(answer.status("cannot add macvlan device " + name));
   ZQ_TRY(const auto links, list_links(socket));
   const auto found = std::ranges::find(links, name, &Link::name);
-  if (found == links.end())
-    return fail(ErrorCode::kKernel, "device {} disappeared right after it was created", name);
+  if (found == links.end()) return fail(ErrorCode::kKernel, "device {} disappeared right after it was created", name);
   return found->index;
 }
 
@@ -93,9 +88,8 @@ Status bring_up(NetlinkSocket& socket, unsigned index) {
   // IPv6 rejects this request, so ignore errors.
   NetlinkMessage quiet(RTM_NEWLINK, 0);
   quiet.header(link_header(index)).nest(IFLA_AF_SPEC, [](NetlinkMessage& families) {
-    families.nest(AF_INET6, [](NetlinkMessage& v6) {
-      v6.put(IFLA_INET6_ADDR_GEN_MODE, std::uint8_t{IN6_ADDR_GEN_MODE_NONE});
-    });
+    families.nest(AF_INET6,
+                  [](NetlinkMessage& v6) { v6.put(IFLA_INET6_ADDR_GEN_MODE, std::uint8_t{IN6_ADDR_GEN_MODE_NONE}); });
   });
   (void)socket.request(quiet);
   NetlinkMessage message(RTM_NEWLINK, 0);
@@ -106,8 +100,7 @@ Status bring_up(NetlinkSocket& socket, unsigned index) {
 Result<bool> remove_link(NetlinkSocket& socket, unsigned index) {
   NetlinkMessage message(RTM_DELLINK, 0);
   message.header(link_header(index));
-  return socket.request(message).removed(
-      fmt::format("cannot remove the shaping device with index {}", index));
+  return socket.request(message).removed(fmt::format("cannot remove the shaping device with index {}", index));
 }
 
 bool is_shaping_device_name(const std::string& name) {

@@ -17,7 +17,7 @@
 namespace zq {
 
 inline constexpr const char* kShapingDevice[] = {"zq-egress", "zq-ingress"};  // by Direction
-inline constexpr const char* kLineDevice = "zq-line";  // the delay line's TAP
+inline constexpr const char* kLineDevice = "zq-line";                         // the delay line's TAP
 inline constexpr const char* kExitDevice = "zq-exit";
 
 class ShapingExit {
@@ -38,8 +38,7 @@ class ShapingExit {
 };
 
 // Creates a shaping device, down and without a root qdisc, and returns its index.
-Result<unsigned> add_shaping_device(NetlinkSocket& socket, const std::string& name,
-                                    const ShapingExit& exit);
+Result<unsigned> add_shaping_device(NetlinkSocket& socket, const std::string& name, const ShapingExit& exit);
 // Brings a device up without generating an IPv6 address for it.
 Status bring_up(NetlinkSocket& socket, unsigned index);
 // Removes a device and drops its queued packets. Returns false if it did not exist.

@@ -30,9 +30,7 @@ struct Packet {
   std::uint32_t payload_size = 0;  // the original size of the payload
 };
 
-std::uint16_t read16(Bytes bytes, std::size_t at) {
-  return static_cast<std::uint16_t>(bytes[at] << 8 | bytes[at + 1]);
-}
+std::uint16_t read16(Bytes bytes, std::size_t at) { return static_cast<std::uint16_t>(bytes[at] << 8 | bytes[at + 1]); }
 std::uint32_t read32(Bytes bytes, std::size_t at) {
   return std::uint32_t{read16(bytes, at)} << 16 | read16(bytes, at + 2);
 }
@@ -140,8 +138,7 @@ std::vector<std::uint8_t> address_back(const Packet& packet, std::uint8_t protoc
 }
 
 std::uint32_t pseudo_header(const Packet& packet, std::uint8_t protocol, std::size_t size) {
-  return sum16(packet.source) + sum16(packet.destination) + protocol +
-         static_cast<std::uint32_t>(size);
+  return sum16(packet.source) + sum16(packet.destination) + protocol + static_cast<std::uint32_t>(size);
 }
 
 // Builds a TCP reset that the sender of the segment must accept (RFC 9293, section 3.5.2).
@@ -161,9 +158,7 @@ std::optional<std::vector<std::uint8_t>> reset(const Packet& packet) {
   } else {
     const std::uint32_t header = (segment[12] >> 4) * 4U;
     const std::uint32_t data = packet.payload_size > header ? packet.payload_size - header : 0;
-    write32(
-        answer, 8,
-        read32(segment, 4) + data + ((flags & kSyn) != 0 ? 1 : 0) + ((flags & kFin) != 0 ? 1 : 0));
+    write32(answer, 8, read32(segment, 4) + data + ((flags & kSyn) != 0 ? 1 : 0) + ((flags & kFin) != 0 ? 1 : 0));
     answer[13] = kRst | kAck;
   }
   write16(answer, 16, fold(sum16(answer) + pseudo_header(packet, IPPROTO_TCP, answer.size())));
@@ -173,9 +168,8 @@ std::optional<std::vector<std::uint8_t>> reset(const Packet& packet) {
 std::optional<std::vector<std::uint8_t>> unreachable(const Packet& packet, Bytes whole) {
   if (packet.v4 && packet.protocol == IPPROTO_ICMP) {
     if (packet.payload.empty()) return std::nullopt;
-    constexpr std::array<std::uint8_t, 5> kErrors{ICMP_DEST_UNREACH, ICMP_SOURCE_QUENCH,
-                                                  ICMP_REDIRECT, ICMP_TIME_EXCEEDED,
-                                                  ICMP_PARAMETERPROB};
+    constexpr std::array<std::uint8_t, 5> kErrors{ICMP_DEST_UNREACH, ICMP_SOURCE_QUENCH, ICMP_REDIRECT,
+                                                  ICMP_TIME_EXCEEDED, ICMP_PARAMETERPROB};
     if (std::ranges::find(kErrors, packet.payload[0]) != kErrors.end()) return std::nullopt;
   }
   if (!packet.v4 && packet.protocol == IPPROTO_ICMPV6) {
@@ -194,8 +188,7 @@ std::optional<std::vector<std::uint8_t>> unreachable(const Packet& packet, Bytes
     answer[1] = udp ? ICMP6_DST_UNREACH_NOPORT : ICMP6_DST_UNREACH_ADMIN;
   }
   answer.insert(answer.end(), quoted.begin(), quoted.end());
-  const auto protocol =
-      static_cast<std::uint8_t>(packet.v4 ? int{IPPROTO_ICMP} : int{IPPROTO_ICMPV6});
+  const auto protocol = static_cast<std::uint8_t>(packet.v4 ? int{IPPROTO_ICMP} : int{IPPROTO_ICMPV6});
   const std::uint32_t pseudo = packet.v4 ? 0 : pseudo_header(packet, protocol, answer.size());
   write16(answer, 2, fold(sum16(answer) + pseudo));
   return address_back(packet, protocol, answer);
@@ -205,9 +198,7 @@ std::optional<std::vector<std::uint8_t>> unreachable(const Packet& packet, Bytes
 
 std::optional<std::vector<std::uint8_t>> reject_answer(Bytes bytes) {
   if (bytes.size() < sizeof(iphdr)) return std::nullopt;
-  const auto packet = bytes[0] >> 4 == 4   ? read_v4(bytes)
-                      : bytes[0] >> 4 == 6 ? read_v6(bytes)
-                                           : std::nullopt;
+  const auto packet = bytes[0] >> 4 == 4 ? read_v4(bytes) : bytes[0] >> 4 == 6 ? read_v6(bytes) : std::nullopt;
   if (!packet || is_zero(packet->source)) return std::nullopt;
   if (packet->protocol == IPPROTO_TCP) return reset(*packet);
   return unreachable(*packet, bytes);

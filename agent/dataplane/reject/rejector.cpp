@@ -24,8 +24,7 @@ Result<UniqueFd> open_raw(int family, std::uint32_t mark) {
     return fail_errno(errno, "cannot open a raw socket to reject packets (needs CAP_NET_RAW)");
   }
   if (mark != 0 && ::setsockopt(fd.get(), SOL_SOCKET, SO_MARK, &mark, sizeof mark) != 0) {
-    return fail_errno(
-        errno, "cannot set SO_MARK on the socket that rejects packets (needs CAP_NET_ADMIN)");
+    return fail_errno(errno, "cannot set SO_MARK on the socket that rejects packets (needs CAP_NET_ADMIN)");
   }
   return fd;
 }
@@ -75,8 +74,7 @@ Rejector::Stats Rejector::stats() const {
 }
 
 void Rejector::run() {
-  std::array<pollfd, 2> waits{pollfd{ring_buffer__epoll_fd(ring_.get()), POLLIN, 0},
-                              {stop_.get(), POLLIN, 0}};
+  std::array<pollfd, 2> waits{pollfd{ring_buffer__epoll_fd(ring_.get()), POLLIN, 0}, {stop_.get(), POLLIN, 0}};
   while ((waits[1].revents & POLLIN) == 0) {
     if (::poll(waits.data(), waits.size(), -1) < 0 && errno != EINTR) return;
     (void)ring_buffer__consume(ring_.get());
@@ -122,8 +120,7 @@ bool Rejector::send(const zq_rejected& event, const std::vector<std::uint8_t>& a
   }
   const int fd = v4 ? v4_[direction].get() : v6_[direction].get();
   const socklen_t size = v4 ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
-  return ::sendto(fd, answer.data(), answer.size(), 0, reinterpret_cast<sockaddr*>(&storage),
-                  size) >= 0;
+  return ::sendto(fd, answer.data(), answer.size(), 0, reinterpret_cast<sockaddr*>(&storage), size) >= 0;
 }
 
 }  // namespace zq

@@ -32,8 +32,7 @@ constexpr std::size_t kMostUnusableInARow = 10;
 // Damage may show only some time after a cluster has first looked healthy again.
 constexpr Nanos kSteadyForReal = 15s;
 constexpr Nanos kBriskLead = 300ms;
-constexpr RunPace kBriskPace{
-    .paths_before = 400ms, .paths_after = 1s, .steady_again = 500ms, .recheck = 100ms};
+constexpr RunPace kBriskPace{.paths_before = 400ms, .paths_after = 1s, .steady_again = 500ms, .recheck = 100ms};
 constexpr RunPace kCarefulPace{.paths_after = 2s, .steady_again = 1s, .recheck = 250ms};
 
 class SilentListener final : public RunListener {
@@ -57,31 +56,25 @@ Result<GameDayGuard> parse_guard(const std::string& option, const std::string& c
 }  // namespace
 
 void LabArguments::add_options(CLI::App& command) {
-  const auto add_list = [&](const char* option, std::vector<std::string>& list,
-                            const std::string& help) {
+  const auto add_list = [&](const char* option, std::vector<std::string>& list, const std::string& help) {
     command.add_option(option, list, help + "; may be repeated")->allow_extra_args(false);
   };
   command.add_option("--cluster,-c", cluster, kClusterHelp)->required();
   testbed.add_options(command);
-  command.add_option("--testbed-name", testbed_name,
-                     "Name of the testbed (default: the cluster's name)");
+  command.add_option("--testbed-name", testbed_name, "Name of the testbed (default: the cluster's name)");
   command.add_option("--system", system, "The system to test, if the cluster has several");
   command.add_option("--db", db, kDbHelp);
-  command.add_option("--name", name,
-                     "Name of the search (default: the cluster's name). The same name resumes it");
+  command.add_option("--name", name, "Name of the search (default: the cluster's name). The same name resumes it");
   add_list("--label,-l", labels, "KEY=VALUE label for all its runs");
   command.add_option("--out,-o", out, "Directory for the result files (default: COMMAND-NAME)");
   command.add_option("--timeout", timeout, "Timeout of each operation of a client")
       ->option_text("DURATION")
       ->capture_default_str();
   command
-      .add_option("--longest-fault", longest_fault,
-                  "Longest time of faults in one trial; required on a real cluster")
+      .add_option("--longest-fault", longest_fault, "Longest time of faults in one trial; required on a real cluster")
       ->option_text("DURATION");
-  command.add_flag("--quorum-loss", quorum_loss,
-                   "On a real cluster: allow faults that can leave no working majority");
-  add_list("--guard", guards,
-           "A condition that ends the search when it is false, like 'min(shop.ok) == 1 for 5s'");
+  command.add_flag("--quorum-loss", quorum_loss, "On a real cluster: allow faults that can leave no working majority");
+  add_list("--guard", guards, "A condition that ends the search when it is false, like 'min(shop.ok) == 1 for 5s'");
   add_list("--steady", steady, "A condition of a healthy cluster, instead of the derived ones");
   command.add_flag("--json", json, "Print the result as JSON on stdout, progress on stderr");
 }
@@ -92,8 +85,7 @@ bool ClusterLab::is_real() const {
 }
 
 std::string ClusterLab::folder() const {
-  return arguments_.out.empty() ? fmt::format("{}-{}", command_, options_.labels.at(command_))
-                                : arguments_.out;
+  return arguments_.out.empty() ? fmt::format("{}-{}", command_, options_.labels.at(command_)) : arguments_.out;
 }
 
 Status ClusterLab::prepare() {
@@ -103,8 +95,7 @@ Status ClusterLab::prepare() {
   subject_.allowed.quorum_loss = arguments_.quorum_loss || !is_real();
   if (is_real()) subject_.steady_for = kSteadyForReal;
   if (!arguments_.longest_fault.empty()) {
-    ZQ_TRY(subject_.allowed.longest_fault,
-           parse_duration_of("--longest-fault", arguments_.longest_fault));
+    ZQ_TRY(subject_.allowed.longest_fault, parse_duration_of("--longest-fault", arguments_.longest_fault));
   }
   ZQ_TRY(subject_.client_timeout, parse_duration_of("--timeout", arguments_.timeout));
   ZQ_TRY(Experiment guarded, parse_experiment(explore::survey_file(), "survey"));
@@ -118,8 +109,7 @@ Status ClusterLab::prepare() {
   ZQ_TRY(options_.labels, parse_pairs(arguments_.labels, "--label"));
   for (const char* own : {"purpose", "trial", "signature", kSetupLabel, explore::kSubjectLabel}) {
     if (options_.labels.contains(own))
-      return fail(ErrorCode::kInput, "cannot use --label {}: zonequake sets it; choose another key",
-                  own);
+      return fail(ErrorCode::kInput, "cannot use --label {}: zonequake sets it; choose another key", own);
   }
   options_.labels[command_] = arguments_.name.empty() ? cluster_.name : arguments_.name;
   options_.arm.probe_rate = kTrialProbeRate;
@@ -131,19 +121,16 @@ Status ClusterLab::start(const std::string& variant) {
   ZQ_RETURN_IF_ERROR(check_testbed(arguments_.testbed, cluster_, testbed_));
   std::error_code error;
   if (std::filesystem::create_directories(folder(), error); error)
-    return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --out", folder(),
-                error.message());
+    return fail(ErrorCode::kInput, "cannot create {}: {}; choose another --out", folder(), error.message());
   ZQ_TRY(store_, open_store(arguments_.db));
   if (arguments_.testbed.make)
     ZQ_RETURN_IF_ERROR(make_testbed(arguments_.testbed, cluster_, testbed_, printing_to(out())));
   end_abandoned(*store_, cluster_, testbed_.get(), printing_to(out()));
   print_now(out(), "  surveying the cluster's timeouts and signals\n");
-  ZQ_TRY(const RunOutcome survey,
-         run_file({explore::Purpose::kSurvey}, explore::survey_file(), false));
+  ZQ_TRY(const RunOutcome survey, run_file({explore::Purpose::kSurvey}, explore::survey_file(), false));
   if (!says_something(survey.verdict)) {
-    return fail(
-        survey.verdict == RunVerdict::kAborted ? ErrorCode::kCancelled : ErrorCode::kUnavailable,
-        "cannot survey {}: {}", cluster_.name, survey.reason);
+    return fail(survey.verdict == RunVerdict::kAborted ? ErrorCode::kCancelled : ErrorCode::kUnavailable,
+                "cannot survey {}: {}", cluster_.name, survey.reason);
   }
   ZQ_RETURN_IF_ERROR(read_survey(survey.id));
   const nlohmann::json setup{cluster_.text,   arguments_.testbed.settings, versions_,
@@ -160,22 +147,17 @@ Status ClusterLab::load_recorded() {
   const std::string selection = fmt::format("{}={}", command_, options_.labels[command_]);
   ZQ_TRY(store_, open_results(arguments_.db, std::span(&selection, 1)));
   ZQ_TRY(const auto runs, store_->runs({options_.labels, {}, RunFilter::kAll}));
-  const auto newest = std::ranges::find_if(runs, [](const RunRecord& run) {
-    return run.labels.contains(kSetupLabel) && says_something(run.verdict);
-  });
+  const auto newest = std::ranges::find_if(
+      runs, [](const RunRecord& run) { return run.labels.contains(kSetupLabel) && says_something(run.verdict); });
   if (newest == runs.end())
-    return fail(ErrorCode::kInput,
-                "cannot report: no trial has the label {}; check --db and --name", selection);
+    return fail(ErrorCode::kInput, "cannot report: no trial has the label {}; check --db and --name", selection);
   options_.labels[kSetupLabel] = newest->labels.at(kSetupLabel);
   ZQ_RETURN_IF_ERROR(read_survey(newest->id));
   ZQ_RETURN_IF_ERROR(read_records());
-  const auto all = std::ranges::count_if(
-      runs, [](const RunRecord& run) { return run.labels.contains(kSetupLabel); });
+  const auto all = std::ranges::count_if(runs, [](const RunRecord& run) { return run.labels.contains(kSetupLabel); });
   if (const auto others = all - std::ssize(records_); others > 0)
     print_now(stderr,
-              fmt::format(
-                  "zonequake: left out {} trials with another cluster file, settings or versions\n",
-                  others));
+              fmt::format("zonequake: left out {} trials with another cluster file, settings or versions\n", others));
   return {};
 }
 
@@ -203,8 +185,7 @@ Status ClusterLab::check(const std::string& file) const {
   return plan_for_any_leader(experiment, cluster_, bounds).map([](const auto&) {});
 }
 
-Result<RunOutcome> ClusterLab::run_file(const explore::TrialKey& key, const std::string& file,
-                                        bool brisk) {
+Result<RunOutcome> ClusterLab::run_file(const explore::TrialKey& key, const std::string& file, bool brisk) {
   if (interrupt_token().stop_requested()) return fail(ErrorCode::kCancelled, "stopped by the user");
   std::string name = key.trial.empty() ? "survey" : key.trial;
   std::ranges::replace(name, '/', '-');
@@ -212,10 +193,8 @@ Result<RunOutcome> ClusterLab::run_file(const explore::TrialKey& key, const std:
   ZQ_RETURN_IF_ERROR(check_against(experiment, cluster_));
   if (Testbed* testbed = testbed_.get()) {
     // After another error, the run's check of the steady state fails and records that.
-    const Status prepared =
-        testbed->prepare_run(cluster_, testbed_options(arguments_.testbed, nullptr));
-    if (!prepared && prepared.error().code == ErrorCode::kExists)
-      return tl::unexpected(prepared.error());
+    const Status prepared = testbed->prepare_run(cluster_, testbed_options(arguments_.testbed, nullptr));
+    if (!prepared && prepared.error().code == ErrorCode::kExists) return tl::unexpected(prepared.error());
   }
   RunOptions options = options_;
   options.labels.merge(key.labels());
@@ -224,8 +203,7 @@ Result<RunOutcome> ClusterLab::run_file(const explore::TrialKey& key, const std:
   if (brisk && !is_real()) options.lead = kBriskLead;
   ZQ_TRY(const Cluster current, refresh_nodes(cluster_));
   SilentListener silent;
-  return run_experiment(experiment, current, testbed_.get(), *store_, options, silent,
-                        interrupt_token());
+  return run_experiment(experiment, current, testbed_.get(), *store_, options, silent, interrupt_token());
 }
 
 Status ClusterLab::run(const explore::TrialKey& key, const std::string& file, bool brisk) {
@@ -236,8 +214,7 @@ Status ClusterLab::run(const explore::TrialKey& key, const std::string& file, bo
   if (outcome.verdict != RunVerdict::kAborted && outcome.guard.empty()) return check_cluster();
   const std::string& damage = records_.back().damage;
   if (damage.empty()) return fail(ErrorCode::kCancelled, "{}", outcome.reason);
-  return fail(ErrorCode::kCancelled, "{}. {}; check the cluster before you resume", outcome.reason,
-              damage);
+  return fail(ErrorCode::kCancelled, "{}. {}; check the cluster before you resume", outcome.reason, damage);
 }
 
 void ClusterLab::print_progress() const {
@@ -246,47 +223,38 @@ void ClusterLab::print_progress() const {
   if (record.key.purpose == explore::Purpose::kRung && record.unusable.empty())
     results.emplace_back(!record.met ? "undecided" : *record.met ? "served" : "not served");
   for (const auto& [signature, violation] : record.violations) results.push_back("! " + signature);
-  if (!record.unusable.empty())
-    results.push_back(fmt::format("unusable: {:.200}", record.unusable));
+  if (!record.unusable.empty()) results.push_back(fmt::format("unusable: {:.200}", record.unusable));
   const auto seconds = (now() - began_) / 1s;
-  const std::string head = fmt::format("{:3}:{:02} run {:<4} {:8}", seconds / 60, seconds % 60,
-                                       record.run, to_string(record.key.purpose));
-  const std::string name =
-      record.key.purpose == explore::Purpose::kControl ? "no fault" : record.key.trial;
-  print_now(
-      out(),
-      hanging(head, results.empty() ? name : fmt::format("{}: {}", name, fmt::join(results, ", ")),
-              terminal_width(::fileno(out()))));
+  const std::string head =
+      fmt::format("{:3}:{:02} run {:<4} {:8}", seconds / 60, seconds % 60, record.run, to_string(record.key.purpose));
+  const std::string name = record.key.purpose == explore::Purpose::kControl ? "no fault" : record.key.trial;
+  print_now(out(), hanging(head, results.empty() ? name : fmt::format("{}: {}", name, fmt::join(results, ", ")),
+                           terminal_width(::fileno(out()))));
 }
 
 Status ClusterLab::check_cluster() {
   const explore::TrialRecord& record = records_.back();
   unusable_in_a_row_ = record.unusable.empty() ? 0 : unusable_in_a_row_ + 1;
   if (unusable_in_a_row_ == kMostUnusableInARow)
-    return fail(ErrorCode::kUnavailable, "{} trials in a row were unusable: {}",
-                kMostUnusableInARow, record.unusable);
+    return fail(ErrorCode::kUnavailable, "{} trials in a row were unusable: {}", kMostUnusableInARow, record.unusable);
   std::string damage = record.damage;
   for (const auto& [signature, violation] : record.violations) {
     if (is_real() && type_of(violation.code).of == InvariantClass::kSafety) damage = violation.text;
   }
   if (damage.empty()) return {};
   if (is_real() || !arguments_.testbed.make)
-    return fail(ErrorCode::kUnavailable,
-                "run {} may have damaged the cluster: {}; check the cluster before you resume",
+    return fail(ErrorCode::kUnavailable, "run {} may have damaged the cluster: {}; check the cluster before you resume",
                 record.run, damage);
   // The logs go with the testbed, and are the only evidence of why a server crashed.
   const std::filesystem::path logs = fmt::format("{}/logs-of-run-{}", folder(), record.run);
   for (const Node& node : cluster_.nodes) {
     std::error_code ignored;
     std::filesystem::create_directories(logs / node.name, ignored);
-    for (const auto& entry :
-         std::filesystem::directory_iterator(testbed_.get()->node_dir(node.name), ignored)) {
-      if (entry.path().extension() == ".log")
-        std::filesystem::copy(entry, logs / node.name, ignored);
+    for (const auto& entry : std::filesystem::directory_iterator(testbed_.get()->node_dir(node.name), ignored)) {
+      if (entry.path().extension() == ".log") std::filesystem::copy(entry, logs / node.name, ignored);
     }
   }
-  print_now(out(),
-            fmt::format("  replacing the damaged testbed; its logs are in {}\n", logs.string()));
+  print_now(out(), fmt::format("  replacing the damaged testbed; its logs are in {}\n", logs.string()));
   ZQ_RETURN_IF_ERROR(testbed_.get()->down());
   testbed_.hold(nullptr, false);
   return make_testbed(arguments_.testbed, cluster_, testbed_, nullptr);
@@ -304,9 +272,7 @@ Status ClusterLab::finish(const Status& ended, const std::string& text, nlohmann
   if (!ended) print_now(out(), hanging("Ended early: ", why, terminal_width(::fileno(out()))));
   if (arguments_.json) fmt::print("{}\n", data);
   ZQ_RETURN_IF_ERROR(write_results(folder() + "/index.html", html_page(data)));
-  print_now(out(),
-            fmt::format("Web page: {}/index.html\nDetails of a run: zonequake show RUN --all\n",
-                        folder()));
+  print_now(out(), fmt::format("Web page: {}/index.html\nDetails of a run: zonequake show RUN --all\n", folder()));
   return testbed_.take_down();
 }
 

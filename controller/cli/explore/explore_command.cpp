@@ -23,25 +23,22 @@ struct ExploreArguments {
 };
 
 Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, ClusterLab& lab) {
-  if (lab.is_real() && (!arguments.max_zones_cut || arguments.lab.longest_fault.empty() ||
-                        arguments.kinds.empty())) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot explore {} without limits, because it is a real cluster; add for example --max-zones-cut 1 --longest-fault 30s --kinds drop,delay",
-        lab.cluster().name);
+  if (lab.is_real() && (!arguments.max_zones_cut || arguments.lab.longest_fault.empty() || arguments.kinds.empty())) {
+    return fail(ErrorCode::kInput,
+                "cannot explore {} without limits, because it is a real cluster; add for example --max-zones-cut 1 "
+                "--longest-fault 30s --kinds drop,delay",
+                lab.cluster().name);
   }
   lab.subject().allowed.max_zones_cut = arguments.max_zones_cut;
   lab.subject().allowed.kinds = arguments.kinds;
-  explore::SearchOptions options{.seed = arguments.seed,
-                                 .until = find_invariant(arguments.until),
-                                 .may_damage = !lab.is_real()};
+  explore::SearchOptions options{
+      .seed = arguments.seed, .until = find_invariant(arguments.until), .may_damage = !lab.is_real()};
   ZQ_TRY(options.time, parse_duration_of("--for", arguments.time));
   const std::vector<std::string_view> numbers = split(arguments.shard, '/');
   const std::size_t shard = parse_integer<unsigned>(numbers.front()).value_or(0);
   options.shards = parse_integer<unsigned>(numbers.back()).value_or(0);
   if (numbers.size() != 2 || shard < 1 || shard > options.shards)
-    return fail(ErrorCode::kInput, "cannot use --shard {}; write I/N with I from 1 to N, like 2/4",
-                arguments.shard);
+    return fail(ErrorCode::kInput, "cannot use --shard {}; write I/N with I from 1 to N, like 2/4", arguments.shard);
   options.shard = shard - 1;
   for (const std::string& name : arguments.only) {
     ZQ_TRY(options.only.emplace_back(), explore::parse_trial(lab.subject(), name));
@@ -51,14 +48,10 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
 
 int exploration_exit_code(const explore::Summary& summary, bool needs_faults) {
   const std::size_t without_result = summary.unusable + (needs_faults ? summary.controls : 0);
-  int code =
-      summary.trials == without_result || !summary.unhealthy.empty() ? kExitUndecided : kExitPassed;
+  int code = summary.trials == without_result || !summary.unhealthy.empty() ? kExitUndecided : kExitPassed;
   for (const explore::Discovery& finding : summary.findings) {
-    if (!finding.violation.documented.empty() ||
-        finding.certainty == explore::Certainty::kNotReproduced)
-      continue;
-    code = worse_exit_code(
-        code, finding.certainty <= explore::Certainty::kConfirmed ? kExitFailed : kExitUndecided);
+    if (!finding.violation.documented.empty() || finding.certainty == explore::Certainty::kNotReproduced) continue;
+    code = worse_exit_code(code, finding.certainty <= explore::Certainty::kConfirmed ? kExitFailed : kExitUndecided);
   }
   return code;
 }
@@ -82,8 +75,8 @@ Result<int> run_exploration(const ExploreArguments& arguments) {
       ZQ_RETURN_IF_ERROR(write_results(fmt::format("{}/{}.toml", lab.folder(), finding.signature), file));
   }
   const int fd = ::fileno(lab.out());
-  ZQ_RETURN_IF_ERROR(lab.finish(ended, summary.text(lab.folder(), terminal_width(fd), wants_color(fd)),
-                      summary.json()));
+  ZQ_RETURN_IF_ERROR(
+      lab.finish(ended, summary.text(lab.folder(), terminal_width(fd), wants_color(fd)), summary.json()));
   return worse_exit_code(exploration_exit_code(summary, !contains(arguments.only, "none")),
                          ended ? kExitPassed : exit_code_of(ended.error()));
 }
@@ -92,15 +85,16 @@ Result<int> run_exploration(const ExploreArguments& arguments) {
 
 void add_explore_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<ExploreArguments>();
-  CLI::App* command = app.add_subcommand(
-      "explore", "Search for faults that break a cluster, and write an experiment for each");
+  CLI::App* command =
+      app.add_subcommand("explore", "Search for faults that break a cluster, and write an experiment for each");
   command->footer(
-      "Each trial is a recorded run. The search confirms what it finds against trials without a fault, and shrinks it. The same command resumes after an interruption. On a real cluster it stops at the first damage. See `zonequake help explore`.\n"
-      "Exit code: 0 no finding, or only documented ones; 1 a proven or confirmed finding; 2 undecided; 3 stopped; 64 bad input.\n\n"
+      "Each trial is a recorded run. The search confirms what it finds against trials without a fault, and shrinks it. "
+      "The same command resumes after an interruption. On a real cluster it stops at the first damage. See `zonequake "
+      "help explore`.\n"
+      "Exit code: 0 no finding, or only documented ones; 1 a proven or confirmed finding; 2 undecided; 3 stopped; 64 "
+      "bad input.\n\n"
       "Example:\nsudo zonequake explore -c cluster.toml --testbed --for 10m");
-  command
-      ->add_option("--for", arguments->time,
-                   "How long to run. Up to a third is used to confirm and shrink findings")
+  command->add_option("--for", arguments->time, "How long to run. Up to a third is used to confirm and shrink findings")
       ->option_text("DURATION")
       ->capture_default_str();
   arguments->lab.add_options(*command);
@@ -110,26 +104,19 @@ void add_explore_command(CLI::App& app, int& exit_code) {
       ->add_option("--kinds", arguments->kinds,
                    "Kinds of faults to use, separated by commas; required on a real cluster")
       ->delimiter(',')
-      ->check(
-          CLI::IsMember(std::vector<std::string>(explore::kKinds.begin(), explore::kKinds.end())))
+      ->check(CLI::IsMember(std::vector<std::string>(explore::kKinds.begin(), explore::kKinds.end())))
       ->option_text("KINDS");
-  command->add_option("--seed", arguments->seed, "Seed for the order of the later trials")
-      ->capture_default_str();
-  command->add_option("--shard", arguments->shard, "Run only part I of N of the trials")
-      ->option_text("I/N");
+  command->add_option("--seed", arguments->seed, "Seed for the order of the later trials")->capture_default_str();
+  command->add_option("--shard", arguments->shard, "Run only part I of N of the trials")->option_text("I/N");
   command
-      ->add_option(
-          "--only", arguments->only,
-          "Repeat this trial, like leader/drop/4s or none, instead of searching; may be repeated")
+      ->add_option("--only", arguments->only,
+                   "Repeat this trial, like leader/drop/4s or none, instead of searching; may be repeated")
       ->allow_extra_args(false)
       ->option_text("TRIAL");
-  command
-      ->add_option("--until", arguments->until,
-                   "End once a violation of this invariant is confirmed and shrunk")
+  command->add_option("--until", arguments->until, "End once a violation of this invariant is confirmed and shrunk")
       ->check(CLI::IsMember(names_of(invariant_types())))
       ->option_text("CODE");
-  command->add_flag("--report", arguments->report,
-                    "Only report the recorded trials, such as those of merged shards");
+  command->add_flag("--report", arguments->report, "Only report the recorded trials, such as those of merged shards");
   on_call(command, arguments, exit_code, run_exploration);
 }
 

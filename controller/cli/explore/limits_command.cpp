@@ -18,25 +18,23 @@ struct LimitsArguments {
 };
 
 // Validates the arguments and starts the lab. Returns the selectors of the zones or regions.
-Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments,
-                                              const std::string& between, ClusterLab& lab) {
+Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments, const std::string& between,
+                                              ClusterLab& lab) {
   std::vector<std::string> sides;
   for (const Node& node : lab.cluster().nodes)
     add_once(sides, between == "zones" ? "zone:" + node.zone : "region:" + node.region);
   if (sides.size() < 2)
-    return fail(ErrorCode::kInput, "cannot impair the links between {}: {} has only one", between,
-                lab.cluster().name);
+    return fail(ErrorCode::kInput, "cannot impair the links between {}: {} has only one", between, lab.cluster().name);
   if (lab.is_real() && (!arguments.lab.quorum_loss || arguments.lab.longest_fault.empty())) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot measure the limits of the real cluster {}: that takes its service down; add --quorum-loss and --longest-fault if you intend that",
-        lab.cluster().name);
+    return fail(ErrorCode::kInput,
+                "cannot measure the limits of the real cluster {}: that takes its service down; add --quorum-loss and "
+                "--longest-fault if you intend that",
+                lab.cluster().name);
   }
   ZQ_RETURN_IF_ERROR(lab.start(between));
   const explore::Subject& subject = lab.subject();
   if (subject.serves.empty())
-    return fail(ErrorCode::kInput,
-                "cannot tell whether {} serves clients; add a [client] to its system file",
+    return fail(ErrorCode::kInput, "cannot tell whether {} serves clients; add a [client] to its system file",
                 subject.system);
   if (const Nanos length = rung_length(subject); length > subject.allowed.longest_fault)
     return fail(ErrorCode::kInput, "cannot keep to --longest-fault: each measurement needs {}",
@@ -53,11 +51,11 @@ Result<int> run_limits(const LimitsArguments& arguments) {
   ZQ_TRY(const std::vector<std::string> sides, start_limits(arguments, between, lab));
   const int fd = ::fileno(lab.out());
   const std::string criterion = criterion_of(lab.subject());
-  std::string text = hanging(
-      "",
-      fmt::format("Limits of {} between {}, in addition to the network's own latency and loss. {}.",
-                  lab.subject().system, between, criterion),
-      terminal_width(fd));
+  std::string text =
+      hanging("",
+              fmt::format("Limits of {} between {}, in addition to the network's own latency and loss. {}.",
+                          lab.subject().system, between, criterion),
+              terminal_width(fd));
   nlohmann::json ladders = nlohmann::json::array(), violations = nlohmann::json::array();
   Status ended;
   int code = kExitPassed;
@@ -67,26 +65,22 @@ Result<int> run_limits(const LimitsArguments& arguments) {
     ended = climb(lab.subject(), sides, lab, ladder);
     text += "\n" + ladder.text(terminal_width(fd), wants_color(fd));
     ladders.push_back(ladder.json());
-    const auto is_open = [](const explore::LadderPoint& point) {
-      return !point.serves().has_value();
-    };
-    if (ladder.changes().empty() && std::ranges::any_of(ladder.points, is_open))
-      code = kExitUndecided;
+    const auto is_open = [](const explore::LadderPoint& point) { return !point.serves().has_value(); };
+    if (ladder.changes().empty() && std::ranges::any_of(ladder.points, is_open)) code = kExitUndecided;
   }
   for (const explore::Discovery& finding : explore::findings_of(lab.records())) {
     if (type_of(finding.violation.code).of == InvariantClass::kOutage) continue;
-    text +=
-        "\n" + hanging("! ", fmt::format("{} (run {})", finding.violation.full_text(), finding.run),
-                       terminal_width(fd));
+    text += "\n" +
+            hanging("! ", fmt::format("{} (run {})", finding.violation.full_text(), finding.run), terminal_width(fd));
     violations.push_back(violation_json(finding.violation));
     if (finding.violation.fails_run()) code = kExitFailed;
   }
   ZQ_RETURN_IF_ERROR(lab.finish(ended, text,
-                      {{"format", "zonequake-limits"},
-                       {"between", between},
-                       {"criterion", criterion},
-                       {"ladders", ladders},
-                       {"violations", violations}}));
+                                {{"format", "zonequake-limits"},
+                                 {"between", between},
+                                 {"criterion", criterion},
+                                 {"ladders", ladders},
+                                 {"violations", violations}}));
   return ended ? code : worse_exit_code(code, exit_code_of(ended.error()));
 }
 
@@ -94,21 +88,19 @@ Result<int> run_limits(const LimitsArguments& arguments) {
 
 void add_limits_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<LimitsArguments>();
-  CLI::App* command = app.add_subcommand(
-      "limits", "Find the latency, loss and bandwidth up to which a cluster serves its clients");
+  CLI::App* command =
+      app.add_subcommand("limits", "Find the latency, loss and bandwidth up to which a cluster serves its clients");
   command->footer(
-      "It impairs all links between the zones or regions, from mild to severe, and bisects each change. Each measurement is a recorded run with the label limits=NAME, so `zonequake compare limits=A limits=B` compares two clusters. See `zonequake help explore`.\n"
+      "It impairs all links between the zones or regions, from mild to severe, and bisects each change. Each "
+      "measurement is a recorded run with the label limits=NAME, so `zonequake compare limits=A limits=B` compares two "
+      "clusters. See `zonequake help explore`.\n"
       "Exit code: 0 measured; 1 a run violated safety; 2 undecided; 3 stopped; 64 bad input.\n\n"
       "Example:\nsudo zonequake limits -c cluster.toml --testbed --of latency");
-  command
-      ->add_option("--of", arguments->of,
-                   "Any of latency, loss and bandwidth, separated by commas (default: all)")
+  command->add_option("--of", arguments->of, "Any of latency, loss and bandwidth, separated by commas (default: all)")
       ->delimiter(',')
       ->check(CLI::IsMember(names_of(explore::dimensions())))
       ->option_text("LIST");
-  command
-      ->add_option("--between", arguments->between,
-                   "zones or regions (default: regions, if there are several)")
+  command->add_option("--between", arguments->between, "zones or regions (default: regions, if there are several)")
       ->check(CLI::IsMember({"zones", "regions"}))
       ->option_text("SITES");
   arguments->lab.add_options(*command);

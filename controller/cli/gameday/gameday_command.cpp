@@ -75,35 +75,30 @@ Status check_page_folder(const std::string& page) {
 
 Result<int> print_history(const GameDayHistoryArguments& arguments) {
   if (ResultsServer::is_address(arguments.db)) {
-    return fail(ErrorCode::kInput,
-                "game days are not stored on a results server; pass an SQLite file with --db");
+    return fail(ErrorCode::kInput, "game days are not stored on a results server; pass an SQLite file with --db");
   }
   ZQ_TRY(const Nanos overdue, parse_age_of("--overdue", arguments.overdue));
   ZQ_RETURN_IF_ERROR(check_page_folder(arguments.html));
   std::error_code error;
   if (!arguments.file.empty() && !std::filesystem::exists(arguments.db, error)) {
     ZQ_TRY(const GameDay day, read_game_day(game_day_file(arguments.file)));
-    print_paragraph(fmt::format("{} has not been run yet, or its results are not in {}", day.title,
-                                arguments.db));
+    print_paragraph(fmt::format("{} has not been run yet, or its results are not in {}", day.title, arguments.db));
     return kExitPassed;
   }
   ZQ_TRY(const Store store, open_results(arguments.db, {}));
   std::optional<std::string> file;
   if (!arguments.file.empty()) file = game_day_file(arguments.file);
-  ZQ_TRY(const std::vector<GameDayHistory> histories,
-         game_day_histories(store, file, wall_now_ns(), overdue));
+  ZQ_TRY(const std::vector<GameDayHistory> histories, game_day_histories(store, file, wall_now_ns(), overdue));
   if (arguments.html == "-") {
     fmt::print("{}", histories_page(store, histories));
   } else if (!arguments.html.empty()) {
     ZQ_RETURN_IF_ERROR(write_results(arguments.html, histories_page(store, histories)));
-    fmt::print("wrote the history to {} (self-contained HTML; open it in a browser)\n",
-               arguments.html);
+    fmt::print("wrote the history to {} (self-contained HTML; open it in a browser)\n", arguments.html);
   } else if (arguments.json) {
     fmt::print("{}\n", histories_json(store, histories).dump(2));
   } else {
-    fmt::print("{}",
-               render_histories(store, histories, arguments.whole, own_invocation(arguments.db),
-                                terminal_width(), wants_color(STDOUT_FILENO)));
+    fmt::print("{}", render_histories(store, histories, arguments.whole, own_invocation(arguments.db), terminal_width(),
+                                      wants_color(STDOUT_FILENO)));
   }
   return kExitPassed;
 }
@@ -111,13 +106,11 @@ Result<int> print_history(const GameDayHistoryArguments& arguments) {
 void add_gameday_plan(CLI::App& gameday, int& exit_code) {
   auto arguments = std::make_shared<GameDayPlanArguments>();
   CLI::App* plan = gameday.add_subcommand(
-      "plan",
-      "Validate a game day file, and show its faults, their targets and whether it may run now");
+      "plan", "Validate a game day file, and show its faults, their targets and whether it may run now");
   plan->footer(
       "Does not contact the cluster. 'zonequake plan' shows a single experiment in more detail.\n"
       "Exit code: 0 planned, 64 bad input or an experiment exceeds its limits, 70 internal error.");
-  plan->add_option("file", arguments->file, "Game day file, or the name of a built-in one")
-      ->required();
+  plan->add_option("file", arguments->file, "Game day file, or the name of a built-in one")->required();
   plan->add_flag("--json", arguments->json, "Print as JSON");
   on_call(plan, arguments, exit_code, print_game_day);
 }
@@ -125,8 +118,7 @@ void add_gameday_plan(CLI::App& gameday, int& exit_code) {
 void add_gameday_history(CLI::App& gameday, int& exit_code) {
   auto arguments = std::make_shared<GameDayHistoryArguments>();
   CLI::App* history = gameday.add_subcommand(
-      "history",
-      "Show past game days, the verdicts of each experiment over time, and the lessons learned");
+      "history", "Show past game days, the verdicts of each experiment over time, and the lessons learned");
   history->footer(
       "Lessons come from the `learned` key of each [[experiment]] in the current game day file. Changes are the "
       "differences between an experiment's last two runs, as computed by 'zonequake compare'. Times are in the "
@@ -135,15 +127,13 @@ void add_gameday_history(CLI::App& gameday, int& exit_code) {
       "zonequake gameday history autumn.toml\n"
       "zonequake gameday history --html gamedays.html");
   history->add_option("file", arguments->file, "Only game days of this file; default: all");
-  history->add_flag("--all", arguments->whole,
-                    "Show every game day in full, not only the newest ones");
+  history->add_flag("--all", arguments->whole, "Show every game day in full, not only the newest ones");
   history
       ->add_option("--overdue", arguments->overdue,
                    "Flag experiments that have had no valid run for longer than this, such as 90d")
       ->capture_default_str();
   history->add_option("--db", arguments->db, kDbHelp);
-  history->add_option("--html", arguments->html,
-                      "Write a web page to this file, or to stdout with -");
+  history->add_option("--html", arguments->html, "Write a web page to this file, or to stdout with -");
   history->add_flag("--json", arguments->json, "Print as JSON, with all events");
   on_call(history, arguments, exit_code, print_history, report_results_error);
 }
@@ -151,8 +141,7 @@ void add_gameday_history(CLI::App& gameday, int& exit_code) {
 }  // namespace
 
 void add_gameday_command(CLI::App& app, int& exit_code) {
-  CLI::App* gameday =
-      app.add_subcommand("gameday", "Run a series of experiments in agreed time windows");
+  CLI::App* gameday = app.add_subcommand("gameday", "Run a series of experiments in agreed time windows");
   gameday->require_subcommand(1);
   gameday->footer("See 'zonequake help gameday' for the file format.");
   add_gameday_plan(*gameday, exit_code);

@@ -36,23 +36,18 @@ Status check_guards(const GameDay& day, const Cluster& cluster) {
 // Finds guards (abort conditions) that the experiment's own faults always violate, which would end every game day.
 Status foresee_guards(PlannedGameDay& planned, const CatalogueEntry& entry) {
   if (planned.day.guards.empty()) return {};
-  ZQ_TRY(const std::vector<OfflinePlan> plans,
-         plan_for_each_leader(entry.experiment, planned.cluster));
+  ZQ_TRY(const std::vector<OfflinePlan> plans, plan_for_each_leader(entry.experiment, planned.cluster));
   for (const GameDayGuard& guard : planned.day.guards) {
     std::optional<Nanos> broken = Nanos{0};  // when the guard is violated, at the latest
     for (const OfflinePlan& offline : plans) {
       const auto with_leader = LimitGuard(guard).foresee(planned.cluster, offline.plan);
-      broken =
-          broken && with_leader ? std::optional(std::max(*broken, *with_leader)) : std::nullopt;
+      broken = broken && with_leader ? std::optional(std::max(*broken, *with_leader)) : std::nullopt;
     }
     if (!broken) continue;
     planned.self_defeating.push_back(fmt::format(
         "{}: the guard '{}' will end the game day {}: the faults of experiment '{}' violate that guard{}",
-        guard.position.to_string(), guard.title, LimitGuard::describe_delay(*broken),
-        entry.experiment.title,
-        plans.front().assumed_bounds.empty()
-            ? ""
-            : fmt::format(", assuming bounds of {}s", kAssumedBound)));
+        guard.position.to_string(), guard.title, LimitGuard::describe_delay(*broken), entry.experiment.title,
+        plans.front().assumed_bounds.empty() ? "" : fmt::format(", assuming bounds of {}s", kAssumedBound)));
   }
   return {};
 }
@@ -78,8 +73,7 @@ BlastRadius blast_of_all(const std::vector<CatalogueEntry>& experiments, const C
 std::string describe_window(const WindowAnswer& window, const GameDay& day) {
   const std::string when = window.changes ? local_time(day, *window.changes) : "";
   if (window.open) return "Inside an allowed window now" + (when.empty() ? "" : ", until " + when);
-  return fmt::format("Cannot run now: {}{}", window.why,
-                     when.empty() ? "" : "; the next window opens " + when);
+  return fmt::format("Cannot run now: {}{}", window.why, when.empty() ? "" : "; the next window opens " + when);
 }
 
 }  // namespace
@@ -87,8 +81,8 @@ std::string describe_window(const WindowAnswer& window, const GameDay& day) {
 std::string seen_from(const GameDay& day, const std::string& name) {
   const fs::path beside = fs::path(day.path).parent_path() / name;
   std::error_code error;
-  const bool is_path = name.find('/') != std::string::npos || name.ends_with(".toml") ||
-                       fs::is_regular_file(beside, error);
+  const bool is_path =
+      name.find('/') != std::string::npos || name.ends_with(".toml") || fs::is_regular_file(beside, error);
   return is_path ? beside.string() : name;
 }
 
@@ -110,8 +104,7 @@ Result<PlannedGameDay> plan_game_day(const std::string& file) {
     const std::string place = one.position.to_string();
     ZQ_TRY(const std::string path, referred_from(place, find_experiment(seen_from(day, one.run))));
     ZQ_TRY(Experiment experiment, load_with_warnings(path));
-    ZQ_TRY(CatalogueEntry entry,
-           referred_from(place, plan_entry(std::move(experiment), planned.cluster)));
+    ZQ_TRY(CatalogueEntry entry, referred_from(place, plan_entry(std::move(experiment), planned.cluster)));
     ZQ_RETURN_IF_ERROR(foresee_guards(planned, entry));
     planned.lasts += entry.lasts + one.pause;
     planned.experiments.push_back(std::move(entry));
@@ -139,26 +132,21 @@ Status check_lengths(const PlannedGameDay& planned, std::chrono::sys_seconds now
   ZQ_TRY(const WindowAnswer enough, may_run(day, now, longest->lasts));
   if (enough.open || enough.changes || !(any.open || any.changes)) return {};
   const auto index = static_cast<std::size_t>(longest - planned.experiments.begin());
-  return fail(ErrorCode::kInput,
-              "{}: '{}' takes about {}, and no [[allowed]] time window is open for that long",
-              day.experiments[index].position.to_string(), longest->experiment.title,
-              format_duration(longest->lasts));
+  return fail(ErrorCode::kInput, "{}: '{}' takes about {}, and no [[allowed]] time window is open for that long",
+              day.experiments[index].position.to_string(), longest->experiment.title, format_duration(longest->lasts));
 }
 
 std::string describe(const PlannedGameDay& planned, const WindowAnswer& window) {
   const GameDay& day = planned.day;
-  std::string text =
-      fmt::format("{} on cluster {}: {}, about {}\n\n", day.title, planned.cluster.name,
-                  plural(day.experiments.size(), "experiment"), format_duration(planned.lasts));
-  if (!day.owners.empty())
-    text.insert(text.size() - 1, fmt::format("Owners: {}\n", fmt::join(day.owners, ", ")));
+  std::string text = fmt::format("{} on cluster {}: {}, about {}\n\n", day.title, planned.cluster.name,
+                                 plural(day.experiments.size(), "experiment"), format_duration(planned.lasts));
+  if (!day.owners.empty()) text.insert(text.size() - 1, fmt::format("Owners: {}\n", fmt::join(day.owners, ", ")));
   bool assumes_bounds = false;
   for (std::size_t i = 0; i < day.experiments.size(); ++i) {
     const GameDayExperiment& one = day.experiments[i];
     const CatalogueEntry& entry = planned.experiments[i];
-    text += fmt::format(
-        "{:3}  {}{}\n", i + 1, entry.experiment.title,
-        entry.experiment.caveat.empty() ? "" : fmt::format(" ({})", entry.experiment.caveat));
+    text += fmt::format("{:3}  {}{}\n", i + 1, entry.experiment.title,
+                        entry.experiment.caveat.empty() ? "" : fmt::format(" ({})", entry.experiment.caveat));
     text += fmt::format("     {}; {}\n", format_duration(entry.lasts), describe_blast(entry));
     if (!one.hypothesis.empty()) text += fmt::format("     expected: {}\n", one.hypothesis);
     if (one.pause > Nanos{0} && i + 1 < day.experiments.size()) {
@@ -166,24 +154,20 @@ std::string describe(const PlannedGameDay& planned, const WindowAnswer& window) 
     }
     assumes_bounds = assumes_bounds || !entry.assumed_bounds.empty();
   }
-  text += "\nBlast radius of all experiments (they run one at a time)\n" +
-          describe_radius(planned.blast, planned.cluster);
+  text +=
+      "\nBlast radius of all experiments (they run one at a time)\n" + describe_radius(planned.blast, planned.cluster);
   if (!day.guards.empty()) {
     text += "\nGuards (a violation prevents the start or ends the game day)\n";
     for (const GameDayGuard& guard : day.guards) {
-      text += fmt::format("  {}{}{}\n", guard.title,
-                          guard.title == guard.holds.text() ? "" : ": " + guard.holds.text(),
-                          guard.for_ > Nanos{0}
-                              ? fmt::format("; may be violated for {}", format_duration(guard.for_))
-                              : "");
+      text += fmt::format(
+          "  {}{}{}\n", guard.title, guard.title == guard.holds.text() ? "" : ": " + guard.holds.text(),
+          guard.for_ > Nanos{0} ? fmt::format("; may be violated for {}", format_duration(guard.for_)) : "");
     }
   }
   for (const std::string& one : planned.self_defeating) text += "\n" + one + "\n";
   text += "\n" + describe_window(window, day) + "\n";
   if (!assumes_bounds) return text;
-  return text +
-         fmt::format("Durations assume {}s for each limit derived from the cluster's timeouts\n",
-                     kAssumedBound);
+  return text + fmt::format("Durations assume {}s for each limit derived from the cluster's timeouts\n", kAssumedBound);
 }
 
 nlohmann::json as_json(const PlannedGameDay& planned, const WindowAnswer& window) {

@@ -29,17 +29,15 @@ class SilentListener final : public RunListener {
 
 }  // namespace
 
-GameDayProgress::GameDayProgress(std::FILE* out, const PlannedGameDay& planned, LiveRuns& runs,
-                                 std::string db, std::vector<Deviation> deviations,
-                                 std::stop_token stop)
+GameDayProgress::GameDayProgress(std::FILE* out, const PlannedGameDay& planned, LiveRuns& runs, std::string db,
+                                 std::vector<Deviation> deviations, std::stop_token stop)
     : out_(out),
       planned_(planned),
       stop_(std::move(stop)),
       color_(wants_color(::fileno(out))),
       runs_(runs),
       standings_(std::move(db), std::move(deviations)),
-      screen_(can_paint(out) ? std::make_unique<LiveScreen>(out, [this] { return lines(); })
-                             : nullptr) {}
+      screen_(can_paint(out) ? std::make_unique<LiveScreen>(out, [this] { return lines(); }) : nullptr) {}
 
 void GameDayProgress::print(const std::string& line) {
   if (screen_) return screen_->print(line + "\n");
@@ -65,8 +63,7 @@ void GameDayProgress::waits(const std::string& why, std::int64_t until_wall_ns) 
     until_wall_ns_ = until_wall_ns;
   }
   if (!screen_) {
-    note(fmt::format("waiting until {}: {}",
-                     local_moment(planned_.day.timezone, until_wall_ns).whole, why));
+    note(fmt::format("waiting until {}: {}", local_moment(planned_.day.timezone, until_wall_ns).whole, why));
   }
 }
 
@@ -74,14 +71,13 @@ void GameDayProgress::note(const std::string& text) {
   print(fmt::format("{}  {}", local_moment(planned_.day.timezone, wall_now_ns()).time, text));
 }
 
-Result<RunOutcome> GameDayProgress::follow(
-    std::size_t experiment, const std::function<Result<RunOutcome>(RunListener&)>& run) {
+Result<RunOutcome> GameDayProgress::follow(std::size_t experiment,
+                                           const std::function<Result<RunOutcome>(RunListener&)>& run) {
   const Experiment& its = planned_.experiments[experiment].experiment;
   std::unique_ptr<RunListener> printer = std::make_unique<SilentListener>();
   if (!screen_) {
     printer = std::make_unique<TerminalListener>(
-        out_, fmt::format("[{} of {}] {}: {}", experiment + 1, planned_.experiments.size(),
-                          its.caveat, its.title));
+        out_, fmt::format("[{} of {}] {}: {}", experiment + 1, planned_.experiments.size(), its.caveat, its.title));
   }
   LiveListener listener(runs_, its, planned_.cluster, *printer);
   Result<RunOutcome> outcome = run(listener);
@@ -96,11 +92,10 @@ std::vector<std::string> GameDayProgress::lines() {
   const Nanos left{std::max<std::int64_t>(until_wall_ns_ - wall_now_ns(), 0)};
   lock.unlock();
   std::vector<std::string> lines{
-      "", fmt::format("{} on {}", styled(planned_.day.title, Style::kStrong, color_),
-                      planned_.cluster.name)};
+      "", fmt::format("{} on {}", styled(planned_.day.title, Style::kStrong, color_), planned_.cluster.name)};
   if (!waits_for.empty()) {
-    lines.push_back(fmt::format("  {}: {} left", waits_for,
-                                format_duration(std::chrono::ceil<std::chrono::seconds>(left))));
+    lines.push_back(
+        fmt::format("  {}: {} left", waits_for, format_duration(std::chrono::ceil<std::chrono::seconds>(left))));
   } else {
     lines.push_back(fmt::format("{} of {}: {}", experiment + 1, planned_.experiments.size(),
                                 planned_.experiments[experiment].experiment.title));
@@ -110,9 +105,8 @@ std::vector<std::string> GameDayProgress::lines() {
       std::ranges::move(live_lines(view, mono_now(), color_), std::back_inserter(lines));
     }
   }
-  lines.emplace_back(stop_.stop_requested()
-                         ? "stopping: healing all faults and reverting all changes"
-                         : "press h or Ctrl-C to heal all faults and end the game day");
+  lines.emplace_back(stop_.stop_requested() ? "stopping: healing all faults and reverting all changes"
+                                            : "press h or Ctrl-C to heal all faults and end the game day");
   return lines;
 }
 

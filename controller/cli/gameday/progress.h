@@ -21,7 +21,8 @@ namespace zq {
 
 class GameDayProgress final : public GameDayListener {
  public:
-  // `out`, `planned` and `runs` must outlive this object. `db` is the results file. `stop` signals the user's interrupt.
+  // `out`, `planned` and `runs` must outlive this object. `db` is the results file. `stop` signals the user's
+  // interrupt.
   GameDayProgress(std::FILE* out, const PlannedGameDay& planned, LiveRuns& runs, std::string db,
                   std::vector<Deviation> deviations, std::stop_token stop);
 
@@ -33,8 +34,7 @@ class GameDayProgress final : public GameDayListener {
   // Prints a permanent line above the live screen.
   void print(const std::string& line);
   // Calls `run` with a listener that displays the progress of that experiment.
-  Result<RunOutcome> follow(std::size_t experiment,
-                            const std::function<Result<RunOutcome>(RunListener&)>& run);
+  Result<RunOutcome> follow(std::size_t experiment, const std::function<Result<RunOutcome>(RunListener&)>& run);
 
  private:
   // Returns the lines of the live screen. Runs on the screen's thread.

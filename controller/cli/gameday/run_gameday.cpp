@@ -62,9 +62,8 @@ int exit_code_of(const GameDayRecord& day) {
 }
 
 // Runs the game day. The caller holds the lock that keeps it from running twice at once.
-Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
-                                  const PlannedGameDay& planned, OwnedTestbed& testbed,
-                                  Store& store, LiveRuns& live, std::FILE* out) {
+Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const PlannedGameDay& planned,
+                                  OwnedTestbed& testbed, Store& store, LiveRuns& live, std::FILE* out) {
   const std::stop_token stop = interrupt_token();
   RunOptions options;
   ZQ_TRY(options.deviations, known_deviations());
@@ -73,8 +72,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
   options.may_impair = [&planned](Nanos lasts) -> Status {
     ZQ_TRY(const WindowAnswer window, may_run(planned.day, this_second(), lasts));
     if (window.open) return {};
-    return fail(ErrorCode::kUnavailable,
-                "the game day's windows do not allow the fault: {}; no fault was injected",
+    return fail(ErrorCode::kUnavailable, "the game day's windows do not allow the fault: {}; no fault was injected",
                 window.why);
   };
   options.labels["gameday"] = std::filesystem::path(planned.day.path).stem().string();
@@ -87,8 +85,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
   }
   const GameDayWorld world{
       .wall_now = wall_now_ns,
-      .may_run = [&](std::chrono::sys_seconds now,
-                     Nanos lasts) { return may_run(planned.day, now, lasts); },
+      .may_run = [&](std::chrono::sys_seconds now, Nanos lasts) { return may_run(planned.day, now, lasts); },
       .use = [&]() -> ClusterUse {
         const bool is_there = !arguments.testbed.make || testbed.get() != nullptr;
         if (!is_there) return {};
@@ -105,34 +102,29 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments,
         }
         if (Testbed* const made = testbed.get()) {
           // Only print a testbed error: the run's steady-state check will then fail and record it.
-          const Status prepared =
-              made->prepare_run(planned.cluster, testbed_options(arguments.testbed, print));
+          const Status prepared = made->prepare_run(planned.cluster, testbed_options(arguments.testbed, print));
           if (!prepared) print(prepared.error().message);
         }
         ZQ_TRY(const Cluster cluster, refresh_nodes(planned.cluster));
         return progress.follow(i, [&](RunListener& listener) {
-          return run_experiment(planned.experiments[i].experiment, cluster, testbed.get(), store,
-                                options, listener, stop);
+          return run_experiment(planned.experiments[i].experiment, cluster, testbed.get(), store, options, listener,
+                                stop);
         });
       },
       .sleep = [&stop](Nanos length) { sleep_until_stopped(length, stop); },
       .stop = stop};
-  return run_game_day(planned.day, planned.cluster.name, runs, arguments.waits, store, world,
-                      progress);
+  return run_game_day(planned.day, planned.cluster.name, runs, arguments.waits, store, world, progress);
 }
 
 // Returns the line of a notification that says where to find the details.
 std::string more_about(const GameDayRecord& day, const std::string& db) {
-  return fmt::format("For details, run on {}: zonequake gameday history {} --db {}",
-                     own_host_name(), shell_word(day.path),
-                     shell_word(std::filesystem::absolute(db).string()));
+  return fmt::format("For details, run on {}: zonequake gameday history {} --db {}", own_host_name(),
+                     shell_word(day.path), shell_word(std::filesystem::absolute(db).string()));
 }
 
-Status notify_recipients(const GameDay& day, GameDayRecord& record, Store& store,
-                         const std::string& db) {
+Status notify_recipients(const GameDay& day, GameDayRecord& record, Store& store, const std::string& db) {
   if (day.notices.empty()) return {};
-  const std::vector<std::string> problems =
-      send_notices(day, outcome_of(store, record, more_about(record, db)));
+  const std::vector<std::string> problems = send_notices(day, outcome_of(store, record, more_about(record, db)));
   for (const std::string& problem : problems) {
     fmt::print(stderr, "zonequake: {}\n", problem);
     record.events.push_back({wall_now_ns(), problem});
@@ -148,8 +140,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   ZQ_RETURN_IF_ERROR(check_testbed(arguments.testbed, planned.cluster, testbed));
   ZQ_TRY(const UniqueFd lock, lock_game_day(day.path));
   ZQ_TRY(Store store, open_store(arguments.db));
-  ZQ_TRY(const std::optional<Interruption> interrupted,
-         interrupted_game_day(store, day, wall_now_ns()));
+  ZQ_TRY(const std::optional<Interruption> interrupted, interrupted_game_day(store, day, wall_now_ns()));
   const bool matters = interrupted && !interrupted->is_over;
   ZQ_TRY(const WindowAnswer window, may_run(day, this_second()));
 
@@ -161,20 +152,18 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   const bool begins = (window.open || arguments.waits || day.missed == MissedStart::kRun) &&
                       !(matters && day.interrupted == AfterInterruption::kStop);
   if (begins) {
-    ZQ_RETURN_IF_ERROR(confirm(arguments.yes,
-                     matters ? "The previous game day was interrupted. Continue?" : "Start?",
-                     "the game day was not started"));
+    ZQ_RETURN_IF_ERROR(confirm(arguments.yes, matters ? "The previous game day was interrupted. Continue?" : "Start?",
+                               "the game day was not started"));
   }
   if (interrupted && arguments.testbed.make) {
     ZQ_RETURN_IF_ERROR(Testbed::down_by_name(planned.cluster.testbed_name()));  // left by the interruption
   }
 
   LiveRuns unserved;
-  ZQ_TRY(GameDayRecord record,
-         run_planned(arguments, planned, testbed, store, web ? web->runs() : unserved, out));
+  ZQ_TRY(GameDayRecord record, run_planned(arguments, planned, testbed, store, web ? web->runs() : unserved, out));
   const Status removed = testbed.take_down();
-  const std::string text = render_game_day(store, record, width, wants_color(::fileno(out))) +
-                           "\n" + next_steps(record, own_invocation(arguments.db), width);
+  const std::string text = render_game_day(store, record, width, wants_color(::fileno(out))) + "\n" +
+                           next_steps(record, own_invocation(arguments.db), width);
   print_now(out, "\n" + text);
   ZQ_RETURN_IF_ERROR(notify_recipients(day, record, store, arguments.db));
   if (arguments.json) fmt::print("{}\n", game_day_json(store, record).dump(2));
@@ -198,19 +187,16 @@ void add_gameday_run(CLI::App& gameday, int& exit_code) {
       "Example, on this machine:\n"
       "sudo zonequake gameday run first --testbed",
       fmt::join(kWorstFirst, ", ")));
-  run->add_option("file", arguments->file, "Game day file, or the name of a built-in one")
-      ->required();
-  run->add_flag("--yes,-y", arguments->yes,
-                "Do not prompt for confirmation; required without a terminal");
-  run->add_flag(
-      "--wait", arguments->waits,
-      "Wait for the next [[allowed]] time window if none is open; by default the remaining experiments are skipped, unless the "
-      "file has missed = \"run\"");
+  run->add_option("file", arguments->file, "Game day file, or the name of a built-in one")->required();
+  run->add_flag("--yes,-y", arguments->yes, "Do not prompt for confirmation; required without a terminal");
+  run->add_flag("--wait", arguments->waits,
+                "Wait for the next [[allowed]] time window if none is open; by default the remaining experiments are "
+                "skipped, unless the "
+                "file has missed = \"run\"");
   arguments->testbed.add_options(*run);
   arguments->listen.add_options(*run);
   run->add_option("--db", arguments->db, kDbHelp);
-  run->add_flag("--json", arguments->json,
-                "Print the results as JSON on stdout, progress on stderr");
+  run->add_flag("--json", arguments->json, "Print the results as JSON on stdout, progress on stderr");
   // Errors must not exit with 2: the systemd service treats 2 as a run's verdict and sends no failure notification.
   on_call(run, arguments, exit_code, run_file, report_results_error);
 }

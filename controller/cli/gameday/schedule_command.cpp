@@ -55,16 +55,14 @@ std::map<std::string, std::string> secret_variables(const GameDay& day, const Cl
   std::map<std::string, std::string> needed;
   const auto add = [&](std::string_view word, const std::string& who) {
     const std::string_view reference = secret_reference_in(word);
-    if (reference.starts_with(kInEnvironment))
-      needed.emplace(reference.substr(kInEnvironment.size()), who);
+    if (reference.starts_with(kInEnvironment)) needed.emplace(reference.substr(kInEnvironment.size()), who);
   };
   std::vector<NoticeSpec> notices = day.notices;
   notices.insert(notices.end(), cluster.notices.begin(), cluster.notices.end());
   for (const NoticeSpec& notice : notices) {
     for (const std::string& word : secret_settings(notice)) add(word, notice.position.to_string());
   }
-  for (const SystemSpec& system : cluster.systems)
-    add(system.access.credentials, system.position.to_string());
+  for (const SystemSpec& system : cluster.systems) add(system.access.credentials, system.position.to_string());
   for (const SignalSpec& signal : cluster.signals) {
     add(signal.access.credentials, signal.position.to_string());
     for (const auto& [name, value] : signal.headers) add(value, signal.position.to_string());
@@ -86,21 +84,18 @@ Status check_secrets(const PlannedGameDay& planned, const std::string& environme
   }
   const std::vector<std::string_view> lines = lines_of(text);
   for (const auto& [name, who] : secret_variables(planned.day, planned.cluster)) {
-    const bool given = std::ranges::any_of(
-        lines, [&](std::string_view line) { return line.starts_with(name + "="); });
+    const bool given = std::ranges::any_of(lines, [&](std::string_view line) { return line.starts_with(name + "="); });
     if (given) continue;
-    return fail(
-        ErrorCode::kInput,
-        "{}: the systemd service cannot read the secret in variable {}; refer to it as \"file:/PATH\", or pass "
-        "--environment-file FILE with a line {}=...",
-        who, name, name);
+    return fail(ErrorCode::kInput,
+                "{}: the systemd service cannot read the secret in variable {}; refer to it as \"file:/PATH\", or pass "
+                "--environment-file FILE with a line {}=...",
+                who, name, name);
   }
   return {};
 }
 
 // Returns the record that logs the installation of a systemd timer. It keeps a start that the old timer had postponed.
-Result<StartRecord> timer_record(const GameDay& day, const std::string& path,
-                                 std::chrono::sys_seconds now) {
+Result<StartRecord> timer_record(const GameDay& day, const std::string& path, std::chrono::sys_seconds now) {
   ZQ_TRY(const std::vector<StartRecord> before, recorded_starts(timer_database(path), path));
   StartRecord record{.path = path, .event = StartEvent::kScheduled, .at = now};
   const bool is_put_off = !before.empty() && before.back().until;
@@ -117,15 +112,13 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
   const GameDay& day = planned.day;
   const Nanos lasts = planned.experiments.front().lasts;
   if (day.schedule.empty()) {
-    return fail(
-        ErrorCode::kInput,
-        "{} has no schedule; add a line such as schedule = \"Tue 10:00\" at the top of the file",
-        arguments.file);
+    return fail(ErrorCode::kInput,
+                "{} has no schedule; add a line such as schedule = \"Tue 10:00\" at the top of the file",
+                arguments.file);
   }
   if (ResultsServer::is_address(arguments.database))
-    return fail(
-        ErrorCode::kInput,
-        "a scheduled game day needs an SQLite file as --db; use 'zonequake push' to copy runs to a server");
+    return fail(ErrorCode::kInput,
+                "a scheduled game day needs an SQLite file as --db; use 'zonequake push' to copy runs to a server");
   ZQ_RETURN_IF_ERROR(check_windows(day, now));
   ZQ_RETURN_IF_ERROR(check_lengths(planned, now));
   // Parsing the game day's schedule needs systemd-analyze. A missing systemd is reported further down.
@@ -137,15 +130,12 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
   TimerCaller caller{.program = fs::read_symlink("/proc/self/exe", error),
                      .environment = kept_environment(arguments),
                      .environment_file = {}};
-  if (!arguments.environment_file.empty())
-    caller.environment_file = fs::absolute(arguments.environment_file);
+  if (!arguments.environment_file.empty()) caller.environment_file = fs::absolute(arguments.environment_file);
   if (!arguments.dry_run && !has_systemd()) {
-    return fail(
-        ErrorCode::kUnavailable,
-        "cannot schedule the game day: systemd is not running on this machine; have another scheduler run "
-        "this as root:\n{} gameday run {} --yes --db {}",
-        shell_word(caller.program), shell_word(path),
-        shell_word(caller.environment.at("ZONEQUAKE_DB")));
+    return fail(ErrorCode::kUnavailable,
+                "cannot schedule the game day: systemd is not running on this machine; have another scheduler run "
+                "this as root:\n{} gameday run {} --yes --db {}",
+                shell_word(caller.program), shell_word(path), shell_word(caller.environment.at("ZONEQUAKE_DB")));
   }
   ZQ_RETURN_IF_ERROR(check_secrets(planned, caller.environment_file));
   ZQ_RETURN_IF_ERROR(check_notices(day, /*now=*/false));
@@ -158,8 +148,8 @@ Result<int> schedule_game_day(const ScheduleArguments& arguments, const std::str
   }
   const std::size_t width = terminal_width();
   if (arguments.dry_run) {
-    fmt::print("{0}.timer:\n\n{1}\n{0}.service:\n\n{2}\n{3}", units.name, units.timer,
-               units.service, fold(starts, width));
+    fmt::print("{0}.timer:\n\n{1}\n{0}.service:\n\n{2}\n{3}", units.name, units.timer, units.service,
+               fold(starts, width));
     return kExitPassed;
   }
   // Log the timer's installation first: only game day starts scheduled after the logged time count as due.
@@ -179,8 +169,7 @@ Result<int> unschedule_game_day(const ScheduleArguments& arguments, const std::s
   const bool runs = unit_state(path, "service") == "active";
   ZQ_RETURN_IF_ERROR(remove_timer(path));
   fmt::print("{} is no longer scheduled\n", arguments.file);
-  if (runs)
-    fmt::print("The game day is running now and will finish; to end it, run 'zonequake halt'.\n");
+  if (runs) fmt::print("The game day is running now and will finish; to end it, run 'zonequake halt'.\n");
   return kExitPassed;
 }
 
@@ -188,14 +177,12 @@ Result<int> work_on_schedule(const ScheduleArguments& arguments) {
   const std::string path = arguments.file.empty() ? "" : game_day_path(arguments.file);
   if (arguments.list) return list_scheduled(path, arguments.json);
   if (path.empty()) {
-    return fail(ErrorCode::kInput,
-                "no game day file given; run 'zonequake gameday schedule {}FILE', or use --list",
+    return fail(ErrorCode::kInput, "no game day file given; run 'zonequake gameday schedule {}FILE', or use --list",
                 arguments.remove ? "--remove " : "");
   }
   if (arguments.due) return begin_scheduled(path);
   if (arguments.ended) return end_scheduled(path);
-  return arguments.remove ? unschedule_game_day(arguments, path)
-                          : schedule_game_day(arguments, path);
+  return arguments.remove ? unschedule_game_day(arguments, path) : schedule_game_day(arguments, path);
 }
 
 }  // namespace
@@ -217,12 +204,11 @@ void add_schedule_command(CLI::App& gameday, int& exit_code) {
       ->add_option("--environment-file", arguments->environment_file,
                    "File with NAME=VALUE lines, for secrets that the files refer to as env:NAME")
       ->check(CLI::ExistingFile);
-  CLI::Option* const remove =
-      command->add_flag("--remove", arguments->remove, "Remove the timer and the service");
-  CLI::Option* const listed = command->add_flag(
-      "--list", arguments->list, "List scheduled game days with their next start and last result");
-  CLI::Option* const dry = command->add_flag("--dry-run", arguments->dry_run,
-                                             "Print the unit files without installing them");
+  CLI::Option* const remove = command->add_flag("--remove", arguments->remove, "Remove the timer and the service");
+  CLI::Option* const listed =
+      command->add_flag("--list", arguments->list, "List scheduled game days with their next start and last result");
+  CLI::Option* const dry =
+      command->add_flag("--dry-run", arguments->dry_run, "Print the unit files without installing them");
   command->add_flag("--json", arguments->json, "With --list: as JSON")->needs(listed);
   remove->excludes(listed, dry);
   listed->excludes(dry);

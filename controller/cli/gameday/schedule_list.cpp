@@ -26,20 +26,17 @@ struct NextStart {
   std::string description;
 };
 
-NextStart next_start(const GameDay& day, const std::string& path,
-                     const std::vector<StartRecord>& before) {
+NextStart next_start(const GameDay& day, const std::string& path, const std::vector<StartRecord>& before) {
   const std::string state = unit_state(path, "timer");
   if (state.empty()) return {{}, "never: systemd is not running"};
   if (state != "active") {
-    return {
-        {},
-        fmt::format(
-            "never: the systemd timer is {0}; see `systemctl status {1}.timer {1}.service`, and restart it with "
-            "`zonequake gameday schedule FILE`",
-            state, timer_name(path))};
+    return {{},
+            fmt::format(
+                "never: the systemd timer is {0}; see `systemctl status {1}.timer {1}.service`, and restart it with "
+                "`zonequake gameday schedule FILE`",
+                state, timer_name(path))};
   }
-  if (const std::string differs = timer_differs(day, path); !differs.empty())
-    return {{}, "unknown: " + differs};
+  if (const std::string differs = timer_differs(day, path); !differs.empty()) return {{}, "unknown: " + differs};
   const auto starts = next_starts(day, this_second(), 1);
   if (!starts) return {{}, starts.error().message};
   NextStart next;
@@ -54,16 +51,13 @@ NextStart next_start(const GameDay& day, const std::string& path,
 }
 
 std::string result_of(const StartRecord& end) {
-  constexpr std::array<const char*, 4> kByCode{"passed", "failed",
-                                               "not run, invalid or inconclusive", "aborted"};
+  constexpr std::array<const char*, 4> kByCode{"passed", "failed", "not run, invalid or inconclusive", "aborted"};
   if (!end.exit_code) return "ended by " + end.why;
   const auto code = static_cast<std::size_t>(*end.exit_code);
-  return code < kByCode.size() ? kByCode.at(code)
-                               : fmt::format("could not run, exit code {}", code);
+  return code < kByCode.size() ? kByCode.at(code) : fmt::format("could not run, exit code {}", code);
 }
 
-std::string last_start(const GameDay& day, const std::string& path,
-                       const std::vector<StartRecord>& before) {
+std::string last_start(const GameDay& day, const std::string& path, const std::vector<StartRecord>& before) {
   const auto newest = std::views::reverse(before);
   const auto start = std::ranges::find_if(newest, [](const StartRecord& record) {
     return record.event != StartEvent::kScheduled && record.event != StartEvent::kEnded;
@@ -72,8 +66,7 @@ std::string last_start(const GameDay& day, const std::string& path,
   std::string description = local_time(day, start->at) + ": ";
   if (start->event != StartEvent::kStarted)
     return description + fmt::format("{}, {}", to_string(start->event), start->why);
-  const auto end =
-      std::ranges::find(newest.begin(), start, StartEvent::kEnded, &StartRecord::event);
+  const auto end = std::ranges::find(newest.begin(), start, StartEvent::kEnded, &StartRecord::event);
   if (end != start) return description + result_of(*end);
   return description + (unit_state(path, "service") == "active" ? "running" : "interrupted");
 }
@@ -87,8 +80,7 @@ Result<int> list_scheduled(const std::string& only, bool as_json) {
     if (!only.empty() && path != only) continue;
     ZQ_TRY(const std::vector<StartRecord> before, recorded_starts(timer_database(path), path));
     const auto day = read_game_day(path);
-    const NextStart next =
-        day ? next_start(*day, path, before) : NextStart{{}, "never: " + day.error().message};
+    const NextStart next = day ? next_start(*day, path, before) : NextStart{{}, "never: " + day.error().message};
     const std::string title = day ? day->title : "";
     const std::string last = day ? last_start(*day, path, before) : "";
     const std::size_t width = terminal_width();

@@ -52,8 +52,7 @@ GameDay unread_day(const std::string& path) {
 // Sends the notifications and prints the outcome, which ends up in the systemd journal.
 void print_and_notify(const GameDay& day, const Outcome& outcome) {
   fmt::print("{}: {}\n", outcome.headline, fmt::join(outcome.lines, " "));
-  for (const std::string& problem : send_notices(day, outcome))
-    fmt::print(stderr, "zonequake: {}\n", problem);
+  for (const std::string& problem : send_notices(day, outcome)) fmt::print(stderr, "zonequake: {}\n", problem);
 }
 
 // Adds a game day that ran no experiment to `gameday history`. `day` may be a placeholder from unread_day().
@@ -67,8 +66,7 @@ Status put_into_history(const GameDay& day, const std::string& path, const std::
   record.title = day.title;
   record.timezone = day.timezone;
   const auto cluster = find_cluster(seen_from(day, day.cluster), HostNames::kLeaveOpen);
-  record.cluster_name =
-      cluster ? cluster->name : std::filesystem::path(day.cluster).stem().string();
+  record.cluster_name = cluster ? cluster->name : std::filesystem::path(day.cluster).stem().string();
   record.end = GameDayEnd::kBlocked;
   record.reason = why;
   return put_game_day(store, record);
@@ -83,8 +81,7 @@ Result<std::vector<std::string>> left_by(const std::string& path, std::chrono::s
   ZQ_TRY(const Store store, open_store(default_db()));
   ZQ_TRY(const std::vector<GameDayRecord> days, game_days(store));
   const auto day = std::ranges::find_if(days, [&](const GameDayRecord& one) {
-    return one.path == path &&
-           (!one.ended_wall_ns || one.started_wall_ns >= Nanos(start.time_since_epoch()).count());
+    return one.path == path && (!one.ended_wall_ns || one.started_wall_ns >= Nanos(start.time_since_epoch()).count());
   });
   if (day == days.end()) return fail(ErrorCode::kNotFound, "{} has no record", path);
   std::vector<std::string> left;
@@ -119,8 +116,7 @@ std::string where_more_is(const std::string& path) {
 void notify_of_death(const GameDay& day, const std::string& path, std::chrono::sys_seconds start,
                      const std::string& how) {
   std::vector<std::string> lines{
-      fmt::format("The game day started on {}, and its controller exited with: {}.",
-                  local_time(day, start), how)};
+      fmt::format("The game day started on {}, and its controller exited with: {}.", local_time(day, start), how)};
   if (const auto left = left_by(path, start)) {
     std::ranges::copy(*left, std::back_inserter(lines));
   } else if (left.error().code == ErrorCode::kNotFound) {
@@ -152,10 +148,9 @@ Result<bool> has_start(const GameDay& day, std::chrono::sys_seconds at) {
 }
 
 // Like decide_start(), but does not start at a time that the file no longer schedules, or while the game day runs.
-Result<StartRecord> judge_start(const Result<GameDay>& file, const GameDay& day,
-                                const std::string& path, const std::vector<StartRecord>& before) {
-  auto start =
-      decide_start(as_timer_has_it(day, path), path, before, this_second(), first_lasts(path));
+Result<StartRecord> judge_start(const Result<GameDay>& file, const GameDay& day, const std::string& path,
+                                const std::vector<StartRecord>& before) {
+  auto start = decide_start(as_timer_has_it(day, path), path, before, this_second(), first_lasts(path));
   const bool nothing_is_due = !start && start.error().code == ErrorCode::kRefused;
   if (!file && !nothing_is_due) return tl::unexpected(file.error());
   if (!start) return start;
@@ -184,12 +179,10 @@ Result<int> begin_or_not(const Result<GameDay>& file, const GameDay& day, const 
   // systemd calls this only while the service is inactive, so a game day with a start but no recorded end crashed.
   if (const StartRecord* const lost = open_start(before)) {
     const bool is_known = has_ended(path, lost->at);
-    const std::string how =
-        is_known ? "an exit code that was not recorded; see 'zonequake gameday history'"
-                 : "an abrupt stop, such as a crash of this machine";
+    const std::string how = is_known ? "an exit code that was not recorded; see 'zonequake gameday history'"
+                                     : "an abrupt stop, such as a crash of this machine";
     ZQ_RETURN_IF_ERROR(
-        record_start(default_db(),
-                     {.path = path, .event = StartEvent::kEnded, .at = this_second(), .why = how}));
+        record_start(default_db(), {.path = path, .event = StartEvent::kEnded, .at = this_second(), .why = how}));
     if (!is_known) notify_of_death(day, path, lost->at, how);
   }
   ZQ_TRY(const StartRecord start, judge_start(file, day, path, before));
@@ -202,18 +195,16 @@ Result<int> begin_or_not(const Result<GameDay>& file, const GameDay& day, const 
     return kDoNotBegin;
   }
   if (!start.until) {
-    keep(day, path,
-         fmt::format("the start on {} was skipped: {}", local_time(day, start.due), start.why));
+    keep(day, path, fmt::format("the start on {} was skipped: {}", local_time(day, start.due), start.why));
   }
-  print_and_notify(
-      day, {.headline = fmt::format("{} was {}", day.title, to_string(start.event)),
-            .lines = {fmt::format("It was due on {}.", local_time(day, start.due)),
-                      fmt::format("Reason: {}.", start.why),
-                      start.until ? fmt::format("It starts on {}.", local_time(day, *start.until))
-                                  : "The cluster was not changed."},
-            .details = {{"event", to_string(start.event)},
-                        {"due", format_wall(Nanos(start.due.time_since_epoch()).count())},
-                        {"why", start.why}}});
+  print_and_notify(day, {.headline = fmt::format("{} was {}", day.title, to_string(start.event)),
+                         .lines = {fmt::format("It was due on {}.", local_time(day, start.due)),
+                                   fmt::format("Reason: {}.", start.why),
+                                   start.until ? fmt::format("It starts on {}.", local_time(day, *start.until))
+                                               : "The cluster was not changed."},
+                         .details = {{"event", to_string(start.event)},
+                                     {"due", format_wall(Nanos(start.due.time_since_epoch()).count())},
+                                     {"why", start.why}}});
   return kDoNotBegin;
 }
 
@@ -229,8 +220,7 @@ Result<int> begin_scheduled(const std::string& path) {
   const std::string& why = code.error().message;
   // Record the failure; otherwise this scheduled start would later seem to have been missed while the machine was off.
   const auto now = this_second();
-  const StartRecord skipped{
-      .path = path, .event = StartEvent::kSkipped, .at = now, .due = now, .why = why};
+  const StartRecord skipped{.path = path, .event = StartEvent::kSkipped, .at = now, .due = now, .why = why};
   if (const Status done = record_start(default_db(), skipped); !done) report_error(done.error());
   keep(day, path, "the game day could not start: " + why);
   print_and_notify(day, {.headline = day.title + " could not start",

@@ -53,8 +53,7 @@ std::vector<LiveRuns::Moment> LiveRuns::snapshots() const {
   return all;
 }
 
-LiveListener::LiveListener(LiveRuns& runs, const Experiment& experiment, const Cluster& cluster,
-                           RunListener& next)
+LiveListener::LiveListener(LiveRuns& runs, const Experiment& experiment, const Cluster& cluster, RunListener& next)
     : runs_(runs), cluster_(cluster), next_(next) {
   now_.experiment = &experiment;
   now_.cluster = cluster.name;
@@ -127,8 +126,7 @@ void LiveListener::phase(const std::string& name, Nanos planned) {
   show();
 }
 
-void LiveListener::tick(const std::string& phase, Nanos elapsed, Nanos planned,
-                        const std::vector<Series>& series) {
+void LiveListener::tick(const std::string& phase, Nanos elapsed, Nanos planned, const std::vector<Series>& series) {
   next_.tick(phase, elapsed, planned, series);
   const MonoTime now = mono_now();
   if (now - copied_at_ < kShowEach) return;

@@ -49,15 +49,13 @@ class LiveRuns {
 class LiveListener final : public RunListener {
  public:
   // All arguments must outlive this object.
-  LiveListener(LiveRuns& runs, const Experiment& experiment, const Cluster& cluster,
-               RunListener& next);
+  LiveListener(LiveRuns& runs, const Experiment& experiment, const Cluster& cluster, RunListener& next);
 
   void run_started(RunId run) override;
   void step(const std::string& text) override;
   void planned(const Plan& plan) override;
   void phase(const std::string& name, Nanos planned) override;
-  void tick(const std::string& phase, Nanos elapsed, Nanos planned,
-            const std::vector<Series>& series) override;
+  void tick(const std::string& phase, Nanos elapsed, Nanos planned, const std::vector<Series>& series) override;
   void trouble(const std::string& text) override;
 
   void over(const RunOutcome& outcome);

@@ -40,8 +40,7 @@ class Keyboard {
   [[nodiscard]] std::optional<char> wait(int milliseconds) {
     pollfd input{.fd = gives_keys() ? STDIN_FILENO : -1, .events = POLLIN, .revents = 0};
     char key = 0;
-    if (::poll(&input, 1, milliseconds) < 1 || !is_in_front(STDIN_FILENO) ||
-        ::read(STDIN_FILENO, &key, 1) != 1) {
+    if (::poll(&input, 1, milliseconds) < 1 || !is_in_front(STDIN_FILENO) || ::read(STDIN_FILENO, &key, 1) != 1) {
       // poll() on a closed terminal returns immediately, so sleep to avoid a busy loop.
       if ((input.revents & (POLLHUP | POLLERR)) != 0) (void)::poll(nullptr, 0, milliseconds);
       return std::nullopt;
@@ -96,9 +95,7 @@ StandingMark standing_mark_of(Standing standing) {
   return {"", Style::kFaint, 5};
 }
 
-std::string fact(std::string_view name, const std::string& text) {
-  return fmt::format("  {:<10}{}", name, text);
-}
+std::string fact(std::string_view name, const std::string& text) { return fmt::format("  {:<10}{}", name, text); }
 
 void add_signals(const LiveMoment& moment, std::vector<std::string>& lines) {
   const SignalCounts counts = count_signals(moment.series, moment.at);
@@ -112,8 +109,7 @@ void add_signals(const LiveMoment& moment, std::vector<std::string>& lines) {
   for (const auto& [signal, count] : counts.own) {
     own.push_back(fmt::format("{} {} of {}", signal, count.first, count.second));
   }
-  for (const auto& [name, parts] :
-       {std::pair("leaders", &leaders), {"instances", &answers}, {"signals", &own}}) {
+  for (const auto& [name, parts] : {std::pair("leaders", &leaders), {"instances", &answers}, {"signals", &own}}) {
     if (!parts->empty()) lines.push_back(fact(name, fmt::format("{}", fmt::join(*parts, ", "))));
   }
 }
@@ -122,15 +118,13 @@ void add_expectations(const LiveView& view, bool color, std::vector<std::string>
   const std::vector<Expectation>& expectations = view.moment->experiment->expectations;
   std::vector<std::size_t> order;
   for (std::size_t i = 0; i < view.standings.size(); ++i) order.push_back(i);
-  std::ranges::stable_sort(order, {},
-                           [&](std::size_t i) { return standing_mark_of(view.standings[i]).rank; });
+  std::ranges::stable_sort(order, {}, [&](std::size_t i) { return standing_mark_of(view.standings[i]).rank; });
   const std::size_t shown = std::min(order.size(), kExpectationsShown);
   for (std::size_t i = 0; i < shown; ++i) {
     const StandingMark status = standing_mark_of(view.standings[order[i]]);
-    lines.push_back(fmt::format("  {}{}  {}", std::string(4 - status.mark.size(), ' '),
-                                styled(status.mark, status.style, color),
-                                styled(expectations[order[i]].title,
-                                       status.mark.empty() ? status.style : Style::kPlain, color)));
+    lines.push_back(
+        fmt::format("  {}{}  {}", std::string(4 - status.mark.size(), ' '), styled(status.mark, status.style, color),
+                    styled(expectations[order[i]].title, status.mark.empty() ? status.style : Style::kPlain, color)));
   }
   if (shown < order.size()) lines.push_back(fmt::format("        {} more", order.size() - shown));
 }
@@ -144,8 +138,7 @@ std::vector<std::string> live_lines(const LiveView& view, MonoTime now, bool col
   std::vector<std::string> lines;
   if (moment.phase.empty() || !moment.step.empty()) lines.push_back("  " + moment.step);
   if (!moment.phase.empty()) {
-    const Nanos left =
-        std::clamp(moment.phase_from + moment.phase_planned - now, Nanos{0}, moment.phase_planned);
+    const Nanos left = std::clamp(moment.phase_from + moment.phase_planned - now, Nanos{0}, moment.phase_planned);
     lines.push_back(fmt::format("  {}: {} left of {}", styled(moment.phase, Style::kStrong, color),
                                 format_duration(std::chrono::ceil<std::chrono::seconds>(left)),
                                 format_duration(moment.phase_planned)));
@@ -162,8 +155,7 @@ std::vector<std::string> live_lines(const LiveView& view, MonoTime now, bool col
 }
 
 std::vector<std::string> fit(std::vector<std::string> lines, std::size_t height) {
-  const std::size_t room =
-      std::max<std::size_t>(height, 2) - 1;  // the cursor has a line of its own
+  const std::size_t room = std::max<std::size_t>(height, 2) - 1;  // the cursor has a line of its own
   if (lines.size() > room) {
     lines.erase(lines.begin() + static_cast<std::ptrdiff_t>(room) - 1, lines.end() - 1);
   }

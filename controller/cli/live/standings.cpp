@@ -29,8 +29,7 @@ const std::vector<Standing>& LiveStandings::of(const LiveMoment& moment) {
     }
   }
   const MonoTime now = mono_now();
-  judged.again_at =
-      moment.outcome ? MonoTime::max() : now + std::max(kJudgeEach, kTimeBetween * (now - began));
+  judged.again_at = moment.outcome ? MonoTime::max() : now + std::max(kJudgeEach, kTimeBetween * (now - began));
   return judged.standings;
 }
 

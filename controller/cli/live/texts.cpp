@@ -45,17 +45,14 @@ class Metric {
 }  // namespace
 
 std::string live_metrics(std::span<const LiveView> views, MonoTime now) {
-  Metric info("zonequake_run_info", "gauge",
-              "1 for each run in progress, labelled with its phase.");
+  Metric info("zonequake_run_info", "gauge", "1 for each run in progress, labelled with its phase.");
   Metric passed("zonequake_run_phase_elapsed_seconds", "gauge", "Time since the phase began.");
   Metric planned("zonequake_run_phase_planned_seconds", "gauge", "Planned length of the phase.");
   Metric faults("zonequake_run_phase_faults", "gauge", "Number of faults in the current phase.");
   Metric expectations("zonequake_run_expectations", "gauge",
                       "Number of expectations by their status so far in the run.");
-  Metric signal("zonequake_signal", "gauge",
-                "Latest value of each signal; see 'zonequake signals' for their meaning.");
-  Metric ended("zonequake_runs_ended_total", "counter",
-               "Number of finished runs of this command, by verdict.");
+  Metric signal("zonequake_signal", "gauge", "Latest value of each signal; see 'zonequake signals' for their meaning.");
+  Metric ended("zonequake_runs_ended_total", "counter", "Number of finished runs of this command, by verdict.");
   std::map<std::string, double> verdicts;
   for (const LiveView& view : views) {
     const LiveMoment& moment = *view.moment;
@@ -89,8 +86,7 @@ std::string live_metrics(std::span<const LiveView> views, MonoTime now) {
   }
   for (const auto& [verdict, count] : verdicts) ended.add({{"verdict", verdict}}, count);
   std::string text;
-  for (const Metric* const one :
-       {&info, &passed, &planned, &faults, &expectations, &signal, &ended}) {
+  for (const Metric* const one : {&info, &passed, &planned, &faults, &expectations, &signal, &ended}) {
     text += one->text();
   }
   return text;

@@ -33,21 +33,19 @@ constexpr Nanos kLastPoll = std::chrono::seconds(3);  // browsers poll once a se
 Result<std::string> read_token(const std::string& reference, const std::string& address) {
   if (reference.empty()) {
     if (address.starts_with("127.") || address == "::1") return "";
-    return fail(
-        ErrorCode::kInput,
-        "cannot listen on {} without a token, because other machines could read the results; add --token env:NAME or --token file:/PATH",
-        address);
+    return fail(ErrorCode::kInput,
+                "cannot listen on {} without a token, because other machines could read the results; add --token "
+                "env:NAME or --token file:/PATH",
+                address);
   }
   if (!reference.starts_with("env:") && !reference.starts_with("file:"))
-    return fail(
-        ErrorCode::kInput,
-        "cannot take the token itself as an argument, which other users can see; use --token env:NAME or --token file:/PATH");
+    return fail(ErrorCode::kInput,
+                "cannot take the token itself as an argument, which other users can see; use --token env:NAME or "
+                "--token file:/PATH");
   ZQ_TRY(std::string token, read_secret(reference));
   if (token.size() >= kShortestToken) return token;
-  return fail(
-      ErrorCode::kInput,
-      "cannot use a token of fewer than {} characters; make one with 'openssl rand -hex 16'",
-      kShortestToken);
+  return fail(ErrorCode::kInput, "cannot use a token of fewer than {} characters; make one with 'openssl rand -hex 16'",
+              kShortestToken);
 }
 
 // Accepts a bearer token, and basic authentication with any user name, for which browsers have a dialog.
@@ -57,8 +55,7 @@ bool has_token(const std::string& authorization, const std::string& token) {
     given = from_base64(given);
     given.erase(0, given.find(':') + 1);
   }
-  return given.size() == token.size() &&
-         CRYPTO_memcmp(given.data(), token.data(), token.size()) == 0;
+  return given.size() == token.size() && CRYPTO_memcmp(given.data(), token.data(), token.size()) == 0;
 }
 
 std::string query_value(std::string_view query, const std::string& name) {
@@ -66,8 +63,7 @@ std::string query_value(std::string_view query, const std::string& name) {
     if (!pair.starts_with(name + "=")) continue;
     std::string value(pair.substr(name.size() + 1));
     std::ranges::replace(value, '+', ' ');
-    const std::unique_ptr<char, FreedBy<curl_free>> decoded(
-        curl_easy_unescape(nullptr, value.c_str(), 0, nullptr));
+    const std::unique_ptr<char, FreedBy<curl_free>> decoded(curl_easy_unescape(nullptr, value.c_str(), 0, nullptr));
     return decoded ? decoded.get() : "";
   }
   return "";
@@ -82,10 +78,8 @@ Result<HttpServer::Place> parse_listen(const std::string& text) {
   const auto given = split_host_port(only_port ? "localhost:" + text : text, PortRule::kOptional);
   if (given && given->host != "localhost") place.address = given->host;
   if (!given || !IpAddress::parse(place.address)) {
-    return fail(
-        ErrorCode::kInput,
-        "--listen={}: expected an IP address, a port, or both, as in --listen=127.0.0.1:9000",
-        text);
+    return fail(ErrorCode::kInput,
+                "--listen={}: expected an IP address, a port, or both, as in --listen=127.0.0.1:9000", text);
   }
   place.first = place.last = given->port;
   return place;
@@ -93,14 +87,13 @@ Result<HttpServer::Place> parse_listen(const std::string& text) {
 
 bool is_own_host(std::string_view host) {
   const std::string name = split_host_port(host, PortRule::kOptional).value_or(HostPort{}).host;
-  return name == "localhost" || IpAddress::parse(name) ||
-         (!name.empty() && name == own_host_name());
+  return name == "localhost" || IpAddress::parse(name) || (!name.empty() && name == own_host_name());
 }
 
 void ListenArguments::add_options(CLI::App& command) {
-  command.add_flag(
-      "--listen", address,
-      "Serve the live view, the site of `zonequake serve` and Prometheus /metrics on a free port of 127.0.0.1, which is printed, or on --listen=HOST:PORT");
+  command.add_flag("--listen", address,
+                   "Serve the live view, the site of `zonequake serve` and Prometheus /metrics on a free port of "
+                   "127.0.0.1, which is printed, or on --listen=HOST:PORT");
   add_token_option(command);
 }
 
@@ -112,17 +105,14 @@ void ListenArguments::add_token_option(CLI::App& command) {
 WebServer::WebServer(std::string db, std::vector<Deviation> deviations)
     : db_(std::move(db)), deviations_(std::move(deviations)), standings_(db_, deviations_) {}
 
-Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& arguments,
-                                                   std::string db) {
-  ZQ_TRY(const HttpServer::Place place,
-         parse_listen(arguments.address == "true" ? "" : arguments.address));
+Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& arguments, std::string db) {
+  ZQ_TRY(const HttpServer::Place place, parse_listen(arguments.address == "true" ? "" : arguments.address));
   ZQ_TRY(std::vector<Deviation> deviations, known_deviations());
   std::unique_ptr<WebServer> web(new WebServer(std::move(db), std::move(deviations)));
   ZQ_TRY(web->token_, read_token(arguments.token, place.address));
   ZQ_TRY(web->server_, HttpServer::listen(place, std::bind_front(&WebServer::answer, web.get())));
   const bool v6 = place.address.find(':') != std::string::npos;
-  web->url_ = fmt::format("http://{}{}{}:{}/", v6 ? "[" : "", place.address, v6 ? "]" : "",
-                          web->server_->port());
+  web->url_ = fmt::format("http://{}{}{}:{}/", v6 ? "[" : "", place.address, v6 ? "]" : "", web->server_->port());
   web->thread_ = std::jthread([self = web.get()] {
     (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice);
     self->server_->serve();
@@ -130,8 +120,8 @@ Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& argume
   return web;
 }
 
-Result<std::unique_ptr<WebServer>> WebServer::open_live(const ListenArguments& arguments,
-                                                        std::string db, std::FILE* out) {
+Result<std::unique_ptr<WebServer>> WebServer::open_live(const ListenArguments& arguments, std::string db,
+                                                        std::FILE* out) {
   if (arguments.address.empty()) return nullptr;
   ZQ_TRY(auto web, open(arguments, std::move(db)));
   print_now(out, fmt::format("live view: {}live.html\n", web->url()));
@@ -140,16 +130,14 @@ Result<std::unique_ptr<WebServer>> WebServer::open_live(const ListenArguments& a
 
 WebServer::~WebServer() {
   is_closing_ = true;
-  if (mono_now() - polled_at_.load() < kLastPoll && !runs_.snapshots().empty())
-    std::this_thread::sleep_for(kLastPoll);
+  if (mono_now() - polled_at_.load() < kLastPoll && !runs_.snapshots().empty()) std::this_thread::sleep_for(kLastPoll);
   if (server_) server_->stop();
 }
 
 HttpAnswer WebServer::answer(const HttpQueried& requested) {
   // A token also stops DNS rebinding, so with one the server may have any name.
   if (token_.empty() && !is_own_host(requested.host)) {
-    return {.status = 421,
-            .body = "Unexpected Host header. Use this machine's IP address or host name.\n"};
+    return {.status = 421, .body = "Unexpected Host header. Use this machine's IP address or host name.\n"};
   }
   if (!token_.empty() && !has_token(requested.authorization, token_))
     return {.status = 401, .body = "Enter the token as the password, with any user name.\n"};
@@ -173,10 +161,9 @@ HttpAnswer WebServer::answer(const HttpQueried& requested) {
 Result<std::string> WebServer::page(const std::string& name, std::string_view query) const {
   if (name == "live.html") return site_html({{"format", "zonequake-live"}}, /*is_served=*/true);
   ZQ_TRY(ResultsSite site, ResultsSite::open(db_));
-  ZQ_TRY(nlohmann::json document,
-         name == "compare.html"
-             ? site.comparison({query_value(query, "a"), query_value(query, "b")})
-             : site.page(name));
+  ZQ_TRY(nlohmann::json document, name == "compare.html"
+                                      ? site.comparison({query_value(query, "a"), query_value(query, "b")})
+                                      : site.page(name));
   return site_html(std::move(document), /*is_served=*/true);
 }
 

@@ -1,5 +1,5 @@
-// The read-only HTTP server of `zonequake serve` and of --listen. It has the site over the results, and /metrics with the
-// runs of this process. Clients never block a run.
+// The read-only HTTP server of `zonequake serve` and of --listen. It has the site over the results, and /metrics with
+// the runs of this process. Clients never block a run.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -33,8 +33,7 @@ class WebServer {
   // with kInput if the address is not a loopback address and there is no token.
   static Result<std::unique_ptr<WebServer>> open(const ListenArguments& arguments, std::string db);
   // Like open(), and prints the address of the live view. Returns null without --listen.
-  static Result<std::unique_ptr<WebServer>> open_live(const ListenArguments& arguments,
-                                                      std::string db, std::FILE* out);
+  static Result<std::unique_ptr<WebServer>> open_live(const ListenArguments& arguments, std::string db, std::FILE* out);
   WebServer(const WebServer&) = delete;
   WebServer& operator=(const WebServer&) = delete;
   // If a browser follows this process's runs, it first waits three seconds, so that the browser gets the verdict.

@@ -36,8 +36,7 @@ Result<DraftHints> parse_hints(const DiscoverArguments& arguments) {
   for (const std::string& zone : arguments.zones) {
     const std::size_t equals = zone.find('=');
     if (equals == 0 || equals == std::string::npos) {
-      return fail(ErrorCode::kInput, "--zone takes NAME=PREFIX, like a=10.1.0.0/16, not '{}'",
-                  zone);
+      return fail(ErrorCode::kInput, "--zone takes NAME=PREFIX, like a=10.1.0.0/16, not '{}'", zone);
     }
     ZQ_TRY(const IpPrefix prefix, IpPrefix::parse(zone.substr(equals + 1)));
     hints.zones.emplace_back(prefix, zone.substr(0, equals));
@@ -51,8 +50,7 @@ struct NewFile {
 };
 
 Result<NewFile> query_systems(const DiscoverArguments& arguments, const DraftHints& hints) {
-  if (arguments.all_nodes)
-    return fail(ErrorCode::kInput, "--all-nodes is only for `discover kubernetes`");
+  if (arguments.all_nodes) return fail(ErrorCode::kInput, "--all-nodes is only for `discover kubernetes`");
   std::vector<SystemSource> sources;
   std::vector<std::string> origin;
   for (const std::string& system : arguments.systems) {
@@ -60,20 +58,16 @@ Result<NewFile> query_systems(const DiscoverArguments& arguments, const DraftHin
     origin.push_back(fmt::format("{} at {}", source.kind, source.endpoint));
     sources.push_back(std::move(source));
   }
-  if (!arguments.agents.empty())
-    origin.push_back(fmt::format("{} agents", arguments.agents.size()));
+  if (!arguments.agents.empty()) origin.push_back(fmt::format("{} agents", arguments.agents.size()));
   ZQ_TRY(const Survey found, survey(sources, arguments.agents, hints, interrupt_token()));
-  return NewFile{
-      cluster_text(found.draft, arguments.name, fmt::format("{}", fmt::join(origin, ", "))),
-      found.notes};
+  return NewFile{cluster_text(found.draft, arguments.name, fmt::format("{}", fmt::join(origin, ", "))), found.notes};
 }
 
 Result<NewFile> query_kubernetes(const DiscoverArguments& arguments, const DraftHints& hints) {
   if (arguments.systems != std::vector<std::string>{"kubernetes"} || !arguments.agents.empty()) {
-    return fail(
-        ErrorCode::kInput,
-        "`discover kubernetes` takes no endpoint, --agents or further systems; select the cluster with "
-        "--kubeconfig and --context");
+    return fail(ErrorCode::kInput,
+                "`discover kubernetes` takes no endpoint, --agents or further systems; select the cluster with "
+                "--kubeconfig and --context");
   }
   ZQ_TRY(const auto client, kubernetes::Client::connect(arguments.kubeconfig, arguments.context));
   ZQ_TRY(kubernetes::Listing listing, kubernetes::list_nodes(client, arguments.name_space));
@@ -85,39 +79,33 @@ Result<NewFile> query_kubernetes(const DiscoverArguments& arguments, const Draft
   if (!context.name.empty()) {
     // The context alone is not enough: it has the same name in the kubeconfig of every kubeadm cluster.
     system.settings["context"] = context.name;
-    system.settings["kubeconfig"] =
-        fmt::to_string(fmt::join(kubernetes::kubeconfig_paths(arguments.kubeconfig), ":"));
+    system.settings["kubeconfig"] = fmt::to_string(fmt::join(kubernetes::kubeconfig_paths(arguments.kubeconfig), ":"));
   }
   std::set<std::string> zones;
   for (const DraftNode& node : draft.nodes) zones.insert(node.zone);
-  draft.notes.insert(draft.notes.begin(),
-                     fmt::format("found {} in {} at {}", plural(draft.nodes.size(), "node"),
-                                 plural(zones.size(), "zone"), context.server));
+  draft.notes.insert(draft.notes.begin(), fmt::format("found {} in {} at {}", plural(draft.nodes.size(), "node"),
+                                                      plural(zones.size(), "zone"), context.server));
   for (std::string& note : draft.notes) note = to_plain_text(note);
-  return NewFile{cluster_text(draft, arguments.name, "Kubernetes") + kubernetes::apps_text(draft),
-                 draft.notes};
+  return NewFile{cluster_text(draft, arguments.name, "Kubernetes") + kubernetes::apps_text(draft), draft.notes};
 }
 
 Result<int> write_new_file(const DiscoverArguments& arguments) {
   if (arguments.systems.empty() && arguments.agents.empty()) {
-    return fail(ErrorCode::kInput,
-                "nothing to query; name a system as KIND=ENDPOINT, or pass --agents or --cluster");
+    return fail(ErrorCode::kInput, "nothing to query; name a system as KIND=ENDPOINT, or pass --agents or --cluster");
   }
   if (arguments.json) {
     return fail(ErrorCode::kInput, "--json requires --cluster");
   }
   const std::string& path = arguments.output;
   if (!path.empty() && !arguments.force && testbed::path_exists(path)) {
-    return fail(
-        ErrorCode::kExists,
-        "{} exists; pass --force to replace it, or --cluster {} to see what has changed since it was written",
-        path, shell_word(path));
+    return fail(ErrorCode::kExists,
+                "{} exists; pass --force to replace it, or --cluster {} to see what has changed since it was written",
+                path, shell_word(path));
   }
   ZQ_TRY(const DraftHints hints, parse_hints(arguments));
-  const bool is_kubernetes = std::ranges::any_of(
-      arguments.systems, [](const std::string& one) { return one.starts_with("kubernetes"); });
-  ZQ_TRY(const NewFile found,
-         is_kubernetes ? query_kubernetes(arguments, hints) : query_systems(arguments, hints));
+  const bool is_kubernetes =
+      std::ranges::any_of(arguments.systems, [](const std::string& one) { return one.starts_with("kubernetes"); });
+  ZQ_TRY(const NewFile found, is_kubernetes ? query_kubernetes(arguments, hints) : query_systems(arguments, hints));
   const std::string& text = found.text;
   if (path.empty()) {
     fmt::print("{}", text);
@@ -129,12 +117,11 @@ Result<int> write_new_file(const DiscoverArguments& arguments) {
   if (arguments.all_nodes) return kExitPassed;
   // Parse the new file: the parser's errors list the placeholders that the user must fill in.
   if (const auto read = parse_cluster(text, path.empty() ? "standard output" : path); !read) {
-    fmt::print(
-        stderr,
-        "zonequake: some values could not be discovered; fill them in before using the file, or pass --zone and "
-        "--region:\n"
-        "{}\n",
-        read.error().message);
+    fmt::print(stderr,
+               "zonequake: some values could not be discovered; fill them in before using the file, or pass --zone and "
+               "--region:\n"
+               "{}\n",
+               read.error().message);
   }
   return kExitPassed;
 }
@@ -150,8 +137,7 @@ Result<int> show_drift(const DiscoverArguments& arguments) {
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(cluster));
   FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "discover");
   const std::vector<NodeDiagnosis> nodes = fleet.describe(kAgentsTimeout);
-  ZQ_TRY(const RollCall roll,
-         call_roll(cluster, testbed.get(), [&](const std::vector<NodeProbe>& probes) {
+  ZQ_TRY(const RollCall roll, call_roll(cluster, testbed.get(), [&](const std::vector<NodeProbe>& probes) {
            return probe_once(fleet, cluster, probes, interrupt_token());
          }));
   const Attribution reported = attribute_containers(cluster, reported_inventories(nodes));
@@ -209,8 +195,7 @@ void add_discover_command(CLI::App& app, int& exit_code) {
       "modified.\n\n"
       "Exit code: 0 file written or no differences, 1 differences found, 2 no agent or system responded, 3 "
       "stopped, 64 bad input, 70 internal error.");
-  discover_nodes->add_option("SYSTEM", arguments->systems,
-                             "kubernetes, or KIND=ENDPOINT of a system to query");
+  discover_nodes->add_option("SYSTEM", arguments->systems, "kubernetes, or KIND=ENDPOINT of a system to query");
   discover_nodes->add_option("--agents,-a", arguments->agents,
                              "Addresses of the agents: /PATH of a Unix socket, or HOST:PORT");
   discover_nodes
@@ -218,22 +203,16 @@ void add_discover_command(CLI::App& app, int& exit_code) {
           "--zone", arguments->zones,
           "NAME=PREFIX: put nodes with an address in the subnet PREFIX into zone NAME, overriding what systems report")
       ->allow_extra_args(false);
-  discover_nodes->add_option("--region", arguments->region,
-                             "Region of the nodes for which no system reports one");
+  discover_nodes->add_option("--region", arguments->region, "Region of the nodes for which no system reports one");
   discover_nodes->add_option("--kubeconfig", arguments->kubeconfig,
                              "Kubernetes: the kubeconfig (default: as for kubectl)");
-  discover_nodes->add_option("--context", arguments->context,
-                             "Kubernetes: its context (default: the current one)");
-  discover_nodes
-      ->add_option("--namespace,-n", arguments->name_space,
-                   "Kubernetes: the namespace of the Helm release")
+  discover_nodes->add_option("--context", arguments->context, "Kubernetes: its context (default: the current one)");
+  discover_nodes->add_option("--namespace,-n", arguments->name_space, "Kubernetes: the namespace of the Helm release")
       ->capture_default_str();
   discover_nodes
-      ->add_flag("--all-nodes", arguments->all_nodes,
-                 "Kubernetes: list the nodes before each run, not in the file")
+      ->add_flag("--all-nodes", arguments->all_nodes, "Kubernetes: list the nodes before each run, not in the file")
       ->excludes("--zone", "--region");
-  discover_nodes->add_option("--name", arguments->name, "The cluster's name")
-      ->capture_default_str();
+  discover_nodes->add_option("--name", arguments->name, "The cluster's name")->capture_default_str();
   discover_nodes->add_option("--output,-o", arguments->output, "Write to this file, not to stdout");
   discover_nodes->add_flag("--force", arguments->force, "Replace the --output file if it exists");
   discover_nodes->add_option("--cluster,-c", arguments->cluster,

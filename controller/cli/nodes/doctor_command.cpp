@@ -43,8 +43,7 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
       fmt::print(stderr, "zonequake: {} did not report the zones of its nodes: {}\n", system, why);
     }
   } else {
-    fmt::print(stderr, "zonequake: cannot query the systems for the zones of their nodes: {}\n",
-               roll.error().message);
+    fmt::print(stderr, "zonequake: cannot query the systems for the zones of their nodes: {}\n", roll.error().message);
   }
   print(nodes, arguments.json);
   const auto own = own_certificate();
@@ -55,18 +54,15 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
     if (node.error.empty()) continue;
     // Without a client certificate no TCP agent was contacted, and the error already says so.
     const bool was_queried = fleet.has_agent(static_cast<std::size_t>(&node - nodes.data()));
-    const std::string hint =
-        fmt::format("; is its agent running, and is {} its address?", node.address);
+    const std::string hint = fmt::format("; is its agent running, and is {} its address?", node.address);
     errors.push_back({node.error + (was_queried ? hint : ""), node.node});
   }
-  for (const std::string& error : Digest(cluster.nodes).texts(errors))
-    fmt::print(stderr, "zonequake: {}\n", error);
+  for (const std::string& error : Digest(cluster.nodes).texts(errors)) fmt::print(stderr, "zonequake: {}\n", error);
   if (own && own->days_left() < kFewDays) {
-    fmt::print(
-        stderr,
-        "zonequake: your own certificate, {}, expires in {} days, after which agents on TCP reject it; renew it "
-        "with 'zonequake pki issue {} {}'\n",
-        identity_path(), own->days_left(), to_string(own->identity.role), own->identity.name);
+    fmt::print(stderr,
+               "zonequake: your own certificate, {}, expires in {} days, after which agents on TCP reject it; renew it "
+               "with 'zonequake pki issue {} {}'\n",
+               identity_path(), own->days_left(), to_string(own->identity.role), own->identity.name);
   }
   return complete ? kExitPassed : kExitUndecided;
 }
@@ -74,15 +70,13 @@ Result<int> examine_cluster(const DoctorArguments& arguments) {
 Result<int> examine_this_machine(const DoctorArguments& arguments) {
   ZQ_TRY(const std::string agent, find_agent(arguments.agent));
   // The agent runs as a child process here, so its findings depend on the calling user's privileges.
-  ZQ_TRY(const CapturedOutput output,
-         run_and_capture({.argv = {agent, "describe", "--json"}}, Capture::kOutput));
+  ZQ_TRY(const CapturedOutput output, run_and_capture({.argv = {agent, "describe", "--json"}}, Capture::kOutput));
   if (output.exit_code != 0) return fail(ErrorCode::kInternal, "'{} describe' failed", agent);
   NodeDiagnosis node{.node = "this machine", .address = arguments.agent, .error = {}, .reply = {}};
   if (!google::protobuf::util::JsonStringToMessage(output.text, &node.reply).ok()) {
-    return fail(
-        ErrorCode::kInternal,
-        "cannot parse the output of '{} describe'; check that it has the same version as zonequake",
-        arguments.agent);
+    return fail(ErrorCode::kInternal,
+                "cannot parse the output of '{} describe'; check that it has the same version as zonequake",
+                arguments.agent);
   }
   node.reply.set_node(node.node);
   print({node}, arguments.json);
@@ -97,8 +91,7 @@ Result<int> examine(const DoctorArguments& arguments) {
 
 void add_doctor_command(CLI::App& app, int& exit_code) {
   auto arguments = std::make_shared<DoctorArguments>();
-  CLI::App* doctor =
-      app.add_subcommand("doctor", "Check that each node has what is needed to inject faults");
+  CLI::App* doctor = app.add_subcommand("doctor", "Check that each node has what is needed to inject faults");
   doctor->footer(
       "With --cluster, queries every agent (a testbed must be up), and rejects the file if agents or systems "
       "report different addresses or zones for its nodes. Without --cluster, checks this machine.\n"

@@ -26,9 +26,7 @@ struct FleetArguments {
 };
 
 bool has_tcp(const Node& node) { return !node.agent.starts_with(kUnix); }
-std::string identity_in(const std::string& folder, const Node& node) {
-  return folder + "/" + node.name + ".pem";
-}
+std::string identity_in(const std::string& folder, const Node& node) { return folder + "/" + node.name + ".pem"; }
 std::string take_identity(const Node& node) {
   if (!has_tcp(node)) return "true";
   return "$as_root sh -c 'mkdir -p /etc/zonequake && umask 077 && cat >/etc/zonequake/identity.pem'";
@@ -38,9 +36,8 @@ std::string take_identity(const Node& node) {
 std::string install_on(const Node& node) {
   std::string listen;
   if (const auto agent = split_host_port(node.agent); agent && has_tcp(node)) {
-    listen = fmt::format(" --listen '{}'", IpAddress::parse(agent->host)
-                                               ? node.agent
-                                               : fmt::format("[::]:{}", agent->port));
+    listen =
+        fmt::format(" --listen '{}'", IpAddress::parse(agent->host) ? node.agent : fmt::format("[::]:{}", agent->port));
   }
   return fmt::format(
       "dir=$(mktemp -d) && tar -xzf - -C $dir && $as_root sh $dir/zonequake-agent/setup install --node {}{}; "
@@ -59,18 +56,15 @@ std::string remove_from(const Node& /*node*/) {
          "else echo no agent was installed; fi";
 }
 
-Result<std::vector<const Node*>> wanted_nodes(const Cluster& cluster,
-                                              const std::vector<std::string>& names) {
+Result<std::vector<const Node*>> wanted_nodes(const Cluster& cluster, const std::vector<std::string>& names) {
   if (cluster.testbed) {
-    return fail(ErrorCode::kInput, "{} describes a testbed, which starts its own agents",
-                cluster.path);
+    return fail(ErrorCode::kInput, "{} describes a testbed, which starts its own agents", cluster.path);
   }
   std::vector<const Node*> nodes;
   for (const std::string& name : names) {
     const Node* const node = cluster.find_node(name);
     if (node == nullptr || !node->has_agent()) {
-      return fail(ErrorCode::kInput, "--node {}: {} has no node of that name with an agent", name,
-                  cluster.path);
+      return fail(ErrorCode::kInput, "--node {}: {} has no node of that name with an agent", name, cluster.path);
     }
     nodes.push_back(node);
   }
@@ -86,8 +80,7 @@ SshTarget target_of(const Node& node, const FleetArguments& arguments) {
   return {(v4 ? v4 : node.host(false))->to_string(), arguments.user};
 }
 
-std::vector<Result<std::string>> run_on(const std::vector<const Node*>& nodes,
-                                        const FleetArguments& arguments,
+std::vector<Result<std::string>> run_on(const std::vector<const Node*>& nodes, const FleetArguments& arguments,
                                         const std::function<std::string(const Node&)>& command,
                                         const std::function<std::string(const Node&)>& input) {
   std::vector<SshCommand> commands;
@@ -98,8 +91,7 @@ std::vector<Result<std::string>> run_on(const std::vector<const Node*>& nodes,
 }
 
 // Prints each node's command output or error, and returns the exit code.
-int print_results(const std::vector<const Node*>& nodes,
-                  const std::vector<Result<std::string>>& results) {
+int print_results(const std::vector<const Node*>& nodes, const std::vector<Result<std::string>>& results) {
   std::size_t width = 0;
   for (const Node* const node : nodes) width = std::max(width, node->name.size());
   std::size_t failed = 0;
@@ -115,8 +107,7 @@ int print_results(const std::vector<const Node*>& nodes,
   return kExitFailed;
 }
 
-Result<int> run_on_all(const FleetArguments& arguments,
-                       const std::function<std::string(const Node&)>& command) {
+Result<int> run_on_all(const FleetArguments& arguments, const std::function<std::string(const Node&)>& command) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const auto nodes, wanted_nodes(cluster, arguments.nodes));
   return print_results(nodes, run_on(nodes, arguments, command, no_input));
@@ -125,13 +116,11 @@ Result<int> run_on_all(const FleetArguments& arguments,
 Status check_identities(const std::vector<const Node*>& nodes, const std::string& folder) {
   for (const Node* const node : nodes) {
     std::error_code error;
-    if (!has_tcp(*node) || std::filesystem::is_regular_file(identity_in(folder, *node), error))
-      continue;
-    return fail(
-        ErrorCode::kInput,
-        "the agent of {} listens on TCP and needs a certificate; pass --identities with the directory that "
-        "'zonequake pki issue agent {}' wrote it to",
-        node->name, node->name);
+    if (!has_tcp(*node) || std::filesystem::is_regular_file(identity_in(folder, *node), error)) continue;
+    return fail(ErrorCode::kInput,
+                "the agent of {} listens on TCP and needs a certificate; pass --identities with the directory that "
+                "'zonequake pki issue agent {}' wrote it to",
+                node->name, node->name);
   }
   return {};
 }
@@ -140,11 +129,10 @@ Result<int> install_agents(const FleetArguments& arguments) {
   if (arguments.dry_run) return run_on_all(arguments, inspect_node);
   std::string archive = arguments.archive.empty() ? data_dir() + "/" + kArchive : arguments.archive;
   if (std::error_code error; !std::filesystem::is_regular_file(archive, error)) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot find the agent archive {}; build one with scripts/package (in build/release/packages) and pass "
-        "--archive FILE",
-        archive);
+    return fail(ErrorCode::kInput,
+                "cannot find the agent archive {}; build one with scripts/package (in build/release/packages) and pass "
+                "--archive FILE",
+                archive);
   }
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const auto nodes, wanted_nodes(cluster, arguments.nodes));
@@ -172,8 +160,7 @@ Result<int> connect_agents(const FleetArguments& arguments) {
     if (has_tcp(*node)) continue;
     const std::string here = node->agent.substr(kUnix.size());
     if (here == kAgentSocket) {
-      fmt::print("{} is this machine, whose own agent listens on {}; no SSH tunnel needed\n",
-                 node->name, here);
+      fmt::print("{} is this machine, whose own agent listens on {}; no SSH tunnel needed\n", node->name, here);
       continue;
     }
     std::error_code error;
@@ -181,67 +168,55 @@ Result<int> connect_agents(const FleetArguments& arguments) {
     forwards.push_back({target_of(*node, arguments), here, kAgentSocket});
   }
   if (forwards.empty()) {
-    return fail(
-        ErrorCode::kInput,
-        "{}: no other node has agent = \"unix:/PATH\", so there is no Unix socket to forward",
-        cluster.path);
+    return fail(ErrorCode::kInput,
+                "{}: no other node has agent = \"unix:/PATH\", so there is no Unix socket to forward", cluster.path);
   }
   fmt::print("forwarding {} sockets to agents; press Ctrl-C to stop\n", forwards.size());
   std::fflush(stdout);
-  forward_by_ssh(forwards, arguments.config, interrupt_token(),
-                 [&](std::size_t place, const std::string& why) {
-                   fmt::print(stderr, "zonequake: {}: {}; trying again\n", forwards[place].here,
-                              why);
-                 });
+  forward_by_ssh(forwards, arguments.config, interrupt_token(), [&](std::size_t place, const std::string& why) {
+    fmt::print(stderr, "zonequake: {}: {}; trying again\n", forwards[place].here, why);
+  });
   return kExitPassed;
 }
 
 void add_ssh_options(CLI::App* verb, FleetArguments& arguments) {
   verb->add_option("--cluster,-c", arguments.cluster, "Cluster file")->required();
   verb->add_option("--node", arguments.nodes, "Only this node; may be repeated");
-  verb->add_option(
-      "--user", arguments.user,
-      "SSH user, who must be root or have passwordless sudo; default: from the SSH configuration");
-  verb->add_option("--ssh-config", arguments.config,
-                   "SSH configuration file to use instead of ~/.ssh/config")
+  verb->add_option("--user", arguments.user,
+                   "SSH user, who must be root or have passwordless sudo; default: from the SSH configuration");
+  verb->add_option("--ssh-config", arguments.config, "SSH configuration file to use instead of ~/.ssh/config")
       ->check(CLI::ExistingFile);
 }
 
 }  // namespace
 
 void add_fleet_command(CLI::App& app, int& exit_code) {
-  CLI::App* fleet =
-      app.add_subcommand("fleet", "Install agents on the nodes of a cluster over SSH");
+  CLI::App* fleet = app.add_subcommand("fleet", "Install agents on the nodes of a cluster over SSH");
   fleet->require_subcommand(1);
   fleet->footer(
       "Intended for a first trial, and for distributions without an agent package. Runs this machine's ssh to "
       "the first address of each node; set ports, keys and jump hosts in the SSH configuration.\n"
       "Exit code: 0 succeeded on all nodes, 1 failed on some, 64 bad input.");
   const auto arguments = std::make_shared<FleetArguments>();
-  const auto add = [&](const char* name, const char* help,
-                       Result<int> (*work)(const FleetArguments&)) {
+  const auto add = [&](const char* name, const char* help, Result<int> (*work)(const FleetArguments&)) {
     CLI::App* verb = fleet->add_subcommand(name, help);
     add_ssh_options(verb, *arguments);
     on_call(verb, arguments, exit_code, work);
     return verb;
   };
   CLI::App* install =
-      add("install", "Copy the agent with all its libraries to /opt/zonequake-agent, and start it",
-          install_agents);
-  install->add_option(
-      "--archive", arguments->archive,
-      "Agent archive built by scripts/package; default: the one installed with zonequake");
+      add("install", "Copy the agent with all its libraries to /opt/zonequake-agent, and start it", install_agents);
+  install->add_option("--archive", arguments->archive,
+                      "Agent archive built by scripts/package; default: the one installed with zonequake");
   install->add_option(
       "--identities", arguments->identities,
       "For agents on TCP: the directory with the NODE.pem files written by 'zonequake pki issue agent'");
   add("connect",
       "Forward the cluster file's Unix sockets to the nodes' agents until Ctrl-C; requires root on the nodes",
       connect_agents);
-  CLI::App* removal =
-      add("remove", "Remove everything that 'fleet install' installed", remove_agents);
+  CLI::App* removal = add("remove", "Remove everything that 'fleet install' installed", remove_agents);
   for (CLI::App* verb : {install, removal}) {
-    verb->add_flag("--dry-run", arguments->dry_run,
-                   "Only log in to each node and show its kernel and agent version");
+    verb->add_flag("--dry-run", arguments->dry_run, "Only log in to each node and show its kernel and agent version");
   }
 }
 

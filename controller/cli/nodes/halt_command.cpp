@@ -27,9 +27,7 @@ struct HaltArguments {
   std::string cluster, why;
   bool each_node = false;
 
-  [[nodiscard]] Digest digest(const Cluster& found) const {
-    return each_node ? Digest() : Digest(found.nodes);
-  }
+  [[nodiscard]] Digest digest(const Cluster& found) const { return each_node ? Digest() : Digest(found.nodes); }
 };
 
 void print_merged(const Digest& digest, const std::vector<NodeMessage>& messages) {
@@ -39,20 +37,17 @@ void print_merged(const Digest& digest, const std::vector<NodeMessage>& messages
 
 // Prints the error of each node that did not respond, followed by `otherwise(node)`, and returns the exit code.
 template <class Reply>
-int name_silent(const Cluster& cluster, const Digest& digest, const PerAgent<Reply>& replies,
-                const auto& otherwise) {
+int name_silent(const Cluster& cluster, const Digest& digest, const PerAgent<Reply>& replies, const auto& otherwise) {
   std::vector<NodeMessage> errors;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     if (replies[i] || replies[i].error().code == ErrorCode::kNotFound) continue;
     const std::string consequence = otherwise(cluster.nodes[i].name);
-    errors.push_back(
-        {replies[i].error().message + consequence, cluster.nodes[i].name, consequence});
+    errors.push_back({replies[i].error().message + consequence, cluster.nodes[i].name, consequence});
   }
   const std::vector<std::string> texts = digest.texts(errors);
   for (const std::string& text : texts) fmt::print(stderr, "zonequake: {}\n", text);
   if (texts.size() < errors.size())
-    fmt::print(stderr, "zonequake: to list all {} nodes, repeat this with --each-node\n",
-               errors.size());
+    fmt::print(stderr, "zonequake: to list all {} nodes, repeat this with --each-node\n", errors.size());
   return errors.empty() ? kExitPassed : kExitUndecided;
 }
 
@@ -108,8 +103,7 @@ class Waiting {
   void heard(const std::string& node, const zonequake::HaltReply& reply) {
     const std::lock_guard lock(mutex_);
     silent_.erase(node);
-    const NodeMessage message{fmt::format("{}: {}", node, what_was_halted(reply)), node,
-                              reply.run()};
+    const NodeMessage message{fmt::format("{}: {}", node, what_was_halted(reply)), node, reply.run()};
     // No store records what a halt could not revert, so each such node keeps its line.
     if (digest_.is_large() && reply.left().empty() && reply.dead().empty()) {
       unprinted_.push_back(message);
@@ -126,8 +120,7 @@ class Waiting {
     (void)changed_.wait_for(lock, stop, kMoment, [] { return false; });
     if (stop.stop_requested() || silent_.empty()) return;
     print_merged(digest_, std::exchange(unprinted_, {}));
-    fmt::print(stderr, "zonequake: no answer yet from {}\n",
-               join_first({silent_.begin(), silent_.end()}, 5));
+    fmt::print(stderr, "zonequake: no answer yet from {}\n", join_first({silent_.begin(), silent_.end()}, 5));
   }
 
   const Digest& digest_;
@@ -146,10 +139,9 @@ Result<int> halt(const HaltArguments& arguments) {
   const Digest digest = arguments.digest(cluster);
   auto waiting = std::make_unique<Waiting>(cluster, digest);
   // Take each reply as it arrives, so that unreachable nodes do not delay the others.
-  const auto replies =
-      fleet.halt(arguments.why, [&](std::size_t node, const zonequake::HaltReply& reply) {
-        waiting->heard(cluster.nodes[node].name, reply);
-      });
+  const auto replies = fleet.halt(arguments.why, [&](std::size_t node, const zonequake::HaltReply& reply) {
+    waiting->heard(cluster.nodes[node].name, reply);
+  });
   waiting.reset();
   const auto disconnected = disconnected_nodes(replies);
   const Nanos unheard = longest_unheard(replies);
@@ -163,8 +155,7 @@ Result<int> halt(const HaltArguments& arguments) {
           format_duration(usual.lease + usual.orphan));
     }
     if (found == disconnected.end()) {
-      const auto end = std::chrono::system_clock::to_time_t(
-          began + std::chrono::ceil<std::chrono::seconds>(unheard));
+      const auto end = std::chrono::system_clock::to_time_t(began + std::chrono::ceil<std::chrono::seconds>(unheard));
       return fmt::format("; its faults expire by {:%H:%M:%S} at the latest", fmt::localtime(end));
     }
     return fmt::format(
@@ -173,9 +164,7 @@ Result<int> halt(const HaltArguments& arguments) {
         format_duration(std::chrono::ceil<std::chrono::seconds>(found->second)));
   };
   int exit_code = name_silent(cluster, digest, replies, otherwise);
-  const auto leaves_something = [](const auto& reply) {
-    return reply && reply->left_size() + reply->dead_size() > 0;
-  };
+  const auto leaves_something = [](const auto& reply) { return reply && reply->left_size() + reply->dead_size() > 0; };
   if (std::ranges::any_of(replies, leaves_something)) exit_code = kExitUndecided;
   if (std::ranges::none_of(replies, [](const auto& reply) { return reply.has_value(); })) {
     return fail(ErrorCode::kUnavailable, "no node was halted");
@@ -192,8 +181,7 @@ Result<std::string> reason_to_resume(std::string reason) {
     std::getline(std::cin, reason);
   }
   if (reason.find_first_not_of(' ') != std::string::npos) return reason;
-  return fail(ErrorCode::kInput,
-              "cannot resume without a reason; pass --reason with why runs are safe again");
+  return fail(ErrorCode::kInput, "cannot resume without a reason; pass --reason with why runs are safe again");
 }
 
 Result<int> resume(const HaltArguments& arguments) {
@@ -207,22 +195,18 @@ Result<int> resume(const HaltArguments& arguments) {
     if (!replies[i]) continue;
     const std::string& halted = replies[i]->halted();
     const std::string& node = cluster.nodes[i].name;
-    resumed.push_back(
-        {node + (halted.empty() ? ": was not halted" : ": accepts runs again; it was " + halted),
-         node});
+    resumed.push_back({node + (halted.empty() ? ": was not halted" : ": accepts runs again; it was " + halted), node});
   }
   const Digest digest = arguments.digest(cluster);
   print_merged(digest, resumed);
-  return name_silent(cluster, digest, replies,
-                     [](const std::string&) { return "; it may still be halted"; });
+  return name_silent(cluster, digest, replies, [](const std::string&) { return "; it may still be halted"; });
 }
 
 }  // namespace
 
 void add_halt_commands(CLI::App& app, int& exit_code) {
   const auto arguments = std::make_shared<HaltArguments>();
-  CLI::App* halt_command =
-      app.add_subcommand("halt", "Heal every fault on every node immediately, for any user's run");
+  CLI::App* halt_command = app.add_subcommand("halt", "Heal every fault on every node immediately, for any user's run");
   halt_command->footer(
       "Works from any machine that can reach the agents, even if the run's controller has died. The agents "
       "refuse new runs until 'zonequake resume'.\n"
@@ -237,12 +221,10 @@ void add_halt_commands(CLI::App& app, int& exit_code) {
   on_call(halt_command, arguments, exit_code, halt);
 
   const auto resume_arguments = std::make_shared<HaltArguments>();
-  CLI::App* resume_command =
-      app.add_subcommand("resume", "Allow runs again after 'zonequake halt'");
+  CLI::App* resume_command = app.add_subcommand("resume", "Allow runs again after 'zonequake halt'");
   resume_command->add_option("--cluster,-c", resume_arguments->cluster, kClusterHelp)->required();
-  resume_command->add_option(
-      "--reason", resume_arguments->why,
-      "Why runs are safe again, for the nodes' audit logs; prompted for on a terminal");
+  resume_command->add_option("--reason", resume_arguments->why,
+                             "Why runs are safe again, for the nodes' audit logs; prompted for on a terminal");
   resume_command->add_flag("--each-node", resume_arguments->each_node, kEachNode);
   on_call(resume_command, resume_arguments, exit_code, resume);
 }

@@ -15,9 +15,7 @@ namespace {
 
 constexpr const char* kOnNodes = "/etc/zonequake/identity.pem";
 
-std::string default_folder() {
-  return std::filesystem::path(identity_path()).parent_path() / "pki";
-}
+std::string default_folder() { return std::filesystem::path(identity_path()).parent_path() / "pki"; }
 
 struct PkiArguments {
   std::string folder = default_folder();
@@ -43,8 +41,7 @@ void print_issued(const std::vector<Authority::Issued>& all) {
 
 Result<int> init(const PkiArguments& arguments) {
   ZQ_TRY(const Authority authority, Authority::create(arguments.folder));
-  ZQ_TRY(const auto own, authority.issue({Role::kOperator, own_identity_name()},
-                                         std::chrono::days(arguments.days)));
+  ZQ_TRY(const auto own, authority.issue({Role::kOperator, own_identity_name()}, std::chrono::days(arguments.days)));
   fmt::print(
       "Created a certificate authority in {}. Back it up and keep it private: anyone who can read it controls "
       "every agent.\n",
@@ -52,15 +49,13 @@ Result<int> init(const PkiArguments& arguments) {
   const std::string identity = identity_path();
   std::error_code error;
   if (std::filesystem::exists(identity, error)) {
-    fmt::print(
-        "Your existing identity is unchanged: {}\nYour identity from the new authority: {}\n",
-        identity, own.path);
+    fmt::print("Your existing identity is unchanged: {}\nYour identity from the new authority: {}\n", identity,
+               own.path);
   } else {
     std::filesystem::create_directories(std::filesystem::path(identity).parent_path(), error);
     std::filesystem::create_symlink(std::filesystem::absolute(own.path), identity, error);
     if (error) return fail(ErrorCode::kInput, "{}: {}", identity, error.message());
-    fmt::print("You are the operator {}; your identity is {}\n", own.certificate.identity.name,
-               identity);
+    fmt::print("You are the operator {}; your identity is {}\n", own.certificate.identity.name, identity);
   }
   fmt::print("Next: zonequake pki issue agent --cluster FILE\n");
   return kExitPassed;
@@ -69,19 +64,16 @@ Result<int> init(const PkiArguments& arguments) {
 Result<int> issue(const PkiArguments& arguments) {
   const auto role = find_role(arguments.role);
   if (!role)
-    return fail(ErrorCode::kInput, "unknown role '{}'; expected one of {}", arguments.role,
-                fmt::join(kRoles, ", "));
+    return fail(ErrorCode::kInput, "unknown role '{}'; expected one of {}", arguments.role, fmt::join(kRoles, ", "));
   std::vector<std::string> names = arguments.names;
   if (!arguments.cluster.empty()) {
-    if (*role != Role::kAgent)
-      return fail(ErrorCode::kInput, "--cluster can only be used with 'pki issue agent'");
+    if (*role != Role::kAgent) return fail(ErrorCode::kInput, "--cluster can only be used with 'pki issue agent'");
     ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
     for (const Node& node : cluster.nodes) {
       if (node.has_agent()) names.push_back(node.name);
     }
   }
-  if (names.empty())
-    return fail(ErrorCode::kInput, "pass the names to certify, or --cluster FILE for agents");
+  if (names.empty()) return fail(ErrorCode::kInput, "pass the names to certify, or --cluster FILE for agents");
   ZQ_TRY(const Authority authority, Authority::open(arguments.folder));
   std::vector<Authority::Issued> all;
   for (const std::string& name : names) {
@@ -90,9 +82,8 @@ Result<int> issue(const PkiArguments& arguments) {
   }
   print_issued(all);
   if (*role == Role::kAgent) {
-    fmt::print(
-        "Copy each file to its node as {}, readable only by root. A running agent reloads it automatically.\n",
-        kOnNodes);
+    fmt::print("Copy each file to its node as {}, readable only by root. A running agent reloads it automatically.\n",
+               kOnNodes);
   } else {
     fmt::print("Give each file to its owner, to be saved as ~/.config/zonequake/identity.pem.\n");
   }
@@ -109,12 +100,10 @@ Result<int> list(const PkiArguments& arguments) {
 Result<int> rotate(const PkiArguments& arguments) {
   ZQ_TRY(Authority authority, Authority::open(arguments.folder));
   ZQ_TRY(const auto before, authority.issued());
-  ZQ_RETURN_IF_ERROR(
-      authority.rotate(arguments.drop_old ? Authority::Old::kDropped : Authority::Old::kTrusted));
+  ZQ_RETURN_IF_ERROR(authority.rotate(arguments.drop_old ? Authority::Old::kDropped : Authority::Old::kTrusted));
   std::vector<Authority::Issued> all;
   for (const auto& old : before) {
-    ZQ_TRY(auto issued,
-           authority.issue(old.certificate.identity, std::chrono::days(arguments.days)));
+    ZQ_TRY(auto issued, authority.issue(old.certificate.identity, std::chrono::days(arguments.days)));
     all.push_back(std::move(issued));
   }
   print_issued(all);
@@ -131,8 +120,7 @@ Result<int> rotate(const PkiArguments& arguments) {
 
 void add_pki_command(CLI::App& app, int& exit_code) {
   const auto arguments = std::make_shared<PkiArguments>();
-  CLI::App* pki =
-      app.add_subcommand("pki", "Manage the TLS certificates of agents and controllers");
+  CLI::App* pki = app.add_subcommand("pki", "Manage the TLS certificates of agents and controllers");
   pki->require_subcommand(1);
   pki->footer(
       "An agent on a Unix socket needs no certificate, because only root can reach it. An agent on TCP accepts "
@@ -142,12 +130,11 @@ void add_pki_command(CLI::App& app, int& exit_code) {
       "zonequake pki init\n"
       "zonequake pki issue agent --cluster prod.toml\n"
       "zonequake pki issue observer bob");
-  const auto add = [&](const char* name, const char* what,
-                       Result<int> (*work)(const PkiArguments&)) {
+  const auto add = [&](const char* name, const char* what, Result<int> (*work)(const PkiArguments&)) {
     CLI::App* command = pki->add_subcommand(name, what);
-    command->add_option(
-        "--dir", arguments->folder,
-        "Directory of the certificate authority (default: pki next to your own certificate file, usually ~/.config/zonequake/pki)");
+    command->add_option("--dir", arguments->folder,
+                        "Directory of the certificate authority (default: pki next to your own certificate file, "
+                        "usually ~/.config/zonequake/pki)");
     on_call(command, arguments, exit_code, work);
     return command;
   };
@@ -157,22 +144,18 @@ void add_pki_command(CLI::App& app, int& exit_code) {
         ->capture_default_str();
   };
   add_days(add("init", "Create a certificate authority and your own operator certificate", init));
-  CLI::App* issue_command =
-      add("issue", "Issue a certificate and key for an agent, an observer or an operator", issue);
+  CLI::App* issue_command = add("issue", "Issue a certificate and key for an agent, an observer or an operator", issue);
   issue_command->add_option("role", arguments->role, "agent, observer or operator")->required();
   issue_command
-      ->add_option("names", arguments->names,
-                   "Names to issue for; for an agent, its node's name in the cluster file")
+      ->add_option("names", arguments->names, "Names to issue for; for an agent, its node's name in the cluster file")
       ->option_text("NAMES...");
   issue_command->add_option("--cluster,-c", arguments->cluster,
                             "Issue for every node in this cluster file that has an agent");
   add_days(issue_command);
   add("list", "List the issued certificates and when they expire", list);
-  CLI::App* rotate_command =
-      add("rotate", "Generate a new authority key and reissue every certificate", rotate);
-  rotate_command->add_flag(
-      "--drop-old", arguments->drop_old,
-      "Stop trusting certificates signed by the old key; use this if it is compromised");
+  CLI::App* rotate_command = add("rotate", "Generate a new authority key and reissue every certificate", rotate);
+  rotate_command->add_flag("--drop-old", arguments->drop_old,
+                           "Stop trusting certificates signed by the old key; use this if it is compromised");
   add_days(rotate_command);
 }
 

@@ -6,9 +6,7 @@
 namespace zq {
 
 VariantOrder::VariantOrder(std::size_t experiments, std::size_t variants, std::size_t repeat)
-    : progress_(experiments, std::vector<Progress>(variants)),
-      variants_(variants),
-      repeat_(repeat) {}
+    : progress_(experiments, std::vector<Progress>(variants)), variants_(variants), repeat_(repeat) {}
 
 std::optional<VariantOrder::Turn> VariantOrder::next() const {
   for (std::size_t round = 0; round < repeat_; ++round) {

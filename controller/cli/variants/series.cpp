@@ -72,29 +72,27 @@ std::string VariantRuns::estimate() const {
 
 Status VariantRuns::run_missing() {
   while (const auto turn = order_.next()) {
-    print(fmt::format("[{} of {}] variant {}{}", order_.done() + 1, order_.requested(),
-                      name(turn->variant), estimate()));
+    print(
+        fmt::format("[{} of {}] variant {}{}", order_.done() + 1, order_.requested(), name(turn->variant), estimate()));
     const MonoTime began = mono_now();
     const Result<RunOutcome> outcome = series_.run(*turn);
     if (series_.stop.stop_requested()) {
-      return fail(ErrorCode::kCancelled,
-                  "stopped after {} of {} runs; repeat the command with --resume to continue",
+      return fail(ErrorCode::kCancelled, "stopped after {} of {} runs; repeat the command with --resume to continue",
                   order_.done(), order_.requested());
     }
     if (!outcome || outcome->unfit) {
-      return fail(outcome ? ErrorCode::kInput : outcome.error().code,
-                  "cannot run the variant {}: {}", name(turn->variant),
-                  outcome ? outcome->reason : outcome.error().message);
+      return fail(outcome ? ErrorCode::kInput : outcome.error().code, "cannot run the variant {}: {}",
+                  name(turn->variant), outcome ? outcome->reason : outcome.error().message);
     }
     ZQ_TRY(const RunRecord run, store_.run(outcome->id));
     ZQ_TRY(const std::string why, comparison::why_left_out(store_, run));
     runs_[turn->variant].insert(run.id);
     order_.add(*turn, why.empty(), mono_now() - began);
     if (order_.is_abandoned(turn->experiment)) {
-      abandoned_.push_back(fmt::format(
-          "{}: {} runs in a row of the variant {} did not count (run {}: {}); remove the cause, "
-          "and repeat the command with --resume",
-          run.title, VariantOrder::kMostTries, name(turn->variant), run.id, why));
+      abandoned_.push_back(
+          fmt::format("{}: {} runs in a row of the variant {} did not count (run {}: {}); remove the cause, "
+                      "and repeat the command with --resume",
+                      run.title, VariantOrder::kMostTries, name(turn->variant), run.id, why));
     } else if (!why.empty()) {
       print(fmt::format("run {} does not count ({}) and is replaced", run.id, why));
     }
@@ -106,16 +104,13 @@ Status VariantRuns::run_missing() {
 Result<ComparedVariants> VariantRuns::compare() const {
   std::vector<std::string> selectors, names;
   for (std::size_t variant = 0; variant < runs_.size(); ++variant) {
-    if (runs_[variant].empty())
-      return fail(ErrorCode::kUnavailable, "cannot compare: {}", fmt::join(abandoned_, "\n"));
+    if (runs_[variant].empty()) return fail(ErrorCode::kUnavailable, "cannot compare: {}", fmt::join(abandoned_, "\n"));
     names.push_back(fmt::format("{}={}", kVariantLabel, name(variant)));
     // Other commands may have used the same name for other programs.
-    const RunFilter filter{
-        .labels = {{kVariantLabel, name(variant)}}, .caveat = {}, .limit = RunFilter::kAll};
+    const RunFilter filter{.labels = {{kVariantLabel, name(variant)}}, .caveat = {}, .limit = RunFilter::kAll};
     ZQ_TRY(const std::vector<RunRecord> named, store_.runs(filter));
-    selectors.push_back(named.size() == runs_[variant].size()
-                            ? names.back()
-                            : fmt::format("{}", fmt::join(runs_[variant], ",")));
+    selectors.push_back(named.size() == runs_[variant].size() ? names.back()
+                                                              : fmt::format("{}", fmt::join(runs_[variant], ",")));
   }
   ZQ_TRY(comparison::Comparison found, comparison::compare_runs(store_, selectors, false));
   found.arguments = std::move(names);
@@ -132,15 +127,15 @@ Result<ComparedVariants> compare_variants(const VariantSeries& series, const Sto
   return runs.compare();
 }
 
-void report_variants(const ComparedVariants& compared, RunVerdict verdict, const Invocation& own,
-                     std::FILE* out, ResultFiles& files) {
+void report_variants(const ComparedVariants& compared, RunVerdict verdict, const Invocation& own, std::FILE* out,
+                     ResultFiles& files) {
   constexpr std::size_t kWidthInFiles = 100;
   files.add_comparison(verdict, render_comparison(compared.comparison, kWidthInFiles, false));
   const int fd = ::fileno(out);
   print_now(out, render_comparison(compared.comparison, terminal_width(fd), wants_color(fd)));
   print_now(out, fmt::format("\nComparison {}. For a web page, run:\n  {} report {}{}\n",
-                             styled(to_string(verdict), style_of(verdict), wants_color(fd)),
-                             own.program, fmt::join(compared.selectors, " "), own.options));
+                             styled(to_string(verdict), style_of(verdict), wants_color(fd)), own.program,
+                             fmt::join(compared.selectors, " "), own.options));
 }
 
 }  // namespace zq

@@ -43,7 +43,7 @@ struct ComparedVariants {
 Result<ComparedVariants> compare_variants(const VariantSeries& series, const Store& store);
 
 // Prints the comparison, its verdict and the command for its web page, and adds the comparison to `files`.
-void report_variants(const ComparedVariants& compared, RunVerdict verdict, const Invocation& own,
-                     std::FILE* out, ResultFiles& files);
+void report_variants(const ComparedVariants& compared, RunVerdict verdict, const Invocation& own, std::FILE* out,
+                     ResultFiles& files);
 
 }  // namespace zq

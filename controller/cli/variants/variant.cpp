@@ -19,8 +19,7 @@ Status add_to_variant(Variant& variant, const std::string& what) {
   const bool is_directory = std::filesystem::is_directory(what, error);
   const bool is_parameter = !exists && what.find('=') != std::string::npos;
   if (!exists && !is_parameter && !shipped_files("clusters").contains(what)) {
-    return fail(ErrorCode::kInput,
-                "'{}' does not exist; give a directory of programs, a cluster file or KEY=VALUE",
+    return fail(ErrorCode::kInput, "'{}' does not exist; give a directory of programs, a cluster file or KEY=VALUE",
                 what);
   }
   if ((is_directory || is_parameter) && !variant.testbed.make)
@@ -30,8 +29,7 @@ Status add_to_variant(Variant& variant, const std::string& what) {
     return {};
   }
   std::string& place = is_directory ? variant.testbed.bin_dir : variant.cluster;
-  if (!place.empty())
-    return fail(ErrorCode::kInput, "the variant already has {}; use another name", place);
+  if (!place.empty()) return fail(ErrorCode::kInput, "the variant already has {}; use another name", place);
   place = what;
   return {};
 }
@@ -41,8 +39,7 @@ std::string hash_of_setup(const TestbedArguments& testbed) {
   std::set<std::string> files;
   std::error_code error;
   for (const auto& file : std::filesystem::directory_iterator(testbed.bin_dir, error)) {
-    files.insert(fmt::format("{} {} {}", std::filesystem::canonical(file, error).string(),
-                             file.file_size(error),
+    files.insert(fmt::format("{} {} {}", std::filesystem::canonical(file, error).string(), file.file_size(error),
                              file.last_write_time(error).time_since_epoch().count()));
   }
   return fmt::format("{:016x}", short_hash(fmt::format("{} {}", files, testbed.settings)));
@@ -56,8 +53,7 @@ bool is_variant_name(const std::string& name) {
 
 }  // namespace
 
-std::map<std::string, std::string> Variant::labels_with(
-    std::map<std::string, std::string> others) const {
+std::map<std::string, std::string> Variant::labels_with(std::map<std::string, std::string> others) const {
   if (name.empty()) return others;
   others[kVariantLabel] = name;
   others["variant_hash"] = hash;
@@ -83,8 +79,7 @@ void VariantArguments::add_options(CLI::App& run) {
 }
 
 Result<std::vector<Variant>> parse_variants(const std::vector<std::string>& arguments,
-                                            const std::vector<std::string>& clusters,
-                                            const TestbedArguments& testbed) {
+                                            const std::vector<std::string>& clusters, const TestbedArguments& testbed) {
   std::vector<Variant> variants;
   if (arguments.empty()) {
     for (const std::string& cluster : clusters) variants.push_back({"", cluster, testbed});
@@ -105,16 +100,13 @@ Result<std::vector<Variant>> parse_variants(const std::vector<std::string>& argu
       variant->testbed.bin_dir.clear();
     }
     const Status added = add_to_variant(*variant, argument.substr(name.size() + 1));
-    if (!added)
-      return fail(ErrorCode::kInput, "cannot use --variant {}: {}", argument,
-                  added.error().message);
+    if (!added) return fail(ErrorCode::kInput, "cannot use --variant {}: {}", argument, added.error().message);
   }
   if (variants.size() < 2)
     return fail(ErrorCode::kInput, "cannot compare one variant; add a --variant with another name");
   for (Variant& variant : variants) {
     if (clusters.size() > 1 || (variant.cluster.empty() && clusters.empty())) {
-      return fail(ErrorCode::kInput,
-                  "cannot choose the cluster of the variant {}; pass exactly one --cluster",
+      return fail(ErrorCode::kInput, "cannot choose the cluster of the variant {}; pass exactly one --cluster",
                   variant.name);
     }
     if (variant.cluster.empty()) variant.cluster = clusters.front();

@@ -20,8 +20,7 @@ struct Variant {
   std::string hash = {};  // of the programs and parameters, so that --resume ignores other builds
 
   // Returns the labels of its runs: `others`, and the name and hash if it has a name.
-  [[nodiscard]] std::map<std::string, std::string> labels_with(
-      std::map<std::string, std::string> others) const;
+  [[nodiscard]] std::map<std::string, std::string> labels_with(std::map<std::string, std::string> others) const;
 };
 
 // The command-line options --variant and --fail-on.
@@ -36,8 +35,7 @@ struct VariantArguments {
 // Parses the arguments of --variant. Each variant starts from `clusters` (at most one) and `testbed`. Without
 // arguments, it returns a nameless variant for each cluster. Fails with kInput.
 Result<std::vector<Variant>> parse_variants(const std::vector<std::string>& arguments,
-                                            const std::vector<std::string>& clusters,
-                                            const TestbedArguments& testbed);
+                                            const std::vector<std::string>& clusters, const TestbedArguments& testbed);
 
 // Validates a named variant's programs and parameters, so that a mistake shows before the first run.
 Status check_variant(const Variant& variant, const Cluster& cluster);

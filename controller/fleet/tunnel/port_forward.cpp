@@ -66,8 +66,7 @@ awaitable<void> copy_to_pod(std::shared_ptr<Tunnel> tunnel) {
   std::array<char, 1 << 15> message{kDataChannel};
   try {
     while (true) {
-      const std::size_t size =
-          co_await tunnel->local.async_read_some(asio::buffer(message) + 1, use_awaitable);
+      const std::size_t size = co_await tunnel->local.async_read_some(asio::buffer(message) + 1, use_awaitable);
       co_await tunnel->remote.async_write(asio::buffer(message, size + 1), use_awaitable);
     }
   } catch (const std::exception&) {
@@ -106,8 +105,7 @@ struct PortForwarder::Impl {
     failures[pod] = to_plain_text(trim(why));
   }
 
-  awaitable<void> dial(Tunnel& tunnel, std::string path,
-                       beast::websocket::response_type& response) {
+  awaitable<void> dial(Tunnel& tunnel, std::string path, beast::websocket::response_type& response) {
     tcp::resolver resolver(io);
     const std::string service = std::to_string(server.port);
     const auto addresses = co_await resolver.async_resolve(server.host, service, use_awaitable);
@@ -118,11 +116,10 @@ struct PortForwarder::Impl {
     stream.socket().set_option(tcp::no_delay(true));
     tunnel.local.set_option(tcp::no_delay(true));
     auto& tls = tunnel.remote.next_layer();
-    SSL_ctrl(tls.native_handle(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
-             server_name.data());
+    SSL_ctrl(tls.native_handle(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, server_name.data());
     co_await tls.async_handshake(asio::ssl::stream_base::client, use_awaitable);
-    tunnel.remote.set_option(beast::websocket::stream_base::decorator(
-        [token = identity().token](beast::websocket::request_type& request) {
+    tunnel.remote.set_option(
+        beast::websocket::stream_base::decorator([token = identity().token](beast::websocket::request_type& request) {
           request.set("Sec-WebSocket-Protocol", kChannelProtocol);
           if (!token.empty()) request.set("Authorization", "Bearer " + token);
         }));
@@ -139,16 +136,15 @@ struct PortForwarder::Impl {
     beast::websocket::response_type response;
     const std::string path = fmt::format("{}/portforward?ports={}", pod, port);
     try {
-      tunnel = std::make_shared<Tunnel>(std::move(local),
-                                        tls_settings(context, server_name, identity()));
+      tunnel = std::make_shared<Tunnel>(std::move(local), tls_settings(context, server_name, identity()));
       co_await dial(*tunnel, path, response);
       set_failure(pod, "");
       asio::co_spawn(io, copy_to_pod(tunnel), asio::detached);
       co_await copy_from_pod(*tunnel);
     } catch (const boost::system::system_error& error) {
       const bool declined = error.code() == beast::websocket::error::upgrade_declined;
-      set_failure(pod, declined ? fmt::format("status {} {} for pods/portforward",
-                                              response.result_int(), std::string(response.reason()))
+      set_failure(pod, declined ? fmt::format("status {} {} for pods/portforward", response.result_int(),
+                                              std::string(response.reason()))
                                 : error.code().message());
     } catch (const std::exception& error) {
       set_failure(pod, error.what());
@@ -164,8 +160,7 @@ struct PortForwarder::Impl {
   }
 };
 
-PortForwarder::PortForwarder(kubernetes::Context context,
-                             std::function<kubernetes::ClientIdentity()> identity)
+PortForwarder::PortForwarder(kubernetes::Context context, std::function<kubernetes::ClientIdentity()> identity)
     : impl_(new Impl{std::move(context), std::move(identity)}) {
   impl_->thread = std::jthread([&io = impl_->io] {
     const auto work = asio::make_work_guard(io);
@@ -182,8 +177,7 @@ Result<std::string> PortForwarder::forward(const std::string& pod, std::uint16_t
     asio::co_spawn(impl_->io, impl_->accept(std::move(acceptor), pod, port), asio::detached);
     return address;
   } catch (const boost::system::system_error& error) {
-    return fail(ErrorCode::kUnavailable, "cannot listen on 127.0.0.1 to forward a port: {}",
-                error.code().message());
+    return fail(ErrorCode::kUnavailable, "cannot listen on 127.0.0.1 to forward a port: {}", error.code().message());
   }
 }
 

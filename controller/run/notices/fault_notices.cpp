@@ -30,51 +30,46 @@ void describe_update(const RunContext& run, const PlannedFault& fault, FaultUpda
     add_once(zones, run.cluster.nodes[node].zone);
   }
   const RunId id = run.records.run().id;
-  const std::string what =
-      fmt::format("{} on {} in zone{} {} of cluster {}", fault.kind,
-                  nodes.size() == 1 ? nodes.front() : plural(nodes.size(), "node"),
-                  zones.size() == 1 ? "" : "s", fmt::join(zones, ", "), run.cluster.name);
-  const std::string origin = fmt::format("zonequake run {} on {}: {}, phase '{}'", id,
-                                         own_host_name(), run.experiment.title, fault.phase);
-  const std::string length =
-      format_duration(std::chrono::round<std::chrono::seconds>(update.until - update.from));
+  const std::string what = fmt::format("{} on {} in zone{} {} of cluster {}", fault.kind,
+                                       nodes.size() == 1 ? nodes.front() : plural(nodes.size(), "node"),
+                                       zones.size() == 1 ? "" : "s", fmt::join(zones, ", "), run.cluster.name);
+  const std::string origin =
+      fmt::format("zonequake run {} on {}: {}, phase '{}'", id, own_host_name(), run.experiment.title, fault.phase);
+  const std::string length = format_duration(std::chrono::round<std::chrono::seconds>(update.until - update.from));
   std::error_code error;
   const std::string file = shell_word(std::filesystem::absolute(run.cluster.path, error).string());
   std::string verb = "ended", remark = fmt::format("It lasted {}.", length);
   if (!update.is_over()) {
     verb = "started";
-    remark = fmt::format("It is planned to last {}. To end it now: zonequake halt --cluster {}",
-                         length, file);
+    remark = fmt::format("It is planned to last {}. To end it now: zonequake halt --cluster {}", length, file);
   } else if (update.state == FaultState::kAborted) {
     verb = "ended early";
   } else if (update.state == FaultState::kHealFailed) {
     verb = "may still be in force";
     remark = fmt::format("The heal is not confirmed. For the cause: zonequake show {}", id);
   }
-  const nlohmann::json details{
-      {"run", id},
-      {"experiment", run.experiment.title},
-      {"cluster", run.cluster.name},
-      {"labels", run.options.labels},
-      {"fault", update.fault},
-      {"kind", fault.kind},
-      {"phase", fault.phase},
-      {"nodes", nodes},
-      {"zones", zones},
-      {"from", format_wall(update.from.count())},
-      {"until", format_wall(update.until.count())},
-      {"healed", update.is_over() && update.state != FaultState::kHealFailed}};
+  const nlohmann::json details{{"run", id},
+                               {"experiment", run.experiment.title},
+                               {"cluster", run.cluster.name},
+                               {"labels", run.options.labels},
+                               {"fault", update.fault},
+                               {"kind", fault.kind},
+                               {"phase", fault.phase},
+                               {"nodes", nodes},
+                               {"zones", zones},
+                               {"from", format_wall(update.from.count())},
+                               {"until", format_wall(update.until.count())},
+                               {"healed", update.is_over() && update.state != FaultState::kHealFailed}};
   update.title = what + "; " + origin;
   update.tags = {"zonequake", "cluster:" + run.cluster.name, "fault:" + fault.kind};
-  update.message = notice_message({{"event", update.is_over() ? "fault-ended" : "fault-started"}},
-                                  {.headline = fmt::format("Fault {}: {}", verb, what),
-                                   .lines = {origin, remark},
-                                   .details = details});
+  update.message = notice_message(
+      {{"event", update.is_over() ? "fault-ended" : "fault-started"}},
+      {.headline = fmt::format("Fault {}: {}", verb, what), .lines = {origin, remark}, .details = details});
 }
 
 // Waits for the receiver's previous delivery, and makes the next. Returns the first problem of both.
-std::string deliver_after(std::future<std::string> previous, FaultReceiver* receiver,
-                          const FaultUpdate& update, MonoTime deadline, RunListener* listener) {
+std::string deliver_after(std::future<std::string> previous, FaultReceiver* receiver, const FaultUpdate& update,
+                          MonoTime deadline, RunListener* listener) {
   std::string problem = previous.valid() ? previous.get() : "";
   Status sent;
   try {
@@ -103,8 +98,7 @@ Result<std::vector<NoticeSpec>> fault_receivers(const Cluster& cluster, const Ru
   return notices;
 }
 
-FaultNotices::FaultNotices(const RunContext& run, const std::vector<NoticeSpec>& notices)
-    : run_(run) {
+FaultNotices::FaultNotices(const RunContext& run, const std::vector<NoticeSpec>& notices) : run_(run) {
   for (const NoticeSpec& notice : notices) channels_.push_back({FaultReceiver(notice)});
 }
 
@@ -126,29 +120,25 @@ void FaultNotices::follow(const Plan& plan, MonoTime start, MonoTime now) {
 void FaultNotices::healed(const Plan& plan, MonoTime start, MonoTime at, FaultState how) {
   follow(plan, start, at);
   for (const auto& [i, reported] : reported_) {
-    const bool corrects =
-        how == FaultState::kHealFailed && plan.faults[i].processes && !reported.is_in_doubt;
-    if (!reported.is_over || corrects)
-      send(plan, i, start, std::min(at, start + planned_end(plan, i)), how);
+    const bool corrects = how == FaultState::kHealFailed && plan.faults[i].processes && !reported.is_in_doubt;
+    if (!reported.is_over || corrects) send(plan, i, start, std::min(at, start + planned_end(plan, i)), how);
   }
 }
 
-void FaultNotices::send(const Plan& plan, std::size_t fault, MonoTime start, MonoTime until,
-                        FaultState state) {
+void FaultNotices::send(const Plan& plan, std::size_t fault, MonoTime start, MonoTime until, FaultState state) {
   const Nanos to_wall = run_.clock.offsets().wall;
   FaultUpdate update{.state = state,
                      .fault = fault,
                      .from = start.time_since_epoch() + plan.faults[fault].window.from + to_wall,
                      .until = until.time_since_epoch() + to_wall};
   describe_update(run_, plan.faults[fault], update);
-  reported_[fault] = {.at = run_.clock.now(),
-                      .is_over = update.is_over(),
-                      .is_in_doubt = state == FaultState::kHealFailed};
+  reported_[fault] = {
+      .at = run_.clock.now(), .is_over = update.is_over(), .is_in_doubt = state == FaultState::kHealFailed};
   // The time in the queue counts, so that a receiver that hangs builds up no backlog.
   const MonoTime deadline = real_clock.now() + kDeliveryTimeout;
   for (Channel& channel : channels_) {
-    channel.latest = std::async(std::launch::async, deliver_after, std::move(channel.latest),
-                                &channel.receiver, update, deadline, &run_.listener);
+    channel.latest = std::async(std::launch::async, deliver_after, std::move(channel.latest), &channel.receiver, update,
+                                deadline, &run_.listener);
   }
 }
 

@@ -40,8 +40,7 @@ class FaultNotices {
     MonoTime at;
     bool is_over = false, is_in_doubt = false;
   };
-  void send(const Plan& plan, std::size_t fault, MonoTime start, MonoTime until,
-            FaultUpdate::State state);
+  void send(const Plan& plan, std::size_t fault, MonoTime start, MonoTime until, FaultUpdate::State state);
 
   const RunContext& run_;
   std::list<Channel> channels_;

@@ -18,10 +18,8 @@ Status FaultReceiver::deliver(const FaultUpdate& update, MonoTime deadline) {
 Status FaultReceiver::annotate(const FaultUpdate& update, MonoTime deadline) {
   constexpr std::chrono::milliseconds kUnit{1};
   const std::string url = notice_.grafana + "/api/annotations";
-  const nlohmann::json body{{"time", update.from / kUnit},
-                            {"timeEnd", update.until / kUnit},
-                            {"tags", update.tags},
-                            {"text", update.title}};
+  const nlohmann::json body{
+      {"time", update.from / kUnit}, {"timeEnd", update.until / kUnit}, {"tags", update.tags}, {"text", update.title}};
   std::string& id = ids_[update.fault];
   if (!id.empty()) {
     ZQ_RETURN_IF_ERROR(call_receiver(notice_, "PATCH", url + "/" + id, body, deadline));
@@ -50,29 +48,23 @@ Status FaultReceiver::silence(const FaultUpdate& update, MonoTime deadline) {
   std::string& id = ids_[update.fault];
   nlohmann::json body;
   if (id.empty()) {
-    body = {{"startsAt", format_wall(update.from.count())},
-            {"createdBy", "zonequake"},
-            {"comment", update.title}};
+    body = {{"startsAt", format_wall(update.from.count())}, {"createdBy", "zonequake"}, {"comment", update.title}};
     for (const auto& [name, value] : notice_.silence)
       body["matchers"].push_back({{"name", name}, {"value", value}, {"isRegex", true}});
   } else {
     // Alertmanager updates a silence in place only if it keeps the start time that the server chose.
     const std::string url = api + "/silence/" + percent_encoded(id);
     ZQ_TRY(body, call_receiver(notice_, "GET", url, {}, deadline));
-    if (!body.is_object())
-      return fail(ErrorCode::kUnavailable, "the response is not a silence; check the URL");
+    if (!body.is_object()) return fail(ErrorCode::kUnavailable, "the response is not a silence; check the URL");
     // An operator may have expired it on purpose.
     if (json_string(body, {"status", "state"}) == "expired") return {};
-    if (has_ended && update.is_over())
-      ZQ_RETURN_IF_ERROR(call_receiver(notice_, "DELETE", url, {}, deadline));
+    if (has_ended && update.is_over()) ZQ_RETURN_IF_ERROR(call_receiver(notice_, "DELETE", url, {}, deadline));
   }
   if (has_ended) return {};
   body["endsAt"] = format_wall(end.count());
-  ZQ_TRY(const nlohmann::json stored,
-         call_receiver(notice_, "POST", api + "/silences", body, deadline));
+  ZQ_TRY(const nlohmann::json stored, call_receiver(notice_, "POST", api + "/silences", body, deadline));
   id = json_string(stored, {"silenceID"}).value_or("");
-  if (id.empty())
-    return fail(ErrorCode::kUnavailable, "the response has no silence ID; check the URL");
+  if (id.empty()) return fail(ErrorCode::kUnavailable, "the response has no silence ID; check the URL");
   return {};
 }
 

@@ -30,9 +30,7 @@ struct FaultUpdate {
   std::vector<std::string> tags = {};
   nlohmann::json message = {};  // a result of notice_message()
 
-  [[nodiscard]] bool is_over() const {
-    return state != State::kStarted && state != State::kInForce;
-  }
+  [[nodiscard]] bool is_over() const { return state != State::kStarted && state != State::kInForce; }
 };
 
 class FaultReceiver {

@@ -28,9 +28,7 @@ constexpr Nanos kFirstPause = std::chrono::seconds(1);
 constexpr Nanos kOneAttempt = std::chrono::seconds(15);
 
 // Returns whether an HTTP status is transient, so that a retry may succeed (RFC 9110, RFC 6585).
-bool is_transient(int status) {
-  return status >= 500 || status == 408 || status == 425 || status == 429;
-}
+bool is_transient(int status) { return status >= 500 || status == 408 || status == 425 || status == 429; }
 
 // Replaces invalid UTF-8, which text from files and programs may contain.
 std::string message_bytes(const nlohmann::json& message) {
@@ -64,10 +62,8 @@ std::string mail_text(std::string text) {
   while (!text.empty()) {
     std::size_t size = std::min(text.size(), kPart);
     // Do not split a UTF-8 sequence, which has at most four bytes.
-    for (int back = 0; back < 3 && size < text.size() && (text[size] & 0xc0) == 0x80; ++back)
-      --size;
-    encoded +=
-        (encoded.empty() ? "=?UTF-8?B?" : "\n =?UTF-8?B?") + to_base64(text.substr(0, size)) + "?=";
+    for (int back = 0; back < 3 && size < text.size() && (text[size] & 0xc0) == 0x80; ++back) --size;
+    encoded += (encoded.empty() ? "=?UTF-8?B?" : "\n =?UTF-8?B?") + to_base64(text.substr(0, size)) + "?=";
     text.erase(0, size);
   }
   return encoded;
@@ -78,8 +74,7 @@ bool is_program(const std::filesystem::path& file) {
   std::error_code error;
   const auto status = std::filesystem::status(file, error);
   return std::filesystem::is_regular_file(status) &&
-         (status.permissions() & (perms::owner_exec | perms::group_exec | perms::others_exec)) !=
-             perms::none;
+         (status.permissions() & (perms::owner_exec | perms::group_exec | perms::others_exec)) != perms::none;
 }
 
 // Returns the argv of a command or mail notification. The program reads the message from standard input.
@@ -96,9 +91,7 @@ Result<std::vector<std::string>> argv_of(const NoticeSpec& notice) {
   std::vector<std::string> argv = notice.command;
   std::string& program = argv.front();
   const bool on_path = program.find('/') == std::string::npos;
-  if (!on_path)
-    program = (std::filesystem::absolute(notice.position.file).parent_path() / program)
-                  .lexically_normal();
+  if (!on_path) program = (std::filesystem::absolute(notice.position.file).parent_path() / program).lexically_normal();
   if (on_path ? testbed::find_program(program, "").has_value() : is_program(program)) return argv;
   return fail(ErrorCode::kInput, "there is no program {}", program);
 }
@@ -141,22 +134,20 @@ Status check_notice(const NoticeSpec& notice, bool now) {
   return {};
 }
 
-std::string notice_signature(std::string_view key, std::chrono::sys_seconds at,
-                             std::string_view body) {
+std::string notice_signature(std::string_view key, std::chrono::sys_seconds at, std::string_view body) {
   const auto time = at.time_since_epoch().count();
   const std::string text = fmt::format("{}.{}", time, body);
   std::array<std::uint8_t, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
-  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-       reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data(), &size);
+  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), reinterpret_cast<const unsigned char*>(text.data()),
+       text.size(), digest.data(), &size);
   return fmt::format("t={},v1={:02x}", time, fmt::join(digest.begin(), digest.begin() + size, ""));
 }
 
 std::vector<std::string> secret_settings(const NoticeSpec& notice) {
   std::vector<std::string> settings = notice.command;
-  settings.insert(settings.end(),
-                  {notice.webhook, notice.slack, notice.secret, notice.access.credentials,
-                   notice.access.cert, notice.access.key});
+  settings.insert(settings.end(), {notice.webhook, notice.slack, notice.secret, notice.access.credentials,
+                                   notice.access.cert, notice.access.key});
   return settings;
 }
 
@@ -184,16 +175,14 @@ Status send_message(const NoticeSpec& notice, const nlohmann::json& message, Mon
     ZQ_TRY(const Secrets secrets, read_secrets(notice));
     ZQ_TRY(std::vector<std::string> argv, argv_of(notice));
     for (std::string& argument : argv) argument = secrets.put_into(argument);
-    ZQ_RETURN_IF_ERROR(
-        run_tool(argv, deadline - real_clock.now(),
-                 notice.mail.empty() ? message_bytes(message) : mail_to(notice.mail, message)));
+    ZQ_RETURN_IF_ERROR(run_tool(argv, deadline - real_clock.now(),
+                                notice.mail.empty() ? message_bytes(message) : mail_to(notice.mail, message)));
   }
   return {};
 }
 
-Result<nlohmann::json> call_receiver(const NoticeSpec& notice, const std::string& method,
-                                     const std::string& url, const nlohmann::json& body,
-                                     MonoTime deadline) {
+Result<nlohmann::json> call_receiver(const NoticeSpec& notice, const std::string& method, const std::string& url,
+                                     const nlohmann::json& body, MonoTime deadline) {
   ZQ_TRY(const Secrets secrets, read_secrets(notice));
   ZQ_TRY(const Access access, resolve_access(notice));
   zonequake::Probe probe;
@@ -205,21 +194,18 @@ Result<nlohmann::json> call_receiver(const NoticeSpec& notice, const std::string
   access.attach(request);
   for (Nanos pause = kFirstPause;; pause *= 2) {
     if (!notice.secret.empty()) {
-      const std::chrono::sys_seconds now(
-          std::chrono::floor<std::chrono::seconds>(Nanos{real_clock.wall_ns()}));
+      const std::chrono::sys_seconds now(std::chrono::floor<std::chrono::seconds>(Nanos{real_clock.wall_ns()}));
       (*request.mutable_headers())["Zonequake-Signature"] =
           notice_signature(secrets.put_into(notice.secret), now, request.body());
     }
-    const ProbeResult answer =
-        attempt_until(probe, std::min<MonoTime>(deadline, real_clock.now() + kOneAttempt));
+    const ProbeResult answer = attempt_until(probe, std::min<MonoTime>(deadline, real_clock.now() + kOneAttempt));
     const bool answered = answer.outcome == zonequake::Observation::ANSWER;
     if (answered && answer.status >= 200 && answer.status < 300) return parse_json(answer.body);
-    const bool again =
-        (!answered || is_transient(answer.status)) && real_clock.now() + pause < deadline;
+    const bool again = (!answered || is_transient(answer.status)) && real_clock.now() + pause < deadline;
     if (!again) {
-      return fail(ErrorCode::kUnavailable, "{}",
-                  answered ? fmt::format("the server responded with status {}", answer.status)
-                           : redact_line(answer.error));
+      return fail(
+          ErrorCode::kUnavailable, "{}",
+          answered ? fmt::format("the server responded with status {}", answer.status) : redact_line(answer.error));
     }
     real_clock.sleep_for(pause);
   }

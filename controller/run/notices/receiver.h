@@ -33,20 +33,18 @@ struct Outcome {
 // Returns the JSON that webhooks and commands get: `fields`, the outcome, the time and an id.
 [[nodiscard]] nlohmann::json notice_message(nlohmann::json fields, const Outcome& outcome);
 
-// Sends a result of notice_message() in the receiver's form. Blocks until `deadline` at most. Errors contain no secrets.
-[[nodiscard]] Status send_message(const NoticeSpec& notice, const nlohmann::json& message,
-                                  MonoTime deadline);
+// Sends a result of notice_message() in the receiver's form. Blocks until `deadline` at most. Errors contain no
+// secrets.
+[[nodiscard]] Status send_message(const NoticeSpec& notice, const nlohmann::json& message, MonoTime deadline);
 
 // Sends an HTTP request with the receiver's credentials, retries transient failures until `deadline`, and returns the
 // parsed response. A null `body` is not sent.
-[[nodiscard]] Result<nlohmann::json> call_receiver(const NoticeSpec& notice,
-                                                   const std::string& method,
-                                                   const std::string& url,
-                                                   const nlohmann::json& body, MonoTime deadline);
+[[nodiscard]] Result<nlohmann::json> call_receiver(const NoticeSpec& notice, const std::string& method,
+                                                   const std::string& url, const nlohmann::json& body,
+                                                   MonoTime deadline);
 
 // Returns a webhook's Zonequake-Signature header: "t=1798794000,v1=HEX", where HEX is the HMAC-SHA256 of
 // "1798794000.BODY". The timestamp prevents replay attacks.
-[[nodiscard]] std::string notice_signature(std::string_view key, std::chrono::sys_seconds at,
-                                           std::string_view body);
+[[nodiscard]] std::string notice_signature(std::string_view key, std::chrono::sys_seconds at, std::string_view body);
 
 }  // namespace zq

@@ -33,19 +33,17 @@ Result<ProbeResult> call_http(const zonequake::HttpProbe& request) {
 class AccessReader {
  public:
   // `position` and `whose`, such as "system 'x'", identify the settings in error messages.
-  AccessReader(const AccessSpec& spec, const Position& position, std::string whose,
-               const Login& login)
+  AccessReader(const AccessSpec& spec, const Position& position, std::string whose, const Login& login)
       : spec_(spec), position_(position), whose_(std::move(whose)), login_(login) {}
 
   // `words` are the values of the setting `key`, which may refer to secrets.
   Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
     const AccessSpec& spec = spec_;
     if (!spec.kubeconfig.empty()) {
-      ZQ_TRY(access_.kubeconfig_, kubernetes::load_context(spec.kubeconfig, spec.context)
-                                      .and_then(kubernetes::Credentials::make));
+      ZQ_TRY(access_.kubeconfig_,
+             kubernetes::load_context(spec.kubeconfig, spec.context).and_then(kubernetes::Credentials::make));
     }
-    if (Status read = access_.secrets_.read(words); !read)
-      return wrong(key, std::move(read).error());
+    if (Status read = access_.secrets_.read(words); !read) return wrong(key, std::move(read).error());
     ZQ_TRY(access_.cert_pem_, read_pem("cert", spec.cert, "-----BEGIN CERTIFICATE-----"));
     ZQ_TRY(access_.key_pem_, read_pem("key", spec.key, "PRIVATE KEY-----"));
     access_.insecure_ = !spec.tls_verify;
@@ -59,27 +57,24 @@ class AccessReader {
     if (spec.credentials.empty()) return access_;
     const auto secret = read_secret(spec.credentials);
     if (!secret) return wrong("credentials", secret.error());
-    if (Status read = take_secret(*secret); !read)
-      return wrong("credentials", std::move(read).error());
+    if (Status read = take_secret(*secret); !read) return wrong("credentials", std::move(read).error());
     return access_;
   }
 
  private:
   tl::unexpected<Error> wrong(const char* what, Error error) const {
     if (error.code != ErrorCode::kUnavailable) error.code = ErrorCode::kInput;
-    return tl::unexpected<Error>(std::move(error).with_context(
-        fmt::format("{}: {} of {}", position_.to_string(), what, whose_)));
+    return tl::unexpected<Error>(
+        std::move(error).with_context(fmt::format("{}: {} of {}", position_.to_string(), what, whose_)));
   }
 
   // Returns the PEM text of the secret `reference`, which must contain `mark`; empty if `reference` is empty.
-  Result<std::string> read_pem(const char* key, const std::string& reference,
-                               std::string_view mark) const {
+  Result<std::string> read_pem(const char* key, const std::string& reference, std::string_view mark) const {
     if (reference.empty()) return "";
     auto pem = read_secret(reference);
     if (!pem) return wrong(key, std::move(pem).error());
     if (pem->find(mark) == std::string::npos || pem->find("ENCRYPTED") != std::string::npos) {
-      return wrong(key, {ErrorCode::kInput,
-                         fmt::format("{} is not an unencrypted {} in PEM format", reference, key)});
+      return wrong(key, {ErrorCode::kInput, fmt::format("{} is not an unencrypted {} in PEM format", reference, key)});
     }
     return *pem + "\n";
   }
@@ -90,8 +85,7 @@ class AccessReader {
     if (secret.empty()) return fail(ErrorCode::kInput, "{} is empty", spec.credentials);
     const bool is_login = secret.starts_with('{') && (spec.auth.empty() || spec.auth == "dcos");
     if (is_login) return log_in(secret);
-    if (std::ranges::any_of(secret,
-                            [](unsigned char letter) { return letter < ' ' || letter == 0x7f; })) {
+    if (std::ranges::any_of(secret, [](unsigned char letter) { return letter < ' ' || letter == 0x7f; })) {
       return fail(ErrorCode::kInput,
                   "{} contains several lines or control characters; expected USER:PASSWORD, a "
                   "token, or JSON with uid, password and login_url",
@@ -99,8 +93,7 @@ class AccessReader {
     }
     const bool has_colon = secret.find(':') != std::string::npos;
     if (spec.auth == "basic" || (spec.auth.empty() && has_colon)) {
-      if (!has_colon)
-        return fail(ErrorCode::kInput, "{} is not in the form USER:PASSWORD", spec.credentials);
+      if (!has_colon) return fail(ErrorCode::kInput, "{} is not in the form USER:PASSWORD", spec.credentials);
       access_.authorization_ = "Basic " + to_base64(secret);
     } else if (spec.auth == "bearer") {
       access_.authorization_ = "Bearer " + secret;
@@ -128,10 +121,9 @@ class AccessReader {
     const json body = parse_json(answer.body);
     const auto token = body.is_object() ? body.find("token") : body.end();
     if (answer.status != 200 || token == body.end() || !token->is_string()) {
-      return fail(
-          ErrorCode::kUnavailable,
-          "cannot log in with {}: the server returned status {} and {}; expected 200 and a token",
-          where, answer.status, answer.status == 200 ? "no token" : "denied access");
+      return fail(ErrorCode::kUnavailable,
+                  "cannot log in with {}: the server returned status {} and {}; expected 200 and a token", where,
+                  answer.status, answer.status == 200 ? "no token" : "denied access");
     }
     access_.authorization_ = "token=" + token->get<std::string>();
     return {};
@@ -151,8 +143,7 @@ void Access::attach(zonequake::Probe& probe) const {
     for (std::string& word : *probe.mutable_exec()->mutable_argv()) word = secrets_.put_into(word);
   }
   if (!probe.has_workload()) return;
-  for (zonequake::HttpProbe& request : *probe.mutable_workload()->mutable_requests())
-    attach(request);
+  for (zonequake::HttpProbe& request : *probe.mutable_workload()->mutable_requests()) attach(request);
 }
 
 void Access::attach(zonequake::HttpProbe& request) const {
@@ -161,8 +152,7 @@ void Access::attach(zonequake::HttpProbe& request) const {
   const bool has_one = std::any_of(headers.begin(), headers.end(), [](const auto& header) {
     return strcasecmp(header.first.c_str(), "authorization") == 0;
   });
-  if (kubeconfig_ && request.url().starts_with('/'))
-    request.mutable_url()->insert(0, kubeconfig_->context().server);
+  if (kubeconfig_ && request.url().starts_with('/')) request.mutable_url()->insert(0, kubeconfig_->context().server);
   if (kubeconfig_ && request.url().starts_with("https:") && !has_one) kubeconfig_->attach(request);
   if (!authorization_.empty() && !has_one) headers["Authorization"] = authorization_;
   if (!ca_pem_.empty()) request.set_ca_pem(ca_pem_);
@@ -174,19 +164,15 @@ void Access::attach(zonequake::HttpProbe& request) const {
 Result<Access> resolve_access(const SystemSpec& system, const Login& login) {
   std::vector<std::string> options;
   for (const auto& [name, value] : system.options) options.push_back(value);
-  return AccessReader(system.access, system.position, fmt::format("system '{}'", system.name),
-                      login)
+  return AccessReader(system.access, system.position, fmt::format("system '{}'", system.name), login)
       .read("options", options);
 }
 
-Result<Access> resolve_access(const SystemSpec& system) {
-  return resolve_access(system, call_http);
-}
+Result<Access> resolve_access(const SystemSpec& system) { return resolve_access(system, call_http); }
 
 Result<Access> resolve_access(const SignalSpec& signal) {
   const Login login = call_http;
-  AccessReader reader(signal.access, signal.position, fmt::format("signal '{}'", signal.name),
-                      login);
+  AccessReader reader(signal.access, signal.position, fmt::format("signal '{}'", signal.name), login);
   if (!signal.command.empty()) return reader.read("command", signal.command);
   std::vector<std::string> words;
   for (const auto& [name, value] : signal.headers) words.push_back(value);

@@ -44,8 +44,7 @@ void AdapterQueue::work(const std::stop_token& stop) {
     lock.unlock();
     std::unique_lock round(adapters_);
     std::size_t taken = 0;
-    for (const MonoTime end = real_clock.now() + kLongestRound;
-         taken < waiting && real_clock.now() < end;) {
+    for (const MonoTime end = real_clock.now() + kLongestRound; taken < waiting && real_clock.now() < end;) {
       lock.lock();
       const Job job = std::move(jobs_[taken].job);
       bytes_ -= jobs_[taken++].bytes;

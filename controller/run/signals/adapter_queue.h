@@ -18,8 +18,7 @@ class AdapterQueue {
   static constexpr std::size_t kMostBytes = std::size_t{512} << 20;
 
   // Jobs run in rounds. Each round holds `adapters`, and ends with a call of `publish`.
-  AdapterQueue(std::mutex& adapters, Job publish)
-      : adapters_(adapters), publish_(std::move(publish)) {}
+  AdapterQueue(std::mutex& adapters, Job publish) : adapters_(adapters), publish_(std::move(publish)) {}
 
   // Queues a job that holds `bytes` of memory. Until another thread has posted one, the thread that created the queue
   // runs its jobs at once, so that a run with one thread is deterministic.

@@ -41,13 +41,12 @@ void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>&
   for (const NodeProbe& one : probes) {
     const std::string_view id = one.probe.id();
     if (!contains((*kind)->liveness_probes, id.substr(id.find('/') + 1))) continue;
-    followed_[{one.node, one.probe.id()}] = {
-        .log = {.node = one.node,
-                .system = system.name,
-                .period = std::chrono::milliseconds(one.probe.interval_ms()),
-                .timeout = std::chrono::milliseconds(one.probe.timeout_ms()),
-                .name = std::string(id.substr(id.find('/') + 1))},
-        .is_command = one.probe.has_exec()};
+    followed_[{one.node, one.probe.id()}] = {.log = {.node = one.node,
+                                                     .system = system.name,
+                                                     .period = std::chrono::milliseconds(one.probe.interval_ms()),
+                                                     .timeout = std::chrono::milliseconds(one.probe.timeout_ms()),
+                                                     .name = std::string(id.substr(id.find('/') + 1))},
+                                             .is_command = one.probe.has_exec()};
   }
 }
 

@@ -36,8 +36,8 @@ std::vector<std::string> hosts_of(const NodeProbe& one) {
   if (probe.has_http()) add_request(probe.http());
   if (probe.has_stream()) add_request(probe.stream().request());
   for (const zonequake::HttpProbe& request : probe.workload().requests()) add_request(request);
-  hosts.insert(hosts.end(), {probe.tcp().host(), probe.four_letter().host(), probe.exec().host(),
-                             probe.canary().host()});
+  hosts.insert(hosts.end(),
+               {probe.tcp().host(), probe.four_letter().host(), probe.exec().host(), probe.canary().host()});
   return hosts;
 }
 
@@ -52,17 +52,15 @@ std::string trouble_in(const zonequake::Observation& observation) {
 }
 
 std::string user_of(const SystemSpec& system) {
-  if (system.endpoint.empty())
-    return fmt::format("{}: system '{}'", system.position.to_string(), system.name);
-  return fmt::format("{}: system '{}' with endpoint '{}'", system.endpoint_position.to_string(),
-                     system.name, system.endpoint);
+  if (system.endpoint.empty()) return fmt::format("{}: system '{}'", system.position.to_string(), system.name);
+  return fmt::format("{}: system '{}' with endpoint '{}'", system.endpoint_position.to_string(), system.name,
+                     system.endpoint);
 }
 std::string user_of(const SignalSpec& signal) {
   return fmt::format("{}: signal '{}'", signal.position.to_string(), signal.name);
 }
 
-void add_targets(const std::vector<NodeProbe>& probes,
-                 const std::vector<std::vector<zonequake::HostName>>& pinned,
+void add_targets(const std::vector<NodeProbe>& probes, const std::vector<std::vector<zonequake::HostName>>& pinned,
                  const std::string& use, std::vector<SignalHub::Target>& targets) {
   for (const NodeProbe& probe : probes) {
     std::vector<std::string> hosts = hosts_of(probe);
@@ -78,8 +76,7 @@ void add_targets(const std::vector<NodeProbe>& probes,
     if (probe.node >= pinned.size()) continue;
     for (const zonequake::HostName& name : pinned[probe.node]) {
       if (!contains(hosts, name.name())) continue;
-      for (const std::string& address : name.addresses())
-        targets.push_back({probe.node, address, use});
+      for (const std::string& address : name.addresses()) targets.push_back({probe.node, address, use});
     }
   }
 }
@@ -108,21 +105,18 @@ NameFindings pin_names(const Cluster& cluster, Fleet& fleet, SignalHub& hub) {
     for (const zonequake::HostName& found : reply.names()) {
       errors[found.name()] = found.error();
       if (found.addresses().empty()) continue;
-      users[fmt::format("{} resolves to {}", found.name(), fmt::join(found.addresses(), ", "))]
-          .push_back(node);
+      users[fmt::format("{} resolves to {}", found.name(), fmt::join(found.addresses(), ", "))].push_back(node);
       pinned[i].push_back(found);
     }
     for (const SignalHub::UsedName& one : used[i]) {
       if (errors[one.name].empty()) continue;
-      missing[fmt::format("{} cannot resolve '{}' ({})", one.user, one.name, errors[one.name])]
-          .push_back(node);
+      missing[fmt::format("{} cannot resolve '{}' ({})", one.user, one.name, errors[one.name])].push_back(node);
     }
   }
   hub.pin_names(std::move(pinned));
   NameFindings findings;
   const Digest digest(cluster.nodes);
-  for (const auto& [what, nodes] : users)
-    findings.pinned.push_back(fmt::format("{} on {}", what, digest.list(nodes)));
+  for (const auto& [what, nodes] : users) findings.pinned.push_back(fmt::format("{} on {}", what, digest.list(nodes)));
   for (const auto& [what, nodes] : missing)
     findings.problems.push_back(fmt::format("{} on {}", what, digest.list(nodes)));
   return findings;

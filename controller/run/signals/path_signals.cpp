@@ -5,8 +5,8 @@
 namespace zq {
 
 PathSignals::PathSignals(const RunContext& run) : run_(run) {
-  const bool records_all = run.cluster.nodes.size() <= kMostNodesForAll &&
-                           run.options.arm.probe_rate != kSparseProbeRate;
+  const bool records_all =
+      run.cluster.nodes.size() <= kMostNodesForAll && run.options.arm.probe_rate != kSparseProbeRate;
   for (std::size_t i = 0; i < kPathSignals.size(); ++i)
     is_recorded_[i] = records_all || uses_signal(run.experiment, run.options, kPathSignals[i]);
   is_recorded_[PathValue::kReachable] = true;
@@ -20,8 +20,7 @@ void PathSignals::add(const std::vector<PathValue>& values, MonoTime at, Nanos t
     if (!is_recorded_[signal]) continue;
     const auto [number, is_new] = numbers_.try_emplace({from, to, signal});
     if (is_new || run_.hub.liveness().needs_paths()) {
-      const Sample sample{kPathSignals[signal], path_labels(run_.cluster, from, to), at, value,
-                          took};
+      const Sample sample{kPathSignals[signal], path_labels(run_.cluster, from, to), at, value, took};
       number->second = run_.hub.add({sample}, stale).front().series;
     } else {
       points.push_back({number->second, at, value, took});

@@ -27,9 +27,7 @@ void Recorder::put(Pending pending) {
   changed_.notify_all();
 }
 
-bool Recorder::is_stalled() const {
-  return !pending_.empty() && real_clock.now() - writing_since_ > time_limit_;
-}
+bool Recorder::is_stalled() const { return !pending_.empty() && real_clock.now() - writing_since_ > time_limit_; }
 
 void Recorder::update_run(RunRecord record) {
   put({"the run", [this, record = std::move(record)] { return store_->update_run(record); }});
@@ -41,9 +39,7 @@ void Recorder::add_samples(SampleBatch batch) {
     if (is_stalled()) batch.points = std::vector<SeriesPoint>();
   }
   // The store buffers samples that it could not write. Passing them again on a retry would break their order.
-  put({"observations", [this, kept = std::move(batch)]() mutable {
-         return write_samples(std::exchange(kept, {}));
-       }});
+  put({"observations", [this, kept = std::move(batch)]() mutable { return write_samples(std::exchange(kept, {})); }});
 }
 
 Status Recorder::write_samples(SampleBatch batch) {
@@ -66,22 +62,20 @@ Status Recorder::write_samples(SampleBatch batch) {
 
 void Recorder::add_operations(std::vector<Operation> operations) {
   if (operations.empty()) return;
-  put({"operations",
-       [this, kept = std::move(operations)] { return put_operations(*store_, run_, kept); }});
+  put({"operations", [this, kept = std::move(operations)] { return put_operations(*store_, run_, kept); }});
 }
 
 bool Recorder::wait_written(Nanos time_limit) {
   std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, time_limit, [this] { return pending_.empty(); }) &&
-         failed_.empty();
+  return changed_.wait_for(lock, time_limit, [this] { return pending_.empty(); }) && failed_.empty();
 }
 
 std::vector<std::string> Recorder::take_problems() {
   const std::lock_guard lock(mutex_);
   if (is_stalled() && failed_.insert(kStalled).second) {
-    problems_.push_back(fmt::format(
-        "{} could not be written for {}; check for a hung disk or another program locking the file",
-        kStalled, format_duration(time_limit_)));
+    problems_.push_back(
+        fmt::format("{} could not be written for {}; check for a hung disk or another program locking the file",
+                    kStalled, format_duration(time_limit_)));
   }
   return std::exchange(problems_, {});
 }

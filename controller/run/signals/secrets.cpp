@@ -22,8 +22,7 @@ Result<std::string> read_small_file(const std::string& path) {
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (file.bad()) return fail(ErrorCode::kInput, "cannot read {}", path);
   text.resize(static_cast<std::size_t>(file.gcount()));
-  if (text.size() > kLargestFile)
-    return fail(ErrorCode::kInput, "{} is larger than {} KiB", path, kLargestFile >> 10);
+  if (text.size() > kLargestFile) return fail(ErrorCode::kInput, "{} is larger than {} KiB", path, kLargestFile >> 10);
   return text;
 }
 
@@ -38,8 +37,7 @@ Result<std::string> read_secret(const std::string& reference) {
     const std::string name = reference.substr(kEnvironment.size());
     const char* const value = std::getenv(name.c_str());
     if (value == nullptr)
-      return fail(ErrorCode::kInput,
-                  "the environment variable {} is not set; export it for this command", name);
+      return fail(ErrorCode::kInput, "the environment variable {} is not set; export it for this command", name);
     secret = value;
   }
   while (secret.ends_with('\n') || secret.ends_with('\r')) secret.pop_back();
@@ -53,9 +51,8 @@ Status Secrets::read(const std::vector<std::string>& words) {
     if (reference.empty() || values_.contains(reference)) continue;
     ZQ_TRY(std::string secret, read_secret(reference));
     if (secret.empty() || secret.find('\0') != std::string::npos) {
-      return fail(
-          ErrorCode::kInput, "{} {}", reference,
-          secret.empty() ? "is empty" : "contains a NUL byte, which cannot be passed to a program");
+      return fail(ErrorCode::kInput, "{} {}", reference,
+                  secret.empty() ? "is empty" : "contains a NUL byte, which cannot be passed to a program");
     }
     values_.emplace(reference, std::move(secret));
   }

@@ -13,8 +13,8 @@ namespace zq {
 // Reads a file of at most 1 MiB.
 Result<std::string> read_small_file(const std::string& path);
 
-// Returns the value of "env:NAME" or "file:/PATH" without trailing newlines, and makes redact_line() mask it. Fails with
-// kInput if it does not exist.
+// Returns the value of "env:NAME" or "file:/PATH" without trailing newlines, and makes redact_line() mask it. Fails
+// with kInput if it does not exist.
 Result<std::string> read_secret(const std::string& reference);
 
 // The secrets that a command's arguments refer to (see secret_reference_in()).

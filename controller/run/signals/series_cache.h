@@ -26,9 +26,7 @@ class SeriesCache {
   void keep(MonoTime instant) { memory_.keep(instant); }
   [[nodiscard]] std::vector<Series> at(MonoTime now) { return updated().at(now); }
   [[nodiscard]] const std::vector<Series>& recent() { return updated().all(); }
-  [[nodiscard]] const std::vector<Series>* history() {
-    return updated().is_whole() ? &memory_.all() : nullptr;
-  }
+  [[nodiscard]] const std::vector<Series>* history() { return updated().is_whole() ? &memory_.all() : nullptr; }
   // See SlowProbes::findings().
   [[nodiscard]] Findings slow_probes(const Cluster& cluster, const Plan& plan, MonoTime since) {
     updated();

@@ -63,8 +63,7 @@ void SeriesMemory::trim(std::size_t index) {
   const bool whole = whole_.contains(series_[index].signal);
   // Also keep the value that the series had one minute ago, even if that value was first observed earlier.
   const std::size_t begun = begun_by(segments, segments.back().from - kRecent);
-  const std::size_t recent =
-      whole ? segments.size() - kMostSegments : std::max<std::size_t>(begun, 1) - 1;
+  const std::size_t recent = whole ? segments.size() - kMostSegments : std::max<std::size_t>(begun, 1) - 1;
   std::vector<Segment> left;
   std::size_t taken = 0;
   for (const MonoTime instant : kept_) {
@@ -88,10 +87,8 @@ std::vector<Series> SeriesMemory::at(MonoTime now) const {
   std::vector<Series> result;
   result.reserve(series_.size());
   for (const Series& known : series_) {
-    Series& one = result.emplace_back(Series{.signal = known.signal,
-                                             .labels = known.labels,
-                                             .stale_after = known.stale_after,
-                                             .segments = {}});
+    Series& one = result.emplace_back(
+        Series{.signal = known.signal, .labels = known.labels, .stale_after = known.stale_after, .segments = {}});
     std::size_t taken = 0;
     for (const MonoTime instant : instants) {
       const std::size_t begun = begun_by(known.segments, instant);

@@ -16,8 +16,7 @@ namespace zq {
 
 SystemSpec with_dir(SystemSpec spec, const Site* testbed) {
   replace_all(spec.endpoint, "{dir}", testbed == nullptr ? "" : testbed->node_dir("{name}"));
-  if (testbed != nullptr)
-    replace_all(spec.access.kubeconfig, "{cluster_data}", testbed->cluster_data());
+  if (testbed != nullptr) replace_all(spec.access.kubeconfig, "{cluster_data}", testbed->cluster_data());
   return spec;
 }
 
@@ -31,11 +30,9 @@ constexpr Nanos kMostLagForLeader = std::chrono::seconds(2);
 SignalHub::SignalHub(const Cluster& cluster, const Experiment& experiment)
     : cluster_(cluster), liveness_(experiment), series_(experiment) {}
 
-Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
-                                                   const Experiment& experiment,
+Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const Experiment& experiment,
                                                    const std::string& run, const Site* testbed,
-                                                   std::uint16_t probe_port,
-                                                   const MakeAdapter& adapter_for) {
+                                                   std::uint16_t probe_port, const MakeAdapter& adapter_for) {
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
@@ -56,8 +53,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
   }
   if (has_bulk(experiment)) {
     ZQ_TRY(std::vector<BulkFlow> flows, bulk_flows(cluster, experiment));
-    hub->add_source(std::make_shared<BulkTraffic>(cluster, std::move(flows), run, probe_port), {},
-                    "");
+    hub->add_source(std::make_shared<BulkTraffic>(cluster, std::move(flows), run, probe_port), {}, "");
   }
   for (const Workload& workload : experiment.workloads) {
     if (workload.kind == WorkloadKind::kBulk) continue;
@@ -67,13 +63,11 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
     if (workload.kind == WorkloadKind::kLaunches) {
       ZQ_TRY(const NodeSet from, workload_nodes(cluster, experiment, workload.from, "from"));
       ZQ_TRY(const SystemKind* kind, require_kind(system.kind));
-      ZQ_TRY(std::shared_ptr<LaunchWorkload> launches,
-             kind->make_launches(cluster, system, from, workload.every));
+      ZQ_TRY(std::shared_ptr<LaunchWorkload> launches, kind->make_launches(cluster, system, from, workload.every));
       hub->add_source(std::move(launches), access, user_of(*spec));
       continue;
     }
-    ZQ_TRY(std::shared_ptr<WriteWorkload> writer,
-           make_write_workload(cluster, system, run, workload));
+    ZQ_TRY(std::shared_ptr<WriteWorkload> writer, make_write_workload(cluster, system, run, workload));
     hub->add_source(writer, access, user_of(*spec));
     hub->workloads_.push_back(std::move(writer));
   }
@@ -82,8 +76,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster,
 }
 
 template <class Prober>
-void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
-                           const std::string& user) {
+void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access, const std::string& user) {
   const auto probes = [prober]([[maybe_unused]] bool read_back) {
     if constexpr (std::is_same_v<Prober, WriteWorkload>) {
       return prober->probes(read_back);
@@ -115,8 +108,7 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
   }
 }
 
-std::vector<zonequake::ProbeSet> SignalHub::probe_sets(const zonequake::RunRef& run,
-                                                       bool read_back) const {
+std::vector<zonequake::ProbeSet> SignalHub::probe_sets(const zonequake::RunRef& run, bool read_back) const {
   const std::lock_guard lock(mutex_);
   std::vector<zonequake::ProbeSet> sets(cluster_.nodes.size());
   for (zonequake::ProbeSet& set : sets) *set.mutable_run() = run;
@@ -155,8 +147,7 @@ std::vector<std::set<SignalHub::UsedName>> SignalHub::used_names() const {
     if (source.user.empty()) continue;  // its probes use no host names
     for (const NodeProbe& probe : source.probes(false)) {
       if (!is_made_by_agent(probe)) continue;
-      for (const std::string& name : names_used(probe))
-        names[probe.node].insert({name, source.user});
+      for (const std::string& name : names_used(probe)) names[probe.node].insert({name, source.user});
     }
   }
   return names;
@@ -249,14 +240,12 @@ std::vector<Member> SignalHub::members(const std::string& system, bool waits) {
   return members_[system];
 }
 
-void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
-                         Nanos uncertainty) {
+void SignalHub::on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty) {
   queue_.post(std::bind_front(&SignalHub::batch_locked, this, node, batch, offset, uncertainty),
               sizeof batch + batch.ByteSizeLong());
 }
 
-void SignalHub::batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
-                             Nanos uncertainty) {
+void SignalHub::batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty) {
   liveness_.take_batch(node, batch, offset);
   dropped_ += batch.dropped();
   for (const zonequake::Observation& observation : batch.observations()) {
@@ -281,8 +270,7 @@ void SignalHub::batch_locked(NodeId node, const zonequake::ObservationBatch& bat
   if (batch.caught_up()) caught_up_.insert(node);
 }
 
-void SignalHub::confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation,
-                               Nanos offset) {
+void SignalHub::confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation, Nanos offset) {
   const MonoTime last = mono_from_ns(confirmation.at_mono_ns()) - offset;
   if (state.has_latency) state.newest.back().value = latency_ms(Nanos{confirmation.took_ns()});
   const bool is_span = confirmation.since_mono_ns() != 0;
@@ -309,12 +297,10 @@ void SignalHub::answer_locked(ProbeState& state, const Answer& answer) {
   const MonoTime began = answer.at - Nanos{state.is_stream ? 0 : answer.observation.took_ns()};
   for (Sample& sample : samples) sample.took = std::max(sample.at - began, sample.took);
   state.trouble = trouble_in(answer.observation);
-  state.addresses.insert(answer.observation.addresses().begin(),
-                         answer.observation.addresses().end());
+  state.addresses.insert(answer.observation.addresses().begin(), answer.observation.addresses().end());
   const Nanos took{answer.observation.took_ns()};
   state.has_latency = state.latency && took > Nanos{0};
-  if (state.has_latency)
-    samples.push_back({std::string(kProbeLatency), *state.latency, answer.at, latency_ms(took)});
+  if (state.has_latency) samples.push_back({std::string(kProbeLatency), *state.latency, answer.at, latency_ms(took)});
   state.newest = series_.intern(samples, state.stale_after);
   series_.add(state.newest);
 }
@@ -331,15 +317,13 @@ std::vector<std::string> SignalHub::not_ready() const {
   std::vector<std::string> found;
   for (const System& system : systems_) {
     if (system.adapter->ready()) continue;
-    const auto silent = std::ranges::find_if(probes_, [&](const auto& probe) {
-      return probe.second.user == system.user && !probe.second.trouble.empty();
-    });
+    const auto silent = std::ranges::find_if(
+        probes_, [&](const auto& probe) { return probe.second.user == system.user && !probe.second.trouble.empty(); });
     found.push_back(silent == probes_.end()
                         ? system.user
                         : fmt::format("{} ({}: {})", system.user,
-                                      silent->first.first == kController
-                                          ? "the controller"
-                                          : cluster_.nodes[silent->first.first].name,
+                                      silent->first.first == kController ? "the controller"
+                                                                         : cluster_.nodes[silent->first.first].name,
                                       shorten(redact_line(silent->second.trouble))));
   }
   return found;
@@ -412,7 +396,8 @@ SignalHub::Summary SignalHub::summary() const {
   std::vector<ObserverProblem>& all = summary.problems;
   if (queue_.has_overflowed()) {
     all.push_back(
-        {"cannot process the agents' observations: they arrive too fast; give the controller more CPU, or observe fewer apps and signals",
+        {"cannot process the agents' observations: they arrive too fast; give the controller more CPU, or observe "
+         "fewer apps and signals",
          true});
   }
   for (ObserverProblem& problem : all) problem.text = redact_line(problem.text);

@@ -33,18 +33,17 @@
 
 namespace zq {
 
-// Replaces "{dir}" in the endpoint and "{cluster_data}" in the kubeconfig by directories of the testbed, which may be null.
+// Replaces "{dir}" in the endpoint and "{cluster_data}" in the kubeconfig by directories of the testbed, which may be
+// null.
 [[nodiscard]] SystemSpec with_dir(SystemSpec spec, const Site* testbed);
 
 class SignalHub {
  public:
-  using MakeAdapter =
-      std::function<Result<std::unique_ptr<Adapter>>(const Cluster&, const SystemSpec&)>;
+  using MakeAdapter = std::function<Result<std::unique_ptr<Adapter>>(const Cluster&, const SystemSpec&)>;
   // Creates the adapters for the cluster's systems and apps and the experiment's workloads, and reads the credentials.
   // Fails with kInput if an adapter rejects its settings, or with an error of resolve_access(). `testbed` may be null.
   // `probe_port` is the agents' port to which bulk traffic workloads send their data.
-  static Result<std::unique_ptr<SignalHub>> make(const Cluster& cluster,
-                                                 const Experiment& experiment,
+  static Result<std::unique_ptr<SignalHub>> make(const Cluster& cluster, const Experiment& experiment,
                                                  const std::string& run, const Site* testbed,
                                                  std::uint16_t probe_port = 0,
                                                  const MakeAdapter& adapter_for = make_adapter);
@@ -52,8 +51,7 @@ class SignalHub {
   // The following functions wait for the adapters, so they must not be called during a fault.
 
   // Returns each node's probes. They contain credentials, so never record them.
-  [[nodiscard]] std::vector<zonequake::ProbeSet> probe_sets(const zonequake::RunRef& run,
-                                                            bool read_back) const;
+  [[nodiscard]] std::vector<zonequake::ProbeSet> probe_sets(const zonequake::RunRef& run, bool read_back) const;
   // Returns the controller's own probes, also with credentials. Their results are those of the node kController.
   [[nodiscard]] std::vector<zonequake::Probe> own_probes() const;
   // A host name that a node's probes use. `user` says where: "FILE:LINE:COLUMN: system 'x' with ...".
@@ -63,9 +61,7 @@ class SignalHub {
   };
   [[nodiscard]] std::vector<std::set<UsedName>> used_names() const;  // by node
   // Sets the resolved addresses of host names, by node. probe_sets() passes them to the agents.
-  void pin_names(std::vector<std::vector<zonequake::HostName>> names) {
-    pinned_ = std::move(names);
-  }
+  void pin_names(std::vector<std::vector<zonequake::HostName>> names) { pinned_ = std::move(names); }
   // Starts every probe's series with an unknown value.
   void seed(MonoTime now);
   // Waits until all batches that have arrived so far are processed and published.
@@ -91,8 +87,7 @@ class SignalHub {
   // The following functions do not wait for an adapter. They queue work, or read what the adapters last published.
 
   // Queues an agent's observations (see AdapterQueue). `offset` is the agent's clock minus the controller's.
-  void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
-                Nanos uncertainty = {});
+  void on_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty = {});
   // Adds samples, and returns them as interned points.
   std::vector<SeriesPoint> add(const std::vector<Sample>& samples, Nanos stale_after);
   // Passes the start of the first fault on to the [[signal]]s. Call it before that instant.
@@ -134,7 +129,7 @@ class SignalHub {
   struct Source {
     std::function<std::vector<NodeProbe>(bool read_back)> probes;
     Access access;
-    std::string user;  // what uses the probes' host names, for messages; may be empty
+    std::string user;                   // what uses the probes' host names, for messages; may be empty
     std::uint64_t access_revision = 0;  // of the credentials that the agents have
   };
   struct ProbeState {
@@ -154,8 +149,7 @@ class SignalHub {
   template <class Prober>
   void add_source(std::shared_ptr<Prober> prober, const Access& access, const std::string& user);
   [[nodiscard]] bool is_made_by_agent(const NodeProbe& probe) const;
-  void batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset,
-                    Nanos uncertainty);
+  void batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty);
   void publish_locked();
   void publish_probes(std::vector<NodeProbe> probes, const Access& access);
   void confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation, Nanos offset);

@@ -18,23 +18,19 @@ constexpr Nanos kSlowCountsFor = std::chrono::seconds(10);
 
 // Returns the names of the nodes whose only fault is losing contact with the partitioned zones.
 std::set<std::string> spared_nodes(const Cluster& cluster, const Plan& plan) {
-  const auto is_cut = [&](NodeId node) {
-    return contains(plan.blast.zones_cut, cluster.nodes[node].zone);
-  };
+  const auto is_cut = [&](NodeId node) { return contains(plan.blast.zones_cut, cluster.nodes[node].zone); };
   std::vector<bool> is_all_cut;
   for (const auto& group : plan.groups) is_all_cut.push_back(std::ranges::all_of(group, is_cut));
   std::set<GroupId> impaired;
   for (const NodeSchedule& schedule : plan.schedules) {
     for (const ScheduleEntry& entry : schedule.entries) {
-      if (is_cut(schedule.node) || (entry.peer < is_all_cut.size() && is_all_cut[entry.peer]))
-        continue;
+      if (is_cut(schedule.node) || (entry.peer < is_all_cut.size() && is_all_cut[entry.peer])) continue;
       impaired.insert({schedule.group, entry.peer});
     }
   }
   std::set<std::string> spared;
   for (const NodeSchedule& schedule : plan.schedules) {
-    if (!is_cut(schedule.node) && !impaired.contains(schedule.group))
-      spared.insert(cluster.nodes[schedule.node].name);
+    if (!is_cut(schedule.node) && !impaired.contains(schedule.group)) spared.insert(cluster.nodes[schedule.node].name);
   }
   return spared;
 }
@@ -42,15 +38,12 @@ std::set<std::string> spared_nodes(const Cluster& cluster, const Plan& plan) {
 }  // namespace
 
 std::optional<Labels> latency_labels(const Cluster& cluster, const NodeProbe& probe) {
-  if (!probe.probe.backs_off() || probe.probe.has_stream() || probe.node == kController)
-    return std::nullopt;
+  if (!probe.probe.backs_off() || probe.probe.has_stream() || probe.node == kController) return std::nullopt;
   const Node& node = cluster.nodes[probe.node];
   const std::string& id = probe.probe.id();
   const std::size_t slash = id.find('/');
-  return Labels{{"node", node.name},
-                {"zone", node.zone},
-                {"system", id.substr(0, slash)},
-                {"probe", id.substr(slash + 1)}};
+  return Labels{
+      {"node", node.name}, {"zone", node.zone}, {"system", id.substr(0, slash)}, {"probe", id.substr(slash + 1)}};
 }
 
 double latency_ms(Nanos took) {
@@ -85,17 +78,15 @@ Findings SlowProbes::findings(const Cluster& cluster, const Plan& plan, MonoTime
   std::set<std::string> spared = spared_nodes(cluster, plan), reported;
   for (const auto& [slow, marked] : failures_) {
     const std::string& node = marked.labels.at("node");
-    if (marked.at < since || !spared.contains(node) ||
-        !spared.contains(marked.labels.at("seen_by")) || !reported.insert(node).second) {
+    if (marked.at < since || !spared.contains(node) || !spared.contains(marked.labels.at("seen_by")) ||
+        !reported.insert(node).second) {
       continue;
     }
-    found.add(
-        {FindingCode::kSlowProbes,
-         fmt::format(
-             "{} marked {} unreachable although no fault affected that node, while zonequake's "
-             "probe '{}' took up to {:g} ms there; the probes' load may be the cause",
-             marked.labels.at("system"), node, slow.labels.at("probe"), *slow.value),
-         node});
+    found.add({FindingCode::kSlowProbes,
+               fmt::format("{} marked {} unreachable although no fault affected that node, while zonequake's "
+                           "probe '{}' took up to {:g} ms there; the probes' load may be the cause",
+                           marked.labels.at("system"), node, slow.labels.at("probe"), *slow.value),
+               node});
   }
   return found;
 }

@@ -22,8 +22,7 @@ namespace zq {
 class SlowProbes {
  public:
   // Returns whether a sample matters to add().
-  [[nodiscard]] static bool needs(std::string_view signal, std::optional<double> value,
-                                  bool has_changed);
+  [[nodiscard]] static bool needs(std::string_view signal, std::optional<double> value, bool has_changed);
   // Takes the samples of the run, in the order of arrival.
   void add(const Sample& sample);
 

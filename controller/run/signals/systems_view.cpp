@@ -50,8 +50,7 @@ void SystemsView::add_facts(Facts& facts) const {
   const std::lock_guard lock(mutex_);
   for (const System& system : systems_) {
     system.adapter->add_facts(facts);
-    std::ranges::move(claims_of(system.name, system.adapter->members()),
-                      std::back_inserter(facts.topology_labels));
+    std::ranges::move(claims_of(system.name, system.adapter->members()), std::back_inserter(facts.topology_labels));
   }
 }
 
@@ -70,8 +69,7 @@ std::map<IpAddress, std::string> SystemsView::unlisted() const {
   for (const System& system : systems_) {
     for (const Member& member : system.adapter->members()) {
       if (member.node) continue;
-      const std::string text =
-          fmt::format("{} lists {}", system.name, member.name.empty() ? "a node" : member.name);
+      const std::string text = fmt::format("{} lists {}", system.name, member.name.empty() ? "a node" : member.name);
       for (const IpAddress& address : member.addresses) {
         if (!rules::is_unroutable(address)) all.emplace(address, text);
       }

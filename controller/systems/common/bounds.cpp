@@ -18,8 +18,7 @@ double longest_safe_partition(double deadline, double rto_max) {
 std::string seconds_text(double seconds) { return fmt::format("{:.6g}s", seconds); }
 
 Adapter::Bound operator+(const Adapter::Bound& first, const Adapter::Bound& second) {
-  return {first.seconds + second.seconds,
-          fmt::format("{} + {}", first.derivation, second.derivation)};
+  return {first.seconds + second.seconds, fmt::format("{} + {}", first.derivation, second.derivation)};
 }
 
 void merge_cautiously(Bounds& bounds, const Bounds& more) {

@@ -39,9 +39,8 @@ void merge_cautiously(Bounds& bounds, const Bounds& more);
 
 // Returns a bound that is the sum of `parts`. `derivation` has one {} for each part: "token {} + consensus {}".
 template <std::same_as<double>... Parts>
-[[nodiscard]] Adapter::Bound sum_of(
-    fmt::format_string<std::conditional_t<true, std::string, Parts>...> derivation,
-    Parts... parts) {
+[[nodiscard]] Adapter::Bound sum_of(fmt::format_string<std::conditional_t<true, std::string, Parts>...> derivation,
+                                    Parts... parts) {
   return {(... + parts), fmt::format(derivation, seconds_text(parts)...)};
 }
 [[nodiscard]] Adapter::Bound operator+(const Adapter::Bound& first, const Adapter::Bound& second);

@@ -7,14 +7,11 @@ namespace {
 
 constexpr std::uint32_t kIntervalMs = 1000;  // how often agents report the throughput
 
-std::string probe_id(const Cluster& cluster, const BulkFlow& flow) {
-  return "bulk/" + cluster.nodes[flow.to].name;
-}
+std::string probe_id(const Cluster& cluster, const BulkFlow& flow) { return "bulk/" + cluster.nodes[flow.to].name; }
 
 }  // namespace
 
-BulkTraffic::BulkTraffic(const Cluster& cluster, std::vector<BulkFlow> flows, std::string run,
-                         std::uint16_t port)
+BulkTraffic::BulkTraffic(const Cluster& cluster, std::vector<BulkFlow> flows, std::string run, std::uint16_t port)
     : cluster_(cluster), flows_(std::move(flows)), run_(std::move(run)), port_(port) {}
 
 std::vector<NodeProbe> BulkTraffic::probes() const {
@@ -46,11 +43,10 @@ std::vector<Sample> BulkTraffic::interpret(const Answer& answer) const {
       mbps = json_number(parse_json(answer.observation.body()), {"mbps"});
     const Node& from = cluster_.nodes[flow.from];
     const Node& to = cluster_.nodes[flow.to];
-    samples.push_back(
-        {"net.throughput_mbps",
-         {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
-         answer.at,
-         mbps});
+    samples.push_back({"net.throughput_mbps",
+                       {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
+                       answer.at,
+                       mbps});
   }
   return samples;
 }

@@ -12,8 +12,7 @@ namespace zq {
 class BulkTraffic {
  public:
   // `run` is the current run's id, and `port` is where agents receive traffic. The cluster must outlive this object.
-  BulkTraffic(const Cluster& cluster, std::vector<BulkFlow> flows, std::string run,
-              std::uint16_t port);
+  BulkTraffic(const Cluster& cluster, std::vector<BulkFlow> flows, std::string run, std::uint16_t port);
 
   [[nodiscard]] std::vector<NodeProbe> probes() const;
   // Returns samples of the TCP throughput during the second before the agent's report.

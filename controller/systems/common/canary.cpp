@@ -20,9 +20,9 @@ class CanaryAdapter final : public SystemAdapter {
   CanaryAdapter(AppSpec app, std::vector<SystemNode> places)
       : SystemAdapter(app.system, std::move(places)), app_(std::move(app)) {
     for (const SystemNode& place : places_) {
-      zonequake::CanaryProbe& canary = *add_probe(place, "canary/" + app_.name, kCanaryInterval,
-                                                  kCanaryTimeout, &CanaryAdapter::answers)
-                                            .mutable_canary();
+      zonequake::CanaryProbe& canary =
+          *add_probe(place, "canary/" + app_.name, kCanaryInterval, kCanaryTimeout, &CanaryAdapter::answers)
+               .mutable_canary();
       canary.set_host("127.0.0.1");
       canary.set_port_first(app_.port_first);
       canary.set_port_last(app_.port_last);
@@ -38,10 +38,8 @@ class CanaryAdapter final : public SystemAdapter {
   std::vector<Sample> answers(const Answer& answer, const SystemNode& place) {
     const auto found = instances(answer.observation);
     const auto series = [&](const std::string& instance) {
-      return SeriesId{"app.answers", Labels{{"app", app_.name},
-                                            {"instance", instance},
-                                            {"node", place.name},
-                                            {"zone", place.zone}}};
+      return SeriesId{"app.answers",
+                      Labels{{"app", app_.name}, {"instance", instance}, {"node", place.name}, {"zone", place.zone}}};
     };
     // Add a placeholder series with an empty instance label: 0 if the probe worked, unknown if it failed. A sum of
     // app.answers is then 0 for a node without instances, and unknown for a node that could not be probed.

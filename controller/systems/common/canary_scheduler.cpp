@@ -19,8 +19,7 @@ Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t pla
   return last;
 }
 
-zonequake::HttpProbe scheduler_request(const std::string& method, const std::string& path,
-                                       const std::string& body) {
+zonequake::HttpProbe scheduler_request(const std::string& method, const std::string& path, const std::string& body) {
   zonequake::HttpProbe request;
   request.set_method(method);
   request.set_url(path);
@@ -42,8 +41,8 @@ tl::unexpected<Error> not_ours(const AppSpec& app, const std::string& name) {
               app.position.to_string(), name, kCanaryLabel, kCanaryLabelValue);
 }
 
-Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system,
-                                                  std::size_t places, SendToScheduler send) {
+Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+                                                  SendToScheduler send) {
   const SystemKind* const kind = find_kind(system.kind);
   if (kind != nullptr && kind->make_scheduler != nullptr)
     return kind->make_scheduler(cluster, system, places, std::move(send));
@@ -51,10 +50,9 @@ Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const 
   for (const SystemKind* const other : system_kinds()) {
     if (other->make_scheduler != nullptr) able.emplace_back(other->name);
   }
-  return fail(
-      ErrorCode::kInput,
-      "{}: cannot deploy canaries (zonequake's test apps) to system '{}' of kind {}; use a system of kind {}",
-      system.position.to_string(), system.name, system.kind, join_or(able));
+  return fail(ErrorCode::kInput,
+              "{}: cannot deploy canaries (zonequake's test apps) to system '{}' of kind {}; use a system of kind {}",
+              system.position.to_string(), system.name, system.kind, join_or(able));
 }
 
 }  // namespace zq

@@ -19,9 +19,9 @@ inline constexpr const char* kCanaryLabelValue = "canary";
 
 struct DeployOptions {
   std::string load_program = "/usr/bin/zonequake-load";  // path on the nodes
-  std::string zone_field = "@zone";  // Marathon: field to spread instances by, or "none"
-  std::string constraint{};          // Marathon: "FIELD:OPERATOR[:VALUE]"; overrides zone_field
-  std::string image{};               // Swarm: if empty, all nodes import a minimal image
+  std::string zone_field = "@zone";                      // Marathon: field to spread instances by, or "none"
+  std::string constraint{};                              // Marathon: "FIELD:OPERATOR[:VALUE]"; overrides zone_field
+  std::string image{};                                   // Swarm: if empty, all nodes import a minimal image
 };
 
 struct SchedulerCount {
@@ -34,8 +34,7 @@ struct SchedulerAnswer {
   std::string body;
 };
 // Sends a request to the system's node with index `place`. Only transport failures are errors; HTTP statuses are not.
-using SendToScheduler =
-    std::function<Result<SchedulerAnswer>(std::size_t place, const zonequake::HttpProbe& request)>;
+using SendToScheduler = std::function<Result<SchedulerAnswer>(std::size_t place, const zonequake::HttpProbe& request)>;
 
 class Scheduler {
  public:
@@ -55,8 +54,8 @@ class Scheduler {
 
 // Returns the client for the system's scheduler, or kInput if its kind does not support canaries. `places` is the
 // number of the system's nodes. The cluster must outlive the client.
-Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system,
-                                                  std::size_t places, SendToScheduler send);
+Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+                                                  SendToScheduler send);
 
 // Sends the request to one node after another until one responds with a status below 500.
 Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t places,
@@ -64,8 +63,7 @@ Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t pla
 zonequake::HttpProbe scheduler_request(const std::string& method, const std::string& path,
                                        const std::string& body = "");
 // Returns a kUnavailable error with the HTTP status and the start of the response body.
-[[nodiscard]] tl::unexpected<Error> unexpected_answer(const std::string& what,
-                                                      const SchedulerAnswer& answer);
+[[nodiscard]] tl::unexpected<Error> unexpected_answer(const std::string& what, const SchedulerAnswer& answer);
 tl::unexpected<Error> not_ours(const AppSpec& app, const std::string& name);
 
 }  // namespace zq

@@ -28,8 +28,7 @@ Result<std::string> expand_endpoint(const SystemSpec& system, const Node& node) 
   }
   if (const auto open = endpoint.find('{'); open != std::string::npos) {
     const auto close = endpoint.find('}', open);
-    const std::string left =
-        endpoint.substr(open, close == std::string::npos ? close : close - open + 1);
+    const std::string left = endpoint.substr(open, close == std::string::npos ? close : close - open + 1);
     return fail(ErrorCode::kInput,
                 "{}: unknown placeholder '{}' in the endpoint '{}'; use {{name}}, {{ip}} or, on a "
                 "testbed, {{dir}}",
@@ -40,8 +39,7 @@ Result<std::string> expand_endpoint(const SystemSpec& system, const Node& node) 
 
 Result<HostPort> parse_host_port(const SystemSpec& system, const std::string& endpoint) {
   if (auto parsed = split_host_port(endpoint)) return std::move(*parsed);
-  return fail(ErrorCode::kInput,
-              "{}: invalid endpoint '{}'; expected HOST:PORT, such as {{ip}}:2181", where(system),
+  return fail(ErrorCode::kInput, "{}: invalid endpoint '{}'; expected HOST:PORT, such as {{ip}}:2181", where(system),
               endpoint);
 }
 
@@ -50,15 +48,13 @@ Result<HttpEndpoint> parse_http_endpoint(const SystemSpec& system, const std::st
     std::string path = endpoint.substr(5);
     path.erase(0, path.find_first_not_of('/'));
     if (path.empty()) {
-      return fail(ErrorCode::kInput,
-                  "{}: the endpoint '{}' has no socket path; example: unix:{{dir}}/x.sock",
+      return fail(ErrorCode::kInput, "{}: the endpoint '{}' has no socket path; example: unix:{{dir}}/x.sock",
                   where(system), endpoint);
     }
     return HttpEndpoint{"/" + path, "http://localhost"};
   }
   const Url url = parse_http_url(endpoint);
-  if (url.host.empty() ||
-      !endpoint.starts_with(url.scheme)) {  // adapters expect a lower-case scheme
+  if (url.host.empty() || !endpoint.starts_with(url.scheme)) {  // adapters expect a lower-case scheme
     return fail(ErrorCode::kInput,
                 "{}: invalid endpoint '{}'; expected http://HOST:PORT[/PATH], "
                 "https://HOST:PORT[/PATH] or unix:PATH",
@@ -69,8 +65,7 @@ Result<HttpEndpoint> parse_http_endpoint(const SystemSpec& system, const std::st
   return result;
 }
 
-Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system,
-                                               const std::string& endpoint) {
+Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system, const std::string& endpoint) {
   constexpr std::string_view kScheme = "exec:";
   if (endpoint.starts_with(kScheme)) {
     CommandEndpoint parsed{endpoint.substr(kScheme.size())};

@@ -32,8 +32,7 @@ Result<HttpEndpoint> parse_http_endpoint(const SystemSpec& system, const std::st
 struct CommandEndpoint {
   std::string through;  // the PATH of "exec:PATH"; empty if commands are run directly
 };
-Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system,
-                                               const std::string& endpoint);
+Result<CommandEndpoint> parse_command_endpoint(const SystemSpec& system, const std::string& endpoint);
 
 // Returns the host part of "master@10.0.1.5:5050", "slave(1)@[fd66::1]:5051", "//10.0.1.5:5050/state" or
 // "http://10.0.1.5:8080". Returns an empty string if there is none.

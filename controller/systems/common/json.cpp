@@ -15,8 +15,7 @@ const json* json_at(const json& root, std::initializer_list<std::string_view> pa
   return at;
 }
 
-std::optional<std::string> json_string(const json& root,
-                                       std::initializer_list<std::string_view> path) {
+std::optional<std::string> json_string(const json& root, std::initializer_list<std::string_view> path) {
   const json* const value = json_at(root, path);
   if (value == nullptr || !value->is_string()) return std::nullopt;
   return value->get<std::string>();
@@ -45,8 +44,7 @@ const json& json_list(const json& root, std::initializer_list<std::string_view> 
   return value == nullptr ? kNone : *value;
 }
 
-std::map<std::string, std::string> json_texts(const json& root,
-                                              std::initializer_list<std::string_view> path) {
+std::map<std::string, std::string> json_texts(const json& root, std::initializer_list<std::string_view> path) {
   std::map<std::string, std::string> texts;
   const json* const object = json_at(root, path);
   if (object == nullptr || !object->is_object()) return texts;

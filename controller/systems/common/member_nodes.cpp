@@ -35,8 +35,7 @@ const SystemNode* MemberNodes::find(const std::string& host) const {
   return found == others.end() ? nullptr : found->second;
 }
 
-Member MemberNodes::member(const std::vector<std::string>& hosts,
-                           std::vector<std::string> roles) const {
+Member MemberNodes::member(const std::vector<std::string>& hosts, std::vector<std::string> roles) const {
   Member member;
   member.roles = std::move(roles);
   for (const std::string& host : hosts) {

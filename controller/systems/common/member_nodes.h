@@ -18,8 +18,7 @@ class MemberNodes {
   // vice versa, unless several nodes share the short name.
   [[nodiscard]] const SystemNode* find(const std::string& host) const;
   // Builds a Member from the addresses and names that the system lists for it. Ignores empty strings.
-  [[nodiscard]] Member member(const std::vector<std::string>& hosts,
-                              std::vector<std::string> roles) const;
+  [[nodiscard]] Member member(const std::vector<std::string>& hosts, std::vector<std::string> roles) const;
   // Maps a member id to the node of the first host that is in the cluster file. Keeps an existing mapping.
   void learn(const std::string& id, std::initializer_list<std::string> hosts);
   // Maps a member id to the node on which that member answered a probe.
@@ -30,8 +29,7 @@ class MemberNodes {
  private:
   std::map<IpAddress, const SystemNode*> by_address_;
   std::map<std::string, const SystemNode*> by_name_;
-  std::map<std::string, const SystemNode*>
-      by_short_name_;  // names without their domain; null if ambiguous
+  std::map<std::string, const SystemNode*> by_short_name_;  // names without their domain; null if ambiguous
   std::unordered_map<std::string, const SystemNode*> nodes_;
 };
 

@@ -45,13 +45,9 @@ std::string_view expected_value(Option::Type type, std::string_view value) {
     case Option::Type::kNumber:
       return is_positive(value) ? "" : "a whole number above zero";
     case Option::Type::kPort:
-      return is_positive(value) && *parse_whole_number(value) <= kHighestPort
-                 ? ""
-                 : "a port between 1 and 65535";
+      return is_positive(value) && *parse_whole_number(value) <= kHighestPort ? "" : "a port between 1 and 65535";
     case Option::Type::kNamePairs:
-      return parse_name_pairs(value)
-                 ? ""
-                 : "\"none\", or SYSTEM_NAME=FILE_NAME pairs such as \"east-1a=a, east-1b=b\"";
+      return parse_name_pairs(value) ? "" : "\"none\", or SYSTEM_NAME=FILE_NAME pairs such as \"east-1a=a, east-1b=b\"";
   }
   return "";
 }
@@ -85,9 +81,8 @@ Result<Options> Options::of(const SystemSpec& system) {
   for (const auto& [key, value] : system.options) {
     const auto known = options.values_.find(key);
     if (known == options.values_.end()) {
-      return fail(ErrorCode::kInput, "{}: system '{}' of kind {} has no option '{}'{}",
-                  system.position.to_string(), system.name, system.kind, key,
-                  nearest_hint(key, keys, "known options"));
+      return fail(ErrorCode::kInput, "{}: system '{}' of kind {} has no option '{}'{}", system.position.to_string(),
+                  system.name, system.kind, key, nearest_hint(key, keys, "known options"));
     }
     known->second = value;
   }
@@ -96,8 +91,8 @@ Result<Options> Options::of(const SystemSpec& system) {
     if (given == system.options.end()) continue;
     const std::string_view wanted = expected_value(option.type, given->second);
     if (wanted.empty()) continue;
-    return fail(ErrorCode::kInput, "{}: option '{}' of system '{}' is '{}'; expected {}",
-                system.position.to_string(), option.key, system.name, given->second, wanted);
+    return fail(ErrorCode::kInput, "{}: option '{}' of system '{}' is '{}'; expected {}", system.position.to_string(),
+                option.key, system.name, given->second, wanted);
   }
   return options;
 }
@@ -108,13 +103,9 @@ const std::string& Options::text(std::string_view key) const {
   return found->second;
 }
 
-double Options::number(std::string_view key) const {
-  return parse_whole_number(text(key)).value_or(0);
-}
+double Options::number(std::string_view key) const { return parse_whole_number(text(key)).value_or(0); }
 
-NamePairs Options::name_pairs(std::string_view key) const {
-  return parse_name_pairs(text(key)).value_or(NamePairs());
-}
+NamePairs Options::name_pairs(std::string_view key) const { return parse_name_pairs(text(key)).value_or(NamePairs()); }
 
 std::string option_text(const SystemSpec& system, const std::string& key) {
   if (const auto given = system.options.find(key); given != system.options.end()) {
@@ -126,8 +117,8 @@ std::string option_text(const SystemSpec& system, const std::string& key) {
   return known == kind->options.end() ? std::string() : std::string(known->standard);
 }
 
-Result<const SystemSpec*> find_partner(const Cluster& cluster, const SystemSpec& system,
-                                       const Options& options, std::string_view kind) {
+Result<const SystemSpec*> find_partner(const Cluster& cluster, const SystemSpec& system, const Options& options,
+                                       std::string_view kind) {
   const std::string& name = options.text(kind);
   const SystemSpec* found = nullptr;
   std::vector<std::string> names;
@@ -140,8 +131,7 @@ Result<const SystemSpec*> find_partner(const Cluster& cluster, const SystemSpec&
     return fail(ErrorCode::kInput,
                 "{}: option '{}' of system '{}' is '{}', but the cluster has no system of kind {} "
                 "with that name{}",
-                system.position.to_string(), kind, system.name, name, kind,
-                nearest_hint(name, names, "known systems"));
+                system.position.to_string(), kind, system.name, name, kind, nearest_hint(name, names, "known systems"));
   }
   if (name.empty() && names.size() > 1) {
     return fail(ErrorCode::kInput,

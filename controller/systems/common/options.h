@@ -75,7 +75,7 @@ class Options {
 // Returns the system of `kind` that `system` depends on: the one named by the option whose key is `kind`, or else the
 // only one. Returns null if there is none. Fails with kInput if the option names an unknown system, or if it is unset
 // and there are several.
-Result<const SystemSpec*> find_partner(const Cluster& cluster, const SystemSpec& system,
-                                       const Options& options, std::string_view kind);
+Result<const SystemSpec*> find_partner(const Cluster& cluster, const SystemSpec& system, const Options& options,
+                                       std::string_view kind);
 
 }  // namespace zq

@@ -39,8 +39,7 @@ std::uint32_t milliseconds(Nanos time) {
 
 }  // namespace
 
-OwnSignal::OwnSignal(const Cluster& cluster, SignalSpec spec)
-    : cluster_(cluster), spec_(std::move(spec)) {}
+OwnSignal::OwnSignal(const Cluster& cluster, SignalSpec spec) : cluster_(cluster), spec_(std::move(spec)) {}
 
 std::vector<NodeProbe> OwnSignal::probes() const {
   std::vector<NodeProbe> probes;
@@ -53,9 +52,7 @@ std::vector<NodeProbe> OwnSignal::probes() const {
   return probes;
 }
 
-NodeSet OwnSignal::probing_nodes() const {
-  return spec_.from.empty() ? NodeSet{kController} : spec_.from;
-}
+NodeSet OwnSignal::probing_nodes() const { return spec_.from.empty() ? NodeSet{kController} : spec_.from; }
 
 zonequake::Probe OwnSignal::probe_of(NodeId node, const std::string& query) const {
   const auto filled = [&](const std::string& text) {
@@ -89,8 +86,7 @@ zonequake::Probe OwnSignal::probe_of(NodeId node, const std::string& query) cons
   }
   std::string url = filled(spec_.prometheus);
   while (url.ends_with('/')) url.pop_back();
-  request.set_url(url + (spec_.is_alerts ? AlertRules::kPath
-                                         : "/api/v1/query?query=" + percent_encoded(query)));
+  request.set_url(url + (spec_.is_alerts ? AlertRules::kPath : "/api/v1/query?query=" + percent_encoded(query)));
   return probe;
 }
 
@@ -99,8 +95,7 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
   if (spec_.is_alerts) {
     std::vector<Sample> states = alerts_.interpret(spec_.name, answer);
     const std::string& trouble = alerts_.trouble();
-    newest_[answer.node] =
-        trouble.empty() ? Reading{.ok = 1} : Reading{.trouble = printable_excerpt(trouble)};
+    newest_[answer.node] = trouble.empty() ? Reading{.ok = 1} : Reading{.trouble = printable_excerpt(trouble)};
     return states;
   }
   if (answer.probe.ends_with(kTargetsProbe)) {
@@ -131,8 +126,7 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
   } else {
     // Round to 10 us: smaller differences are caused by the agent, not the service.
     std::optional<double> latency;
-    if (seen.outcome() == Observation::ANSWER)
-      latency = std::round(static_cast<double>(seen.took_ns()) / 1e4) / 100;
+    if (seen.outcome() == Observation::ANSWER) latency = std::round(static_cast<double>(seen.took_ns()) / 1e4) / 100;
     samples.push_back({spec_.name + ".latency_ms", labels, answer.at, latency});
   }
   // A Prometheus answer is as old as the oldest scrape in it, and confirms nothing about the time after that.
@@ -160,8 +154,7 @@ std::map<NodeId, std::string> OwnSignal::silent() const {
   for (const NodeId node : probing_nodes()) {
     const auto newest = newest_.find(node);
     if (newest != newest_.end() && newest->second.ok) continue;
-    silent[node] = fmt::format("{}: {}", spec_.name,
-                               newest == newest_.end() ? "no answer" : newest->second.trouble);
+    silent[node] = fmt::format("{}: {}", spec_.name, newest == newest_.end() ? "no answer" : newest->second.trouble);
   }
   return silent;
 }
@@ -179,16 +172,14 @@ OwnSignal::Reading OwnSignal::read(const Observation& seen) const {
   if (seen.outcome() == Observation::FAILED) return {.trouble = printable_excerpt(seen.error())};
   if (!spec_.prometheus.empty()) return read_query(seen);
   // A service that cannot be reached is unhealthy, whatever the reason.
-  if (seen.outcome() != Observation::ANSWER)
-    return {.ok = 0, .trouble = printable_excerpt(seen.error())};
+  if (seen.outcome() != Observation::ANSWER) return {.ok = 0, .trouble = printable_excerpt(seen.error())};
   if (!spec_.command.empty()) return read_command(seen);
   return spec_.http.empty() ? Reading{.ok = 1} : read_http(seen);
 }
 
 OwnSignal::Reading OwnSignal::read_http(const Observation& seen) const {
   const int status = seen.status();
-  const bool is_wanted =
-      spec_.status == 0 ? status >= 200 && status < 300 : status == static_cast<int>(spec_.status);
+  const bool is_wanted = spec_.status == 0 ? status >= 200 && status < 300 : status == static_cast<int>(spec_.status);
   if (!is_wanted) return {.ok = 0, .trouble = fmt::format("status {}", status)};
   if (seen.body() != spec_.contains) {
     return {.ok = 0, .trouble = fmt::format("the answer does not contain '{}'", spec_.contains)};
@@ -199,9 +190,7 @@ OwnSignal::Reading OwnSignal::read_http(const Observation& seen) const {
 OwnSignal::Reading OwnSignal::read_command(const Observation& seen) const {
   if (seen.status() != 0) {
     const std::string excerpt = printable_excerpt(seen.error());
-    return {.ok = 0,
-            .trouble = fmt::format("exit code {}{}{}", seen.status(), excerpt.empty() ? "" : ": ",
-                                   excerpt)};
+    return {.ok = 0, .trouble = fmt::format("exit code {}{}{}", seen.status(), excerpt.empty() ? "" : ": ", excerpt)};
   }
   const bool needs_number = spec_.at_least || spec_.at_most;
   if (!needs_number && !parse_decimal(first_line(seen.body()))) return {.ok = 1};
@@ -217,10 +206,8 @@ OwnSignal::Reading OwnSignal::read_query(const Observation& seen) const {
   if (type == "vector" && pair != nullptr) {
     if (pair->size() != 1) {
       return unknown(
-          pair->empty()
-              ? "the query returns no series"
-              : fmt::format("the query returns {} series; aggregate them with sum() or max()",
-                            pair->size()));
+          pair->empty() ? "the query returns no series"
+                        : fmt::format("the query returns {} series; aggregate them with sum() or max()", pair->size()));
     }
     pair = json_array(pair->front(), {"value"});
   } else if (type != "scalar" && !type.empty()) {
@@ -236,13 +223,10 @@ OwnSignal::Reading OwnSignal::judge_value(std::string_view text) const {
   const auto value = parse_decimal(text);
   if (!value) return {.trouble = fmt::format("'{}' is not a number", printable_excerpt(text))};
   if (*value < 0) {
-    return {.trouble = fmt::format("{} is negative; signal values must be 0 or more",
-                                   short_number(*value))};
+    return {.trouble = fmt::format("{} is negative; signal values must be 0 or more", short_number(*value))};
   }
-  const bool is_healthy =
-      *value >= spec_.at_least.value_or(0) && (!spec_.at_most || *value <= *spec_.at_most);
-  return {
-      .ok = is_healthy ? 1 : 0, .value = value, .trouble = is_healthy ? "" : short_number(*value)};
+  const bool is_healthy = *value >= spec_.at_least.value_or(0) && (!spec_.at_most || *value <= *spec_.at_most);
+  return {.ok = is_healthy ? 1 : 0, .value = value, .trouble = is_healthy ? "" : short_number(*value)};
 }
 
 }  // namespace zq

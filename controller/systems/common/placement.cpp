@@ -25,8 +25,7 @@ std::vector<SystemNode> system_nodes(const Cluster& cluster, const SystemSpec& s
   return places;
 }
 
-Result<std::vector<SystemNode>> nodes_with_endpoints(const Cluster& cluster,
-                                                     const SystemSpec& system) {
+Result<std::vector<SystemNode>> nodes_with_endpoints(const Cluster& cluster, const SystemSpec& system) {
   ZQ_RETURN_IF_ERROR(system.nodes.resolve(cluster, {}, nullptr));
   std::vector<SystemNode> places = system_nodes(cluster, system);
   for (SystemNode& place : places) {
@@ -44,8 +43,7 @@ const SystemNode* find_node(const std::vector<SystemNode>& places, NodeId id) {
   return found == places.end() || found->id != id ? nullptr : &*found;
 }
 
-SeriesId node_series(const std::string& signal, const SystemNode& place,
-                     const std::string& system) {
+SeriesId node_series(const std::string& signal, const SystemNode& place, const std::string& system) {
   return {signal, Labels{{"node", place.name}, {"zone", place.zone}, {"system", system}}};
 }
 
@@ -73,8 +71,7 @@ std::optional<NodeId> leader_of_most(const std::map<NodeId, NodeId>& beliefs, st
 
 NodeProbe new_probe(const SystemNode& place, const std::string& id, Nanos interval, Nanos timeout) {
   const auto milliseconds = [](Nanos time) {
-    return static_cast<std::uint32_t>(
-        std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
+    return static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
   };
   NodeProbe result;
   result.node = place.id;

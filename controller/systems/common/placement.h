@@ -21,18 +21,14 @@ struct SystemNode {
 
 // Returns the system's nodes in file order, without endpoints. Empty if the node selector cannot be resolved, which
 // the cluster file parser already rejects.
-[[nodiscard]] std::vector<SystemNode> system_nodes(const Cluster& cluster,
-                                                   const SystemSpec& system);
+[[nodiscard]] std::vector<SystemNode> system_nodes(const Cluster& cluster, const SystemSpec& system);
 // Returns the system's nodes with their endpoints expanded. Fails with kInput if there are no nodes.
-Result<std::vector<SystemNode>> nodes_with_endpoints(const Cluster& cluster,
-                                                     const SystemSpec& system);
+Result<std::vector<SystemNode>> nodes_with_endpoints(const Cluster& cluster, const SystemSpec& system);
 // Expands the `endpoint` template for each of the system's nodes and parses it with `parse` (see endpoint.h). Fails
 // with kInput if there are no nodes.
 template <class Endpoint>
-Result<std::vector<Endpoint>> endpoints_of(const Cluster& cluster, SystemSpec system,
-                                           const std::string& endpoint,
-                                           Result<Endpoint> (*parse)(const SystemSpec&,
-                                                                     const std::string&)) {
+Result<std::vector<Endpoint>> endpoints_of(const Cluster& cluster, SystemSpec system, const std::string& endpoint,
+                                           Result<Endpoint> (*parse)(const SystemSpec&, const std::string&)) {
   system.endpoint = endpoint;
   ZQ_TRY(const std::vector<SystemNode> places, nodes_with_endpoints(cluster, system));
   std::vector<Endpoint> endpoints;
@@ -45,8 +41,7 @@ Result<std::vector<Endpoint>> endpoints_of(const Cluster& cluster, SystemSpec sy
 // Returns the node with that id, or null. `places` must be in file order, as system_nodes() returns them.
 [[nodiscard]] const SystemNode* find_node(const std::vector<SystemNode>& places, NodeId id);
 
-[[nodiscard]] SeriesId node_series(const std::string& signal, const SystemNode& place,
-                                   const std::string& system);
+[[nodiscard]] SeriesId node_series(const std::string& signal, const SystemNode& place, const std::string& system);
 
 // Returns the names of the cluster file's apps that run on the system.
 [[nodiscard]] std::vector<std::string> apps_of(const Cluster& cluster, const SystemSpec& system);
@@ -55,11 +50,9 @@ Result<std::vector<Endpoint>> endpoints_of(const Cluster& cluster, SystemSpec sy
 [[nodiscard]] std::size_t count_of(const std::vector<SystemNode>& places, std::string_view role);
 
 // Returns the leader that more than half of `voters` report. `beliefs` maps each node to the leader that it reports.
-[[nodiscard]] std::optional<NodeId> leader_of_most(const std::map<NodeId, NodeId>& beliefs,
-                                                   std::size_t voters);
+[[nodiscard]] std::optional<NodeId> leader_of_most(const std::map<NodeId, NodeId>& beliefs, std::size_t voters);
 
 // Returns a probe with id, interval and timeout. The caller sets the request.
-[[nodiscard]] NodeProbe new_probe(const SystemNode& place, const std::string& id, Nanos interval,
-                                  Nanos timeout);
+[[nodiscard]] NodeProbe new_probe(const SystemNode& place, const std::string& id, Nanos interval, Nanos timeout);
 
 }  // namespace zq

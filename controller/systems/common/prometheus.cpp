@@ -38,14 +38,12 @@ std::string ScrapeTargets::query(const std::string& selector) {
 }
 
 void ScrapeTargets::take(const nlohmann::json& data, const std::string& selector, MonoTime sent) {
-  if (json_string(data, {"resultType"}) != "vector")
-    return lose("Prometheus' response is not a vector");
+  if (json_string(data, {"resultType"}) != "vector") return lose("Prometheus' response is not a vector");
   std::map<std::string, std::string> down;  // label set -> instance
   std::map<std::string, double> up;
   for (const nlohmann::json& series : json_list(data, {"result"})) {
     const nlohmann::json* const value = json_array(series, {"value"});
-    if (value == nullptr || value->size() != 2 || !value->back().is_string())
-      return lose("a series has no value");
+    if (value == nullptr || value->size() != 2 || !value->back().is_string()) return lose("a series has no value");
     const double number = parse_decimal(value->back().get<std::string>()).value_or(0);
     if (json_string(series, {"metric", "age"}) && !json_string(series, {"metric", "instance"})) {
       constexpr double kOldestSeconds = 1e6;  // cap on the scrape age, against overflow
@@ -68,14 +66,12 @@ void ScrapeTargets::take(const nlohmann::json& data, const std::string& selector
   gap_.clear();
   for (const auto& [job, count] : up_at_first_) {
     if (up[job] < count)
-      gap_ = fmt::format("Prometheus job {} has only {} of its {} scrape targets up", job, up[job],
-                         count);
+      gap_ = fmt::format("Prometheus job {} has only {} of its {} scrape targets up", job, up[job], count);
   }
   for (const auto& [labels, instance] : down) {
     if (!always_down_->contains(labels)) gap_ = fmt::format("scrape target {} is down", instance);
   }
-  if (!gap_.empty())
-    gap_ += "; if the query does not need that data, set 'targets' in the [[signal]] to exclude it";
+  if (!gap_.empty()) gap_ += "; if the query does not need that data, set 'targets' in the [[signal]] to exclude it";
 }
 
 }  // namespace zq

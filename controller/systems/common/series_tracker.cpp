@@ -2,8 +2,7 @@
 
 namespace zq {
 
-std::vector<Sample> SeriesTracker::settle(const Answer& answer, const SeriesValues& values,
-                                          Unnamed unnamed) {
+std::vector<Sample> SeriesTracker::settle(const Answer& answer, const SeriesValues& values, Unnamed unnamed) {
   SeriesValues& known = known_[{answer.node, answer.probe}];
   for (auto& [id, value] : known) {
     value = unnamed == Unnamed::kGone ? std::optional<double>(0.0) : std::nullopt;

@@ -15,9 +15,7 @@ using SeriesId = std::pair<std::string, Labels>;  // signal, labels
 using SeriesValues = std::map<SeriesId, std::optional<double>>;
 
 // Returns the initial value of a signal that is a count: 0 if `known` (there is data to count), else nullopt (unknown).
-[[nodiscard]] inline std::optional<double> zero_if(bool known) {
-  return known ? std::optional(0.0) : std::nullopt;
-}
+[[nodiscard]] inline std::optional<double> zero_if(bool known) { return known ? std::optional(0.0) : std::nullopt; }
 inline void add_one(SeriesValues& values, const SeriesId& id) {
   std::optional<double>& count = values[id];
   count = count.value_or(0) + 1;
@@ -29,8 +27,7 @@ class SeriesTracker {
   enum class Unnamed { kGone, kUnknown };
 
   // Returns samples for `values` and for the probe's earlier series that `values` lacks.
-  std::vector<Sample> settle(const Answer& answer, const SeriesValues& values,
-                             Unnamed unnamed = Unnamed::kUnknown);
+  std::vector<Sample> settle(const Answer& answer, const SeriesValues& values, Unnamed unnamed = Unnamed::kUnknown);
 
  private:
   std::map<std::pair<NodeId, std::string>, SeriesValues> known_;

@@ -48,15 +48,13 @@ zonequake::Probe& SystemAdapter::change_probe(NodeId node, std::string_view name
 
 std::vector<NodeProbe> SystemAdapter::take_changed_probes() {
   std::vector<NodeProbe> changed;
-  for (const std::size_t position : std::exchange(changed_, {}))
-    changed.push_back(probes_[position]);
+  for (const std::size_t position : std::exchange(changed_, {})) changed.push_back(probes_[position]);
   return changed;
 }
 
 void SystemAdapter::note_contact(const Contact& contact) {
   if (contact.from == contact.to) return;
-  const auto [last, is_first] =
-      last_contact_.try_emplace({contact.from, contact.to}, contact.after);
+  const auto [last, is_first] = last_contact_.try_emplace({contact.from, contact.to}, contact.after);
   if (!is_first && contact.after < last->second + std::chrono::seconds(1)) return;
   last->second = contact.after;
   contacts_.push_back(contact);
@@ -70,8 +68,7 @@ void SystemAdapter::leave_out(std::string_view name) {
 
 void SystemAdapter::add_tcp_rto_probes(const std::vector<SystemNode>& places) {
   for (const SystemNode& place : places) {
-    set_command(add_probe(place, "tcp", std::chrono::seconds(30), std::chrono::seconds(3),
-                          &SystemAdapter::tcp),
+    set_command(add_probe(place, "tcp", std::chrono::seconds(30), std::chrono::seconds(3), &SystemAdapter::tcp),
                 {"/bin/cat", "/proc/sys/net/ipv4/tcp_rto_max_ms"});
   }
 }
@@ -94,8 +91,8 @@ std::optional<double> SystemAdapter::rto_max() const {
 
 std::vector<Sample> SystemAdapter::make_samples(
     const Answer& answer, const SystemNode& place,
-    std::initializer_list<std::pair<const char*, std::optional<double>>> signals,
-    SeriesValues others, Unnamed unnamed) {
+    std::initializer_list<std::pair<const char*, std::optional<double>>> signals, SeriesValues others,
+    Unnamed unnamed) {
   for (const auto& [signal, value] : signals) others[node_series(signal, place, system_)] = value;
   return series_.settle(answer, others, unnamed);
 }
@@ -106,8 +103,7 @@ SeriesValues SystemAdapter::process_series(const SystemNode& place, std::optiona
   if (up == 0) process.identity.clear();  // or identify_process() counts the same restart again
   if (up) process.is_down = *up == 0;
   return {{node_series("process.up", place, system_), up},
-          {node_series("process.restarts", place, system_),
-           up ? std::optional(process.restarts) : std::nullopt}};
+          {node_series("process.restarts", place, system_), up ? std::optional(process.restarts) : std::nullopt}};
 }
 
 void SystemAdapter::identify_process(const SystemNode& place, const std::string& identity) {
@@ -124,9 +120,8 @@ SeriesId SystemAdapter::member_series(const std::string& signal, const SystemNod
   return id;
 }
 
-SeriesId SystemAdapter::instance_series(const std::string& app, const std::string& zone,
-                                        const std::string& state, const std::string& source,
-                                        const SystemNode& seen_by) const {
+SeriesId SystemAdapter::instance_series(const std::string& app, const std::string& zone, const std::string& state,
+                                        const std::string& source, const SystemNode& seen_by) const {
   return {"app.instances", Labels{{"app", app},
                                   {"zone", zone},
                                   {"state", state},
@@ -139,20 +134,17 @@ SeriesId SystemAdapter::waiting_series(const std::string& app, const SystemNode&
   return {"app.waiting", Labels{{"app", app}, {"system", system_}, {"seen_by", seen_by.name}}};
 }
 
-zonequake::HttpProbe& address_to(zonequake::HttpProbe& request, const HttpEndpoint& endpoint,
-                                 std::string_view path) {
+zonequake::HttpProbe& address_to(zonequake::HttpProbe& request, const HttpEndpoint& endpoint, std::string_view path) {
   request.set_url(endpoint.base + std::string(path));
   request.set_unix_socket(endpoint.unix_socket);
   return request;
 }
 
-zonequake::HttpProbe& set_http_request(zonequake::Probe& probe, const HttpEndpoint& endpoint,
-                                       std::string_view path) {
+zonequake::HttpProbe& set_http_request(zonequake::Probe& probe, const HttpEndpoint& endpoint, std::string_view path) {
   return address_to(*probe.mutable_http(), endpoint, path);
 }
 
-void set_command(zonequake::Probe& probe, const std::vector<std::string>& arguments,
-                 const CommandEndpoint& endpoint) {
+void set_command(zonequake::Probe& probe, const std::vector<std::string>& arguments, const CommandEndpoint& endpoint) {
   if (!endpoint.through.empty()) probe.mutable_exec()->add_argv(endpoint.through);
   for (const std::string& word : arguments) probe.mutable_exec()->add_argv(word);
 }
@@ -164,9 +156,7 @@ void post_json(zonequake::HttpProbe& request, std::string_view body) {
   (*request.mutable_headers())["Accept"] = "application/json";
 }
 
-bool is_ok(const zonequake::Observation& seen) {
-  return seen.outcome() == Outcome::ANSWER && seen.status() == 200;
-}
+bool is_ok(const zonequake::Observation& seen) { return seen.outcome() == Outcome::ANSWER && seen.status() == 200; }
 
 std::optional<double> answers(const zonequake::Observation& seen) {
   switch (seen.outcome()) {

@@ -41,13 +41,10 @@ class SystemAdapter : public Adapter {
   // Adds the probe "SYSTEM/NAME" on the node `place`, which must live as long as the adapter. The caller fills in the
   // request. `take` is the member function that converts the probe's answers to samples.
   template <class Self>
-  zonequake::Probe& add_probe(const SystemNode& place, std::string_view name, Nanos interval,
-                              Nanos timeout,
+  zonequake::Probe& add_probe(const SystemNode& place, std::string_view name, Nanos interval, Nanos timeout,
                               std::vector<Sample> (Self::*take)(const Answer&, const SystemNode&)) {
     return add(new_probe(place, fmt::format("{}/{}", system_, name), interval, timeout),
-               [this, take, &place](const Answer& answer) {
-                 return (static_cast<Self*>(this)->*take)(answer, place);
-               });
+               [this, take, &place](const Answer& answer) { return (static_cast<Self*>(this)->*take)(answer, place); });
   }
   zonequake::Probe& add(NodeProbe probe, Handler take);
   // Returns the node's probe "SYSTEM/NAME" for the caller to change its request. The agent then restarts the probe.
@@ -62,10 +59,9 @@ class SystemAdapter : public Adapter {
   [[nodiscard]] std::optional<double> rto_max() const;
 
   // Returns the samples for an answer: `signals`, labelled with the node `place`, and the series in `others`.
-  std::vector<Sample> make_samples(
-      const Answer& answer, const SystemNode& place,
-      std::initializer_list<std::pair<const char*, std::optional<double>>> signals,
-      SeriesValues others = {}, Unnamed unnamed = Unnamed::kUnknown);
+  std::vector<Sample> make_samples(const Answer& answer, const SystemNode& place,
+                                   std::initializer_list<std::pair<const char*, std::optional<double>>> signals,
+                                   SeriesValues others = {}, Unnamed unnamed = Unnamed::kUnknown);
 
   // Returns the node's process.up and process.restarts series. Call it from only one probe per node. `up` is the result
   // of listens(). A server has restarted if it listens again after being down, or if its identity has changed.
@@ -78,9 +74,8 @@ class SystemAdapter : public Adapter {
   // ("" if unknown), and an app's unscheduled instances. `source` is "scheduler", "master" or "node".
   [[nodiscard]] SeriesId member_series(const std::string& signal, const SystemNode& member,
                                        const SystemNode& seen_by) const;
-  [[nodiscard]] SeriesId instance_series(const std::string& app, const std::string& zone,
-                                         const std::string& state, const std::string& source,
-                                         const SystemNode& seen_by) const;
+  [[nodiscard]] SeriesId instance_series(const std::string& app, const std::string& zone, const std::string& state,
+                                         const std::string& source, const SystemNode& seen_by) const;
   [[nodiscard]] SeriesId waiting_series(const std::string& app, const SystemNode& seen_by) const;
 
   // Records evidence that one node's server received a message from another's. Keeps one per pair and second at most.
@@ -111,11 +106,9 @@ class SystemAdapter : public Adapter {
 };
 
 // Sets the request's URL and Unix socket.
-zonequake::HttpProbe& address_to(zonequake::HttpProbe& request, const HttpEndpoint& endpoint,
-                                 std::string_view path);
+zonequake::HttpProbe& address_to(zonequake::HttpProbe& request, const HttpEndpoint& endpoint, std::string_view path);
 // Configures `probe` to send an HTTP request for `path` to the endpoint.
-zonequake::HttpProbe& set_http_request(zonequake::Probe& probe, const HttpEndpoint& endpoint,
-                                       std::string_view path);
+zonequake::HttpProbe& set_http_request(zonequake::Probe& probe, const HttpEndpoint& endpoint, std::string_view path);
 // Configures `probe` to run a command. With an endpoint "exec:PATH", it runs PATH with the command as arguments.
 void set_command(zonequake::Probe& probe, const std::vector<std::string>& arguments,
                  const CommandEndpoint& endpoint = {});

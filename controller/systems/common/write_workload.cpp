@@ -17,8 +17,7 @@ using nlohmann::json;
 
 class SystemWorkload final : public WriteWorkload {
  public:
-  SystemWorkload(const SystemSpec& system, const std::vector<WriteClient>& clients, std::string run,
-                 Workload settings)
+  SystemWorkload(const SystemSpec& system, const std::vector<WriteClient>& clients, std::string run, Workload settings)
       : system_(system.name), run_(std::move(run)), settings_(std::move(settings)) {
     for (const WriteClient& client : clients) writers_.emplace(client.node.id, Writer{client});
   }
@@ -29,19 +28,18 @@ class SystemWorkload final : public WriteWorkload {
       const SystemNode& server = writer.client.node;
       NodeProbe probe = new_probe(server, system_ + "/write", settings_.every, settings_.timeout);
       auto& write = *probe.probe.mutable_workload() = writer.client.settings;
-      const std::vector<std::string> arguments{
-          "write",
-          writer.client.store,
-          writer.client.endpoint,
-          fmt::format("--prefix=/zonequake/{}/{}/", run_, server.name),
-          fmt::format("--interval-ms={}", probe.probe.interval_ms()),
-          fmt::format("--timeout-ms={}", probe.probe.timeout_ms())};
+      const std::vector<std::string> arguments{"write",
+                                               writer.client.store,
+                                               writer.client.endpoint,
+                                               fmt::format("--prefix=/zonequake/{}/{}/", run_, server.name),
+                                               fmt::format("--interval-ms={}", probe.probe.interval_ms()),
+                                               fmt::format("--timeout-ms={}", probe.probe.timeout_ms())};
       *write.mutable_arguments() = {arguments.begin(), arguments.end()};
       for (const ClientKind client : settings_.clients)
         write.add_arguments(fmt::format("--client={}", to_string(client)));
       if (!settings_.clients.empty()) {
-        write.add_arguments(fmt::format("--shared-prefix=/zonequake/{}/{}/", run_,
-                                        writers_.begin()->second.client.node.name));
+        write.add_arguments(
+            fmt::format("--shared-prefix=/zonequake/{}/{}/", run_, writers_.begin()->second.client.node.name));
       }
       if (write.has_client() || !write.requests().empty()) write.add_arguments("--read-access");
       write.set_read_back(read_back);
@@ -73,13 +71,12 @@ class SystemWorkload final : public WriteWorkload {
       if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(place->id);
     }
     writer->second.owes_read_back = read_back == 0;
-    SeriesValues values{
-        {node_series("write.attempted", *place, system_), attempted},
-        {node_series("write.acknowledged", *place, system_), acknowledged},
-        {node_series("write.latency_ms", *place, system_), latency},
-        {node_series("write.succeeds", *place, system_), json_bool(root, {"succeeds"})},
-        {node_series("write.read_back", *place, system_), read_back},
-        {node_series("write.lost", *place, system_), lost}};
+    SeriesValues values{{node_series("write.attempted", *place, system_), attempted},
+                        {node_series("write.acknowledged", *place, system_), acknowledged},
+                        {node_series("write.latency_ms", *place, system_), latency},
+                        {node_series("write.succeeds", *place, system_), json_bool(root, {"succeeds"})},
+                        {node_series("write.read_back", *place, system_), read_back},
+                        {node_series("write.lost", *place, system_), lost}};
     if (contains(settings_.clients, ClientKind::kFlood))
       values[node_series("write.flooded", *place, system_)] = json_number(root, {"flooded"});
     return series_.settle(answer, values);
@@ -92,8 +89,7 @@ class SystemWorkload final : public WriteWorkload {
     std::vector<ObserverProblem> all;
     for (const auto& [id, writer] : writers_) {
       if (writer.problem.text.empty()) continue;
-      all.push_back({fmt::format("the client of {} on {} {}", system_, writer.client.node.name,
-                                 writer.problem.text),
+      all.push_back({fmt::format("the client of {} on {} {}", system_, writer.client.node.name, writer.problem.text),
                      writer.problem.is_final});
     }
     return all;
@@ -104,13 +100,11 @@ class SystemWorkload final : public WriteWorkload {
     for (const auto& [id, writer] : writers_) {
       if (!writer.owes_read_back) continue;
       const Operation& last = writer.last_ended;
-      const bool is_slow =
-          last.kind == OperationKind::kRead && last.outcome == OperationOutcome::kOk;
-      all.add({is_slow ? FindingCode::kObserverBroken : FindingCode::kObservationsLost,
-               fmt::format("the client of {} on {} did not read all its writes back: {}", system_,
-                           writer.client.node.name,
-                           last.error.empty() ? "it needs a longer recovery phase, or fewer writes"
-                                              : last.error)});
+      const bool is_slow = last.kind == OperationKind::kRead && last.outcome == OperationOutcome::kOk;
+      all.add(
+          {is_slow ? FindingCode::kObserverBroken : FindingCode::kObservationsLost,
+           fmt::format("the client of {} on {} did not read all its writes back: {}", system_, writer.client.node.name,
+                       last.error.empty() ? "it needs a longer recovery phase, or fewer writes" : last.error)});
     }
     return all;
   }
@@ -129,8 +123,7 @@ class SystemWorkload final : public WriteWorkload {
     for (const json& entry : json_list(report, {"operations"})) {
       std::optional<Operation> operation = read_operation(entry);
       if (!operation || operation->sequence > writer.begun)
-        writer.problem = {fmt::format("has a gap in its history at operation {}", writer.begun),
-                          true};
+        writer.problem = {fmt::format("has a gap in its history at operation {}", writer.begun), true};
       if (!operation) continue;
       operation->system = system_;
       operation->node = writer.client.node.name;
@@ -170,20 +163,16 @@ class SystemWorkload final : public WriteWorkload {
 
 }  // namespace
 
-Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster,
-                                                           const SystemSpec& system,
-                                                           const std::string& run,
-                                                           const Workload& settings) {
+Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster, const SystemSpec& system,
+                                                           const std::string& run, const Workload& settings) {
   const SystemKind* const kind = find_kind(system.kind);
   if (kind == nullptr || kind->write_clients == nullptr) {
     std::vector<std::string> able;
     for (const SystemKind* const other : system_kinds()) {
       if (other->write_clients != nullptr) able.emplace_back(other->name);
     }
-    return fail(
-        ErrorCode::kInput,
-        "{}: cannot run a write workload on system '{}' of kind {}; use a system of kind {}",
-        system.position.to_string(), system.name, system.kind, join_or(able));
+    return fail(ErrorCode::kInput, "{}: cannot run a write workload on system '{}' of kind {}; use a system of kind {}",
+                system.position.to_string(), system.name, system.kind, join_or(able));
   }
   ZQ_TRY(const std::vector<WriteClient> clients, kind->write_clients(cluster, system));
   return std::make_unique<SystemWorkload>(system, clients, run, settings);

@@ -30,9 +30,7 @@ class WriteWorkload {
   // Describes each client that has yet to read its writes back. One whose reads succeed is itself to blame.
   [[nodiscard]] virtual Findings unfinished_read_backs() const = 0;
 };
-Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster,
-                                                           const SystemSpec& system,
-                                                           const std::string& run,
-                                                           const Workload& settings);
+Result<std::unique_ptr<WriteWorkload>> make_write_workload(const Cluster& cluster, const SystemSpec& system,
+                                                           const std::string& run, const Workload& settings);
 
 }  // namespace zq

@@ -5,9 +5,7 @@
 namespace zq {
 
 ZoneLabels::ZoneLabels(const Options& options, std::string by)
-    : by_(std::move(by)),
-      zone_(options.text("zone_label")),
-      region_(options.text("region_label")) {}
+    : by_(std::move(by)), zone_(options.text("zone_label")), region_(options.text("region_label")) {}
 
 void ZoneLabels::read(const std::map<std::string, std::string>& labels, Member& member) const {
   const auto value_of = [&](const std::string& label) {

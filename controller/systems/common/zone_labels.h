@@ -22,10 +22,8 @@ inline constexpr std::array kZoneNameOptions{
 // Options of the kinds of systems whose nodes carry labels, attributes or tags.
 inline constexpr std::array kZoneLabelOptions = join(
     std::array{
-        Option{"zone_label", Option::Type::kText, "zone",
-               "the label, attribute or tag that names a node's zone"},
-        Option{"region_label", Option::Type::kText, "region",
-               "the label, attribute or tag that names a node's region"},
+        Option{"zone_label", Option::Type::kText, "zone", "the label, attribute or tag that names a node's zone"},
+        Option{"region_label", Option::Type::kText, "region", "the label, attribute or tag that names a node's region"},
     },
     kZoneNameOptions);
 

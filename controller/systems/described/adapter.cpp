@@ -37,8 +37,7 @@ Result<std::optional<double>> signal_value(const json& result, const SignalInfo&
 // Returns the hosts in a name, an address, HOST:PORT or a URL, or in an array of them.
 std::vector<std::string> hosts_in(const json& entry, const char* key) {
   std::vector<std::string> hosts;
-  for (const json& one :
-       entry.contains(key) ? entry[key] : json()) {  // a string iterates as itself
+  for (const json& one : entry.contains(key) ? entry[key] : json()) {  // a string iterates as itself
     if (!one.is_string()) continue;
     const auto text = one.get<std::string>();
     hosts.push_back(IpAddress::parse(text) ? text : host_of_address(text));
@@ -62,11 +61,9 @@ bool reads_status(const Reading& reading, const ProbeSpec& probe, int status) {
 
 }  // namespace
 
-Result<std::unique_ptr<DescribedAdapter>> DescribedAdapter::make(const Cluster& cluster,
-                                                                 const SystemSpec& system) {
+Result<std::unique_ptr<DescribedAdapter>> DescribedAdapter::make(const Cluster& cluster, const SystemSpec& system) {
   ZQ_TRY(Evaluator evaluator, Evaluator::make(cluster, system));
-  std::unique_ptr<DescribedAdapter> adapter(
-      new DescribedAdapter(std::move(evaluator), apps_of(cluster, system)));
+  std::unique_ptr<DescribedAdapter> adapter(new DescribedAdapter(std::move(evaluator), apps_of(cluster, system)));
   for (const SystemNode& node : adapter->places_) ZQ_RETURN_IF_ERROR(adapter->add_probes_on(node));
   return adapter;
 }
@@ -76,8 +73,7 @@ DescribedAdapter::DescribedAdapter(Evaluator evaluator, std::vector<std::string>
       evaluator_(std::move(evaluator)),
       apps_(std::move(apps)),
       nodes_(places_) {
-  for (const BoundSpec& bound : evaluator_.file.bounds)
-    needs_rto_ |= contains(bound.time.variables(), kTcpRtoMaxName);
+  for (const BoundSpec& bound : evaluator_.file.bounds) needs_rto_ |= contains(bound.time.variables(), kTcpRtoMaxName);
   if (needs_rto_) add_tcp_rto_probes(places_);
 }
 
@@ -89,19 +85,16 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
       progress_[&reading].probe = &spec;
       if (reading.use != Use::kSignal || signals.insert(reading.name).second) continue;
       if (contains(find_signal(reading.name)->labels, "component")) continue;
-      return fail(ErrorCode::kInput,
-                  "{}: two probes on node {} give {}; combine their answers with 'keep'",
+      return fail(ErrorCode::kInput, "{}: two probes on node {} give {}; combine their answers with 'keep'",
                   reading.value.position.to_string(), node.name, reading.name);
     }
-    zonequake::Probe& probe =
-        add(new_probe(node, system_ + "/" + spec.name, spec.every, spec.timeout),
-            [this, &spec, &node](const Answer& answer) {
-              return read({answer, spec, node});
-            });
+    zonequake::Probe& probe = add(new_probe(node, system_ + "/" + spec.name, spec.every, spec.timeout),
+                                  [this, &spec, &node](const Answer& answer) {
+                                    return read({answer, spec, node});
+                                  });
     probe.set_timed(spec.uses_kept);  // an unchanged answer may then have another meaning
     const auto connect = [&](auto& message, const std::string& endpoint) -> Status {
-      ZQ_TRY(const HostPort target,
-             parse_host_port(evaluator_.system, evaluator_.expand(endpoint, node)));
+      ZQ_TRY(const HostPort target, parse_host_port(evaluator_.system, evaluator_.expand(endpoint, node)));
       message.set_host(target.host);
       message.set_port(target.port);
       return {};
@@ -111,8 +104,7 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
     } else if (spec.command.empty()) {
       ZQ_TRY(*probe.mutable_http(), evaluator_.request(spec.http, node, evaluator_.context(node)));
     } else {
-      for (const std::string& word : spec.command)
-        probe.mutable_exec()->add_argv(evaluator_.expand(word, node));
+      for (const std::string& word : spec.command) probe.mutable_exec()->add_argv(evaluator_.expand(word, node));
       if (!spec.http.endpoint.empty()) ZQ_RETURN_IF_ERROR(connect(*probe.mutable_exec(), spec.http.endpoint));
     }
   }
@@ -133,8 +125,7 @@ std::vector<Sample> DescribedAdapter::read(Turn turn) {
   const std::string input = context.dump();
   const JqText& when = turn.probe.when;
   Result<json> usable = is_answer && !when.value.empty() ? evaluate(when, input) : json(true);
-  if (usable && *usable != true)
-    usable = fail(ErrorCode::kInput, "'when' is {:.100}", usable->dump());
+  if (usable && *usable != true) usable = fail(ErrorCode::kInput, "'when' is {:.100}", usable->dump());
   trace_.clear();
   for (const Reading& reading : turn.probe.readings) {
     Result<json> result = usable ? result_of(reading, turn, input) : usable;
@@ -160,21 +151,18 @@ Result<json> DescribedAdapter::evaluate(const JqText& expression, const std::str
   return result;
 }
 
-Result<json> DescribedAdapter::result_of(const Reading& reading, const Turn& turn,
-                                         const std::string& input) {
+Result<json> DescribedAdapter::result_of(const Reading& reading, const Turn& turn, const std::string& input) {
   const Observation& seen = turn.answer.observation;
   if (seen.outcome() == Observation::ANSWER) {
     if (!turn.probe.when.value.empty() || reads_status(reading, turn.probe, seen.status()))
       return evaluate(reading.value, input);
-    return fail(ErrorCode::kInput, "the status is {}, which only a probe with 'when' reads",
-                seen.status());
+    return fail(ErrorCode::kInput, "the status is {}, which only a probe with 'when' reads", seen.status());
   }
   const bool refused = seen.outcome() == Observation::REFUSED;
   if (refused || seen.outcome() == Observation::TIMED_OUT) {
     const JqText& own = refused ? reading.refused : reading.timed_out;
     if (!own.value.empty()) return evaluate(own, input);
-    if (is_zero_in_silence(reading) && (listens(seen) == 0 || reading.name != "process.up"))
-      return json(false);
+    if (is_zero_in_silence(reading) && (listens(seen) == 0 || reading.name != "process.up")) return json(false);
   }
   return fail(ErrorCode::kUnavailable, "no answer: {}", first_line(seen.error()));
 }
@@ -224,9 +212,7 @@ Status DescribedAdapter::take_signal(const SignalInfo& signal, const json& resul
   turn.values[id] = value;
   if (signal.name == "process.up") turn.values.merge(process_series(turn.node, value));
   const SystemTraits& traits = evaluator_.file.kind.traits;
-  if (signal.name == (traits.masters     ? "master.leads"
-                      : traits.scheduler ? "scheduler.leads"
-                                         : "coordinator.leads"))
+  if (signal.name == (traits.masters ? "master.leads" : traits.scheduler ? "scheduler.leads" : "coordinator.leads"))
     leads_[turn.node.id] = value;
   return {};
 }
@@ -235,8 +221,7 @@ Status DescribedAdapter::take_list(const SignalInfo& signal, const json& list, T
   const auto series = [&](const SystemNode& node, Labels labels) {
     labels.merge(member_series("", node, turn.node).second);
     SeriesId id{signal.name, Labels()};
-    for (const std::string_view label : signal.labels)
-      id.second.emplace(label, labels[std::string(label)]);
+    for (const std::string_view label : signal.labels) id.second.emplace(label, labels[std::string(label)]);
     return id;
   };
   const bool is_count = signal.most > 1, of_apps = contains(signal.labels, "app");
@@ -261,8 +246,7 @@ Status DescribedAdapter::take_list(const SignalInfo& signal, const json& list, T
     std::optional<double>& total = values.try_emplace(series(*node, labels), 0).first->second;
     total = !is_count ? value : total && value ? std::optional(*total + *value) : std::nullopt;
   }
-  if (list.is_array() && !of_apps && !names_a_node)
-    return wrong_form(list, "a 'node' that is in the cluster file");
+  if (list.is_array() && !of_apps && !names_a_node) return wrong_form(list, "a 'node' that is in the cluster file");
   previous = values;
   turn.values.merge(values);
   return {};
@@ -302,8 +286,7 @@ void DescribedAdapter::take_contacts(const json& list, const Turn& turn) {
     if (sender == nullptr) continue;
     if (const auto age = json_number(entry, {"seconds_ago"}); age >= 0 && age < kLongestTimeout) {
       const MonoTime latest = turn.answer.at - from_seconds(*age);
-      note_contact(
-          {sender->id, turn.node.id, latest - Nanos{turn.answer.observation.took_ns()}, latest});
+      note_contact({sender->id, turn.node.id, latest - Nanos{turn.answer.observation.took_ns()}, latest});
     } else if (!entry.contains("seconds_ago") && previous != requested_.end()) {
       note_contact({sender->id, turn.node.id, previous->second, turn.answer.at});
     }
@@ -325,8 +308,7 @@ std::vector<Member> DescribedAdapter::members() const {
   std::map<Identity, std::size_t> index;
   for (const ListedMember& listed : listed_members()) {
     const Member& member = listed.member;
-    const Identity identity =
-        member.node ? Identity{member.node, {}, {}} : Identity{{}, member.name, member.addresses};
+    const Identity identity = member.node ? Identity{member.node, {}, {}} : Identity{{}, member.name, member.addresses};
     const auto [known, is_new] = index.emplace(identity, all.size());
     Member& merged = is_new ? all.emplace_back(member) : all[known->second];
     for (const std::string& role : member.roles) add_once(merged.roles, role);
@@ -377,8 +359,7 @@ Bounds DescribedAdapter::bounds() const {
   }
   for (const auto& [name, by_node] : timeouts_) {
     Bound& longest = all[name] = {0, "reported by " + system_};
-    for (const auto& [node, seconds] : by_node)
-      longest.seconds = std::max(longest.seconds, seconds);
+    for (const auto& [node, seconds] : by_node) longest.seconds = std::max(longest.seconds, seconds);
   }
   std::map<std::string, double> times{{kPollingDelay, kProbeDelay}};
   if (const auto rto = rto_max()) times[kTcpRtoMaxName] = *rto;
@@ -390,8 +371,8 @@ Bounds DescribedAdapter::bounds() const {
     for (const std::string& name : spec.time.variables())
       add_once(parts, fmt::format("{} = {}", name, seconds_text(times.at(name))));
     times[spec.name] = *seconds;
-    all[spec.name] = {*seconds, fmt::format("{}{}{}", spec.reason, spec.reason.empty() ? "" : ": ",
-                                            fmt::join(parts, "; "))};
+    all[spec.name] = {*seconds,
+                      fmt::format("{}{}{}", spec.reason, spec.reason.empty() ? "" : ": ", fmt::join(parts, "; "))};
   }
   return all;
 }
@@ -414,8 +395,7 @@ std::vector<ObserverProblem> DescribedAdapter::problems() const {
       const std::string position = reading.value.position.to_string() + ": ";
       std::string why = found->second.why_not;
       replace_all(why, position, "");
-      all.push_back(
-          {fmt::format("{}{} has no value on any node ({})", position, reading.name, why)});
+      all.push_back({fmt::format("{}{} has no value on any node ({})", position, reading.name, why)});
     }
   }
   return all;
@@ -428,15 +408,13 @@ void DescribedAdapter::add_facts(Facts& facts) const {
   for (const auto& [name, bound] : all) facts.bounds[{system_, name}] = bound.seconds;
   for (VoterFacts& voter : voters()) {
     if (all.contains("heartbeat_period")) voter.heartbeat_s = all.at("heartbeat_period").seconds;
-    if (all.contains("election_timeout"))
-      voter.election_timeout_s = all.at("election_timeout").seconds;
+    if (all.contains("election_timeout")) voter.election_timeout_s = all.at("election_timeout").seconds;
     facts.voters.push_back(std::move(voter));
   }
   if (data_bytes_) facts.snapshot_bytes[system_] = *data_bytes_;
 }
 
-Result<std::unique_ptr<Adapter>> make_described_adapter(const Cluster& cluster,
-                                                        const SystemSpec& system,
+Result<std::unique_ptr<Adapter>> make_described_adapter(const Cluster& cluster, const SystemSpec& system,
                                                         const Options& /*options*/) {
   return DescribedAdapter::make(cluster, system);
 }

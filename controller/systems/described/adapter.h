@@ -10,8 +10,7 @@ namespace zq::described {
 class DescribedAdapter final : public SystemAdapter {
  public:
   // Fails like Evaluator::make(), or with kInput if a probe cannot be built for one of the nodes.
-  static Result<std::unique_ptr<DescribedAdapter>> make(const Cluster& cluster,
-                                                        const SystemSpec& system);
+  static Result<std::unique_ptr<DescribedAdapter>> make(const Cluster& cluster, const SystemSpec& system);
 
   std::map<std::string, Bound> bounds() const override;
   bool ready() const override;
@@ -76,14 +75,13 @@ class DescribedAdapter final : public SystemAdapter {
   std::map<std::string, std::map<NodeId, double>> timeouts_;  // seconds
   std::map<NodeId, std::optional<double>> leads_;
   std::map<NodeProbeKey, std::vector<ListedMember>> listed_;
-  std::map<NodeProbeKey, MonoTime> requested_;  // when the previous answer was requested
+  std::map<NodeProbeKey, MonoTime> requested_;                         // when the previous answer was requested
   std::map<std::pair<NodeId, std::string_view>, SeriesValues> lists_;  // the latest, by signal
   std::optional<double> data_bytes_;
 };
 
 // This is SystemKind::make_adapter.
-Result<std::unique_ptr<Adapter>> make_described_adapter(const Cluster& cluster,
-                                                        const SystemSpec& system,
+Result<std::unique_ptr<Adapter>> make_described_adapter(const Cluster& cluster, const SystemSpec& system,
                                                         const Options& options);
 
 }  // namespace zq::described

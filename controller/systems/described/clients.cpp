@@ -51,25 +51,19 @@ class CanaryClient final : public Scheduler {
  private:
   [[nodiscard]] json input_for(const AppSpec& app, const DeployOptions& options) const {
     const json command{options.load_program, "canary", "--app=" + app.name,
-                       fmt::format("--port-first={}", app.port_first),
-                       fmt::format("--port-last={}", app.port_last)};
+                       fmt::format("--port-first={}", app.port_first), fmt::format("--port-last={}", app.port_last)};
     json input = evaluator_->context(evaluator_->nodes.front());
-    input["app"] = {{"name", app.name},
-                    {"replicas", app.replicas},
-                    {"labels", app.labels},
-                    {"command", command}};
+    input["app"] = {{"name", app.name}, {"replicas", app.replicas}, {"labels", app.labels}, {"command", command}};
     return input;
   }
 
-  Result<SchedulerAnswer> call(HttpTemplate CanarySpec::*which, const AppSpec& app,
-                               const DeployOptions& options = {}) {
+  Result<SchedulerAnswer> call(HttpTemplate CanarySpec::*which, const AppSpec& app, const DeployOptions& options = {}) {
     if (!evaluator_) return tl::unexpected(evaluator_.error());
     HttpTemplate http = evaluator_->file.canary.*which;
     replace_all(http.path, "{app}", app.name);
     replace_all(http.body, "{app}", app.name);
     for (auto& [name, value] : http.headers) replace_all(value, "{app}", app.name);
-    ZQ_TRY(const auto request,
-           evaluator_->relative_request(http, evaluator_->nodes.front(), input_for(app, options)));
+    ZQ_TRY(const auto request, evaluator_->relative_request(http, evaluator_->nodes.front(), input_for(app, options)));
     return send_to_any(send_, places_, request);
   }
 
@@ -95,15 +89,13 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
     if (one.endpoint.starts_with("https://"))
       one.settings.add_requests()->set_url(std::string(split(one.endpoint, ' ').front()));
     if (!one.endpoint.starts_with("unix:")) return one;
-    return fail(ErrorCode::kInput,
-                "{}: cannot write to system '{}' through a Unix socket; use an http:// endpoint",
+    return fail(ErrorCode::kInput, "{}: cannot write to system '{}' through a Unix socket; use an http:// endpoint",
                 evaluator.system.position.to_string(), evaluator.system.name);
   }
   zonequake::Client& client = *one.settings.mutable_client() = spec.client;
   for (std::string& word : *client.mutable_command()) word = evaluator.expand(word, node);
   if (!client.command().empty() && !client.command(0).starts_with('/')) {
-    return fail(ErrorCode::kInput,
-                "{}: the client program '{}' needs its absolute path on the nodes",
+    return fail(ErrorCode::kInput, "{}: the client program '{}' needs its absolute path on the nodes",
                 evaluator.file.path, client.command(0));
   }
   client.set_functions(evaluator.file.functions.value);
@@ -125,17 +117,15 @@ Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const Sys
     ZQ_TRY(clients.emplace_back(), client_on(node, evaluator));
   }
   if (!clients.empty()) return clients;
-  return fail(ErrorCode::kInput,
-              "{}: cannot write to system '{}': none of its nodes has the role {}",
+  return fail(ErrorCode::kInput, "{}: cannot write to system '{}': none of its nodes has the role {}",
               system.position.to_string(), system.name, role);
 }
 
-std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system,
-                                              std::size_t places, SendToScheduler send) {
+std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+                                              SendToScheduler send) {
   SystemSpec without_endpoint = system;  // `send` chooses it
   without_endpoint.endpoint.clear();
-  return std::make_unique<CanaryClient>(Evaluator::make(cluster, without_endpoint), places,
-                                        std::move(send));
+  return std::make_unique<CanaryClient>(Evaluator::make(cluster, without_endpoint), places, std::move(send));
 }
 
 }  // namespace zq::described

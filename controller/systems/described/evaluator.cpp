@@ -17,8 +17,7 @@ using nlohmann::json;
 json node_json(const SystemNode& node) {
   json addresses = json::array();
   for (const IpAddress& address : node.addresses) addresses.push_back(address.to_string());
-  return {
-      {"name", node.name}, {"zone", node.zone}, {"roles", node.roles}, {"addresses", addresses}};
+  return {{"name", node.name}, {"zone", node.zone}, {"roles", node.roles}, {"addresses", addresses}};
 }
 
 // Prefers IPv4, like {ip} in cluster files.
@@ -28,9 +27,7 @@ std::string ip_of(const SystemNode& node) {
   return (v4 == node.addresses.end() ? node.addresses.front() : *v4).to_string();
 }
 
-std::string bracketed(const std::string& host) {
-  return contains(host, ':') ? "[" + host + "]" : host;
-}
+std::string bracketed(const std::string& host) { return contains(host, ':') ? "[" + host + "]" : host; }
 
 }  // namespace
 
@@ -39,8 +36,7 @@ Result<Jq> compile(const SystemFile& file) {
   for (const JqText& expression : file.expressions) texts.push_back(expression.value);
   Jq jq(file.functions.value, std::move(texts));
   const auto checked = jq.check();
-  if (!checked)
-    return fail(ErrorCode::kInput, "cannot compile {}: {}", file.path, checked.error().message);
+  if (!checked) return fail(ErrorCode::kInput, "cannot compile {}: {}", file.path, checked.error().message);
   if (!*checked) return jq;
   const auto& [index, offset, message] = **checked;
   TomlReport report(file.text);
@@ -101,15 +97,13 @@ std::string Evaluator::expand(std::string text, const SystemNode& node) const {
   return text;
 }
 
-Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpTemplate& http,
-                                                         const SystemNode& node,
+Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpTemplate& http, const SystemNode& node,
                                                          const json& input) {
   zonequake::HttpProbe built;
   built.set_url(expand(http.path, node));
   built.set_method(http.method);
   built.set_body(expand(http.body, node));
-  for (const auto& [name, value] : http.headers)
-    (*built.mutable_headers())[name] = expand(value, node);
+  for (const auto& [name, value] : http.headers) (*built.mutable_headers())[name] = expand(value, node);
   for (const std::string& name : file.response_headers) built.add_want_headers(name);
   if (http.json.value.empty() || input.is_null()) return built;
   ZQ_TRY(const json body, evaluate(http.json, input.dump()));
@@ -117,11 +111,9 @@ Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpTemplate& htt
   return built;
 }
 
-Result<zonequake::HttpProbe> Evaluator::request(const HttpTemplate& http, const SystemNode& node,
-                                                const json& input) {
+Result<zonequake::HttpProbe> Evaluator::request(const HttpTemplate& http, const SystemNode& node, const json& input) {
   ZQ_TRY(const HttpEndpoint endpoint,
-         parse_http_endpoint(system,
-                             http.endpoint.empty() ? node.endpoint : expand(http.endpoint, node)));
+         parse_http_endpoint(system, http.endpoint.empty() ? node.endpoint : expand(http.endpoint, node)));
   ZQ_TRY(zonequake::HttpProbe built, relative_request(http, node, input));
   return address_to(built, endpoint, built.url());
 }

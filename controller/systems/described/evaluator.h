@@ -31,8 +31,7 @@ class Evaluator {
   Result<zonequake::HttpProbe> relative_request(const HttpTemplate& http, const SystemNode& node,
                                                 const nlohmann::json& input);
   // Like relative_request(), but addressed to the endpoint.
-  Result<zonequake::HttpProbe> request(const HttpTemplate& http, const SystemNode& node,
-                                       const nlohmann::json& input);
+  Result<zonequake::HttpProbe> request(const HttpTemplate& http, const SystemNode& node, const nlohmann::json& input);
 };
 
 }  // namespace zq::described

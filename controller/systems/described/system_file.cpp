@@ -86,17 +86,15 @@ class SystemFileReader {
       traits.coordinator |= name.value == "coordinator";
     }
     // A default would turn the quorum limit off unnoticed.
-    if (root.has("meets") && !root.has("voters"))
-      root.add_missing("voters", "all, masters or none");
+    if (root.has("meets") && !root.has("voters")) root.add_missing("voters", "all, masters or none");
     traits.voters = static_cast<Voters>(choice(root, "voters", {"none", "masters", "all"}));
   }
 
   void read_promises(TomlTable& table) {
     Promises& promises = file_.kind.traits.promises;
-    promises.consistency = static_cast<Consistency>(
-        choice(table, "consistency", {kConsistencyNames.begin(), kConsistencyNames.end()}));
-    promises.watches = static_cast<Watches>(
-        choice(table, "watches", {kWatchesNames.begin(), kWatchesNames.end()}));
+    promises.consistency =
+        static_cast<Consistency>(choice(table, "consistency", {kConsistencyNames.begin(), kConsistencyNames.end()}));
+    promises.watches = static_cast<Watches>(choice(table, "watches", {kWatchesNames.begin(), kWatchesNames.end()}));
     promises.locks = table.boolean("locks").value_or(false);
     promises.exits_by_design = table.boolean("exits_by_design").value_or(false);
     promises.log_entries = table.integer("log_entries", {1, 1'000'000}).value_or(0);
@@ -104,8 +102,7 @@ class SystemFileReader {
     if (promises.watches != Watches::kNone) needed.emplace_back("event");
     for (const std::string& name : needed) {
       if (file_.client.builtin.empty() && !contains(file_.client.client.operations(), name))
-        report_.add(table.position(),
-                    "these promises need a client program with the operation '{}'", name);
+        report_.add(table.position(), "these promises need a client program with the operation '{}'", name);
     }
     table.finish();
   }
@@ -115,15 +112,13 @@ class SystemFileReader {
     DocumentedWeakness& weakness = file_.documented.emplace_back();
     weakness.invariant = static_cast<Invariant>(choice(table, "code", names_of(invariant_types())));
     weakness.reason = table.required_text("reason", "what the system's manual says");
-    if (const auto versions = table.string("versions"))
-      weakness.versions = read_versions(*versions, report_);
+    if (const auto versions = table.string("versions")) weakness.versions = read_versions(*versions, report_);
     weakness.enabled = !table.has("unless");
     if (const auto name = table.string(weakness.enabled ? "if" : "unless")) {
       weakness.option = name->value;
       const auto option = std::ranges::find(file_.options, name->value, &Option::key);
       if (option == file_.options.end() || option->standard != "false")
-        report_.add(name->position, "'{}' must be a boolean [[option]] whose default is false",
-                    name->value);
+        report_.add(name->position, "'{}' must be a boolean [[option]] whose default is false", name->value);
     }
     table.finish();
   }
@@ -132,8 +127,8 @@ class SystemFileReader {
     Option& option = file_.options.emplace_back();
     option.key = store(read_name(table, "name", NameRule::kSignal, "option", option_names_));
     option.meaning = store(table.required_text("meaning", "help text"));
-    option.type = static_cast<Option::Type>(
-        choice(table, "type", {"text", "boolean", "milliseconds", "number", "port"}));
+    option.type =
+        static_cast<Option::Type>(choice(table, "type", {"text", "boolean", "milliseconds", "number", "port"}));
     if (const TomlValue* const value = table.raw("default")) {
       if (const auto* flag = std::get_if<bool>(&value->data)) {
         option.standard = *flag ? "true" : "false";
@@ -178,9 +173,7 @@ class SystemFileReader {
       const auto end = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_:", at + 1);
       if (end == std::string::npos || text[end] != '}' || (at > 0 && text[at - 1] == '$')) continue;
       const std::string name = text.substr(at + 1, end - at - 1);
-      if (contains(known, name) ||
-          !(name.starts_with("option:") || is_name(name, NameRule::kSignal)))
-        continue;
+      if (contains(known, name) || !(name.starts_with("option:") || is_name(name, NameRule::kSignal))) continue;
       report_.add_in(*given, at, "unknown placeholder '{{{}}}'{}", name,
                      nearest_hint(name, known, "known placeholders"));
     }
@@ -189,16 +182,14 @@ class SystemFileReader {
 
   Names read_command(TomlTable& table, const Names& more) {
     Names command;
-    for (const TomlString& word : table.strings("command"))
-      command.push_back(with_placeholders(word, more));
+    for (const TomlString& word : table.strings("command")) command.push_back(with_placeholders(word, more));
     return command;
   }
 
   void read_headers(TomlTable& table, const Names& more, std::map<std::string, std::string>& all) {
     auto headers = table.table("headers");
     if (!headers) return;
-    for (const auto& [name, value] : headers->named_strings())
-      all[name.value] = with_placeholders(value, more);
+    for (const auto& [name, value] : headers->named_strings()) all[name.value] = with_placeholders(value, more);
   }
 
   HttpTemplate read_http(TomlTable& table, const Names& more) {
@@ -225,8 +216,7 @@ class SystemFileReader {
     ProbeSpec& probe = file_.probes.emplace_back();
     probe.name = read_name(table, "name", NameRule::kSignal, "probe", probe_names_);
     if (probe.name == "tcp" || probe.name == "write")
-      report_.add(table.value_position("name"),
-                  "zonequake has a probe of this name; choose another");
+      report_.add(table.value_position("name"), "zonequake has a probe of this name; choose another");
     probe.role = table.optional_text("role", "a role, like \"master\"");
     probe.every = table.duration("every").value_or(1s);
     probe.timeout = table.duration("timeout").value_or(2s);
@@ -240,17 +230,12 @@ class SystemFileReader {
       report_.add(table.position(), "a probe needs exactly one of 'http', 'tcp' and 'command'");
     probe.when = expression(table, "when");
     read_readings(table, probe);
-    const auto uses_kept = [](const JqText& text) {
-      return text.value.find(".kept") != std::string::npos;
-    };
-    probe.uses_kept =
-        uses_kept(file_.functions) || std::any_of(file_.expressions.begin() + first_expression,
-                                                  file_.expressions.end(), uses_kept);
-    if (table.boolean("liveness").value_or(false))
-      file_.liveness_probes.push_back(store(probe.name));
+    const auto uses_kept = [](const JqText& text) { return text.value.find(".kept") != std::string::npos; };
+    probe.uses_kept = uses_kept(file_.functions) ||
+                      std::any_of(file_.expressions.begin() + first_expression, file_.expressions.end(), uses_kept);
+    if (table.boolean("liveness").value_or(false)) file_.liveness_probes.push_back(store(probe.name));
     lists_members_ |= table.has("members");
-    if (probe.name != kUpdateProbe &&
-        (table.has("members") || table.has("member_id") || table.has("keep")))
+    if (probe.name != kUpdateProbe && (table.has("members") || table.has("member_id") || table.has("keep")))
       file_.member_probes.push_back(store(probe.name));
     table.finish();
   }
@@ -263,8 +248,7 @@ class SystemFileReader {
                                    {"members", Use::kMembers},
                                    {"contacts", Use::kContacts},
                                    {"keep", Use::kKeep}}) {
-      if (const TomlValue* const value = table.raw(key))
-        probe.readings.push_back(reading(*value, use, key));
+      if (const TomlValue* const value = table.raw(key)) probe.readings.push_back(reading(*value, use, key));
     }
     for (const TomlEntry& entry : entries_of(table.raw("timeouts"), report_)) {
       check_name({entry.key, entry.key_position}, NameRule::kSignal, "timeout", report_);
@@ -319,8 +303,7 @@ class SystemFileReader {
     const TomlString text = string_or_table(entry.value, entry.key, "time", [&](TomlTable& table) {
       reason = table.optional_text("reason", "why the system needs this long");
     });
-    if (const auto time =
-            text.value.empty() ? std::nullopt : read_seconds(text, entry.key, report_)) {
+    if (const auto time = text.value.empty() ? std::nullopt : read_seconds(text, entry.key, report_)) {
       for (const std::string& name : time->variables())
         check_choice({name, text.position}, times_, "timeout or earlier bound", report_);
       file_.bounds.push_back({entry.key, *time, reason});
@@ -350,8 +333,7 @@ class SystemFileReader {
       }
     } else if (table.has("operations")) {
       for (const TomlString& name : table.strings("operations")) {
-        if (check_choice(name, of_programs, "operation", report_))
-          client.add_operations(name.value);
+        if (check_choice(name, of_programs, "operation", report_)) client.add_operations(name.value);
       }
     } else {
       for (const char* const name : {"write", "read"}) client.add_operations(name);
@@ -372,8 +354,7 @@ class SystemFileReader {
     form.set_json(spec.requests.back().json.value);
     form.set_ok(expression(table, "ok", ".status >= 200 and .status < 300").value);
     form.set_fail(expression(table, "fail").value);
-    if (name != "write" && name != "cas")
-      form.set_missing(expression(table, "missing", ".status == 404").value);
+    if (name != "write" && name != "cas") form.set_missing(expression(table, "missing", ".status == 404").value);
     if (name == "read") form.set_value(expression(table, "value", ".body").value);
     table.finish();
   }
@@ -390,8 +371,7 @@ class SystemFileReader {
       request->refuse("endpoint", "requests for canaries go to the system's endpoint");
       *http = read_http(*request, {"app"});
       if (http == &spec.status)
-        spec.result =
-            add_expression(request->required_string("result", "an expression").value_or(JqText{}));
+        spec.result = add_expression(request->required_string("result", "an expression").value_or(JqText{}));
       request->finish();
     }
     table.finish();
@@ -411,9 +391,8 @@ class SystemFileReader {
 Names signals_of_probes() {
   Names names;
   for (const SignalInfo& signal : known_signals()) {
-    const bool is_measured = signal.name.starts_with("write.") ||
-                             signal.name.starts_with("launch.") || signal.name == kProbeLatency ||
-                             signal.name == "process.restarts";
+    const bool is_measured = signal.name.starts_with("write.") || signal.name.starts_with("launch.") ||
+                             signal.name == kProbeLatency || signal.name == "process.restarts";
     if (contains(signal.labels, "system") && !is_measured) names.emplace_back(signal.name);
   }
   return names;
@@ -425,8 +404,7 @@ std::string timeout_name(const Option& option) {
   return std::string(option.key.substr(0, option.key.size() - kSuffix.size()));
 }
 
-Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text,
-                                                            const std::string& path) {
+Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path) {
   auto file = std::make_shared<SystemFile>();
   file->path = path;
   file->text = std::move(text);

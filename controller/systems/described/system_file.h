@@ -20,17 +20,7 @@ using JqText = TomlString;
 // One fact that a probe's answers provide.
 struct Reading {
   // In the order of evaluation.
-  enum class Use {
-    kVersion,
-    kProcessId,
-    kMemberId,
-    kTimeout,
-    kDataBytes,
-    kMembers,
-    kContacts,
-    kSignal,
-    kKeep
-  };
+  enum class Use { kVersion, kProcessId, kMemberId, kTimeout, kDataBytes, kMembers, kContacts, kSignal, kKeep };
   Use use = Use::kSignal;
   std::string name;  // of the signal or timeout, else the key
   JqText value = {}, refused = {}, timed_out = {};
@@ -108,7 +98,6 @@ struct SystemFile {
 
 // Parses the text, without compiling its jq expressions. The file name in `path` is the kind. Fails with kInput and one
 // line per mistake.
-Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text,
-                                                            const std::string& path);
+Result<std::shared_ptr<const SystemFile>> parse_system_file(std::string text, const std::string& path);
 
 }  // namespace zq::described

@@ -23,8 +23,7 @@ std::string series_text(const Sample& sample) {
 
 }  // namespace
 
-Trial try_answers(DescribedAdapter& adapter, const Cluster& cluster,
-                  const std::vector<Answer>& answers) {
+Trial try_answers(DescribedAdapter& adapter, const Cluster& cluster, const std::vector<Answer>& answers) {
   // In a run the probes repeat, so each sees what all others keep.
   for (const Answer& answer : answers) adapter.interpret(answer);
   (void)adapter.take_trace();
@@ -36,15 +35,13 @@ Trial try_answers(DescribedAdapter& adapter, const Cluster& cluster,
     }
     trial.steps.push_back({answer, adapter.take_trace(), samples});
   }
-  for (const auto& [name, bound] : adapter.bounds())
-    trial.facts[name] = seconds_text(bound.seconds);
+  for (const auto& [name, bound] : adapter.bounds()) trial.facts[name] = seconds_text(bound.seconds);
   const std::optional<NodeId> leader = adapter.leader();
   trial.facts["leader"] = leader ? json(cluster.nodes[*leader].name) : json();
   trial.facts["version"] = adapter.version().empty() ? json() : json(adapter.version());
   std::multiset<std::string> members;
   for (const Member& member : adapter.members())
-    members.insert(member.node ? cluster.nodes[*member.node].name
-                               : member.name + " (not in the cluster file)");
+    members.insert(member.node ? cluster.nodes[*member.node].name : member.name + " (not in the cluster file)");
   trial.facts["members"] = members;
   return trial;
 }
@@ -70,8 +67,7 @@ Result<TestCase> parse_test_case(const std::string& text, const std::string& pat
   for (const json& saved : root.at("answers")) {
     const Node* const node = test.cluster.find_node(saved.at("node"));
     Observation::Outcome outcome{};
-    if (node == nullptr ||
-        !Observation::Outcome_Parse(saved.at("outcome").get<std::string>(), &outcome))
+    if (node == nullptr || !Observation::Outcome_Parse(saved.at("outcome").get<std::string>(), &outcome))
       return fail(ErrorCode::kInput, "{}: an answer has an unknown node or outcome", path);
     Answer& answer = test.answers.emplace_back();
     answer.node = static_cast<NodeId>(node - test.cluster.nodes.data());
@@ -85,16 +81,14 @@ Result<TestCase> parse_test_case(const std::string& text, const std::string& pat
   }
   return test;
 } catch (const json::exception& error) {
-  return fail(ErrorCode::kInput, "{} is not a file from 'systems try --save': {}", path,
-              error.what());
+  return fail(ErrorCode::kInput, "{} is not a file from 'systems try --save': {}", path, error.what());
 }
 
 std::vector<std::string> differences(const TestCase& test, const Trial& trial) {
   std::vector<std::string> all;
   for (const auto& [name, expected] : test.expected.items()) {
     if (const json found = trial.facts.value(name, json()); found != expected)
-      all.push_back(fmt::format("{} is {}, but the test case expects {}", name, found.dump(),
-                                expected.dump()));
+      all.push_back(fmt::format("{} is {}, but the test case expects {}", name, found.dump(), expected.dump()));
   }
   return all;
 }

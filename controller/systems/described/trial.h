@@ -16,8 +16,7 @@ struct Trial {
   // "SIGNAL{LABEL=VALUE,...}". Unknown values are null.
   nlohmann::json facts;
 };
-[[nodiscard]] Trial try_answers(DescribedAdapter& adapter, const Cluster& cluster,
-                                const std::vector<Answer>& answers);
+[[nodiscard]] Trial try_answers(DescribedAdapter& adapter, const Cluster& cluster, const std::vector<Answer>& answers);
 
 struct TestCase {
   Cluster cluster;

@@ -47,9 +47,7 @@ struct Elected {
 constexpr Elected kManager{"controller-manager", "master", "https://127.0.0.1:10257"};
 constexpr Elected kScheduler{"scheduler", "scheduler", "https://127.0.0.1:10259"};
 
-std::optional<double> value_if(bool known, bool value) {
-  return known ? std::optional<double>(value) : std::nullopt;
-}
+std::optional<double> value_if(bool known, bool value) { return known ? std::optional<double>(value) : std::nullopt; }
 
 // The values of a node's member.* series.
 struct NodeValues {
@@ -86,9 +84,7 @@ class KubernetesAdapter final : public SystemAdapter {
  public:
   KubernetesAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
                     const std::vector<SystemNode>& servers)
-      : SystemAdapter(system.name, system_nodes(cluster, system)),
-        options_(options),
-        members_(places_) {
+      : SystemAdapter(system.name, system_nodes(cluster, system)), options_(options), members_(places_) {
     for (const AppSpec& app : cluster.apps) {
       if (app.system == system.name) apps_.push_back(app);
     }
@@ -126,14 +122,12 @@ class KubernetesAdapter final : public SystemAdapter {
 
   bool ready() const override {
     const auto has_settings = [](const Server& server) {
-      return server.is_remote() || (server.manager && server.scheduler) ||
-             server.config_attempts >= kConfigAttempts;
+      return server.is_remote() || (server.manager && server.scheduler) || server.config_attempts >= kConfigAttempts;
     };
     const auto has_objects = [](const Server& server) {
       const ApiView& view = server.view;
       return view.is_fresh(view.nodes) && view.is_fresh(view.node_leases) &&
-             std::ranges::all_of(view.apps,
-                                 [&](const auto& app) { return view.is_fresh(app.second.pods); });
+             std::ranges::all_of(view.apps, [&](const auto& app) { return view.is_fresh(app.second.pods); });
     };
     return !versions_.empty() && std::ranges::all_of(servers_, has_settings) &&
            std::ranges::any_of(servers_, has_objects);
@@ -154,46 +148,38 @@ class KubernetesAdapter final : public SystemAdapter {
 
   // Adds only what the components themselves reported. Defaults are no facts, and it is etcd's members that vote.
   void add_facts(Facts& facts) const override {
-    if (!std::ranges::all_of(servers_,
-                             [](const Server& one) { return one.manager && one.scheduler; }))
-      return;
+    if (!std::ranges::all_of(servers_, [](const Server& one) { return one.manager && one.scheduler; })) return;
     for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
     for (const Server& server : servers_) {
       for (const char* const name : {"kube-controller-manager", "kube-scheduler"})
-        facts.schedulers.push_back(
-            {system_, name, server.place.name, server.place.id, true, {}, {}, {}, {}});
+        facts.schedulers.push_back({system_, name, server.place.name, server.place.id, true, {}, {}, {}, {}});
     }
   }
 
  private:
-  zonequake::Probe& poll(const SystemNode& place, std::string_view name, Nanos interval,
-                         Nanos timeout, Handler take) {
-    return add(new_probe(place, fmt::format("{}/{}", system_, name), interval, timeout),
-               std::move(take));
+  zonequake::Probe& poll(const SystemNode& place, std::string_view name, Nanos interval, Nanos timeout, Handler take) {
+    return add(new_probe(place, fmt::format("{}/{}", system_, name), interval, timeout), std::move(take));
   }
 
   void add_api_probes(Server& server) {
     const SystemNode& place = server.place;
     const auto get = [&](const char* name, const std::string& path, Nanos interval, Nanos timeout,
                          auto take) -> zonequake::Probe& {
-      auto& probe =
-          poll(place, name, interval, timeout, std::bind_front(take, this, std::ref(server)));
+      auto& probe = poll(place, name, interval, timeout, std::bind_front(take, this, std::ref(server)));
       probe.mutable_http()->set_url(place.endpoint + path);
       return probe;
     };
     const std::string leases = collection_path(kCoordination, "kube-system", "leases");
     get("version", "/version", kHealthInterval, kTimeout, &KubernetesAdapter::take_version);
     // It is slow because it waits for etcd, not because of its load, and a pause would delay the observed recovery.
-    get("readyz", "/readyz", kHealthInterval, kTimeout, &KubernetesAdapter::take_readyz)
-        .set_backs_off(false);
+    get("readyz", "/readyz", kHealthInterval, kTimeout, &KubernetesAdapter::take_readyz).set_backs_off(false);
     // Each result must be reported, because its samples also depend on the watches.
-    get("state", leases + "/kube-controller-manager", kStateInterval, kTimeout,
-        &KubernetesAdapter::take_state)
+    get("state", leases + "/kube-controller-manager", kStateInterval, kTimeout, &KubernetesAdapter::take_state)
         .set_timed(true);
     get("scheduler-lease", leases + "/kube-scheduler", kHealthInterval, kTimeout,
         &KubernetesAdapter::take_scheduler_lease);
-    zonequake::HttpProbe& update = *get("update", run_config_map_path(options_.text("namespace")),
-                                        kUpdateInterval, kTimeout, &KubernetesAdapter::take_update)
+    zonequake::HttpProbe& update = *get("update", run_config_map_path(options_.text("namespace")), kUpdateInterval,
+                                        kTimeout, &KubernetesAdapter::take_update)
                                         .mutable_http();
     update.set_method("PATCH");
     update.set_body(kSwapPatch);
@@ -209,28 +195,23 @@ class KubernetesAdapter final : public SystemAdapter {
     };
     const auto watch = [&](const std::string& name, const std::string& path, const Handler& take,
                            const std::string& filter = "") {
-      auto& stream =
-          *poll(server.place, name, kHealthInterval, kListTimeout, take).mutable_stream();
-      stream.mutable_request()->set_url(
-          fmt::format("{}{}?{}", server.place.endpoint, path, filter));
+      auto& stream = *poll(server.place, name, kHealthInterval, kListTimeout, take).mutable_stream();
+      stream.mutable_request()->set_url(fmt::format("{}{}?{}", server.place.endpoint, path, filter));
       stream.set_framing(zonequake::StreamProbe::LIST_AND_WATCH);
       stream.set_silence_ms(kWatchSilence.count());
       server.streams.push_back(name);
     };
     watch("nodes", "/api/v1/nodes",
-          into(server.view.nodes,
-               std::bind_front(&KubernetesAdapter::count_node, this, std::ref(server))));
+          into(server.view.nodes, std::bind_front(&KubernetesAdapter::count_node, this, std::ref(server))));
     watch("node-leases", collection_path(kCoordination, "kube-node-lease", "leases"),
           std::bind_front(&KubernetesAdapter::take_node_lease, this, std::ref(server)));
     for (const AppSpec& app : apps_) {
       AppView& view = server.view.apps[app.name];
-      const auto watch_app = [&](const char* api_version, const std::string& resource,
-                                 const Handler& take, const std::string& filter) {
-        watch(resource + "/" + app.name, collection_path(api_version, app.name_space, resource),
-              take, filter);
+      const auto watch_app = [&](const char* api_version, const std::string& resource, const Handler& take,
+                                 const std::string& filter) {
+        watch(resource + "/" + app.name, collection_path(api_version, app.name_space, resource), take, filter);
       };
-      watch_app("v1", "pods",
-                std::bind_front(&KubernetesAdapter::take_pods, this, std::ref(server), app.name),
+      watch_app("v1", "pods", std::bind_front(&KubernetesAdapter::take_pods, this, std::ref(server), app.name),
                 pods_query(app));
       watch_app("apps/v1", "replicasets", into(view.replica_sets), pods_query(app));
       watch_app("discovery.k8s.io/v1", "endpointslices",
@@ -241,22 +222,18 @@ class KubernetesAdapter final : public SystemAdapter {
 
   void add_component_probes(Server& server) {
     for (const Elected* const component : {&kManager, &kScheduler}) {
-      const auto get = [&](const char* suffix, const char* path, Nanos interval,
-                           auto take) -> zonequake::HttpProbe& {
-        auto& probe =
-            poll(server.place, fmt::format("{}{}", component->name, suffix), interval, kTimeout,
-                 std::bind_front(take, this, std::ref(server), std::cref(*component)));
+      const auto get = [&](const char* suffix, const char* path, Nanos interval, auto take) -> zonequake::HttpProbe& {
+        auto& probe = poll(server.place, fmt::format("{}{}", component->name, suffix), interval, kTimeout,
+                           std::bind_front(take, this, std::ref(server), std::cref(*component)));
         probe.set_timed(true);
         probe.mutable_http()->set_url(fmt::format("{}{}", component->url, path));
         probe.mutable_http()->set_insecure(true);  // these components sign their own certificates
         return *probe.mutable_http();
       };
       // Without credentials, a component answers without consulting an API server.
-      (*get("", "/healthz", kHealthInterval, &KubernetesAdapter::take_health)
-            .mutable_headers())["Authorization"] = "";
+      (*get("", "/healthz", kHealthInterval, &KubernetesAdapter::take_health).mutable_headers())["Authorization"] = "";
       get("-leads", "/metrics", kHealthInterval, &KubernetesAdapter::take_belief)
-          .set_look_for(
-              fmt::format("leader_election_master_status{{name=\"kube-{}\"}} 1", component->name));
+          .set_look_for(fmt::format("leader_election_master_status{{name=\"kube-{}\"}} 1", component->name));
       get("-config", "/configz", kConfigInterval, &KubernetesAdapter::take_config);
     }
   }
@@ -272,8 +249,7 @@ class KubernetesAdapter final : public SystemAdapter {
     const bool is_client = place.has_role("agent") && clients_.emplace(place.zone, place.id).second;
     for (const AppSpec& app : apps_) {
       const auto query = [&](const char* prefix, auto take) {
-        auto& probe = poll(place, prefix + app.name, kStateInterval,
-                           from_seconds(options_.seconds("pod_timeout_ms")),
+        auto& probe = poll(place, prefix + app.name, kStateInterval, from_seconds(options_.seconds("pod_timeout_ms")),
                            std::bind_front(take, this, std::cref(place), app.name));
         probe.mutable_instances();
         probe.set_timed(true);
@@ -298,8 +274,7 @@ class KubernetesAdapter final : public SystemAdapter {
 
   Samples take_update(Server& server, const Answer& answer) {
     const std::optional<double> accepts = is_served(answer.observation);
-    return make_samples(answer, server.place,
-                        {{"master.accepts", accepts}, {"scheduler.accepts", accepts}});
+    return make_samples(answer, server.place, {{"master.accepts", accepts}, {"scheduler.accepts", accepts}});
   }
 
   Samples take_kubelet(const Answer& answer, const SystemNode& place) {
@@ -324,17 +299,16 @@ class KubernetesAdapter final : public SystemAdapter {
 
   Samples take_belief(Server& server, const Elected& component, const Answer& answer) {
     const zonequake::Observation& seen = answer.observation;
-    std::optional<double> leads = value_if(
-        is_ok(seen) || seen.outcome() == zonequake::Observation::REFUSED, !seen.body().empty());
+    std::optional<double> leads =
+        value_if(is_ok(seen) || seen.outcome() == zonequake::Observation::REFUSED, !seen.body().empty());
     // An isolated component cannot check credentials, so it refuses its metrics. But a standby does not start to lead
     // while the lease names another node.
     bool& was_standby = server.was_standby[component.name];
     const std::optional<NodeId> holder = holder_of(component);
     if (leads || holder == server.place.id) was_standby = leads == 0;
     if (was_standby && holder) leads = 0;
-    return series_.settle(
-        answer,
-        {{node_series(fmt::format("{}.leads", component.signal), server.place, system_), leads}});
+    return series_.settle(answer,
+                          {{node_series(fmt::format("{}.leads", component.signal), server.place, system_), leads}});
   }
 
   Samples take_scheduler_lease(Server& server, const Answer& answer) {
@@ -403,15 +377,14 @@ class KubernetesAdapter final : public SystemAdapter {
       const bool goes_on = may_skip && !is_new && now == before;
       if (goes_on && read.at - reported_at < kRepeatInterval) continue;
       // With the last skipped read, the stored series is the same as if none had been skipped.
-      if (!goes_on && reported_at < previous.at)
-        add_values(server, place, before, previous, samples);
+      if (!goes_on && reported_at < previous.at) add_values(server, place, before, previous, samples);
       add_values(server, place, now, read, samples);
       entry->second = {now, read.at};
     }
   }
 
-  void add_values(const Server& server, const SystemNode& place, const NodeValues& values,
-                  ReadTime read, Samples& samples) const {
+  void add_values(const Server& server, const SystemNode& place, const NodeValues& values, ReadTime read,
+                  Samples& samples) const {
     Labels labels = member_series("", place, server.place).second;
     samples.push_back({"member.state", labels, read.at, values.ready, read.took});
     samples.push_back({"member.unreachable", labels, read.at, values.unreachable, read.took});
@@ -442,8 +415,7 @@ class KubernetesAdapter final : public SystemAdapter {
     values[waiting] = zero_if(known);
     values[{"app.blocked", waiting.second}] = value_if(
         view.is_fresh(app.replica_sets) && !app.replica_sets.objects().empty(),
-        std::ranges::any_of(app.replica_sets.objects(),
-                            [](const auto& set) { return set.second.cannot_create_pods; }));
+        std::ranges::any_of(app.replica_sets.objects(), [](const auto& set) { return set.second.cannot_create_pods; }));
     if (!known) return;
     values[waiting] = app.unschedulable;
     std::map<std::string, AppView::OnNode> by_zone;
@@ -463,10 +435,8 @@ class KubernetesAdapter final : public SystemAdapter {
   // Waiting for the next take_state() would add to the observed time at which a new pod answers.
   Samples take_pods(Server& server, const std::string& name, const Answer& answer) {
     AppView& app = server.view.apps.at(name);
-    const PodState* const pod =
-        app.pods.take(answer.observation, std::bind_front(&AppView::count_pod, &app));
-    if (pod != nullptr && server.view.is_fresh(app.pods))
-      update_targets_on(pod->node, app.nodes[pod->node], name, app);
+    const PodState* const pod = app.pods.take(answer.observation, std::bind_front(&AppView::count_pod, &app));
+    if (pod != nullptr && server.view.is_fresh(app.pods)) update_targets_on(pod->node, app.nodes[pod->node], name, app);
     return {};
   }
 
@@ -480,8 +450,7 @@ class KubernetesAdapter final : public SystemAdapter {
       change_probe(client, "service/" + name).mutable_instances()->add_instances()->set_url(url);
   }
 
-  void update_targets_on(const std::string& host, AppView::OnNode& pods, const std::string& name,
-                         const AppView& app) {
+  void update_targets_on(const std::string& host, AppView::OnNode& pods, const std::string& name, const AppView& app) {
     const SystemNode* const place = place_of(host);
     const bool has_agent = place != nullptr && targets_.contains(place->id);
     if ((has_agent ? pods.without_query : pods.with_address) > 0) hidden_apps_.insert(name);
@@ -494,15 +463,12 @@ class KubernetesAdapter final : public SystemAdapter {
 
   void send_targets(NodeId node) {
     for (const AppSpec& app : apps_)
-      *change_probe(node, "answers/" + app.name).mutable_instances() =
-          targets_.at(node).probe(app.name);
+      *change_probe(node, "answers/" + app.name).mutable_instances() = targets_.at(node).probe(app.name);
   }
 
   // Returns whether the agents query all pods of the app. While no API server works, no pod can be created.
   bool queries_all_pods(const std::string& app) const {
-    const auto lists_pods = [&](const Server& server) {
-      return server.view.is_fresh(server.view.apps.at(app).pods);
-    };
+    const auto lists_pods = [&](const Server& server) { return server.view.is_fresh(server.view.apps.at(app).pods); };
     const auto is_down = [](const Server& server) {
       return !server.is_remote() && server.view.quorum == ApiView::Quorum::kLost;
     };
@@ -513,14 +479,11 @@ class KubernetesAdapter final : public SystemAdapter {
   Samples take_answers(const SystemNode& place, const std::string& app, const Answer& answer) {
     const nlohmann::json statuses = parse_json(answer.observation.body());
     const auto series = [&](const std::string& pod) {
-      return SeriesId{
-          "app.answers",
-          {{"app", app}, {"instance", pod}, {"node", place.name}, {"zone", place.zone}}};
+      return SeriesId{"app.answers", {{"app", app}, {"instance", pod}, {"node", place.name}, {"zone", place.zone}}};
     };
     // The series without an instance stands for the pods that are not queried, as that of a canary does.
     SeriesValues values{{series(""), zero_if(statuses.is_object() && queries_all_pods(app))}};
-    std::optional<double>& running =
-        values[instance_series(app, place.zone, "running", "node", place)];
+    std::optional<double>& running = values[instance_series(app, place.zone, "running", "node", place)];
     if (!statuses.is_object()) return series_.settle(answer, values);
     const std::map<std::string, bool> pods = targets_.at(place.id).read(app, statuses);
     if (queries_all_pods(app)) running = static_cast<double>(pods.size());
@@ -539,9 +502,8 @@ class KubernetesAdapter final : public SystemAdapter {
   Samples take_service(const SystemNode& place, const std::string& app, const Answer& answer) {
     const nlohmann::json statuses = parse_json(answer.observation.body());
     const SeriesId id{"app.reachable", {{"app", app}, {"node", place.name}, {"zone", place.zone}}};
-    return series_.settle(
-        answer,
-        {{id, value_if(statuses.is_object() && with_service_.contains(app), !statuses.empty())}});
+    return series_.settle(answer,
+                          {{id, value_if(statuses.is_object() && with_service_.contains(app), !statuses.empty())}});
   }
 
   // A kubelet that renews its lease reaches the control plane. A managed one is on no node, but it connects all
@@ -554,8 +516,7 @@ class KubernetesAdapter final : public SystemAdapter {
       note_contact({place->id, server.place.id, answer.at, answer.at});
       return {};
     }
-    for (const auto& [zone, other] : last_renewals_)
-      note_contact({place->id, other.first, other.second, answer.at});
+    for (const auto& [zone, other] : last_renewals_) note_contact({place->id, other.first, other.second, answer.at});
     last_renewals_[place->zone] = {place->id, answer.at};
     return {};
   }
@@ -569,16 +530,14 @@ class KubernetesAdapter final : public SystemAdapter {
     std::map<NodeId, NodeId> beliefs;
     for (const Server& server : servers_) {
       const auto holder = server.holders.find(component.name);
-      if (holder != server.holders.end() && holder->second != nullptr)
-        beliefs[server.place.id] = holder->second->id;
+      if (holder != server.holders.end() && holder->second != nullptr) beliefs[server.place.id] = holder->second->id;
     }
     return leader_of_most(beliefs, beliefs.size());  // each of these reads had etcd's quorum
   }
 
   const ApiView& best_view() const {
-    return std::ranges::max_element(
-               servers_, {},
-               [](const Server& server) { return server.view.is_fresh(server.view.nodes); })
+    return std::ranges::max_element(servers_, {},
+                                    [](const Server& server) { return server.view.is_fresh(server.view.nodes); })
         ->view;
   }
 
@@ -596,8 +555,7 @@ class KubernetesAdapter final : public SystemAdapter {
       }
     }
     if (node_lease) timeouts.node_lease_duration = *node_lease;
-    for (const auto& [zone, size] : zones_)
-      timeouts.largest_zone = std::max(timeouts.largest_zone, size);
+    for (const auto& [zone, size] : zones_) timeouts.largest_zone = std::max(timeouts.largest_zone, size);
     return timeouts;
   }
 
@@ -605,13 +563,13 @@ class KubernetesAdapter final : public SystemAdapter {
   unsigned restarts_ = 0;  // of streams
   MemberNodes members_;
   std::vector<AppSpec> apps_;
-  std::deque<Server> servers_;             // the probes' handlers refer to its elements
-  std::map<std::string, double> zones_;    // the number of nodes in each
-  std::set<NodeId> registered_;            // nodes that have or had a Node object
-  std::map<NodeId, PodTargets> targets_;   // for each node with an agent
-  std::map<std::string, NodeId> clients_;  // by zone: the node that connects to Services
-  std::set<std::string> with_service_;     // apps whose Service has been found
-  std::set<std::string> hidden_apps_;      // apps with a pod that no agent can query
+  std::deque<Server> servers_;                                        // the probes' handlers refer to its elements
+  std::map<std::string, double> zones_;                               // the number of nodes in each
+  std::set<NodeId> registered_;                                       // nodes that have or had a Node object
+  std::map<NodeId, PodTargets> targets_;                              // for each node with an agent
+  std::map<std::string, NodeId> clients_;                             // by zone: the node that connects to Services
+  std::set<std::string> with_service_;                                // apps whose Service has been found
+  std::set<std::string> hidden_apps_;                                 // apps with a pod that no agent can query
   std::map<std::string, std::pair<NodeId, MonoTime>> last_renewals_;  // by zone
 };
 
@@ -632,37 +590,28 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   }
   // Without an endpoint the URLs are relative, and Access completes them with the kubeconfig's server.
   if (servers.empty())
-    servers.push_back({.id = kController,
-                       .name = "api",
-                       .zone = "",
-                       .roles = {},
-                       .addresses = {},
-                       .endpoint = ""});
+    servers.push_back({.id = kController, .name = "api", .zone = "", .roles = {}, .addresses = {}, .endpoint = ""});
   return std::make_unique<KubernetesAdapter>(cluster, system, options, servers);
 }
 
 constexpr std::array kOptions = join(
     std::array{
-        Option{
-            "namespace", Option::Type::kText, kOwnNamespace,
-            "the namespace of zonequake's Helm release, and of the ConfigMap that each run updates"},
+        Option{"namespace", Option::Type::kText, kOwnNamespace,
+               "the namespace of zonequake's Helm release, and of the ConfigMap that each run updates"},
         Option{"canary_image", Option::Type::kText, "",
                "an image with zonequake-load on its PATH; default: that of the agents' DaemonSet"},
-        Option{
-            "grace_period_ms", Option::Type::kMilliseconds, "",
-            "the node monitor grace period of a managed control plane; default: that of its version"},
+        Option{"grace_period_ms", Option::Type::kMilliseconds, "",
+               "the node monitor grace period of a managed control plane; default: that of its version"},
         Option{"pod_timeout_ms", Option::Type::kMilliseconds, "1000",
                "a pod or Service that responds more slowly counts as not answering"},
-        Option{"zone_label", Option::Type::kText, "topology.kubernetes.io/zone",
-               "the label that names a node's zone"},
+        Option{"zone_label", Option::Type::kText, "topology.kubernetes.io/zone", "the label that names a node's zone"},
         Option{"region_label", Option::Type::kText, "topology.kubernetes.io/region",
                "the label that names a node's region"},
     },
     kZoneNameOptions);
 
 constexpr std::array kPorts{PeerPort{"master", 6443}, PeerPort{"agent", 10250}};
-constexpr std::array<std::string_view, 4> kLivenessProbes{"version", kManager.name, kScheduler.name,
-                                                          "kubelet"};
+constexpr std::array<std::string_view, 4> kLivenessProbes{"version", kManager.name, kScheduler.name, "kubelet"};
 
 }  // namespace
 

@@ -24,8 +24,7 @@ void AppView::count_slice(const EndpointSliceState& slice, int sign) {
     Endpoint& endpoint = endpoints[uid];
     const bool was_ready = endpoint.ready_in > 0;
     endpoint.ready_in += sign;
-    if (endpoint.node != nullptr && was_ready != (endpoint.ready_in > 0))
-      endpoint.node->ready_endpoints += sign;
+    if (endpoint.node != nullptr && was_ready != (endpoint.ready_in > 0)) endpoint.node->ready_endpoints += sign;
     if (endpoint.ready_in == 0 && endpoint.node == nullptr) endpoints.erase(uid);
   }
 }

@@ -28,8 +28,7 @@ class Configz {
  public:
   explicit Configz(const std::string& body) : root_(parse_json(lower_case(body))) {
     if (root_.is_object() && !root_.empty()) root_ = nlohmann::json(root_.front());
-    if (const nlohmann::json* const generic = json_at(root_, {"generic"});
-        generic && generic->is_object())
+    if (const nlohmann::json* const generic = json_at(root_, {"generic"}); generic && generic->is_object())
       root_.update(nlohmann::json(*generic));
   }
   // Returns a number, or a duration in seconds.
@@ -62,17 +61,15 @@ void add_leader_bounds(Bounds& bounds, const Timeouts& timeouts) {
   const ElectionSettings& scheduler = timeouts.scheduler;
   bounds["lease_duration"] = {manager.lease_duration, timeouts.manager.source};
   bounds["renew_deadline"] = {manager.renew_deadline, timeouts.manager.source};
-  bounds["leader_exit_max"] =
-      sum_of("controller-manager: retry period {} + renew deadline {} + {} polling delay",
-             manager.retry_period, manager.renew_deadline, kProbeDelay);
+  bounds["leader_exit_max"] = sum_of("controller-manager: retry period {} + renew deadline {} + {} polling delay",
+                                     manager.retry_period, manager.renew_deadline, kProbeDelay);
   bounds["scheduler_exit_max"] = sum_of(
       "scheduler: retry period {} + renew deadline {} + its attempt to release the lease {} + {} "
       "polling delay",
       scheduler.retry_period, scheduler.renew_deadline, scheduler.renew_deadline, kProbeDelay);
   bounds["election_max"] = election_bound(manager);
   bounds["scheduler_election_max"] = election_bound(scheduler);
-  bounds["overlap_max"] =
-      sum_of("a controller-manager exits before its lease expires: {} polling delay", kProbeDelay);
+  bounds["overlap_max"] = sum_of("a controller-manager exits before its lease expires: {} polling delay", kProbeDelay);
   bounds["start_max"] = bounds["start_alone_max"] =
       sum_of("allowance for the start of a node's components {}", kNodeStart);
 }
@@ -82,23 +79,20 @@ void add_detection_bounds(Bounds& bounds, const Timeouts& timeouts) {
   bounds["grace_period"] = {manager.grace_period, manager.source};
   bounds["monitor_period"] = {manager.monitor_period, manager.source};
   const Adapter::Bound detected = bounds["unreachable_max"] =
-      sum_of("node monitor grace period {} + two monitor periods {} + {} polling delay",
-             manager.grace_period, 2 * manager.monitor_period, kProbeDelay);
-  bounds["unreachable_new_leader_max"] =
-      sum_of("election_max {} + allowance for the controllers' start {}",
-             election_bound(manager.election).seconds, kControllersStart) +
-      detected;
+      sum_of("node monitor grace period {} + two monitor periods {} + {} polling delay", manager.grace_period,
+             2 * manager.monitor_period, kProbeDelay);
+  bounds["unreachable_new_leader_max"] = sum_of("election_max {} + allowance for the controllers' start {}",
+                                                election_bound(manager.election).seconds, kControllersStart) +
+                                         detected;
   const double renewal = kRenewalShare * timeouts.node_lease_duration;
   const double earliest = std::max(0.0, manager.grace_period - renewal);
-  bounds["unreachable_min"] = {
-      earliest, fmt::format("node monitor grace period {} - a kubelet's renewal interval {}",
-                            seconds_text(manager.grace_period), seconds_text(renewal))};
+  bounds["unreachable_min"] = {earliest, fmt::format("node monitor grace period {} - a kubelet's renewal interval {}",
+                                                     seconds_text(manager.grace_period), seconds_text(renewal))};
   const double request = std::min(kHeartbeatTimeout, timeouts.node_lease_duration);
   bounds["safe_cut_max"] = {
       longest_safe_partition(std::max(0.0, earliest - request), kTcpRtoMax),
-      fmt::format(
-          "time of TCP's last retransmission within unreachable_min {} - a renewal's timeout {}",
-          seconds_text(earliest), seconds_text(request))};
+      fmt::format("time of TCP's last retransmission within unreachable_min {} - a renewal's timeout {}",
+                  seconds_text(earliest), seconds_text(request))};
   bounds["endpoints_max"] =
       detected + sum_of("marking the pods of a full zone as not ready, one request each {}",
                         manager.qps > 0 ? timeouts.largest_zone * kPodsPerNode / manager.qps : 0.0);
@@ -107,35 +101,31 @@ void add_detection_bounds(Bounds& bounds, const Timeouts& timeouts) {
 void add_pod_bounds(Bounds& bounds, const Timeouts& timeouts) {
   const ManagerSettings& manager = timeouts.manager;
   const double toleration = timeouts.toleration.value_or(kDefaultToleration);
-  bounds["toleration"] = {toleration, timeouts.toleration
-                                          ? "longest tolerationSeconds of the apps' pods"
-                                          : "Kubernetes' default, as no pod of an app has one yet"};
+  bounds["toleration"] = {toleration, timeouts.toleration ? "longest tolerationSeconds of the apps' pods"
+                                                          : "Kubernetes' default, as no pod of an app has one yet"};
   bounds["reregister_max"] = sum_of(
       "a kubelet's connection attempt that is in progress at the heal {} + the backoff of its watch "
       "{} + termination grace period {} + allowance for a container's stop {} + {} polling delay",
-      kDialTimeout, kWatchBackoff, timeouts.stop_grace.value_or(kDefaultStopGrace), kContainerStop,
-      kProbeDelay);
+      kDialTimeout, kWatchBackoff, timeouts.stop_grace.value_or(kDefaultStopGrace), kContainerStop, kProbeDelay);
   if (manager.eviction_rate <= 0) return;  // nothing is ever rescheduled
   bounds["eviction_interval"] = {1 / manager.eviction_rate, manager.source};
   // A zone that passes through partial disruption loses one more interval.
   bounds["reschedule_max"] = bounds["reschedule_new_leader_max"] = sum_of(
       "monitor period {} + tainting the nodes of the largest zone one by one {} + toleration {} + "
       "allowance for a container's start {}",
-      manager.monitor_period, (timeouts.largest_zone + 1) / manager.eviction_rate, toleration,
-      kContainerStart);
+      manager.monitor_period, (timeouts.largest_zone + 1) / manager.eviction_rate, toleration, kContainerStart);
 }
 
 }  // namespace
 
 std::optional<ManagerSettings> parse_manager_settings(const std::string& body) {
   Configz config(body);
-  const ManagerSettings settings{
-      .source = "the controller-manager's /configz",
-      .grace_period = config.read("nodelifecyclecontroller", "nodemonitorgraceperiod"),
-      .monitor_period = config.read("kubecloudshared", "nodemonitorperiod"),
-      .eviction_rate = config.read("nodelifecyclecontroller", "nodeevictionrate"),
-      .qps = config.read("clientconnection", "qps"),
-      .election = config.election()};
+  const ManagerSettings settings{.source = "the controller-manager's /configz",
+                                 .grace_period = config.read("nodelifecyclecontroller", "nodemonitorgraceperiod"),
+                                 .monitor_period = config.read("kubecloudshared", "nodemonitorperiod"),
+                                 .eviction_rate = config.read("nodelifecyclecontroller", "nodeevictionrate"),
+                                 .qps = config.read("clientconnection", "qps"),
+                                 .election = config.election()};
   return config.is_complete() ? std::optional(settings) : std::nullopt;
 }
 
@@ -146,11 +136,9 @@ std::optional<ElectionSettings> parse_scheduler_settings(const std::string& body
 }
 
 ManagerSettings default_manager_settings(const std::string& version) {
-  ManagerSettings settings{
-      .source = fmt::format("the default of Kubernetes {}, as /configz is not readable", version)};
+  ManagerSettings settings{.source = fmt::format("the default of Kubernetes {}, as /configz is not readable", version)};
   const std::vector<std::string_view> parts = split(version, '.');
-  if (parts.size() > 1 && parse_integer<int>(parts[1]) < 32)
-    settings.grace_period = kGraceBefore132;
+  if (parts.size() > 1 && parse_integer<int>(parts[1]) < 32) settings.grace_period = kGraceBefore132;
   return settings;
 }
 

@@ -21,25 +21,24 @@ constexpr int kServicePort = 80;
 
 Result<CanaryOptions> canary_options(const AppSpec& app) {
   // The first value is the default. An option with only that one accepts any text.
-  const std::map<std::string, std::vector<std::string>> known{
-      {"kind", {"Deployment", "StatefulSet"}},
-      {"spread", {"honor", "ignore", "none"}},
-      {"budget", {"false", "true"}},
-      {"zone", {""}},
-      {"cpu", {"10m"}}};
+  const std::map<std::string, std::vector<std::string>> known{{"kind", {"Deployment", "StatefulSet"}},
+                                                              {"spread", {"honor", "ignore", "none"}},
+                                                              {"budget", {"false", "true"}},
+                                                              {"zone", {""}},
+                                                              {"cpu", {"10m"}}};
   CanaryOptions options = app.options;
   std::vector<std::string> keys;
   for (const auto& [key, values] : known) {
     keys.push_back(key);
     const std::string& value = options.emplace(key, values.front()).first->second;
     if (values.size() == 1 || contains(values, value)) continue;
-    return fail(ErrorCode::kInput, "{}: option '{}' of app '{}' is '{}'; expected {}",
-                app.position.to_string(), key, app.name, value, join_or(values));
+    return fail(ErrorCode::kInput, "{}: option '{}' of app '{}' is '{}'; expected {}", app.position.to_string(), key,
+                app.name, value, join_or(values));
   }
   for (const auto& [key, value] : options) {
     if (known.contains(key)) continue;
-    return fail(ErrorCode::kInput, "{}: app '{}' has no option '{}'{}", app.position.to_string(),
-                app.name, key, nearest_hint(key, keys, "known options"));
+    return fail(ErrorCode::kInput, "{}: app '{}' has no option '{}'{}", app.position.to_string(), app.name, key,
+                nearest_hint(key, keys, "known options"));
   }
   return options;
 }
@@ -51,12 +50,10 @@ json canary_container(const AppSpec& app, const CanaryImage& image, const std::s
           {"image", image.name},
           {"imagePullPolicy", "IfNotPresent"},
           {"command",
-           {"zonequake-load", "canary", "--app", app.name, "--bind", "$(POD_IP)", "--port-first",
-            port, "--port-last", port}},
-          {"env",
-           {{{"name", "POD_IP"}, {"valueFrom", {{"fieldRef", {{"fieldPath", "status.podIP"}}}}}}}},
-          {"readinessProbe",
-           {{"httpGet", {{"path", "/healthz"}, {"port", kCanaryPort}}}, {"periodSeconds", 2}}},
+           {"zonequake-load", "canary", "--app", app.name, "--bind", "$(POD_IP)", "--port-first", port, "--port-last",
+            port}},
+          {"env", {{{"name", "POD_IP"}, {"valueFrom", {{"fieldRef", {{"fieldPath", "status.podIP"}}}}}}}},
+          {"readinessProbe", {{"httpGet", {{"path", "/healthz"}, {"port", kCanaryPort}}}, {"periodSeconds", 2}}},
           {"resources", {{"requests", {{"cpu", cpu}, {"memory", "16Mi"}}}}},
           {"securityContext",
            {{"runAsNonRoot", true},
@@ -92,22 +89,17 @@ std::string run_config_map_path(const std::string& name_space) {
 
 std::string collection_path(const std::string& api_version, const std::string& name_space,
                             const std::string& resource) {
-  return fmt::format("/{}/{}/namespaces/{}/{}", api_version == "v1" ? "api" : "apis", api_version,
-                     name_space, resource);
+  return fmt::format("/{}/{}/namespaces/{}/{}", api_version == "v1" ? "api" : "apis", api_version, name_space,
+                     resource);
 }
 
-std::string workload_name(const AppSpec& app) {
-  return (app.is_canary() ? "zonequake-" : "") + app.name;
-}
+std::string workload_name(const AppSpec& app) { return (app.is_canary() ? "zonequake-" : "") + app.name; }
 
 std::string pods_query(const AppSpec& app) {
-  return "labelSelector=" + percent_encoded(app.is_canary()
-                                                ? fmt::format("{}={}", kAppLabel, app.name)
-                                                : app.selector);
+  return "labelSelector=" + percent_encoded(app.is_canary() ? fmt::format("{}={}", kAppLabel, app.name) : app.selector);
 }
 
-Result<std::vector<json>> canary_objects(const AppSpec& app, const CanaryImage& image,
-                                         const std::string& zone_label) {
+Result<std::vector<json>> canary_objects(const AppSpec& app, const CanaryImage& image, const std::string& zone_label) {
   ZQ_TRY(const CanaryOptions options, canary_options(app));
   const std::string name = workload_name(app);
   const json labels{{kCanaryLabel, kCanaryLabelValue}, {kAppLabel, app.name}};
@@ -119,8 +111,7 @@ Result<std::vector<json>> canary_objects(const AppSpec& app, const CanaryImage& 
            {"terminationGracePeriodSeconds", 2}};
   if (!options.at("zone").empty()) pod["nodeSelector"][zone_label] = options.at("zone");
   if (options.at("spread") != "none")
-    pod["topologySpreadConstraints"] =
-        spread_constraints(selector, zone_label, options.at("spread") == "honor");
+    pod["topologySpreadConstraints"] = spread_constraints(selector, zone_label, options.at("spread") == "honor");
   json workload{{"replicas", app.replicas},
                 {"selector", selector},
                 {"template", {{"metadata", {{"labels", labels}}}, {"spec", pod}}}};
@@ -134,12 +125,10 @@ Result<std::vector<json>> canary_objects(const AppSpec& app, const CanaryImage& 
                        {"metadata", {{"name", name}, {"labels", labels}}},
                        {"spec", spec}});
   };
-  add("v1", "Service",
-      {{"selector", labels}, {"ports", {{{"port", kServicePort}, {"targetPort", kCanaryPort}}}}});
+  add("v1", "Service", {{"selector", labels}, {"ports", {{{"port", kServicePort}, {"targetPort", kCanaryPort}}}}});
   add("apps/v1", options.at("kind"), workload);
   if (options.at("budget") == "true")
-    add("policy/v1", "PodDisruptionBudget",
-        {{"minAvailable", app.replicas}, {"selector", selector}});
+    add("policy/v1", "PodDisruptionBudget", {{"minAvailable", app.replicas}, {"selector", selector}});
   return objects;
 }
 

@@ -1,4 +1,5 @@
-// The Kubernetes objects that zonequake creates for a run. controller/kubernetes/run_objects.h creates and deletes them.
+// The Kubernetes objects that zonequake creates for a run. controller/kubernetes/run_objects.h creates and deletes
+// them.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -20,8 +21,7 @@ inline constexpr const char* kSwapPatch =
 [[nodiscard]] std::string run_config_map_path(const std::string& name_space);
 
 // Returns the URL path of a namespace's objects: ("apps/v1", "shop", "deployments").
-[[nodiscard]] std::string collection_path(const std::string& api_version,
-                                          const std::string& name_space,
+[[nodiscard]] std::string collection_path(const std::string& api_version, const std::string& name_space,
                                           const std::string& resource);
 // Returns the name of the app's Deployment or StatefulSet. That of the user's own app is assumed to be the app's name.
 [[nodiscard]] std::string workload_name(const AppSpec& app);

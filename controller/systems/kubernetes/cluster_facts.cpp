@@ -31,16 +31,14 @@ std::pair<std::string, std::string> workload_of(const json& pod) {
 
 class FactReader {
  public:
-  FactReader(const Cluster& cluster, const SystemSpec& system, const ListObjects& list,
-             Facts& facts)
+  FactReader(const Cluster& cluster, const SystemSpec& system, const ListObjects& list, Facts& facts)
       : cluster_(cluster), system_(system), list_(list), facts_(facts) {}
 
   Status read_workloads() {
     ZQ_TRY(nodes_, list_("/api/v1/nodes"));
     const std::size_t first = facts_.members.size();
     add_members();
-    ZQ_TRY(const json pods,
-           list_("/api/v1/pods?fieldSelector=status.phase!=Succeeded,status.phase!=Failed"));
+    ZQ_TRY(const json pods, list_("/api/v1/pods?fieldSelector=status.phase!=Succeeded,status.phase!=Failed"));
     volumes_ = list_("/api/v1/persistentvolumes");
     std::map<std::string, PodList> by_node, by_namespace, by_app;
     for (const json& pod : pods) {
@@ -68,8 +66,7 @@ class FactReader {
     slices_ = list_("/apis/discovery.k8s.io/v1/endpointslices");
     add_service({kDns, "the cluster's DNS"}, "kube-system", "k8s-app", "kube-dns");
     for (const std::string type : {"mutating", "validating"}) {
-      const auto all =
-          list_("/apis/admissionregistration.k8s.io/v1/" + type + "webhookconfigurations");
+      const auto all = list_("/apis/admissionregistration.k8s.io/v1/" + type + "webhookconfigurations");
       if (!all) facts_.services.push_back({kWebhook, type + " webhooks", {}, all.error().message});
       for (const json& configuration : all.value_or(json())) {
         for (const json& hook : json_list(configuration, {"webhooks"})) {
@@ -78,10 +75,8 @@ class FactReader {
           auto service = json_texts(hook, {"clientConfig", "service"});
           const std::string host = parse_url(text_at(hook, {"clientConfig", "url"})).host;
           if (!service.empty()) {
-            add_service({kWebhook, name}, service["namespace"], "kubernetes.io/service-name",
-                        service["name"]);
-          } else if (host != "localhost" &&
-                     host != "127.0.0.1") {  // these run next to each API server
+            add_service({kWebhook, name}, service["namespace"], "kubernetes.io/service-name", service["name"]);
+          } else if (host != "localhost" && host != "127.0.0.1") {  // these run next to each API server
             facts_.services.push_back({kWebhook, name, {}, host + " is outside the cluster"});
           }
         }
@@ -92,8 +87,7 @@ class FactReader {
  private:
   void add_members() {
     const std::vector<Member> members = node_members(cluster_, system_, nodes_);
-    std::erase_if(facts_.topology_labels,
-                  [&](const auto& claim) { return claim.system == system_.name; });
+    std::erase_if(facts_.topology_labels, [&](const auto& claim) { return claim.system == system_.name; });
     std::ranges::move(claims_of(system_.name, members), std::back_inserter(facts_.topology_labels));
     for (std::size_t i = 0; i < members.size(); ++i) {
       MemberFacts& member = facts_.members.emplace_back();
@@ -107,14 +101,11 @@ class FactReader {
         if (!where.zone.empty()) member.zone = where.zone;
       }
       // Where the deprecated label is set, the node controller uses it instead.
-      const std::string old =
-          text_at(nodes_[i], {"metadata", "labels", "failure-domain.beta.kubernetes.io/zone"});
+      const std::string old = text_at(nodes_[i], {"metadata", "labels", "failure-domain.beta.kubernetes.io/zone"});
       if (member.node && member.zone && !old.empty() && old != member.zone)
-        facts_.topology_labels.push_back(
-            {system_.name, *member.node, {"deprecated label", old, ""}});
+        facts_.topology_labels.push_back({system_.name, *member.node, {"deprecated label", old, ""}});
       for (const json& subnet : json_list(nodes_[i], {"spec", "podCIDRs"})) {
-        if (const auto prefix = IpPrefix::parse(text_at(subnet, {})))
-          member.subnets.push_back(*prefix);
+        if (const auto prefix = IpPrefix::parse(text_at(subnet, {}))) member.subnets.push_back(*prefix);
       }
     }
   }
@@ -122,18 +113,15 @@ class FactReader {
   void add_static_pod(const std::string& component, const std::string& node) {
     const auto member = std::ranges::find(facts_.members, node, &MemberFacts::id);
     if (member == facts_.members.end() || !member->node) return;
-    if (component == "etcd" &&
-        std::ranges::count(cluster_.systems, component, &SystemSpec::kind) == 0) {
+    if (component == "etcd" && std::ranges::count(cluster_.systems, component, &SystemSpec::kind) == 0) {
       VoterFacts& voter = facts_.voters.emplace_back();
       voter.system = component;
       voter.node = *member->node;
     } else if (component == "kube-scheduler" || component == "kube-controller-manager") {
       // The node's agent may have reported it too.
-      std::erase_if(facts_.schedulers, [&](const auto& one) {
-        return one.name == component && one.node == member->node;
-      });
-      facts_.schedulers.push_back(
-          {system_.name, component, node, member->node, true, {}, {}, {}, {}});
+      std::erase_if(facts_.schedulers,
+                    [&](const auto& one) { return one.name == component && one.node == member->node; });
+      facts_.schedulers.push_back({system_.name, component, node, member->node, true, {}, {}, {}, {}});
     }
   }
 
@@ -169,10 +157,8 @@ class FactReader {
              text_at(one, {"spec", "claimRef", "namespace"}) == name_space &&
              text_at(one, {"status", "phase"}) == "Bound";
     });
-    if (volume == volumes_->end())
-      return add_once(app.unknown, "no volume is bound to its claim " + claim);
-    const json& terms =
-        json_list(*volume, {"spec", "nodeAffinity", "required", "nodeSelectorTerms"});
+    if (volume == volumes_->end()) return add_once(app.unknown, "no volume is bound to its claim " + claim);
+    const json& terms = json_list(*volume, {"spec", "nodeAffinity", "required", "nodeSelectorTerms"});
     // Old volumes have a label instead of an affinity, with "__" between the zones.
     const std::string label = node_topology(*volume).zone;
     if (terms.empty() && label.empty()) return;
@@ -187,15 +173,12 @@ class FactReader {
       }
     }
     if (zones.size() == 1)
-      app.stays_because =
-          fmt::format("the volume of its claim {} exists only in zone {}", claim, *zones.begin());
+      app.stays_because = fmt::format("the volume of its claim {} exists only in zone {}", claim, *zones.begin());
   }
 
   // An EndpointSlice has the labels of its Service.
-  void add_service(ServiceFacts service, const std::string& name_space, const char* label,
-                   const std::string& value) {
-    if (!slices_)
-      return facts_.services.push_back({service.kind, service.name, {}, slices_.error().message});
+  void add_service(ServiceFacts service, const std::string& name_space, const char* label, const std::string& value) {
+    if (!slices_) return facts_.services.push_back({service.kind, service.name, {}, slices_.error().message});
     bool exists = false;
     for (const json& slice : *slices_) {
       if (text_at(slice, {"metadata", "namespace"}) != name_space ||
@@ -207,8 +190,7 @@ class FactReader {
           service.running_on.push_back(text_at(endpoint, {"nodeName"}));
       }
     }
-    if (!exists)
-      service.unknown = fmt::format("Service {}/{} has no EndpointSlice", name_space, value);
+    if (!exists) service.unknown = fmt::format("Service {}/{} has no EndpointSlice", name_space, value);
     facts_.services.push_back(std::move(service));
   }
 
@@ -222,8 +204,7 @@ class FactReader {
 
 }  // namespace
 
-std::vector<Member> node_members(const Cluster& cluster, const SystemSpec& system,
-                                 const json& nodes) {
+std::vector<Member> node_members(const Cluster& cluster, const SystemSpec& system, const json& nodes) {
   const std::vector<SystemNode> places = system_nodes(cluster, system);
   const MemberNodes known(places);
   const auto options = Options::of(system);
@@ -239,11 +220,9 @@ std::vector<Member> node_members(const Cluster& cluster, const SystemSpec& syste
   return members;
 }
 
-void add_cluster_facts(const Cluster& cluster, const SystemSpec& system, const ListObjects& list,
-                       Facts& facts) {
+void add_cluster_facts(const Cluster& cluster, const SystemSpec& system, const ListObjects& list, Facts& facts) {
   FactReader reader(cluster, system, list, facts);
-  if (const Status read = reader.read_workloads(); !read)
-    facts.missing.push_back(read.error().message);
+  if (const Status read = reader.read_workloads(); !read) facts.missing.push_back(read.error().message);
   reader.read_services();
 }
 

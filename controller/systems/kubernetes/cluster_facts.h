@@ -17,9 +17,8 @@ using ListObjects = std::function<Result<nlohmann::json>(const std::string& path
 [[nodiscard]] std::vector<Member> node_members(const Cluster& cluster, const SystemSpec& system,
                                                const nlohmann::json& nodes);
 
-// Adds the nodes, workloads, control plane pods, webhooks and DNS of the whole cluster. What cannot be listed is recorded
-// as unknown, with the error's message.
-void add_cluster_facts(const Cluster& cluster, const SystemSpec& system, const ListObjects& list,
-                       Facts& facts);
+// Adds the nodes, workloads, control plane pods, webhooks and DNS of the whole cluster. What cannot be listed is
+// recorded as unknown, with the error's message.
+void add_cluster_facts(const Cluster& cluster, const SystemSpec& system, const ListObjects& list, Facts& facts);
 
 }  // namespace zq::kubernetes

@@ -13,8 +13,7 @@ inline constexpr std::array<Component, 8> kComponents{{
     {"crio"},
     {"kube-proxy", "", false, "kube-system", "k8s-app=kube-proxy"},
     {"kube-apiserver", "version", true, "kube-system", "component=kube-apiserver"},
-    {"kube-controller-manager", "controller-manager", true, "kube-system",
-     "component=kube-controller-manager"},
+    {"kube-controller-manager", "controller-manager", true, "kube-system", "component=kube-controller-manager"},
     {"kube-scheduler", "scheduler", true, "kube-system", "component=kube-scheduler"},
     {"etcd", "", true, "kube-system", "component=etcd"},
 }};

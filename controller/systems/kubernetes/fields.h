@@ -24,8 +24,7 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
 [[nodiscard]] inline std::string object_name(const nlohmann::json& object) {
   return text_at(object, {"metadata", "name"});
 }
-[[nodiscard]] inline std::map<std::string, std::string> object_labels(
-    const nlohmann::json& object) {
+[[nodiscard]] inline std::map<std::string, std::string> object_labels(const nlohmann::json& object) {
   return json_texts(object, {"metadata", "labels"});
 }
 // Returns whether the condition of a Node or a pod is "True".
@@ -38,8 +37,7 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
 [[nodiscard]] inline TopologyLabels node_topology(const nlohmann::json& node) {
   const auto label = [&](const std::string& level) {
     return json_string(node, {"metadata", "labels", "topology.kubernetes.io/" + level})
-        .value_or(
-            text_at(node, {"metadata", "labels", "failure-domain.beta.kubernetes.io/" + level}));
+        .value_or(text_at(node, {"metadata", "labels", "failure-domain.beta.kubernetes.io/" + level}));
   };
   return {.by = "label", .zone = label("zone"), .region = label("region")};
 }

@@ -21,8 +21,7 @@ std::string condition_of(const json& object, std::string_view type) {
 }
 
 std::string url_of(const std::string& scheme, const IpAddress& address, double port) {
-  return fmt::format(fmt::runtime(address.is_v4() ? "{}://{}:{}" : "{}://[{}]:{}"), scheme,
-                     address.to_string(), port);
+  return fmt::format(fmt::runtime(address.is_v4() ? "{}://{}:{}" : "{}://[{}]:{}"), scheme, address.to_string(), port);
 }
 
 // Returns the port of a probe's handler, which gives it by number or by name.
@@ -35,8 +34,7 @@ std::optional<double> port_of(const json& handler, const json& container) {
 }
 
 // The probe's key `host` is ignored, because a pod's owner could aim the agent at any address with it.
-bool read_probe(const json& container, std::string_view probe, const IpAddress& address,
-                PodQuery& query) {
+bool read_probe(const json& container, std::string_view probe, const IpAddress& address, PodQuery& query) {
   for (const std::string_view kind : {"httpGet", "tcpSocket", "grpc"}) {
     const json* const handler = json_at(container, {probe, kind});
     const auto port = handler == nullptr ? std::nullopt : port_of(*handler, container);
@@ -44,9 +42,8 @@ bool read_probe(const json& container, std::string_view probe, const IpAddress& 
     query.set_url(url_of("tcp", address, *port));
     if (kind != "httpGet") return true;
     const std::string path = text_at(*handler, {"path"});
-    query.set_url(
-        url_of(text_at(*handler, {"scheme"}) == "HTTPS" ? "https" : "http", address, *port) +
-        (path.starts_with('/') ? "" : "/") + path);
+    query.set_url(url_of(text_at(*handler, {"scheme"}) == "HTTPS" ? "https" : "http", address, *port) +
+                  (path.starts_with('/') ? "" : "/") + path);
     for (const json& header : json_list(*handler, {"httpHeaders"}))
       (*query.mutable_headers())[text_at(header, {"name"})] = text_at(header, {"value"});
     return true;
@@ -73,8 +70,7 @@ std::vector<PodQuery> queries_of(const json& pod, const IpAddress& address) {
     const std::optional<PodQuery> query = query_of(container, address);
     if (!query) continue;
     if (first.empty()) first = {*query};
-    if (container.contains("readinessProbe") || container.contains("livenessProbe"))
-      probed.push_back(*query);
+    if (container.contains("readinessProbe") || container.contains("livenessProbe")) probed.push_back(*query);
   }
   return probed.empty() ? first : probed;
 }
@@ -104,15 +100,13 @@ NodeState NodeState::parse(const json& object) {
   node.hosts = {text_at(object, {"metadata", "name"})};
   for (const json& address : json_list(object, {"status", "addresses"})) {
     const std::string type = text_at(address, {"type"});
-    if (type == "InternalIP" || type == "Hostname")
-      node.hosts.push_back(text_at(address, {"address"}));
+    if (type == "InternalIP" || type == "Hostname") node.hosts.push_back(text_at(address, {"address"}));
   }
   node.labels = json_texts(object, {"metadata", "labels"});
   node.ready = condition_of(object, "Ready");
   for (const json& taint : json_list(object, {"spec", "taints"})) {
     const std::string key = text_at(taint, {"key"});
-    if (key == kUnreachableTaint || key == "node.kubernetes.io/not-ready" ||
-        key == "node.kubernetes.io/out-of-service")
+    if (key == kUnreachableTaint || key == "node.kubernetes.io/not-ready" || key == "node.kubernetes.io/out-of-service")
       node.taint_effects.insert(text_at(taint, {"effect"}));
   }
   return node;

@@ -41,9 +41,9 @@ struct PodState {
   std::string state;
   bool unschedulable = false;
   bool has_address = false;
-  // For each container, the request of its readiness probe. If that does not use the network, this is the request of its
-  // liveness probe, or else a connection to its first TCP port. Containers without any probe count only if no container
-  // has one, and then only the first.
+  // For each container, the request of its readiness probe. If that does not use the network, this is the request of
+  // its liveness probe, or else a connection to its first TCP port. Containers without any probe count only if no
+  // container has one, and then only the first.
   std::vector<PodQuery> queries;
   double restarts = 0;
   // How long it may stay on an unreachable node; empty = for ever.

@@ -17,8 +17,7 @@ bool PodTargets::learn(const std::string& app, const PodState& pod) {
   return true;
 }
 
-bool PodTargets::forget(const std::string& app,
-                        const std::function<bool(const std::string&)>& is_gone) {
+bool PodTargets::forget(const std::string& app, const std::function<bool(const std::string&)>& is_gone) {
   return std::erase_if(targets_, [&](const auto& target) {
            return target.first.first == app && is_gone(target.first.second);
          }) > 0;
@@ -27,14 +26,12 @@ bool PodTargets::forget(const std::string& app,
 zonequake::InstancesProbe PodTargets::probe(const std::string& app) const {
   zonequake::InstancesProbe instances;
   for (const auto& [key, target] : targets_) {
-    if (key.first == app)
-      instances.mutable_instances()->Add(target.queries.begin(), target.queries.end());
+    if (key.first == app) instances.mutable_instances()->Add(target.queries.begin(), target.queries.end());
   }
   return instances;
 }
 
-std::map<std::string, bool> PodTargets::read(const std::string& app,
-                                             const nlohmann::json& statuses) const {
+std::map<std::string, bool> PodTargets::read(const std::string& app, const nlohmann::json& statuses) const {
   constexpr double kFirstFailure = 400;  // as for the kubelet
   const auto answered = [&](const PodQuery& query) { return statuses.contains(query.name()); };
   const auto is_healthy = [&](const PodQuery& query) {

@@ -21,15 +21,13 @@ class PodTargets {
   bool forget(const std::string& app, const std::function<bool(const std::string&)>& is_gone);
 
   [[nodiscard]] zonequake::InstancesProbe probe(const std::string& app) const;
-  // Reads the body of that probe's answer. Returns the pods of which any container answered, each with whether all of its
-  // containers are healthy.
-  [[nodiscard]] std::map<std::string, bool> read(const std::string& app,
-                                                 const nlohmann::json& statuses) const;
+  // Reads the body of that probe's answer. Returns the pods of which any container answered, each with whether all of
+  // its containers are healthy.
+  [[nodiscard]] std::map<std::string, bool> read(const std::string& app, const nlohmann::json& statuses) const;
 
  private:
-  std::map<std::pair<std::string, std::string>, PodState> targets_;  // by app and pod name
-  std::set<std::tuple<std::string, std::string, std::string, double>>
-      learned_;  // app, UID, URL, restarts
+  std::map<std::pair<std::string, std::string>, PodState> targets_;              // by app and pod name
+  std::set<std::tuple<std::string, std::string, std::string, double>> learned_;  // app, UID, URL, restarts
 };
 
 }  // namespace zq::kubernetes

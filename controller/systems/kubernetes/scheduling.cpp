@@ -29,11 +29,8 @@ Resources resources_from(const auto& amount) {
 // Init containers run one at a time, next to the sidecars that started before them.
 double pod_request(const json& pod, std::string_view resource) {
   if (resource == "pods") return 1;
-  const auto of = [&](const json& part) {
-    return quantity_value(text_at(part, {"resources", "requests", resource}));
-  };
-  double lasting = 0,
-         peak = quantity_value(text_at(pod, {"spec", "resources", "requests", resource}));
+  const auto of = [&](const json& part) { return quantity_value(text_at(part, {"resources", "requests", resource})); };
+  double lasting = 0, peak = quantity_value(text_at(pod, {"spec", "resources", "requests", resource}));
   for (const json& container : json_list(pod, {"spec", "initContainers"})) {
     peak = std::max(peak, lasting + of(container));
     if (text_at(container, {"restartPolicy"}) == "Always") lasting += of(container);
@@ -49,8 +46,7 @@ bool meets_all(const LabelMap& labels, const json& expressions) {
     if (label == labels.end()) return op == "NotIn" || op == "DoesNotExist";
     if (op == "In" || op == "NotIn")
       return contains(json_list(expression, {"values"}), json(label->second)) == (op == "In");
-    const double excess = quantity_value(label->second) -
-                          quantity_value(text_at(first_at(expression, {"values"}), {}));
+    const double excess = quantity_value(label->second) - quantity_value(text_at(first_at(expression, {"values"}), {}));
     return op == "Exists" || (op == "Gt" && excess > 0) || (op == "Lt" && excess < 0);
   });
 }
@@ -58,14 +54,9 @@ bool meets_all(const LabelMap& labels, const json& expressions) {
 // Returns the pod's toleration of a taint, or null.
 const json* toleration_for(const json& pod, const json& taint) {
   for (const json& toleration : json_list(pod, {"spec", "tolerations"})) {
-    const auto same = [&](const char* key) {
-      return text_at(toleration, {key}) == text_at(taint, {key});
-    };
-    const auto covers = [&](const char* key) {
-      return same(key) || text_at(toleration, {key}).empty();
-    };
-    if (covers("key") && covers("effect") &&
-        (same("value") || text_at(toleration, {"operator"}) == "Exists"))
+    const auto same = [&](const char* key) { return text_at(toleration, {key}) == text_at(taint, {key}); };
+    const auto covers = [&](const char* key) { return same(key) || text_at(toleration, {key}).empty(); };
+    if (covers("key") && covers("effect") && (same("value") || text_at(toleration, {"operator"}) == "Exists"))
       return &toleration;
   }
   return nullptr;
@@ -77,25 +68,22 @@ const json* unreachable_toleration(const json& pod, const char* effect) {
 
 bool tolerates_node(const json& pod, const json& node) {
   return std::ranges::all_of(json_list(node, {"spec", "taints"}), [&](const json& taint) {
-    return text_at(taint, {"effect"}) == "PreferNoSchedule" ||
-           toleration_for(pod, taint) != nullptr;
+    return text_at(taint, {"effect"}) == "PreferNoSchedule" || toleration_for(pod, taint) != nullptr;
   });
 }
 
 bool selects_node(const json& pod, const json& node) {
   const LabelMap wanted = json_texts(pod, {"spec", "nodeSelector"});
   return (wanted.empty() || std::ranges::includes(object_labels(node), wanted)) &&
-         matches_terms(node, json_list(pod, {"spec", "affinity", "nodeAffinity", kRequired,
-                                             "nodeSelectorTerms"}));
+         matches_terms(node, json_list(pod, {"spec", "affinity", "nodeAffinity", kRequired, "nodeSelectorTerms"}));
 }
 
 SpreadLimit spread_limit(const json& pod, const json& rule, const json& nodes) {
   const bool honors_taints = text_at(rule, {"nodeTaintsPolicy"}) == "Honor";
-  SpreadLimit limit{
-      .field = text_at(rule, {"topologyKey"}),
-      .max_skew = static_cast<unsigned>(json_number(rule, {"maxSkew"}).value_or(1)),
-      .min_domains = static_cast<unsigned>(json_number(rule, {"minDomains"}).value_or(1)),
-      .counts_lost = !honors_taints || unreachable_toleration(pod, "NoSchedule") != nullptr};
+  SpreadLimit limit{.field = text_at(rule, {"topologyKey"}),
+                    .max_skew = static_cast<unsigned>(json_number(rule, {"maxSkew"}).value_or(1)),
+                    .min_domains = static_cast<unsigned>(json_number(rule, {"minDomains"}).value_or(1)),
+                    .counts_lost = !honors_taints || unreachable_toleration(pod, "NoSchedule") != nullptr};
   for (const json& node : nodes) {
     if (json_at(node, {"metadata", "labels", limit.field}) != nullptr &&
         (!honors_taints || tolerates_node(pod, node)) &&
@@ -109,8 +97,7 @@ void read_containers(const json& pod, AppFacts& app) {
   app.each = resources_from([&](const char* resource) { return pod_request(pod, resource); });
   bool has_host_port = false;
   for (const json& container : json_list(pod, {"spec", "containers"})) {
-    for (const json& port : json_list(container, {"ports"}))
-      has_host_port |= port.contains("hostPort");
+    for (const json& port : json_list(container, {"ports"})) has_host_port |= port.contains("hostPort");
     for (const auto& [resource, amount] : json_texts(container, {"resources", "requests"})) {
       if (resource.starts_with("hugepages") || (contains(resource, '/') && resource != kGpu))
         add_once(app.unknown, "zonequake does not model its request of " + resource);
@@ -123,14 +110,10 @@ void read_containers(const json& pod, AppFacts& app) {
 
 double quantity_value(const std::string& text) {
   double number = 0;
-  const std::string_view suffix =
-      std::from_chars(text.data(), text.data() + text.size(), number).ptr;
+  const std::string_view suffix = std::from_chars(text.data(), text.data() + text.size(), number).ptr;
   if (suffix.empty()) return number;
-  if (suffix.ends_with('i'))
-    return number * std::pow(1024, std::string_view(" KMGTPE").find(suffix.front()));
-  return number *
-         std::pow(1000,
-                  static_cast<double>(std::string_view("num kMGTPE").find(suffix.front())) - 3);
+  if (suffix.ends_with('i')) return number * std::pow(1024, std::string_view(" KMGTPE").find(suffix.front()));
+  return number * std::pow(1000, static_cast<double>(std::string_view("num kMGTPE").find(suffix.front())) - 3);
 }
 
 Resources unrequested(const json& node, const PodList& pods) {
@@ -143,22 +126,18 @@ Resources unrequested(const json& node, const PodList& pods) {
 
 bool matches_terms(const json& node, const json& terms) {
   return terms.empty() || std::ranges::any_of(terms, [&](const json& term) {
-           return !term.empty() &&
-                  meets_all(object_labels(node), json_list(term, {"matchExpressions"})) &&
-                  meets_all({{"metadata.name", object_name(node)}},
-                            json_list(term, {"matchFields"}));
+           return !term.empty() && meets_all(object_labels(node), json_list(term, {"matchExpressions"})) &&
+                  meets_all({{"metadata.name", object_name(node)}}, json_list(term, {"matchFields"}));
          });
 }
 
-void read_placement(const PodList& pods, const PodList& neighbours, const json& nodes,
-                    AppFacts& app) {
+void read_placement(const PodList& pods, const PodList& neighbours, const json& nodes, AppFacts& app) {
   const json& pod = *std::ranges::max(pods, {}, [](const json* one) {
     return text_at(*one, {"metadata", "creationTimestamp"});
   });
   read_containers(pod, app);
   for (const json& node : nodes) {
-    if (!selects_node(pod, node) || !tolerates_node(pod, node))
-      app.excluded.insert(object_name(node));
+    if (!selects_node(pod, node) || !tolerates_node(pod, node)) app.excluded.insert(object_name(node));
   }
   if (const json* const stays = unreachable_toleration(pod, "NoExecute");
       stays != nullptr && !stays->contains("tolerationSeconds"))
@@ -170,15 +149,14 @@ void read_placement(const PodList& pods, const PodList& neighbours, const json& 
              meets_all(labels, json_list(rule, {"labelSelector", "matchExpressions"}));
     };
     if (!rule.contains("labelSelector")) return false;  // it selects no pod
-    const bool is_own = std::ranges::all_of(pods, is_selected) &&
-                        std::ranges::count_if(neighbours, is_selected) == std::ssize(pods);
+    const bool is_own =
+        std::ranges::all_of(pods, is_selected) && std::ranges::count_if(neighbours, is_selected) == std::ssize(pods);
     if (!is_own || rule.contains("namespaces") || rule.contains("namespaceSelector"))
       add_once(app.unknown, fmt::format("its {} selects other pods than its own", what));
     return is_own;
   };
   for (const json& rule : json_list(pod, {"spec", "topologySpreadConstraints"})) {
-    if (text_at(rule, {"whenUnsatisfiable"}) == "DoNotSchedule" &&
-        counts_own_pods(rule, "spread constraint"))
+    if (text_at(rule, {"whenUnsatisfiable"}) == "DoNotSchedule" && counts_own_pods(rule, "spread constraint"))
       app.spread.push_back(spread_limit(pod, rule, nodes));
   }
   for (const json& rule : json_list(pod, {"spec", "affinity", "podAntiAffinity", kRequired})) {

@@ -22,7 +22,6 @@ using PodList = std::vector<const nlohmann::json*>;
 
 // Sets the requests and the placement rules of an app from the newest of its pods. `neighbours` are all pods of its
 // namespace. Rules that depend on other apps are not modelled, and are added to `app.unknown`.
-void read_placement(const PodList& pods, const PodList& neighbours, const nlohmann::json& nodes,
-                    AppFacts& app);
+void read_placement(const PodList& pods, const PodList& neighbours, const nlohmann::json& nodes, AppFacts& app);
 
 }  // namespace zq::kubernetes

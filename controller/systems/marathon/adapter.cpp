@@ -32,16 +32,13 @@ constexpr auto kConfigInterval = 10s;
 constexpr auto kTimeout = 2s;
 constexpr auto kWriteTimeout = 5s;
 constexpr std::uint32_t kStreamSilenceMs = 60'000;
-constexpr const char* kEvents =
-    "/v2/events?event_type=instance_changed_event&event_type=event_stream_attached";
+constexpr const char* kEvents = "/v2/events?event_type=instance_changed_event&event_type=event_stream_attached";
 
 // App labels that `zonequake check` evaluates.
 constexpr const char* kFrameworkLabel = "DCOS_PACKAGE_FRAMEWORK_NAME";
 constexpr const char* kIoLabel = "ZONEQUAKE_IO_INTENSIVE";  // "true"
 
-bool is_proxied(const zonequake::Observation& seen) {
-  return seen.headers().contains("X-Marathon-Via");
-}
+bool is_proxied(const zonequake::Observation& seen) { return seen.headers().contains("X-Marathon-Via"); }
 
 // Parses the answer, unless a standby proxied it from the leader.
 template <class Parse>
@@ -85,14 +82,10 @@ class MarathonAdapter final : public SystemAdapter {
   bool ready() const override {
     return zookeeper_.timing() && rto_max() && info_ && watched_.size() == apps_.apps().size() &&
            // Wait until no watched app is being deployed, because a deployment can change its target instance count.
-           std::ranges::none_of(apps_.paths(), [this](const std::string& path) {
-             return deploying_.contains(path);
-           });
+           std::ranges::none_of(apps_.paths(), [this](const std::string& path) { return deploying_.contains(path); });
   }
 
-  std::optional<NodeId> leader() const override {
-    return leader_of_most(believed_leader_, places_.size());
-  }
+  std::optional<NodeId> leader() const override { return leader_of_most(believed_leader_, places_.size()); }
 
   std::vector<Member> members() const override {
     return members_of(places_, answering_, all_.value_or(std::vector<MarathonApp>()), hosts_);
@@ -118,8 +111,7 @@ class MarathonAdapter final : public SystemAdapter {
  private:
   void add_scheduler_probes(const SystemNode& place, const HttpEndpoint& endpoint) {
     using Self = MarathonAdapter;
-    const auto address = [&](zonequake::HttpProbe& request,
-                             const std::string& path) -> zonequake::HttpProbe& {
+    const auto address = [&](zonequake::HttpProbe& request, const std::string& path) -> zonequake::HttpProbe& {
       address_to(request, endpoint, path).add_want_headers("X-Marathon-Via");
       (*request.mutable_headers())["Accept"] = "application/json";  // /v2/tasks is text otherwise
       return request;
@@ -128,8 +120,7 @@ class MarathonAdapter final : public SystemAdapter {
       address(*add_probe(place, name, interval, kTimeout, take).mutable_http(), path);
     };
     const Url url = parse_url(endpoint.base);
-    zonequake::TcpProbe& server =
-        *add_probe(place, "port", kLeaderInterval, kTimeout, &Self::port).mutable_tcp();
+    zonequake::TcpProbe& server = *add_probe(place, "port", kLeaderInterval, kTimeout, &Self::port).mutable_tcp();
     server.set_host(url.host);
     server.set_port(url.port);
     get("leader", "/v2/leader", kLeaderInterval, &Self::leadership);
@@ -140,16 +131,14 @@ class MarathonAdapter final : public SystemAdapter {
 
     zonequake::StreamProbe& events =
         *add_probe(place, "events", kStateInterval, kTimeout, &Self::events).mutable_stream();
-    (*address(*events.mutable_request(), kEvents).mutable_headers())["Accept"] =
-        "text/event-stream";
+    (*address(*events.mutable_request(), kEvents).mutable_headers())["Accept"] = "text/event-stream";
     events.set_framing(zonequake::StreamProbe::SERVER_SENT);
     events.set_silence_ms(kStreamSilenceMs);
 
     for (std::size_t i = 0; i < apps_.apps().size(); ++i) {
       const std::string& name = apps_.apps()[i];
-      zonequake::Probe& probe =
-          add(new_probe(place, fmt::format("{}/app/{}", system_, name), kStateInterval, kTimeout),
-              [this, &place, &name](const Answer& answer) { return app(answer, place, name); });
+      zonequake::Probe& probe = add(new_probe(place, fmt::format("{}/app/{}", system_, name), kStateInterval, kTimeout),
+                                    [this, &place, &name](const Answer& answer) { return app(answer, place, name); });
       address(*probe.mutable_http(), "/v2/apps" + apps_.paths()[i] + "?embed=app.tasks");
     }
     if (apps_.apps().empty() || !options_.flag("accepts")) return;
@@ -195,8 +184,7 @@ class MarathonAdapter final : public SystemAdapter {
   std::vector<Sample> app(const Answer& answer, const SystemNode& place, const std::string& name) {
     const zonequake::Observation& seen = answer.observation;
     const auto app = read_own(answer, parse_marathon_app);
-    const bool absent =
-        seen.outcome() == Outcome::ANSWER && seen.status() == 404 && !is_proxied(seen);
+    const bool absent = seen.outcome() == Outcome::ANSWER && seen.status() == 404 && !is_proxied(seen);
     if (absent) watched_[name] = std::nullopt;
     if (app) watched_[name] = app;
     SeriesValues values;
@@ -237,14 +225,12 @@ class MarathonAdapter final : public SystemAdapter {
     SeriesValues values;
     for (const std::string& app : apps_.apps()) {
       for (const std::string& zone : app_zones_) {
-        values[instance_series(app, zone, "unreachable_inactive", "scheduler", place)] =
-            zero_if(event.has_value());
+        values[instance_series(app, zone, "unreachable_inactive", "scheduler", place)] = zero_if(event.has_value());
       }
     }
     if (!event) return series_.settle(answer, values);
     for (const auto& [id, where] : inactive) {
-      add_one(values, instance_series(where.first, where.second, "unreachable_inactive",
-                                      "scheduler", place));
+      add_one(values, instance_series(where.first, where.second, "unreachable_inactive", "scheduler", place));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
@@ -272,8 +258,7 @@ class MarathonAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> deployments(const Answer& answer, const SystemNode& /*place*/) {
-    if (auto paths = read_answer(answer, parse_marathon_deployments))
-      deploying_ = std::move(*paths);
+    if (auto paths = read_answer(answer, parse_marathon_deployments)) deploying_ = std::move(*paths);
     return {};
   }
 
@@ -296,10 +281,9 @@ class MarathonAdapter final : public SystemAdapter {
       reported.constraints = app.constraints;
       // Marathon accepts offers from outside the masters' region only for apps with a region or zone constraint
       // (ResourceMatcher.scala).
-      reported.home_region_only =
-          std::ranges::none_of(app.constraints, [](const PlacementConstraint& constraint) {
-            return constraint.field == "@region" || constraint.field == "@zone";
-          });
+      reported.home_region_only = std::ranges::none_of(app.constraints, [](const PlacementConstraint& constraint) {
+        return constraint.field == "@region" || constraint.field == "@zone";
+      });
       reported.local_volumes = app.local_volumes;
       reported.reschedules = app.unreachable.has_value();
       reported.port = app.port;
@@ -309,8 +293,7 @@ class MarathonAdapter final : public SystemAdapter {
       if (framework != app.labels.end()) reported.framework = framework->second;
       for (const MarathonTask& task : app.tasks) {
         if (task.state == "running") reported.running_on.push_back(task.agent);
-        reported.addresses.insert(reported.addresses.end(), task.addresses.begin(),
-                                  task.addresses.end());
+        reported.addresses.insert(reported.addresses.end(), task.addresses.begin(), task.addresses.end());
       }
     }
   }
@@ -336,12 +319,10 @@ class MarathonAdapter final : public SystemAdapter {
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system,
                                               const Options& options) {
   ZQ_TRY(const auto endpoints, endpoints_of(cluster, system, system.endpoint, parse_http_endpoint));
-  if (std::ranges::any_of(
-          endpoints, [](const HttpEndpoint& endpoint) { return !endpoint.unix_socket.empty(); })) {
-    return fail(
-        ErrorCode::kInput,
-        "{}: the endpoint of system '{}' is '{}', but Marathon has no Unix socket; use a URL",
-        system.position.to_string(), system.name, system.endpoint);
+  if (std::ranges::any_of(endpoints, [](const HttpEndpoint& endpoint) { return !endpoint.unix_socket.empty(); })) {
+    return fail(ErrorCode::kInput,
+                "{}: the endpoint of system '{}' is '{}', but Marathon has no Unix socket; use a URL",
+                system.position.to_string(), system.name, system.endpoint);
   }
   ZQ_TRY(const SystemSpec* const partner, find_partner(cluster, system, options, "mesos"));
   SystemSpec mesos;
@@ -356,25 +337,21 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   }
   ZQ_TRY(const Options of_mesos, Options::of(mesos));
   ZQ_TRY(ZooKeeperSettings zookeeper, ZooKeeperSettings::make(cluster, system, options));
-  return std::make_unique<MarathonAdapter>(cluster, system, options, endpoints, std::move(hosts),
-                                           std::move(zookeeper),
+  return std::make_unique<MarathonAdapter>(cluster, system, options, endpoints, std::move(hosts), std::move(zookeeper),
                                            of_mesos.seconds("registration_pause_ms"));
 }
 
 constexpr std::array kOptions = join(
     join(
         std::array{
-            Option{
-                "group", Option::Type::kText, "/",
-                "the Marathon group of the cluster file's apps: with \"/\", app \"web\" is \"/web\""},
-            Option{
-                "accepts", Option::Type::kBoolean, "true",
-                "measure scheduler.accepts with a no-op update, which Marathon still stores: PUT "
-                "/v2/apps/GROUP/APP for the first app, every 5 s"},
-            Option{
-                "mesos", Option::Type::kText, "",
-                "the [[system]] of kind mesos that Marathon runs apps on; needed only if the cluster has "
-                "several"},
+            Option{"group", Option::Type::kText, "/",
+                   "the Marathon group of the cluster file's apps: with \"/\", app \"web\" is \"/web\""},
+            Option{"accepts", Option::Type::kBoolean, "true",
+                   "measure scheduler.accepts with a no-op update, which Marathon still stores: PUT "
+                   "/v2/apps/GROUP/APP for the first app, every 5 s"},
+            Option{"mesos", Option::Type::kText, "",
+                   "the [[system]] of kind mesos that Marathon runs apps on; needed only if the cluster has "
+                   "several"},
             Option{"agent_ping_ms", Option::Type::kMilliseconds, "15000",
                    "the Mesos masters' --agent_ping_timeout, used for the bound reregister_max; it "
                    "cannot be read through Marathon"},
@@ -383,8 +360,7 @@ constexpr std::array kOptions = join(
                    "scheduler_election_max; its API does not report it"},
             Option{"kill_retry_ms", Option::Type::kMilliseconds, "30000",
                    "Marathon's --kill_retry_timeout; its API does not report it"},
-            Option{"start_ms", Option::Type::kMilliseconds, "60000",
-                   "how long a killed Marathon may take to start"},
+            Option{"start_ms", Option::Type::kMilliseconds, "60000", "how long a killed Marathon may take to start"},
         },
         kZoneNameOptions),
     kZooKeeperOptions);

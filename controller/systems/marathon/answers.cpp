@@ -10,8 +10,7 @@ namespace {
 
 using nlohmann::json;
 
-std::optional<double> milliseconds_at(const json& root,
-                                      std::initializer_list<std::string_view> path) {
+std::optional<double> milliseconds_at(const json& root, std::initializer_list<std::string_view> path) {
   const auto value = json_number(root, path);
   return value ? std::optional<double>(*value / 1000) : std::nullopt;
 }
@@ -20,13 +19,11 @@ std::optional<double> milliseconds_at(const json& root,
 // bridged tasks reuse the same addresses on every node.
 bool have_own_addresses(const json& app) {
   if (const json* const networks = json_array(app, {"networks"})) {
-    return std::ranges::any_of(*networks, [](const json& network) {
-      return json_string(network, {"mode"}) == "container";
-    });
+    return std::ranges::any_of(*networks,
+                               [](const json& network) { return json_string(network, {"mode"}) == "container"; });
   }
   const json* const own = json_at(app, {"ipAddress"});  // before 1.5
-  return (own != nullptr && own->is_object()) ||
-         json_string(app, {"container", "docker", "network"}) == "USER";
+  return (own != nullptr && own->is_object()) || json_string(app, {"container", "docker", "network"}) == "USER";
 }
 
 // Returns the first TCP port in the list, or 0.
@@ -41,10 +38,9 @@ std::uint16_t first_port(const json& list, std::string_view key) {
 
 std::uint16_t own_port(const json& app) {
   // The last two JSON paths are where Marathon before 1.5 lists an app's ports.
-  for (const std::uint16_t port :
-       {first_port(json_list(app, {"container", "portMappings"}), "containerPort"),
-        first_port(json_list(app, {"container", "docker", "portMappings"}), "containerPort"),
-        first_port(json_list(app, {"ipAddress", "discovery", "ports"}), "number")}) {
+  for (const std::uint16_t port : {first_port(json_list(app, {"container", "portMappings"}), "containerPort"),
+                                   first_port(json_list(app, {"container", "docker", "portMappings"}), "containerPort"),
+                                   first_port(json_list(app, {"ipAddress", "discovery", "ports"}), "number")}) {
     if (port != 0) return port;
   }
   return 0;
@@ -76,8 +72,8 @@ std::vector<PlacementConstraint> parse_constraints(const json& app) {
       continue;
     }
     const bool has_value = parts.size() > 2 && parts[2].is_string();
-    result.push_back({parts[0].get<std::string>(), parts[1].get<std::string>(),
-                      has_value ? parts[2].get<std::string>() : ""});
+    result.push_back(
+        {parts[0].get<std::string>(), parts[1].get<std::string>(), has_value ? parts[2].get<std::string>() : ""});
   }
   return result;
 }
@@ -114,14 +110,13 @@ std::optional<MarathonApp> parse_app(const json& entry) {
   app.path = path->starts_with('/') ? *path : "/" + *path;
   app.instances = static_cast<unsigned>(*instances);
   app.each = {json_number(entry, {"cpus"}).value_or(0), json_number(entry, {"mem"}).value_or(0),
-              json_number(entry, {"disk"}).value_or(0), json_number(entry, {"gpus"}).value_or(0),
-              ports_of(entry)};
+              json_number(entry, {"disk"}).value_or(0), json_number(entry, {"gpus"}).value_or(0), ports_of(entry)};
   // Marathon before 1.4 has no unreachableStrategy and replaces tasks immediately.
   const json* const strategy = json_at(entry, {"unreachableStrategy"});
   if (strategy == nullptr || !strategy->is_string()) {
-    app.unreachable = MarathonApp::Unreachable{
-        json_number(entry, {"unreachableStrategy", "inactiveAfterSeconds"}).value_or(0),
-        json_number(entry, {"unreachableStrategy", "expungeAfterSeconds"}).value_or(0)};
+    app.unreachable =
+        MarathonApp::Unreachable{json_number(entry, {"unreachableStrategy", "inactiveAfterSeconds"}).value_or(0),
+                                 json_number(entry, {"unreachableStrategy", "expungeAfterSeconds"}).value_or(0)};
   }
   app.kill_grace = json_number(entry, {"taskKillGracePeriodSeconds"});
   app.constraints = parse_constraints(entry);
@@ -138,8 +133,7 @@ std::optional<std::string> parse_marathon_leader(const std::string& body) {
 }
 
 bool says_there_is_no_leader(const std::string& body) {
-  return json_string(parse_json(body), {"message"}) ==
-         "There is no leader";  // LeaderResource.scala
+  return json_string(parse_json(body), {"message"}) == "There is no leader";  // LeaderResource.scala
 }
 
 std::optional<MarathonInfo> parse_marathon_info(const std::string& body) {

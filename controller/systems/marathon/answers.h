@@ -29,7 +29,7 @@ std::optional<MarathonInfo> parse_marathon_info(const std::string& body);
 
 struct MarathonTask {
   std::string id, host, agent;
-  std::string state;  // "running", "unreachable", ...; UnreachableInactive is "unreachable"
+  std::string state;                 // "running", "unreachable", ...; UnreachableInactive is "unreachable"
   std::vector<IpAddress> addresses;  // only if the task has its own addresses
   std::string region, zone;          // from its node's fault domain, or empty
 };

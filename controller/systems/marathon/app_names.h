@@ -25,8 +25,7 @@ class AppNames {
   // Returns the app that a Mesos task belongs to. A Marathon task of "/group/web" has the name "web.group" and the id
   // "group_web.instance-UUID..." ("group_web.UUID" before 1.4). A task of another framework belongs to the app whose
   // name equals the task's name or id.
-  [[nodiscard]] std::optional<std::string> app_of_task(std::string_view id,
-                                                       std::string_view name) const;
+  [[nodiscard]] std::optional<std::string> app_of_task(std::string_view id, std::string_view name) const;
 
  private:
   void add(const std::string& app, std::string group);

@@ -41,9 +41,8 @@ void add_reschedule(Bounds& bounds, const Apps& apps, double reconciliation) {
   bounds["reschedule_max"] =
       waiting + sum_of("allowance for getting a Mesos offer and starting the task {}", kPlacement);
   bounds["reschedule_new_leader_max"] =
-      sum_of(
-          "Marathon's next task reconciliation {} (a new Mesos master sends no updates for unreachable agents)",
-          reconciliation) +
+      sum_of("Marathon's next task reconciliation {} (a new Mesos master sends no updates for unreachable agents)",
+             reconciliation) +
       bounds["reschedule_max"];
 }
 
@@ -55,30 +54,25 @@ Bounds marathon_bounds(const MarathonSettings& settings, const Options& options)
   Bounds bounds{
       {"reconciliation_interval", {reconciliation, "/v2/info: reconciliation_interval"}},
       {"scale_apps_interval", {scale, "/v2/info: scale_apps_interval"}},
-      {"reconcile_max",
-       sum_of("--reconciliation_interval {} + {} polling delay", reconciliation, kProbeDelay)},
-      {"start_max",
-       sum_of("allowance for the start of a killed JVM {}", options.seconds("start_ms"))},
+      {"reconcile_max", sum_of("--reconciliation_interval {} + {} polling delay", reconciliation, kProbeDelay)},
+      {"start_max", sum_of("allowance for the start of a killed JVM {}", options.seconds("start_ms"))},
   };
   if (settings.zookeeper) {
-    const double session =
-        settings.zookeeper->session(settings.info.zk_session.value_or(kZkSession));
-    bounds["scheduler_exit_max"] = settings.zookeeper->notice(session) +
-                                   sum_of("process exit {} + {} polling delay", kExit, kProbeDelay);
-    bounds["scheduler_election_max"] = settings.zookeeper->succession(session) +
-                                       sum_of("--on_elected_prepare_timeout {} + {} polling delay",
-                                              options.seconds("elected_prepare_ms"), kProbeDelay);
+    const double session = settings.zookeeper->session(settings.info.zk_session.value_or(kZkSession));
+    bounds["scheduler_exit_max"] =
+        settings.zookeeper->notice(session) + sum_of("process exit {} + {} polling delay", kExit, kProbeDelay);
+    bounds["scheduler_election_max"] =
+        settings.zookeeper->succession(session) + sum_of("--on_elected_prepare_timeout {} + {} polling delay",
+                                                         options.seconds("elected_prepare_ms"), kProbeDelay);
   }
   if (settings.apps.empty()) return bounds;
   const Apps apps = summarize(settings.apps);
   bounds["kill_grace"] = {apps.kill_grace, "longest kill grace period of the cluster file's apps"};
   if (apps.inactive > 0) {
-    bounds["inactive_after"] = {apps.inactive,
-                                "longest inactiveAfterSeconds of the cluster file's apps"};
+    bounds["inactive_after"] = {apps.inactive, "longest inactiveAfterSeconds of the cluster file's apps"};
   }
   if (apps.expunge > 0) {
-    bounds["expunge_after"] = {apps.expunge,
-                               "longest expungeAfterSeconds of the cluster file's apps"};
+    bounds["expunge_after"] = {apps.expunge, "longest expungeAfterSeconds of the cluster file's apps"};
   }
   if (apps.replaced) add_reschedule(bounds, apps, reconciliation);
   if (!settings.rto_max) return bounds;
@@ -89,8 +83,7 @@ Bounds marathon_bounds(const MarathonSettings& settings, const Options& options)
           settings.registration_pause, *settings.rto_max, options.seconds("agent_ping_ms")) +
       (apps.expunge > 0
            ? sum_of("Marathon finds surplus instances within --scale_apps_interval {}", scale)
-           : sum_of("one retry to kill a task that Marathon no longer knows {}",
-                    options.seconds("kill_retry_ms"))) +
+           : sum_of("one retry to kill a task that Marathon no longer knows {}", options.seconds("kill_retry_ms"))) +
       sum_of("grace period {} + {} polling delay", apps.kill_grace, kProbeDelay);
   return bounds;
 }

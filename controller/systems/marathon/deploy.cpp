@@ -20,8 +20,7 @@ constexpr int kMemoryMib = 32;
 
 class MarathonScheduler final : public Scheduler {
  public:
-  MarathonScheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places,
-                    SendToScheduler send)
+  MarathonScheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places, SendToScheduler send)
       : names_(AppNames::of_scheduler(cluster, system)), places_(places), send_(std::move(send)) {
     std::set<std::string> zones;
     for (const Node& node : cluster.nodes)
@@ -33,9 +32,9 @@ class MarathonScheduler final : public Scheduler {
     ZQ_TRY(const auto before, find(app));
     std::string note;
     ZQ_TRY(const json constraints, constraints_of(options, note));
-    const std::string command = fmt::format(
-        R"(ZQ_INSTANCE="$MESOS_TASK_ID" exec {} canary --app {} --port-first {} --port-last {})",
-        options.load_program, app.name, app.port_first, app.port_last);
+    const std::string command =
+        fmt::format(R"(ZQ_INSTANCE="$MESOS_TASK_ID" exec {} canary --app {} --port-first {} --port-last {})",
+                    options.load_program, app.name, app.port_first, app.port_last);
     // Omit `networks`: in every version, an app without a container then uses the host network.
     const json body = {{"id", path_of(app)},
                        {"cmd", command},
@@ -48,8 +47,7 @@ class MarathonScheduler final : public Scheduler {
                        {"constraints", constraints}};
     ZQ_TRY(const SchedulerAnswer answer,
            send_to_any(send_, places_, scheduler_request("PUT", url_of(app), body.dump())));
-    if (answer.status != 200 && answer.status != 201)
-      return unexpected_answer("PUT " + url_of(app), answer);
+    if (answer.status != 200 && answer.status != 201) return unexpected_answer("PUT " + url_of(app), answer);
     return note;
   }
 
@@ -59,8 +57,7 @@ class MarathonScheduler final : public Scheduler {
     // force=true removes the app even during a deployment.
     ZQ_TRY(const SchedulerAnswer answer,
            send_to_any(send_, places_, scheduler_request("DELETE", url_of(app) + "?force=true")));
-    if (answer.status != 200 && answer.status != 404)
-      return unexpected_answer("DELETE " + url_of(app), answer);
+    if (answer.status != 200 && answer.status != 404) return unexpected_answer("DELETE " + url_of(app), answer);
     return true;
   }
 
@@ -82,15 +79,12 @@ class MarathonScheduler final : public Scheduler {
 
   // Returns Marathon's definition of the app, or nullopt if there is none. Fails with kExists if it is not a canary.
   Result<std::optional<json>> find(const AppSpec& app) const {
-    ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, places_, scheduler_request("GET", url_of(app))));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, places_, scheduler_request("GET", url_of(app))));
     if (answer.status == 404) return std::optional<json>();
     const json root = parse_json(answer.body);
     const json* const found = json_at(root, {"app"});
-    if (answer.status != 200 || found == nullptr)
-      return unexpected_answer("GET " + url_of(app), answer);
-    if (json_string(*found, {"labels", kCanaryLabel}) != kCanaryLabelValue)
-      return not_ours(app, path_of(app));
+    if (answer.status != 200 || found == nullptr) return unexpected_answer("GET " + url_of(app), answer);
+    if (json_string(*found, {"labels", kCanaryLabel}) != kCanaryLabelValue) return not_ours(app, path_of(app));
     return std::optional<json>(*found);
   }
 
@@ -123,13 +117,11 @@ class MarathonScheduler final : public Scheduler {
 
   // Returns whether GROUP_BY needs a zone count, which it does since Marathon 1.11.
   Result<bool> groups_need_number() const {
-    ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, places_, scheduler_request("GET", "/v2/info")));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, places_, scheduler_request("GET", "/v2/info")));
     const auto version = json_string(parse_json(answer.body), {"version"});
     unsigned major = 0;
     unsigned minor = 0;
-    if (answer.status != 200 || !version ||
-        std::sscanf(version->c_str(), "%u.%u", &major, &minor) != 2)
+    if (answer.status != 200 || !version || std::sscanf(version->c_str(), "%u.%u", &major, &minor) != 2)
       return unexpected_answer("GET /v2/info", answer);
     return major > 1 || (major == 1 && minor >= 11);
   }
@@ -142,8 +134,8 @@ class MarathonScheduler final : public Scheduler {
 
 }  // namespace
 
-std::unique_ptr<Scheduler> make_scheduler(const Cluster& cluster, const SystemSpec& system,
-                                          std::size_t places, SendToScheduler send) {
+std::unique_ptr<Scheduler> make_scheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+                                          SendToScheduler send) {
   return std::make_unique<MarathonScheduler>(cluster, system, places, std::move(send));
 }
 

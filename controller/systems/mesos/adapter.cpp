@@ -45,8 +45,7 @@ constexpr std::size_t kLargeCluster = 500;          // with more agents, poll th
 constexpr std::string_view kGetFrameworks = R"({"type":"GET_FRAMEWORKS"})";
 constexpr std::string_view kSubscribe = R"({"type":"SUBSCRIBE"})";
 // A no-op write: it changes no weight and rescinds no offer, but the registrar still stores the registry.
-constexpr std::string_view kNoWeights =
-    R"({"type":"UPDATE_WEIGHTS","update_weights":{"weight_infos":[]}})";
+constexpr std::string_view kNoWeights = R"({"type":"UPDATE_WEIGHTS","update_weights":{"weight_infos":[]}})";
 
 class MesosAdapter final : public SystemAdapter {
  public:
@@ -123,15 +122,13 @@ class MesosAdapter final : public SystemAdapter {
       return request;
     };
     get("health", "/health", kHealthInterval, &Self::health);
-    post("leader", kGetMaster, kLeaderInterval, kTimeout, &Self::leadership)
-        .add_want_headers("Location");
+    post("leader", kGetMaster, kLeaderInterval, kTimeout, &Self::leadership).add_want_headers("Location");
     get_list("agents", "/slaves", kStateInterval, &Self::agents);
     get_list("registry", "/registrar(1)/registry", kStateInterval, &Self::registry);
     get("metrics", "/metrics/snapshot?timeout=2secs", kMetricsInterval, &Self::metrics);
     get("version", "/version", kFactsInterval, &Self::versions);
-    set_http_request(
-        add_probe(place, "master-flags", kMasterFlagsInterval, kFlagsTimeout, &Self::master_flags),
-        endpoint, "/flags");
+    set_http_request(add_probe(place, "master-flags", kMasterFlagsInterval, kFlagsTimeout, &Self::master_flags),
+                     endpoint, "/flags");
     post("frameworks", kGetFrameworks, kFactsInterval, kTimeout, &Self::frameworks);
     post("accepts", kNoWeights, kWriteInterval, kWriteTimeout, &Self::accepts);
     get_list("tasks", "/state", 2 * kStateInterval, &Self::tasks);
@@ -144,21 +141,17 @@ class MesosAdapter final : public SystemAdapter {
 
   void add_agent_probes(const SystemNode& place, const HttpEndpoint& endpoint) {
     const auto post = [&](const char* name, std::string_view body, Nanos interval, auto take) {
-      post_json(
-          set_http_request(add_probe(place, name, interval, kTimeout, take), endpoint, "/api/v1"),
-          body);
+      post_json(set_http_request(add_probe(place, name, interval, kTimeout, take), endpoint, "/api/v1"), body);
     };
     post("state", kGetTasks, kStateInterval, &MesosAdapter::state);
     post("agent-id", kGetAgent, kFactsInterval, &MesosAdapter::agent_id);
-    set_http_request(add_probe(place, "agent-flags", kAgentFlagsInterval, kFlagsTimeout,
-                               &MesosAdapter::agent_flags),
+    set_http_request(add_probe(place, "agent-flags", kAgentFlagsInterval, kFlagsTimeout, &MesosAdapter::agent_flags),
                      endpoint, "/flags");
   }
 
   // Returns whether the bounds can be derived. The flags of a majority of the masters and of one agent are enough.
   bool knows_settings() const {
-    return zookeeper_.timing() && rto_max() &&
-           2 * settings_.masters.size() > count_of(places_, "master") &&
+    return zookeeper_.timing() && rto_max() && 2 * settings_.masters.size() > count_of(places_, "master") &&
            (agents_in_.empty() || !settings_.agents.empty());
   }
 
@@ -290,9 +283,7 @@ class MesosAdapter final : public SystemAdapter {
 
   std::vector<Sample> count_tasks(const Answer& answer, const SystemNode& place,
                                   bool (MesosTasks::*take)(const std::string& body)) {
-    const auto app_of = [this](const std::string& id, const std::string& name) {
-      return apps_.app_of_task(id, name);
-    };
+    const auto app_of = [this](const std::string& id, const std::string& name) { return apps_.app_of_task(id, name); };
     MesosTasks& known = tasks_.try_emplace(place.id, app_of).first->second;
     if (is_ok(answer.observation)) {
       (known.*take)(answer.observation.body());
@@ -337,8 +328,7 @@ class MesosAdapter final : public SystemAdapter {
     const auto state = read_answer(answer, parse_mesos_agent_tasks);
     SeriesValues values;
     for (const std::string& app : apps_.apps()) {
-      values[instance_series(app, place.zone, "running", "node", place)] =
-          zero_if(state.has_value());
+      values[instance_series(app, place.zone, "running", "node", place)] = zero_if(state.has_value());
     }
     // If the Mesos agent is down or hangs, its tasks are unknown: they can outlive it.
     if (!state) return series_.settle(answer, values);
@@ -356,8 +346,7 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> frameworks(const Answer& answer, const SystemNode& /*place*/) {
-    if (auto reported = read_answer(answer, parse_mesos_frameworks))
-      frameworks_ = std::move(*reported);
+    if (auto reported = read_answer(answer, parse_mesos_frameworks)) frameworks_ = std::move(*reported);
     return {};
   }
 
@@ -388,8 +377,7 @@ class MesosAdapter final : public SystemAdapter {
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system,
                                               const Options& options) {
   ZQ_TRY(const auto masters, endpoints_of(cluster, system, system.endpoint, parse_http_endpoint));
-  ZQ_TRY(const auto agents,
-         endpoints_of(cluster, system, options.text("agent_endpoint"), parse_http_endpoint));
+  ZQ_TRY(const auto agents, endpoints_of(cluster, system, options.text("agent_endpoint"), parse_http_endpoint));
   if (count_of(system_nodes(cluster, system), "master") == 0) {
     return fail(ErrorCode::kInput,
                 "{}: no node of the Mesos cluster '{}' has the role master; give it to the nodes "
@@ -397,8 +385,7 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
                 system.position.to_string(), system.name);
   }
   ZQ_TRY(ZooKeeperSettings zookeeper, ZooKeeperSettings::make(cluster, system, options));
-  return std::make_unique<MesosAdapter>(cluster, system, options, masters, agents,
-                                        std::move(zookeeper));
+  return std::make_unique<MesosAdapter>(cluster, system, options, masters, agents, std::move(zookeeper));
 }
 
 }  // namespace zq::mesos

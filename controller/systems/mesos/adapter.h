@@ -5,7 +5,6 @@
 
 namespace zq::mesos {
 
-Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system,
-                                              const Options& options);
+Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system, const Options& options);
 
 }  // namespace zq::mesos

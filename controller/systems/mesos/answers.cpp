@@ -28,8 +28,7 @@ double count_of_ranges(std::string_view text) {
     if (dash == std::string_view::npos) return count;
     const auto end = text.find_first_of(",]", dash);
     const auto from = parse_decimal(text.substr(0, dash));
-    const auto until =
-        parse_decimal(text.substr(dash + 1, end == std::string_view::npos ? end : end - dash - 1));
+    const auto until = parse_decimal(text.substr(dash + 1, end == std::string_view::npos ? end : end - dash - 1));
     if (from && until && *until >= *from) count += *until - *from + 1;
     if (end == std::string_view::npos) return count;
     text.remove_prefix(end);
@@ -55,8 +54,8 @@ std::optional<Resources> parse_unused(const json& agent) {
   if (!rest) rest = parse_resources(agent, "resources");
   const auto used = parse_resources(agent, "used_resources");
   if (!rest || !used) return std::nullopt;
-  for (const auto part : {&Resources::cpus, &Resources::memory_mib, &Resources::disk_mib,
-                          &Resources::gpus, &Resources::ports}) {
+  for (const auto part :
+       {&Resources::cpus, &Resources::memory_mib, &Resources::disk_mib, &Resources::gpus, &Resources::ports}) {
     (*rest).*part = std::max(0.0, (*rest).*part - (*used).*part);
   }
   return rest;
@@ -74,8 +73,7 @@ std::map<std::string, std::string> parse_attributes(const json& agent) {
 }
 
 bool has_ended(const MesosTask& task) {
-  constexpr std::array kEnded{"finished", "failed",  "killed", "error",
-                              "lost",     "dropped", "gone",   "gone_by_operator"};
+  constexpr std::array kEnded{"finished", "failed", "killed", "error", "lost", "dropped", "gone", "gone_by_operator"};
   return std::ranges::find(kEnded, task.state) != kEnded.end();
 }
 
@@ -212,8 +210,7 @@ std::optional<MesosRegistry> parse_mesos_registry(const std::string& body) {
     if (!id) return std::nullopt;
     registry.admitted[*id] = json_string(slave, {"info", "hostname"}).value_or("");
   }
-  for (const auto& [key, ids] :
-       {std::pair("unreachable", &registry.unreachable), std::pair("gone", &registry.gone)}) {
+  for (const auto& [key, ids] : {std::pair("unreachable", &registry.unreachable), std::pair("gone", &registry.gone)}) {
     for (const json& slave : json_list(root, {key, "slaves"})) {
       const auto id = json_string(slave, {"id", "value"});
       if (!id) return std::nullopt;

@@ -17,8 +17,7 @@ constexpr double kZkSession = 10;           // --zk_session_timeout, of masters 
 constexpr double kRegistrationBackoff = 1;  // agent: --registration_backoff_factor
 
 // Returns the largest value of a flag over all nodes. A node that does not report it counts as `otherwise`.
-double largest(const std::map<NodeId, MesosFlags>& nodes, double otherwise,
-               std::initializer_list<const char*> names,
+double largest(const std::map<NodeId, MesosFlags>& nodes, double otherwise, std::initializer_list<const char*> names,
                std::optional<double> (*parse)(std::string_view) = parse_mesos_duration) {
   double result = nodes.empty() ? otherwise : 0;
   for (const auto& [node, flags] : nodes) {
@@ -28,23 +27,19 @@ double largest(const std::map<NodeId, MesosFlags>& nodes, double otherwise,
 }
 
 void add_members(Bounds& bounds, const MesosSettings& settings, double elect, double rto_max) {
-  const double ping =
-      largest(settings.masters, kAgentPing, {"agent_ping_timeout", "slave_ping_timeout"});
+  const double ping = largest(settings.masters, kAgentPing, {"agent_ping_timeout", "slave_ping_timeout"});
   const double pings =
-      largest(settings.masters, kAgentPings, {"max_agent_ping_timeouts", "max_slave_ping_timeouts"},
-              parse_decimal);
-  const double reregister = largest(settings.masters, kAgentReregister,
-                                    {"agent_reregister_timeout", "slave_reregister_timeout"});
+      largest(settings.masters, kAgentPings, {"max_agent_ping_timeouts", "max_slave_ping_timeouts"}, parse_decimal);
+  const double reregister =
+      largest(settings.masters, kAgentReregister, {"agent_reregister_timeout", "slave_reregister_timeout"});
   const double store = largest(settings.masters, kRegistryStore, {"registry_store_timeout"});
   // The seconds between two agent removals; 0 means that removals are not rate-limited.
   const double spacing =
-      largest(settings.masters, 0, {"agent_removal_rate_limit", "slave_removal_rate_limit"},
-              parse_mesos_spacing);
+      largest(settings.masters, 0, {"agent_removal_rate_limit", "slave_removal_rate_limit"}, parse_mesos_spacing);
   const double deadline = pings * ping;
   bounds["agent_ping_timeout"] = {ping, "--agent_ping_timeout"};
   bounds["ping_deadline"] = {
-      deadline, fmt::format("--max_agent_ping_timeouts {} x --agent_ping_timeout {}", pings,
-                            seconds_text(ping))};
+      deadline, fmt::format("--max_agent_ping_timeouts {} x --agent_ping_timeout {}", pings, seconds_text(ping))};
   bounds["agent_reregister_timeout"] = {reregister, "--agent_reregister_timeout"};
   if (spacing > 0) {
     bounds["agent_removal_spacing"] = {spacing, "from --agent_removal_rate_limit"};
@@ -53,28 +48,25 @@ void add_members(Bounds& bounds, const MesosSettings& settings, double elect, do
 
   bounds["unreachable_min"] = {
       std::max(0.0, deadline - kRoundTrip),
-      fmt::format("{} pings unanswered for {} each - allowance for a ping reply still in flight {}",
-                  pings, seconds_text(ping), seconds_text(kRoundTrip))};
+      fmt::format("{} pings unanswered for {} each - allowance for a ping reply still in flight {}", pings,
+                  seconds_text(ping), seconds_text(kRoundTrip))};
   // The master may have just removed another agent, so the rate limit can delay the first removal too.
   Adapter::Bound written = sum_of("registry write {} + {} polling delay", store, kProbeDelay);
   if (spacing > 0) {
-    const Adapter::Bound removals{
-        spacing * settings.largest_zone,
-        fmt::format("{} agents of the largest zone x {} between agent removals",
-                    settings.largest_zone, seconds_text(spacing))};
+    const Adapter::Bound removals{spacing * settings.largest_zone,
+                                  fmt::format("{} agents of the largest zone x {} between agent removals",
+                                              settings.largest_zone, seconds_text(spacing))};
     written = removals + written;
   }
-  const Adapter::Bound unanswered{
-      deadline, fmt::format("{} pings unanswered for {} each", pings, seconds_text(ping))};
+  const Adapter::Bound unanswered{deadline, fmt::format("{} pings unanswered for {} each", pings, seconds_text(ping))};
   bounds["unreachable_max"] = sum_of("a ping in flight {}", ping) + unanswered + written;
   bounds["unreachable_new_leader_max"] =
       sum_of("election {} + --agent_reregister_timeout {}", elect, reregister) + written;
   bounds["safe_cut_max"] = {
       longest_safe_partition(deadline, rto_max),
-      fmt::format(
-          "time of TCP's last retransmission of a ping within the ping deadline {}, with pauses "
-          "doubling from {} up to {}",
-          seconds_text(deadline), seconds_text(kTcpRtoMin), seconds_text(rto_max))};
+      fmt::format("time of TCP's last retransmission of a ping within the ping deadline {}, with pauses "
+                  "doubling from {} up to {}",
+                  seconds_text(deadline), seconds_text(kTcpRtoMin), seconds_text(rto_max))};
   bounds["reregister_max"] = sum_of(
       "the agent's maximum registration backoff {} + maximum TCP retransmission timeout {} + one "
       "ping {} + {} polling delay",
@@ -84,23 +76,18 @@ void add_members(Bounds& bounds, const MesosSettings& settings, double elect, do
 }  // namespace
 
 Bounds mesos_bounds(const MesosSettings& settings, const ZooKeeperTiming& zk, double rto_max) {
-  const double session =
-      zk.session(std::max(largest(settings.masters, kZkSession, {"zk_session_timeout"}),
-                          largest(settings.agents, kZkSession, {"zk_session_timeout"})));
+  const double session = zk.session(std::max(largest(settings.masters, kZkSession, {"zk_session_timeout"}),
+                                             largest(settings.agents, kZkSession, {"zk_session_timeout"})));
   const double fetch = largest(settings.masters, kRegistryFetch, {"registry_fetch_timeout"});
   const Adapter::Bound exit =
-      zk.notice(session) +
-      sum_of("time until the master itself expires its ZooKeeper session {}", session);
+      zk.notice(session) + sum_of("time until the master itself expires its ZooKeeper session {}", session);
   const Adapter::Bound elect =
-      zk.succession(session) +
-      sum_of("two round trips to recover the Mesos registry {}", 2 * kRoundTrip);
+      zk.succession(session) + sum_of("two round trips to recover the Mesos registry {}", 2 * kRoundTrip);
   const Adapter::Bound seen = sum_of("{} polling delay", kProbeDelay);
-  const Adapter::Bound start =
-      sum_of("allowance for the start of a killed process {}", settings.start);
+  const Adapter::Bound start = sum_of("allowance for the start of a killed process {}", settings.start);
   Bounds bounds{
       {"registry_fetch_timeout", {fetch, "--registry_fetch_timeout"}},
-      {"zk_session_timeout",
-       {session, "--zk_session_timeout, which ZooKeeper clamps to 2 to 20 x tickTime"}},
+      {"zk_session_timeout", {session, "--zk_session_timeout, which ZooKeeper clamps to 2 to 20 x tickTime"}},
       {"registration_backoff",
        {largest(settings.agents, kRegistrationBackoff, {"registration_backoff_factor"}),
         "--registration_backoff_factor of the agents"}},
@@ -108,16 +95,14 @@ Bounds mesos_bounds(const MesosSettings& settings, const ZooKeeperTiming& zk, do
       {"leader_exit_max", exit + seen},
       {"election_max", elect + seen},
       {"registry_serves_max",
-       sum_of(
-           "election {} + --registry_fetch_timeout {}, after which the leader exits + {} polling "
-           "delay",
-           elect.seconds, fetch, kProbeDelay)},
+       sum_of("election {} + --registry_fetch_timeout {}, after which the leader exits + {} polling "
+              "delay",
+              elect.seconds, fetch, kProbeDelay)},
       {"overlap_max",
        {exit.seconds - 2 * session / 3 + kProbeDelay,
-        fmt::format(
-            "time until the old leader exits {} - the earliest expiry of its ZooKeeper session 2/3 x {} + {} "
-            "polling delay",
-            seconds_text(exit.seconds), seconds_text(session), seconds_text(kProbeDelay))}},
+        fmt::format("time until the old leader exits {} - the earliest expiry of its ZooKeeper session 2/3 x {} + {} "
+                    "polling delay",
+                    seconds_text(exit.seconds), seconds_text(session), seconds_text(kProbeDelay))}},
       {"start_max", start},
       {"start_alone_max", start},
   };

@@ -24,7 +24,6 @@ struct MesosSettings {
 //   registry_serves_max: the longest time until the majority's leader has recovered the registry or has exited
 //   safe_cut_max: the longest partition that Mesos must not react to
 // `rto_max` is the maximum TCP retransmission timeout in seconds.
-[[nodiscard]] Bounds mesos_bounds(const MesosSettings& settings, const ZooKeeperTiming& zookeeper,
-                                  double rto_max);
+[[nodiscard]] Bounds mesos_bounds(const MesosSettings& settings, const ZooKeeperTiming& zookeeper, double rto_max);
 
 }  // namespace zq::mesos

@@ -6,25 +6,24 @@
 namespace zq::mesos {
 namespace {
 
-constexpr std::array kOptions = join(
-    join(
-        std::array{
-            Option{"agent_endpoint", Option::Type::kText, "http://{ip}:5051", "the agents' URL"},
-            Option{
-                "accepts", Option::Type::kBoolean, "true",
-                "measure master.accepts with a no-op write to the registry: POST /api/v1 "
-                "UPDATE_WEIGHTS with no weights, every 3 s. Like any write, it makes a leader that "
-                "has lost the log's quorum exit after --registry_store_timeout"},
-            Option{"poll", Option::Type::kBoolean, "false",
-                   "poll all tasks every 2 s instead of using the event stream (SUBSCRIBE)"},
-            Option{"registration_pause_ms", Option::Type::kMilliseconds, "60000",
-                   "the longest pause between an agent's attempts to register, a constant of "
-                   "mesos-agent (REGISTER_RETRY_INTERVAL_MAX)"},
-            Option{"start_ms", Option::Type::kMilliseconds, "15000",
-                   "how long a killed master or agent may take to start"},
-        },
-        kZoneLabelOptions),
-    kZooKeeperOptions);
+constexpr std::array kOptions =
+    join(join(
+             std::array{
+                 Option{"agent_endpoint", Option::Type::kText, "http://{ip}:5051", "the agents' URL"},
+                 Option{"accepts", Option::Type::kBoolean, "true",
+                        "measure master.accepts with a no-op write to the registry: POST /api/v1 "
+                        "UPDATE_WEIGHTS with no weights, every 3 s. Like any write, it makes a leader that "
+                        "has lost the log's quorum exit after --registry_store_timeout"},
+                 Option{"poll", Option::Type::kBoolean, "false",
+                        "poll all tasks every 2 s instead of using the event stream (SUBSCRIBE)"},
+                 Option{"registration_pause_ms", Option::Type::kMilliseconds, "60000",
+                        "the longest pause between an agent's attempts to register, a constant of "
+                        "mesos-agent (REGISTER_RETRY_INTERVAL_MAX)"},
+                 Option{"start_ms", Option::Type::kMilliseconds, "15000",
+                        "how long a killed master or agent may take to start"},
+             },
+             kZoneLabelOptions),
+         kZooKeeperOptions);
 
 constexpr std::array kPorts{PeerPort{"master", 5050}, PeerPort{"agent", 5051}};
 constexpr std::array<std::string_view, 3> kMemberProbes{"agents", "master-flags", "agent-flags"};

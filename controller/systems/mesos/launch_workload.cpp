@@ -20,9 +20,8 @@ constexpr int kMostAgents = 8;  // Mesos agents used per zone; each is polled on
 
 class MesosLaunches final : public LaunchWorkload {
  public:
-  MesosLaunches(const SystemSpec& system, std::vector<SystemNode> nodes,
-                std::vector<HttpEndpoint> masters, std::vector<HttpEndpoint> agents,
-                std::vector<SystemNode> from, Nanos every)
+  MesosLaunches(const SystemSpec& system, std::vector<SystemNode> nodes, std::vector<HttpEndpoint> masters,
+                std::vector<HttpEndpoint> agents, std::vector<SystemNode> from, Nanos every)
       : system_(system.name),
         nodes_(std::move(nodes)),
         masters_(std::move(masters)),
@@ -45,12 +44,11 @@ class MesosLaunches final : public LaunchWorkload {
 std::vector<NodeProbe> MesosLaunches::probes() const {
   std::vector<NodeProbe> probes;
   for (const SystemNode& place : from_) {
-    NodeProbe& probe =
-        probes.emplace_back(new_probe(place, system_ + "/launch", every_, kLaunchTimeout));
+    NodeProbe& probe = probes.emplace_back(new_probe(place, system_ + "/launch", every_, kLaunchTimeout));
     zonequake::WorkloadProbe& launch = *probe.probe.mutable_workload();
-    const std::vector<std::string> arguments{
-        "launch", fmt::format("--name={}", kName), fmt::format("--task-seconds={}", kTaskSeconds),
-        fmt::format("--interval-ms={}", probe.probe.interval_ms())};
+    const std::vector<std::string> arguments{"launch", fmt::format("--name={}", kName),
+                                             fmt::format("--task-seconds={}", kTaskSeconds),
+                                             fmt::format("--interval-ms={}", probe.probe.interval_ms())};
     *launch.mutable_arguments() = {arguments.begin(), arguments.end()};
     const auto hosts_of = [](const SystemNode& node) {
       std::string hosts = node.name;
@@ -97,29 +95,26 @@ std::vector<Sample> MesosLaunches::interpret(const Answer& answer) {
 
 }  // namespace
 
-Result<std::unique_ptr<LaunchWorkload>> make_launches(const Cluster& cluster,
-                                                      const SystemSpec& system, const NodeSet& from,
-                                                      Nanos every) {
+Result<std::unique_ptr<LaunchWorkload>> make_launches(const Cluster& cluster, const SystemSpec& system,
+                                                      const NodeSet& from, Nanos every) {
   std::vector<SystemNode> nodes = system_nodes(cluster, system);
   ZQ_TRY(const Options options, Options::of(system));
   ZQ_TRY(auto masters, endpoints_of(cluster, system, system.endpoint, parse_http_endpoint));
-  ZQ_TRY(auto agents,
-         endpoints_of(cluster, system, options.text("agent_endpoint"), parse_http_endpoint));
+  ZQ_TRY(auto agents, endpoints_of(cluster, system, options.text("agent_endpoint"), parse_http_endpoint));
   std::vector<SystemNode> places;
   for (const NodeId id : from) {
     const Node& node = cluster.nodes.at(id);
-    const bool has_agent = std::ranges::any_of(nodes, [&](const SystemNode& other) {
-      return other.has_role("agent") && other.zone == node.zone;
-    });
+    const bool has_agent = std::ranges::any_of(
+        nodes, [&](const SystemNode& other) { return other.has_role("agent") && other.zone == node.zone; });
     if (!has_agent)
-      return fail(
-          ErrorCode::kInput,
-          "{}: Mesos cluster '{}' has no agent in zone '{}', but the workload on node '{}' launches its tasks in that zone; remove the node from the workload's 'from'",
-          system.position.to_string(), system.name, node.zone, node.name);
+      return fail(ErrorCode::kInput,
+                  "{}: Mesos cluster '{}' has no agent in zone '{}', but the workload on node '{}' launches its tasks "
+                  "in that zone; remove the node from the workload's 'from'",
+                  system.position.to_string(), system.name, node.zone, node.name);
     places.push_back({id, node.name, node.zone, node.roles, {}, {}});
   }
-  return std::make_unique<MesosLaunches>(system, std::move(nodes), std::move(masters),
-                                         std::move(agents), std::move(places), every);
+  return std::make_unique<MesosLaunches>(system, std::move(nodes), std::move(masters), std::move(agents),
+                                         std::move(places), every);
 }
 
 }  // namespace zq::mesos

@@ -17,17 +17,15 @@ std::map<std::string, std::string> attributes_in(const std::string& flag) {
   std::map<std::string, std::string> attributes;
   for (const std::string_view one : split(flag, ';')) {
     const auto colon = one.find(':');
-    if (colon != std::string_view::npos)
-      attributes.emplace(one.substr(0, colon), one.substr(colon + 1));
+    if (colon != std::string_view::npos) attributes.emplace(one.substr(0, colon), one.substr(colon + 1));
   }
   return attributes;
 }
 
 void add_domain(const MesosDomain& domain, Member& member) {
   if (!domain.zone && !domain.region) return;
-  member.where.push_back({.by = "fault domain",
-                          .zone = domain.zone.value_or(""),
-                          .region = domain.region.value_or("")});
+  member.where.push_back(
+      {.by = "fault domain", .zone = domain.zone.value_or(""), .region = domain.region.value_or("")});
 }
 
 }  // namespace
@@ -40,12 +38,10 @@ std::vector<Member> members_of(const std::vector<MesosAgent>& agents, const Meso
   for (const auto& [node, flags] : settings.masters) {
     const std::string ip = flag_of(flags, "ip"), hostname = flag_of(flags, "hostname");
     const SystemNode& probed = *find_node(places, node);
-    Member member =
-        ip.empty() && hostname.empty()
-            ? nodes.member({probed.name, probed.addresses.front().to_string()}, {"master"})
-            : nodes.member({ip, hostname}, {"master"});
-    if (!reported.insert(ip.empty() && hostname.empty() ? probed.name : ip + " " + hostname)
-             .second) {
+    Member member = ip.empty() && hostname.empty()
+                        ? nodes.member({probed.name, probed.addresses.front().to_string()}, {"master"})
+                        : nodes.member({ip, hostname}, {"master"});
+    if (!reported.insert(ip.empty() && hostname.empty() ? probed.name : ip + " " + hostname).second) {
       continue;
     }
     // Ignore a master's region: Mesos requires all masters to name the same one, even if they span regions.
@@ -64,17 +60,15 @@ std::vector<Member> members_of(const std::vector<MesosAgent>& agents, const Meso
   for (const auto& [node, flags] : settings.agents) {
     if (listed.contains(node)) continue;
     const SystemNode& probed = *find_node(places, node);
-    Member& member = members.emplace_back(
-        nodes.member({probed.name, probed.addresses.front().to_string()}, {"agent"}));
+    Member& member = members.emplace_back(nodes.member({probed.name, probed.addresses.front().to_string()}, {"agent"}));
     labels.read(attributes_in(flag_of(flags, "attributes")), member);
     add_domain(flags.domain(), member);
   }
   return members;
 }
 
-void add_member_facts(const std::string& system, const std::vector<MesosAgent>& agents,
-                      const MesosSettings& settings, const std::vector<MesosFramework>& frameworks,
-                      const MemberNodes& nodes, Facts& facts) {
+void add_member_facts(const std::string& system, const std::vector<MesosAgent>& agents, const MesosSettings& settings,
+                      const std::vector<MesosFramework>& frameworks, const MemberNodes& nodes, Facts& facts) {
   for (const MesosAgent& agent : agents) {
     MemberFacts& member = facts.members.emplace_back();
     member.system = system;

@@ -12,14 +12,12 @@ namespace zq::mesos {
 
 // Returns the masters and agents. `agents` is the leader's list, which may be empty. An agent that is not in this list
 // is described by its own flags in `settings`.
-[[nodiscard]] std::vector<Member> members_of(const std::vector<MesosAgent>& agents,
-                                             const MesosSettings& settings,
-                                             const std::vector<SystemNode>& places,
-                                             const MemberNodes& nodes, const ZoneLabels& labels);
+[[nodiscard]] std::vector<Member> members_of(const std::vector<MesosAgent>& agents, const MesosSettings& settings,
+                                             const std::vector<SystemNode>& places, const MemberNodes& nodes,
+                                             const ZoneLabels& labels);
 
 // Adds the agents, masters and frameworks of the system to the facts that `zonequake check` judges.
-void add_member_facts(const std::string& system, const std::vector<MesosAgent>& agents,
-                      const MesosSettings& settings, const std::vector<MesosFramework>& frameworks,
-                      const MemberNodes& nodes, Facts& facts);
+void add_member_facts(const std::string& system, const std::vector<MesosAgent>& agents, const MesosSettings& settings,
+                      const std::vector<MesosFramework>& frameworks, const MemberNodes& nodes, Facts& facts);
 
 }  // namespace zq::mesos

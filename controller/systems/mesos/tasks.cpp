@@ -13,9 +13,8 @@ namespace {
 using nlohmann::json;
 
 bool is_terminal(const std::string& state) {
-  constexpr std::array kTerminal{
-      "TASK_FINISHED", "TASK_FAILED", "TASK_KILLED",           "TASK_ERROR",
-      "TASK_DROPPED",  "TASK_GONE",   "TASK_GONE_BY_OPERATOR", "TASK_UNKNOWN"};
+  constexpr std::array kTerminal{"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED",           "TASK_ERROR",
+                                 "TASK_DROPPED",  "TASK_GONE",   "TASK_GONE_BY_OPERATOR", "TASK_UNKNOWN"};
   return std::ranges::find(kTerminal, state) != kTerminal.end();
 }
 
@@ -47,8 +46,7 @@ bool MesosTasks::put(const json& task) {
   if (!id || !framework || !state) return false;
   const auto app = app_of_(*id, json_string(task, {"name"}).value_or(""));
   if (is_terminal(*state) || !app) return true;
-  tasks_[{*framework, *id}] = {*app, id_in(task, "agent_id", "slave_id").value_or(""),
-                               task_state_name(*state)};
+  tasks_[{*framework, *id}] = {*app, id_in(task, "agent_id", "slave_id").value_or(""), task_state_name(*state)};
   return true;
 }
 
@@ -57,8 +55,7 @@ bool MesosTasks::put_lists(const json& root, std::initializer_list<const char*> 
   return std::ranges::all_of(keys, [&](const char* key) {
     const json* const list = json_at(root, {key});
     if (list == nullptr) return true;
-    return list->is_array() &&
-           std::ranges::all_of(*list, [&](const json& task) { return put(task); });
+    return list->is_array() && std::ranges::all_of(*list, [&](const json& task) { return put(task); });
   });
 }
 
@@ -94,8 +91,8 @@ bool MesosTasks::take_snapshot(const json& state) {
   tasks_.clear();
   const json* const tasks = json_at(state, {"get_tasks"});
   // Skip completed tasks, and pending tasks, which have no agent yet.
-  known_ = tasks == nullptr || (tasks->is_object() &&
-                                put_lists(*tasks, {"tasks", "unreachable_tasks", "orphan_tasks"}));
+  known_ =
+      tasks == nullptr || (tasks->is_object() && put_lists(*tasks, {"tasks", "unreachable_tasks", "orphan_tasks"}));
   for (const char* const key : {"agents", "recovered_agents"}) {
     for (const json& agent : json_list(state, {"get_agents", key})) learn_agent(agent);
   }
@@ -124,8 +121,7 @@ bool MesosTasks::take_event(const std::string& body) {
     if (const json* const agent = json_at(event, {"agent_added", "agent"})) learn_agent(*agent);
   }
   if (*type == "FRAMEWORK_REMOVED") {
-    const std::string id =
-        json_string(event, {"framework_removed", "framework_info", "id", "value"}).value_or("");
+    const std::string id = json_string(event, {"framework_removed", "framework_info", "id", "value"}).value_or("");
     std::erase_if(tasks_, [&](const auto& entry) { return entry.first.first == id; });
   }
   return true;

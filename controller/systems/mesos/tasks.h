@@ -19,8 +19,7 @@ class MesosTasks {
  public:
   // Returns a task's app, given the task's id and name. The name is empty if the event lacks it.
   // Tasks without an app are ignored: in a large cluster only a few are of interest.
-  using AppOf =
-      std::function<std::optional<std::string>(const std::string& id, const std::string& name)>;
+  using AppOf = std::function<std::optional<std::string>(const std::string& id, const std::string& name)>;
   explicit MesosTasks(AppOf app_of) : app_of_(std::move(app_of)) {}
 
   // Applies an event from POST /api/v1 SUBSCRIBE. If the event is malformed or precedes SUBSCRIBED, discards all tasks

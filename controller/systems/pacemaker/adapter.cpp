@@ -27,33 +27,25 @@ class PacemakerAdapter final : public SystemAdapter {
  public:
   PacemakerAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
                    const std::vector<CommandEndpoint>& endpoints)
-      : SystemAdapter(system.name, system_nodes(cluster, system)),
-        apps_(apps_of(cluster, system)),
-        members_(places_) {
+      : SystemAdapter(system.name, system_nodes(cluster, system)), apps_(apps_of(cluster, system)), members_(places_) {
     using Self = PacemakerAdapter;
     for (std::size_t i = 0; i < places_.size(); ++i) {
-      const auto run = [&](const char* name, Nanos interval, auto take,
-                           const std::vector<std::string>& arguments) {
+      const auto run = [&](const char* name, Nanos interval, auto take, const std::vector<std::string>& arguments) {
         set_command(add_probe(places_[i], name, interval, kTimeout, take), arguments, endpoints[i]);
       };
-      run("state", kStateInterval, &Self::state,
-          {"/usr/sbin/crm_mon", "--one-shot", "--output-as=xml"});
-      run("totem", kConfigInterval, &Self::totem,
-          {"/usr/sbin/corosync-cmapctl", "runtime.config.totem."});
+      run("state", kStateInterval, &Self::state, {"/usr/sbin/crm_mon", "--one-shot", "--output-as=xml"});
+      run("totem", kConfigInterval, &Self::totem, {"/usr/sbin/corosync-cmapctl", "runtime.config.totem."});
       if (!options.flag("accepts")) continue;
       // A no-op write: it rewrites an existing element of the cluster information base (CIB) without changing it.
       run("update", kUpdateInterval, &Self::update,
-          {"/usr/sbin/cibadmin", "--modify", "--xml-text",
-           "<cluster_property_set id=\"cib-bootstrap-options\"/>"});
+          {"/usr/sbin/cibadmin", "--modify", "--xml-text", "<cluster_property_set id=\"cib-bootstrap-options\"/>"});
     }
   }
 
   std::map<std::string, Bound> bounds() const override;
   bool ready() const override { return settings_ && !versions_.empty(); }
 
-  std::optional<NodeId> leader() const override {
-    return leader_of_most(believed_dc_, places_.size());
-  }
+  std::optional<NodeId> leader() const override { return leader_of_most(believed_dc_, places_.size()); }
 
   std::vector<Member> members() const override {
     std::vector<Member> members;
@@ -106,18 +98,14 @@ class PacemakerAdapter final : public SystemAdapter {
     }
     for (const SystemNode& member : places_) {
       const auto healthy = values.at(member_series("member.state", member, place));
-      values[member_series("member.unreachable", member, place)] =
-          healthy ? std::optional(1 - *healthy) : std::nullopt;
+      values[member_series("member.unreachable", member, place)] = healthy ? std::optional(1 - *healthy) : std::nullopt;
     }
-    return make_samples(
-        answer, place,
-        {{"master.leads", leads}, {"scheduler.leads", leads}, {"master.serves", serves}},
-        std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
+    return make_samples(answer, place, {{"master.leads", leads}, {"scheduler.leads", leads}, {"master.serves", serves}},
+                        std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
   // Counts the app instances that the node's partition reports, and separately those that run on the node itself.
-  void add_instances(SeriesValues& values, const PacemakerState& reported,
-                     const SystemNode& place) const {
+  void add_instances(SeriesValues& values, const PacemakerState& reported, const SystemNode& place) const {
     for (const PacemakerResource& resource : reported.resources) {
       for (const std::string& app : apps_) {
         if (!is_instance_of(resource.id, app)) continue;
@@ -153,35 +141,29 @@ class PacemakerAdapter final : public SystemAdapter {
 
 Bounds PacemakerAdapter::bounds() const {
   if (!settings_) return {};
-  const Bound formed =
-      sum_of("corosync: token {} + consensus {}", settings_->token, settings_->consensus);
+  const Bound formed = sum_of("corosync: token {} + consensus {}", settings_->token, settings_->consensus);
   const Bound seen = sum_of("{} polling delay", kProbeDelay);
   Bounds bounds{
       {"token", {settings_->token, "runtime.config.totem.token"}},
       {"consensus", {settings_->consensus, "runtime.config.totem.consensus"}},
       {"unreachable_min",
        {settings_->token - kTokenRotation,
-        fmt::format(
-            "corosync: token timeout {} - allowance for the token's last trip around the nodes {}",
-            seconds_text(settings_->token), seconds_text(kTokenRotation))}},
+        fmt::format("corosync: token timeout {} - allowance for the token's last trip around the nodes {}",
+                    seconds_text(settings_->token), seconds_text(kTokenRotation))}},
       {"unreachable_max", formed + seen},
       {"overlap_max", formed},
       {"election_max",
-       formed +
-           sum_of("allowance for electing a Designated Controller (DC) and nodes joining it {}",
-                  kElection) +
+       formed + sum_of("allowance for electing a Designated Controller (DC) and nodes joining it {}", kElection) +
            seen},
-      {"reschedule_max",
-       sum_of(
-           "nodes joining the Designated Controller {} + allowance for a Pacemaker transition {} + allowance for an app's start {}",
-           kElection, kTransition, kContainerStart)},
-      {"reregister_max",
-       formed +
-           sum_of(
-               "electing and joining a Designated Controller {} + allowance for a Pacemaker transition {} + allowance for an app's "
-               "stop {} and start {}",
-               kElection, kTransition, kContainerStop, kContainerStart) +
-           seen},
+      {"reschedule_max", sum_of("nodes joining the Designated Controller {} + allowance for a Pacemaker transition {} "
+                                "+ allowance for an app's start {}",
+                                kElection, kTransition, kContainerStart)},
+      {"reregister_max", formed +
+                             sum_of("electing and joining a Designated Controller {} + allowance for a Pacemaker "
+                                    "transition {} + allowance for an app's "
+                                    "stop {} and start {}",
+                                    kElection, kTransition, kContainerStop, kContainerStart) +
+                             seen},
       {"start_max", sum_of("allowance for the start of killed daemons {}", kServerStart)},
   };
   bounds["start_alone_max"] = bounds["start_max"];
@@ -194,8 +176,7 @@ Bounds PacemakerAdapter::bounds() const {
 
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system,
                                               const Options& options) {
-  ZQ_TRY(const auto endpoints,
-         endpoints_of(cluster, system, system.endpoint, parse_command_endpoint));
+  ZQ_TRY(const auto endpoints, endpoints_of(cluster, system, system.endpoint, parse_command_endpoint));
   return std::make_unique<PacemakerAdapter>(cluster, system, options, endpoints);
 }
 
@@ -213,10 +194,7 @@ constexpr std::array<std::string_view, 1> kLivenessProbes{"state"};
 extern const SystemKind kKind{
     .name = "pacemaker",
     .software = "Pacemaker 2.1 on Corosync 3",
-    .traits = {.scheduler = true,
-               .masters = true,
-               .voters = Voters::kMasters,
-               .promises = {.exits_by_design = true}},
+    .traits = {.scheduler = true, .masters = true, .voters = Voters::kMasters, .promises = {.exits_by_design = true}},
     .endpoint =
         "\"exec:\", or \"exec:PATH\" with a wrapper program that runs its arguments where the "
         "node's daemons run, such as in a container",

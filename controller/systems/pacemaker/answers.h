@@ -15,8 +15,8 @@ struct PacemakerNode {
 };
 
 struct PacemakerResource {
-  std::string id;     // "web-1", "web:0"
-  std::string state;  // state label of app.instances: "running", "stopped", "starting" ...
+  std::string id;                  // "web-1", "web:0"
+  std::string state;               // state label of app.instances: "running", "stopped", "starting" ...
   std::vector<std::string> nodes;  // where it is active
 };
 

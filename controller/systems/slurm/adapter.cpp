@@ -66,8 +66,8 @@ void add_controller_bounds(Bounds& bounds, const SlurmSettings& settings) {
       "backup slurmctld: SlurmctldTimeout {} + ping interval {} + a failed ping {} + querying "
       "other backups {} + rounding to seconds {} + allowance for reading the state {} + {} polling "
       "delay",
-      timeout, timeout / kPingsPerTimeout + kTick, settings.tcp_timeout, settings.tcp_timeout,
-      kTick, kTakeOver, kProbeDelay);
+      timeout, timeout / kPingsPerTimeout + kTick, settings.tcp_timeout, settings.tcp_timeout, kTick, kTakeOver,
+      kProbeDelay);
   const double exit = bounds["election_max"].seconds;
   bounds["leader_exit_max"] = {
       exit,
@@ -92,47 +92,41 @@ void add_worker_bounds(Bounds& bounds, const SlurmSettings& settings) {
   const double round = std::max(ping, deadline + settings.tcp_timeout) + kTick;
   bounds["unreachable_min"] = {
       std::max(0.0, timeout - ping - 2 * kTick),
-      fmt::format("SlurmdTimeout {} - one ping interval (a third of it) - rounding to seconds",
-                  seconds_text(timeout))};
+      fmt::format("SlurmdTimeout {} - one ping interval (a third of it) - rounding to seconds", seconds_text(timeout))};
   // slurmctld marks a worker down if its last reply was already older than the timeout in the previous ping round.
   bounds["unreachable_max"] = sum_of(
       "SlurmdTimeout {} + two ping rounds, each the longer of a third of it and a connect "
       "timeout {} + {} polling delay",
       timeout, 2 * round, kProbeDelay);
-  bounds["unreachable_new_leader_max"] = sum_of(
-      "a backup slurmctld takes over {} + delay until it first pings the workers {} + unreachable_max {}",
-      bounds["election_max"].seconds, kFirstPing, bounds["unreachable_max"].seconds);
+  bounds["unreachable_new_leader_max"] =
+      sum_of("a backup slurmctld takes over {} + delay until it first pings the workers {} + unreachable_max {}",
+             bounds["election_max"].seconds, kFirstPing, bounds["unreachable_max"].seconds);
   bounds["safe_cut_max"] = {
       longest_safe_partition(deadline, kTcpRtoMax),
-      fmt::format(
-          "time of TCP's last retransmission of a ping within the ping deadline {}, with pauses "
-          "doubling from {}",
-          seconds_text(deadline), seconds_text(kTcpRtoMin))};
+      fmt::format("time of TCP's last retransmission of a ping within the ping deadline {}, with pauses "
+                  "doubling from {}",
+                  seconds_text(deadline), seconds_text(kTcpRtoMin))};
   const double returns = kPingsToRegister * (ping + kTick);
   const Adapter::Bound registered{
-      returns,
-      fmt::format(
-          "slurmctld requests a down worker's registration every {} ping rounds, which take {}",
-          kPingsToRegister, seconds_text(returns))};
-  bounds["reregister_max"] =
-      registered + sum_of("KillWait {} + allowance for a job's end {} + {} polling delay",
-                          settings.kill_wait, kContainerStop, kProbeDelay);
+      returns, fmt::format("slurmctld requests a down worker's registration every {} ping rounds, which take {}",
+                           kPingsToRegister, seconds_text(returns))};
+  bounds["reregister_max"] = registered + sum_of("KillWait {} + allowance for a job's end {} + {} polling delay",
+                                                 settings.kill_wait, kContainerStop, kProbeDelay);
 }
 
 // These bounds hold for up to 20 x TreeWidth (50) workers. In larger clusters, a down worker takes longer to return.
 Bounds slurm_bounds(const SlurmSettings& settings) {
   Bounds bounds{
       {"slurmctld_timeout", {settings.controller_timeout, "SlurmctldTimeout"}},
-      {"slurmd_timeout",
-       {settings.worker_timeout, "SlurmdTimeout; 0 means that workers are never marked down"}},
+      {"slurmd_timeout", {settings.worker_timeout, "SlurmdTimeout; 0 means that workers are never marked down"}},
   };
   add_controller_bounds(bounds, settings);
   if (settings.worker_timeout > 0) add_worker_bounds(bounds, settings);
   bounds["reschedule_max"] = bounds["reschedule_new_leader_max"] = sum_of(
       "a job restarts only after its old credential expires: cred_expire {} + "
       "sched_interval {} + rounding to seconds {} + allowance for a job's start {}",
-      settings.credential_expiry.value_or(kCredentialExpiry),
-      settings.scheduling_interval.value_or(kSchedule), 2 * kTick, kContainerStart);
+      settings.credential_expiry.value_or(kCredentialExpiry), settings.scheduling_interval.value_or(kSchedule),
+      2 * kTick, kContainerStart);
   return bounds;
 }
 
@@ -140,9 +134,7 @@ class SlurmAdapter final : public SystemAdapter {
  public:
   SlurmAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
                const std::vector<CommandEndpoint>& endpoints)
-      : SystemAdapter(system.name, system_nodes(cluster, system)),
-        apps_(apps_of(cluster, system)),
-        members_(places_) {
+      : SystemAdapter(system.name, system_nodes(cluster, system)), apps_(apps_of(cluster, system)), members_(places_) {
     using Self = SlurmAdapter;
     for (std::size_t i = 0; i < places_.size(); ++i) {
       const SystemNode& place = places_[i];
@@ -151,18 +143,13 @@ class SlurmAdapter final : public SystemAdapter {
         set_command(add_probe(place, name, interval, timeout, take), arguments, endpoints[i]);
       };
       if (place.has_role("agent")) {
-        run("jobs", kStateInterval, kTimeout, &Self::jobs,
-            {"/bin/sh", "-c", kLocalJobsScript, "sh", place.name});
+        run("jobs", kStateInterval, kTimeout, &Self::jobs, {"/bin/sh", "-c", kLocalJobsScript, "sh", place.name});
       }
       if (!place.has_role("master")) continue;
-      const std::string host =
-          fmt::format("{}({})", place.name, place.addresses.front().to_string());
-      run("view", kStateInterval, kTimeout, &Self::view,
-          {"/bin/sh", "-c", kLocalControllerScript, "sh", host});
-      run("client", kStateInterval, kClientTimeout, &Self::client,
-          {"/usr/bin/sinfo", "--noheader", "--format=%D"});
-      run("config", kConfigInterval, kClientTimeout, &Self::config,
-          {"/usr/bin/scontrol", "show", "config"});
+      const std::string host = fmt::format("{}({})", place.name, place.addresses.front().to_string());
+      run("view", kStateInterval, kTimeout, &Self::view, {"/bin/sh", "-c", kLocalControllerScript, "sh", host});
+      run("client", kStateInterval, kClientTimeout, &Self::client, {"/usr/bin/sinfo", "--noheader", "--format=%D"});
+      run("config", kConfigInterval, kClientTimeout, &Self::config, {"/usr/bin/scontrol", "show", "config"});
       if (!options.flag("accepts") || apps_.empty()) continue;
       run("update", kUpdateInterval, kClientTimeout, &Self::update,
           {"/bin/sh", "-c", kChangeNothing, "sh", apps_.front()});
@@ -201,9 +188,8 @@ class SlurmAdapter final : public SystemAdapter {
   std::vector<Sample> update(const Answer& answer, const SystemNode& place) {
     // If no job has that name, scontrol sends no update, so the result is unknown.
     const bool requested = answer.observation.body().find("No jobs with name") == std::string::npos;
-    return make_samples(
-        answer, place,
-        {{"scheduler.accepts", requested ? succeeds(answer.observation) : std::nullopt}});
+    return make_samples(answer, place,
+                        {{"scheduler.accepts", requested ? succeeds(answer.observation) : std::nullopt}});
   }
 
   std::vector<Sample> config(const Answer& answer, const SystemNode& /*place*/) {
@@ -227,8 +213,7 @@ class SlurmAdapter final : public SystemAdapter {
       leads = 0;
     } else if (seen.body().find("connect failure") != std::string::npos) {
       up = leads = 0;
-    } else if (seen.outcome() == Outcome::TIMED_OUT ||
-               seen.body().find("timed out") != std::string::npos) {
+    } else if (seen.outcome() == Outcome::TIMED_OUT || seen.body().find("timed out") != std::string::npos) {
       up = 0;  // `leads` stays unknown: a slurmctld that timed out may still be the active one
     }
     leading_.erase(place.id);
@@ -238,15 +223,11 @@ class SlurmAdapter final : public SystemAdapter {
     add_members(values, reported, place);
     add_instances(values, reported, place);
     return make_samples(answer, place,
-                        {{"master.up", up},
-                         {"master.leads", leads},
-                         {"scheduler.up", up},
-                         {"scheduler.leads", leads}},
+                        {{"master.up", up}, {"master.leads", leads}, {"scheduler.up", up}, {"scheduler.leads", leads}},
                         std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
-  void add_members(SeriesValues& values, const std::optional<SlurmView>& reported,
-                   const SystemNode& seen_by) const {
+  void add_members(SeriesValues& values, const std::optional<SlurmView>& reported, const SystemNode& seen_by) const {
     for (const SystemNode& member : places_) {
       if (!member.has_role("agent")) continue;
       std::optional<double> healthy, down;
@@ -260,13 +241,11 @@ class SlurmAdapter final : public SystemAdapter {
     }
   }
 
-  void add_instances(SeriesValues& values, const std::optional<SlurmView>& reported,
-                     const SystemNode& seen_by) const {
+  void add_instances(SeriesValues& values, const std::optional<SlurmView>& reported, const SystemNode& seen_by) const {
     for (const std::string& app : apps_) {
       for (const SystemNode& place : places_) {
         if (!place.has_role("agent")) continue;
-        values[instance_series(app, place.zone, "running", "scheduler", seen_by)] =
-            zero_if(reported.has_value());
+        values[instance_series(app, place.zone, "running", "scheduler", seen_by)] = zero_if(reported.has_value());
       }
       if (!reported) continue;
       for (const SlurmJob& job : reported->jobs) {
@@ -299,8 +278,7 @@ class SlurmAdapter final : public SystemAdapter {
 
 Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const SystemSpec& system,
                                               const Options& options) {
-  ZQ_TRY(const auto endpoints,
-         endpoints_of(cluster, system, system.endpoint, parse_command_endpoint));
+  ZQ_TRY(const auto endpoints, endpoints_of(cluster, system, system.endpoint, parse_command_endpoint));
   return std::make_unique<SlurmAdapter>(cluster, system, options, endpoints);
 }
 

@@ -27,8 +27,7 @@ std::optional<std::array<std::string_view, N>> fields(std::string_view line) {
 
 // Parses a node state such as "mixed" or "idle*". sinfo(1) lists the suffixes; "*" means "not responding".
 SlurmNode read_node(std::string_view name, std::string_view state) {
-  static const std::set<std::string_view> kWorking{"allocated", "completing", "idle",
-                                                   "mixed",     "planned",    "reserved"};
+  static const std::set<std::string_view> kWorking{"allocated", "completing", "idle", "mixed", "planned", "reserved"};
   const auto flags = std::min(state.find_first_of("*~#!%$@^-+"), state.size());
   const std::string_view base = state.substr(0, flags);
   return {.name = std::string(name),
@@ -37,9 +36,7 @@ SlurmNode read_node(std::string_view name, std::string_view state) {
 }
 
 // Parses "6 sec" or a bare whole number as seconds.
-std::optional<double> seconds_in(std::string_view text) {
-  return parse_whole_number(text.substr(0, text.find(' ')));
-}
+std::optional<double> seconds_in(std::string_view text) { return parse_whole_number(text.substr(0, text.find(' '))); }
 
 // Returns the number after "NAME=" in a list such as "a=1,NAME=5,b".
 std::optional<double> number_in_list(std::string_view list, std::string_view name) {
@@ -86,9 +83,8 @@ std::optional<SlurmView> parse_slurm_view(const std::string& body) {
     const auto job = fields<4>(line);
     if (node && (*node)[0] == "node") view.nodes.push_back(read_node((*node)[1], (*node)[2]));
     if (job && (*job)[0] == "job") {
-      view.jobs.push_back({.name = std::string((*job)[3]),
-                           .state = lower_case((*job)[1]),
-                           .node = std::string((*job)[2])});
+      view.jobs.push_back(
+          {.name = std::string((*job)[3]), .state = lower_case((*job)[1]), .node = std::string((*job)[2])});
     }
   }
   if (view.nodes.empty()) return std::nullopt;
@@ -124,8 +120,7 @@ std::optional<SlurmSettings> parse_slurm_config(const std::string& body) {
       .tcp_timeout = *tcp,
       .kill_wait = *kill,
       .credential_expiry = number_in_list(setting(body, "AuthInfo").value_or(""), "cred_expire"),
-      .scheduling_interval =
-          number_in_list(setting(body, "SchedulerParameters").value_or(""), "sched_interval"),
+      .scheduling_interval = number_in_list(setting(body, "SchedulerParameters").value_or(""), "sched_interval"),
       .version = std::string(*version),
       .controllers = controllers_in(body)};
 }

@@ -34,11 +34,9 @@ constexpr const char* kContainersPath =
 class SwarmAdapter final : public SystemAdapter {
  public:
   // `client` is the path of the docker CLI. If it is empty, scheduler.accepts is not measured.
-  SwarmAdapter(const Cluster& cluster, const SystemSpec& system, const std::string& client,
-               ZoneLabels labels, const std::vector<HttpEndpoint>& endpoints)
-      : SystemAdapter(system.name, system_nodes(cluster, system)),
-        labels_(std::move(labels)),
-        members_(places_) {
+  SwarmAdapter(const Cluster& cluster, const SystemSpec& system, const std::string& client, ZoneLabels labels,
+               const std::vector<HttpEndpoint>& endpoints)
+      : SystemAdapter(system.name, system_nodes(cluster, system)), labels_(std::move(labels)), members_(places_) {
     for (const std::string& app : apps_of(cluster, system)) apps_.insert(app);
     for (std::size_t i = 0; i < places_.size(); ++i) {
       const auto get = [&](const char* name, const char* path, Nanos interval, auto take) {
@@ -119,11 +117,9 @@ class SwarmAdapter final : public SystemAdapter {
 
   // Adds a probe that makes a no-op update of the manager's own node. swarmkit still commits it through raft, so it
   // succeeds only where app updates would. Each manager updates only itself, so that the updates never conflict.
-  void add_update_probe(const SystemNode& place, const std::string& client,
-                        const HttpEndpoint& endpoint) {
-    const std::string host = endpoint.unix_socket.empty()
-                                 ? "tcp://" + endpoint.base.substr(sizeof("http://") - 1)
-                                 : "unix://" + endpoint.unix_socket;
+  void add_update_probe(const SystemNode& place, const std::string& client, const HttpEndpoint& endpoint) {
+    const std::string host = endpoint.unix_socket.empty() ? "tcp://" + endpoint.base.substr(sizeof("http://") - 1)
+                                                          : "unix://" + endpoint.unix_socket;
     set_command(add_probe(place, "update", kUpdateInterval, kTimeout, &SwarmAdapter::update),
                 {client, "-H", host, "node", "update", place.name});
   }
@@ -139,8 +135,7 @@ class SwarmAdapter final : public SystemAdapter {
     std::optional<double> serves, leads;
     if (members) serves = 1;
     if (outcome == Outcome::TIMED_OUT) serves = 0;
-    if (outcome == Outcome::REFUSED ||
-        (outcome == Outcome::ANSWER && answer.observation.status() != 200)) {
+    if (outcome == Outcome::REFUSED || (outcome == Outcome::ANSWER && answer.observation.status() != 200)) {
       serves = leads = 0;
     }
     believed_leader_.erase(place.id);
@@ -157,19 +152,15 @@ class SwarmAdapter final : public SystemAdapter {
     // member.unreachable is the inverse of member.state, because Swarm has no state between healthy and unreachable.
     for (const SystemNode& other : places_) {
       const auto state = values.at(member_series("member.state", other, place));
-      values[member_series("member.unreachable", other, place)] =
-          state ? std::optional(1 - *state) : std::nullopt;
+      values[member_series("member.unreachable", other, place)] = state ? std::optional(1 - *state) : std::nullopt;
     }
-    return make_samples(
-        answer, place,
-        {{"master.serves", serves}, {"master.leads", leads}, {"scheduler.leads", leads}},
-        std::move(values));
+    return make_samples(answer, place, {{"master.serves", serves}, {"master.leads", leads}, {"scheduler.leads", leads}},
+                        std::move(values));
   }
 
   // Records the node ids and the leader that `manager` reports. Returns 1 if `manager` is the leader, 0 if it is not,
   // and nullopt if it does not list itself.
-  std::optional<double> believe(const std::vector<SwarmMember>& members,
-                                const SystemNode& manager) {
+  std::optional<double> believe(const std::vector<SwarmMember>& members, const SystemNode& manager) {
     std::optional<double> leads;
     for (const SwarmMember& member : members) {
       const SystemNode* const place = place_of(member);
@@ -182,8 +173,7 @@ class SwarmAdapter final : public SystemAdapter {
   }
 
   // A node that left and rejoined is listed twice. Of its two states, healthy wins, then unknown.
-  void add_member(SeriesValues& values, const SwarmMember& member,
-                  const SystemNode& manager) const {
+  void add_member(SeriesValues& values, const SwarmMember& member, const SystemNode& manager) const {
     const SystemNode* const place = place_of(member);
     if (place == nullptr) return;
     std::optional<double>& value = values[member_series("member.state", *place, manager)];
@@ -191,13 +181,10 @@ class SwarmAdapter final : public SystemAdapter {
     value = member.healthy ? std::optional<double>(1.0) : std::nullopt;
   }
 
-  const SystemNode* place_of(const SwarmMember& member) const {
-    return find_member(member.hostname, member.addresses);
-  }
+  const SystemNode* place_of(const SwarmMember& member) const { return find_member(member.hostname, member.addresses); }
 
   // Finds the member's node by host name, or else by address, since host names may differ from the cluster file.
-  const SystemNode* find_member(const std::string& hostname,
-                                const std::vector<IpAddress>& addresses) const {
+  const SystemNode* find_member(const std::string& hostname, const std::vector<IpAddress>& addresses) const {
     const SystemNode* found = members_.find(hostname);
     for (const IpAddress& address : addresses) {
       if (found == nullptr) found = members_.find(address.to_string());
@@ -211,8 +198,7 @@ class SwarmAdapter final : public SystemAdapter {
     SeriesValues values;
     for (const std::string& app : apps_) {
       for (const std::string& zone : app_zones_) {
-        values[instance_series(app, zone, "running", "scheduler", place)] =
-            zero_if(counts.has_value());
+        values[instance_series(app, zone, "running", "scheduler", place)] = zero_if(counts.has_value());
       }
       values[waiting_series(app, place)] = zero_if(counts.has_value());
     }
@@ -261,11 +247,9 @@ class SwarmAdapter final : public SystemAdapter {
     if (seen.outcome() == Outcome::ANSWER) {
       // "out of sequence" means that the node's record changed between the client's read and write. "not found" means
       // that its host name differs from the cluster file. Neither error shows whether the leader can commit.
-      const bool says_nothing =
-          std::ranges::any_of(std::array{"out of sequence", "not found"}, [&](const char* text) {
-            return seen.body().find(text) != std::string::npos ||
-                   seen.error().find(text) != std::string::npos;
-          });
+      const bool says_nothing = std::ranges::any_of(std::array{"out of sequence", "not found"}, [&](const char* text) {
+        return seen.body().find(text) != std::string::npos || seen.error().find(text) != std::string::npos;
+      });
       if (seen.status() == 0) {
         accepts = 1;
       } else if (!says_nothing) {
@@ -277,18 +261,15 @@ class SwarmAdapter final : public SystemAdapter {
 
   std::vector<Sample> containers(const Answer& answer, const SystemNode& place) {
     const auto list = read_answer(answer, parse_swarm_containers);
-    SeriesValues values = process_series(
-        place, list ? std::optional(1.0) : zero_if(listens(answer.observation) == 0));
+    SeriesValues values = process_series(place, list ? std::optional(1.0) : zero_if(listens(answer.observation) == 0));
     for (const std::string& app : apps_) {
-      values[instance_series(app, place.zone, "running", "node", place)] =
-          zero_if(list.has_value());
+      values[instance_series(app, place.zone, "running", "node", place)] = zero_if(list.has_value());
     }
     // If dockerd is down or hangs, its containers are unknown: they can outlive it.
     if (!list) return series_.settle(answer, values);
     for (const SwarmContainer& container : *list) {
       if (!apps_.contains(container.service)) continue;
-      add_one(values,
-              instance_series(container.service, place.zone, container.state, "node", place));
+      add_one(values, instance_series(container.service, place.zone, container.state, "node", place));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
@@ -322,8 +303,7 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
                                               const Options& options) {
   ZQ_TRY(const auto endpoints, endpoints_of(cluster, system, system.endpoint, parse_http_endpoint));
   if (count_of(system_nodes(cluster, system), "master") == 0) {
-    return fail(ErrorCode::kInput,
-                "{}: no node of the swarm '{}' has the role master; give it to its managers",
+    return fail(ErrorCode::kInput, "{}: no node of the swarm '{}' has the role master; give it to its managers",
                 system.position.to_string(), system.name);
   }
   std::string client = options.text("docker");
@@ -331,14 +311,12 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   if (!client.empty() && std::ranges::any_of(endpoints, [](const HttpEndpoint& endpoint) {
         return endpoint.base.starts_with("https:");
       })) {
-    return fail(
-        ErrorCode::kInput,
-        "{}: cannot measure scheduler.accepts of swarm '{}': the docker CLI cannot be given "
-        "certificates for the endpoint '{}'; set the option docker = \"none\" to skip it",
-        system.position.to_string(), system.name, system.endpoint);
+    return fail(ErrorCode::kInput,
+                "{}: cannot measure scheduler.accepts of swarm '{}': the docker CLI cannot be given "
+                "certificates for the endpoint '{}'; set the option docker = \"none\" to skip it",
+                system.position.to_string(), system.name, system.endpoint);
   }
-  return std::make_unique<SwarmAdapter>(cluster, system, client, ZoneLabels(options, "label"),
-                                        endpoints);
+  return std::make_unique<SwarmAdapter>(cluster, system, client, ZoneLabels(options, "label"), endpoints);
 }
 
 constexpr std::array kOptions = join(

@@ -47,24 +47,21 @@ std::optional<SwarmTask> read_task(const json& task) {
   // desired state changes.
   const std::string wanted = json_string(task, {"DesiredState"}).value_or("running");
   const bool stopping = *state == "running" && (wanted == "shutdown" || wanted == "remove");
-  return SwarmTask{*service, json_string(task, {"NodeID"}).value_or(""),
-                   stopping ? "stopping" : *state};
+  return SwarmTask{*service, json_string(task, {"NodeID"}).value_or(""), stopping ? "stopping" : *state};
 }
 
 std::optional<SwarmService> read_service(const json& service) {
   const auto id = json_string(service, {"ID"});
   const auto name = json_string(service, {"Spec", "Name"});
   if (!id || !name) return std::nullopt;
-  return SwarmService{
-      *id, *name, nanoseconds(service, {"Spec", "TaskTemplate", "RestartPolicy", "Delay"}),
-      nanoseconds(service, {"Spec", "TaskTemplate", "ContainerSpec", "StopGracePeriod"})};
+  return SwarmService{*id, *name, nanoseconds(service, {"Spec", "TaskTemplate", "RestartPolicy", "Delay"}),
+                      nanoseconds(service, {"Spec", "TaskTemplate", "ContainerSpec", "StopGracePeriod"})};
 }
 
 std::optional<SwarmContainer> read_container(const json& container) {
   const auto state = json_string(container, {"State"});
   if (!state) return std::nullopt;
-  return SwarmContainer{
-      json_string(container, {"Labels", "com.docker.swarm.service.name"}).value_or(""), *state};
+  return SwarmContainer{json_string(container, {"Labels", "com.docker.swarm.service.name"}).value_or(""), *state};
 }
 
 }  // namespace

@@ -23,36 +23,31 @@ constexpr double kDaemonStart = 15;  // allowance: restart of a killed dockerd
 
 void add_cluster_bounds(Bounds& bounds, const SwarmInfo::Spec& spec) {
   const double heartbeat = spec.heartbeat.value_or(kDefaultHeartbeat);
-  bounds["heartbeat_period"] = {heartbeat, spec.heartbeat ? "Dispatcher.HeartbeatPeriod"
-                                                          : "swarmkit's default heartbeat period"};
+  bounds["heartbeat_period"] = {heartbeat,
+                                spec.heartbeat ? "Dispatcher.HeartbeatPeriod" : "swarmkit's default heartbeat period"};
   const auto periods = [&](const char* whose, double multiplier) {
-    return Adapter::Bound{
-        multiplier * (heartbeat + kHeartbeatEpsilon),
-        fmt::format("{}: {} x (heartbeat period {} + jitter {})", whose, multiplier,
-                    seconds_text(heartbeat), seconds_text(kHeartbeatEpsilon))};
+    return Adapter::Bound{multiplier * (heartbeat + kHeartbeatEpsilon),
+                          fmt::format("{}: {} x (heartbeat period {} + jitter {})", whose, multiplier,
+                                      seconds_text(heartbeat), seconds_text(kHeartbeatEpsilon))};
   };
   const Adapter::Bound seen = sum_of("{} polling delay", kProbeDelay);
   bounds["unreachable_max"] = periods("dispatcher", kGraceMultiplier) + seen;
-  bounds["unreachable_new_leader_max"] =
-      periods("dispatcher of a new leader", kGraceMultiplierNew) + seen;
+  bounds["unreachable_new_leader_max"] = periods("dispatcher of a new leader", kGraceMultiplierNew) + seen;
   // Shortest time from a missed heartbeat to "down". The deadline counts from the previous heartbeat, hence the - 1.
   const double earliest = (kGraceMultiplier - 1) * std::max(0.0, heartbeat - kHeartbeatEpsilon);
   bounds["unreachable_min"] = {
-      earliest,
-      fmt::format("a manager marks a node down no sooner than ({} - 1) x (heartbeat period {} - "
-                  "jitter {}) after the first missed heartbeat",
-                  kGraceMultiplier, seconds_text(heartbeat), seconds_text(kHeartbeatEpsilon))};
+      earliest, fmt::format("a manager marks a node down no sooner than ({} - 1) x (heartbeat period {} - "
+                            "jitter {}) after the first missed heartbeat",
+                            kGraceMultiplier, seconds_text(heartbeat), seconds_text(kHeartbeatEpsilon))};
   bounds["safe_cut_max"] = {
       longest_safe_partition(earliest, kTcpRtoMax),
-      fmt::format(
-          "time of TCP's last retransmission of a heartbeat within the heartbeat deadline {}, with pauses "
-          "doubling from {}",
-          seconds_text(earliest), seconds_text(kTcpRtoMin))};
+      fmt::format("time of TCP's last retransmission of a heartbeat within the heartbeat deadline {}, with pauses "
+                  "doubling from {}",
+                  seconds_text(earliest), seconds_text(kTcpRtoMin))};
 
   const double ticks = spec.election_tick.value_or(kDefaultElectionTick);
   const double timeout = ticks * kRaftTick;
-  bounds["election_timeout"] = {
-      timeout, fmt::format("Raft.ElectionTick {} x tick {}", ticks, seconds_text(kRaftTick))};
+  bounds["election_timeout"] = {timeout, fmt::format("Raft.ElectionTick {} x tick {}", ticks, seconds_text(kRaftTick))};
   bounds["leader_exit_max"] = bounds["scheduler_exit_max"] = sum_of(
       "raft: the leader notices a lost quorum within two election timeouts {} + calls hang before "
       "they fail {} + {} polling delay",
@@ -63,9 +58,8 @@ void add_cluster_bounds(Bounds& bounds, const SwarmInfo::Spec& spec) {
       4 * timeout, kProbeDelay);
   bounds["overlap_max"] = {
       timeout + kProbeDelay,
-      fmt::format(
-          "time until the old leader steps down {} - time until the earliest election {} + {} polling delay",
-          seconds_text(2 * timeout), seconds_text(timeout), seconds_text(kProbeDelay))};
+      fmt::format("time until the old leader steps down {} - time until the earliest election {} + {} polling delay",
+                  seconds_text(2 * timeout), seconds_text(timeout), seconds_text(kProbeDelay))};
   bounds["start_max"] = sum_of("allowance for the start of a killed daemon {}", kDaemonStart);
   bounds["start_alone_max"] = sum_of(
       "a manager's dockerd listens only after its swarm node is ready or, without a quorum, times "
@@ -82,9 +76,9 @@ void add_service_bounds(Bounds& bounds, const std::vector<SwarmService>& service
   }
   bounds["restart_delay"] = {delay, "longest RestartPolicy.Delay of the cluster file's apps"};
   bounds["stop_grace"] = {grace, "longest StopGracePeriod of the cluster file's apps"};
-  bounds["reschedule_max"] = bounds["reschedule_new_leader_max"] = sum_of(
-      "restart delay {} + the scheduler's batching delay {} + allowance for a container's start {}",
-      delay, kSchedulerDebounce, kContainerStart);
+  bounds["reschedule_max"] = bounds["reschedule_new_leader_max"] =
+      sum_of("restart delay {} + the scheduler's batching delay {} + allowance for a container's start {}", delay,
+             kSchedulerDebounce, kContainerStart);
   bounds["reregister_max"] = sum_of(
       "a worker's attempt to reconnect that is in progress at the heal (backoff {} and timeout {}) + the next "
       "backoff {} + stop grace period {} + allowance for a container's stop {} + {} polling delay",

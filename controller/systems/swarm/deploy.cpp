@@ -22,8 +22,7 @@ constexpr std::int64_t kRestartDelayNs = 500'000'000;
 
 class SwarmScheduler final : public Scheduler {
  public:
-  SwarmScheduler(std::size_t places, SendToScheduler send)
-      : places_(places), send_(std::move(send)) {}
+  SwarmScheduler(std::size_t places, SendToScheduler send) : places_(places), send_(std::move(send)) {}
 
   Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
     ZQ_TRY(const auto before, find(app));
@@ -31,14 +30,11 @@ class SwarmScheduler final : public Scheduler {
     const std::string body = service_of(app, options).dump();
     std::string path = "/services/create";
     if (before) {
-      path = fmt::format("/services/{}/update?version={:.0f}",
-                         json_string(*before, {"ID"}).value_or(""),
+      path = fmt::format("/services/{}/update?version={:.0f}", json_string(*before, {"ID"}).value_or(""),
                          json_number(*before, {"Version", "Index"}).value_or(0));
     }
-    ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, places_, scheduler_request("POST", path, body)));
-    if (answer.status != 200 && answer.status != 201)
-      return unexpected_answer("POST " + path, answer);
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, places_, scheduler_request("POST", path, body)));
+    if (answer.status != 200 && answer.status != 201) return unexpected_answer("POST " + path, answer);
     return std::string();
   }
 
@@ -46,10 +42,8 @@ class SwarmScheduler final : public Scheduler {
     ZQ_TRY(const auto before, find(app));
     if (before) {
       const std::string path = "/services/" + json_string(*before, {"ID"}).value_or("");
-      ZQ_TRY(const SchedulerAnswer answer,
-             send_to_any(send_, places_, scheduler_request("DELETE", path)));
-      if (answer.status != 200 && answer.status != 404)
-        return unexpected_answer("DELETE " + path, answer);
+      ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, places_, scheduler_request("DELETE", path)));
+      if (answer.status != 200 && answer.status != 404) return unexpected_answer("DELETE " + path, answer);
     }
     return before.has_value();
   }
@@ -58,19 +52,14 @@ class SwarmScheduler final : public Scheduler {
     ZQ_TRY(const auto found, find(app));
     if (!found) return std::optional<SchedulerCount>();
     SchedulerCount count;
-    count.wanted = static_cast<unsigned>(
-        json_number(*found, {"Spec", "Mode", "Replicated", "Replicas"}).value_or(0));
-    const std::string filter = json{
-        {"service", json::array({app.name})},
-        {"desired-state",
-         json::array({"running"})}}.dump();
+    count.wanted = static_cast<unsigned>(json_number(*found, {"Spec", "Mode", "Replicated", "Replicas"}).value_or(0));
+    const std::string filter =
+        json{{"service", json::array({app.name})}, {"desired-state", json::array({"running"})}}.dump();
     ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, places_,
-                       scheduler_request("GET", "/tasks?filters=" + percent_encoded(filter))));
+           send_to_any(send_, places_, scheduler_request("GET", "/tasks?filters=" + percent_encoded(filter))));
     const json tasks = parse_json(answer.body);
     if (answer.status != 200 || !tasks.is_array()) return unexpected_answer("GET /tasks", answer);
-    for (const json& task : tasks)
-      count.running += json_string(task, {"Status", "State"}) == "running" ? 1U : 0U;
+    for (const json& task : tasks) count.running += json_string(task, {"Status", "State"}) == "running" ? 1U : 0U;
     return std::optional<SchedulerCount>(count);
   }
 
@@ -80,9 +69,7 @@ class SwarmScheduler final : public Scheduler {
     for (std::size_t place = 0; place < places_; ++place) {
       ZQ_TRY(const SchedulerAnswer there, send_(place, scheduler_request("GET", image + "/json")));
       const json root = parse_json(there.body);
-      if (there.status != 200 ||
-          json_string(root, {"Config", "Labels", kCanaryLabel}) != kCanaryLabelValue)
-        continue;
+      if (there.status != 200 || json_string(root, {"Config", "Labels", kCanaryLabel}) != kCanaryLabelValue) continue;
       ZQ_TRY(const SchedulerAnswer removed, send_(place, scheduler_request("DELETE", image)));
       gone = gone && (removed.status == 200 || removed.status == 404);
     }
@@ -94,16 +81,13 @@ class SwarmScheduler final : public Scheduler {
   Result<std::optional<json>> find(const AppSpec& app) const {
     const std::string filter = json{{"name", json::array({app.name})}}.dump();
     ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, places_,
-                       scheduler_request("GET", "/services?filters=" + percent_encoded(filter))));
+           send_to_any(send_, places_, scheduler_request("GET", "/services?filters=" + percent_encoded(filter))));
     const json services = parse_json(answer.body);
-    if (answer.status != 200 || !services.is_array())
-      return unexpected_answer("GET /services", answer);
+    if (answer.status != 200 || !services.is_array()) return unexpected_answer("GET /services", answer);
     for (const json& service : services) {
       // Docker's name filter also returns services whose name only starts with the requested one.
       if (json_string(service, {"Spec", "Name"}) != app.name) continue;
-      if (json_string(service, {"Spec", "Labels", kCanaryLabel}) != kCanaryLabelValue)
-        return not_ours(app, app.name);
+      if (json_string(service, {"Spec", "Labels", kCanaryLabel}) != kCanaryLabelValue) return not_ours(app, app.name);
       return std::optional<json>(service);
     }
     return std::optional<json>();
@@ -146,8 +130,7 @@ class SwarmScheduler final : public Scheduler {
                          "--port-last",
                          std::to_string(app.port_last)};
     container["Env"] = json::array({"ZQ_INSTANCE={{.Task.ID}}"});
-    container["Mounts"] =
-        json::array({mount("/usr", "/usr"), mount(folder.empty() ? "/" : folder, "/zonequake")});
+    container["Mounts"] = json::array({mount("/usr", "/usr"), mount(folder.empty() ? "/" : folder, "/zonequake")});
     // Mount the install directory too: a binary from `zonequake fleet install` loads its libraries from there.
     if (options.load_program.starts_with(std::string(kInstalled) + "/"))
       container["Mounts"].push_back(mount(kInstalled, kInstalled));
@@ -171,8 +154,8 @@ class SwarmScheduler final : public Scheduler {
 
 }  // namespace
 
-std::unique_ptr<Scheduler> make_scheduler(const Cluster& /*cluster*/, const SystemSpec& /*system*/,
-                                          std::size_t places, SendToScheduler send) {
+std::unique_ptr<Scheduler> make_scheduler(const Cluster& /*cluster*/, const SystemSpec& /*system*/, std::size_t places,
+                                          SendToScheduler send) {
   return std::make_unique<SwarmScheduler>(places, std::move(send));
 }
 

@@ -42,8 +42,7 @@ std::optional<PlacementConstraint> read_constraint(const std::string& text) {
 
 // Returns whether a task in this state has not ended, so that swarmkit counts it against its node's resources.
 bool holds_resources(const std::string& state) {
-  static const std::set<std::string> kEnded{"complete", "shutdown", "failed",
-                                            "rejected", "remove",   "orphaned"};
+  static const std::set<std::string> kEnded{"complete", "shutdown", "failed", "rejected", "remove", "orphaned"};
   return !kEnded.contains(state);
 }
 
@@ -84,16 +83,13 @@ class Reader {
     member.attributes["node.id"] = known.id;
     member.attributes["node.hostname"] = known.hostname;
     member.attributes["node.role"] = json_string(node, {"Spec", "Role"}).value_or("");
-    member.attributes["node.platform.os"] =
-        json_string(node, {"Description", "Platform", "OS"}).value_or("");
+    member.attributes["node.platform.os"] = json_string(node, {"Description", "Platform", "OS"}).value_or("");
     member.attributes["node.platform.arch"] =
         json_string(node, {"Description", "Platform", "Architecture"}).value_or("");
-    member.active =
-        known.healthy == true && json_string(node, {"Spec", "Availability"}) == "active";
+    member.active = known.healthy == true && json_string(node, {"Spec", "Availability"}) == "active";
     member.advertised = known.addresses;
     std::sort(member.advertised.begin(), member.advertised.end());
-    member.advertised.erase(std::unique(member.advertised.begin(), member.advertised.end()),
-                            member.advertised.end());
+    member.advertised.erase(std::unique(member.advertised.begin(), member.advertised.end()), member.advertised.end());
     // A manager that listens on all addresses reports 0.0.0.0.
     std::erase(member.advertised, IpAddress::from_v4(0));
     if (const json* const total = json_at(node, {"Description", "Resources"})) {
@@ -122,8 +118,7 @@ class Reader {
     app.system = system_;
     app.id = *name;
     app.bound_to_volumes = false;
-    app.instances = static_cast<unsigned>(
-        json_number(service, {"Spec", "Mode", "Replicated", "Replicas"}).value_or(0));
+    app.instances = static_cast<unsigned>(json_number(service, {"Spec", "Mode", "Replicated", "Replicas"}).value_or(0));
     app.each = resources_of(json_at(*task, {"Resources", "Reservations"}));
     app.reschedules = json_string(*task, {"RestartPolicy", "Condition"}) != "none";
     app.io_intensive = json_string(service, {"Spec", "Labels", kIoLabel}) == "true";
@@ -181,11 +176,9 @@ class Reader {
 
 }  // namespace
 
-void add_swarm_facts(const std::string& system, const SwarmBodies& bodies,
-                     const FindSwarmNode& node_of, Facts& facts) {
+void add_swarm_facts(const std::string& system, const SwarmBodies& bodies, const FindSwarmNode& node_of, Facts& facts) {
   Reader reader(system, facts);
-  const json nodes = parse_json(bodies.nodes), services = parse_json(bodies.services),
-             tasks = parse_json(bodies.tasks);
+  const json nodes = parse_json(bodies.nodes), services = parse_json(bodies.services), tasks = parse_json(bodies.tasks);
   if (!nodes.is_array()) {
     facts.missing.push_back(system + ": no manager reported its nodes");
     return;

@@ -18,9 +18,8 @@ struct SwarmBodies {
 
 // Adds members, apps, and, for managers that are in the cluster file, voters and schedulers.
 // `node_of` finds the cluster's node by host name or any of its addresses.
-using FindSwarmNode = std::function<std::optional<NodeId>(const std::string& hostname,
-                                                          const std::vector<IpAddress>& addresses)>;
-void add_swarm_facts(const std::string& system, const SwarmBodies& bodies,
-                     const FindSwarmNode& node_of, Facts& facts);
+using FindSwarmNode =
+    std::function<std::optional<NodeId>(const std::string& hostname, const std::vector<IpAddress>& addresses)>;
+void add_swarm_facts(const std::string& system, const SwarmBodies& bodies, const FindSwarmNode& node_of, Facts& facts);
 
 }  // namespace zq

@@ -26,16 +26,14 @@ class ZooKeeperAdapter final : public SystemAdapter {
  public:
   // Queries each server's state through Exhibitor, a ZooKeeper supervisor, or directly if `exhibitors` is empty.
   ZooKeeperAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
-                   const std::vector<HostPort>& servers,
-                   const std::vector<HttpEndpoint>& exhibitors)
+                   const std::vector<HostPort>& servers, const std::vector<HttpEndpoint>& exhibitors)
       : SystemAdapter(system.name, system_nodes(cluster, system)),
         max_notification_(options.seconds("max_notification_ms")),
         members_(places_) {
     add_tcp_rto_probes(places_);
     for (std::size_t i = 0; i < places_.size(); ++i) {
       const auto add_four_letter_probe = [&](const char* name, Nanos interval, auto take) {
-        zonequake::FourLetterProbe& word =
-            *add_probe(places_[i], name, interval, kTimeout, take).mutable_four_letter();
+        zonequake::FourLetterProbe& word = *add_probe(places_[i], name, interval, kTimeout, take).mutable_four_letter();
         word.set_host(servers[i].host);
         word.set_port(servers[i].port);
         word.set_word(name);
@@ -45,8 +43,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
         add_four_letter_probe("srvr", kStateInterval, &ZooKeeperAdapter::srvr);
       } else {
         // Let Exhibitor forward `srvr` to its local server, because Exhibitor's own cluster status can be 30 s old.
-        set_http_request(add_probe(places_[i], "exhibitor", kStateInterval, kTimeout,
-                                   &ZooKeeperAdapter::exhibitor),
+        set_http_request(add_probe(places_[i], "exhibitor", kStateInterval, kTimeout, &ZooKeeperAdapter::exhibitor),
                          exhibitors[i], "/exhibitor/v1/cluster/4ltr/srvr");
       }
     }
@@ -55,8 +52,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
   std::map<std::string, Bound> bounds() const override;
 
   bool ready() const override {
-    return 2 * confs_.size() > places_.size() && 2 * rto_max_.size() > places_.size() &&
-           !versions_.empty();
+    return 2 * confs_.size() > places_.size() && 2 * rto_max_.size() > places_.size() && !versions_.empty();
   }
 
   // Followers do not report their leader, so this requires exactly one leader and a majority of serving voters.
@@ -106,8 +102,8 @@ class ZooKeeperAdapter final : public SystemAdapter {
       // Report the voters that appear in other servers' configuration but not in the cluster file.
       if (!server.votes || server.place != nullptr || server.hosts.empty()) continue;
       if (members_.member(server.hosts, {}).node) continue;
-      facts.missing.push_back(fmt::format("{}: its server {} matches no node of the cluster file",
-                                          system_, server.hosts.front()));
+      facts.missing.push_back(
+          fmt::format("{}: its server {} matches no node of the cluster file", system_, server.hosts.front()));
     }
     for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
   }
@@ -138,11 +134,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
   }
 
   static Member member_at(const SystemNode& place) {
-    return {.node = place.id,
-            .name = place.name,
-            .addresses = place.addresses,
-            .roles = {"coordinator"},
-            .where = {}};
+    return {.node = place.id, .name = place.name, .addresses = place.addresses, .roles = {"coordinator"}, .where = {}};
   }
 
   // Returns the nodes that vote, which are all except observers.
@@ -167,9 +159,8 @@ class ZooKeeperAdapter final : public SystemAdapter {
     if (outcome == Outcome::REFUSED) serves = leads = 0;
     if (outcome == Outcome::TIMED_OUT) serves = 0;
     const bool answers = outcome == Outcome::ANSWER;
-    return take_state(answer, place,
-                      answers ? parse_zookeeper_srvr(answer.observation.body()) : std::nullopt,
-                      serves, leads, listens(answer.observation));
+    return take_state(answer, place, answers ? parse_zookeeper_srvr(answer.observation.body()) : std::nullopt, serves,
+                      leads, listens(answer.observation));
   }
 
   // If Exhibitor does not respond, the server's state is unknown.
@@ -179,9 +170,8 @@ class ZooKeeperAdapter final : public SystemAdapter {
 
   // Returns the samples for a server's state. `serves`, `leads` and `up` are the values to report if `state` is unset.
   std::vector<Sample> take_state(const Answer& answer, const SystemNode& place,
-                                 const std::optional<ZooKeeperState>& state,
-                                 std::optional<double> serves, std::optional<double> leads,
-                                 std::optional<double> up) {
+                                 const std::optional<ZooKeeperState>& state, std::optional<double> serves,
+                                 std::optional<double> leads, std::optional<double> up) {
     // Keep an observer's mode while it does not respond; otherwise voters() would change with every fault.
     if (modes_[place.id] != ZooKeeperMode::kObserver) modes_[place.id] = std::nullopt;
     if (state) {
@@ -271,14 +261,13 @@ constexpr std::array<std::string_view, 2> kLivenessProbes{"srvr", "conf"};
 extern const SystemKind kKind{
     .name = "zookeeper",
     .software = "Apache ZooKeeper 3.8",
-    .traits =
-        {.coordinator = true,
-         .voters = Voters::kAll,
-         // Reads are served locally, and a one-time watch skips changes (ZooKeeper's programmer's guide).
-         .promises = {.consistency = Consistency::kSession,
-                      .watches = Watches::kOrdered,
-                      .locks = true,
-                      .log_entries = 500}},
+    .traits = {.coordinator = true,
+               .voters = Voters::kAll,
+               // Reads are served locally, and a one-time watch skips changes (ZooKeeper's programmer's guide).
+               .promises = {.consistency = Consistency::kSession,
+                            .watches = Watches::kOrdered,
+                            .locks = true,
+                            .log_entries = 500}},
     .endpoint = "the client port, \"{ip}:2181\"; srvr and conf must be on 4lw.commands.whitelist",
     .options = kOptions,
     .ports = kPorts,

@@ -16,9 +16,7 @@ ZooKeeperConf slowest(const std::map<NodeId, ZooKeeperConf>& servers) {
   return conf;
 }
 
-double ZooKeeperTiming::session(double requested) const {
-  return std::clamp(requested, 2 * tick, 20 * tick);
-}
+double ZooKeeperTiming::session(double requested) const { return std::clamp(requested, 2 * tick, 20 * tick); }
 
 Adapter::Bound ZooKeeperTiming::notice(double session) const {
   return {std::max(2 * session / 3, sync + tick),
@@ -66,8 +64,7 @@ std::vector<NodeProbe> ZooKeeperSettings::probes() const {
 
 std::vector<Sample> ZooKeeperSettings::learn(const Answer& answer) {
   if (answer.observation.outcome() != zonequake::Observation::ANSWER) return {};
-  if (const auto conf = parse_zookeeper_conf(answer.observation.body()))
-    confs_[answer.node] = *conf;
+  if (const auto conf = parse_zookeeper_conf(answer.observation.body())) confs_[answer.node] = *conf;
   return {};
 }
 

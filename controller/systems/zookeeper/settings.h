@@ -24,8 +24,7 @@ inline constexpr std::array kZooKeeperOptions{
     Option{"zk_tick_ms", Option::Type::kMilliseconds, "2000",
            "ZooKeeper's tickTime, if the cluster file has no zookeeper system"},
     Option{"zk_sync_limit", Option::Type::kNumber, "5", "ZooKeeper's syncLimit, as for zk_tick_ms"},
-    Option{"zk_init_limit", Option::Type::kNumber, "10",
-           "ZooKeeper's initLimit, as for zk_tick_ms"},
+    Option{"zk_init_limit", Option::Type::kNumber, "10", "ZooKeeper's initLimit, as for zk_tick_ms"},
 };
 
 // Returns the largest tickTime, syncLimit and initLimit of all servers.
@@ -47,8 +46,7 @@ struct ZooKeeperTiming {
 class ZooKeeperSettings {
  public:
   // Creates the settings for `system`. Its `options` must include kZooKeeperOptions.
-  static Result<ZooKeeperSettings> make(const Cluster& cluster, const SystemSpec& system,
-                                        const Options& options);
+  static Result<ZooKeeperSettings> make(const Cluster& cluster, const SystemSpec& system, const Options& options);
 
   [[nodiscard]] std::vector<NodeProbe> probes() const;
   // Remembers the ZooKeeper configuration from an answer to one of probes(). Returns no samples.

@@ -26,28 +26,24 @@ constexpr std::array kSpecialRanges{
     SpecialRange{"::", "not a valid node address"},
 };
 
-void report_overlap(const PlacedAddress& a, const PlacedAddress& b, const Cluster& cluster,
-                    TomlReport& report) {
-  const bool in_order =
-      std::tie(a.position.line, a.position.column) < std::tie(b.position.line, b.position.column);
+void report_overlap(const PlacedAddress& a, const PlacedAddress& b, const Cluster& cluster, TomlReport& report) {
+  const bool in_order = std::tie(a.position.line, a.position.column) < std::tie(b.position.line, b.position.column);
   const PlacedAddress& first = in_order ? a : b;
   const PlacedAddress& second = in_order ? b : a;
-  const std::string owner = first.node == second.node
-                                ? "this node"
-                                : fmt::format("node '{}'", cluster.nodes[first.node].name);
+  const std::string owner =
+      first.node == second.node ? "this node" : fmt::format("node '{}'", cluster.nodes[first.node].name);
   if (first.prefix == second.prefix) {
-    report.add(second.position, "address {} is already listed for {} on line {}",
-               second.prefix.to_string(), owner, first.position.line);
+    report.add(second.position, "address {} is already listed for {} on line {}", second.prefix.to_string(), owner,
+               first.position.line);
   } else {
-    report.add(second.position, "address {} overlaps {} of {} on line {}",
-               second.prefix.to_string(), first.prefix.to_string(), owner, first.position.line);
+    report.add(second.position, "address {} overlaps {} of {} on line {}", second.prefix.to_string(),
+               first.prefix.to_string(), owner, first.position.line);
   }
 }
 
 }  // namespace
 
-void check_addresses_apart(std::vector<PlacedAddress> addresses, const Cluster& cluster,
-                           TomlReport& report) {
+void check_addresses_apart(std::vector<PlacedAddress> addresses, const Cluster& cluster, TomlReport& report) {
   // Two prefixes are either disjoint or nested. After sorting, a prefix directly precedes all that it contains.
   std::sort(addresses.begin(), addresses.end(), [](const PlacedAddress& a, const PlacedAddress& b) {
     return std::tuple(a.prefix.is_v4(), a.prefix.address(), a.prefix.length()) <
@@ -69,8 +65,8 @@ void check_addresses_apart(std::vector<PlacedAddress> addresses, const Cluster& 
 
 void check_found_name(const FoundName& found, const Position& position, TomlReport& report) {
   if (!found.error.empty()) {
-    report.add(position, "'{}' is not an IP address, and cannot be resolved as a host name: {}",
-               found.name, found.error);
+    report.add(position, "'{}' is not an IP address, and cannot be resolved as a host name: {}", found.name,
+               found.error);
   }
   std::vector<std::string> v4, v6;
   for (const IpAddress& address : found.addresses) {

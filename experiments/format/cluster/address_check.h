@@ -18,8 +18,7 @@ struct PlacedAddress {
 };
 
 // Reports addresses that are listed twice, or overlap those of another node. O(n log n).
-void check_addresses_apart(std::vector<PlacedAddress> addresses, const Cluster& cluster,
-                           TomlReport& report);
+void check_addresses_apart(std::vector<PlacedAddress> addresses, const Cluster& cluster, TomlReport& report);
 
 // Reports a host name that does not resolve, or that resolves to several addresses of one family. DNS returns those in
 // any order, and the order determines the numbers of a node's networks.

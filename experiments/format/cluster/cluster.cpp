@@ -57,9 +57,7 @@ const SystemSpec* Cluster::find_system(const std::string& system) const {
   return found == systems.end() ? nullptr : &*found;
 }
 
-const std::string& Cluster::testbed_name() const {
-  return testbed && !testbed->name.empty() ? testbed->name : name;
-}
+const std::string& Cluster::testbed_name() const { return testbed && !testbed->name.empty() ? testbed->name : name; }
 
 Result<const SystemSpec*> find_system_by(const Cluster& cluster, const std::string& name_or_kind) {
   if (const SystemSpec* named = cluster.find_system(name_or_kind)) return named;
@@ -67,10 +65,8 @@ Result<const SystemSpec*> find_system_by(const Cluster& cluster, const std::stri
   for (const SystemSpec& system : cluster.systems) {
     if (!meets_need(system.kind, system.traits, name_or_kind)) continue;
     if (only != nullptr) {
-      return fail(
-          ErrorCode::kInput,
-          "cluster '{}' has several systems of kind '{}'; use the name of one, '{}' or '{}'",
-          cluster.name, name_or_kind, only->name, system.name);
+      return fail(ErrorCode::kInput, "cluster '{}' has several systems of kind '{}'; use the name of one, '{}' or '{}'",
+                  cluster.name, name_or_kind, only->name, system.name);
     }
     only = &system;
   }
@@ -117,8 +113,7 @@ Status find_recipe(Cluster& cluster, const std::map<std::string, std::string>& r
   }
   std::vector<std::string> names;
   for (const auto& [other, path] : recipes) names.push_back(other);
-  return fail(ErrorCode::kInput,
-              "{}: there is no recipe file {}; 'recipe' is relative to the cluster file{}",
+  return fail(ErrorCode::kInput, "{}: there is no recipe file {}; 'recipe' is relative to the cluster file{}",
               cluster.testbed->position.to_string(), cluster.testbed->recipe,
               nearest_hint(name, names, "built-in recipes"));
 }
@@ -128,9 +123,7 @@ Status find_recipe(Cluster& cluster, const std::map<std::string, std::string>& r
 Result<Cluster> load_cluster(const std::string& path, const KnownKinds& kinds,
                              const std::map<std::string, std::string>& recipes) {
   ZQ_TRY(std::string text, read_file_without_secrets(path));
-  const auto look_up = [](const std::vector<std::string>& names) {
-    return look_up_names(names, kLookUpTimeout);
-  };
+  const auto look_up = [](const std::vector<std::string>& names) { return look_up_names(names, kLookUpTimeout); };
   ZQ_TRY(Cluster cluster, parse_cluster(std::move(text), path, kinds, look_up));
   if (cluster.testbed) ZQ_RETURN_IF_ERROR(find_recipe(cluster, recipes));
   return cluster;

@@ -32,7 +32,7 @@ struct Node {
   std::string region;
   std::vector<std::string> roles;   // master, scheduler, agent, coordinator; others are allowed
   std::vector<IpPrefix> addresses;  // hosts or prefixes; the first host address is the node's own
-  std::string agent;  // "unix:/path", "host:port" or kNoAgent; empty = the testbed starts one
+  std::string agent;                // "unix:/path", "host:port" or kNoAgent; empty = the testbed starts one
   // The TCP port that path probes connect to if the node has no agent and ignores pings; 0 = none.
   std::uint16_t tcp_probe_port = 0;
   std::map<std::string, std::string> labels;  // free-form; recipes can use them
@@ -122,9 +122,8 @@ struct AppSpec {
   Position position;
   // These are only for systems that run pods.
   std::string name_space = {};
-  std::string selector = {};  // the label selector of the user's own pods; empty = a canary
-  std::map<std::string, std::string> options =
-      {};  // how to deploy a canary; the system validates them
+  std::string selector = {};                        // the label selector of the user's own pods; empty = a canary
+  std::map<std::string, std::string> options = {};  // how to deploy a canary; the system validates them
 
   [[nodiscard]] bool is_canary() const { return selector.empty(); }
 };
@@ -205,7 +204,7 @@ struct TestbedSpec {
   std::string recipe;  // absolute path of the recipe file
   std::vector<TestbedLink> links{};
   Position position{};
-  std::string name{};  // the testbed's name; empty = the cluster's name
+  std::string name{};                               // the testbed's name; empty = the cluster's name
   std::map<std::string, std::string> parameters{};  // values for the recipe's parameters
 };
 

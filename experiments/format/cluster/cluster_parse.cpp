@@ -38,8 +38,7 @@ bool is_agent_endpoint(std::string_view text) {
 
 class ClusterReader {
  public:
-  ClusterReader(Cluster& cluster, const KnownKinds& kinds, const LookUpNames& look_up,
-                TomlReport& report)
+  ClusterReader(Cluster& cluster, const KnownKinds& kinds, const LookUpNames& look_up, TomlReport& report)
       : cluster_(cluster), kinds_(kinds), look_up_(look_up), report_(report) {}
 
   void read(TomlTable root) {
@@ -165,10 +164,10 @@ class ClusterReader {
     if (!table.has("addresses")) {
       table.add_missing("addresses", "at least one, like [\"10.0.0.1\"]");
     } else if (node.addresses.size() == texts.size() && !node.host(true) && !node.host(false)) {
-      report_.add(
-          table.value_position("addresses"),
-          "node '{}' needs at least one host address, which path probes are sent to (zonequake's reachability tests); a subnet is not enough",
-          node.name);
+      report_.add(table.value_position("addresses"),
+                  "node '{}' needs at least one host address, which path probes are sent to (zonequake's reachability "
+                  "tests); a subnet is not enough",
+                  node.name);
     }
   }
 
@@ -199,8 +198,7 @@ class ClusterReader {
         place(addresses.back(), node, name.position);
       }
       std::vector<IpPrefix>& all = cluster_.nodes[node].addresses;
-      all.insert(all.begin() + static_cast<std::ptrdiff_t>(before), addresses.begin(),
-                 addresses.end());
+      all.insert(all.begin() + static_cast<std::ptrdiff_t>(before), addresses.begin(), addresses.end());
     }
   }
 
@@ -218,11 +216,10 @@ class ClusterReader {
     node.agent = agent->value;
     if (!node.has_agent()) return;
     if (agent->value == kToFillIn) {
-      report_.add(
-          agent->position,
-          "the agent address of '{}' is still to be filled in; use \"none\" if the node has no "
-          "agent",
-          node.name);
+      report_.add(agent->position,
+                  "the agent address of '{}' is still to be filled in; use \"none\" if the node has no "
+                  "agent",
+                  node.name);
     } else if (is_agent_endpoint(agent->value)) {
       agents_.add(*agent, report_);
     } else {
@@ -245,8 +242,7 @@ class ClusterReader {
         if (!kinds_.contains(kind->value)) {
           report_.add(
               kind->position, "unknown kind of system '{}'{}", kind->value,
-              nearest_hint(kind->value, kinds,
-                           "describe it in a file (see 'zonequake help system'), or use one of"));
+              nearest_hint(kind->value, kinds, "describe it in a file (see 'zonequake help system'), or use one of"));
         } else {
           system.traits = kinds_.find(kind->value)->second;
         }
@@ -278,15 +274,12 @@ class ClusterReader {
     const std::string_view of_kind = system.traits.endpoint;
     const auto endpoint = table.required_string(
         "endpoint",
-        of_kind.empty()
-            ? "the address at which a node's agent reaches the system; see 'zonequake systems'"
-            : of_kind);
+        of_kind.empty() ? "the address at which a node's agent reaches the system; see 'zonequake systems'" : of_kind);
     if (!endpoint) return;
     system.endpoint = endpoint->value;
     system.endpoint_position = endpoint->position;
     check_placeholders(*endpoint, "endpoint", {"name", "ip", "dir"}, report_);
-    if (const std::size_t dir = endpoint->value.find("{dir}");
-        dir != std::string::npos && !has_testbed_) {
+    if (const std::size_t dir = endpoint->value.find("{dir}"); dir != std::string::npos && !has_testbed_) {
       report_.add_in(*endpoint, dir,
                      "'{{dir}}' is a node's directory in the testbed, but the file has no "
                      "[testbed]");
@@ -306,8 +299,7 @@ class ClusterReader {
       const SystemSpec* const system = cluster_.find_system(app.system);
       if (system != nullptr && system->traits.pods) {
         read_pods_of_app(table, *system, app);
-      } else if (const auto ports =
-                     table.required_string("ports", "a range, like \"18080-18089\"")) {
+      } else if (const auto ports = table.required_string("ports", "a range, like \"18080-18089\"")) {
         read_ports(*ports, app);
       }
       app.labels = table.scalars("labels");
@@ -324,8 +316,7 @@ class ClusterReader {
       return;
     }
     if (kinds_.contains(system->kind) && !system->traits.scheduler) {
-      report_.add(name.position, "system '{}' is of kind {}, which runs no apps", name.value,
-                  system->kind);
+      report_.add(name.position, "system '{}' is of kind {}, which runs no apps", name.value, system->kind);
     }
   }
 
@@ -346,9 +337,8 @@ class ClusterReader {
     if (next != apps_by_last_port_.end()) {
       const AppSpec& other = cluster_.apps[next->second];
       if (other.port_first <= range->last) {
-        return report_.add(text.position,
-                           "the ports {} overlap those of app '{}' on line {}, {}-{}", value,
-                           other.name, other.position.line, other.port_first, other.port_last);
+        return report_.add(text.position, "the ports {} overlap those of app '{}' on line {}, {}-{}", value, other.name,
+                           other.position.line, other.port_first, other.port_last);
       }
     }
     app.port_first = range->first;
@@ -371,8 +361,7 @@ class ClusterReader {
       if (const auto protocol = table.string("protocol")) {
         exemption.protocol = protocol->value;
         if (protocol->value != "tcp" && protocol->value != "udp") {
-          report_.add(protocol->position, "unknown protocol '{}'; expected tcp or udp",
-                      protocol->value);
+          report_.add(protocol->position, "unknown protocol '{}'; expected tcp or udp", protocol->value);
         }
       }
       if (const auto port = table.integer("port", {1, 65535})) {
@@ -408,10 +397,9 @@ class ClusterReader {
     for (const Node& node : cluster_.nodes) {
       if (node.tcp_probe_port == 0 || exemption.protocol == "udp") continue;
       if (exemption.port != 0 && exemption.port != node.tcp_probe_port) continue;
-      const bool meets_node =
-          !exemption.prefix || std::ranges::any_of(node.addresses, [&](const IpPrefix& address) {
-            return exemption.prefix->overlaps(address);
-          });
+      const bool meets_node = !exemption.prefix || std::ranges::any_of(node.addresses, [&](const IpPrefix& address) {
+        return exemption.prefix->overlaps(address);
+      });
       if (!meets_node) continue;
       return report_.add(
           exemption.position,
@@ -448,8 +436,7 @@ Result<Cluster> parse_cluster(std::string text, const std::string& path, const K
   ZQ_TRY(TomlValue document, parse_toml(cluster.text, path));
   cluster.warnings = apply_renames(FileFormat::kCluster, document);
   TomlReport report(cluster.text);
-  ClusterReader(cluster, kinds, look_up, report)
-      .read(TomlTable(document, "the cluster file", report));
+  ClusterReader(cluster, kinds, look_up, report).read(TomlTable(document, "the cluster file", report));
   ZQ_RETURN_IF_ERROR(report.status());
   return cluster;
 }

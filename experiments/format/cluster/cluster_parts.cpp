@@ -25,8 +25,7 @@ bool read_ends(TomlTable& table, const Cluster& cluster, TestbedLink& link) {
   }
   const Position& place = table.value_position("between");
   if (ends.size() != 2 || ends[0].value == ends[1].value) {
-    report.add(place,
-               "a link is between two different zones or regions, like between = [\"a\", \"b\"]");
+    report.add(place, "a link is between two different zones or regions, like between = [\"a\", \"b\"]");
     return false;
   }
   const std::vector<std::string> zones = names_of(cluster.zones);
@@ -55,15 +54,13 @@ bool read_ends(TomlTable& table, const Cluster& cluster, TestbedLink& link) {
 }
 
 // Reads the environment variables of a hook.
-std::map<std::string, std::string> read_environment(TomlTable& hook,
-                                                    const std::vector<std::string>& placeholders) {
+std::map<std::string, std::string> read_environment(TomlTable& hook, const std::vector<std::string>& placeholders) {
   std::map<std::string, std::string> environment;
   auto table = hook.table("env");
   if (!table) return environment;
   for (const TomlNamedString& one : table->named_strings()) {
     if (one.name.value.empty() || one.name.value.find('=') != std::string::npos) {
-      hook.report().add(one.name.position, "'{}' is not a valid environment variable name",
-                        one.name.value);
+      hook.report().add(one.name.position, "'{}' is not a valid environment variable name", one.name.value);
     }
     check_placeholders(one.value, one.name.value, placeholders, hook.report());
     environment.emplace(one.name.value, one.value.value);
@@ -84,8 +81,8 @@ std::vector<TestbedLink> read_links(TomlTable& testbed, const Cluster& cluster) 
       const Position& place = table.value_position("between");
       const auto [first, added] = seen.try_emplace(std::minmax(link.a, link.b), place);
       if (!added) {
-        table.report().add(place, "there is another link between '{}' and '{}' on line {}", link.a,
-                           link.b, first->second.line);
+        table.report().add(place, "there is another link between '{}' and '{}' on line {}", link.a, link.b,
+                           first->second.line);
       }
       valid = added;
     }
@@ -98,19 +95,18 @@ std::vector<TestbedLink> read_links(TomlTable& testbed, const Cluster& cluster) 
   return links;
 }
 
-std::optional<Selector> read_fixed_nodes(const TomlString& text, const Cluster& cluster,
-                                         bool nodes_known, std::string_view whose,
-                                         TomlReport& report) {
+std::optional<Selector> read_fixed_nodes(const TomlString& text, const Cluster& cluster, bool nodes_known,
+                                         std::string_view whose, TomlReport& report) {
   auto selector = Selector::parse(text.value, text.position);
   if (!selector) {
     report.add_inside(text, selector.error());
     return std::nullopt;
   }
   if (!selector->referenced_systems().empty()) {
-    report.add(
-        text.position,
-        "the nodes of {} cannot depend on a system; use zones, regions, roles and nodes in this selector, not a system's leader, majority or minority",
-        whose);
+    report.add(text.position,
+               "the nodes of {} cannot depend on a system; use zones, regions, roles and nodes in this selector, not a "
+               "system's leader, majority or minority",
+               whose);
     return std::nullopt;
   }
   if (!nodes_known) return std::move(*selector);
@@ -123,8 +119,7 @@ std::optional<Selector> read_fixed_nodes(const TomlString& text, const Cluster& 
   return std::move(*selector);
 }
 
-std::vector<std::string> read_command(TomlTable& table, std::string_view key,
-                                      const std::filesystem::path& folder,
+std::vector<std::string> read_command(TomlTable& table, std::string_view key, const std::filesystem::path& folder,
                                       const std::vector<std::string>& placeholders) {
   std::vector<std::string> command;
   for (const TomlString& word : table.strings(key)) {
@@ -160,8 +155,8 @@ std::vector<HookSpec> read_hooks(TomlTable& root, const std::filesystem::path& f
     if (const auto timeout = table.duration("timeout")) {
       hook.timeout = *timeout;
       if (*timeout <= Nanos{0}) {
-        table.report().add(table.value_position("timeout"),
-                           "'timeout' is {}; expected more than 0s", format_duration(*timeout));
+        table.report().add(table.value_position("timeout"), "'timeout' is {}; expected more than 0s",
+                           format_duration(*timeout));
       }
     }
     table.finish();
@@ -177,8 +172,7 @@ void check_unit(TomlReport& report, const TomlString& unit) {
            std::string_view(":-_.\\@").find(static_cast<char>(letter)) != std::string_view::npos;
   });
   if (!plain || !unit.value.ends_with(".service") || unit.value.size() <= 8) {
-    report.add(unit.position, "'{}' is not a systemd service unit; expected one like web.service",
-               unit.value);
+    report.add(unit.position, "'{}' is not a systemd service unit; expected one like web.service", unit.value);
   }
 }
 
@@ -190,8 +184,7 @@ void check_role(TomlReport& report, const TomlString& role, const Cluster& clust
   }
   std::sort(known.begin(), known.end());
   known.erase(std::unique(known.begin(), known.end()), known.end());
-  report.add(role.position, "no node has the role '{}'{}", role.value,
-             nearest_hint(role.value, known, "there are"));
+  report.add(role.position, "no node has the role '{}'{}", role.value, nearest_hint(role.value, known, "there are"));
 }
 
 void read_units(TomlTable& table, const Cluster& cluster, SystemSpec& system) {
@@ -206,9 +199,8 @@ void read_units(TomlTable& table, const Cluster& cluster, SystemSpec& system) {
   }
   // A process fault acts on one unit per node, so it would miss a second one.
   for (const Node& node : cluster.nodes) {
-    const auto named = std::count_if(units.begin(), units.end(), [&](const TomlNamedString& one) {
-      return node.has_role(one.name.value);
-    });
+    const auto named = std::count_if(units.begin(), units.end(),
+                                     [&](const TomlNamedString& one) { return node.has_role(one.name.value); });
     if (named < 2) continue;
     table.report().add(
         table.value_position("unit"),
@@ -238,8 +230,7 @@ void read_process_names(TomlTable& table, const Cluster& cluster, SystemSpec& sy
     }
   }
   if (table.has("unit") && table.has("cgroup")) {
-    report.add(table.key_position("cgroup"),
-               "'unit' and 'cgroup' in one [[system]]; expected at most one of them");
+    report.add(table.key_position("cgroup"), "'unit' and 'cgroup' in one [[system]]; expected at most one of them");
   }
 }
 
@@ -265,9 +256,7 @@ void read_access(TomlTable& table, AccessSpec& access) {
     if (ca->value.starts_with("file:/")) {
       access.ca = ca->value.substr(kFile.size());
     } else {
-      report.add(ca->position,
-                 "'{}' is not a file reference; expected one like file:/etc/zonequake/ca.pem",
-                 ca->value);
+      report.add(ca->position, "'{}' is not a file reference; expected one like file:/etc/zonequake/ca.pem", ca->value);
     }
   }
   const auto read_pem = [&](std::string_view name, std::string_view partner) -> std::string {
@@ -279,8 +268,7 @@ void read_access(TomlTable& table, AccessSpec& access) {
                  "inline secrets are not allowed",
                  name);
     } else if (!table.has(partner)) {
-      report.add(where->position, "'{}' without '{}'; a client certificate needs both", name,
-                 partner);
+      report.add(where->position, "'{}' without '{}'; a client certificate needs both", name, partner);
     }
     return where->value;
   };
@@ -294,48 +282,40 @@ void read_access(TomlTable& table, AccessSpec& access) {
   }
 }
 
-void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file,
-                     AccessSpec& access) {
+void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file, AccessSpec& access) {
   access.kubeconfig = kDefaultKubeconfig;
   if (const auto context = table.string("context")) access.context = context->value;
   const auto path = table.string("kubeconfig");
   if (!path) return;
   check_placeholders(*path, "kubeconfig", {"cluster_data"}, table.report());
-  access.kubeconfig = path->value.starts_with('{')
-                          ? path->value
-                          : (cluster_file.parent_path() / path->value).string();
+  access.kubeconfig = path->value.starts_with('{') ? path->value : (cluster_file.parent_path() / path->value).string();
 }
 
 void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app) {
   if (!table.has("selector") && !table.has("namespace")) {
     app.options = table.scalars("options");
-    app.name_space =
-        system.options.contains("namespace") ? system.options.at("namespace") : kOwnNamespace;
+    app.name_space = system.options.contains("namespace") ? system.options.at("namespace") : kOwnNamespace;
     return;
   }
   if (!table.has("replicas")) table.add_missing("replicas", "how many of the pods should run");
-  if (const auto selector =
-          table.required_string("selector", "the pods' labels, like \"app=shop\"")) {
+  if (const auto selector = table.required_string("selector", "the pods' labels, like \"app=shop\"")) {
     app.selector = selector->value;
-    if (app.selector.empty())
-      table.report().add(selector->position, "'selector' is empty; expected labels");
+    if (app.selector.empty()) table.report().add(selector->position, "'selector' is empty; expected labels");
   }
   const auto name_space = table.required_string("namespace", "the namespace of the pods");
   if (!name_space) return;
   app.name_space = name_space->value;
-  if (app.name_space.empty() || app.name_space.find_first_not_of(
-                                    "abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
-    table.report().add(name_space->position,
-                       "'{}' is not a namespace; expected lower-case letters, digits and '-'",
+  if (app.name_space.empty() ||
+      app.name_space.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
+    table.report().add(name_space->position, "'{}' is not a namespace; expected lower-case letters, digits and '-'",
                        app.name_space);
   }
 }
 
-void check_placeholders(const TomlString& text, std::string_view key,
-                        const std::vector<std::string>& known, TomlReport& report) {
+void check_placeholders(const TomlString& text, std::string_view key, const std::vector<std::string>& known,
+                        TomlReport& report) {
   const std::string_view value = text.value;
-  for (std::size_t open = value.find('{'); open != std::string_view::npos;
-       open = value.find('{', open + 1)) {
+  for (std::size_t open = value.find('{'); open != std::string_view::npos; open = value.find('{', open + 1)) {
     const std::size_t close = value.find('}', open);
     if (close == std::string_view::npos) {
       report.add_in(text, open, "a '{{' without its '}}' in '{}'", key);
@@ -345,11 +325,10 @@ void check_placeholders(const TomlString& text, std::string_view key,
     if (contains(known, word)) continue;
     // The message does not quote the text, which may be JSON with a password in it.
     if (word.find_first_of("\"':=") != std::string_view::npos) {
-      report.add_in(
-          text, open,
-          "braces in '{}' are reserved for placeholders; if the program needs literal braces, as in JSON, "
-          "have it read that text from a file",
-          key);
+      report.add_in(text, open,
+                    "braces in '{}' are reserved for placeholders; if the program needs literal braces, as in JSON, "
+                    "have it read that text from a file",
+                    key);
       continue;
     }
     report.add_in(text, open, "unknown placeholder '{{{}}}' in '{}'{}", word, key,

@@ -16,14 +16,12 @@ std::vector<TestbedLink> read_links(TomlTable& testbed, const Cluster& cluster);
 
 // Reads a selector that must not depend on a system's leader or voters. If `nodes_known`, an empty result is an error.
 // `whose` names the owner in messages, as in "system 'x'".
-std::optional<Selector> read_fixed_nodes(const TomlString& text, const Cluster& cluster,
-                                         bool nodes_known, std::string_view whose,
-                                         TomlReport& report);
+std::optional<Selector> read_fixed_nodes(const TomlString& text, const Cluster& cluster, bool nodes_known,
+                                         std::string_view whose, TomlReport& report);
 
 // Reads a program and its arguments, which may contain `placeholders`. A program like "./power" is relative to
 // `folder`. If `placeholders` is empty, braces are ordinary characters.
-std::vector<std::string> read_command(TomlTable& table, std::string_view key,
-                                      const std::filesystem::path& folder,
+std::vector<std::string> read_command(TomlTable& table, std::string_view key, const std::filesystem::path& folder,
                                       const std::vector<std::string>& placeholders);
 
 // Reads the [[hook]] entries. A program like "./power" is relative to `folder`, the cluster file's folder.
@@ -36,12 +34,11 @@ void read_process_names(TomlTable& table, const Cluster& cluster, SystemSpec& sy
 void read_access(TomlTable& table, AccessSpec& access);
 
 // Reports every "{WORD}" in the text whose WORD is not known, and every '{' without its '}'.
-void check_placeholders(const TomlString& text, std::string_view key,
-                        const std::vector<std::string>& known, TomlReport& report);
+void check_placeholders(const TomlString& text, std::string_view key, const std::vector<std::string>& known,
+                        TomlReport& report);
 
 // Reads the keys `kubeconfig` and `context` of a [[system]]. A relative path starts at the cluster file's directory.
-void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file,
-                     AccessSpec& access);
+void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file, AccessSpec& access);
 
 // Reads the keys `namespace`, `selector` and `options` of an [[app]] whose instances are pods.
 void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app);

@@ -17,8 +17,8 @@ std::vector<IpPrefix> ExternalReader::read_prefixes(TomlTable& table, std::strin
     }
     check_address_usable(*prefix, text.position, table.report());
     if (const auto [first, is_new] = listed_.emplace(*prefix, text.position); !is_new) {
-      table.report().add(text.position, "{} is already listed on line {}; list it once",
-                         prefix->to_string(), first->second.line);
+      table.report().add(text.position, "{} is already listed on line {}; list it once", prefix->to_string(),
+                         first->second.line);
     }
     prefixes.push_back(*prefix);
   }
@@ -45,8 +45,7 @@ std::vector<External> ExternalReader::read_externals(TomlTable& root, const Clus
     for (const IpPrefix& address : node.addresses) {
       const auto same = listed_.find(address);
       if (same == listed_.end()) continue;
-      root.report().add(same->second, "{} is an address of node '{}'; list it once",
-                        address.to_string(), node.name);
+      root.report().add(same->second, "{} is an address of node '{}'; list it once", address.to_string(), node.name);
     }
   }
   return externals;

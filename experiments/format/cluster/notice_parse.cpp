@@ -11,8 +11,7 @@ std::string read_secret_url(TomlTable& table, std::string_view key) {
   const auto url = table.string(key);
   if (!url) return "";
   if (!is_secret_reference(url->value)) {
-    table.report().add(url->position,
-                       "'{}' must refer to the URL, like \"file:/etc/zonequake/hook.url\"", key);
+    table.report().add(url->position, "'{}' must refer to the URL, like \"file:/etc/zonequake/hook.url\"", key);
   }
   return url->value;
 }
@@ -21,8 +20,7 @@ std::string read_base_url(TomlTable& table, std::string_view key) {
   const auto url = table.string(key);
   if (!url) return "";
   if (parse_http_url(url->value).host.empty()) {
-    table.report().add(url->position, "'{0}' is not a URL; expected one like https://{0}.example",
-                       key);
+    table.report().add(url->position, "'{0}' is not a URL; expected one like https://{0}.example", key);
   }
   return url->value.substr(0, url->value.find_last_not_of('/') + 1);
 }
@@ -32,10 +30,9 @@ void read_signing_key(TomlTable& table, NoticeSpec& notice) {
   if (!secret) return;
   notice.secret = secret->value;
   if (!is_secret_reference(secret->value)) {
-    table.report().add(
-        secret->position,
-        "'secret' must refer to the signing key, like \"file:/etc/zonequake/hook.key\" "
-        "or \"env:HOOK_KEY\"; inline secrets are not allowed");
+    table.report().add(secret->position,
+                       "'secret' must refer to the signing key, like \"file:/etc/zonequake/hook.key\" "
+                       "or \"env:HOOK_KEY\"; inline secrets are not allowed");
   } else if (!table.has("webhook")) {
     table.report().add(secret->position, "'secret' requires a 'webhook', whose requests it signs");
   }
@@ -43,12 +40,10 @@ void read_signing_key(TomlTable& table, NoticeSpec& notice) {
 
 void read_silence(TomlTable& table, NoticeSpec& notice) {
   if (auto labels = table.table("silence")) {
-    for (const auto& [name, value] : labels->named_strings())
-      notice.silence[name.value] = value.value;
+    for (const auto& [name, value] : labels->named_strings()) notice.silence[name.value] = value.value;
   }
   if (notice.silence.empty()) {
-    table.add_missing("silence",
-                      "the labels of the alerts to silence, like { cluster = \"prod\" }");
+    table.add_missing("silence", "the labels of the alerts to silence, like { cluster = \"prod\" }");
   }
   if (const auto grace = table.duration("grace")) notice.grace = *grace;
 }
@@ -59,20 +54,18 @@ void require_one_receiver(TomlTable& table) {
     if (table.has(way)) ways.push_back(way);
   }
   if (ways.empty()) {
-    table.report().add(
-        table.position(),
-        "{} has no recipient; expected webhook, slack, command, mail, grafana or alertmanager",
-        table.title());
+    table.report().add(table.position(),
+                       "{} has no recipient; expected webhook, slack, command, mail, grafana or alertmanager",
+                       table.title());
   } else if (ways.size() > 1) {
-    table.report().add(table.key_position(ways[1]), "'{}' and '{}' in one {}; expected one of them",
-                       ways[0], ways[1], table.title());
+    table.report().add(table.key_position(ways[1]), "'{}' and '{}' in one {}; expected one of them", ways[0], ways[1],
+                       table.title());
   }
 }
 
 }  // namespace
 
-std::vector<NoticeSpec> read_notices(TomlTable& root, const std::filesystem::path& folder,
-                                     bool of_game_day) {
+std::vector<NoticeSpec> read_notices(TomlTable& root, const std::filesystem::path& folder, bool of_game_day) {
   std::vector<NoticeSpec> notices;
   for (TomlTable& table : root.tables("notice")) {
     NoticeSpec& notice = notices.emplace_back();

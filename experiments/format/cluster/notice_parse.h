@@ -10,7 +10,6 @@
 namespace zq {
 
 // Adds errors to the file's TomlReport. A program like "./page" is relative to `folder`.
-std::vector<NoticeSpec> read_notices(TomlTable& root, const std::filesystem::path& folder,
-                                     bool of_game_day);
+std::vector<NoticeSpec> read_notices(TomlTable& root, const std::filesystem::path& folder, bool of_game_day);
 
 }  // namespace zq

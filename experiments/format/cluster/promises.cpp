@@ -21,8 +21,7 @@ constexpr auto kInvariantTypes = std::to_array<InvariantType>({
     {"lock-broken", InvariantClass::kSafety, "the lock kept its promises",
      "A lock had two holders, or was taken from a holder before its lease had expired.",
      "Protect what the lock guards with fencing tokens, and read the leader's log for expired leases."},
-    {"process-crashed", InvariantClass::kSafety, "no server crashed",
-     "A server exited although no fault had ended it.",
+    {"process-crashed", InvariantClass::kSafety, "no server crashed", "A server exited although no fault had ended it.",
      "Read its log. If it exits on purpose, set exits_by_design in its system file."},
     {"not-recovered", InvariantClass::kDamage, "all servers recovered",
      "After the heal and the system's bound for rejoining, a node did not serve, or the number of leaders was wrong.",
@@ -77,9 +76,7 @@ std::string_view to_string(InvariantClass of) {
 
 std::span<const InvariantType> invariant_types() { return kInvariantTypes; }
 
-const InvariantType& type_of(Invariant invariant) {
-  return kInvariantTypes[static_cast<std::size_t>(invariant)];
-}
+const InvariantType& type_of(Invariant invariant) { return kInvariantTypes[static_cast<std::size_t>(invariant)]; }
 
 std::string_view to_string(Invariant invariant) { return type_of(invariant).name; }
 

@@ -54,8 +54,7 @@ struct InvariantType {
 
 // Each level includes the ones before it. kDurable means that no acknowledged write is lost.
 enum class Consistency { kDurable, kSession, kLinearizable };
-inline constexpr std::array<std::string_view, 3> kConsistencyNames{"durable", "session",
-                                                                   "linearizable"};
+inline constexpr std::array<std::string_view, 3> kConsistencyNames{"durable", "session", "linearizable"};
 enum class Watches { kNone, kOrdered, kComplete };
 inline constexpr std::array<std::string_view, 3> kWatchesNames{"none", "ordered", "complete"};
 
@@ -64,7 +63,7 @@ struct DocumentedWeakness {
   Invariant invariant{};
   std::string reason = {};
   AffectedVersions versions = {};  // all, if it has no range
-  std::string option = {};  // if set, this boolean option of the [[system]] must equal `enabled`
+  std::string option = {};         // if set, this boolean option of the [[system]] must equal `enabled`
   bool enabled = true;
 };
 
@@ -73,8 +72,7 @@ struct Promises {
   Watches watches = Watches::kNone;
   bool locks = false;
   bool exits_by_design = false;  // a server may exit, as a scheduler does that loses the lead
-  unsigned log_entries =
-      0;  // writes that a member may miss before it needs a snapshot; 0 = unknown
+  unsigned log_entries = 0;      // writes that a member may miss before it needs a snapshot; 0 = unknown
   std::span<const DocumentedWeakness> documented = {};
 
   // Returns whether the system promises what this client of a workload would test.

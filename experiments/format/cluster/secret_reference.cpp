@@ -11,9 +11,8 @@ bool is_secret_reference(std::string_view text) {
   if (!text.starts_with(kEnvironment)) return false;
   text.remove_prefix(kEnvironment.size());
   return !text.empty() && std::isdigit(static_cast<unsigned char>(text.front())) == 0 &&
-         std::all_of(text.begin(), text.end(), [](unsigned char letter) {
-           return std::isalnum(letter) != 0 || letter == '_';
-         });
+         std::all_of(text.begin(), text.end(),
+                     [](unsigned char letter) { return std::isalnum(letter) != 0 || letter == '_'; });
 }
 
 std::string_view secret_reference_in(std::string_view word) {

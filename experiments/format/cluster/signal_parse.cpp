@@ -34,23 +34,22 @@ bool is_http_url(std::string_view text) {
 
 bool is_http_word(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char letter) {
-    return (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') ||
-           (letter >= '0' && letter <= '9') || letter == '-' || letter == '_' || letter == '.';
+    return (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') || (letter >= '0' && letter <= '9') ||
+           letter == '-' || letter == '_' || letter == '.';
   });
 }
 
 class SignalReader {
  public:
-  SignalReader(TomlTable& table, const Cluster& cluster, const std::filesystem::path& folder,
-               bool nodes_known)
+  SignalReader(TomlTable& table, const Cluster& cluster, const std::filesystem::path& folder, bool nodes_known)
       : table_(table), cluster_(cluster), folder_(folder), nodes_known_(nodes_known) {}
 
   SignalSpec read(UniqueNames& names) {
     spec_.position = table_.position();
     spec_.name = read_name(table_, "name", NameRule::kSignal, "signal", names);
     if (!spec_.name.empty() && !own_signal(spec_.name + ".ok")) {
-      report().add(table_.value_position("name"),
-                   "'{}' is the prefix of built-in signals; choose another name", spec_.name);
+      report().add(table_.value_position("name"), "'{}' is the prefix of built-in signals; choose another name",
+                   spec_.name);
     }
     const auto kind = table_.string("kind");
     if (kind && kind->value == "alerts") {
@@ -81,16 +80,14 @@ class SignalReader {
     if (requested.empty()) {
       table_.add_missing("http", "a URL, or one of tcp, prometheus and command instead");
     } else if (requested.size() > 1) {
-      report().add(table_.key_position(requested[1]),
-                   "'{}' and '{}' in one [[signal]]; expected one of them", requested[0],
-                   requested[1]);
+      report().add(table_.key_position(requested[1]), "'{}' and '{}' in one [[signal]]; expected one of them",
+                   requested[0], requested[1]);
     }
     const std::string only = requested.size() == 1 ? requested.front() : "";
     read_http_keys(only);
     read_number_keys(only);
     if (only == "tcp" || only == "command") {
-      for (const char* const key : {"credentials", "auth", "ca", "tls_verify", "cert", "key"})
-        refuse(key, only);
+      for (const char* const key : {"credentials", "auth", "ca", "tls_verify", "cert", "key"}) refuse(key, only);
       refuse("headers", only);
     } else {
       read_headers();
@@ -108,14 +105,12 @@ class SignalReader {
   }
 
   void read_kind(const std::optional<TomlString>& kind) {
-    if (!kind ||
-        !check_choice(*kind, {"health", "measurement", "alerts"}, "kind of signal", report()))
-      return;
+    if (!kind || !check_choice(*kind, {"health", "measurement", "alerts"}, "kind of signal", report())) return;
     spec_.is_measurement = kind->value == "measurement";
     if (spec_.is_measurement && (spec_.at_least || spec_.at_most)) {
-      report().add(
-          kind->position,
-          "a [[signal]] with kind = \"measurement\" only records a value and is never unhealthy; remove either 'at_least' and 'at_most', or 'kind'");
+      report().add(kind->position,
+                   "a [[signal]] with kind = \"measurement\" only records a value and is never unhealthy; remove "
+                   "either 'at_least' and 'at_most', or 'kind'");
     }
   }
 
@@ -134,8 +129,8 @@ class SignalReader {
     spec_.method = table_.optional_text("method", "a method like \"POST\"");
     const auto is_capital = [](char letter) { return letter >= 'A' && letter <= 'Z'; };
     if (!std::ranges::all_of(spec_.method, is_capital)) {
-      report().add(table_.value_position("method"),
-                   "'{}' is not an HTTP method; expected one like \"POST\"", spec_.method);
+      report().add(table_.value_position("method"), "'{}' is not an HTTP method; expected one like \"POST\"",
+                   spec_.method);
     }
     if (spec_.method.empty() && !spec_.body.empty()) spec_.method = "POST";
   }
@@ -146,8 +141,7 @@ class SignalReader {
     if (!headers) return;
     for (const auto& [name, value] : headers->named_strings()) {
       if (!is_http_word(name.value)) {
-        report().add(name.position, "'{}' is not a header name; expected one like Content-Type",
-                     name.value);
+        report().add(name.position, "'{}' is not a header name; expected one like Content-Type", name.value);
       } else if (value.value.find_first_of("\r\n") != std::string::npos) {
         report().add(value.position, "the header '{}' contains a line break", name.value);
       }
@@ -158,8 +152,7 @@ class SignalReader {
   void read_number_keys(const std::string& requested) {
     if (requested == "prometheus") {
       spec_.query = table_.required_text("query", "a PromQL query, like \"sum(up)\"");
-      spec_.targets =
-          table_.optional_text("targets", "a PromQL selector like up{job='shop'}, or \"none\"");
+      spec_.targets = table_.optional_text("targets", "a PromQL selector like up{job='shop'}, or \"none\"");
       if (spec_.targets.empty()) spec_.targets = SignalSpec::kAllTargets;
       if (spec_.targets == "none") spec_.targets.clear();
     } else if (!requested.empty()) {
@@ -177,8 +170,7 @@ class SignalReader {
     spec_.at_least = table_.number("at_least");
     spec_.at_most = table_.number("at_most");
     if (spec_.at_least && spec_.at_most && *spec_.at_least > *spec_.at_most) {
-      report().add(table_.value_position("at_most"),
-                   "'at_most' is less than 'at_least', so no value would be healthy");
+      report().add(table_.value_position("at_most"), "'at_most' is less than 'at_least', so no value would be healthy");
     }
   }
 
@@ -190,9 +182,8 @@ class SignalReader {
     if (has_node) replace_all(example, "{ip}", "10.0.0.1");
     if (has_node) replace_all(example, "{name}", "node");
     if (example.find('{') == std::string::npos) return example;
-    check_placeholders(
-        text, key, has_node ? std::vector<std::string>{"ip", "name"} : std::vector<std::string>{},
-        report());
+    check_placeholders(text, key, has_node ? std::vector<std::string>{"ip", "name"} : std::vector<std::string>{},
+                       report());
     return std::nullopt;
   }
 
@@ -200,8 +191,7 @@ class SignalReader {
     const auto url = table_.string(key);
     if (!url) return "";
     if (const auto example = example_of(*url, key); example && !is_http_url(*example)) {
-      report().add(url->position,
-                   "'{}' is not a URL; expected one like http://10.1.0.11:8080/health", url->value);
+      report().add(url->position, "'{}' is not a URL; expected one like http://10.1.0.11:8080/health", url->value);
     }
     return url->value;
   }
@@ -223,18 +213,15 @@ class SignalReader {
   void read_from() {
     const auto from = table_.string("from");
     if (from && !spec_.command.empty()) {
-      report().add(
-          table_.key_position("from"),
-          "'from' does not apply to 'command', which runs only on the controller's machine");
+      report().add(table_.key_position("from"),
+                   "'from' does not apply to 'command', which runs only on the controller's machine");
     } else if (from) {
       const std::string whose = fmt::format("signal '{}'", spec_.name);
       const auto selector = read_fixed_nodes(*from, cluster_, nodes_known_, whose, report());
-      const auto nodes =
-          selector && nodes_known_ ? selector->resolve(cluster_, {}, nullptr) : NodeSet{};
+      const auto nodes = selector && nodes_known_ ? selector->resolve(cluster_, {}, nullptr) : NodeSet{};
       if (nodes) add_agents(*nodes);
       if (nodes && !nodes->empty() && spec_.from.empty()) {
-        report().add(from->position, "none of the nodes '{}' has an agent that could run the check",
-                     from->value);
+        report().add(from->position, "none of the nodes '{}' has an agent that could run the check", from->value);
       }
     } else if (!spec_.has_value()) {
       NodeSet all;
@@ -254,8 +241,8 @@ class SignalReader {
     if (!given) return;
     time = *given;
     if (time >= shortest && time <= kLongest) return;
-    report().add(table_.value_position(key), "'{}' is {}; expected {} to {}", key,
-                 format_duration(time), format_duration(shortest), format_duration(kLongest));
+    report().add(table_.value_position(key), "'{}' is {}; expected {} to {}", key, format_duration(time),
+                 format_duration(shortest), format_duration(kLongest));
   }
 
   TomlTable& table_;
@@ -267,8 +254,8 @@ class SignalReader {
 
 }  // namespace
 
-std::vector<SignalSpec> read_signals(TomlTable& root, const Cluster& cluster,
-                                     const std::filesystem::path& folder, bool nodes_known) {
+std::vector<SignalSpec> read_signals(TomlTable& root, const Cluster& cluster, const std::filesystem::path& folder,
+                                     bool nodes_known) {
   std::vector<SignalSpec> signals;
   UniqueNames names("signal");
   for (TomlTable& table : root.tables("signal")) {

@@ -11,7 +11,7 @@ namespace zq {
 
 // Reads all [[signal]] entries. A program like "./orders" is relative to `folder`, the cluster file's folder. The
 // selector `from` is resolved only if `nodes_known`.
-std::vector<SignalSpec> read_signals(TomlTable& root, const Cluster& cluster,
-                                     const std::filesystem::path& folder, bool nodes_known);
+std::vector<SignalSpec> read_signals(TomlTable& root, const Cluster& cluster, const std::filesystem::path& folder,
+                                     bool nodes_known);
 
 }  // namespace zq

@@ -19,9 +19,9 @@ enum class Voters { kNone, kMasters, kAll };
 
 // A program of a system that a process fault can name.
 struct Component {
-  std::string_view name;        // also that of its process in a testbed, and of its systemd service
-  std::string_view probe = {};  // the liveness probe that it answers, if any
-  bool votes = false;           // it runs on the masters, and a master without it counts as down
+  std::string_view name;                          // also that of its process in a testbed, and of its systemd service
+  std::string_view probe = {};                    // the liveness probe that it answers, if any
+  bool votes = false;                             // it runs on the masters, and a master without it counts as down
   std::string_view name_space = {}, labels = {};  // select its pods, if it can run as a pod
 };
 
@@ -46,7 +46,6 @@ using KnownKinds = std::map<std::string, SystemTraits, std::less<>>;
 // Returns the values of [needs] systems that match several kinds: "scheduler", "master" and "coordinator".
 [[nodiscard]] const std::vector<std::string>& general_needs();
 // Returns whether a system satisfies `need`, which is a kind or one of general_needs().
-[[nodiscard]] bool meets_need(std::string_view kind, const SystemTraits& traits,
-                              std::string_view need);
+[[nodiscard]] bool meets_need(std::string_view kind, const SystemTraits& traits, std::string_view need);
 
 }  // namespace zq

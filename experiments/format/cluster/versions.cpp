@@ -32,8 +32,7 @@ bool is_before(std::vector<unsigned> a, std::vector<unsigned> b) {
 }
 
 bool is_version(std::string_view text) {
-  return !text.empty() && text.find_first_not_of("0123456789.") == std::string_view::npos &&
-         !numbers_of(text).empty();
+  return !text.empty() && text.find_first_not_of("0123456789.") == std::string_view::npos && !numbers_of(text).empty();
 }
 
 VersionRange read_range(const TomlString& text, TomlReport& report) {
@@ -44,18 +43,16 @@ VersionRange read_range(const TomlString& text, TomlReport& report) {
   const bool whole = dots != std::string::npos && (from.empty() || is_version(from)) &&
                      (until.empty() || is_version(until)) && !(from.empty() && until.empty());
   if (!whole) {
-    report.add(
-        text.position,
-        "'{}' is not a version range; expected FROM..UNTIL, one of which may be missing, like "
-        "\"1.4.0..1.8.194\"",
-        text.value);
+    report.add(text.position,
+               "'{}' is not a version range; expected FROM..UNTIL, one of which may be missing, like "
+               "\"1.4.0..1.8.194\"",
+               text.value);
     return range;
   }
   range.from = numbers_of(from);
   range.until = numbers_of(until);
   if (!range.until.empty() && !is_before(range.from, range.until)) {
-    report.add(text.position, "no version is in '{}': {} is not before {}", text.value, from,
-               until);
+    report.add(text.position, "no version is in '{}': {} is not before {}", text.value, from, until);
   }
   return range;
 }
@@ -67,8 +64,7 @@ AffectedVersions read_versions(const TomlString& text, TomlReport& report) {
   AffectedVersions versions;
   for (std::size_t from = 0; from <= text.value.size();) {
     const std::size_t end = std::min(text.value.find(kBetween, from), text.value.size());
-    versions.ranges.push_back(
-        read_range({text.value.substr(from, end - from), text.position}, report));
+    versions.ranges.push_back(read_range({text.value.substr(from, end - from), text.position}, report));
     from = end + kBetween.size();
   }
   return versions;
@@ -78,8 +74,7 @@ bool AffectedVersions::contains(std::string_view version) const {
   const std::vector<unsigned> numbers = numbers_of(version);
   if (numbers.empty()) return false;
   return std::ranges::any_of(ranges, [&](const VersionRange& range) {
-    return !is_before(numbers, range.from) &&
-           (range.until.empty() || is_before(numbers, range.until));
+    return !is_before(numbers, range.from) && (range.until.empty() || is_before(numbers, range.until));
   });
 }
 

@@ -16,8 +16,7 @@ const TomlEntry* find(const TomlEntries& entries, std::string_view key) {
 
 std::optional<Position> find_difference(const TomlValue& recorded, const TomlValue& other);
 
-std::optional<Position> find_difference(const TomlList& recorded, const TomlList& other,
-                                        const Position& whole) {
+std::optional<Position> find_difference(const TomlList& recorded, const TomlList& other, const Position& whole) {
   for (std::size_t i = 0; i < std::min(recorded.size(), other.size()); ++i) {
     if (auto place = find_difference(recorded[i], other[i])) return place;
   }
@@ -26,15 +25,13 @@ std::optional<Position> find_difference(const TomlList& recorded, const TomlList
 }
 
 // The order of keys does not matter.
-std::optional<Position> find_difference(const TomlEntries& recorded, const TomlEntries& other,
-                                        const Position& whole) {
+std::optional<Position> find_difference(const TomlEntries& recorded, const TomlEntries& other, const Position& whole) {
   for (const TomlEntry& one : recorded) {
     const TomlEntry* const its = find(other, one.key);
     if (its == nullptr) return whole;
     if (auto place = find_difference(one.value, its->value)) return place;
   }
-  const auto more = std::ranges::find_if(
-      other, [&](const auto& one) { return find(recorded, one.key) == nullptr; });
+  const auto more = std::ranges::find_if(other, [&](const auto& one) { return find(recorded, one.key) == nullptr; });
   return more == other.end() ? std::nullopt : std::optional(more->key_position);
 }
 
@@ -78,9 +75,8 @@ TomlEntries actions_of(std::string_view text) {
 std::optional<Position> find_action_difference(std::string_view recorded, const Experiment& other) {
   const TomlEntries before = actions_of(recorded);
   TomlEntries now = actions_of(other.text);
-  std::erase_if(now, [&](const TomlEntry& one) {
-    return one.key.starts_with(kSelection) && find(before, one.key) == nullptr;
-  });
+  std::erase_if(
+      now, [&](const TomlEntry& one) { return one.key.starts_with(kSelection) && find(before, one.key) == nullptr; });
   auto place = find_difference(before, now, Position{{}, 1, 1});
   if (place) place->file = other.path;
   return place;

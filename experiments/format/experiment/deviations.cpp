@@ -31,13 +31,12 @@ Deviation read_deviation(TomlTable& table, const KnownKinds& kinds, UniqueNames&
     deviation.experiments.push_back(name.value);
   }
   if (deviation.experiments.empty()) {
-    table.report().add(table.value_position("experiments"),
-                       "known deviation '{}' names no experiment of the catalogue", deviation.id);
+    table.report().add(table.value_position("experiments"), "known deviation '{}' names no experiment of the catalogue",
+                       deviation.id);
   }
   deviation.expectation = table.required_text("expectation", "the id of an [[expect]]");
   if (!id.value.empty()) {
-    ids.add({fmt::format("{} of {}", id.value, deviation.expectation), id.position},
-            table.report());
+    ids.add({fmt::format("{} of {}", id.value, deviation.expectation), id.position}, table.report());
   }
   deviation.note = table.required_text("note", "a description of the deviation");
   if (auto instead = table.table("instead")) {

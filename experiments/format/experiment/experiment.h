@@ -51,8 +51,7 @@ struct PodSelector {
   [[nodiscard]] bool empty() const { return name_space.empty() && labels.empty(); }
   // Returns a description such as "pods app=web in namespace shop".
   [[nodiscard]] std::string to_string() const {
-    return "pods" + (labels.empty() ? "" : " " + labels) +
-           (name_space.empty() ? "" : " in namespace " + name_space);
+    return "pods" + (labels.empty() ? "" : " " + labels) + (name_space.empty() ? "" : " in namespace " + name_space);
   }
 };
 
@@ -64,9 +63,9 @@ struct Fault {
   std::vector<Selector> more;             // further sides: between[2..]
   bool one_way = false;                   // affects only packets from `a` to `b`
   bool reject = false;                    // kPartition, kOneWay: reject instead of drop
-  Scope scope;                          // the affected packets; source ports are those of side `a`
-  Ramp impairments;                     // kImpair: at least one, each valid
-  std::uint64_t cross_section_bps = 0;  // kImpair: rate limit shared by a side's nodes; 0 = none
+  Scope scope;                            // the affected packets; source ports are those of side `a`
+  Ramp impairments;                       // kImpair: at least one, each valid
+  std::uint64_t cross_section_bps = 0;    // kImpair: rate limit shared by a side's nodes; 0 = none
   // A flapping fault is active for `on` of every `period`, counted from its start. A `period` of 0 means no flapping.
   Nanos period{};
   Nanos on{};
@@ -94,8 +93,7 @@ struct Phase {
 
 enum class Temporal { kAlways, kNever, kEventually, kOnce };
 // The key of each Temporal in an [[expect]], in the order of the enumeration.
-inline constexpr std::array<std::string_view, 4> kTemporalKeys{"always", "never", "eventually",
-                                                               "once"};
+inline constexpr std::array<std::string_view, 4> kTemporalKeys{"always", "never", "eventually", "once"};
 
 // The key of an [[expect]] that names an invariant instead.
 inline constexpr std::string_view kInvariantKey = "invariant";
@@ -106,9 +104,7 @@ struct ViolationBudget {
   double share = 0;  // 0 to 1, of the time for which the condition has to hold
 
   // Returns for how long in total a condition may be violated if it has to hold for `length`.
-  [[nodiscard]] Nanos of(Nanos length) const {
-    return time + std::chrono::duration_cast<Nanos>(share * length);
-  }
+  [[nodiscard]] Nanos of(Nanos length) const { return time + std::chrono::duration_cast<Nanos>(share * length); }
 };
 
 struct Expectation {
@@ -129,9 +125,7 @@ struct Expectation {
   std::string through = {};       // the last phase covered; empty = only `during`
 
   // Returns whether the condition must become true by the deadline `within`.
-  [[nodiscard]] bool has_bound() const {
-    return temporal == Temporal::kEventually || temporal == Temporal::kOnce;
-  }
+  [[nodiscard]] bool has_bound() const { return temporal == Temporal::kEventually || temporal == Temporal::kOnce; }
   [[nodiscard]] const std::string& last_phase() const { return through.empty() ? during : through; }
 };
 
@@ -179,7 +173,7 @@ enum class WorkloadKind {
 
 struct Workload {
   WorkloadKind kind = WorkloadKind::kWrites;
-  std::string system = {};  // kWrites, kLaunches: name or kind of a system of the cluster
+  std::string system = {};                       // kWrites, kLaunches: name or kind of a system of the cluster
   Nanos every = std::chrono::milliseconds(100);  // kWrites, kLaunches
   Selector from = {}, to = {};                   // kBulk; kLaunches has `from` only
   unsigned streams = 1;                          // kBulk: per pair of nodes

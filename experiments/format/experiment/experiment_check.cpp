@@ -52,12 +52,9 @@ class Checker {
   void check_needs() {
     const Needs& needs = experiment_.needs;
     for (const std::string& kind : needs.systems) {
-      const auto serves = [&](const SystemSpec& system) {
-        return meets_need(system.kind, system.traits, kind);
-      };
+      const auto serves = [&](const SystemSpec& system) { return meets_need(system.kind, system.traits, kind); };
       if (std::none_of(cluster_.systems.begin(), cluster_.systems.end(), serves)) {
-        report_.add(needs.position,
-                    "the experiment needs a system of kind '{}', but cluster '{}' has {}", kind,
+        report_.add(needs.position, "the experiment needs a system of kind '{}', but cluster '{}' has {}", kind,
                     cluster_.name, describe_systems());
       }
     }
@@ -69,23 +66,21 @@ class Checker {
           cluster_.name);
     }
     if (needs.zones && cluster_.zones.size() < *needs.zones) {
-      report_.add(needs.position, "the experiment needs {} zones, but cluster '{}' has {}",
-                  *needs.zones, cluster_.name, cluster_.zones.size());
+      report_.add(needs.position, "the experiment needs {} zones, but cluster '{}' has {}", *needs.zones, cluster_.name,
+                  cluster_.zones.size());
     }
     if (needs.regions && cluster_.regions.size() < *needs.regions) {
-      report_.add(needs.position, "the experiment needs {} regions, but cluster '{}' has {}",
-                  *needs.regions, cluster_.name, cluster_.regions.size());
+      report_.add(needs.position, "the experiment needs {} regions, but cluster '{}' has {}", *needs.regions,
+                  cluster_.name, cluster_.regions.size());
     }
     if (needs.networks) check_networks(*needs.networks);
     if (needs.masters_in) check_masters(*needs.masters_in);
   }
 
   bool has_managed_control_plane() const {
-    return std::ranges::any_of(cluster_.systems,
-                               [](const SystemSpec& one) { return one.traits.pods; }) &&
-           std::ranges::none_of(cluster_.nodes, [](const Node& node) {
-             return node.has_role("master") && node.has_agent();
-           });
+    return std::ranges::any_of(cluster_.systems, [](const SystemSpec& one) { return one.traits.pods; }) &&
+           std::ranges::none_of(cluster_.nodes,
+                                [](const Node& node) { return node.has_role("master") && node.has_agent(); });
   }
 
   void check_networks(unsigned wanted) {
@@ -120,13 +115,11 @@ class Checker {
     }
     if (total == 0) {
       report_.add(experiment_.needs.position,
-                  "the experiment needs masters, but cluster '{}' has no node with the role master",
-                  cluster_.name);
+                  "the experiment needs masters, but cluster '{}' has no node with the role master", cluster_.name);
       return;
     }
-    const auto most =
-        std::max_element(masters.begin(), masters.end(),
-                         [](const auto& a, const auto& b) { return a.second < b.second; });
+    const auto most = std::max_element(masters.begin(), masters.end(),
+                                       [](const auto& a, const auto& b) { return a.second < b.second; });
     if (masters_in == "one zone" && masters.size() > 1) {
       report_.add(experiment_.needs.position,
                   "the experiment needs all masters in one zone, but those of cluster '{}' are in "
@@ -134,11 +127,10 @@ class Checker {
                   cluster_.name, masters.size());
     }
     if (masters_in == "one region" && regions.size() > 1) {
-      report_.add(
-          experiment_.needs.position,
-          "the experiment needs all masters in one region, but those of cluster '{}' are in "
-          "{} regions",
-          cluster_.name, regions.size());
+      report_.add(experiment_.needs.position,
+                  "the experiment needs all masters in one region, but those of cluster '{}' are in "
+                  "{} regions",
+                  cluster_.name, regions.size());
     }
     if (masters_in == "different zones" && most->second > total / 2) {
       report_.add(experiment_.needs.position,
@@ -171,15 +163,13 @@ class Checker {
   bool is_settled(const Selector& selector) const {
     const auto names = selector.referenced_names();
     return !selector.is_dynamic() &&
-           std::none_of(names.begin(), names.end(),
-                        [&](const std::string& name) { return unsettled_.contains(name); });
+           std::none_of(names.begin(), names.end(), [&](const std::string& name) { return unsettled_.contains(name); });
   }
 
   // A selector that uses `outside` (addresses in no zone) may match no node; the planner decides if that is valid.
   bool may_be_outside(const Selector& selector) const {
     const auto names = selector.referenced_names();
-    return selector.mentions_outside() ||
-           std::ranges::any_of(experiment_.select, [&](const NamedSelector& entry) {
+    return selector.mentions_outside() || std::ranges::any_of(experiment_.select, [&](const NamedSelector& entry) {
              return std::ranges::count(names, entry.name) > 0 && may_be_outside(entry.selector);
            });
   }
@@ -193,8 +183,7 @@ class Checker {
       return std::nullopt;
     }
     if (nodes->empty() && is_settled(selector) && !may_be_outside(selector)) {
-      report_.add(selector.position(), "'{}' selects no node of cluster '{}'", selector.text(),
-                  cluster_.name);
+      report_.add(selector.position(), "'{}' selects no node of cluster '{}'", selector.text(), cluster_.name);
       return std::nullopt;
     }
     return *nodes;
@@ -203,9 +192,8 @@ class Checker {
   // Checks the limits on all bulk workloads together. Call it after checking each one.
   void check_bulk() {
     if (const auto flows = bulk_flows(cluster_, experiment_); !flows) {
-      const auto last = std::find_if(
-          experiment_.workloads.rbegin(), experiment_.workloads.rend(),
-          [](const Workload& workload) { return workload.kind == WorkloadKind::kBulk; });
+      const auto last = std::find_if(experiment_.workloads.rbegin(), experiment_.workloads.rend(),
+                                     [](const Workload& workload) { return workload.kind == WorkloadKind::kBulk; });
       report_.add(last->position, "[[workload]]: {}", flows.error().message);
     }
   }
@@ -223,16 +211,15 @@ class Checker {
     }
     const bool launches = workload.kind == WorkloadKind::kLaunches;
     if (launches ? !(*system)->traits.launches : !(*system)->traits.writes) {
-      report_.add(workload.position,
-                  "[[workload]]: there is no {} workload for system '{}' of kind {}",
+      report_.add(workload.position, "[[workload]]: there is no {} workload for system '{}' of kind {}",
                   launches ? "launch" : "write", (*system)->name, (*system)->kind);
     }
     for (const ClientKind client : workload.clients) {
       if ((*system)->traits.promises.supports(client)) continue;
-      report_.add(
-          workload.position,
-          "[[workload]]: cannot run the client '{}' on {}, which promises nothing that it tests; see [promises] in 'zonequake help system'",
-          to_string(client), (*system)->kind);
+      report_.add(workload.position,
+                  "[[workload]]: cannot run the client '{}' on {}, which promises nothing that it tests; see "
+                  "[promises] in 'zonequake help system'",
+                  to_string(client), (*system)->kind);
     }
     if (!launches) return;
     if (const auto from = workload_nodes(cluster_, experiment_, workload.from, "from"); !from)
@@ -248,21 +235,18 @@ class Checker {
       auto nodes = check_selector(*side);
       if (nodes && is_settled(*side)) known.emplace_back(side, *std::move(nodes));
     }
-    if (fault.of_processes())
-      return check_processes(fault, known.empty() ? NodeSet{} : known[0].second);
+    if (fault.of_processes()) return check_processes(fault, known.empty() ? NodeSet{} : known[0].second);
     for (std::size_t i = 1; i < known.size(); ++i) {
       for (std::size_t j = 0; j < i; ++j) check_apart(known[j], known[i]);
     }
   }
 
-  void check_apart(const std::pair<const Selector*, NodeSet>& one,
-                   const std::pair<const Selector*, NodeSet>& other) {
-    const auto shared = std::find_if(one.second.begin(), one.second.end(),
-                                     [&](NodeId id) { return other.second.contains(id); });
+  void check_apart(const std::pair<const Selector*, NodeSet>& one, const std::pair<const Selector*, NodeSet>& other) {
+    const auto shared =
+        std::find_if(one.second.begin(), one.second.end(), [&](NodeId id) { return other.second.contains(id); });
     if (shared == one.second.end()) return;
-    report_.add(other.first->position(),
-                "'{}' and '{}' overlap: node '{}' is on both sides of the fault", one.first->text(),
-                other.first->text(), cluster_.nodes[*shared].name);
+    report_.add(other.first->position(), "'{}' and '{}' overlap: node '{}' is on both sides of the fault",
+                one.first->text(), other.first->text(), cluster_.nodes[*shared].name);
   }
 
   // `nodes` is empty if they depend on the live cluster; the planner checks them in that case.
@@ -283,15 +267,13 @@ class Checker {
     for_each_node(expression.root(), [&](const ExprNode& node) {
       const auto* aggregate = std::get_if<AggregateExpr>(&node.value);
       if (aggregate == nullptr) return;
-      for (const auto& [prefix, kind, name] :
-           {std::tuple("write.", WorkloadKind::kWrites, "writes"),
-            std::tuple("launch.", WorkloadKind::kLaunches, "launches")}) {
+      for (const auto& [prefix, kind, name] : {std::tuple("write.", WorkloadKind::kWrites, "writes"),
+                                               std::tuple("launch.", WorkloadKind::kLaunches, "launches")}) {
         if (!aggregate->signal.starts_with(prefix) ||
             std::ranges::count(experiment_.workloads, kind, &Workload::kind) > 0)
           continue;
         report_.add_in({expression.text(), expression.position()}, node.column - 1,
-                       "signal '{}' has no source; add a [[workload]] of kind \"{}\"",
-                       aggregate->signal, name);
+                       "signal '{}' has no source; add a [[workload]] of kind \"{}\"", aggregate->signal, name);
       }
     });
   }

@@ -31,9 +31,8 @@ constexpr std::string_view kRecovery = "recovery";
 
 // These names are keywords in selectors.
 bool is_reserved(std::string_view name) {
-  static constexpr std::array<std::string_view, 10> kNames{
-      "all",      "outside", "one",     "leader",    "majority",
-      "minority", "zone_of", "node_of", "region_of", "random"};
+  static constexpr std::array<std::string_view, 10> kNames{"all",      "outside", "one",     "leader",    "majority",
+                                                           "minority", "zone_of", "node_of", "region_of", "random"};
   return contains(kNames, name);
 }
 
@@ -45,15 +44,15 @@ std::string title_from_id(std::string name) {
 
 void read_tolerate(TomlTable& table, Expectation& expectation) {
   if (expectation.temporal == Temporal::kOnce) {
-    table.refuse(
-        "tolerate",
-        "'tolerate' does not apply to 'once', whose condition only has to become true, not to stay true; remove 'tolerate'");
+    table.refuse("tolerate",
+                 "'tolerate' does not apply to 'once', whose condition only has to become true, not to stay true; "
+                 "remove 'tolerate'");
     return;
   }
   if (!expectation.has_bound() && table.has("for")) {
-    table.refuse(
-        "tolerate",
-        "'for' and 'tolerate' both allow violations of this [[expect]]'s condition; keep only 'tolerate', which limits their total time");
+    table.refuse("tolerate",
+                 "'for' and 'tolerate' both allow violations of this [[expect]]'s condition; keep only 'tolerate', "
+                 "which limits their total time");
     return;
   }
   const auto text = table.string("tolerate");
@@ -118,8 +117,7 @@ class ExperimentReader {
     needs.regions = table->integer("regions", {1, 1000});
     needs.networks = table->integer("networks", {1, kMaxNetworks});
     if (const auto masters_in = table->string("masters_in")) {
-      check_choice(*masters_in, {"one zone", "different zones", "one region"},
-                   "placement of masters", report_);
+      check_choice(*masters_in, {"one zone", "different zones", "one region"}, "placement of masters", report_);
       needs.masters_in = masters_in->value;
     }
     table->finish();
@@ -131,8 +129,7 @@ class ExperimentReader {
     for (const auto& [name, text] : table->named_strings()) {
       check_name(name, NameRule::kWord, "selection", report_);
       if (is_reserved(name.value)) {
-        report_.add(name.position, "'{}' is a reserved word in selectors; use another name",
-                    name.value);
+        report_.add(name.position, "'{}' is a reserved word in selectors; use another name", name.value);
       }
       // The name is defined even if its selector is invalid, to avoid follow-up errors.
       auto selector = read_selector(text, selections_, report_);
@@ -190,8 +187,8 @@ class ExperimentReader {
     if (const auto tolerance = table->duration("delay_tolerance")) {
       verify.delay_tolerance = *tolerance;
       if (*tolerance <= Nanos{0}) {
-        report_.add(table->value_position("delay_tolerance"),
-                    "'delay_tolerance' is {}; expected more than 0s", format_duration(*tolerance));
+        report_.add(table->value_position("delay_tolerance"), "'delay_tolerance' is {}; expected more than 0s",
+                    format_duration(*tolerance));
       }
     }
     table->finish();
@@ -200,10 +197,9 @@ class ExperimentReader {
   void check_throughput(const TomlTable& root) {
     if (!experiment_.verify.throughput) return;
     if (experiment_.disconnects_agents) {
-      report_.add(
-          root.value_position("control"),
-          "cannot combine control = \"disconnected\" with [verify] throughput: disconnected "
-          "agents cannot be asked to measure it; remove one of them");
+      report_.add(root.value_position("control"),
+                  "cannot combine control = \"disconnected\" with [verify] throughput: disconnected "
+                  "agents cannot be asked to measure it; remove one of them");
     }
     // [verify] throughput and a bulk workload would both write net.throughput_mbps and compete for bandwidth.
     if (!has_bulk(experiment_)) return;
@@ -219,18 +215,15 @@ class ExperimentReader {
       Phase phase;
       phase.position = table.position();
       phase.name = read_name(table, "name", NameRule::kWord, "phase", names);
-      if (const auto lasts =
-              table.required_string("lasts", "seconds, like \"10s\" or \"election_max + 5s\"")) {
-        if (auto seconds = read_seconds(*lasts, "lasts", report_))
-          phase.lasts = std::move(*seconds);
+      if (const auto lasts = table.required_string("lasts", "seconds, like \"10s\" or \"election_max + 5s\"")) {
+        if (auto seconds = read_seconds(*lasts, "lasts", report_)) phase.lasts = std::move(*seconds);
         check_lasts(*lasts, phase.lasts);
       }
       for (TomlTable& fault : table.tables("fault")) {
         phase.faults.push_back(read_fault(fault, selections_));
         const std::string& through = phase.faults.back().through;
         if (through.empty()) continue;
-        throughs_.push_back(
-            {experiment_.phases.size(), {through, fault.value_position("through")}});
+        throughs_.push_back({experiment_.phases.size(), {through, fault.value_position("through")}});
       }
       read_until(table, phase);
       table.finish();
@@ -277,8 +270,8 @@ class ExperimentReader {
       const std::string_view wanted = first ? kBaseline : last ? kRecovery : "";
       const std::string& name = phases[i].name;
       if (!wanted.empty() && name != wanted) {
-        report_.add(tables[i].value_position("name"), "the {} phase must be '{}', not '{}'",
-                    first ? "first" : "last", wanted, name);
+        report_.add(tables[i].value_position("name"), "the {} phase must be '{}', not '{}'", first ? "first" : "last",
+                    wanted, name);
       } else if (wanted.empty() && (name == kBaseline || name == kRecovery)) {
         report_.add(tables[i].value_position("name"), "'{}' must be the {} phase", name,
                     name == kBaseline ? "first" : "last");
@@ -312,14 +305,13 @@ class ExperimentReader {
     if (!text) return;
     phase.until = read_condition(*text, report_);
     const auto is_constant = [](const Fault& fault) {
-      return fault.kind != FaultKind::kImpair && fault.period == Nanos{} &&
-             fault.after == Nanos{} && !fault.lasts;
+      return fault.kind != FaultKind::kImpair && fault.period == Nanos{} && fault.after == Nanos{} && !fault.lasts;
     };
-    if (phase.faults.empty() || !std::ranges::all_of(phase.faults, is_constant) ||
-        !throughs_.empty() || experiment_.disconnects_agents) {
-      report_.add(
-          text->position,
-          "'until' needs a phase with partitions or process faults that last for all of it; it excludes 'through', 'flap' and control = \"disconnected\"");
+    if (phase.faults.empty() || !std::ranges::all_of(phase.faults, is_constant) || !throughs_.empty() ||
+        experiment_.disconnects_agents) {
+      report_.add(text->position,
+                  "'until' needs a phase with partitions or process faults that last for all of it; it excludes "
+                  "'through', 'flap' and control = \"disconnected\"");
     }
   }
 
@@ -349,8 +341,7 @@ class ExperimentReader {
     }
   }
 
-  void read_phases_of(TomlTable& table, const std::vector<std::string>& phases,
-                      Expectation& expectation) {
+  void read_phases_of(TomlTable& table, const std::vector<std::string>& phases, Expectation& expectation) {
     if (!table.has("among")) {
       const auto during = table.required_string("during", "the name of a phase");
       if (!during) return;
@@ -365,25 +356,24 @@ class ExperimentReader {
       }
       return;
     }
-    table.refuse(
-        "through",
-        "cannot combine 'through' with 'among', which evaluates the expectation in each listed phase separately; use 'during' and 'through' for a range of phases");
+    table.refuse("through",
+                 "cannot combine 'through' with 'among', which evaluates the expectation in each listed phase "
+                 "separately; use 'during' and 'through' for a range of phases");
     table.refuse("during", "'during' and 'among' in one [[expect]]; expected one of them");
     for (const TomlString& phase : table.strings("among")) {
       expectation.among.push_back(phase.value);
       if (!phases.empty()) check_choice(phase, phases, "phase", report_);
     }
     if (expectation.among.size() < 2) {
-      report_.add(
-          table.key_position("among"),
-          "'among' needs at least two phases, ordered from the mildest fault to the most severe");
+      report_.add(table.key_position("among"),
+                  "'among' needs at least two phases, ordered from the mildest fault to the most severe");
     }
   }
 
   Experiment& experiment_;
   const KnownKinds& kinds_;
   TomlReport& report_;
-  std::set<std::string> selections_;  // [select] names, including invalid entries
+  std::set<std::string> selections_;                          // [select] names, including invalid entries
   std::vector<std::pair<std::size_t, TomlString>> throughs_;  // (fault's phase, its `through`)
 };
 
@@ -398,8 +388,7 @@ void read_statement(TomlTable& table, Expectation& expectation) {
     const auto text = table.string(key);
     if (!table.has(key)) continue;
     if (!chosen.empty()) {
-      report.add(table.key_position(key), "'{}' and '{}' in one {}; expected {}", chosen, key,
-                 table.title(), kOneOf);
+      report.add(table.key_position(key), "'{}' and '{}' in one {}; expected {}", chosen, key, table.title(), kOneOf);
       continue;
     }
     chosen = key;
@@ -408,8 +397,7 @@ void read_statement(TomlTable& table, Expectation& expectation) {
     expectation.condition = read_phase_condition(*text, report).value_or(Expression{});
   }
   if (chosen.empty()) {
-    report.add(table.position(), "expectation '{}' has no condition; expected {}", expectation.id,
-               kOneOf);
+    report.add(table.position(), "expectation '{}' has no condition; expected {}", expectation.id, kOneOf);
   }
   if (expectation.has_bound()) {
     const auto text = table.required_string("within", "a bound, like \"unreachable_max + 10s\"");
@@ -427,24 +415,22 @@ std::vector<std::string> warnings_about(const Experiment& experiment) {
   std::vector<std::string> warnings = experiment.renamed;
   for (const Expectation& expectation : experiment.expectations) {
     if (expectation.has_bound() || expectation.hold <= Nanos{}) continue;
-    warnings.push_back(fmt::format(
-        "{0}: 'for' lets '{1}' ignore any number of violations shorter than {2}; write tolerate = "
-        "\"{2}\" to limit their total",
-        expectation.position.to_string(), expectation.id, format_duration(expectation.hold)));
+    warnings.push_back(
+        fmt::format("{0}: 'for' lets '{1}' ignore any number of violations shorter than {2}; write tolerate = "
+                    "\"{2}\" to limit their total",
+                    expectation.position.to_string(), expectation.id, format_duration(expectation.hold)));
   }
   return warnings;
 }
 
-Result<Experiment> parse_experiment(std::string text, const std::string& path,
-                                    const KnownKinds& kinds) {
+Result<Experiment> parse_experiment(std::string text, const std::string& path, const KnownKinds& kinds) {
   Experiment experiment;
   experiment.path = path;
   experiment.text = std::move(text);
   ZQ_TRY(TomlValue document, parse_toml(experiment.text, path));
   experiment.renamed = apply_renames(FileFormat::kExperiment, document);
   TomlReport report(experiment.text);
-  ExperimentReader(experiment, kinds, report)
-      .read(TomlTable(document, "the experiment file", report));
+  ExperimentReader(experiment, kinds, report).read(TomlTable(document, "the experiment file", report));
   ZQ_RETURN_IF_ERROR(report.status());
   return experiment;
 }

@@ -14,8 +14,7 @@ namespace zq {
 // [needs] must be in `kinds` or general_needs().
 Result<Experiment> load_experiment(const std::string& path, const KnownKinds& kinds);
 
-Result<Experiment> parse_experiment(std::string text, const std::string& path,
-                                    const KnownKinds& kinds);
+Result<Experiment> parse_experiment(std::string text, const std::string& path, const KnownKinds& kinds);
 
 // Returns a "FILE:LINE:COLUMN: message" for each deprecated name and each likely mistake in the file.
 [[nodiscard]] std::vector<std::string> warnings_about(const Experiment& experiment);

@@ -37,15 +37,13 @@ const std::vector<FaultForm>& fault_forms() {
     std::vector<FaultForm> forms{
         {"partition", FaultKind::kPartition, join({{"between", "reject"}, kPackets})},
         {"one-way", FaultKind::kOneWay, join({{"from", "to", "reject"}, kPackets})},
-        {"impair", FaultKind::kImpair,
-         join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})}};
+        {"impair", FaultKind::kImpair, join({{"between", "from", "to"}, impairment_keys(), kPackets, {"inside"}})}};
     const Keys target{"nodes", "system", "component", "namespace", "pods"};
     for (const ProcessVerbFacts& verb : kProcessVerbs) {
       if (verb.as_fault.empty()) continue;
-      forms.push_back(
-          {std::string(verb.name), FaultKind::kProcesses,
-           verb.undo ? join({target, {"after", "lasts", "through"}}) : join({target, {"after"}}),
-           *find_process_verb(verb.name)});
+      forms.push_back({std::string(verb.name), FaultKind::kProcesses,
+                       verb.undo ? join({target, {"after", "lasts", "through"}}) : join({target, {"after"}}),
+                       *find_process_verb(verb.name)});
     }
     forms.push_back({"zone-down", FaultKind::kZoneDown, {"nodes", "after", "lasts", "through"}});
     forms.push_back({"hook", FaultKind::kHook, {"nodes", "hook", "after", "lasts", "through"}});
@@ -78,8 +76,7 @@ class FaultReader {
       read_externals();
     }
     if (contains(form->keys, "system")) {
-      fault_.system =
-          table_.optional_text("system", "a system's name; omit 'system' to act on all systems");
+      fault_.system = table_.optional_text("system", "a system's name; omit 'system' to act on all systems");
     }
     if (contains(form->keys, "pods")) read_pods();
     if (contains(form->keys, "hook")) {
@@ -114,8 +111,8 @@ class FaultReader {
         for (const FaultForm& owner : fault_forms()) {
           if (contains(owner.keys, key)) owners.push_back("'" + owner.kind + "'");
         }
-        table_.refuse(key, "'{}' belongs to faults of kind {}; kind '{}' takes {}", key,
-                      join_or(owners), form.kind, fmt::format("{}", fmt::join(form.keys, ", ")));
+        table_.refuse(key, "'{}' belongs to faults of kind {}; kind '{}' takes {}", key, join_or(owners), form.kind,
+                      fmt::format("{}", fmt::join(form.keys, ", ")));
       }
     }
   }
@@ -129,10 +126,10 @@ class FaultReader {
       fault_.inside = true;
       fault_.a = read_selector(table_, "inside", selections_);
       for (const char* key : {"between", "from", "to", "side_ports", "externals"}) {
-        table_.refuse(
-            key,
-            "'{}' is for a fault between two sets of nodes, but 'inside' impairs the traffic within one set; remove one of the two keys",
-            key);
+        table_.refuse(key,
+                      "'{}' is for a fault between two sets of nodes, but 'inside' impairs the traffic within one set; "
+                      "remove one of the two keys",
+                      key);
       }
       return;
     }
@@ -141,16 +138,14 @@ class FaultReader {
     const bool has_from = table_.has("from") || table_.has("to");
     if (may_between && (table_.has("between") || !may_from || !has_from)) {
       if (may_from && has_from) {
-        report_.add(
-            table_.key_position("between"),
-            "'between' affects both directions, 'from' and 'to' only one; use one of these forms");
+        report_.add(table_.key_position("between"),
+                    "'between' affects both directions, 'from' and 'to' only one; use one of these forms");
         table_.ignore("from");
         table_.ignore("to");
       }
       if (!table_.has("between")) {
-        table_.add_missing("between",
-                           may_from ? "two or more selectors, or 'from' and 'to' for one direction"
-                                    : "two or more selectors, like [\"isolated\", \"!isolated\"]");
+        table_.add_missing("between", may_from ? "two or more selectors, or 'from' and 'to' for one direction"
+                                               : "two or more selectors, like [\"isolated\", \"!isolated\"]");
       }
       return read_between(form);
     }
@@ -208,8 +203,7 @@ class FaultReader {
   void add_choice(const std::string& name, const TomlString& text) {
     Keys choices{"reachable", "unreachable", fault_.a.text(), fault_.b.text()};
     for (const Selector& side : fault_.more) choices.push_back(side.text());
-    const auto index =
-        static_cast<std::size_t>(std::ranges::find(choices, text.value) - choices.begin());
+    const auto index = static_cast<std::size_t>(std::ranges::find(choices, text.value) - choices.begin());
     if (index == choices.size()) {
       return report_.add(text.position,
                          "'{}' is not a side of this fault; expected the side that still reaches "
@@ -267,8 +261,7 @@ class FaultReader {
     }
     fault_.through = table_.optional_text("through", "the name of a later phase");
     if (table_.has("lasts") && table_.has("through")) {
-      report_.add(table_.key_position("through"),
-                  "'lasts' and 'through' in one fault; expected one of them");
+      report_.add(table_.key_position("through"), "'lasts' and 'through' in one fault; expected one of them");
     }
   }
 

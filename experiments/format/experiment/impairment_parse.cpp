@@ -67,10 +67,9 @@ std::vector<T> read_series(const TomlValue& value, std::string_view key, TomlRep
     return read_value(value, key, report, one) ? std::vector{one} : std::vector<T>{};
   }
   if (list->size() < 2 || list->size() > static_cast<std::size_t>(kMaxRampSteps)) {
-    report.add(
-        value.position,
-        "'{}' is a list of {}; a ramp has 2 to {} values, which the fault applies one after another",
-        key, list->size(), kMaxRampSteps);
+    report.add(value.position,
+               "'{}' is a list of {}; a ramp has 2 to {} values, which the fault applies one after another", key,
+               list->size(), kMaxRampSteps);
     return {};
   }
   std::vector<T> series;
@@ -91,16 +90,14 @@ struct LossForm {
 
 std::vector<LossModel> read_loss_table(const TomlValue& value, TomlReport& report) {
   using Kind = LossModel::Kind;
-  static const std::vector<LossForm> kForms{
-      {Kind::kRandom, {{"p"}, {"correlation", 0}}},
-      {Kind::kGilbertElliott, {{"p"}, {"r"}, {"bad", 1}, {"good", 0}}},
-      {Kind::kFourState, {{"p13"}, {"p31"}, {"p32", 0}, {"p23", 1}, {"p14", 0}}}};
+  static const std::vector<LossForm> kForms{{Kind::kRandom, {{"p"}, {"correlation", 0}}},
+                                            {Kind::kGilbertElliott, {{"p"}, {"r"}, {"bad", 1}, {"good", 0}}},
+                                            {Kind::kFourState, {{"p13"}, {"p31"}, {"p32", 0}, {"p23", 1}, {"p14", 0}}}};
   TomlTable table(value, "'loss'", report);
   const auto model = table.string("model");
   if (model) check_choice(*model, {"gilbert-elliott", "4-state"}, "loss model", report);
   const std::string kind = model ? model->value : table.has("model") ? "" : "random";
-  const auto form = std::ranges::find_if(
-      kForms, [&](const LossForm& known) { return to_string(known.kind) == kind; });
+  const auto form = std::ranges::find_if(kForms, [&](const LossForm& known) { return to_string(known.kind) == kind; });
   if (form == kForms.end()) return {};  // an unknown loss model has no known keys
   LossModel loss;
   loss.kind = form->kind;
@@ -152,8 +149,7 @@ Result<std::vector<std::int16_t>> parse_distribution(std::string_view text) {
     const auto [rest, error] = std::from_chars(at, end, number);
     if (error != std::errc{} || table.size() == std::numeric_limits<std::int16_t>::max()) {
       const auto line = 1 + std::count(text.data(), at, '\n');
-      return fail(ErrorCode::kInput, "line {} must contain only integers from -32768 to 32767",
-                  line);
+      return fail(ErrorCode::kInput, "line {} must contain only integers from -32768 to 32767", line);
     }
     table.push_back(number);
     at = rest;
@@ -164,18 +160,17 @@ Result<std::vector<std::int16_t>> parse_distribution(std::string_view text) {
 // Reads `distribution`, which is a name or the path of a tc table. Returns false after reporting an error.
 bool read_distribution(const TomlString& text, Impairment& impairment, TomlReport& report) {
   std::vector<std::string> names;
-  for (const auto named : {Distribution::kUniform, Distribution::kNormal, Distribution::kPareto,
-                           Distribution::kParetoNormal}) {
+  for (const auto named :
+       {Distribution::kUniform, Distribution::kNormal, Distribution::kPareto, Distribution::kParetoNormal}) {
     names.emplace_back(to_string(named));
     if (text.value != names.back()) continue;
     impairment.distribution = named;
     return true;
   }
   if (text.value.find_first_of("./") == std::string::npos) {
-    report.add(
-        text.position,
-        "'{}' is neither a known distribution nor the path of a tc distribution table, like ./my.dist{}",
-        text.value, nearest_hint(text.value, names, "known distributions"));
+    report.add(text.position,
+               "'{}' is neither a known distribution nor the path of a tc distribution table, like ./my.dist{}",
+               text.value, nearest_hint(text.value, names, "known distributions"));
     return false;
   }
   const auto path = std::filesystem::path(text.position.file).parent_path() / text.value;
@@ -196,8 +191,7 @@ bool read_distribution(const TomlString& text, Impairment& impairment, TomlRepor
 
 class ImpairmentReader {
  public:
-  ImpairmentReader(TomlTable& table, ImpairmentOf of)
-      : table_(table), report_(table.report()), of_(of) {}
+  ImpairmentReader(TomlTable& table, ImpairmentOf of) : table_(table), report_(table.report()), of_(of) {}
 
   std::optional<ReadImpairment> read() {
     read_preset();
@@ -260,14 +254,13 @@ class ImpairmentReader {
   bool make_steps(std::string_view key, std::size_t size) {
     if (of_ == ImpairmentOf::kLink) {
       wrong(table_.value_position(key),
-            "'{}' of a link must be a single value, not a ramp (values that change over time)",
-            key);
+            "'{}' of a link must be a single value, not a ramp (values that change over time)", key);
       return false;
     }
     if (steps_.size() != 1 && steps_.size() != size) {
       wrong(table_.value_position(key),
-            "'{}' has {} steps, but '{}' has {}; all ramps of a fault must have the same length",
-            key, size, ramp_, steps_.size());
+            "'{}' has {} steps, but '{}' has {}; all ramps of a fault must have the same length", key, size, ramp_,
+            steps_.size());
       return false;
     }
     steps_.resize(size, Impairment(steps_.front()));
@@ -314,8 +307,7 @@ class ImpairmentReader {
     const Status status = check(whole);
     if (status) return;
     if (steps_.size() == 1) return wrong(table_.position(), "{}", status.error().message);
-    wrong(table_.value_position(ramp_), "step {} of the ramp: {}", number + 1,
-          status.error().message);
+    wrong(table_.value_position(ramp_), "step {} of the ramp: {}", number + 1, status.error().message);
   }
 
   TomlTable& table_;

@@ -37,11 +37,11 @@ PageStatement read_statement(TomlTable& table, UniqueNames& ids) {
   }
   if (const auto note = table.string("note")) statement.note = note->value;
   if (statement.experiments.empty() && statement.checks.empty() && statement.note.empty()) {
-    table.report().add(
-        table.position(),
-        "nothing tests statement '{}'; list experiments or checks that test this sentence of the DC/OS guide, or explain the "
-        "gap in a 'note'",
-        statement.id);
+    table.report().add(table.position(),
+                       "nothing tests statement '{}'; list experiments or checks that test this sentence of the DC/OS "
+                       "guide, or explain the "
+                       "gap in a 'note'",
+                       statement.id);
   }
   table.finish();
   return statement;

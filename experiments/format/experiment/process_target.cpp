@@ -17,17 +17,16 @@ Status check_hook(const Cluster& cluster, const std::string& hook) {
               nearest_hint(hook, known, "it has"));
 }
 
-Status check_controllable(const Fault& fault, const Node& node,
-                          const std::vector<const SystemSpec*>& systems) {
+Status check_controllable(const Fault& fault, const Node& node, const std::vector<const SystemSpec*>& systems) {
   if (!node.has_agent()) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot act on the processes of node '{}': it has no agent; use a hook (your own command, in a [[hook]] of the cluster file)",
-        node.name);
+    return fail(ErrorCode::kInput,
+                "cannot act on the processes of node '{}': it has no agent; use a hook (your own command, in a "
+                "[[hook]] of the cluster file)",
+                node.name);
   }
   if (systems.empty()) {
-    return fail(ErrorCode::kInput, "no [[system]] runs on node '{}', so there is nothing to {}",
-                node.name, kind_name(fault));
+    return fail(ErrorCode::kInput, "no [[system]] runs on node '{}', so there is nothing to {}", node.name,
+                kind_name(fault));
   }
   for (const SystemSpec* system : systems) {
     if (!system->unit_on(node).empty()) continue;
@@ -46,17 +45,15 @@ Status check_controllable(const Fault& fault, const Node& node,
   return {};
 }
 
-Result<NodeSet> nodes_of_part(const Cluster& cluster, const Fault& fault, const SystemPart& part,
-                              NodeSet nodes) {
+Result<NodeSet> nodes_of_part(const Cluster& cluster, const Fault& fault, const SystemPart& part, NodeSet nodes) {
   ZQ_TRY(const NodeSet where, part.system->nodes.resolve(cluster, {}, nullptr));
-  const bool on_masters =
-      part.component != nullptr && part.component->votes && part.system->traits.pods;
+  const bool on_masters = part.component != nullptr && part.component->votes && part.system->traits.pods;
   std::erase_if(nodes, [&](NodeId node) {
     return !where.contains(node) || (on_masters && !cluster.nodes[node].has_role("master"));
   });
   if (!nodes.empty()) return nodes;
-  return fail(ErrorCode::kInput, "'{}' selects no {} of system '{}'", fault.a.text(),
-              on_masters ? "master" : "node", part.system->name);
+  return fail(ErrorCode::kInput, "'{}' selects no {} of system '{}'", fault.a.text(), on_masters ? "master" : "node",
+              part.system->name);
 }
 
 }  // namespace
@@ -79,8 +76,7 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
     std::erase_if(systems, [&](const auto& entry) { return entry.first != only; });
     std::erase_if(chosen, [&](NodeId node) { return !systems.front().second.contains(node); });
     if (chosen.empty()) {
-      return fail(ErrorCode::kInput, "system '{}' runs on none of the nodes of '{}'", only->name,
-                  fault.a.text());
+      return fail(ErrorCode::kInput, "system '{}' runs on none of the nodes of '{}'", only->name, fault.a.text());
     }
   }
   if (cluster.testbed) return chosen;
@@ -96,20 +92,17 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
 
 Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault) {
   if (fault.component.empty() && fault.pods.empty()) return SystemPart{};
-  const auto system =
-      std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+  const auto system = std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
   if (system == cluster.systems.end()) {
-    return fail(
-        ErrorCode::kInput,
-        "cannot select pods or components: cluster '{}' has no [[system]] of kind kubernetes",
-        cluster.name);
+    return fail(ErrorCode::kInput,
+                "cannot select pods or components: cluster '{}' has no [[system]] of kind kubernetes", cluster.name);
   }
   if (fault.component.empty()) return SystemPart{&*system, nullptr, fault.pods};
   const auto known = system->traits.components;
   const auto component = std::ranges::find(known, fault.component, &Component::name);
   if (component == known.end()) {
-    return fail(ErrorCode::kInput, "system '{}' has no component '{}'{}", system->name,
-                fault.component, nearest_hint(fault.component, names_of(known), "it has"));
+    return fail(ErrorCode::kInput, "system '{}' has no component '{}'{}", system->name, fault.component,
+                nearest_hint(fault.component, names_of(known), "it has"));
   }
   // A component that is also a [[system]] has its own nodes, probes and quorum.
   const auto own = std::ranges::find(cluster.systems, fault.component, &SystemSpec::kind);

@@ -16,8 +16,7 @@ constexpr std::uint8_t kIcmp6 = 58;
 
 class ScopeReader {
  public:
-  ScopeReader(TomlTable& table, std::size_t sides)
-      : table_(table), report_(table.report()), sides_(sides) {}
+  ScopeReader(TomlTable& table, std::size_t sides) : table_(table), report_(table.report()), sides_(sides) {}
 
   Scope read() {
     read_protocol();
@@ -29,16 +28,12 @@ class ScopeReader {
     if (const auto size = table_.integer("larger_than", {kLeastSizeLimit, kGreatestSizeLimit})) {
       scope_.larger_than = static_cast<std::uint16_t>(*size);
     }
-    const std::size_t ranges =
-        scope_.ports.size() + scope_.source_ports.size() + scope_.destination_ports.size();
+    const std::size_t ranges = scope_.ports.size() + scope_.source_ports.size() + scope_.destination_ports.size();
     if (ranges > kMaxPortRanges) {
-      report_.add(ports_position(), "the fault names {} ranges of ports; expected at most {}",
-                  ranges, kMaxPortRanges);
+      report_.add(ports_position(), "the fault names {} ranges of ports; expected at most {}", ranges, kMaxPortRanges);
     }
     if (ranges > 0 && scope_.protocol != 0 && !has_ports(scope_.protocol)) {
-      report_.add(
-          ports_position(),
-          "ports need a protocol such as tcp or udp, but the fault's protocol has no ports");
+      report_.add(ports_position(), "ports need a protocol such as tcp or udp, but the fault's protocol has no ports");
     }
     return scope_;
   }
@@ -56,8 +51,7 @@ class ScopeReader {
         return report_.add(value->position, "'protocol' is {}; expected 1 to 255", *number);
       }
       if (*number == kIcmp6) {
-        return report_.add(value->position,
-                           "'protocol' is 58; use \"icmp\", which matches both ICMP and ICMPv6");
+        return report_.add(value->position, "'protocol' is 58; use \"icmp\", which matches both ICMP and ICMPv6");
       }
       scope_.protocol = static_cast<std::uint8_t>(*number);
       return;
@@ -107,8 +101,7 @@ class ScopeReader {
       const auto range = parse_port_range(part);
       if (!range || range->first > range->last) {
         report_.add_in(text, static_cast<std::size_t>(part.data() - text.value.data()),
-                       "'{}' is not a port range; expected PORT or FIRST-LAST between 1 and 65535",
-                       part);
+                       "'{}' is not a port range; expected PORT or FIRST-LAST between 1 and 65535", part);
         return {};
       }
       ranges.push_back(*range);
@@ -134,8 +127,7 @@ class ScopeReader {
 }  // namespace
 
 const std::vector<std::string>& scope_keys() {
-  static const std::vector<std::string> kKeys{"protocol", "ports", "side_ports", "network",
-                                              "larger_than"};
+  static const std::vector<std::string> kKeys{"protocol", "ports", "side_ports", "network", "larger_than"};
   return kKeys;
 }
 

@@ -14,72 +14,64 @@ Result<BulkFlow> flow_between(const Cluster& cluster, NodeId from, NodeId to) {
   for (const bool v4 : {true, false}) {
     const auto own = cluster.nodes[from].host(v4);
     const auto peer = cluster.nodes[to].host(v4);
-    if (own && peer)
-      return BulkFlow{.from = from, .to = to, .from_address = *own, .to_address = *peer};
+    if (own && peer) return BulkFlow{.from = from, .to = to, .from_address = *own, .to_address = *peer};
   }
-  return fail(ErrorCode::kInput, "nodes '{}' and '{}' have no IP address family in common",
-              cluster.nodes[from].name, cluster.nodes[to].name);
+  return fail(ErrorCode::kInput, "nodes '{}' and '{}' have no IP address family in common", cluster.nodes[from].name,
+              cluster.nodes[to].name);
 }
 
 Status check_amount(const Cluster& cluster, const std::vector<BulkFlow>& flows) {
   if (flows.size() > kMostFlows)
-    return fail(ErrorCode::kInput, "the bulk workloads connect {} pairs of nodes; the limit is {}",
-                flows.size(), kMostFlows);
+    return fail(ErrorCode::kInput, "the bulk workloads connect {} pairs of nodes; the limit is {}", flows.size(),
+                kMostFlows);
   std::map<NodeId, std::size_t> streams;
   for (const BulkFlow& flow : flows) {
     streams[flow.to] += flow.streams;
     if (streams[flow.to] > kMostStreamsToANode)
-      return fail(
-          ErrorCode::kInput,
-          "the [[workload]] entries send more than {} streams of bulk data to node '{}'; lower 'streams', or use fewer senders",
-          kMostStreamsToANode, cluster.nodes[flow.to].name);
+      return fail(ErrorCode::kInput,
+                  "the [[workload]] entries send more than {} streams of bulk data to node '{}'; lower 'streams', or "
+                  "use fewer senders",
+                  kMostStreamsToANode, cluster.nodes[flow.to].name);
   }
   return {};
 }
 
 // Resolves the selections that do not depend on a leader.
-std::map<std::string, NodeSet> settled_selections(const Cluster& cluster,
-                                                  const Experiment& experiment) {
+std::map<std::string, NodeSet> settled_selections(const Cluster& cluster, const Experiment& experiment) {
   std::map<std::string, NodeSet> named;
   for (const NamedSelector& entry : experiment.select) {
-    if (auto nodes = entry.selector.resolve(cluster, named, nullptr))
-      named[entry.name] = std::move(*nodes);
+    if (auto nodes = entry.selector.resolve(cluster, named, nullptr)) named[entry.name] = std::move(*nodes);
   }
   return named;
 }
 
 }  // namespace
 
-Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment,
-                               const Selector& selector, const char* key) {
+Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment, const Selector& selector,
+                               const char* key) {
   const auto named = settled_selections(cluster, experiment);
   const auto names = selector.referenced_names();
-  const bool settled =
-      !selector.is_dynamic() && std::all_of(names.begin(), names.end(),
-                                            [&](const auto& name) { return named.contains(name); });
+  const bool settled = !selector.is_dynamic() &&
+                       std::all_of(names.begin(), names.end(), [&](const auto& name) { return named.contains(name); });
   if (!settled) {
-    return fail(
-        ErrorCode::kInput,
-        "'{}' is '{}', which depends on the leader, but workloads start before the leader is "
-        "known; use zones, roles and nodes",
-        key, selector.text());
+    return fail(ErrorCode::kInput,
+                "'{}' is '{}', which depends on the leader, but workloads start before the leader is "
+                "known; use zones, roles and nodes",
+                key, selector.text());
   }
   ZQ_TRY(NodeSet nodes, selector.resolve(cluster, named, nullptr));
   if (nodes.empty())
-    return fail(ErrorCode::kInput, "'{}' selects no node of cluster '{}'", selector.text(),
-                cluster.name);
+    return fail(ErrorCode::kInput, "'{}' selects no node of cluster '{}'", selector.text(), cluster.name);
   for (const NodeId node : nodes) {
     if (!cluster.nodes[node].has_agent())
-      return fail(ErrorCode::kInput, "node '{}' in '{}' has no agent to run a workload",
-                  cluster.nodes[node].name, selector.text());
+      return fail(ErrorCode::kInput, "node '{}' in '{}' has no agent to run a workload", cluster.nodes[node].name,
+                  selector.text());
   }
   return nodes;
 }
 
-Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment,
-                               const Workload& workload) {
-  if (workload.kind != WorkloadKind::kWrites)
-    return workload_nodes(cluster, experiment, workload.from, "from");
+Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment, const Workload& workload) {
+  if (workload.kind != WorkloadKind::kWrites) return workload_nodes(cluster, experiment, workload.from, "from");
   ZQ_TRY(const SystemSpec* const system, find_system_by(cluster, workload.system));
   ZQ_TRY(NodeSet nodes, system->nodes.resolve(cluster, {}, nullptr));
   std::erase_if(nodes, [&](NodeId node) { return !cluster.nodes[node].has_agent(); });
@@ -101,9 +93,8 @@ Result<std::vector<BulkFlow>> bulk_flows(const Cluster& cluster, const Experimen
     }
   }
   if (flows.empty())
-    return fail(
-        ErrorCode::kInput,
-        "'from' and 'to' are the same single node, so the workload has no other node to send data to");
+    return fail(ErrorCode::kInput,
+                "'from' and 'to' are the same single node, so the workload has no other node to send data to");
   ZQ_RETURN_IF_ERROR(check_amount(cluster, flows));
   return flows;
 }

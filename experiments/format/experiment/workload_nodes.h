@@ -13,12 +13,11 @@ namespace zq {
 
 // Resolves a workload's selector; `key` names it in messages. Fails with kInput, without a file position, if it depends
 // on a leader (workloads start before leaders are known), selects no node, or selects one without an agent.
-Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment,
-                               const Selector& selector, const char* key);
+Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment, const Selector& selector,
+                               const char* key);
 
 // Returns the nodes that generate the workload: for writes, the system's nodes that have an agent; otherwise `from`.
-Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment,
-                               const Workload& workload);
+Result<NodeSet> workload_nodes(const Cluster& cluster, const Experiment& experiment, const Workload& workload);
 
 struct BulkFlow {
   NodeId from = 0;

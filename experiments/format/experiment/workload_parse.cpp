@@ -20,8 +20,8 @@ void read_system(TomlTable& table, Workload& workload, UniqueNames& systems, Nan
   if (const auto every = table.duration("every")) {
     workload.every = *every;
     if (*every < least) {
-      report.add(table.value_position("every"), "'every' is {}; expected {} or more",
-                 format_duration(*every), format_duration(least));
+      report.add(table.value_position("every"), "'every' is {}; expected {} or more", format_duration(*every),
+                 format_duration(least));
     }
   }
 }
@@ -29,18 +29,14 @@ void read_system(TomlTable& table, Workload& workload, UniqueNames& systems, Nan
 void read_writes(TomlTable& table, Workload& workload, UniqueNames& systems) {
   read_system(table, workload, systems, std::chrono::milliseconds(1));
   for (const TomlString& name : table.strings("clients")) {
-    if (!check_choice(name, {kClientNames.begin() + 1, kClientNames.end()}, "client",
-                      table.report()))
-      continue;
+    if (!check_choice(name, {kClientNames.begin() + 1, kClientNames.end()}, "client", table.report())) continue;
     ClientKind client{};
     read_stored(name.value, client);
     add_once(workload.clients, client);
-    if (client == ClientKind::kWatches)
-      add_once(workload.clients, ClientKind::kRegisters);  // what it watches
+    if (client == ClientKind::kWatches) add_once(workload.clients, ClientKind::kRegisters);  // what it watches
   }
   workload.timeout = table.duration("timeout").value_or(workload.timeout);
-  if (workload.timeout < std::chrono::milliseconds(10) ||
-      workload.timeout > std::chrono::minutes(1))
+  if (workload.timeout < std::chrono::milliseconds(10) || workload.timeout > std::chrono::minutes(1))
     table.report().add(table.value_position("timeout"), "'timeout' must be between 10ms and 1m");
   for (const char* key : {"from", "to", "streams", "rate"})
     table.refuse(key, "'{}' belongs to bulk workloads; add kind = \"bulk\"", key);

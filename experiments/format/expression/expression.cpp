@@ -21,13 +21,11 @@ const std::array<std::string, 5> kFunctions{"sum", "min", "max", "count", "basel
 
 template <class Node>
 ExprPtr make_node(Node node, std::size_t offset) {
-  return std::make_shared<const ExprNode>(
-      ExprNode{std::move(node), static_cast<std::uint32_t>(offset + 1)});
+  return std::make_shared<const ExprNode>(ExprNode{std::move(node), static_cast<std::uint32_t>(offset + 1)});
 }
 
 bool is_condition(const ExprNode& node) {
-  return std::holds_alternative<CompareExpr>(node.value) ||
-         std::holds_alternative<AndExpr>(node.value) ||
+  return std::holds_alternative<CompareExpr>(node.value) || std::holds_alternative<AndExpr>(node.value) ||
          std::holds_alternative<OrExpr>(node.value) || std::holds_alternative<NotExpr>(node.value);
 }
 
@@ -35,9 +33,7 @@ bool is_condition(const ExprNode& node) {
 template <class Expr>
 bool has_expr(const ExprNode& node) {
   bool found = false;
-  for_each_node(node, [&](const ExprNode& inner) {
-    found = found || std::holds_alternative<Expr>(inner.value);
-  });
+  for_each_node(node, [&](const ExprNode& inner) { found = found || std::holds_alternative<Expr>(inner.value); });
   return found;
 }
 
@@ -100,31 +96,28 @@ Status Parser::need_number(const ExprPtr& node, std::string_view whose) {
 
 Status Parser::need_condition(const ExprPtr& node, std::string_view whose) {
   if (is_condition(*node)) return {};
-  return scan_.fail_at(
-      node->column - 1,
-      "{} must be a condition, and this is a number; compare it with something, as "
-      "in 'sum(app.answers) >= 3'",
-      whose);
+  return scan_.fail_at(node->column - 1,
+                       "{} must be a condition, and this is a number; compare it with something, as "
+                       "in 'sum(app.answers) >= 3'",
+                       whose);
 }
 
 Result<ExprPtr> Parser::parse(bool condition) {
   if (scan_.at_end()) {
-    return scan_.fail_at(0, "{} is missing here",
-                         condition ? "a condition, like 'sum(app.answers) >= 3',"
-                                   : "a number, like '15s' or 'reschedule_max + 15s',");
+    return scan_.fail_at(
+        0, "{} is missing here",
+        condition ? "a condition, like 'sum(app.answers) >= 3'," : "a number, like '15s' or 'reschedule_max + 15s',");
   }
   ZQ_TRY(ExprPtr root, logical());
   if (const std::size_t rest = scan_.mark(); !scan_.at_end()) {
     if (scan_.peek_word() == "for") {
-      return scan_.fail_at(rest,
-                           "'for' is not allowed inside an expression; set the key `for` instead");
+      return scan_.fail_at(rest, "'for' is not allowed inside an expression; set the key `for` instead");
     }
     if (scan_.peek() == '%')
-      return scan_.fail_at(rest,
-                           "percentages are not allowed here; write a fraction, like 0.05 for 5%");
+      return scan_.fail_at(rest, "percentages are not allowed here; write a fraction, like 0.05 for 5%");
     if (scan_.peek() == '=') return scan_.fail_at(rest, "to compare, write '=='");
-    return scan_.fail_at(rest, "expected {} or the end, found {}",
-                         is_condition(*root) ? "'and', 'or'" : "an operator", scan_.found());
+    return scan_.fail_at(rest, "expected {} or the end, found {}", is_condition(*root) ? "'and', 'or'" : "an operator",
+                         scan_.found());
   }
   ZQ_RETURN_IF_ERROR(condition ? need_condition(root, "this") : need_number(root, "this"));
   if (const ExprNode* bare = find_bare_baseline(*root); bare != nullptr && !condition) {
@@ -133,9 +126,8 @@ Result<ExprPtr> Parser::parse(bool condition) {
                          "baseline(...)");
   }
   if (const ExprNode* factor = find_conversion(root)) {
-    return scan_.fail_at(
-        factor->column - 1,
-        "seconds and milliseconds are converted automatically; remove this factor");
+    return scan_.fail_at(factor->column - 1,
+                         "seconds and milliseconds are converted automatically; remove this factor");
   }
   return in_matching_units(root);
 }
@@ -174,15 +166,13 @@ Status Parser::check_baseline(const ExprPtr& side, const ExprPtr& other) {
   const ExprNode* bare = find_bare_baseline(*side);
   if (bare == nullptr) return {};
   if (find_bare_baseline(*other) != nullptr) {
-    return scan_.fail_at(
-        bare->column - 1,
-        "'baseline' is on both sides of the comparison; write one of them as baseline(...)");
+    return scan_.fail_at(bare->column - 1,
+                         "'baseline' is on both sides of the comparison; write one of them as baseline(...)");
   }
   if (!has_expr<AggregateExpr>(*other)) {
-    return scan_.fail_at(
-        bare->column - 1,
-        "'baseline' means the value of the comparison's other side at the end of the "
-        "baseline phase, but that side has no signal");
+    return scan_.fail_at(bare->column - 1,
+                         "'baseline' means the value of the comparison's other side at the end of the "
+                         "baseline phase, but that side has no signal");
   }
   return {};
 }
@@ -207,14 +197,13 @@ Result<ExprPtr> Parser::comparison() {
 }
 
 template <std::size_t N>
-Result<ExprPtr> Parser::chain(
-    const std::array<std::pair<std::string_view, ArithmeticOp>, N>& operators,
-    Result<ExprPtr> (Parser::*operand)()) {
+Result<ExprPtr> Parser::chain(const std::array<std::pair<std::string_view, ArithmeticOp>, N>& operators,
+                              Result<ExprPtr> (Parser::*operand)()) {
   const std::size_t start = scan_.mark();
   ZQ_TRY(ExprPtr left, (this->*operand)());
   for (;;) {
-    const auto* const found = std::ranges::find_if(
-        operators, [&](const auto& known) { return scan_.accept(known.first); });
+    const auto* const found =
+        std::ranges::find_if(operators, [&](const auto& known) { return scan_.accept(known.first); });
     if (found == operators.end()) return left;
     const std::string whose = fmt::format("each side of '{}'", found->first);
     ZQ_RETURN_IF_ERROR(need_number(left, whose));
@@ -250,8 +239,7 @@ Result<ExprPtr> Parser::factor() {
     if (const auto* number = std::get_if<NumberExpr>(&operand->value)) {
       return make_node(NumberExpr{-number->value, number->is_duration}, start);
     }
-    return make_node(ArithmeticExpr{ArithmeticOp::kSubtract,
-                                    {make_node(NumberExpr{0}, start), std::move(operand)}},
+    return make_node(ArithmeticExpr{ArithmeticOp::kSubtract, {make_node(NumberExpr{0}, start), std::move(operand)}},
                      start);
   }
   return nested(&Parser::word);
@@ -268,8 +256,7 @@ Result<ExprPtr> Parser::word() {
   const std::size_t start = scan_.mark();
   const std::string_view name = scan_.peek_word();
   if (name.empty() || name == "and" || name == "or" || name == "not" || name == "for") {
-    return scan_.fail_at(start, "expected a number, a duration, a bound or sum(...), found {}",
-                         scan_.found());
+    return scan_.fail_at(start, "expected a number, a duration, a bound or sum(...), found {}", scan_.found());
   }
   scan_.take_word();
   if (name == "baseline") return baseline(start);
@@ -294,8 +281,7 @@ Result<ExprPtr> Parser::baseline(std::size_t start) {
   ZQ_TRY(ExprPtr of, parenthesis());
   ZQ_RETURN_IF_ERROR(need_number(of, "the argument of baseline(...)"));
   if (find_bare_baseline(*of) != nullptr || !has_expr<AggregateExpr>(*of)) {
-    return scan_.fail_at(of->column - 1,
-                         "baseline(...) needs a signal, like baseline(sum(app.answers))");
+    return scan_.fail_at(of->column - 1, "baseline(...) needs a signal, like baseline(sum(app.answers))");
   }
   return make_node(BaselineExpr{std::move(of)}, start);
 }
@@ -308,8 +294,7 @@ Result<ExprPtr> Parser::aggregate(AggregateOp op, std::size_t start) {
 Result<ExprPtr> Parser::function(std::string_view name, std::size_t start) {
   ZQ_RETURN_IF_ERROR(scan_.expect("(", "here"));
   const std::string_view inside = scan_.peek_word();
-  const bool signal = inside.find('.') != std::string_view::npos || inside == "known" ||
-                      find_series_function(inside);
+  const bool signal = inside.find('.') != std::string_view::npos || inside == "known" || find_series_function(inside);
   if (find_series_function(name)) {
     return scan_.fail_at(start,
                          "{0}() has a value for each series; combine them, as in sum({0}(...)) or "
@@ -321,8 +306,7 @@ Result<ExprPtr> Parser::function(std::string_view name, std::size_t start) {
   if (name == "min" && signal) return aggregate(AggregateOp::kMin, start);
   if (name == "max" && signal) return aggregate(AggregateOp::kMax, start);
   if (name != "min" && name != "max") {
-    return scan_.fail_at(start, "there is no function '{}'{}", name,
-                         nearest_hint(name, kFunctions, "there are"));
+    return scan_.fail_at(start, "there is no function '{}'{}", name, nearest_hint(name, kFunctions, "there are"));
   }
   std::vector<ExprPtr> operands;
   do {
@@ -334,9 +318,7 @@ Result<ExprPtr> Parser::function(std::string_view name, std::size_t start) {
   if (operands.size() < 2) {
     return scan_.fail_at(start, "'{}' takes two or more numbers, or one signal", name);
   }
-  return make_node(
-      ArithmeticExpr{name == "min" ? ArithmeticOp::kMin : ArithmeticOp::kMax, std::move(operands)},
-      start);
+  return make_node(ArithmeticExpr{name == "min" ? ArithmeticOp::kMin : ArithmeticOp::kMax, std::move(operands)}, start);
 }
 
 template <class Node, class Field>
@@ -380,8 +362,7 @@ void for_each_node(const ExprNode& node, const std::function<void(const ExprNode
   }
 }
 
-Result<Expression> Expression::parse(std::string_view text, const Position& position,
-                                     bool condition) {
+Result<Expression> Expression::parse(std::string_view text, const Position& position, bool condition) {
   if (text.size() > kLongestText) {
     return fail(ErrorCode::kInput, "{}: an expression can have at most {} characters; this has {}",
                 position.to_string(), kLongestText, text.size());
@@ -418,8 +399,8 @@ std::string describe_unknown(const Expression& expression, const ExprNode& node,
   for (const auto& [other, value] : known) names.push_back(other);
   Position place = expression.position();
   place.column += node.column - 1;
-  return fmt::format("{}: the cluster's systems provide no bound or variable '{}'{}",
-                     place.to_string(), name, nearest_hint(name, names, "they provide"));
+  return fmt::format("{}: the cluster's systems provide no bound or variable '{}'{}", place.to_string(), name,
+                     nearest_hint(name, names, "they provide"));
 }
 
 }  // namespace zq

@@ -78,8 +78,8 @@ struct NotExpr {
 };
 
 struct ExprNode {
-  std::variant<NumberExpr, VariableExpr, BaselineExpr, ArithmeticExpr, AggregateExpr, CompareExpr,
-               AndExpr, OrExpr, NotExpr>
+  std::variant<NumberExpr, VariableExpr, BaselineExpr, ArithmeticExpr, AggregateExpr, CompareExpr, AndExpr, OrExpr,
+               NotExpr>
       value;
   std::uint32_t column = 0;  // 1-based offset inside the expression's text
 };

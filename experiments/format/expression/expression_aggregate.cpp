@@ -17,8 +17,7 @@
 namespace zq {
 namespace {
 
-Status check_regex(const ExpressionScanner& scan, const LabelMatcher& matcher,
-                   std::size_t value_at) {
+Status check_regex(const ExpressionScanner& scan, const LabelMatcher& matcher, std::size_t value_at) {
   if (!matcher.quoted) {
     return scan.fail_at(value_at, "a regular expression must be quoted: \"{}\"", matcher.value);
   }
@@ -29,10 +28,7 @@ Status check_regex(const ExpressionScanner& scan, const LabelMatcher& matcher,
 
 Result<LabelMatcher> read_matcher(ExpressionScanner& scan, const SignalInfo& signal) {
   static constexpr std::array<std::pair<std::string_view, MatchOp>, 4> kOperators{
-      {{"=~", MatchOp::kMatches},
-       {"!~", MatchOp::kNotMatches},
-       {"!=", MatchOp::kNotEqual},
-       {"=", MatchOp::kEqual}}};
+      {{"=~", MatchOp::kMatches}, {"!~", MatchOp::kNotMatches}, {"!=", MatchOp::kNotEqual}, {"=", MatchOp::kEqual}}};
   const std::size_t at = scan.mark();
   LabelMatcher result;
   result.label = scan.take_word();
@@ -43,11 +39,9 @@ Result<LabelMatcher> read_matcher(ExpressionScanner& scan, const SignalInfo& sig
                         nearest_hint(result.label, labels, "it has"));
   }
   const std::size_t op_at = scan.mark();
-  const auto* const op =
-      std::ranges::find_if(kOperators, [&](const auto& known) { return scan.accept(known.first); });
+  const auto* const op = std::ranges::find_if(kOperators, [&](const auto& known) { return scan.accept(known.first); });
   if (op == kOperators.end()) {
-    return scan.fail_at(op_at, "expected = != =~ or !~ after label '{}', found {}", result.label,
-                        scan.found());
+    return scan.fail_at(op_at, "expected = != =~ or !~ after label '{}', found {}", result.label, scan.found());
   }
   if (scan.looks_at("=")) return scan.fail_at(op_at, "a label is compared with a single '='");
   result.op = op->second;
@@ -59,8 +53,7 @@ Result<LabelMatcher> read_matcher(ExpressionScanner& scan, const SignalInfo& sig
   } else {
     result.value = scan.take_bare_value();
     if (result.value.empty()) {
-      return scan.fail_at(value_at, "expected a value for label '{}', found {}", result.label,
-                          scan.found());
+      return scan.fail_at(value_at, "expected a value for label '{}', found {}", result.label, scan.found());
     }
   }
   if (result.op == MatchOp::kEqual || result.op == MatchOp::kNotEqual) return result;
@@ -124,8 +117,7 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
     if (const auto own = own_signal(name)) {
       for (std::string& one : known) replace_all(one, kOwnSignal, *own);
     }
-    return scan.fail_at(at, "there is no signal '{}'{}", name,
-                        nearest_hint(name, known, "there are"));
+    return scan.fail_at(at, "there is no signal '{}'{}", name, nearest_hint(name, known, "there are"));
   }
   const SignalInfo signal{name, found->labels, found->meaning};
   AggregateExpr node{op, std::string(name), {}, std::nullopt, known_only};
@@ -144,9 +136,8 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
     const std::size_t number = scan.mark();
     const char next = scan.peek();
     if ((next < '0' || next > '9') && next != '.') {
-      return scan.fail_at(
-          number, "a comparison inside an aggregate such as count() takes a plain number, found {}",
-          scan.found());
+      return scan.fail_at(number, "a comparison inside an aggregate such as count() takes a plain number, found {}",
+                          scan.found());
     }
     ZQ_TRY(const NumberExpr value, scan.take_number());
     node.filter = {*comparator, in_unit(value, unit_of_signal(name))};

@@ -24,9 +24,7 @@ std::size_t ExpressionScanner::mark() {
 
 char ExpressionScanner::peek() { return at_end() ? '\0' : text_[next_]; }
 
-bool ExpressionScanner::looks_at(std::string_view symbol) {
-  return text_.substr(mark()).starts_with(symbol);
-}
+bool ExpressionScanner::looks_at(std::string_view symbol) { return text_.substr(mark()).starts_with(symbol); }
 
 bool ExpressionScanner::accept(std::string_view symbol) {
   if (!looks_at(symbol)) return false;

@@ -15,8 +15,7 @@ namespace zq {
 class ExpressionScanner {
  public:
   // `text` and `position` are kept by reference and must outlive the scanner.
-  ExpressionScanner(std::string_view text, const Position& position)
-      : text_(text), position_(position) {}
+  ExpressionScanner(std::string_view text, const Position& position) : text_(text), position_(position) {}
 
   // Skips whitespace and returns the offset of the next character. Every function that reads starts there.
   std::size_t mark();
@@ -41,11 +40,9 @@ class ExpressionScanner {
   [[nodiscard]] std::string found();
 
   template <class... Args>
-  [[nodiscard]] tl::unexpected<Error> fail_at(std::size_t offset,
-                                              fmt::format_string<Args...> format,
+  [[nodiscard]] tl::unexpected<Error> fail_at(std::size_t offset, fmt::format_string<Args...> format,
                                               Args&&... args) const {
-    return fail(ErrorCode::kInput, "{}: {}", place(offset),
-                fmt::format(format, std::forward<Args>(args)...));
+    return fail(ErrorCode::kInput, "{}: {}", place(offset), fmt::format(format, std::forward<Args>(args)...));
   }
 
  private:

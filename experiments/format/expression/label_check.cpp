@@ -19,19 +19,15 @@ struct Family {
   bool SystemTraits::*trait;
   std::string_view of;
 };
-constexpr std::array<Family, 3> kFamilies{
-    {{"master.", &SystemTraits::masters, "masters"},
-     {"scheduler.", &SystemTraits::scheduler, "a scheduler"},
-     {"coordinator.", &SystemTraits::coordinator, "coordinators"}}};
+constexpr std::array<Family, 3> kFamilies{{{"master.", &SystemTraits::masters, "masters"},
+                                           {"scheduler.", &SystemTraits::scheduler, "a scheduler"},
+                                           {"coordinator.", &SystemTraits::coordinator, "coordinators"}}};
 
 class LabelChecker {
  public:
-  LabelChecker(const Expression& expression, const Cluster& cluster,
-               const std::vector<std::string>& selections, TomlReport& report)
-      : text_{expression.text(), expression.position()},
-        cluster_(cluster),
-        selections_(selections),
-        report_(report) {}
+  LabelChecker(const Expression& expression, const Cluster& cluster, const std::vector<std::string>& selections,
+               TomlReport& report)
+      : text_{expression.text(), expression.position()}, cluster_(cluster), selections_(selections), report_(report) {}
 
   void check(const ExprNode& node) {
     const std::size_t at = node.column - 1;
@@ -42,17 +38,15 @@ class LabelChecker {
     const auto* aggregate = std::get_if<AggregateExpr>(&node.value);
     if (aggregate == nullptr) return;
     if (aggregate->signal.starts_with("app.") && cluster_.apps.empty()) {
-      add(at, "signal '{}' needs an app, but cluster '{}' has no [[app]]", aggregate->signal,
-          cluster_.name);
+      add(at, "signal '{}' needs an app, but cluster '{}' has no [[app]]", aggregate->signal, cluster_.name);
       return;
     }
     for (const Family& family : kFamilies) {
       if (!aggregate->signal.starts_with(family.prefix) ||
-          std::ranges::any_of(cluster_.systems,
-                              [&](const SystemSpec& one) { return one.traits.*family.trait; }))
+          std::ranges::any_of(cluster_.systems, [&](const SystemSpec& one) { return one.traits.*family.trait; }))
         continue;
-      add(at, "signal '{}' has no source: cluster '{}' has no system with {}", aggregate->signal,
-          cluster_.name, family.of);
+      add(at, "signal '{}' has no source: cluster '{}' has no system with {}", aggregate->signal, cluster_.name,
+          family.of);
       return;
     }
     const SignalSpec* own = nullptr;
@@ -84,8 +78,7 @@ class LabelChecker {
       return words;
     }();
     const std::string_view meant = nearest_name(name, kWords);
-    if (!meant.empty() && meant != name)
-      add(at, "unknown name '{}'; did you mean '{}'?", name, meant);
+    if (!meant.empty() && meant != name) add(at, "unknown name '{}'; did you mean '{}'?", name, meant);
   }
 
   // Returns the [[signal]] `name` if it provides the suffix `end`, such as ".ok". Otherwise reports an error.
@@ -96,28 +89,25 @@ class LabelChecker {
           nearest_hint(name, names_of(cluster_.signals), "there are"));
       return nullptr;
     }
-    std::vector<std::string> offered{
-        fmt::format("{}.{}", name, found->is_measurement ? "value" : "ok")};
+    std::vector<std::string> offered{fmt::format("{}.{}", name, found->is_measurement ? "value" : "ok")};
     add_once(offered, fmt::format("{}.{}", name, found->has_value() ? "value" : "latency_ms"));
     if (found->is_alerts) offered = {found->name + kAlertFiring, found->name + kAlertPreexisting};
     if (contains(offered, fmt::format("{}{}", name, end))) return &*found;
-    add(at, "the [[signal]] '{0}' of cluster '{1}' has no {0}{2}; it has {3}", name, cluster_.name,
-        end, fmt::join(offered, " and "));
+    add(at, "the [[signal]] '{0}' of cluster '{1}' has no {0}{2}; it has {3}", name, cluster_.name, end,
+        fmt::join(offered, " and "));
     return nullptr;
   }
 
   // Only the nodes that run a [[signal]]'s check have a time series of its results.
   void check_runs_on(const LabelMatcher& matcher, const SignalSpec& own) {
-    if (matcher.op != MatchOp::kEqual || (!matcher.quoted && contains(selections_, matcher.value)))
-      return;
+    if (matcher.op != MatchOp::kEqual || (!matcher.quoted && contains(selections_, matcher.value))) return;
     std::vector<std::string> checkers;
     for (const NodeId id : own.from) {
       const Node& node = cluster_.nodes[id];
       add_once(checkers, matcher.label == "zone" ? node.zone : node.name);
     }
     if (contains(checkers, matcher.value)) return;
-    add(matcher.offset, "{} '{}' does not run the check of [[signal]] '{}'{}", matcher.label,
-        matcher.value, own.name,
+    add(matcher.offset, "{} '{}' does not run the check of [[signal]] '{}'{}", matcher.label, matcher.value, own.name,
         checkers.empty() ? std::string("; the controller runs it, so it has no node or zone")
                          : nearest_hint("", checkers, "these do"));
   }
@@ -147,8 +137,8 @@ class LabelChecker {
     if (matcher.op == MatchOp::kNotMatches) return;
     if (matcher.op == MatchOp::kMatches) {
       if (matches_none(matcher.value, *known)) {
-        add(matcher.offset, "no {} of cluster '{}' matches \"{}\"{}", matcher.label, cluster_.name,
-            matcher.value, nearest_hint("", *known, "there are"));
+        add(matcher.offset, "no {} of cluster '{}' matches \"{}\"{}", matcher.label, cluster_.name, matcher.value,
+            nearest_hint("", *known, "there are"));
       }
       return;
     }
@@ -159,10 +149,8 @@ class LabelChecker {
       if (own != nullptr) check_runs_on(matcher, *own);
       return;
     }
-    const bool selection =
-        matcher.quoted && takes_selections(matcher.label) && contains(selections_, matcher.value);
-    add(matcher.offset, "cluster '{}' has no value '{}' for label '{}'{}", cluster_.name,
-        matcher.value, matcher.label,
+    const bool selection = matcher.quoted && takes_selections(matcher.label) && contains(selections_, matcher.value);
+    add(matcher.offset, "cluster '{}' has no value '{}' for label '{}'{}", cluster_.name, matcher.value, matcher.label,
         selection ? std::string("; write the name of a selection without quotes")
                   : nearest_hint(matcher.value, *known, "there are"));
   }
@@ -181,8 +169,8 @@ class LabelChecker {
 
 }  // namespace
 
-void check_labels(const Expression& expression, const Cluster& cluster,
-                  const std::vector<std::string>& selections, TomlReport& report) {
+void check_labels(const Expression& expression, const Cluster& cluster, const std::vector<std::string>& selections,
+                  TomlReport& report) {
   if (expression.empty()) return;
   LabelChecker checker(expression, cluster, selections, report);
   for_each_node(expression.root(), [&](const ExprNode& node) { checker.check(node); });

@@ -13,7 +13,7 @@ namespace zq {
 // Reports label values that the cluster does not have, signals that nothing in the cluster provides, `replicas` without
 // an app, and misspelt bounds. `selections` are the names from [select], which are also valid values for nodes and
 // zones.
-void check_labels(const Expression& expression, const Cluster& cluster,
-                  const std::vector<std::string>& selections, TomlReport& report);
+void check_labels(const Expression& expression, const Cluster& cluster, const std::vector<std::string>& selections,
+                  TomlReport& report);
 
 }  // namespace zq

@@ -9,10 +9,9 @@ namespace zq {
 
 inline constexpr const char* kSchedulerLeader = "scheduler";
 
-// Returns the name of the leader that `leader(argument)` means, where find_system_by() resolves the argument to `system`.
-// That is the system's name, except that Kubernetes' schedulers elect a leader apart from its masters.
-[[nodiscard]] inline std::string leader_name(const SystemSpec& system,
-                                             const std::string& argument) {
+// Returns the name of the leader that `leader(argument)` means, where find_system_by() resolves the argument to
+// `system`. That is the system's name, except that Kubernetes' schedulers elect a leader apart from its masters.
+[[nodiscard]] inline std::string leader_name(const SystemSpec& system, const std::string& argument) {
   return system.traits.pods && argument == kSchedulerLeader ? argument : system.name;
 }
 

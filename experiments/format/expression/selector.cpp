@@ -33,15 +33,13 @@ tl::unexpected<Error> unknown_selection(const Position& position, const std::str
   if (!hint.starts_with("; did you mean")) {
     hint += fmt::format("; a zone, region, role or node is written like zone:{}", name);
   }
-  return fail(ErrorCode::kInput, "{}: no earlier [select] entry has the name '{}'{}",
-              position.to_string(), name, hint);
+  return fail(ErrorCode::kInput, "{}: no earlier [select] entry has the name '{}'{}", position.to_string(), name, hint);
 }
 
 class Resolver {
  public:
-  Resolver(const Position& position, const Cluster& cluster,
-           const std::map<std::string, NodeSet>& named, const LiveCluster* live,
-           std::optional<std::uint32_t> seed)
+  Resolver(const Position& position, const Cluster& cluster, const std::map<std::string, NodeSet>& named,
+           const LiveCluster* live, std::optional<std::uint32_t> seed)
       : position_(position), cluster_(cluster), named_(named), live_(live), seed_(seed) {}
 
   Result<NodeSet> resolve(const Term& term) const {
@@ -51,17 +49,14 @@ class Resolver {
       case Kind::kOutside:
         return NodeSet{};
       case Kind::kZone:
-        return known(term, "zone", names_of(cluster_.zones),
-                     [&](const Node& node) { return node.zone == term.name; });
+        return known(term, "zone", names_of(cluster_.zones), [&](const Node& node) { return node.zone == term.name; });
       case Kind::kRegion:
-        return known(term, "region", cluster_.regions,
-                     [&](const Node& node) { return node.region == term.name; });
+        return known(term, "region", cluster_.regions, [&](const Node& node) { return node.region == term.name; });
       case Kind::kRole:
         return known(term, "node with the role", role_names(),
                      [&](const Node& node) { return node.has_role(term.name); });
       case Kind::kNode:
-        return known(term, "node", names_of(cluster_.nodes),
-                     [&](const Node& node) { return node.name == term.name; });
+        return known(term, "node", names_of(cluster_.nodes), [&](const Node& node) { return node.name == term.name; });
       case Kind::kSelection:
         return selection(term);
       case Kind::kNot:
@@ -112,8 +107,7 @@ class Resolver {
   }
 
  private:
-  Result<Places> combine_places(const Term& term,
-                                const std::map<std::string, Places>& named) const {
+  Result<Places> combine_places(const Term& term, const std::map<std::string, Places>& named) const {
     ZQ_TRY(Places result, places(*term.operands.front(), named));
     if (term.kind == Kind::kNot) {
       Places rest;
@@ -152,8 +146,8 @@ class Resolver {
   }
 
   template <class Predicate>
-  Result<NodeSet> known(const Term& term, std::string_view what,
-                        const std::vector<std::string>& names, const Predicate& predicate) const {
+  Result<NodeSet> known(const Term& term, std::string_view what, const std::vector<std::string>& names,
+                        const Predicate& predicate) const {
     if (!contains(names, term.name)) {
       return problem(term, "cluster '{}' has no {} '{}'{}", cluster_.name, what, term.name,
                      nearest_hint(term.name, names, "it has"));
@@ -201,14 +195,11 @@ class Resolver {
   // machine and in any order of the cluster file.
   Result<NodeSet> draw(const Term& term) const {
     if (!seed_)
-      return problem(
-          term,
-          "random() is allowed only in experiments; select the nodes here by name, zone or role");
+      return problem(term, "random() is allowed only in experiments; select the nodes here by name, zone or role");
     ZQ_TRY(const NodeSet candidates, resolve(*term.operands.front()));
     const auto size = static_cast<double>(candidates.size());
-    const double count = term.is_percent
-                             ? std::min(size, std::max(1.0, std::floor(term.amount * size / 100)))
-                             : term.amount;
+    const double count =
+        term.is_percent ? std::min(size, std::max(1.0, std::floor(term.amount * size / 100))) : term.amount;
     if (count > size) {
       return problem(term, "cannot select {} of {} in cluster '{}'; select fewer", count,
                      plural(candidates.size(), "node"), cluster_.name);
@@ -242,22 +233,18 @@ class Resolver {
     ZQ_TRY(const SystemSpec* spec, system(term));
     ZQ_TRY(const NodeSet voters, voters_of(cluster_, *spec));
     if (voters.empty()) return voters;
-    const auto boundary =
-        std::next(voters.begin(), static_cast<std::ptrdiff_t>(voters.size() / 2 + 1));
-    return term.kind == Kind::kMajority ? NodeSet(voters.begin(), boundary)
-                                        : NodeSet(boundary, voters.end());
+    const auto boundary = std::next(voters.begin(), static_cast<std::ptrdiff_t>(voters.size() / 2 + 1));
+    return term.kind == Kind::kMajority ? NodeSet(voters.begin(), boundary) : NodeSet(boundary, voters.end());
   }
 
   Result<NodeSet> at_leader(const Term& term) const {
     ZQ_TRY(const SystemSpec* spec, system(term));
     if (live_ == nullptr) {
-      return problem(term, "the leader of '{}' is known only once its cluster is running",
-                     term.name);
+      return problem(term, "the leader of '{}' is known only once its cluster is running", term.name);
     }
     ZQ_TRY(const NodeId leader, live_->leader(leader_name(*spec, term.name)));
     if (leader >= cluster_.nodes.size()) {
-      return fail(ErrorCode::kInternal, "the leader of '{}' is not a node of the cluster",
-                  term.name);
+      return fail(ErrorCode::kInternal, "the leader of '{}' is not a node of the cluster", term.name);
     }
     if (term.kind == Kind::kNodeOfLeader) return NodeSet{leader};
     return nodes_where([&](const Node& node) { return node.zone == cluster_.nodes[leader].zone; });
@@ -280,13 +267,9 @@ Result<Selector> Selector::parse(std::string_view text, const Position& position
   return result;
 }
 
-bool Selector::is_dynamic() const {
-  return std::ranges::any_of(terms_in(root_), &Term::needs_leader);
-}
+bool Selector::is_dynamic() const { return std::ranges::any_of(terms_in(root_), &Term::needs_leader); }
 
-bool Selector::is_random() const {
-  return std::ranges::count(terms_in(root_), Kind::kRandom, &Term::kind) > 0;
-}
+bool Selector::is_random() const { return std::ranges::count(terms_in(root_), Kind::kRandom, &Term::kind) > 0; }
 
 std::vector<std::string> Selector::referenced_names() const {
   std::set<std::string> names;
@@ -307,29 +290,24 @@ std::vector<std::string> Selector::referenced_systems() const {
 Status Selector::check_names(const std::set<std::string>& known) const {
   for (const Term* const term : terms_in(root_)) {
     if (term->kind != Kind::kSelection || known.contains(term->name)) continue;
-    return unknown_selection(position_at(position_, term->offset), term->name,
-                             {known.begin(), known.end()});
+    return unknown_selection(position_at(position_, term->offset), term->name, {known.begin(), known.end()});
   }
   return {};
 }
 
-Result<NodeSet> Selector::resolve(const Cluster& cluster,
-                                  const std::map<std::string, NodeSet>& named,
+Result<NodeSet> Selector::resolve(const Cluster& cluster, const std::map<std::string, NodeSet>& named,
                                   const LiveCluster* live) const {
   if (!root_) return NodeSet{};
   return Resolver(position_, cluster, named, live, seed_).resolve(*root_);
 }
 
-Result<Places> Selector::resolve_places(const Cluster& cluster,
-                                        const std::map<std::string, NodeSet>& named,
+Result<Places> Selector::resolve_places(const Cluster& cluster, const std::map<std::string, NodeSet>& named,
                                         const std::map<std::string, Places>& named_places,
                                         const LiveCluster* live) const {
   if (!root_) return Places{};
   return Resolver(position_, cluster, named, live, seed_).places(*root_, named_places);
 }
 
-bool Selector::mentions_outside() const {
-  return std::ranges::count(terms_in(root_), Kind::kOutside, &Term::kind) > 0;
-}
+bool Selector::mentions_outside() const { return std::ranges::count(terms_in(root_), Kind::kOutside, &Term::kind) > 0; }
 
 }  // namespace zq

@@ -58,13 +58,11 @@ class Selector {
 
   // Returns the selected nodes, possibly none. `named` holds the resolved [select] entries. Fails with kInput and a
   // file position for an unknown zone, region, role, node or selection, and for leader() without `live`.
-  [[nodiscard]] Result<NodeSet> resolve(const Cluster& cluster,
-                                        const std::map<std::string, NodeSet>& named,
+  [[nodiscard]] Result<NodeSet> resolve(const Cluster& cluster, const std::map<std::string, NodeSet>& named,
                                         const LiveCluster* live) const;
   // Returns the selected addresses that belong to no node. `named_places` has those of the [select] entries; the other
   // arguments and the errors are those of resolve().
-  [[nodiscard]] Result<Places> resolve_places(const Cluster& cluster,
-                                              const std::map<std::string, NodeSet>& named,
+  [[nodiscard]] Result<Places> resolve_places(const Cluster& cluster, const std::map<std::string, NodeSet>& named,
                                               const std::map<std::string, Places>& named_places,
                                               const LiveCluster* live) const;
   // Returns whether the selector itself uses the keyword `outside`.

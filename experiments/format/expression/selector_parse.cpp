@@ -22,17 +22,12 @@ struct Token {
   std::string_view text;
   std::uint32_t offset = 0;
 
-  [[nodiscard]] bool is(std::string_view symbol) const {
-    return kind == Kind::kSymbol && text == symbol;
-  }
-  [[nodiscard]] std::string describe() const {
-    return kind == Kind::kEnd ? "the end" : fmt::format("'{}'", text);
-  }
+  [[nodiscard]] bool is(std::string_view symbol) const { return kind == Kind::kSymbol && text == symbol; }
+  [[nodiscard]] std::string describe() const { return kind == Kind::kEnd ? "the end" : fmt::format("'{}'", text); }
 };
 
 bool is_name_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-         c == '-' || c == '.';
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
 }
 
 const std::vector<std::string>& kinds() {
@@ -55,8 +50,7 @@ std::shared_ptr<Term> make_term(Term::Kind kind, std::string_view name, std::uin
 
 class SelectorParser {
  public:
-  SelectorParser(std::string_view text, const Position& position)
-      : text_(text), position_(position) {}
+  SelectorParser(std::string_view text, const Position& position) : text_(text), position_(position) {}
 
   Result<TermPtr> parse() {
     advance();
@@ -66,16 +60,14 @@ class SelectorParser {
     ZQ_TRY(TermPtr result, either());
     if (token_.kind != Token::Kind::kEnd) {
       if (token_.is(")")) return problem(token_.offset, "a ')' without its '('");
-      return problem(token_.offset, "expected '&', '|' or the end of the selector, but found {}",
-                     token_.describe());
+      return problem(token_.offset, "expected '&', '|' or the end of the selector, but found {}", token_.describe());
     }
     return result;
   }
 
  private:
   template <class... Args>
-  [[nodiscard]] tl::unexpected<Error> problem(std::uint32_t offset,
-                                              fmt::format_string<Args...> format,
+  [[nodiscard]] tl::unexpected<Error> problem(std::uint32_t offset, fmt::format_string<Args...> format,
                                               Args&&... args) const {
     return fail(ErrorCode::kInput, "{}: {}", position_at(position_, offset).to_string(),
                 fmt::format(format, std::forward<Args>(args)...));
@@ -92,8 +84,7 @@ class SelectorParser {
     } else {
       token_.kind = Token::Kind::kSymbol;
       // Consume a whole UTF-8 character, so that messages can quote it.
-      while (at_ + length < text_.size() &&
-             (static_cast<unsigned char>(text_[at_ + length]) & 0xc0U) == 0x80U) {
+      while (at_ + length < text_.size() && (static_cast<unsigned char>(text_[at_ + length]) & 0xc0U) == 0x80U) {
         ++length;
       }
     }
@@ -147,8 +138,7 @@ class SelectorParser {
       return inner;
     }
     if (token_.kind != Token::Kind::kName) {
-      return problem(token_.offset,
-                     "expected a set of nodes, like zone:b, role:master or all, but found {}",
+      return problem(token_.offset, "expected a set of nodes, like zone:b, role:master or all, but found {}",
                      token_.describe());
     }
     const Token name = token_;
@@ -171,11 +161,11 @@ class SelectorParser {
     }
     advance();
     if (token_.kind != Token::Kind::kName) {
-      return problem(token_.offset, "expected the name of a {} after '{}:', but found {}",
-                     kind.text, kind.text, token_.describe());
+      return problem(token_.offset, "expected the name of a {} after '{}:', but found {}", kind.text, kind.text,
+                     token_.describe());
     }
-    static constexpr std::array kTermKinds{Term::Kind::kZone, Term::Kind::kRegion,
-                                           Term::Kind::kRole, Term::Kind::kNode};
+    static constexpr std::array kTermKinds{Term::Kind::kZone, Term::Kind::kRegion, Term::Kind::kRole,
+                                           Term::Kind::kNode};
     const auto index = static_cast<std::size_t>(known - kinds().begin());
     auto result = make_term(kTermKinds[index], token_.text, token_.offset);
     advance();
@@ -215,20 +205,17 @@ class SelectorParser {
   Result<std::shared_ptr<Term>> place_of(const Token& function) {
     const bool leader = token_.kind == Token::Kind::kName && token_.text == "leader";
     auto result =
-        make_term(function.text == "region_of" ? Term::Kind::kRegionOf : Term::Kind::kZoneOf, "",
-                  function.offset);
+        make_term(function.text == "region_of" ? Term::Kind::kRegionOf : Term::Kind::kZoneOf, "", function.offset);
     if (!leader && function.text == "node_of") {
-      return problem(token_.offset, "expected leader(SYSTEM) inside node_of(), but found {}",
-                     token_.describe());
+      return problem(token_.offset, "expected leader(SYSTEM) inside node_of(), but found {}", token_.describe());
     }
     if (!leader) {
       ZQ_TRY(TermPtr operand, either());
       result->operands.push_back(std::move(operand));
       return result;
     }
-    auto leads = make_term(
-        function.text == "zone_of" ? Term::Kind::kZoneOfLeader : Term::Kind::kNodeOfLeader, "",
-        function.offset);
+    auto leads = make_term(function.text == "zone_of" ? Term::Kind::kZoneOfLeader : Term::Kind::kNodeOfLeader, "",
+                           function.offset);
     advance();
     ZQ_RETURN_IF_ERROR(expect("("));
     ZQ_RETURN_IF_ERROR(read_system(*leads));
@@ -242,8 +229,7 @@ class SelectorParser {
   Status read_amount(Term& term) {
     const Token number = token_;
     const char* const end = number.text.data() + number.text.size();
-    const auto read =
-        std::from_chars(number.text.data(), end, term.amount, std::chars_format::fixed);
+    const auto read = std::from_chars(number.text.data(), end, term.amount, std::chars_format::fixed);
     advance();
     term.kind = Term::Kind::kRandom;
     term.is_percent = token_.is("%");
@@ -260,8 +246,7 @@ class SelectorParser {
 
   Status read_system(Term& term) {
     if (token_.kind != Token::Kind::kName) {
-      return problem(token_.offset, "expected the name of a system, but found {}",
-                     token_.describe());
+      return problem(token_.offset, "expected the name of a system, but found {}", token_.describe());
     }
     term.name = token_.text;
     term.offset = token_.offset;
@@ -278,8 +263,7 @@ class SelectorParser {
   }
 
   [[nodiscard]] tl::unexpected<Error> too_deep() const {
-    return problem(token_.offset, "nested more than {} levels deep; use names from [select]",
-                   kDeepestSelector);
+    return problem(token_.offset, "nested more than {} levels deep; use names from [select]", kDeepestSelector);
   }
 
   std::string_view text_;

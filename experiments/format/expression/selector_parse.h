@@ -35,18 +35,16 @@ struct Selector::Term {
     kZoneOfLeader,
   };
   Kind kind = Kind::kAll;
-  std::string name;          // names a zone, region, role, node, [select] key or system
-  std::uint32_t offset = 0;  // position of the name or term in the text
+  std::string name;                                   // names a zone, region, role, node, [select] key or system
+  std::uint32_t offset = 0;                           // position of the name or term in the text
   std::vector<std::shared_ptr<const Term>> operands;  // for operators and functions
   double amount = 0;                                  // kRandom: the number of nodes to select
-  bool is_percent = false;  // kRandom: `amount` is a percentage of the operand
+  bool is_percent = false;                            // kRandom: `amount` is a percentage of the operand
 
   [[nodiscard]] bool names_system() const {
     return kind == Kind::kMajority || kind == Kind::kMinority || needs_leader();
   }
-  [[nodiscard]] bool needs_leader() const {
-    return kind == Kind::kNodeOfLeader || kind == Kind::kZoneOfLeader;
-  }
+  [[nodiscard]] bool needs_leader() const { return kind == Kind::kNodeOfLeader || kind == Kind::kZoneOfLeader; }
 };
 
 using TermPtr = std::shared_ptr<const Selector::Term>;

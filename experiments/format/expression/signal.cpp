@@ -9,10 +9,8 @@ namespace {
 constexpr std::array<std::string_view, 3> kNodeLabels{"node", "zone", "system"};
 constexpr std::array<std::string_view, 4> kComponentLabels{"node", "zone", "system", "component"};
 constexpr std::array<std::string_view, 4> kMemberLabels{"node", "zone", "system", "seen_by"};
-constexpr std::array<std::string_view, 6> kInstanceLabels{"app",    "zone",   "state",
-                                                          "source", "system", "seen_by"};
-constexpr std::array<std::string_view, 5> kTaintLabels{"node", "zone", "system", "seen_by",
-                                                       "effect"};
+constexpr std::array<std::string_view, 6> kInstanceLabels{"app", "zone", "state", "source", "system", "seen_by"};
+constexpr std::array<std::string_view, 5> kTaintLabels{"node", "zone", "system", "seen_by", "effect"};
 constexpr std::array<std::string_view, 4> kEndpointLabels{"app", "zone", "system", "seen_by"};
 constexpr std::array<std::string_view, 3> kServiceLabels{"app", "node", "zone"};
 constexpr std::array<std::string_view, 3> kAppWaitingLabels{"app", "system", "seen_by"};
@@ -25,16 +23,13 @@ constexpr std::array<std::string_view, 4> kProbeLabels{"node", "zone", "system",
 // No signal is ever negative. The expression evaluator relies on that: a missing value is known to be at least 0.
 constexpr auto kSignals = std::to_array<SignalInfo>({
     {"master.up", kNodeLabels, "1 while the node's master process answers, else 0", 1},
-    {"master.leads", kNodeLabels, "1 while the node's master reports that it is the leader, else 0",
-     1},
+    {"master.leads", kNodeLabels, "1 while the node's master reports that it is the leader, else 0", 1},
     {"master.serves", kNodeLabels, "1 while the node's master serves requests, else 0", 1},
     {"master.accepts", kNodeLabels,
      "1 while the node's master commits changes (an active no-op update succeeds), else 0", 1},
     {"master.lease", kMemberLabels,
-     "1 while the leader lease of the masters names the node, as reported by node seen_by, else 0",
-     1},
-    {"member.state", kMemberLabels,
-     "1 while node seen_by reports the node as a healthy member, else 0", 1},
+     "1 while the leader lease of the masters names the node, as reported by node seen_by, else 0", 1},
+    {"member.state", kMemberLabels, "1 while node seen_by reports the node as a healthy member, else 0", 1},
     {"member.unreachable", kMemberLabels,
      "1 while node seen_by has marked the node unreachable, else 0; a member can be inactive "
      "(member.state 0) without being marked",
@@ -48,8 +43,7 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {"app.instances", kInstanceLabels,
      "number of the app's instances in that state, as reported by node seen_by; source is "
      "scheduler, master, or node for the node's own instances"},
-    {"app.answers", kAnswerLabels,
-     "1 while the instance answers a local health check on its node, else 0", 1},
+    {"app.answers", kAnswerLabels, "1 while the instance answers a local health check on its node, else 0", 1},
     {"app.waiting", kAppWaitingLabels,
      "number of the app's instances that the scheduler cannot place, as reported by node seen_by"},
     {"app.blocked", kAppWaitingLabels,
@@ -59,16 +53,14 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
     {"app.endpoints", kEndpointLabels,
      "number of the app's pods in the zone that are ready endpoints of a Service, as reported by "
      "node seen_by"},
-    {"app.reachable", kServiceLabels,
-     "1 while the node's latest TCP connection to the app's Service succeeded, else 0", 1},
+    {"app.reachable", kServiceLabels, "1 while the node's latest TCP connection to the app's Service succeeded, else 0",
+     1},
     {"scheduler.up", kNodeLabels, "1 while the node's scheduler process answers, else 0", 1},
-    {"scheduler.leads", kNodeLabels,
-     "1 while the node's scheduler reports that it is the leader, else 0", 1},
+    {"scheduler.leads", kNodeLabels, "1 while the node's scheduler reports that it is the leader, else 0", 1},
     {"scheduler.accepts", kNodeLabels,
      "1 while the node's scheduler accepts changes (an active no-op update succeeds), else 0", 1},
     {"scheduler.lease", kMemberLabels,
-     "1 while the leader lease of the schedulers names the node, as reported by node seen_by, else 0",
-     1},
+     "1 while the leader lease of the schedulers names the node, as reported by node seen_by, else 0", 1},
     {"coordinator.serves", kNodeLabels, "1 while the node's coordinator serves clients, else 0", 1},
     {"coordinator.leads", kNodeLabels, "1 while the node's coordinator is the leader, else 0", 1},
     {"coordinator.term", kNodeLabels,
@@ -83,57 +75,45 @@ constexpr auto kSignals = std::to_array<SignalInfo>({
      1},
     {"write.attempted", kNodeLabels, "number of unique-value writes tried from the node so far"},
     {"write.acknowledged", kNodeLabels, "number of those writes acknowledged so far"},
-    {"write.latency_ms", kNodeLabels,
-     "median time in milliseconds to acknowledge a write, over the last second"},
-    {"write.succeeds", kNodeLabels,
-     "1 while one of the node's last two writes was acknowledged, else 0", 1},
-    {"write.flooded", kNodeLabels,
-     "number of acknowledged writes of the node's client `flood` so far"},
+    {"write.latency_ms", kNodeLabels, "median time in milliseconds to acknowledge a write, over the last second"},
+    {"write.succeeds", kNodeLabels, "1 while one of the node's last two writes was acknowledged, else 0", 1},
+    {"write.flooded", kNodeLabels, "number of acknowledged writes of the node's client `flood` so far"},
     {"write.read_back", kNodeLabels, "1 once all acknowledged writes have been read back", 1},
-    {"write.lost", kNodeLabels,
-     "number of acknowledged writes that were missing when read back after the heal"},
-    {"launch.accepts", kNodeLabels,
-     "1 while a master accepts the tasks that are launched from the node, else 0", 1},
-    {"launch.started", kNodeLabels,
-     "number of tasks launched from the node that their agents have started so far"},
+    {"write.lost", kNodeLabels, "number of acknowledged writes that were missing when read back after the heal"},
+    {"launch.accepts", kNodeLabels, "1 while a master accepts the tasks that are launched from the node, else 0", 1},
+    {"launch.started", kNodeLabels, "number of tasks launched from the node that their agents have started so far"},
     {"launch.untracked", kNodeLabels,
      "number of running tasks launched from the node that are unknown to the master that the "
      "node reaches"},
-    {"net.reachable", kPathLabels, "1 while packets from node `from` arrive at node `to`, else 0",
-     1},
+    {"net.reachable", kPathLabels, "1 while packets from node `from` arrive at node `to`, else 0", 1},
     {"net.rtt_ms", kPathLabels, "round-trip time in milliseconds"},
-    {"net.loss", kPathLabels,
-     "fraction of the packets from node `from` to node `to` that are lost, 0 to 1", 1},
+    {"net.loss", kPathLabels, "fraction of the packets from node `from` to node `to` that are lost, 0 to 1", 1},
     {"net.throughput_mbps", kPathLabels, "measured throughput in Mbit/s"},
     {kProbeLatency, kProbeLabels,
      "milliseconds that zonequake's own query of a system took, rounded up to 25, 100, 250, 500, "
      "999 or a multiple of 500"},
-    {kCpuWait,
-     {},
-     "total seconds during which the testbed's processes were runnable but none had a CPU"},
+    {kCpuWait, {}, "total seconds during which the testbed's processes were runnable but none had a CPU"},
     {"SIGNAL.ok", kRequestedLabels,
      "1 while the cluster file's [[signal]] of that name is healthy as checked from the node, "
      "else 0: min(shop.ok) == 1",
      1},
-    {"SIGNAL.latency_ms", kRequestedLabels,
-     "response time in milliseconds of the [[signal]]'s HTTP or TCP check"},
+    {"SIGNAL.latency_ms", kRequestedLabels, "response time in milliseconds of the [[signal]]'s HTTP or TCP check"},
     {"SIGNAL.value", kRequestedLabels,
      "result of the [[signal]]'s query or command; for an HTTP or TCP measurement, 1 while it "
      "succeeds, else 0"},
     {"SIGNAL.firing", kAlertLabels,
-     "1 while the Prometheus of a [[signal]] of kind \"alerts\" fires the alert, else 0; unknown instead of 1 for an alert that predates the fault",
+     "1 while the Prometheus of a [[signal]] of kind \"alerts\" fires the alert, else 0; unknown instead of 1 for an "
+     "alert that predates the fault",
      1},
     {"SIGNAL.preexisting", kAlertLabels,
-     "1 while the alert is pending or firing, else 0; keeps its value once the first fault has started",
-     1},
+     "1 while the alert is pending or firing, else 0; keeps its value once the first fault has started", 1},
 });
 
 }  // namespace
 
 std::optional<double> Series::at(MonoTime time) const {
-  const auto after = std::upper_bound(
-      segments.begin(), segments.end(), time,
-      [](MonoTime instant, const Segment& segment) { return instant < segment.from; });
+  const auto after = std::upper_bound(segments.begin(), segments.end(), time,
+                                      [](MonoTime instant, const Segment& segment) { return instant < segment.from; });
   if (after == segments.begin()) return std::nullopt;
   const Segment& segment = *std::prev(after);
   // Subtracting avoids an overflow when stale_after is the maximum duration.
@@ -154,9 +134,8 @@ const SignalInfo* find_signal(std::string_view name) {
 
 std::optional<std::string_view> own_signal(std::string_view name) {
   const std::string_view family = name.substr(0, name.find('.'));
-  const bool is_known = std::ranges::any_of(kSignals, [&](const SignalInfo& signal) {
-    return family == signal.name.substr(0, signal.name.find('.'));
-  });
+  const bool is_known = std::ranges::any_of(
+      kSignals, [&](const SignalInfo& signal) { return family == signal.name.substr(0, signal.name.find('.')); });
   return is_known || family.size() == name.size() ? std::nullopt : std::optional(family);
 }
 

@@ -8,16 +8,16 @@
 
 namespace zq {
 
-bool check_choice(const TomlString& word, const std::vector<std::string>& choices,
-                  std::string_view what, TomlReport& report) {
+bool check_choice(const TomlString& word, const std::vector<std::string>& choices, std::string_view what,
+                  TomlReport& report) {
   if (contains(choices, word.value)) return true;
   report.add(word.position, "unknown {} '{}'{}", what, word.value,
              nearest_hint(word.value, choices, "expected one of"));
   return false;
 }
 
-std::optional<Selector> read_selector(const TomlString& text,
-                                      const std::set<std::string>& selections, TomlReport& report) {
+std::optional<Selector> read_selector(const TomlString& text, const std::set<std::string>& selections,
+                                      TomlReport& report) {
   auto selector = Selector::parse(text.value, text.position);
   const Status names = selector ? selector->check_names(selections) : Status{};
   if (selector && names) return std::move(*selector);
@@ -25,10 +25,8 @@ std::optional<Selector> read_selector(const TomlString& text,
   return std::nullopt;
 }
 
-Selector read_selector(TomlTable& table, std::string_view key,
-                       const std::set<std::string>& selections) {
-  const auto text =
-      table.required_string(key, "a selector, like \"zone:b\" or a name from [select]");
+Selector read_selector(TomlTable& table, std::string_view key, const std::set<std::string>& selections) {
+  const auto text = table.required_string(key, "a selector, like \"zone:b\" or a name from [select]");
   if (!text) return {};
   return read_selector(*text, selections, table.report()).value_or(Selector{});
 }
@@ -39,8 +37,7 @@ std::optional<Expression> read_condition(const TomlString& text, TomlReport& rep
   for_each_node(expression->root(), [&](const ExprNode& node) {
     const auto* aggregate = std::get_if<AggregateExpr>(&node.value);
     if (aggregate == nullptr || aggregate->function == SeriesFunction::kValue) return;
-    report.add_in(text, node.column - 1,
-                  "{}() counts from the start of a phase, so only an [[expect]] can use it",
+    report.add_in(text, node.column - 1, "{}() counts from the start of a phase, so only an [[expect]] can use it",
                   to_string(aggregate->function));
   });
   return expression;
@@ -58,19 +55,17 @@ std::optional<Expression> read_phase_condition(const TomlString& text, TomlRepor
   return std::move(*expression);
 }
 
-std::optional<Expression> read_seconds(const TomlString& text, std::string_view key,
-                                       TomlReport& report) {
+std::optional<Expression> read_seconds(const TomlString& text, std::string_view key, TomlReport& report) {
   auto expression = Expression::parse_number(text.value, text.position);
   if (!expression) {
     report.add_inside(text, expression.error());
     return std::nullopt;
   }
   if (!expression->signals().empty() || expression->uses_baseline()) {
-    report.add(
-        text.position,
-        "'{}' must be known before the run: use numbers, durations and bounds like election_max, not "
-        "signals or baseline",
-        key);
+    report.add(text.position,
+               "'{}' must be known before the run: use numbers, durations and bounds like election_max, not "
+               "signals or baseline",
+               key);
     return std::nullopt;
   }
   return std::move(*expression);

@@ -28,8 +28,7 @@ ExprPtr node_at(const ExprPtr& place, Value value) {
 }
 
 ExprPtr scaled(const ExprPtr& number, ArithmeticOp op) {
-  return node_at(number,
-                 ArithmeticExpr{op, {number, node_at(number, NumberExpr{kMillisecondsPerSecond})}});
+  return node_at(number, ArithmeticExpr{op, {number, node_at(number, NumberExpr{kMillisecondsPerSecond})}});
 }
 
 // Converts seconds to milliseconds if any of the operands is in milliseconds.
@@ -39,8 +38,8 @@ void align(std::vector<Measured>& numbers) {
     if (unit != Unit::kSeconds) continue;
     const auto* literal = std::get_if<NumberExpr>(&node->value);
     unit = Unit::kMilliseconds;
-    node = literal != nullptr ? node_at(node, NumberExpr{in_unit(*literal, unit)})
-                              : scaled(node, ArithmeticOp::kMultiply);
+    node =
+        literal != nullptr ? node_at(node, NumberExpr{in_unit(*literal, unit)}) : scaled(node, ArithmeticOp::kMultiply);
   }
 }
 
@@ -67,8 +66,7 @@ Measured measure_arithmetic(const ExprPtr& node, const ArithmeticExpr& arithmeti
     unit = std::max(unit, operand.unit);
     aligned.operands.push_back(operand.node);
   }
-  const bool by_a_time =
-      arithmetic.op == ArithmeticOp::kDivide && operands.back().unit != Unit::kNone;
+  const bool by_a_time = arithmetic.op == ArithmeticOp::kDivide && operands.back().unit != Unit::kNone;
   return {node_at(node, std::move(aligned)), by_a_time ? Unit::kNone : unit};
 }
 
@@ -77,8 +75,7 @@ ExprPtr measure_comparison(const ExprPtr& node, const CompareExpr& comparison) {
   const bool baseline_first = has_bare_baseline(comparison.left);
   Measured& plain = sides[baseline_first ? 1 : 0];
   plain = measure(baseline_first ? comparison.right : comparison.left, Unit::kNone);
-  sides[baseline_first ? 0 : 1] =
-      measure(baseline_first ? comparison.left : comparison.right, plain.unit);
+  sides[baseline_first ? 0 : 1] = measure(baseline_first ? comparison.left : comparison.right, plain.unit);
   align(sides);
   return node_at(node, CompareExpr{comparison.op, sides[0].node, sides[1].node});
 }
@@ -95,8 +92,7 @@ Measured measure(const ExprPtr& node, Unit baseline) {
     return {node, contains(kCounts, variable->name) ? Unit::kNone : Unit::kSeconds};
   }
   if (const auto* aggregate = std::get_if<AggregateExpr>(&node->value)) {
-    const bool counts =
-        aggregate->op == AggregateOp::kCount || aggregate->function == SeriesFunction::kChanges;
+    const bool counts = aggregate->op == AggregateOp::kCount || aggregate->function == SeriesFunction::kChanges;
     return {node, counts ? Unit::kNone : unit_of_signal(aggregate->signal)};
   }
   if (const auto* earlier = std::get_if<BaselineExpr>(&node->value)) {
@@ -134,8 +130,7 @@ const ExprNode* find_scaled_time(const ExprPtr& root) {
   for_each_node(*root, [&](const ExprNode& node) {
     const auto* arithmetic = std::get_if<ArithmeticExpr>(&node.value);
     if (found != nullptr || arithmetic == nullptr) return;
-    if (arithmetic->op != ArithmeticOp::kMultiply && arithmetic->op != ArithmeticOp::kDivide)
-      return;
+    if (arithmetic->op != ArithmeticOp::kMultiply && arithmetic->op != ArithmeticOp::kDivide) return;
     const auto factor = std::ranges::find_if(arithmetic->operands, is_conversion);
     if (factor == arithmetic->operands.end()) return;
     if (std::ranges::any_of(arithmetic->operands, is_time)) found = factor->get();
@@ -191,8 +186,8 @@ std::string why_empty(const AggregateExpr& aggregate, CompareOp op, double numbe
   if (signal == nullptr || aggregate.function != SeriesFunction::kValue) return {};
   const auto same = always_compares(signal->most, op, number);
   if (!same) return {};
-  return fmt::format("{} is never more than {}, so this comparison is {} true", aggregate.signal,
-                     signal->most, *same ? "always" : "never");
+  return fmt::format("{} is never more than {}, so this comparison is {} true", aggregate.signal, signal->most,
+                     *same ? "always" : "never");
 }
 
 // Returns why comparing the aggregate `observed` with `other` is meaningless, or an empty string.
@@ -202,12 +197,11 @@ std::string why_empty(const ExprPtr& observed, CompareOp op, const ExprPtr& othe
   const auto* number = std::get_if<NumberExpr>(&other->value);
   if (number == nullptr) return {};
   // The value of a user-defined [[signal]] may be in seconds, so it may be compared with a duration.
-  const bool may_be_time = is_time(observed) || (aggregate->signal.ends_with(".value") &&
-                                                 aggregate->op != AggregateOp::kCount);
+  const bool may_be_time =
+      is_time(observed) || (aggregate->signal.ends_with(".value") && aggregate->op != AggregateOp::kCount);
   if (number->is_duration && !may_be_time) {
     return fmt::format("{} of {} is not a time, but is compared with a duration",
-                       aggregate->op == AggregateOp::kCount ? "a count" : "a value",
-                       aggregate->signal);
+                       aggregate->op == AggregateOp::kCount ? "a count" : "a value", aggregate->signal);
   }
   const bool one_value = aggregate->op == AggregateOp::kMin || aggregate->op == AggregateOp::kMax;
   return one_value ? why_empty(*aggregate, op, number->value) : std::string();
@@ -220,8 +214,7 @@ std::optional<EmptyComparison> find_empty_comparison(const ExprNode& root) {
   for_each_node(root, [&](const ExprNode& node) {
     std::string why;
     if (const auto* aggregate = std::get_if<AggregateExpr>(&node.value)) {
-      if (aggregate->filter)
-        why = why_empty(*aggregate, aggregate->filter->first, aggregate->filter->second);
+      if (aggregate->filter) why = why_empty(*aggregate, aggregate->filter->first, aggregate->filter->second);
     } else if (const auto* comparison = std::get_if<CompareExpr>(&node.value)) {
       why = why_empty(comparison->left, comparison->op, comparison->right);
       if (why.empty()) {

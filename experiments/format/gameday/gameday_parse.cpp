@@ -40,8 +40,7 @@ class GameDayReader {
 
   void read(TomlTable root) {
     day_.title = root.required_text("title", "a display name, like \"Autumn game day\"");
-    day_.cluster = root.required_text(
-        "cluster", "a path relative to this file, or the name of a built-in cluster");
+    day_.cluster = root.required_text("cluster", "a path relative to this file, or the name of a built-in cluster");
     read_timezone(root);
     for (const TomlString& owner : root.strings("owners")) day_.owners.push_back(owner.value);
     if (const auto schedule = root.string("schedule")) day_.schedule = schedule->value;
@@ -77,15 +76,13 @@ class GameDayReader {
   }
 
   // Reads a date or a time, quoted or as a TOML literal. `example` appears in the error message.
-  std::optional<TomlString> read_moment(TomlTable& table, std::string_view key,
-                                        std::string_view example) {
+  std::optional<TomlString> read_moment(TomlTable& table, std::string_view key, std::string_view example) {
     const TomlValue* const value = table.raw(key);
     if (value == nullptr) return std::nullopt;
     const auto* const moment = std::get_if<TomlDateTime>(&value->data);
     if (moment == nullptr) return table.string(key);
     if (!moment->text.empty()) return TomlString{moment->text, value->position};
-    report_.add(value->position, "'{}' has a date and a time; expected only one like {}", key,
-                example);
+    report_.add(value->position, "'{}' has a date and a time; expected only one like {}", key, example);
     return std::nullopt;
   }
 
@@ -94,14 +91,12 @@ class GameDayReader {
     const auto text = read_moment(table, key, kExample);
     if (!text) return std::nullopt;
     if (const auto parts = parse_moment(text->value, "%Y-%m-%d")) {
-      const std::chrono::year_month_day date{
-          std::chrono::year(parts->tm_year + 1900),
-          std::chrono::month(static_cast<unsigned>(parts->tm_mon + 1)),
-          std::chrono::day(static_cast<unsigned>(parts->tm_mday))};
+      const std::chrono::year_month_day date{std::chrono::year(parts->tm_year + 1900),
+                                             std::chrono::month(static_cast<unsigned>(parts->tm_mon + 1)),
+                                             std::chrono::day(static_cast<unsigned>(parts->tm_mday))};
       if (date.ok()) return date;
     }
-    report_.add(text->position, "'{}': '{}' is not a date; expected one like {}", key, text->value,
-                kExample);
+    report_.add(text->position, "'{}': '{}' is not a date; expected one like {}", key, text->value, kExample);
     return std::nullopt;
   }
 
@@ -113,8 +108,7 @@ class GameDayReader {
     if (const auto parts = parse_moment(text->value, "%H:%M")) {
       return std::chrono::hours(parts->tm_hour) + minutes(parts->tm_min);
     }
-    report_.add(text->position, "'{}': '{}' is not a time of day; expected one like {}", key,
-                text->value, kExample);
+    report_.add(text->position, "'{}': '{}' is not a time of day; expected one like {}", key, text->value, kExample);
     return std::nullopt;
   }
 
@@ -124,9 +118,9 @@ class GameDayReader {
     window.to = to.value_or(minutes(0)) % kWholeDay;
     const bool is_right = to && (from || !table.has("from"));
     if (!is_right || *to != window.from) return;
-    report_.add(
-        table.value_position("to"),
-        "the window ends when it begins, because 'to' is the same time of day as 'from'; to cover whole days, omit both");
+    report_.add(table.value_position("to"),
+                "the window ends when it begins, because 'to' is the same time of day as 'from'; to cover whole days, "
+                "omit both");
   }
 
   GameDayWindow read_window(TomlTable& table) {
@@ -137,8 +131,7 @@ class GameDayReader {
     const std::string calendar = table.optional_text("calendar", "the path of an iCalendar file");
     if (!calendar.empty()) window.calendar = absolute(calendar);
     if (table.has("days") && table.lacks("days")) {
-      report_.add(table.value_position("days"),
-                  "'days' is empty; omit it for every day of the week");
+      report_.add(table.value_position("days"), "'days' is empty; omit it for every day of the week");
     }
     for (const TomlString& name : table.strings("days")) {
       if (!check_choice(name, kDays, "day", report_)) continue;
@@ -154,14 +147,12 @@ class GameDayReader {
     const bool timed = std::ranges::any_of(kTimes, [&](const char* key) { return table.has(key); });
     if (table.has("calendar")) {
       for (const char* const key : kTimes) {
-        table.refuse(key, "'{}' cannot be combined with 'calendar'; put it into a separate {}", key,
-                     table.title());
+        table.refuse(key, "'{}' cannot be combined with 'calendar'; put it into a separate {}", key, table.title());
       }
     } else if (!timed) {
-      report_.add(
-          table.position(),
-          "{} defines no time; expected one of the keys days, first, last, from, to or calendar",
-          table.title());
+      report_.add(table.position(),
+                  "{} defines no time; expected one of the keys days, first, last, from, to or calendar",
+                  table.title());
     }
     table.finish();
     return window;
@@ -170,15 +161,14 @@ class GameDayReader {
   GameDayGuard read_guard(TomlTable& table) {
     GameDayGuard guard;
     guard.position = table.position();
-    if (const auto holds = table.required_string(
-            "holds", "a condition over signals, like \"min(shop.ok) == 1\"")) {
+    if (const auto holds = table.required_string("holds", "a condition over signals, like \"min(shop.ok) == 1\"")) {
       guard.holds = read_condition(*holds, report_).value_or(Expression{});
       guard.title = holds->value;
       if (!guard.holds.empty() && guard.holds.uses_baseline()) {
-        report_.add(
-            holds->position,
-            "a guard cannot use 'baseline', because a guard (a condition that must hold for the game day to continue) is also checked between runs, when there is no baseline; "
-            "compare with numbers or replicas");
+        report_.add(holds->position,
+                    "a guard cannot use 'baseline', because a guard (a condition that must hold for the game day to "
+                    "continue) is also checked between runs, when there is no baseline; "
+                    "compare with numbers or replicas");
       }
     }
     if (const auto title = table.string("title"); title && !title->value.empty()) {
@@ -192,10 +182,8 @@ class GameDayReader {
   GameDayExperiment read_experiment(TomlTable& table) {
     GameDayExperiment experiment;
     experiment.position = table.position();
-    experiment.run = table.required_text(
-        "run", "a path relative to this file, or the name of a catalogue experiment");
-    if (const auto hypothesis = table.string("hypothesis"))
-      experiment.hypothesis = hypothesis->value;
+    experiment.run = table.required_text("run", "a path relative to this file, or the name of a catalogue experiment");
+    if (const auto hypothesis = table.string("hypothesis")) experiment.hypothesis = hypothesis->value;
     if (const auto learned = table.string("learned")) {
       experiment.learned = learned->value;
       // A multi-line TOML string ends with a newline.

@@ -25,8 +25,7 @@ bool is_zone_file(const fs::path& file) {
   std::string begin(kMagic.size(), '\0');
   std::error_code error;
   return fs::is_regular_file(file, error) &&
-         std::ifstream(file, std::ios::binary)
-             .read(begin.data(), static_cast<std::streamsize>(begin.size())) &&
+         std::ifstream(file, std::ios::binary).read(begin.data(), static_cast<std::streamsize>(begin.size())) &&
          begin == kMagic;
 }
 
@@ -35,8 +34,7 @@ std::vector<std::string> zone_names() {
   std::vector<std::string> names;
   std::error_code error;
   const fs::path folder = zone_folder();
-  for (fs::recursive_directory_iterator entry(folder, error), end; !error && entry != end;
-       entry.increment(error)) {
+  for (fs::recursive_directory_iterator entry(folder, error), end; !error && entry != end; entry.increment(error)) {
     const std::string name = entry->path().lexically_relative(folder).string();
     if (name.front() < 'A' || name.front() > 'Z') {
       entry.disable_recursion_pending();
@@ -54,14 +52,12 @@ Status check_timezone(const std::string& name) {
   if (!outside && is_zone_file(zone_folder() / name)) return {};
   std::error_code error;
   if (!fs::is_directory(zone_folder(), error)) {
-    return fail(ErrorCode::kInput, "there is no tz database in {}; install the package tzdata",
-                zone_folder().string());
+    return fail(ErrorCode::kInput, "there is no tz database in {}; install the package tzdata", zone_folder().string());
   }
   const std::vector<std::string> known = zone_names();
   const std::string_view meant = nearest_name(name, known);
   return fail(ErrorCode::kInput, "the tz database has no time zone '{}'; {}", name,
-              meant.empty() ? "expected one like Europe/Berlin or UTC"
-                            : fmt::format("did you mean '{}'?", meant));
+              meant.empty() ? "expected one like Europe/Berlin or UTC" : fmt::format("did you mean '{}'?", meant));
 }
 
 std::string machine_timezone() {

@@ -33,11 +33,8 @@ std::vector<MonoTime> rises(const Series& series) {
 
 bool separates(const FaultProof& fault, const std::string& one, const std::string& other) {
   if (fault.processes) return binary_search(fault.nodes, one) || binary_search(fault.nodes, other);
-  if (one == other || !binary_search(fault.nodes, one) || !binary_search(fault.nodes, other))
-    return false;
-  const auto has_both = [&](const auto& side) {
-    return binary_search(side, one) && binary_search(side, other);
-  };
+  if (one == other || !binary_search(fault.nodes, one) || !binary_search(fault.nodes, other)) return false;
+  const auto has_both = [&](const auto& side) { return binary_search(side, one) && binary_search(side, other); };
   return fault.sides.size() < 2 || !std::ranges::any_of(fault.sides, has_both);
 }
 
@@ -60,9 +57,7 @@ class Availability {
       const Stretches up = where(*series, is_up, run_.whole);
       run_.observed(Invariant::kProcessCrashed, !up.empty() && up.back().until == run_.whole.until);
       const Stretches down = where(*series, is_down, run_.whole);
-      const auto after_up = [&](const Stretch& one) {
-        return !up.empty() && up.front().from < one.from;
-      };
+      const auto after_up = [&](const Stretch& one) { return !up.empty() && up.front().from < one.from; };
       if (!std::ranges::all_of(down, after_up)) continue;  // it was not running at the start
       for (const Stretch& one : down) add(*series, one.from);
       if (const Series* restarts = on_node("process.restarts", label_of(*series, "node"))) {
@@ -71,8 +66,7 @@ class Availability {
     }
     for (const auto& [node, at] : crashed) {
       run_.add(Invariant::kProcessCrashed,
-               fmt::format("The server of {} on {} exited by itself, {}", system_.name, node,
-                           run_.when(at)),
+               fmt::format("The server of {} on {} exited by itself, {}", system_.name, node, run_.when(at)),
                {{at, at}}, system_)
           .node = node;
     }
@@ -82,8 +76,7 @@ class Availability {
     const std::vector<Series> clients = client_results();
     Group serving;
     for (const Series& one : clients) serving.push_back(&one);
-    if (serving.empty())
-      serving = own({"scheduler.accepts", "master.serves", "coordinator.serves"});
+    if (serving.empty()) serving = own({"scheduler.accepts", "master.serves", "coordinator.serves"});
     if (serving.empty() || !is_up(TallyLine(serving, false).at(before_faults()))) return;
     // In some systems only the leader serves.
     const bool all_serve = !is_down(TallyLine(serving, false).at(before_faults()));
@@ -91,13 +84,11 @@ class Availability {
     std::map<std::string, Stretches> left_out;
     for (const Stretch& period : periods()) {
       Group due = serving;
-      std::erase_if(due,
-                    [&](const Series* one) { return !has_quorum(label_of(*one, "node"), period); });
+      std::erase_if(due, [&](const Series* one) { return !has_quorum(label_of(*one, "node"), period); });
       if (due.empty()) continue;
       const TallyLine line(all_serve ? due : serving, false);
-      const Stretches none = line.where(
-          [](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period,
-          {});
+      const Stretches none =
+          line.where([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period, {});
       const auto unproven = [&](const TallyLine& one) {
         return period.until - period.from - total(one.where(is_up, period, {}));
       };
@@ -105,25 +96,22 @@ class Availability {
       if (total(none) > election) outage.insert(outage.end(), none.begin(), none.end());
       const Stretches unserved = line.where(std::not_fn(is_up), period, {});
       for (const Series* series : all_serve ? due : Group()) {
-        run_.observed(Invariant::kMemberNotServed,
-                      unproven(TallyLine({series}, false)) <= election);
+        run_.observed(Invariant::kMemberNotServed, unproven(TallyLine({series}, false)) <= election);
         Stretches alone = where(*series, is_down, period);
         for (const Stretch& shared : unserved) alone = without(alone, shared);
         if (total(alone) > election) left_out.emplace(label_of(*series, "node"), alone);
       }
     }
     if (!outage.empty()) {
-      run_.add(
-          Invariant::kNeedlessOutage,
-          fmt::format(
-              "The nodes of {} that reached a majority served no client{}; an election takes up to {}",
-              system_.name, run_.how_long(outage), rounded(election)),
-          outage, system_);
+      run_.add(Invariant::kNeedlessOutage,
+               fmt::format("The nodes of {} that reached a majority served no client{}; an election takes up to {}",
+                           system_.name, run_.how_long(outage), rounded(election)),
+               outage, system_);
     }
     for (const auto& [node, time] : left_out) {
       run_.add(Invariant::kMemberNotServed,
-               fmt::format("{} reached a majority of {}, but served no client{}", node,
-                           system_.name, run_.how_long(time)),
+               fmt::format("{} reached a majority of {}, but served no client{}", node, system_.name,
+                           run_.how_long(time)),
                time, system_)
           .node = node;
     }
@@ -141,8 +129,8 @@ class Availability {
         const std::optional<MonoTime> at = needless_end(*series, led, election);
         if (!at) continue;
         run_.add(Invariant::kNeedlessElection,
-                 fmt::format("{} held an election {}, although its leader {} had kept its majority",
-                             system_.name, run_.when(*at), node),
+                 fmt::format("{} held an election {}, although its leader {} had kept its majority", system_.name,
+                             run_.when(*at), node),
                  {{*at, *at}}, system_);
         return;
       }
@@ -151,11 +139,9 @@ class Availability {
 
   void check_recovery(Nanos election) {
     const MonoTime end = run_.whole.until - 1ms;
-    const bool is_due = std::ranges::all_of(
-        run_.faults, [&](const auto& one) { return lingering(one).until < end; });
-    for (const auto& [group, verb] :
-         {std::pair{own({"coordinator.serves", "master.serves"}), "served clients"},
-          {own({"coordinator.leads", "master.leads"}), "led"}}) {
+    const bool is_due = std::ranges::all_of(run_.faults, [&](const auto& one) { return lingering(one).until < end; });
+    for (const auto& [group, verb] : {std::pair{own({"coordinator.serves", "master.serves"}), "served clients"},
+                                      {own({"coordinator.leads", "master.leads"}), "led"}}) {
       const TallyLine line(group, false);
       const int before = line.at(before_faults()).positive, after = line.at(end).positive;
       if (before == 0) continue;
@@ -167,8 +153,8 @@ class Availability {
       const Stretches bad = line.where(differs, run_.whole, election);
       if (!is_due || bad.empty() || bad.back().until < end) continue;
       run_.add(Invariant::kNotRecovered,
-               fmt::format("{} nodes of {} {} at the end, {}, instead of {}", after, system_.name,
-                           verb, run_.when(end), before),
+               fmt::format("{} nodes of {} {} at the end, {}, instead of {}", after, system_.name, verb, run_.when(end),
+                           before),
                {bad.back()}, system_);
       return;
     }
@@ -200,31 +186,26 @@ class Availability {
     std::vector<Series> all;
     const Operation* previous = nullptr;
     for (const Operation& one : run_.report.operations) {
-      if (one.system != system_.name || one.client != ClientKind::kWrites ||
-          one.kind != OperationKind::kWrite || !one.end_mono_ns)
+      if (one.system != system_.name || one.client != ClientKind::kWrites || one.kind != OperationKind::kWrite ||
+          !one.end_mono_ns)
         continue;
       if (previous == nullptr || previous->node != one.node) {
-        all.push_back(
-            {.signal = {}, .labels = {{"node", one.node}}, .stale_after = {}, .segments = {}});
+        all.push_back({.signal = {}, .labels = {{"node", one.node}}, .stale_after = {}, .segments = {}});
       } else {
-        const bool served =
-            previous->outcome == OperationOutcome::kOk || one.outcome == OperationOutcome::kOk;
-        all.back().segments.push_back({mono_from_ns(previous->start_mono_ns),
-                                       mono_from_ns(one.start_mono_ns), served ? 1 : 0});
+        const bool served = previous->outcome == OperationOutcome::kOk || one.outcome == OperationOutcome::kOk;
+        all.back().segments.push_back(
+            {mono_from_ns(previous->start_mono_ns), mono_from_ns(one.start_mono_ns), served ? 1 : 0});
       }
       // Writers stop when the cluster is steady. From then on, check_recovery() applies.
-      all.back().stale_after =
-          one.outcome == OperationOutcome::kOk && mono_from_ns(one.start_mono_ns) > last_heal()
-              ? run_.whole.until - run_.whole.from
-              : Nanos{};
+      all.back().stale_after = one.outcome == OperationOutcome::kOk && mono_from_ns(one.start_mono_ns) > last_heal()
+                                   ? run_.whole.until - run_.whole.from
+                                   : Nanos{};
       previous = &one;
     }
     return all;
   }
 
-  [[nodiscard]] MonoTime last_heal() const {
-    return run_.faults.empty() ? before_faults() : run_.faulty.until;
-  }
+  [[nodiscard]] MonoTime last_heal() const { return run_.faults.empty() ? before_faults() : run_.faulty.until; }
 
   // Without a bound, a fault's effect may last for the rest of the run.
   [[nodiscard]] Stretch lingering(const FaultProof& fault) const {
@@ -238,8 +219,7 @@ class Availability {
   // A server that a fault has ended may need several attempts to start. A paused one has no reason to exit.
   [[nodiscard]] bool was_ended_by_fault(const std::string& node, MonoTime at) const {
     return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
-      return fault.processes && binary_search(fault.nodes, node) &&
-             at >= in_force(fault).from - 1s &&
+      return fault.processes && binary_search(fault.nodes, node) && at >= in_force(fault).from - 1s &&
              (fault.kind != "pause" || at <= in_force(fault).until);
     });
   }
@@ -260,18 +240,14 @@ class Availability {
   std::optional<MonoTime> needless_end(const Series& leads, Stretch led, Nanos election) {
     const std::string node = label_of(leads, "node");
     // Some servers do not answer during an election, so its result shows only after a time without data.
-    const auto next = std::ranges::find_if(
-        leads.segments, [&](const Segment& one) { return one.from >= led.until && one.value; });
-    const MonoTime known =
-        std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
-    const auto kept_majority = [&](MonoTime at) {
-      return has_quorum(node, {std::min(at, led.until) - election, at});
-    };
+    const auto next =
+        std::ranges::find_if(leads.segments, [&](const Segment& one) { return one.from >= led.until && one.value; });
+    const MonoTime known = std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
+    const auto kept_majority = [&](MonoTime at) { return has_quorum(node, {std::min(at, led.until) - election, at}); };
     const Series* terms = on_node("coordinator.term", node);
     if (known > led.until && kept_majority(known)) {
-      run_.observed(
-          Invariant::kNeedlessElection,
-          terms != nullptr && terms->at(known) && terms->at(known) == terms->at(led.until - 1ms));
+      run_.observed(Invariant::kNeedlessElection,
+                    terms != nullptr && terms->at(known) && terms->at(known) == terms->at(led.until - 1ms));
     }
     std::vector<MonoTime> ends = terms == nullptr ? std::vector<MonoTime>() : rises(*terms);
     if (leads.at(known) == 0.0) ends.push_back(known);
@@ -293,8 +269,7 @@ class Availability {
         edges.insert({down.from, down.until});
     }
     Stretches all;
-    for (auto edge = edges.begin(); *edge < run_.whole.until; ++edge)
-      all.push_back({*edge, *std::next(edge)});
+    for (auto edge = edges.begin(); *edge < run_.whole.until; ++edge) all.push_back({*edge, *std::next(edge)});
     return all;
   }
 

@@ -17,12 +17,9 @@ std::string label_of(const Series& series, const char* name) {
   return found == series.labels.end() ? "" : found->second;
 }
 
-bool is_health_check(std::string_view signal) {
-  return own_signal(signal) && signal.ends_with(".ok");
-}
+bool is_health_check(std::string_view signal) { return own_signal(signal) && signal.ends_with(".ok"); }
 
-Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> planned,
-                       Stretch length)
+Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> planned, Stretch length)
     : report(recorded), whole(length), faulty(length) {
   std::ranges::copy_if(planned, std::back_inserter(faults), &FaultProof::began);
   if (!faults.empty()) faulty = in_force(faults.front());
@@ -30,8 +27,7 @@ Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> pl
     std::ranges::sort(fault.nodes);
     std::ranges::sort(fault.hit);
     for (std::vector<std::string>& side : fault.sides) std::ranges::sort(side);
-    faulty = {std::min(faulty.from, in_force(fault).from),
-              std::max(faulty.until, in_force(fault).until)};
+    faulty = {std::min(faulty.from, in_force(fault).from), std::max(faulty.until, in_force(fault).until)};
   }
 }
 
@@ -61,14 +57,12 @@ std::string Evaluation::when(MonoTime at) const {
 
 std::string Evaluation::how_long(const Stretches& all) const {
   if (all.size() == 1) return fmt::format(" for {}, {}", rounded(total(all)), when(all[0].from));
-  return fmt::format(" {} times for {} in total, first {}", all.size(), rounded(total(all)),
-                     when(all[0].from));
+  return fmt::format(" {} times for {} in total, first {}", all.size(), rounded(total(all)), when(all[0].from));
 }
 
 InvariantViolation& Evaluation::add(Invariant code, std::string text, const Stretches& all,
                                     const RecordedSystem& system) {
-  violations_.push_back({code, std::move(text),
-                         to_ns(std::ranges::min(all, {}, &Stretch::from).from),
+  violations_.push_back({code, std::move(text), to_ns(std::ranges::min(all, {}, &Stretch::from).from),
                          to_ns(std::ranges::max(all, {}, &Stretch::until).until), system.name,
                          system.documented.contains(code) ? system.documented.at(code) : ""});
   observed(code, false);
@@ -81,9 +75,8 @@ void Evaluation::observed(Invariant code, bool was_observed) {
 
 Invariants Evaluation::result() && {
   Invariants all{std::move(violations_), {}};
-  std::ranges::stable_sort(all.violations, {}, [](const InvariantViolation& one) {
-    return std::pair(!one.fails_run(), one.code);
-  });
+  std::ranges::stable_sort(all.violations, {},
+                           [](const InvariantViolation& one) { return std::pair(!one.fails_run(), one.code); });
   for (const auto& [code, holds] : observed_) {
     if (holds) all.held.insert(code);
   }

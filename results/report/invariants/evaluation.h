@@ -33,15 +33,14 @@ class Evaluation {
   [[nodiscard]] std::string how_long(const Stretches& all) const;
 
   // Adds a violation. `all` must not be empty.
-  InvariantViolation& add(Invariant code, std::string text, const Stretches& all,
-                          const RecordedSystem& system = {});
+  InvariantViolation& add(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system = {});
   // An invariant holds if it has no violation, and every call for it says that it was observed.
   void observed(Invariant code, bool was_observed);
   [[nodiscard]] Invariants result() &&;
 
   const RunReport& report;
   const Stretch whole;
-  Stretch faulty;  // From the first fault to the last heal; the whole run if there was no fault.
+  Stretch faulty;                  // From the first fault to the last heal; the whole run if there was no fault.
   std::vector<FaultProof> faults;  // Those that began, with sorted lists of nodes.
 
  private:

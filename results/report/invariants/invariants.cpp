@@ -23,13 +23,10 @@ std::vector<RecordedSystem> recorded_systems(const RunRecord& run) try {
   const nlohmann::json plan = parse_json(run.plan_json);
   for (const nlohmann::json& planned : plan.at("systems")) {
     RecordedSystem system{.name = planned.at("name"), .voters = planned.at("voters")};
-    system.promises = {
-        .consistency =
-            static_cast<Consistency>(index_of(kConsistencyNames, planned.at("consistency"))),
-        .watches = static_cast<Watches>(index_of(kWatchesNames, planned.at("watches"))),
-        .exits_by_design = planned.at("exits_by_design")};
-    const std::string version =
-        run.versions.contains(system.name) ? run.versions.at(system.name) : "";
+    system.promises = {.consistency = static_cast<Consistency>(index_of(kConsistencyNames, planned.at("consistency"))),
+                       .watches = static_cast<Watches>(index_of(kWatchesNames, planned.at("watches"))),
+                       .exits_by_design = planned.at("exits_by_design")};
+    const std::string version = run.versions.contains(system.name) ? run.versions.at(system.name) : "";
     for (const nlohmann::json& weakness : planned.at("documented")) {
       AffectedVersions versions;
       for (const nlohmann::json& range : weakness.at("versions"))
@@ -74,19 +71,15 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
     if (checked.holds != history::Holds::kNo) return;
     Stretch time = run.faulty;
     if (code != Invariant::kWritesLost) {
-      time = {mono_from_ns(checked.witness.front().start_mono_ns),
-              mono_from_ns(checked.witness.back().start_mono_ns)};
+      time = {mono_from_ns(checked.witness.front().start_mono_ns), mono_from_ns(checked.witness.back().start_mono_ns)};
       checked.text += ", " + run.when(time.until);
     }
     run.add(code, checked.text, {time}, system).witness = std::move(checked.witness);
   };
-  const auto has = [&](ClientKind client) {
-    return std::ranges::count(all, client, &Operation::client) > 0;
-  };
+  const auto has = [&](ClientKind client) { return std::ranges::count(all, client, &Operation::client) > 0; };
   history::Checked lost = history::check_lost_writes(all);
   if (lost.holds != history::Holds::kNo) {
-    lost = {read_back.lost == 0 ? history::Holds::kYes : history::Holds::kNo,
-            history::describe_loss(read_back.lost)};
+    lost = {read_back.lost == 0 ? history::Holds::kYes : history::Holds::kNo, history::describe_loss(read_back.lost)};
   }
   take(Invariant::kWritesLost, std::move(lost));
   if (has(ClientKind::kRegisters)) {
@@ -97,8 +90,7 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
     }
   }
   if (has(ClientKind::kWatches))
-    take(Invariant::kWatchOrder,
-         history::check_watches(all, system.promises.watches == Watches::kComplete));
+    take(Invariant::kWatchOrder, history::check_watches(all, system.promises.watches == Watches::kComplete));
   if (has(ClientKind::kLocks)) take(Invariant::kLockBroken, history::check_locks(all));
 }
 
@@ -116,9 +108,8 @@ const InvariantViolation* Invariants::find(Invariant code) const {
 
 bool is_used_by_invariants(std::string_view signal) {
   return invariants::is_health_check(signal) || signal == "write.lost" || signal == "app.answers" ||
-         signal.starts_with("member.") || signal.starts_with("master.") ||
-         signal.starts_with("process.") || signal.starts_with("scheduler.") ||
-         signal.starts_with("coordinator.");
+         signal.starts_with("member.") || signal.starts_with("master.") || signal.starts_with("process.") ||
+         signal.starts_with("scheduler.") || signal.starts_with("coordinator.");
 }
 
 Invariants check_invariants(const RunReport& report, std::span<const FaultProof> faults) {
@@ -126,8 +117,7 @@ Invariants check_invariants(const RunReport& report, std::span<const FaultProof>
   std::optional<Stretch> whole;
   for (const PhaseRecord& phase : report.phases) {
     if (!phase.from_mono_ns || !phase.until_mono_ns) continue;
-    whole = Stretch{whole ? whole->from : mono_from_ns(*phase.from_mono_ns),
-                    mono_from_ns(*phase.until_mono_ns)};
+    whole = Stretch{whole ? whole->from : mono_from_ns(*phase.from_mono_ns), mono_from_ns(*phase.until_mono_ns)};
   }
   if (!whole) return {};
   Evaluation run(report, faults, *whole);

@@ -20,16 +20,14 @@ inline constexpr const char* kOldAgentProtocol = "agent protocol";
 
 struct InvariantViolation {
   Invariant code{};
-  std::string text;  // A sentence with its numbers, without a final period.
+  std::string text;                                  // A sentence with its numbers, without a final period.
   std::int64_t from_mono_ns = 0, until_mono_ns = 0;  // From its first to its last occurrence.
   std::string system = {};                           // Empty if it is not about one system.
-  std::string documented = {};  // Why the system's manual admits it, if it does.
+  std::string documented = {};                       // Why the system's manual admits it, if it does.
   std::vector<Operation> witness = {};
   std::string node = {};  // Empty unless it is about one node.
 
-  [[nodiscard]] bool fails_run() const {
-    return type_of(code).of == InvariantClass::kSafety && documented.empty();
-  }
+  [[nodiscard]] bool fails_run() const { return type_of(code).of == InvariantClass::kSafety && documented.empty(); }
   // Returns the text, followed by the reason if it is documented.
   [[nodiscard]] std::string full_text() const;
 };
@@ -46,8 +44,7 @@ struct Invariants {
 // Returns whether check_invariants() needs the series of this signal in RunReport::series.
 [[nodiscard]] bool is_used_by_invariants(std::string_view signal);
 // It has no side effects.
-[[nodiscard]] Invariants check_invariants(const RunReport& report,
-                                          std::span<const FaultProof> faults);
+[[nodiscard]] Invariants check_invariants(const RunReport& report, std::span<const FaultProof> faults);
 // Returns an element of "violations" in results/run.schema.json.
 [[nodiscard]] nlohmann::json violation_json(const InvariantViolation& violation);
 

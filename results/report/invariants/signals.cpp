@@ -29,8 +29,7 @@ class SignalChecks {
  public:
   explicit SignalChecks(Evaluation& run) : run_(run) {
     for (const FaultProof& fault : run_.faults) hit_.insert(fault.hit.begin(), fault.hit.end());
-    if (hit_.size() >= run_.report.nodes.size())
-      hit_.clear();  // No node is free of faults, so check all nodes.
+    if (hit_.size() >= run_.report.nodes.size()) hit_.clear();  // No node is free of faults, so check all nodes.
     has_end_ = !run_.report.run.goes_on() && !run_.report.run.is_cut_short() &&
                (run_.faults.empty() || run_.faulty.until + 5s < run_.whole.until);
   }
@@ -51,8 +50,8 @@ class SignalChecks {
   }
 
   // Adds one violation that lists several nodes or checks, the one with the longest duration first.
-  void add_each(Invariant code, const std::string& what,
-                std::vector<std::pair<std::string, Stretches>> each, const std::string& why = {}) {
+  void add_each(Invariant code, const std::string& what, std::vector<std::pair<std::string, Stretches>> each,
+                const std::string& why = {}) {
     std::erase_if(each, [](const auto& one) { return one.second.empty(); });
     if (each.empty()) return;
     std::ranges::stable_sort(each, std::greater{}, [](auto& one) { return total(one.second); });
@@ -63,10 +62,8 @@ class SignalChecks {
       all.insert(all.end(), stretches.begin(), stretches.end());
     }
     run_.add(code,
-             fmt::format("{}, first {}: {}{}", what,
-                         run_.when(std::ranges::min(all, {}, &Stretch::from).from),
-                         join_first(std::move(names), kNamesListed),
-                         why.empty() ? "" : " (" + why + ")"),
+             fmt::format("{}, first {}: {}{}", what, run_.when(std::ranges::min(all, {}, &Stretch::from).from),
+                         join_first(std::move(names), kNamesListed), why.empty() ? "" : " (" + why + ")"),
              all);
   }
 
@@ -81,36 +78,29 @@ class SignalChecks {
     if (before.sum > 0) {
       const char* const where = hit_.empty() ? "" : " on the unaffected nodes";
       if (const Stretches none = below(1); !none.empty()) {
-        run_.add(Invariant::kNoInstance,
-                 fmt::format("No instance answered{}{}", where, run_.how_long(none)), none);
+        run_.add(Invariant::kNoInstance, fmt::format("No instance answered{}{}", where, run_.how_long(none)), none);
       } else if (const Stretches few = below(before.sum); !few.empty() && !hit_.empty()) {
         run_.add(Invariant::kFewerInstances,
-                 fmt::format("Fewer than {:.0f} instances answered{}{}", before.sum, where,
-                             run_.how_long(few)),
-                 few);
+                 fmt::format("Fewer than {:.0f} instances answered{}{}", before.sum, where, run_.how_long(few)), few);
       }
     }
     const auto unseen = [](const Tally& now) { return now.positive == 0; };
-    run_.observed(
-        Invariant::kNoInstance,
-        outside.where(unseen, {run_.faulty.from, run_.whole.until}, kShortestDip).empty());
+    run_.observed(Invariant::kNoInstance,
+                  outside.where(unseen, {run_.faulty.from, run_.whole.until}, kShortestDip).empty());
     const auto fewer = [&](const Tally& now) { return now.sum < std::max(before.sum, 1.0); };
     run_.observed(Invariant::kFewerInstances,
                   outside.where(fewer, {run_.faulty.from, run_.whole.until}, kShortestDip).empty());
     const auto replicas = run_.report.run.variables.find("replicas");
-    const double wanted = replicas != run_.report.run.variables.end()
-                              ? replicas->second
-                              : everywhere.at(run_.faulty.from - 1ms).sum;
+    const double wanted =
+        replicas != run_.report.run.variables.end() ? replicas->second : everywhere.at(run_.faulty.from - 1ms).sum;
     const Tally last = everywhere.at(run_.whole.until - 10ms);
     const bool is_known = has_end_ && !all.empty() && last.unknown == 0;
     if (is_known && last.sum != wanted) {
-      run_.add(
-          Invariant::kInstancesAtEnd,
-          fmt::format("At the end {:.0f} of {:.0f} requested instances answered", last.sum, wanted),
-          {{run_.faulty.until, run_.whole.until}});
+      run_.add(Invariant::kInstancesAtEnd,
+               fmt::format("At the end {:.0f} of {:.0f} requested instances answered", last.sum, wanted),
+               {{run_.faulty.until, run_.whole.until}});
     }
-    run_.observed(Invariant::kInstancesAtEnd,
-                  !all.empty() && last.unknown == 0 && last.sum == wanted);
+    run_.observed(Invariant::kInstancesAtEnd, !all.empty() && last.unknown == 0 && last.sum == wanted);
   }
 
   // Returns why signals had no data or were unhealthy, as logged in the run's events of this kind.
@@ -129,11 +119,10 @@ class SignalChecks {
     for (const Series& series : run_.report.series) {
       if (!is_health_check(series.signal)) continue;
       const std::string node = label_of(series, "node");
-      const std::string name =
-          fmt::format("{}{}{}", *own_signal(series.signal), node.empty() ? "" : " on ", node);
+      const std::string name = fmt::format("{}{}{}", *own_signal(series.signal), node.empty() ? "" : " on ", node);
       const TallyLine line({&series}, false);
-      silent.emplace_back(name, line.where([](const Tally& now) { return now.known() == 0; },
-                                           run_.whole, kShortestGap));
+      silent.emplace_back(name,
+                          line.where([](const Tally& now) { return now.known() == 0; }, run_.whole, kShortestGap));
       run_.observed(Invariant::kUnhealthyAtEnd, line.at(run_.whole.until - 10ms).positive > 0);
       Stretches bad = line.where([](const Tally& now) { return now.zero > 0; }, run_.whole, {});
       always_healthy = always_healthy && bad.empty() && silent.back().second.empty();
@@ -152,19 +141,17 @@ class SignalChecks {
       without_fault.emplace_back(name, std::move(bad));
     }
     const bool has_checks = !silent.empty();
-    const bool has_gaps =
-        std::ranges::any_of(silent, [](auto& one) { return !one.second.empty(); });
+    const bool has_gaps = std::ranges::any_of(silent, [](auto& one) { return !one.second.empty(); });
     const std::string why_silent = logged(EventKind::kSilent);
     add_each(Invariant::kCheckSilent, "Health checks had no data", std::move(silent), why_silent);
     // A signal that never answered has no series.
     if (!has_gaps && !why_silent.empty()) {
-      run_.add(Invariant::kCheckSilent, "Signals had no data at the end: " + why_silent,
-               {run_.whole});
+      run_.add(Invariant::kCheckSilent, "Signals had no data at the end: " + why_silent, {run_.whole});
     }
     add_each(Invariant::kUnhealthyAtEnd, "Still unhealthy at the end", std::move(at_end),
              logged(EventKind::kUnhealthyAtEnd));
-    add_each(Invariant::kUnhealthyWithoutFault, "Unhealthy while no fault was in force",
-             std::move(without_fault), logged(EventKind::kUnhealthyBefore));
+    add_each(Invariant::kUnhealthyWithoutFault, "Unhealthy while no fault was in force", std::move(without_fault),
+             logged(EventKind::kUnhealthyBefore));
     run_.observed(Invariant::kCheckSilent, has_checks && always_healthy);
   }
 
@@ -179,30 +166,25 @@ class SignalChecks {
       // A node's state counts only while all unaffected nodes that report on it agree.
       const auto all_say = [&](bool positive, Stretch within, Nanos shortest) {
         return line.where(
-            [&](const Tally& now) {
-              return now.known() > 0 && (positive ? now.zero : now.positive) == 0;
-            },
-            within, shortest);
+            [&](const Tally& now) { return now.known() > 0 && (positive ? now.zero : now.positive) == 0; }, within,
+            shortest);
       };
       Stretches gone = all_say(is_marked, run_.whole, {});
       was_observed = was_observed || !all_say(!is_marked, run_.whole, {}).empty();
       std::erase_if(gone, [&](const Stretch& one) {
         return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
-          return std::ranges::binary_search(fault.hit, entry.first) &&
-                 in_force(fault).from < one.until &&
+          return std::ranges::binary_search(fault.hit, entry.first) && in_force(fault).from < one.until &&
                  all_say(!is_marked, {in_force(fault).until, one.from}, kRejoinTime).empty();
         });
       });
       each.emplace_back(entry.first, std::move(gone));
     }
-    add_each(Invariant::kHealthyNodeUnreachable, "Marked unreachable without a fault",
-             std::move(each));
+    add_each(Invariant::kHealthyNodeUnreachable, "Marked unreachable without a fault", std::move(each));
     run_.observed(Invariant::kHealthyNodeUnreachable, was_observed);
   }
 
   // Returns the nodes that reported being the leader during `time`. A claim last seen before `time` does not count.
-  static std::vector<std::string> seen_leading(const std::vector<const Series*>& group,
-                                               Stretch time) {
+  static std::vector<std::string> seen_leading(const std::vector<const Series*>& group, Stretch time) {
     const auto claims = [&](const Segment& one) {
       return one.value > 0.0 && one.from < time.until && one.last >= time.from;
     };
@@ -220,18 +202,16 @@ class SignalChecks {
       for (const auto& [system, group] : run_.by(signal, "system")) {
         const TallyLine line(group, false);
         was_observed = was_observed || line.at(run_.faulty.from).known() > 0;
-        Stretches two = line.where([](const Tally& now) { return now.positive > 1; },
-                                   {run_.faulty.from, run_.whole.until}, {});
+        Stretches two =
+            line.where([](const Tally& now) { return now.positive > 1; }, {run_.faulty.from, run_.whole.until}, {});
         may_overlap = may_overlap || !two.empty();
         for (const Stretch& one : std::exchange(two, {})) {
           if (seen_leading(group, one).size() > 1) two.push_back(one);
         }
         if (two.empty() || !systems.insert(system).second) continue;
         const std::vector<std::string> names = seen_leading(group, two[0]);
-        run_.add(
-            Invariant::kTwoLeaders,
-            fmt::format("{} both led {}{}", fmt::join(names, " and "), system, run_.how_long(two)),
-            two);
+        run_.add(Invariant::kTwoLeaders,
+                 fmt::format("{} both led {}{}", fmt::join(names, " and "), system, run_.how_long(two)), two);
       }
     }
     run_.observed(Invariant::kTwoLeaders, was_observed && !may_overlap);
@@ -245,18 +225,17 @@ class SignalChecks {
         const auto any = [](const Tally& now) { return now.positive > 0; };
         if (TallyLine(group, false).where(any, run_.whole, {}).empty()) continue;
         const Group outside = spared(group).empty() ? group : spared(group);
-        Stretches none =
-            TallyLine(outside, false)
-                .where([&](const Tally& now) { return std::cmp_equal(now.zero, outside.size()); },
-                       {run_.faulty.from, run_.whole.until}, kShortestGap);
+        Stretches none = TallyLine(outside, false)
+                             .where([&](const Tally& now) { return std::cmp_equal(now.zero, outside.size()); },
+                                    {run_.faulty.from, run_.whole.until}, kShortestGap);
         if (total(none) > total(worst[system].second)) worst[system] = {what, std::move(none)};
       }
     }
     for (const auto& [system, outage] : worst) {
       if (outage.second.empty()) continue;
       run_.add(Invariant::kNoService,
-               fmt::format("No {}node of {} {}{}", hit_.empty() ? "" : "unaffected ", system,
-                           outage.first, run_.how_long(outage.second)),
+               fmt::format("No {}node of {} {}{}", hit_.empty() ? "" : "unaffected ", system, outage.first,
+                           run_.how_long(outage.second)),
                outage.second);
     }
   }

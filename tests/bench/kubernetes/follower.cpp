@@ -1,5 +1,6 @@
 // The measured process of tests/bench/kubernetes.py. It observes the cluster of ./cluster.toml as a run does, without
-// contacting its agents, and records into ./results.db. It prints a line when the adapter is ready, and ends with its input.
+// contacting its agents, and records into ./results.db. It prints a line when the adapter is ready, and ends with its
+// input.
 #include <poll.h>
 
 #include <iostream>
@@ -21,8 +22,7 @@ void print_agents_work(const SignalHub& hub) {
       most_pods = std::max(most_pods, probe.instances().instances_size());
     }
   }
-  fmt::print("the agents get {} watches and {} pods to query, at most {} each\n", watches, pods,
-             most_pods);
+  fmt::print("the agents get {} watches and {} pods to query, at most {} each\n", watches, pods, most_pods);
 }
 
 Status follow() {
@@ -33,8 +33,7 @@ Status follow() {
   Recorder recorder(store, run, Recorder::kTimeLimit);
   ZQ_TRY(const auto hub, SignalHub::make(cluster, {}, "bench", nullptr));
   hub->seed(mono_now());
-  OwnMachine machine(hub->own_probes(),
-                     [&](const auto& batch) { hub->on_batch(kController, batch, {}); });
+  OwnMachine machine(hub->own_probes(), [&](const auto& batch) { hub->on_batch(kController, batch, {}); });
   const MonoTime deadline = mono_now() + std::chrono::minutes(3);
   bool is_ready = false;
   for (pollfd input{.fd = 0, .events = POLLIN, .revents = 0}; ::poll(&input, 1, kTickMs) == 0;) {

@@ -106,8 +106,7 @@ class Tools : public Mechanism {
       for (const std::string& command : commands) {
         throw_if_interrupted();
         std::istringstream arguments(command);
-        Child child({std::istream_iterator<std::string>(arguments), {}},
-                    directory_.path() + "/log");
+        Child child({std::istream_iterator<std::string>(arguments), {}}, directory_.path() + "/log");
         if (child.wait() != 0)
           throw std::runtime_error(fmt::format("cannot run '{:.60}': {}", command, child.output()));
       }
@@ -150,17 +149,14 @@ class Ipset : public Tools {
 // use prio and netem, which some kernels lack. Unaffected packets bypass htb's classes.
 class TcFilters : public Tools {
  public:
-  TcFilters(const Node& node, const Addresses& far, bool batched)
-      : Tools(node, "tc qdisc del dev up0 root") {
-    std::vector<std::string> lines{
-        "qdisc add dev up0 root handle 1: htb",
-        "class add dev up0 parent 1: classid 1:3 htb rate 1gbit quantum 1500",
-        "qdisc add dev up0 parent 1:3 blackhole"};
+  TcFilters(const Node& node, const Addresses& far, bool batched) : Tools(node, "tc qdisc del dev up0 root") {
+    std::vector<std::string> lines{"qdisc add dev up0 root handle 1: htb",
+                                   "class add dev up0 parent 1: classid 1:3 htb rate 1gbit quantum 1500",
+                                   "qdisc add dev up0 parent 1:3 blackhole"};
     // The rivals use one priority, but each has handles for only 4,095 filters.
     for (std::size_t i = 0; i < far.size(); ++i) {
-      lines.push_back(fmt::format(
-          "filter add dev up0 protocol ip parent 1: prio {} u32 match ip dst {} flowid 1:3",
-          1 + i / 4000, far[i]));
+      lines.push_back(fmt::format("filter add dev up0 protocol ip parent 1: prio {} u32 match ip dst {} flowid 1:3",
+                                  1 + i / 4000, far[i]));
     }
     if (batched) {
       add_batch("tc -batch", lines);
@@ -177,12 +173,10 @@ class Nftables : public Tools {
     add_batch(
         "nft -f",
         {"table inet fault {",
-         fmt::format("set far {{ type ipv4_addr; size {}; elements = {{ {} }}; }}", far.size(),
-                     fmt::join(far, ", ")),
+         fmt::format("set far {{ type ipv4_addr; size {}; elements = {{ {} }}; }}", far.size(), fmt::join(far, ", ")),
          "set lease { type nf_proto; timeout 3s; elements = { ipv4 }; }",
          "chain in { type filter hook input priority 0; ip saddr @far meta nfproto @lease drop; }",
-         "chain out { type filter hook output priority 0; ip daddr @far meta nfproto @lease drop; }",
-         "}"});
+         "chain out { type filter hook output priority 0; ip daddr @far meta nfproto @lease drop; }", "}"});
   }
   ~Nftables() override { renewing_.request_stop(); }
 

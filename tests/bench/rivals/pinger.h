@@ -60,8 +60,8 @@ struct Change {
 
 // Pings the address from each node until whether it answers is `wanted`, or until a stop is requested. The requests are
 // densest around the origin, and use at most a fifth of a core. Gives the calling thread real-time priority.
-inline std::vector<Change> watch_paths(std::span<const Pinger> pingers, const SocketAddress& to,
-                                       bool wanted, MonoTime origin, const std::stop_token& stop) {
+inline std::vector<Change> watch_paths(std::span<const Pinger> pingers, const SocketAddress& to, bool wanted,
+                                       MonoTime origin, const std::stop_token& stop) {
   const sched_param priority{.sched_priority = 1};
   (void)::sched_setscheduler(0, SCHED_FIFO, &priority);
   std::vector<Change> changes(pingers.size());

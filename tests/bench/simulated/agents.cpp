@@ -32,14 +32,12 @@ std::shared_ptr<grpc::ServerCredentials> issue_certificates(const std::string& f
   ZQ_ASSERT(Authority::create(folder + "/pki"));
   const std::string authority = folder + "/pki/authority.pem";
   const std::string identity =
-      issue_identity(read_file(authority).value(), {Role::kOperator, "bench"}, std::chrono::days(1))
-          .value();
+      issue_identity(read_file(authority).value(), {Role::kOperator, "bench"}, std::chrono::days(1)).value();
   ZQ_ASSERT(replace_file(folder + "/identity.pem", identity, Durable::kNo));
-  const auto own =
-      run_and_capture({.argv = {"openssl", "req", "-CA", authority, "-newkey", "ec", "-pkeyopt",
-                                "ec_paramgen_curve:P-256", "-noenc", "-keyout", "-", "-subj",
-                                "/CN=agents", "-addext", "subjectAltName=DNS:*.zq.test"}},
-                      Capture::kOutputAndErrors);
+  const auto own = run_and_capture(
+      {.argv = {"openssl", "req", "-CA", authority, "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc",
+                "-keyout", "-", "-subj", "/CN=agents", "-addext", "subjectAltName=DNS:*.zq.test"}},
+      Capture::kOutputAndErrors);
   ZQ_ASSERT(own && own->exit_code == 0);
   // Real agents verify the controller on their own CPUs. Here that would only take time from the controller.
   grpc::SslServerCredentialsOptions options(GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE);
@@ -59,10 +57,9 @@ int listen_on_loopback(const UniqueFd& socket) {
   return ntohs(address.sin_port);
 }
 
-constexpr const char* kRoster =
-    "system_folders = ['" ZQ_SOURCE_DIR
-    "/tests/support/systems']\n"
-    "system = [{ name = 'roster', kind = 'roster', nodes = 'all', endpoint = '{ip}:1' }]\n";
+constexpr const char* kRoster = "system_folders = ['" ZQ_SOURCE_DIR
+                                "/tests/support/systems']\n"
+                                "system = [{ name = 'roster', kind = 'roster', nodes = 'all', endpoint = '{ip}:1' }]\n";
 
 std::string cluster_file(std::size_t agents, const auto& address_of, bool with_joins) {
   std::string text = "name = \"simulated\"\n[[region]]\nname = \"east\"\n";
@@ -134,8 +131,7 @@ class SimulatedAgents::Server {
       return fmt::format("unix:{}{}", sockets, node);
     };
     ZQ_ASSERT(::listen(socket_.get(), SOMAXCONN) == 0);
-    ZQ_ASSERT(replace_file(folder + "/cluster.toml",
-                           cluster_file(cluster.agents, address_of, cluster.joining > 0),
+    ZQ_ASSERT(replace_file(folder + "/cluster.toml", cluster_file(cluster.agents, address_of, cluster.joining > 0),
                            Durable::kNo));
     accept();
     if (cluster.pod_churn > 0) replace_pods(0);
@@ -190,16 +186,14 @@ class SimulatedAgents::Server {
       const std::lock_guard lock(mutex);
       const std::unique_ptr<Completion> completion(static_cast<Completion*>(tag));
       if (completion && !is_closing_) (*completion)(ok);
-      while (!timers_.empty() && timers_.begin()->first <= mono_now())
-        timers_.extract(timers_.begin()).mapped()();
+      while (!timers_.empty() && timers_.begin()->first <= mono_now()) timers_.extract(timers_.begin()).mapped()();
       wait = timers_.empty() ? 1s : timers_.begin()->first - mono_now();
     }
   }
 
   void accept_connections() {
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters next;
-    while ((next.fd = ::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)) >=
-           0) {
+    while ((next.fd = ::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)) >= 0) {
       // The controller also connects just to see who listens, which must not fill the one accept queue.
       if (char byte = 0; ::recv(next.fd, &byte, 1, MSG_PEEK) == 0) {
         ::close(next.fd);
@@ -211,23 +205,21 @@ class SimulatedAgents::Server {
 
   void accept() {
     const auto call = std::make_shared<Call>();
-    service_.RequestCall(&call->context, &call->stream, queue_.get(), queue_.get(),
-                         then([this, call](bool ok) {
-                           if (!ok) return;
-                           accept();
-                           const std::string& method = call->context.method();
-                           call->rpc = method.substr(method.rfind('/') + 1);
-                           call->node = simulated_index(call->context.host());
-                           read(call);
-                         }));
+    service_.RequestCall(&call->context, &call->stream, queue_.get(), queue_.get(), then([this, call](bool ok) {
+      if (!ok) return;
+      accept();
+      const std::string& method = call->context.method();
+      call->rpc = method.substr(method.rfind('/') + 1);
+      call->node = simulated_index(call->context.host());
+      read(call);
+    }));
   }
 
   void read(const CallPointer& call) {
     call->stream.Read(&call->request, then([this, call](bool ok) {
       if (!ok || (has_failed_ && cluster_.dying.contains(call->node))) {
         call->has_ended = true;
-        call->stream.Finish({grpc::StatusCode::UNAVAILABLE, "Socket closed"},
-                            then([call](bool) {}));
+        call->stream.Finish({grpc::StatusCode::UNAVAILABLE, "Socket closed"}, then([call](bool) {}));
       } else if (has_failed(call->node)) {
         unanswered_.push_back(call);
       } else {
@@ -246,8 +238,7 @@ class SimulatedAgents::Server {
       call->probes = parse<zonequake::ProbeSet>(call->request);
       observe(call);
       // Real agents do not confirm in step.
-      if (is_first)
-        after(static_cast<int>(1 + call->node % 997) * 1ms, [this, call] { confirm(call); });
+      if (is_first) after(static_cast<int>(1 + call->node % 997) * 1ms, [this, call] { confirm(call); });
       return read(call);
     }
     const grpc::ByteBuffer reply = answer(*call);
@@ -255,16 +246,14 @@ class SimulatedAgents::Server {
       after(cluster_.delay, [this, call, reply] { write(call, reply); });
       return read(call);
     }
-    after(cluster_.delay + (call->rpc == "Arm" ? cluster_.arming : Nanos{}), [call, reply] {
-      call->stream.WriteAndFinish(reply, {}, grpc::Status::OK, then([call](bool) {}));
-    });
+    after(cluster_.delay + (call->rpc == "Arm" ? cluster_.arming : Nanos{}),
+          [call, reply] { call->stream.WriteAndFinish(reply, {}, grpc::Status::OK, then([call](bool) {})); });
   }
 
   grpc::ByteBuffer answer(const Call& call) {
     const std::string& rpc = call.rpc;
     const std::size_t node = call.node;
-    if (rpc == "Heartbeat")
-      return serialise(nodes.beat(node, parse<zonequake::Beat>(call.request)));
+    if (rpc == "Heartbeat") return serialise(nodes.beat(node, parse<zonequake::Beat>(call.request)));
     if (rpc == "Describe") return serialise(nodes.describe(node));
     if (rpc == "MeasurePaths") return serialise(nodes.measure_paths(node));
     if (rpc == "ReadEvidence") return serialise(nodes.read_evidence(node));
@@ -272,16 +261,14 @@ class SimulatedAgents::Server {
     if (rpc == "Disarm") return serialise(nodes.disarm(node));
     if (rpc == "Arm") {
       using zonequake::ArmRequest;
-      return serialise(
-          nodes.arm(node, parse<ArmRequest>(call.request, ArmRequest::kAddressMapFieldNumber)));
+      return serialise(nodes.arm(node, parse<ArmRequest>(call.request, ArmRequest::kAddressMapFieldNumber)));
     }
     if (rpc == "Load") {
       const auto reply = nodes.load(node, parse<zonequake::LoadRequest>(call.request));
       if (node == 0) fail_when_due();
       return serialise(reply);
     }
-    return serialise(
-        zonequake::AddressMapReply{});  // an empty message, which is valid for any reply
+    return serialise(zonequake::AddressMapReply{});  // an empty message, which is valid for any reply
   }
 
   void write(const CallPointer& call, const grpc::ByteBuffer& reply) {
@@ -299,8 +286,7 @@ class SimulatedAgents::Server {
   [[nodiscard]] std::string roster() const {
     std::vector<std::string> members;
     for (std::size_t i = 0; i < cluster_.agents + (has_failed_ ? cluster_.joining : 0); ++i)
-      members.push_back(
-          fmt::format(R"(["{}", "{}"])", simulated_name(i), simulated_address(i).to_string()));
+      members.push_back(fmt::format(R"(["{}", "{}"])", simulated_name(i), simulated_address(i).to_string()));
     return fmt::format("[{}]", fmt::join(members, ","));
   }
 

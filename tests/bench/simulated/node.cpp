@@ -42,13 +42,10 @@ IpAddress simulated_pod(std::size_t index, std::uint32_t pod) {  // from 10.70.0
   return IpAddress::from_v4(static_cast<std::uint32_t>(0x0a460000 + index * kPodAddresses + pod));
 }
 
-SimulatedNodes::SimulatedNodes(std::size_t count, std::uint32_t pods,
-                               std::optional<std::size_t> leaks)
+SimulatedNodes::SimulatedNodes(std::size_t count, std::uint32_t pods, std::optional<std::size_t> leaks)
     : nodes_(count), pods_(pods), leaks_(leaks) {}
 
-MonoTime SimulatedNodes::time_on(std::size_t node, MonoTime at) {
-  return at + static_cast<int>(node + 1) * 61s;
-}
+MonoTime SimulatedNodes::time_on(std::size_t node, MonoTime at) { return at + static_cast<int>(node + 1) * 61s; }
 
 zonequake::Inventory SimulatedNodes::inventory(std::size_t node) const {
   const std::uint64_t revision = nodes_[node].revision;
@@ -73,9 +70,8 @@ zonequake::DescribeReply SimulatedNodes::describe(std::size_t node) const {
   reply.set_dump(kDump);
   reply.set_mono_ns(to_ns(time_on(node)));
   reply.add_uplinks()->set_device("eth0");
-  for (const char* name :
-       {"gate", "tcx", "reject", "queues", "htb", "netem", "delay-line", "zonequake-load",
-        "freezer", "systemd", "pod-network", "pod-processes", "host"}) {
+  for (const char* name : {"gate", "tcx", "reject", "queues", "htb", "netem", "delay-line", "zonequake-load", "freezer",
+                           "systemd", "pod-network", "pod-processes", "host"}) {
     zonequake::Capability& capability = *reply.add_capabilities();
     capability.set_name(name);
     capability.set_present(true);
@@ -155,8 +151,7 @@ zonequake::DisarmReply SimulatedNodes::disarm(std::size_t node) {
   return reply;
 }
 
-SimulatedNodes::Span SimulatedNodes::dropping(std::size_t node, Direction direction,
-                                              std::uint32_t group) const {
+SimulatedNodes::Span SimulatedNodes::dropping(std::size_t node, Direction direction, std::uint32_t group) const {
   const FaultSchedule& schedule = nodes_[node].schedule;
   for (const ScheduleEntry& entry : schedule.entries) {
     if (entry.direction != direction || entry.peer != group) continue;
@@ -181,15 +176,13 @@ SimulatedNodes::Span SimulatedNodes::partitioned(std::size_t from, std::size_t t
 std::uint64_t SimulatedNodes::probes(std::size_t from, std::initializer_list<Span> spans) const {
   const Node& sender = nodes_[from];
   Span all = sender.armed;
-  for (const Span& span : spans)
-    all = {std::max(all.from, span.from), std::min(all.until, span.until)};
+  for (const Span& span : spans) all = {std::max(all.from, span.from), std::min(all.until, span.until)};
   if (all.from >= all.until) return 0;
   return static_cast<std::uint64_t>((all.until - sender.armed.from) / sender.probe_each -
                                     (all.from - sender.armed.from) / sender.probe_each);
 }
 
-zonequake::PathsReply SimulatedNodes::paths_at(std::size_t node, MonoTime at,
-                                               bool with_latencies) const {
+zonequake::PathsReply SimulatedNodes::paths_at(std::size_t node, MonoTime at, bool with_latencies) const {
   const auto arrived = [&](std::size_t from, std::size_t to, Span when) {
     return probes(from, {when, {{}, at}, nodes_[to].armed}) -
            probes(from, {when, {{}, at}, nodes_[to].armed, partitioned(from, to)});
@@ -201,8 +194,7 @@ zonequake::PathsReply SimulatedNodes::paths_at(std::size_t node, MonoTime at,
     sent.set_node(simulated_name(to));
     sent.set_address(to_wire(simulated_address(to)));
     sent.set_sent(probes(node, {{{}, at}}));
-    sent.set_sent_in_window(
-        probes(node, {{{}, at}, dropping(node, Direction::kEgress, nodes_[to].group)}));
+    sent.set_sent_in_window(probes(node, {{{}, at}, dropping(node, Direction::kEgress, nodes_[to].group)}));
     sent.set_echoed(arrived(node, to, {{}, at}));
     if (arrived(node, to, {at - 1s, at}) == 0) continue;
     const Nanos rtt = 2 * kOneWay + Nanos{to_ns(at) % 49'999};  // never the same twice
@@ -214,8 +206,7 @@ zonequake::PathsReply SimulatedNodes::paths_at(std::size_t node, MonoTime at,
     received.set_node(simulated_name(from));
     received.set_address(to_wire(simulated_address(node)));
     received.set_received(arrived(from, node, {{}, at}));
-    received.set_received_in_window(
-        arrived(from, node, dropping(from, Direction::kEgress, nodes_[node].group)));
+    received.set_received_in_window(arrived(from, node, dropping(from, Direction::kEgress, nodes_[node].group)));
     if (!with_latencies) continue;
     set_latency(*received.mutable_stage_one_way(), received.received(),
                 kOneWay + (time_on(node, at) - time_on(from, at)));
@@ -234,8 +225,7 @@ zonequake::EvidenceReply SimulatedNodes::read_evidence(std::size_t node) const {
     for (const std::size_t peer : is_egress ? here.targets : here.senders) {
       if (nodes_[peer].group != entry.peer) continue;
       dropped += probes(is_egress ? node : peer, {so_far, drops});
-      if (!is_egress)
-        dropped -= probes(peer, {so_far, drops, dropping(peer, Direction::kEgress, here.group)});
+      if (!is_egress) dropped -= probes(peer, {so_far, drops, dropping(peer, Direction::kEgress, here.group)});
     }
     for (std::uint32_t i = 0; i < entry.segments.size(); ++i) {
       const FaultSegment& segment = entry.segments[i];
@@ -249,8 +239,7 @@ zonequake::EvidenceReply SimulatedNodes::read_evidence(std::size_t node) const {
       if (dropped == 0 || segment.to_many) continue;
       window.set_dropped_packets(dropped);
       window.set_first_dropped_mono_ns(window.from_mono_ns());
-      window.set_last_dropped_mono_ns(to_ns(time_on(node, std::min(drops.until, so_far.until))) -
-                                      1);
+      window.set_last_dropped_mono_ns(to_ns(time_on(node, std::min(drops.until, so_far.until))) - 1);
     }
   }
   return reply;

@@ -28,9 +28,9 @@ Agent::Agent(AgentOptions options) : options_(std::move(options)) {}
 
 Status Agent::run() {
   restore();
-  ZQ_TRY(server_, scheduler::HttpServer::listen(
-                      options_.ip, options_.port,
-                      [this](const scheduler::HttpRequest& request) { return handle(request); }));
+  ZQ_TRY(server_,
+         scheduler::HttpServer::listen(options_.ip, options_.port,
+                                       [this](const scheduler::HttpRequest& request) { return handle(request); }));
   std::thread([this] { watch_masters(); }).detach();
   std::thread([this] { keep_registered(); }).detach();
   std::thread([this] { send_updates(); }).detach();
@@ -56,8 +56,7 @@ void Agent::watch_masters() {
     {
       const std::lock_guard lock(mutex_);
       if (json_string(view.leader, {"id"}) != json_string(leader_, {"id"})) {
-        spdlog::info("leading master: {}",
-                     json_string(view.leader, {"pid"}).value_or("none is known"));
+        spdlog::info("leading master: {}", json_string(view.leader, {"pid"}).value_or("none is known"));
         const bool lost = view.leader.is_null();
         leader_ = view.leader;
         registered_ = false;
@@ -121,8 +120,7 @@ json Agent::registration() const {
 bool Agent::register_once(const json& leader) {
   HttpCall call;
   call.method = "POST";
-  call.url = fmt::format("http://{}:{}/agent/register",
-                         json_string(leader, {"address", "ip"}).value_or(""),
+  call.url = fmt::format("http://{}:{}/agent/register", json_string(leader, {"address", "ip"}).value_or(""),
                          leader.at("address").value("port", 5050));
   call.headers = {{"Content-Type", "application/json"}};
   call.connect_timeout = call.timeout = kRegistration;

@@ -13,9 +13,7 @@ namespace {
 constexpr const char* kVersion = "1.12.0";
 constexpr Nanos kGrace = std::chrono::seconds(3);
 
-scheduler::HttpReply reply(int status, const std::string& body) {
-  return {.status = status, .body = body};
-}
+scheduler::HttpReply reply(int status, const std::string& body) { return {.status = status, .body = body}; }
 
 scheduler::HttpReply reply(const json& body) { return reply(200, body.dump()); }
 

@@ -14,9 +14,8 @@ using nlohmann::json;
 constexpr int kUsage = 64;
 constexpr const char* kResources = "cpus:4;mem:1024;disk:1024;ports:[31000-32000]";
 
-Status check(AgentOptions& options, const std::string& master, const std::string& domain,
-             const std::string& attributes, const std::string& resources,
-             const std::string& defects) {
+Status check(AgentOptions& options, const std::string& master, const std::string& domain, const std::string& attributes,
+             const std::string& resources, const std::string& defects) {
   ZQ_TRY(options.master, scheduler::parse_zookeeper_url(master));
   ZQ_TRY(options.defects, Defects::parse(defects));
   ZQ_TRY(json named, parse_attributes(attributes));
@@ -36,9 +35,9 @@ Status check(AgentOptions& options, const std::string& master, const std::string
   if (slash == std::string::npos) {
     return fail(ErrorCode::kInput, "--domain={} is not REGION/ZONE", domain);
   }
-  options.info["domain"] = {{"fault_domain",
-                             {{"region", {{"name", domain.substr(0, slash)}}},
-                              {"zone", {{"name", domain.substr(slash + 1)}}}}}};
+  options.info["domain"] = {
+      {"fault_domain",
+       {{"region", {{"name", domain.substr(0, slash)}}}, {"zone", {{"name", domain.substr(slash + 1)}}}}}};
   options.flags["domain"] = options.info.at("domain").dump();
   return {};
 }
@@ -73,8 +72,7 @@ int start(int argc, char** argv) {
   app.add_option("--domain", domain, "REGION/ZONE");
   app.add_option("--task_address", options.task_address,
                  "Address of tasks, as a container network gives them; the agent's own without");
-  app.add_option("--defect", defects,
-                 "NAME[,NAME]: misbehave, see docs/development/calibration.md");
+  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/development/calibration.md");
   flags.add_time("zk_session_timeout", options.session_timeout, "10secs", "Session at ZooKeeper");
   flags.add_time("registration_backoff_factor", options.backoff, "1secs",
                  "The first registration comes after a random part of it");

@@ -77,16 +77,14 @@ Result<ProcessId> start_process(const json& command, const std::string& director
   std::vector<std::string> environment{kPath, "HOME=" + directory, "MESOS_SANDBOX=" + directory};
   if (const json* const variables = json_at(command, {"environment", "variables"})) {
     for (const auto& one : *variables) {
-      environment.push_back(json_string(one, {"name"}).value_or("") + "=" +
-                            json_string(one, {"value"}).value_or(""));
+      environment.push_back(json_string(one, {"name"}).value_or("") + "=" + json_string(one, {"value"}).value_or(""));
     }
   }
   const std::string program = arguments.front() == "/bin/sh" ? arguments.front() : value;
   Plan plan;
   for (const int stream : {STDOUT_FILENO, STDERR_FILENO}) {
     const std::string path = directory + (stream == STDOUT_FILENO ? "/stdout" : "/stderr");
-    posix_spawn_file_actions_addopen(&plan.actions, stream, path.c_str(),
-                                     O_WRONLY | O_CREAT | O_APPEND, 0644);
+    posix_spawn_file_actions_addopen(&plan.actions, stream, path.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
   }
   posix_spawn_file_actions_addopen(&plan.actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   // The task must not inherit our sockets: it would keep our port after we have ended.
@@ -98,8 +96,7 @@ Result<ProcessId> start_process(const json& command, const std::string& director
   sigaddset(&broken_pipe, SIGPIPE);
   posix_spawnattr_setsigmask(&plan.attributes, &none);
   posix_spawnattr_setsigdefault(&plan.attributes, &broken_pipe);
-  posix_spawnattr_setflags(&plan.attributes,
-                           POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+  posix_spawnattr_setflags(&plan.attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
   ProcessId process;
   const int code = posix_spawnp(&process.pid, program.c_str(), &plan.actions, &plan.attributes,
                                 pointers(arguments).data(), pointers(environment).data());

@@ -52,8 +52,8 @@ void Agent::run_task(const json& message) {
   Task& task = tasks_[key];
   task.info = info;
   task.container = to_string(boost::uuids::random_generator()());
-  const auto process = start_process(info.value("command", json::object()),
-                                     options_.work_dir + "/sandboxes/" + task.container);
+  const auto process =
+      start_process(info.value("command", json::object()), options_.work_dir + "/sandboxes/" + task.container);
   if (!process) {
     task.over = true;
     update(key, task, "TASK_FAILED", process.error().message);
@@ -104,8 +104,7 @@ void Agent::tick() {
   }
 }
 
-void Agent::update(const TaskKey& key, Task& task, const std::string& state,
-                   const std::string& message) {
+void Agent::update(const TaskKey& key, Task& task, const std::string& state, const std::string& message) {
   const std::string& address = options_.task_address.empty() ? options_.ip : options_.task_address;
   json status = {
       {"task_id", {{"value", key.second}}},
@@ -120,8 +119,7 @@ void Agent::update(const TaskKey& key, Task& task, const std::string& state,
        {{"container_id", {{"value", task.container}}},
         {"executor_pid", task.process.pid},
         {"network_infos",
-         json::array({{{"ip_addresses",
-                        json::array({{{"protocol", "IPv4"}, {"ip_address", address}}})}}})}}}};
+         json::array({{{"ip_addresses", json::array({{{"protocol", "IPv4"}, {"ip_address", address}}})}}})}}}};
   if (!message.empty()) status["message"] = message;
   if (state == "TASK_FAILED") status["reason"] = "REASON_COMMAND_EXECUTOR_FAILED";
   task.statuses.push_back(status);
@@ -132,8 +130,7 @@ void Agent::update(const TaskKey& key, Task& task, const std::string& state,
 }
 
 void Agent::acknowledge(const json& message) {
-  const TaskKey key{json_string(message, {"framework"}).value_or(""),
-                    json_string(message, {"task"}).value_or("")};
+  const TaskKey key{json_string(message, {"framework"}).value_or(""), json_string(message, {"task"}).value_or("")};
   const auto found = tasks_.find(key);
   if (found == tasks_.end()) return;
   Task& task = found->second;
@@ -173,8 +170,7 @@ void Agent::send_updates() {
       json status = task.unacknowledged.front();
       status["agent_id"] = {{"value", id_}};
       call.method = "POST";
-      call.url = fmt::format("http://{}:{}/agent/update",
-                             json_string(leader_, {"address", "ip"}).value_or(""),
+      call.url = fmt::format("http://{}:{}/agent/update", json_string(leader_, {"address", "ip"}).value_or(""),
                              leader_.at("address").value("port", 5050));
       call.headers = {{"Content-Type", "application/json"}};
       call.body = json{{"framework", key.first}, {"status", status}}.dump();

@@ -26,8 +26,7 @@ int whole_seconds(Nanos time) { return static_cast<int>(to_seconds(time)); }
 Status Dns::start() {
   // Other processes of the node ask at 127.0.0.1.
   ZQ_TRY(server_, scheduler::HttpServer::listen(
-                      "0.0.0.0", kDnsPort,
-                      [this](const scheduler::HttpRequest& request) { return handle(request); }));
+                      "0.0.0.0", kDnsPort, [this](const scheduler::HttpRequest& request) { return handle(request); }));
   std::thread([this] { follow_masters(); }).detach();
   return {};
 }
@@ -49,9 +48,8 @@ scheduler::HttpReply Dns::handle(const scheduler::HttpRequest& request) {
   const std::lock_guard lock(mutex_);
   // Mesos-DNS answers for an unknown name with one record, which is empty.
   const bool known = name == "leader.mesos" && !address_.empty();
-  return component_reply(200, json::array({{{"host", known ? "leader.mesos." : ""},
-                                            {"ip", known ? address_ : std::string()}}})
-                                  .dump());
+  return component_reply(
+      200, json::array({{{"host", known ? "leader.mesos." : ""}, {"ip", known ? address_ : std::string()}}}).dump());
 }
 
 // Reads the leader's state when there is a new one, and every RefreshSeconds; one thing after the

@@ -25,9 +25,9 @@ bool answers(const std::string& url) {
 }  // namespace
 
 Status Health::start() {
-  ZQ_TRY(server_, scheduler::HttpServer::listen(
-                      options_.ip, kHealthPort,
-                      [this](const scheduler::HttpRequest& request) { return handle(request); }));
+  ZQ_TRY(server_,
+         scheduler::HttpServer::listen(options_.ip, kHealthPort,
+                                       [this](const scheduler::HttpRequest& request) { return handle(request); }));
   return {};
 }
 

@@ -41,14 +41,12 @@ std::optional<std::string> ask_for_leader() {
 
 }  // namespace
 
-scheduler::HttpReply component_reply(int status, const std::string& body) {
-  return {.status = status, .body = body};
-}
+scheduler::HttpReply component_reply(int status, const std::string& body) { return {.status = status, .body = body}; }
 
 Status Router::start() {
-  ZQ_TRY(server_, scheduler::HttpServer::listen(
-                      options_.ip, kRouterPort,
-                      [this](const scheduler::HttpRequest& request) { return handle(request); }));
+  ZQ_TRY(server_,
+         scheduler::HttpServer::listen(options_.ip, kRouterPort,
+                                       [this](const scheduler::HttpRequest& request) { return handle(request); }));
   return {};
 }
 
@@ -68,8 +66,8 @@ scheduler::HttpReply Router::handle(const scheduler::HttpRequest& request) {
   if (!request.target.starts_with(kMesos)) return component_reply(404, "");
   const auto leader = resolve();
   if (!leader) return component_reply(502, "");
-  return pass(request, fmt::format("http://{}:5050/{}", *leader,
-                                   std::string_view(request.target).substr(kMesos.size())));
+  return pass(request,
+              fmt::format("http://{}:5050/{}", *leader, std::string_view(request.target).substr(kMesos.size())));
 }
 
 }  // namespace zq::calibration

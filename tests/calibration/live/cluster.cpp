@@ -26,36 +26,33 @@ LiveCluster::LiveCluster() {
   const auto zk = [&](const char* path) { return "zk://" + store_->endpoint() + path; };
   for (const std::string& node : kMasters) {
     start(node, "master",
-          {"--port=5050", "--zk=" + zk("/mesos"), "--quorum=2", "--domain=r1/a",
-           "--agent_ping_timeout=1secs", "--agent_reregister_timeout=20secs"});
-    start(node, "scheduler",
-          {"--http_port=8080", "--zk=" + zk("/marathon"), "--master=" + zk("/mesos"),
-           "--reconciliation_initial_delay=1s", "--reconciliation_interval=3s",
-           "--scale_apps_initial_delay=1s", "--scale_apps_interval=3s",
-           "--min_revive_offers_interval=200", "--decline_offer_duration=2s",
-           "--kill_retry_timeout=1s"});
+          {"--port=5050", "--zk=" + zk("/mesos"), "--quorum=2", "--domain=r1/a", "--agent_ping_timeout=1secs",
+           "--agent_reregister_timeout=20secs"});
+    start(
+        node, "scheduler",
+        {"--http_port=8080", "--zk=" + zk("/marathon"), "--master=" + zk("/mesos"), "--reconciliation_initial_delay=1s",
+         "--reconciliation_interval=3s", "--scale_apps_initial_delay=1s", "--scale_apps_interval=3s",
+         "--min_revive_offers_interval=200", "--decline_offer_duration=2s", "--kill_retry_timeout=1s"});
   }
   for (const std::string& node : kAgents) {
     const std::string zone(1, static_cast<char>('a' + node[1] - '1'));
     start(node, "agent",
-          {"--port=5051", "--master=" + zk("/mesos"), "--attributes=zone:" + zone,
-           "--domain=r1/" + zone, "--registration_backoff_factor=200ms"});
+          {"--port=5051", "--master=" + zk("/mesos"), "--attributes=zone:" + zone, "--domain=r1/" + zone,
+           "--registration_backoff_factor=200ms"});
   }
 }
 
-void LiveCluster::start(const std::string& node, const std::string& program,
-                        std::vector<std::string> options) {
+void LiveCluster::start(const std::string& node, const std::string& program, std::vector<std::string> options) {
   const std::string& host = hosts_.try_emplace(node, probe_test::own_loopback()).first->second;
   const bool scheduler = program == "scheduler";
-  const std::vector<std::string> common{
-      ZQ_BIN_DIR "/zq-calibration-" + program, "--hostname=" + host,
-      (scheduler ? "--http_address=" : "--ip=") + host,
-      // The ZooKeeper of the tests grants no longer session than this.
-      scheduler ? "--zk_session_timeout=4000" : "--zk_session_timeout=4secs"};
+  const std::vector<std::string> common{ZQ_BIN_DIR "/zq-calibration-" + program, "--hostname=" + host,
+                                        (scheduler ? "--http_address=" : "--ip=") + host,
+                                        // The ZooKeeper of the tests grants no longer session than this.
+                                        scheduler ? "--zk_session_timeout=4000" : "--zk_session_timeout=4secs"};
   options.insert(options.begin(), common.begin(), common.end());
   if (!scheduler) options.push_back("--work_dir=" + (dir_.path() / node).string());
-  processes_[{node, program}] = std::make_unique<probe_test::ChildProcess>(
-      options, dir_.path() / (node + "-" + program + ".log"));
+  processes_[{node, program}] =
+      std::make_unique<probe_test::ChildProcess>(options, dir_.path() / (node + "-" + program + ".log"));
 }
 
 json LiveCluster::ask(const std::vector<std::string>& nodes, int port, const std::string& path,
@@ -72,9 +69,7 @@ json LiveCluster::ask(const std::vector<std::string>& nodes, int port, const std
   return nullptr;
 }
 
-bool LiveCluster::put_app(const json& app) const {
-  return !ask(kMasters, 8080, "/v2/apps/web", app).is_null();
-}
+bool LiveCluster::put_app(const json& app) const { return !ask(kMasters, 8080, "/v2/apps/web", app).is_null(); }
 
 std::string LiveCluster::leading_scheduler() const {
   const json answer = ask(kMasters, 8080, "/v2/leader");
@@ -116,8 +111,8 @@ std::map<std::string, std::string> LiveCluster::running() const {
 bool LiveCluster::settles(std::size_t instances) const {
   return eventually([&] {
     const json app = ask(kMasters, 8080, "/v2/apps/web");
-    return app.is_object() && app["app"]["tasksRunning"] == instances &&
-           app["app"]["deployments"].empty() && running().size() == instances;
+    return app.is_object() && app["app"]["tasksRunning"] == instances && app["app"]["deployments"].empty() &&
+           running().size() == instances;
   });
 }
 

@@ -41,16 +41,14 @@ class LiveCluster {
 
  private:
   // The body of an answer 200 to the request, from the first of the nodes that gives one; null: none.
-  [[nodiscard]] nlohmann::json ask(const std::vector<std::string>& nodes, int port,
-                                   const std::string& path,
+  [[nodiscard]] nlohmann::json ask(const std::vector<std::string>& nodes, int port, const std::string& path,
                                    const nlohmann::json& body = nullptr) const;
   void start(const std::string& node, const std::string& program, std::vector<std::string> options);
 
   probe_test::TempDir dir_;
   std::unique_ptr<probe_test::Store> store_ = probe_test::make_zookeeper();
   std::map<std::string, std::string> hosts_;
-  std::map<std::pair<std::string, std::string>, std::unique_ptr<probe_test::ChildProcess>>
-      processes_;
+  std::map<std::pair<std::string, std::string>, std::unique_ptr<probe_test::ChildProcess>> processes_;
 };
 
 }  // namespace zq::test

@@ -37,9 +37,8 @@ TEST(CalibrationCluster, DeploysReplacesAndFailsOver) {
   cluster.process(lost, "agent").kill(SIGSTOP);
   EXPECT_TRUE(cluster.settles(3)) << "copies of what is lost run elsewhere";
   cluster.process(lost, "agent").kill(SIGCONT);
-  EXPECT_TRUE(LiveCluster::eventually([&] {
-    return !cluster.running().contains(before.begin()->first);
-  })) << "the originals are killed when they return";
+  EXPECT_TRUE(LiveCluster::eventually([&] { return !cluster.running().contains(before.begin()->first); }))
+      << "the originals are killed when they return";
   EXPECT_TRUE(cluster.settles(3));
 
   ASSERT_TRUE(cluster.put_app({{"instances", 0}}));
@@ -65,8 +64,8 @@ TEST(CalibrationCluster, TakesLaunchesFromTheWorkload) {
   double started = 0;
   const auto launches = [&](const Observation& seen) {
     const json body = body_of(seen);
-    const bool more = body.at("accepts") == true && body.value("started", 0.0) >= started + 3 &&
-                      body.at("untracked") == 0;
+    const bool more =
+        body.at("accepts") == true && body.value("started", 0.0) >= started + 3 && body.at("untracked") == 0;
     if (more) started = body.at("started");
     return more;
   };

@@ -17,8 +17,7 @@ namespace {
 constexpr Nanos kDelivery = std::chrono::seconds(2);
 constexpr Nanos kAgain = std::chrono::milliseconds(200);
 
-HttpCall call_to(const std::string& address, const std::string& path, const json& body,
-                 Nanos timeout) {
+HttpCall call_to(const std::string& address, const std::string& path, const json& body, Nanos timeout) {
   HttpCall call;
   call.method = "POST";
   call.url = "http://" + address + path;
@@ -30,15 +29,14 @@ HttpCall call_to(const std::string& address, const std::string& path, const json
 
 }  // namespace
 
-AgentLink::AgentLink(std::string address, std::string master_id, Nanos ping_timeout,
-                     Callbacks callbacks)
+AgentLink::AgentLink(std::string address, std::string master_id, Nanos ping_timeout, Callbacks callbacks)
     : address_(std::move(address)),
       master_id_(std::move(master_id)),
       ping_timeout_(ping_timeout),
       callbacks_(std::move(callbacks)) {}
 
-std::shared_ptr<AgentLink> AgentLink::start(std::string address, std::string master_id,
-                                            Nanos ping_timeout, Callbacks callbacks) {
+std::shared_ptr<AgentLink> AgentLink::start(std::string address, std::string master_id, Nanos ping_timeout,
+                                            Callbacks callbacks) {
   std::shared_ptr<AgentLink> link(
       new AgentLink(std::move(address), std::move(master_id), ping_timeout, std::move(callbacks)));
   std::thread([link] { link->ping(); }).detach();

@@ -22,8 +22,8 @@ class AgentLink : public std::enable_shared_from_this<AgentLink> {
     std::function<void()> on_broken;          // the connection was refused or reset
   };
 
-  static std::shared_ptr<AgentLink> start(std::string address, std::string master_id,
-                                          Nanos ping_timeout, Callbacks callbacks);
+  static std::shared_ptr<AgentLink> start(std::string address, std::string master_id, Nanos ping_timeout,
+                                          Callbacks callbacks);
   // No callback begins after this; a message that is under way may still arrive.
   void stop();
   // Delivered again and again until the agent has answered or the link is stopped.

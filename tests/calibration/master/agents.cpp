@@ -16,8 +16,7 @@ scheduler::HttpReply Master::register_agent(const json& message) {
   std::string id = json_string(message, {"id"}).value_or("");
   const bool has_domain = json_at(message, {"info", "domain"}) != nullptr;
   // Mesos refuses an agent with a fault domain while the masters have none.
-  if (has_domain && options_.zone.empty())
-    return text_reply(503, "agents have a domain, masters not");
+  if (has_domain && options_.zone.empty()) return text_reply(503, "agents have a domain, masters not");
   const Registry registry = registrar_->registry();
   if (registry.gone.contains(id)) return json_reply({{"shutdown", true}}, 403);
   const bool was_unreachable = registry.unreachable.contains(id);
@@ -59,8 +58,7 @@ scheduler::HttpReply Master::register_agent(const json& message) {
   return admit(message, id, was_unreachable);
 }
 
-scheduler::HttpReply Master::admit(const json& message, const std::string& id,
-                                   bool was_unreachable) {
+scheduler::HttpReply Master::admit(const json& message, const std::string& id, bool was_unreachable) {
   const std::lock_guard lock(mutex_);
   const std::string address = message.at("address");
   registering_.erase(address);
@@ -76,14 +74,13 @@ scheduler::HttpReply Master::admit(const json& message, const std::string& id,
   agent.unhealthy = false;
   agent.mark_at.reset();
   link_agent(agent);
-  if (fresh)
-    tell_operators({{"type", "AGENT_ADDED"}, {"agent_added", {{"agent", v1_agent(agent)}}}});
+  if (fresh) tell_operators({{"type", "AGENT_ADDED"}, {"agent_added", {{"agent", v1_agent(agent)}}}});
   take_tasks(agent, message, was_unreachable);
   allocate();
-  return json_reply({{"id", id},
-                     {"ping_deadline_ms", std::chrono::duration_cast<std::chrono::milliseconds>(
-                                              options_.ping_timeout * options_.max_pings)
-                                              .count()}});
+  return json_reply(
+      {{"id", id},
+       {"ping_deadline_ms",
+        std::chrono::duration_cast<std::chrono::milliseconds>(options_.ping_timeout * options_.max_pings).count()}});
 }
 
 void Master::link_agent(AgentEntry& agent) {
@@ -110,8 +107,7 @@ void Master::take_tasks(AgentEntry& agent, const json& message, bool was_unreach
     framework.id = id;
     framework.info = info;
     framework.recovered = true;
-    tell_operators({{"type", "FRAMEWORK_ADDED"},
-                    {"framework_added", {{"framework", v1_framework(framework)}}}});
+    tell_operators({{"type", "FRAMEWORK_ADDED"}, {"framework_added", {{"framework", v1_framework(framework)}}}});
   }
   std::set<TaskKey> reported;
   for (const auto& entry : message.value("tasks", json::array())) {
@@ -132,8 +128,7 @@ void Master::take_tasks(AgentEntry& agent, const json& message, bool was_unreach
     tasks_[key] = task;
     if (!known) tell_operators({{"type", "TASK_ADDED"}, {"task_added", {{"task", v1_task(task)}}}});
     if (was_unreachable) {
-      const json status =
-          master_status(task, "REASON_AGENT_REREGISTERED", "Unreachable agent re-reregistered");
+      const json status = master_status(task, "REASON_AGENT_REREGISTERED", "Unreachable agent re-reregistered");
       operator_update(task, status);
       forward(framework->second, status);
     }

@@ -8,9 +8,7 @@ namespace zq::calibration {
 
 using nlohmann::json;
 
-scheduler::HttpReply json_reply(const json& body, int status) {
-  return {.status = status, .body = body.dump()};
-}
+scheduler::HttpReply json_reply(const json& body, int status) { return {.status = status, .body = body.dump()}; }
 
 scheduler::HttpReply text_reply(int status, const std::string& text) {
   return {.status = status, .type = "text/plain; charset=utf-8", .body = text};
@@ -38,18 +36,16 @@ std::optional<scheduler::HttpReply> Master::elsewhere(const std::string& target)
   }
   auto reply = text_reply(307);
   reply.headers["Location"] =
-      fmt::format("//{}:{}{}", json_string(leader_, {"hostname"}).value_or(""),
-                  leader_.value("port", 5050), target);
+      fmt::format("//{}:{}{}", json_string(leader_, {"hostname"}).value_or(""), leader_.value("port", 5050), target);
   return reply;
 }
 
 scheduler::HttpReply Master::replica_reply(const Request& request, const std::string& path) {
   const json body = parse_json(request.body);
   const auto proposal = body.at("proposal").get<std::uint64_t>();
-  const Vote vote =
-      path == "/replica/promise"
-          ? replica_->promise(proposal)
-          : replica_->write(proposal, body.at("position").get<std::uint64_t>(), body.at("value"));
+  const Vote vote = path == "/replica/promise"
+                        ? replica_->promise(proposal)
+                        : replica_->write(proposal, body.at("position").get<std::uint64_t>(), body.at("value"));
   return json_reply(vote.to_json());
 }
 

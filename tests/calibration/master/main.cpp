@@ -10,8 +10,8 @@ namespace {
 
 constexpr int kUsage = 64;
 
-Status check(MasterOptions& options, const std::string& zk, const std::string& quorum,
-             const std::string& domain, const std::string& limit, const std::string& defects) {
+Status check(MasterOptions& options, const std::string& zk, const std::string& quorum, const std::string& domain,
+             const std::string& limit, const std::string& defects) {
   ZQ_TRY(options.zk, scheduler::parse_zookeeper_url(zk));
   ZQ_TRY(options.defects, Defects::parse(defects));
   options.quorum = static_cast<std::size_t>(std::strtoul(quorum.c_str(), nullptr, 10));
@@ -63,11 +63,9 @@ int start(int argc, char** argv) {
   flags.add("quorum", quorum, "Replicas that have to store the registry");
   flags.add("work_dir", options.work_dir, "Where our replica is");
   flags.add("max_agent_ping_timeouts", pings, "Missed pings until an agent is unreachable");
-  flags.add("agent_removal_rate_limit", limit,
-            "NUMBER/TIME: of agents that are marked unreachable");
+  flags.add("agent_removal_rate_limit", limit, "NUMBER/TIME: of agents that are marked unreachable");
   app.add_option("--domain", domain, "REGION/ZONE");
-  app.add_option("--defect", defects,
-                 "NAME[,NAME]: misbehave, see docs/development/calibration.md");
+  app.add_option("--defect", defects, "NAME[,NAME]: misbehave, see docs/development/calibration.md");
   flags.add_time("zk_session_timeout", options.session_timeout, "10secs", "Session at ZooKeeper");
   flags.add_time("agent_ping_timeout", options.ping_timeout, "15secs", "Time for a ping");
   flags.add_time("agent_reregister_timeout", options.reregister_timeout, "10mins",

@@ -73,9 +73,8 @@ Master::Master(MasterOptions options, std::unique_ptr<Replica> replica)
 }
 
 Status Master::run() {
-  ZQ_TRY(server_,
-         scheduler::HttpServer::listen(options_.ip, options_.port,
-                                       [this](const Request& request) { return handle(request); }));
+  ZQ_TRY(server_, scheduler::HttpServer::listen(options_.ip, options_.port,
+                                                [this](const Request& request) { return handle(request); }));
   std::thread([this] { watch_election(); }).detach();
   sigset_t signals;
   sigemptyset(&signals);

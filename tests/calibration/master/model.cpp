@@ -46,12 +46,9 @@ json Task::latest() const {
 bool Framework::can(const char* capability) const {
   const json* const list = json_at(info, {"capabilities"});
   if (list == nullptr || !list->is_array()) return false;
-  return std::ranges::any_of(
-      *list, [&](const json& one) { return json_string(one, {"type"}) == capability; });
+  return std::ranges::any_of(*list, [&](const json& one) { return json_string(one, {"type"}) == capability; });
 }
 
-double Framework::failover_timeout() const {
-  return json_number(info, {"failover_timeout"}).value_or(0);
-}
+double Framework::failover_timeout() const { return json_number(info, {"failover_timeout"}).value_or(0); }
 
 }  // namespace zq::calibration

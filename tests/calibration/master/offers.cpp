@@ -61,13 +61,11 @@ void Master::allocate() {
     if (chosen == nullptr) continue;
     const Offer offer{new_id("O"), chosen->id, id, free};
     offers_[offer.id] = offer;
-    json one = {{"id", {{"value", offer.id}}},
-                {"framework_id", {{"value", chosen->id}}},
-                {"agent_id", {{"value", id}}},
-                {"hostname", json_string(agent.info, {"hostname"}).value_or("")},
-                {"resources", v1_resources(free, true)},
-                {"attributes", agent.info.value("attributes", json::array())},
-                {"allocation_info", {{"role", "*"}}}};
+    json one = {
+        {"id", {{"value", offer.id}}},           {"framework_id", {{"value", chosen->id}}},
+        {"agent_id", {{"value", id}}},           {"hostname", json_string(agent.info, {"hostname"}).value_or("")},
+        {"resources", v1_resources(free, true)}, {"attributes", agent.info.value("attributes", json::array())},
+        {"allocation_info", {{"role", "*"}}}};
     if (const json* const domain = json_at(agent.info, {"domain"})) one["domain"] = *domain;
     offers.emplace(chosen->id, json::array()).first->second.push_back(std::move(one));
   }
@@ -101,8 +99,7 @@ void Master::accept(Framework& framework, const json& call) {
     for (const auto& info : *infos) {
       Task task = Task::from_info(info, framework.id);
       task.state = framework.can("PARTITION_AWARE") ? "TASK_DROPPED" : "TASK_LOST";
-      forward(framework,
-              master_status(task, "REASON_INVALID_OFFERS", "Task launched with invalid offers"));
+      forward(framework, master_status(task, "REASON_INVALID_OFFERS", "Task launched with invalid offers"));
     }
   }
   if (left.worth_offering() && !agent.empty()) {
@@ -110,8 +107,7 @@ void Master::accept(Framework& framework, const json& call) {
   }
 }
 
-void Master::launch(Framework& framework, const json& infos, const std::string& agent,
-                    Resources& left) {
+void Master::launch(Framework& framework, const json& infos, const std::string& agent, Resources& left) {
   const auto found = agents_.find(agent);
   for (const auto& info : infos) {
     Task task = Task::from_info(info, framework.id);
@@ -148,8 +144,7 @@ void Master::rescind_of_agent(const std::string& agent) {
     }
     const auto framework = frameworks_.find(entry->second.framework);
     if (framework != frameworks_.end() && framework->second.connected) {
-      framework->second.stream->push(
-          {{"type", "RESCIND"}, {"rescind", {{"offer_id", {{"value", entry->first}}}}}});
+      framework->second.stream->push({{"type", "RESCIND"}, {"rescind", {{"offer_id", {{"value", entry->first}}}}}});
     }
     entry = offers_.erase(entry);
   }

@@ -41,10 +41,8 @@ scheduler::HttpReply Master::operator_stream() {
   const auto stream = std::make_shared<RecordStream>();
   {
     const std::lock_guard lock(mutex_);
-    stream->push(
-        {{"type", "SUBSCRIBED"},
-         {"subscribed",
-          {{"get_state", v1_state()}, {"heartbeat_interval_seconds", kHeartbeatSeconds}}}});
+    stream->push({{"type", "SUBSCRIBED"},
+                  {"subscribed", {{"get_state", v1_state()}, {"heartbeat_interval_seconds", kHeartbeatSeconds}}}});
     stream->push({{"type", "HEARTBEAT"}});
     operators_.push_back(stream);
   }

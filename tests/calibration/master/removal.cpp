@@ -52,8 +52,8 @@ void Master::remove_agent(const std::string& id, std::int64_t when_ns) {
     Framework& framework = frameworks_.at(key.first);
     const bool aware = framework.can("PARTITION_AWARE");
     task.state = !aware ? "TASK_LOST" : when_ns != 0 ? "TASK_UNREACHABLE" : "TASK_GONE";
-    json status = master_status(task, "REASON_AGENT_REMOVED",
-                                when_ns != 0 ? "health check timed out" : "Agent was removed");
+    json status =
+        master_status(task, "REASON_AGENT_REMOVED", when_ns != 0 ? "health check timed out" : "Agent was removed");
     if (when_ns != 0) status["unreachable_time"] = {{"nanoseconds", when_ns}};
     task.take(status);
     operator_update(task, status);
@@ -123,8 +123,7 @@ scheduler::HttpReply Master::mark_gone(const json& call) {
     // Mesos does the same in Master::markGone (src/master/master.cpp).
     found->second.link->send_once("/shutdown", {{"message", "Agent has been marked gone"}});
     remove_agent(*id, 0);
-    tell_operators(
-        {{"type", "AGENT_REMOVED"}, {"agent_removed", {{"agent_id", {{"value", *id}}}}}});
+    tell_operators({{"type", "AGENT_REMOVED"}, {"agent_removed", {{"agent_id", {{"value", *id}}}}}});
   }
   recovered_.erase(*id);
   return text_reply(200);

@@ -135,21 +135,18 @@ void Master::teardown(const std::string& id) {
   }
   Framework& framework = found->second;
   if (framework.stream != nullptr) framework.stream->end();
-  tell_operators(
-      {{"type", "FRAMEWORK_REMOVED"}, {"framework_removed", {{"framework_info", framework.info}}}});
+  tell_operators({{"type", "FRAMEWORK_REMOVED"}, {"framework_removed", {{"framework_info", framework.info}}}});
   ended_frameworks_.insert(id);
   frameworks_.erase(found);
 }
 
 void Master::acknowledge(Framework& framework, const json& call) {
-  const auto agent =
-      agents_.find(json_string(call, {"acknowledge", "agent_id", "value"}).value_or(""));
+  const auto agent = agents_.find(json_string(call, {"acknowledge", "agent_id", "value"}).value_or(""));
   if (agent == agents_.end()) return;
-  agent->second.link->send(
-      "/acknowledge",
-      {{"framework", framework.id},
-       {"task", json_string(call, {"acknowledge", "task_id", "value"}).value_or("")},
-       {"uuid", json_string(call, {"acknowledge", "uuid"}).value_or("")}});
+  agent->second.link->send("/acknowledge",
+                           {{"framework", framework.id},
+                            {"task", json_string(call, {"acknowledge", "task_id", "value"}).value_or("")},
+                            {"uuid", json_string(call, {"acknowledge", "uuid"}).value_or("")}});
 }
 
 void Master::kill(Framework& framework, const json& call) {
@@ -167,8 +164,7 @@ void Master::kill(Framework& framework, const json& call) {
   agent->second.killed.insert(key);
   if (!agent->second.active) return;  // told when it is back
   json message = {{"framework", framework.id}, {"task", task}};
-  if (const json* const policy = json_at(call, {"kill", "kill_policy"}))
-    message["policy"] = *policy;
+  if (const json* const policy = json_at(call, {"kill", "kill_policy"})) message["policy"] = *policy;
   agent->second.link->send("/kill", std::move(message));
 }
 
@@ -184,8 +180,7 @@ void Master::reconcile(Framework& framework, const json& call) {
   // Implicit reconciliation reports known tasks only, and none of unreachable agents.
   for (const auto& [key, task] : tasks_) {
     if (key.first != framework.id) continue;
-    forward(framework,
-            master_status(task, "REASON_RECONCILIATION", "Reconciliation: Latest task state"));
+    forward(framework, master_status(task, "REASON_RECONCILIATION", "Reconciliation: Latest task state"));
   }
 }
 
@@ -194,8 +189,7 @@ void Master::reconcile_one(Framework& framework, const std::string& id, const st
   const bool aware = framework.can("PARTITION_AWARE");
   const auto found = tasks_.find({framework.id, id});
   if (found != tasks_.end()) {
-    forward(framework, master_status(found->second, "REASON_RECONCILIATION",
-                                     "Reconciliation: Latest task state"));
+    forward(framework, master_status(found->second, "REASON_RECONCILIATION", "Reconciliation: Latest task state"));
     return;
   }
   Task task;
@@ -211,8 +205,7 @@ void Master::reconcile_one(Framework& framework, const std::string& id, const st
   if (!agent.empty() && agents_.contains(agent)) {
     return answer("TASK_GONE", "Reconciliation: Task is unknown to the agent", 0);
   }
-  const bool transitional =
-      agent.empty() ? !recovered_.empty() || !registering_.empty() : recovered_.contains(agent);
+  const bool transitional = agent.empty() ? !recovered_.empty() || !registering_.empty() : recovered_.contains(agent);
   if (transitional) return;
   const Registry registry = registrar_->registry();
   if (const auto lost = registry.unreachable.find(agent); lost != registry.unreachable.end()) {

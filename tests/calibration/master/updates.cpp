@@ -51,11 +51,9 @@ void Master::tell_operators(const json& event) {
 }
 
 void Master::operator_update(const Task& task, const json& status) {
-  tell_operators({{"type", "TASK_UPDATED"},
-                  {"task_updated",
-                   {{"framework_id", {{"value", task.framework}}},
-                    {"status", status},
-                    {"state", task.state}}}});
+  tell_operators(
+      {{"type", "TASK_UPDATED"},
+       {"task_updated", {{"framework_id", {{"value", task.framework}}}, {"status", status}, {"state", task.state}}}});
 }
 
 }  // namespace zq::calibration

@@ -33,22 +33,20 @@ bool Candidacy::expired() const {
 
 bool Candidacy::connect() {
   session_ = std::make_shared<Session>();
-  auto connected = ZooKeeper::connect(url_.hosts, session_timeout_, kConnect,
-                                      [session = session_](ZooKeeper::Session state) {
-                                        if (state == ZooKeeper::Session::kExpired)
-                                          session->expired = true;
-                                        if (state == ZooKeeper::Session::kConnected) {
-                                          session->suspended_since = 0;
-                                        } else if (session->suspended_since == 0) {
-                                          session->suspended_since = to_ns(mono_now());
-                                        }
-                                      });
+  auto connected =
+      ZooKeeper::connect(url_.hosts, session_timeout_, kConnect, [session = session_](ZooKeeper::Session state) {
+        if (state == ZooKeeper::Session::kExpired) session->expired = true;
+        if (state == ZooKeeper::Session::kConnected) {
+          session->suspended_since = 0;
+        } else if (session->suspended_since == 0) {
+          session->suspended_since = to_ns(mono_now());
+        }
+      });
   if (!connected) return false;
   auto zookeeper = std::move(*connected);
   if (!zookeeper->make_path(url_.path)) return false;
   if (info_) {
-    const auto created = zookeeper->create_ephemeral_sequential(
-        url_.path + "/" + std::string(kPrefix), info_->dump());
+    const auto created = zookeeper->create_ephemeral_sequential(url_.path + "/" + std::string(kPrefix), info_->dump());
     if (!created) return false;
     node_ = created->substr(url_.path.size() + 1);
   }

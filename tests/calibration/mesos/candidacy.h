@@ -26,9 +26,9 @@ class Candidacy {
   Candidacy(scheduler::ZooKeeperUrl url, Nanos session_timeout, std::optional<nlohmann::json> info);
 
   struct View {
-    bool known = false;     // false: the election cannot be seen, and what was known is void
-    bool leads = false;     // our own node is the lowest
-    nlohmann::json leader;  // MasterInfo; null = no candidate
+    bool known = false;                  // false: the election cannot be seen, and what was known is void
+    bool leads = false;                  // our own node is the lowest
+    nlohmann::json leader;               // MasterInfo; null = no candidate
     std::vector<nlohmann::json> others;  // MasterInfo of all other candidates
   };
   // The election now, or as it was seen last while the session may still live. Connects, and stands

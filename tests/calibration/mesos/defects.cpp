@@ -10,17 +10,16 @@
 namespace zq::calibration {
 
 Result<Defects> Defects::parse(std::string_view text) {
-  static const std::map<std::string, Defect> kNames{
-      {"stays-leader", Defect::kStaysLeader},
-      {"writes-without-quorum", Defect::kWritesWithoutQuorum},
-      {"forgets-tasks", Defect::kForgetsTasks},
-      {"never-marks", Defect::kNeverMarks},
-      {"kills-without-master", Defect::kKillsWithoutMaster},
-      {"wrong-zone", Defect::kWrongZone},
-      {"router-keeps-old-leader", Defect::kRouterKeepsOldLeader},
-      {"never-reschedules", Defect::kNeverReschedules},
-      {"keeps-duplicates", Defect::kKeepsDuplicates},
-      {"reports-target", Defect::kReportsTarget}};
+  static const std::map<std::string, Defect> kNames{{"stays-leader", Defect::kStaysLeader},
+                                                    {"writes-without-quorum", Defect::kWritesWithoutQuorum},
+                                                    {"forgets-tasks", Defect::kForgetsTasks},
+                                                    {"never-marks", Defect::kNeverMarks},
+                                                    {"kills-without-master", Defect::kKillsWithoutMaster},
+                                                    {"wrong-zone", Defect::kWrongZone},
+                                                    {"router-keeps-old-leader", Defect::kRouterKeepsOldLeader},
+                                                    {"never-reschedules", Defect::kNeverReschedules},
+                                                    {"keeps-duplicates", Defect::kKeepsDuplicates},
+                                                    {"reports-target", Defect::kReportsTarget}};
   Defects defects;
   std::istringstream names{std::string(text)};
   for (std::string name; std::getline(names, name, ',');) {

@@ -15,8 +15,7 @@ void Flags::add(const std::string& name, std::string& text, const std::string& w
   app_.add_option("--" + name, text, what)->capture_default_str();
 }
 
-void Flags::add_time(const std::string& name, Nanos& value, const std::string& otherwise,
-                     const std::string& what) {
+void Flags::add_time(const std::string& name, Nanos& value, const std::string& otherwise, const std::string& what) {
   times_[name] = otherwise;
   value = from_seconds(parse_mesos_duration(otherwise).value_or(0));
   app_.add_option_function<std::string>(

@@ -16,8 +16,7 @@ class Flags {
 
   // `text` holds the default.
   void add(const std::string& name, std::string& text, const std::string& what);
-  void add_time(const std::string& name, Nanos& value, const std::string& otherwise,
-                const std::string& what);
+  void add_time(const std::string& name, Nanos& value, const std::string& otherwise, const std::string& what);
   [[nodiscard]] std::map<std::string, std::string> shown() const;
 
  private:

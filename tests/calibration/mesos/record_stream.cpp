@@ -24,8 +24,8 @@ void RecordStream::serve(const scheduler::WriteChunk& write) {
     std::string bytes;
     {
       std::unique_lock lock(mutex_);
-      const bool any = changed_.wait_for(lock, from_seconds(kHeartbeatSeconds),
-                                         [this] { return ended_ || !records_.empty(); });
+      const bool any =
+          changed_.wait_for(lock, from_seconds(kHeartbeatSeconds), [this] { return ended_ || !records_.empty(); });
       if (!any) {
         const std::string heartbeat = json{{"type", "HEARTBEAT"}}.dump();
         bytes = std::to_string(heartbeat.size()) + "\n" + heartbeat;

@@ -54,11 +54,9 @@ void ask_peer(const std::shared_ptr<Round>& round, const std::string& peer, cons
 }  // namespace
 
 Registrar::Registrar(Replica& replica, Settings settings, Peers peers, Fatal fatal)
-    : replica_(replica),
-      settings_(settings),
-      peers_(std::move(peers)),
-      fatal_(std::move(fatal)),
-      thread_([this] { work(); }) {}
+    : replica_(replica), settings_(settings), peers_(std::move(peers)), fatal_(std::move(fatal)), thread_([this] {
+        work();
+      }) {}
 
 Registrar::~Registrar() {
   {
@@ -110,9 +108,8 @@ bool Registrar::ask(const std::string& path, const json& body, Nanos timeout,
           std::thread(ask_peer, round, peer, path, text).detach();
         }
       }
-      round->changed.wait_for(lock, kRetry, [&] {
-        return round->granted.size() >= quorum || round->promised > proposal;
-      });
+      round->changed.wait_for(lock, kRetry,
+                              [&] { return round->granted.size() >= quorum || round->promised > proposal; });
       if (round->granted.size() >= quorum) {
         for (const Vote& vote : round->votes) granted(vote);
         return true;
@@ -127,9 +124,8 @@ bool Registrar::ask(const std::string& path, const json& body, Nanos timeout,
 void Registrar::recover(const json& master_info) {
   const auto deadline = mono_now() + settings_.fetch_timeout;
   const auto why = [&] {
-    return fmt::format(
-        "Recovery failed: Failed to recover registrar: Failed to perform fetch within {}",
-        format_duration(settings_.fetch_timeout));
+    return fmt::format("Recovery failed: Failed to recover registrar: Failed to perform fetch within {}",
+                       format_duration(settings_.fetch_timeout));
   };
   Vote best;
   // A proposal higher than any other: time orders the leaders' attempts, refusals correct it.

@@ -15,11 +15,8 @@ namespace zq::calibration {
 using nlohmann::json;
 
 json Vote::to_json() const {
-  return {{"granted", granted},
-          {"promised", promised},
-          {"accepted", accepted},
-          {"position", position},
-          {"value", value}};
+  return {
+      {"granted", granted}, {"promised", promised}, {"accepted", accepted}, {"position", position}, {"value", value}};
 }
 
 Vote Vote::from_json(const json& root) {
@@ -44,8 +41,7 @@ Result<std::unique_ptr<Replica>> Replica::open(const std::string& path) {
   text << file.rdbuf();
   const json root = parse_json(text.str());
   if (!root.is_object()) {
-    return fail(ErrorCode::kInput,
-                "{} is no registry replica; remove it to start with an empty one", path);
+    return fail(ErrorCode::kInput, "{} is no registry replica; remove it to start with an empty one", path);
   }
   replica->state_ = Vote::from_json(root);
   return replica;
@@ -58,8 +54,7 @@ bool Replica::save() const {
   const int file = ::open(next.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (file < 0) return false;
   const bool written =
-      ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
-      ::fdatasync(file) == 0;
+      ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && ::fdatasync(file) == 0;
   ::close(file);
   std::error_code error;
   if (written) std::filesystem::rename(next, path_, error);

@@ -46,8 +46,8 @@ Resources& Resources::operator-=(const Resources& other) {
 }
 
 bool Resources::contains(const Resources& other) const {
-  return cpus + kTolerance >= other.cpus && mem + kTolerance >= other.mem &&
-         disk + kTolerance >= other.disk && std::ranges::includes(ports, other.ports);
+  return cpus + kTolerance >= other.cpus && mem + kTolerance >= other.mem && disk + kTolerance >= other.disk &&
+         std::ranges::includes(ports, other.ports);
 }
 
 bool Resources::worth_offering() const {
@@ -101,8 +101,7 @@ json v1_resources(const Resources& resources, bool allocated) {
 }
 
 json flat_resources(const Resources& resources) {
-  json flat = {
-      {"cpus", resources.cpus}, {"mem", resources.mem}, {"disk", resources.disk}, {"gpus", 0.0}};
+  json flat = {{"cpus", resources.cpus}, {"mem", resources.mem}, {"disk", resources.disk}, {"gpus", 0.0}};
   std::string text;
   for (const auto& [begin, end] : ranges_of(resources.ports)) {
     text += fmt::format("{}{}-{}", text.empty() ? "" : ", ", begin, end);

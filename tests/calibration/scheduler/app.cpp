@@ -23,8 +23,7 @@ Result<UnreachableStrategy> parse_strategy(const json& root) {
   const UnreachableStrategy strategy{true, from_seconds(root.at("inactiveAfterSeconds")),
                                      from_seconds(root.at("expungeAfterSeconds"))};
   if (strategy.expunge_after < strategy.inactive_after) {
-    return fail(ErrorCode::kInput,
-                "inactiveAfterSeconds must be less than or equal to expungeAfterSeconds");
+    return fail(ErrorCode::kInput, "inactiveAfterSeconds must be less than or equal to expungeAfterSeconds");
   }
   return strategy;
 }

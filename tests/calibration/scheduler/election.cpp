@@ -25,12 +25,10 @@ std::vector<std::string> in_order(std::vector<std::string> children) {
   return children;
 }
 
-Result<Election> Election::enter(ZooKeeper& zookeeper, const std::string& path,
-                                 const std::string& address) {
+Result<Election> Election::enter(ZooKeeper& zookeeper, const std::string& path, const std::string& address) {
   ZQ_RETURN_IF_ERROR(zookeeper.make_path(path));
   const auto uuid = to_string(boost::uuids::random_generator()());
-  ZQ_TRY(const auto created,
-         zookeeper.create_ephemeral_sequential(path + "/_c_" + uuid + std::string(kMark), address));
+  ZQ_TRY(const auto created, zookeeper.create_ephemeral_sequential(path + "/_c_" + uuid + std::string(kMark), address));
   return Election(zookeeper, path, created.substr(path.size() + 1));
 }
 

@@ -16,8 +16,7 @@ namespace zq::scheduler {
 class Election {
  public:
   // Enters the election at `path` (/marathon/leader-curator) under this address.
-  static Result<Election> enter(ZooKeeper& zookeeper, const std::string& path,
-                                const std::string& address);
+  static Result<Election> enter(ZooKeeper& zookeeper, const std::string& path, const std::string& address);
 
   struct Standing {
     bool present = false;  // our node is still there

@@ -129,9 +129,7 @@ HttpClient::HttpClient() : handle_(std::make_unique<Handle>()) {
 
 HttpClient::~HttpClient() { curl_easy_cleanup(handle_->curl); }
 
-Result<HttpAnswer> HttpClient::call(const HttpCall& call) {
-  return handle_->perform(call, nullptr);
-}
+Result<HttpAnswer> HttpClient::call(const HttpCall& call) { return handle_->perform(call, nullptr); }
 
 Status HttpClient::stream(const HttpCall& call, const Listener& listener) {
   ZQ_TRY(const auto answer, handle_->perform(call, &listener));

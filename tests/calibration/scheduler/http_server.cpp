@@ -120,8 +120,7 @@ class Listener : public HttpServer {
       boost::system::error_code error;
       tcp::socket socket(context_);
       acceptor_.accept(socket, error);
-      if (error == asio::error::connection_aborted || error == asio::error::no_descriptors)
-        continue;
+      if (error == asio::error::connection_aborted || error == asio::error::no_descriptors) continue;
       if (error) return;
       const std::lock_guard lock(mutex_);
       connections_.insert(socket.native_handle());
@@ -148,8 +147,7 @@ class Listener : public HttpServer {
 
 }  // namespace
 
-Result<std::unique_ptr<HttpServer>> HttpServer::listen(const std::string& ip, int port,
-                                                       Handler handler) {
+Result<std::unique_ptr<HttpServer>> HttpServer::listen(const std::string& ip, int port, Handler handler) {
   auto listener = std::make_unique<Listener>(std::move(handler));
   ZQ_RETURN_IF_ERROR(listener->open(ip, port));
   return listener;

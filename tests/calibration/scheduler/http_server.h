@@ -36,8 +36,7 @@ class HttpServer {
 
   // Listens at once. kKernel when the address cannot be had. The destructor ends all connections
   // and waits for their handlers; streams must end when they cannot write, or by themselves.
-  static Result<std::unique_ptr<HttpServer>> listen(const std::string& ip, int port,
-                                                    Handler handler);
+  static Result<std::unique_ptr<HttpServer>> listen(const std::string& ip, int port, Handler handler);
   HttpServer() = default;
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

@@ -17,31 +17,26 @@ constexpr std::string_view kTaskMark = "._app.";
 // protobuf's JSON has 64-bit integers as strings, Mesos' own as numbers.
 std::int64_t integer(const json* value) {
   if (value == nullptr) return 0;
-  return value->is_string() ? std::strtoll(value->get<std::string>().c_str(), nullptr, 10)
-                            : value->get<std::int64_t>();
+  return value->is_string() ? std::strtoll(value->get<std::string>().c_str(), nullptr, 10) : value->get<std::int64_t>();
 }
 
 }  // namespace
 
 bool is_terminal(const std::string& state) {
-  constexpr std::array kTerminal{"TASK_FINISHED", "TASK_FAILED",           "TASK_KILLED",
-                                 "TASK_ERROR",    "TASK_DROPPED",          "TASK_LOST",
-                                 "TASK_GONE",     "TASK_GONE_BY_OPERATOR", "TASK_UNKNOWN"};
+  constexpr std::array kTerminal{"TASK_FINISHED", "TASK_FAILED", "TASK_KILLED",           "TASK_ERROR",  "TASK_DROPPED",
+                                 "TASK_LOST",     "TASK_GONE",   "TASK_GONE_BY_OPERATOR", "TASK_UNKNOWN"};
   return std::ranges::find(kTerminal, state) != kTerminal.end();
 }
 
 Result<TaskStatus> TaskStatus::parse(const json& root) {
-  const auto text = [&](std::initializer_list<std::string_view> path) {
-    return json_string(root, path).value_or("");
-  };
-  TaskStatus status{
-      .task_id = text({"task_id", "value"}),
-      .state = text({"state"}),
-      .reason = text({"reason"}),
-      .agent_id = text({"agent_id", "value"}),
-      .uuid = text({"uuid"}),
-      .unreachable_wall_ns = integer(json_at(root, {"unreachable_time", "nanoseconds"})),
-      .addresses = {}};
+  const auto text = [&](std::initializer_list<std::string_view> path) { return json_string(root, path).value_or(""); };
+  TaskStatus status{.task_id = text({"task_id", "value"}),
+                    .state = text({"state"}),
+                    .reason = text({"reason"}),
+                    .agent_id = text({"agent_id", "value"}),
+                    .uuid = text({"uuid"}),
+                    .unreachable_wall_ns = integer(json_at(root, {"unreachable_time", "nanoseconds"})),
+                    .addresses = {}};
   if (status.task_id.empty() || status.state.empty()) {
     return fail(ErrorCode::kInput, "a status update has no task_id or no state");
   }
@@ -63,16 +58,13 @@ std::pair<std::string, int> instance_of_task(const std::string& task_id) {
   return {task_id.substr(0, mark), std::atoi(task_id.c_str() + mark + kTaskMark.size())};
 }
 
-bool apply(Instance& instance, const TaskStatus& status, const UnreachableStrategy& strategy,
-           std::int64_t wall_ns) {
+bool apply(Instance& instance, const TaskStatus& status, const UnreachableStrategy& strategy, std::int64_t wall_ns) {
   if (status.state == kUnreachable) {
     instance.state = kUnreachable;
     if (instance.unreachable_wall_ns == 0) {
-      instance.unreachable_wall_ns =
-          status.unreachable_wall_ns == 0 ? wall_ns : status.unreachable_wall_ns;
+      instance.unreachable_wall_ns = status.unreachable_wall_ns == 0 ? wall_ns : status.unreachable_wall_ns;
     }
-    instance.inactive = strategy.enabled &&
-                        wall_ns - instance.unreachable_wall_ns >= strategy.inactive_after.count();
+    instance.inactive = strategy.enabled && wall_ns - instance.unreachable_wall_ns >= strategy.inactive_after.count();
     return instance.decommissioned || (instance.inactive && strategy.expunge_after == Nanos{0});
   }
   instance.unreachable_wall_ns = 0;

@@ -47,9 +47,8 @@ struct Instance {
   [[nodiscard]] bool waits() const { return state.empty(); }
   [[nodiscard]] std::string task_id() const;  // "a_b.instance-UUID._app.2"
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Instance, id, app_id, state, inactive, decommissioned,
-                                   incarnation, agent_id, place, addresses, staged_wall_ns,
-                                   unreachable_wall_ns)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Instance, id, app_id, state, inactive, decommissioned, incarnation, agent_id, place,
+                                   addresses, staged_wall_ns, unreachable_wall_ns)
 
 // The instance's id and the incarnation in a task's id; an empty id when the task is not one of ours.
 [[nodiscard]] std::pair<std::string, int> instance_of_task(const std::string& task_id);
@@ -57,7 +56,6 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Instance, id, app_id, state, inactive, decomm
 // Applies a status update of the instance's own task, which has not ended. Returns true if the
 // instance is forgotten at once: its strategy is 0/0, or it was to end anyway. As in Marathon, it
 // becomes inactive only on an update, by the master's unreachable_time on our clock.
-bool apply(Instance& instance, const TaskStatus& status, const UnreachableStrategy& strategy,
-           std::int64_t wall_ns);
+bool apply(Instance& instance, const TaskStatus& status, const UnreachableStrategy& strategy, std::int64_t wall_ns);
 
 }  // namespace zq::scheduler

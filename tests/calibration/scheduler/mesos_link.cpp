@@ -76,8 +76,7 @@ std::string redirect_address(const std::string& location) {
 
 json subscribe_call(const FrameworkInfo& framework) {
   json capabilities = json::array();
-  for (const char* const name :
-       {"MULTI_ROLE", "PARTITION_AWARE", "REGION_AWARE", "TASK_KILLING_STATE"}) {
+  for (const char* const name : {"MULTI_ROLE", "PARTITION_AWARE", "REGION_AWARE", "TASK_KILLING_STATE"}) {
     capabilities.push_back({{"type", name}});
   }
   json info = {{"user", "root"},
@@ -183,12 +182,10 @@ void MesosLink::hold(const std::string& master, const std::stop_token& stop) {
         return;
       }
       if (json_string(event, {"type"}) == "SUBSCRIBED") {
-        heartbeat = json_number(event, {"subscribed", "heartbeat_interval_seconds"})
-                        .value_or(kDefaultHeartbeatSeconds);
+        heartbeat = json_number(event, {"subscribed", "heartbeat_interval_seconds"}).value_or(kDefaultHeartbeatSeconds);
         const std::lock_guard lock(mutex_);
         subscription_ =
-            Subscription{master, stream_id,
-                         json_string(event, {"subscribed", "framework_id", "value"}).value_or("")};
+            Subscription{master, stream_id, json_string(event, {"subscribed", "framework_id", "value"}).value_or("")};
         changed_.notify_all();
       }
       callbacks_.on_event(event);
@@ -199,8 +196,7 @@ void MesosLink::hold(const std::string& master, const std::stop_token& stop) {
   listener.stopped = [&] {
     if (mono_now() - heard > from_seconds(heartbeat * kMissedHeartbeats)) problem = "no heartbeats";
     // A new leader in ZooKeeper ends the old one's subscription, as libprocess' detector does.
-    return stop.stop_requested() || !problem.empty() || generation != resubscribe_ ||
-           leader() != elected;
+    return stop.stop_requested() || !problem.empty() || generation != resubscribe_ || leader() != elected;
   };
   HttpClient client;
   HttpCall call = api_call(master, subscribe_call(framework));

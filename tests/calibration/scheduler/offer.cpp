@@ -21,27 +21,22 @@ Offer Offer::parse(const json& root) {
   }
   json plain = json::array();
   for (const json& resource : root.value("resources", json::array())) {
-    const bool reserved = json_string(resource, {"role"}).value_or("*") != "*" ||
-                          !resource.value("reservations", json::array()).empty();
+    const bool reserved =
+        json_string(resource, {"role"}).value_or("*") != "*" || !resource.value("reservations", json::array()).empty();
     if (!reserved && !resource.contains("revocable")) plain.push_back(resource);
   }
   offer.left = calibration::parse_resources(plain);
   return offer;
 }
 
-bool fits(const Offer& offer, const App& app, const std::vector<Place>& placed,
-          const std::string& home_region) {
+bool fits(const Offer& offer, const App& app, const std::vector<Place>& placed, const std::string& home_region) {
   // An app without a constraint on @region or @zone stays at home (ResourceMatcher.scala).
   const auto region = offer.place.find("@region");
-  const bool away =
-      !home_region.empty() && region != offer.place.end() && region->second != home_region;
-  const bool may_leave = std::ranges::any_of(
-      app.constraints, [](const Constraint& one) { return one.field.starts_with('@'); });
-  return (!away || may_leave) && offer.left.contains(app.each) &&
-         offer.left.ports.size() >= app.ports &&
-         std::ranges::all_of(app.constraints, [&](const Constraint& one) {
-           return one.allows(offer.place, placed);
-         });
+  const bool away = !home_region.empty() && region != offer.place.end() && region->second != home_region;
+  const bool may_leave =
+      std::ranges::any_of(app.constraints, [](const Constraint& one) { return one.field.starts_with('@'); });
+  return (!away || may_leave) && offer.left.contains(app.each) && offer.left.ports.size() >= app.ports &&
+         std::ranges::all_of(app.constraints, [&](const Constraint& one) { return one.allows(offer.place, placed); });
 }
 
 json take(Offer& offer, const App& app, Instance& instance, std::size_t entropy) {
@@ -67,15 +62,13 @@ json take(Offer& offer, const App& app, Instance& instance, std::size_t entropy)
   for (const auto& [key, value] : app.definition.at("labels").items()) {
     labels.push_back({{"key", key}, {"value", value}});
   }
-  return {{"name", app.id_prefix()},
-          {"task_id", {{"value", instance.task_id()}}},
-          {"agent_id", {{"value", offer.agent_id}}},
-          {"resources", calibration::v1_resources(share, true)},
-          {"command",
-           {{"shell", true},
-            {"value", app.definition.at("cmd")},
-            {"environment", {{"variables", variables}}}}},
-          {"labels", {{"labels", labels}}}};
+  return {
+      {"name", app.id_prefix()},
+      {"task_id", {{"value", instance.task_id()}}},
+      {"agent_id", {{"value", offer.agent_id}}},
+      {"resources", calibration::v1_resources(share, true)},
+      {"command", {{"shell", true}, {"value", app.definition.at("cmd")}, {"environment", {{"variables", variables}}}}},
+      {"labels", {{"labels", labels}}}};
 }
 
 }  // namespace zq::scheduler

@@ -39,9 +39,7 @@ std::optional<int> parse_options(const std::vector<const char*>& arguments, Opti
   };
   const auto add_zookeeper = [&](const char* name, ZooKeeperUrl& url, const char* what) {
     app.add_option_function<std::string>(
-           name,
-           [&url](const std::string& text) { url = value_or_refuse(parse_zookeeper_url(text)); },
-           what)
+           name, [&url](const std::string& text) { url = value_or_refuse(parse_zookeeper_url(text)); }, what)
         ->required();
   };
   app.add_option("--http_address", options.ip, "Address to listen on")->capture_default_str();
@@ -70,8 +68,7 @@ std::optional<int> parse_options(const std::vector<const char*>& arguments, Opti
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   app.add_option_function<std::string>(
-      "--defect",
-      [&](const std::string& text) { options.defects = value_or_refuse(Defects::parse(text)); },
+      "--defect", [&](const std::string& text) { options.defects = value_or_refuse(Defects::parse(text)); },
       "NAME[,NAME]: misbehave, see docs/development/calibration.md");
   try {
     app.parse(static_cast<int>(arguments.size()), arguments.data());

@@ -11,7 +11,6 @@ namespace zq::scheduler {
 
 // Reads the command line. An exit code when the program is not to run: help was asked for, or
 // something is wrong, which has been said on standard error.
-[[nodiscard]] std::optional<int> parse_options(const std::vector<const char*>& arguments,
-                                               Options& options);
+[[nodiscard]] std::optional<int> parse_options(const std::vector<const char*>& arguments, Options& options);
 
 }  // namespace zq::scheduler

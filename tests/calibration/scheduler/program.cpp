@@ -29,9 +29,7 @@ void must_be_stored(const Status& status) {
   if (!status) leave(exit_code::kZooKeeperLost, status.error().message);
 }
 
-HttpReply plain(int status, const std::string& text) {
-  return {status, "text/plain", text, {}, {}};
-}
+HttpReply plain(int status, const std::string& text) { return {status, "text/plain", text, {}, {}}; }
 
 }  // namespace
 
@@ -45,20 +43,17 @@ void Program::on_session(ZooKeeper::Session session) {
 
 Status Program::run() {
   const About& about = options_.about;
-  ZQ_TRY(server_, HttpServer::listen(options_.ip, about.port, [this](const HttpRequest& request) {
-           return handle(request);
-         }));
+  ZQ_TRY(server_,
+         HttpServer::listen(options_.ip, about.port, [this](const HttpRequest& request) { return handle(request); }));
   std::atomic<bool> first = true;
-  auto connected = ZooKeeper::connect(
-      options_.zk.hosts, about.zk_session_timeout, options_.zk_connection_timeout,
-      [this, &first](ZooKeeper::Session session) {
-        if (session == ZooKeeper::Session::kConnected && first.exchange(false)) return;
-        on_session(session);
-      });
+  auto connected = ZooKeeper::connect(options_.zk.hosts, about.zk_session_timeout, options_.zk_connection_timeout,
+                                      [this, &first](ZooKeeper::Session session) {
+                                        if (session == ZooKeeper::Session::kConnected && first.exchange(false)) return;
+                                        on_session(session);
+                                      });
   if (!connected) leave(exit_code::kNoZooKeeper, connected.error().message);
   zookeeper_ = std::move(*connected);
-  auto entered =
-      Election::enter(*zookeeper_, options_.zk.path + "/leader-curator", about.address());
+  auto entered = Election::enter(*zookeeper_, options_.zk.path + "/leader-curator", about.address());
   if (!entered) leave(exit_code::kZooKeeperLost, entered.error().message);
   election_ = std::move(*entered);
   state_ = std::make_unique<StateStore>(*zookeeper_, options_.zk.path + "/state");
@@ -179,8 +174,7 @@ HttpReply Program::handle(const HttpRequest& request) {
   if (via != request.headers.end() && via->second.find(own) != std::string::npos) {
     return plain(502, "Detected proxying loop.");
   }
-  for (const auto deadline = mono_now() + kLeaderWait; mono_now() < deadline;
-       std::this_thread::sleep_for(kTick)) {
+  for (const auto deadline = mono_now() + kLeaderWait; mono_now() < deadline; std::this_thread::sleep_for(kTick)) {
     if (leads_) {
       const std::lock_guard lock(mutex_);
       return answer(*scheduler_, options_.about, request);
@@ -208,11 +202,7 @@ HttpReply Program::hand_on(const HttpRequest& request, const std::string& leader
     const bool late = answer.error().code == ErrorCode::kTimeout;
     return plain(late ? 504 : 502, "Error while proxying the request: " + answer.error().message);
   }
-  return {answer->status,
-          answer->headers["content-type"],
-          std::move(answer->body),
-          {{"X-Marathon-Via", via}},
-          {}};
+  return {answer->status, answer->headers["content-type"], std::move(answer->body), {{"X-Marathon-Via", via}}, {}};
 }
 
 }  // namespace zq::scheduler

@@ -12,22 +12,17 @@ namespace {
 
 constexpr const char* kVersion = "1.10.26";  // the line whose behaviour and answers are given
 
-long in_milliseconds(Nanos time) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
-}
+long in_milliseconds(Nanos time) { return std::chrono::duration_cast<std::chrono::milliseconds>(time).count(); }
 
 json task_view(const Instance& instance) {
   json addresses = json::array();
   for (const std::string& address : instance.addresses) {
     addresses.push_back({{"ipAddress", address}, {"protocol", "IPv4"}});
   }
-  return {{"id", instance.task_id()},
-          {"appId", instance.app_id},
-          {"host", instance.place.at("hostname")},
-          {"slaveId", instance.agent_id},
-          {"state", instance.state},
-          {"stagedAt", format_wall(instance.staged_wall_ns)},
-          {"ipAddresses", addresses}};
+  return {
+      {"id", instance.task_id()},     {"appId", instance.app_id}, {"host", instance.place.at("hostname")},
+      {"slaveId", instance.agent_id}, {"state", instance.state},  {"stagedAt", format_wall(instance.staged_wall_ns)},
+      {"ipAddresses", addresses}};
 }
 
 // kReportsTarget: all that was asked for runs, whatever is true.
@@ -54,8 +49,7 @@ json app_view(const Scheduler& scheduler, const App& app) {
 json queue_view(const Scheduler& scheduler) {
   json queue = json::array();
   for (const auto& [id, app] : scheduler.state().apps) {
-    const auto waiting =
-        std::ranges::count_if(scheduler.state().instances_of(id), &Instance::waits);
+    const auto waiting = std::ranges::count_if(scheduler.state().instances_of(id), &Instance::waits);
     if (waiting == 0 || scheduler.defects().has(Defect::kReportsTarget)) continue;
     queue.push_back({{"app", app.definition}, {"count", waiting}});
   }
@@ -72,23 +66,20 @@ json deployments_view(const State& state) {
 }
 
 json info_view(const Scheduler& scheduler, const About& about) {
-  return {
-      {"name", "marathon"},
-      {"version", kVersion},
-      {"elected", true},
-      {"leader", about.address()},
-      {"frameworkId", scheduler.state().framework_id},
-      {"marathon_config",
-       {{"checkpoint", true},
-        {"failover_timeout", static_cast<long>(to_seconds(about.failover_timeout))},
-        {"reconciliation_interval", in_milliseconds(about.timers.reconciliation_interval)},
-        {"scale_apps_interval", in_milliseconds(about.timers.scale_apps_interval)}}},
-      {"zookeeper_config", {{"zk_session_timeout", in_milliseconds(about.zk_session_timeout)}}}};
+  return {{"name", "marathon"},
+          {"version", kVersion},
+          {"elected", true},
+          {"leader", about.address()},
+          {"frameworkId", scheduler.state().framework_id},
+          {"marathon_config",
+           {{"checkpoint", true},
+            {"failover_timeout", static_cast<long>(to_seconds(about.failover_timeout))},
+            {"reconciliation_interval", in_milliseconds(about.timers.reconciliation_interval)},
+            {"scale_apps_interval", in_milliseconds(about.timers.scale_apps_interval)}}},
+          {"zookeeper_config", {{"zk_session_timeout", in_milliseconds(about.zk_session_timeout)}}}};
 }
 
-HttpReply error(int status, const std::string& message) {
-  return json_reply(status, {{"message", message}});
-}
+HttpReply error(int status, const std::string& message) { return json_reply(status, {{"message", message}}); }
 
 HttpReply changed(const Scheduler& scheduler, const Result<std::string>& deployment) {
   if (deployment) {
@@ -121,9 +112,7 @@ HttpReply answer_app(Scheduler& scheduler, const HttpRequest& request, const std
 
 }  // namespace
 
-HttpReply json_reply(int status, const json& body) {
-  return {status, "application/json", body.dump(), {}, {}};
-}
+HttpReply json_reply(int status, const json& body) { return {status, "application/json", body.dump(), {}, {}}; }
 
 HttpReply answer(Scheduler& scheduler, const About& about, const HttpRequest& request) {
   constexpr std::string_view kApps = "/v2/apps";

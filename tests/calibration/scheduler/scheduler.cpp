@@ -63,9 +63,8 @@ Status Scheduler::on_event(const json& event) {
     const auto id = json_string(event, {"subscribed", "framework_id", "value"});
     if (!id) return fail(ErrorCode::kUnavailable, "the master's SUBSCRIBED names no framework");
     state_.framework_id = *id;
-    home_region_ = json_string(event, {"subscribed", "master_info", "domain", "fault_domain",
-                                       "region", "name"})
-                       .value_or("");
+    home_region_ =
+        json_string(event, {"subscribed", "master_info", "domain", "fault_domain", "region", "name"}).value_or("");
     connected_ = offers_flow_ = true;
     retry_kills();
   } else if (type == "OFFERS") {
@@ -104,8 +103,7 @@ void Scheduler::reconcile() {
   json tasks = json::array();
   for (const auto& [id, instance] : state_.instances) {
     if (instance.waits()) continue;
-    tasks.push_back({{"task_id", {{"value", instance.task_id()}}},
-                     {"agent_id", {{"value", instance.agent_id}}}});
+    tasks.push_back({{"task_id", {{"value", instance.task_id()}}}, {"agent_id", {{"value", instance.agent_id}}}});
   }
   if (!tasks.empty()) call({{"type", "RECONCILE"}, {"reconcile", {{"tasks", tasks}}}});
   call({{"type", "RECONCILE"}, {"reconcile", {{"tasks", json::array()}}}});
@@ -113,9 +111,8 @@ void Scheduler::reconcile() {
 
 void Scheduler::revive_or_suppress() {
   const MonoTime now = now_().mono;
-  const bool wanted = std::ranges::any_of(state_.instances, [&](const auto& entry) {
-    return entry.second.waits() && may_launch(entry.second.app_id);
-  });
+  const bool wanted = std::ranges::any_of(
+      state_.instances, [&](const auto& entry) { return entry.second.waits() && may_launch(entry.second.app_id); });
   if (!wanted) {
     if (std::exchange(offers_flow_, false)) call({{"type", "SUPPRESS"}});
     return;
@@ -180,14 +177,12 @@ void Scheduler::on_offer(Offer offer) {
     return;
   }
   const json launch = {{"type", "LAUNCH"}, {"launch", {{"task_infos", std::move(tasks)}}}};
-  call({{"type", "ACCEPT"},
-        {"accept", {{"offer_ids", ids}, {"operations", json::array({launch})}}}});
+  call({{"type", "ACCEPT"}, {"accept", {{"offer_ids", ids}, {"operations", json::array({launch})}}}});
 }
 
 void Scheduler::on_update(const TaskStatus& status) {
   const auto found = state_.instances.find(instance_of_task(status.task_id).first);
-  if (found == state_.instances.end() || found->second.waits() ||
-      found->second.task_id() != status.task_id) {
+  if (found == state_.instances.end() || found->second.waits() || found->second.task_id() != status.task_id) {
     on_unknown(status);
   } else if (is_terminal(status.state)) {
     on_ended(found->second, status);
@@ -231,8 +226,7 @@ void Scheduler::on_unknown(const TaskStatus& status) {
     kills_.erase(status.task_id);
     return;
   }
-  if (status.state == kKilling || kills_.contains(status.task_id) ||
-      defects_.has(Defect::kKeepsDuplicates)) {
+  if (status.state == kKilling || kills_.contains(status.task_id) || defects_.has(Defect::kKeepsDuplicates)) {
     return;
   }
   if (status.reason == "REASON_RECONCILIATION" && take_back(status)) return;
@@ -248,8 +242,7 @@ bool Scheduler::take_back(const TaskStatus& status) {
     return name.starts_with(one.second.id_prefix() + ".instance-");
   });
   const auto successor = state_.instances.find(id);
-  if (app == state_.apps.end() ||
-      (successor != state_.instances.end() && !successor->second.waits())) {
+  if (app == state_.apps.end() || (successor != state_.instances.end() && !successor->second.waits())) {
     return false;
   }
   state_.instances[id] = {.id = id,
@@ -300,8 +293,7 @@ void Scheduler::expunge() {
   const auto instances = state_.instances;
   for (const auto& [id, instance] : instances) {
     const UnreachableStrategy& strategy = state_.apps.at(instance.app_id).unreachable;
-    if (instance.inactive &&
-        now_().wall_ns - instance.unreachable_wall_ns >= strategy.expunge_after.count()) {
+    if (instance.inactive && now_().wall_ns - instance.unreachable_wall_ns >= strategy.expunge_after.count()) {
       forget(id);
     }
   }
@@ -338,8 +330,8 @@ void Scheduler::progress() {
     if (app.deployment.empty()) continue;
     scale(app);
     const auto all = state_.instances_of(id);
-    const bool settled = std::ranges::all_of(
-        all, [](const Instance* one) { return one->state == kRunning && !one->decommissioned; });
+    const bool settled =
+        std::ranges::all_of(all, [](const Instance* one) { return one->state == kRunning && !one->decommissioned; });
     if (app.ends && all.empty()) gone.push_back(id);
     if (settled && std::cmp_greater_equal(all.size(), app.instances)) app.deployment.clear();
   }

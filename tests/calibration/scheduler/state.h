@@ -14,8 +14,8 @@ namespace zq::scheduler {
 
 struct State {
   std::string framework_id;
-  std::string version;              // of all apps together: every accepted update is a new one
-  std::map<std::string, App> apps;  // by id
+  std::string version;                        // of all apps together: every accepted update is a new one
+  std::map<std::string, App> apps;            // by id
   std::map<std::string, Instance> instances;  // by id
 
   [[nodiscard]] std::vector<Instance*> instances_of(const std::string& app_id);

@@ -17,8 +17,8 @@ constexpr std::size_t kMaxNode = std::size_t{1} << 20;  // jute.maxbuffer's defa
 constexpr std::size_t kMaxPath = 512;
 
 tl::unexpected<Error> fail_code(int code, const std::string& what) {
-  return fail(code == ZNONODE ? ErrorCode::kNotFound : ErrorCode::kUnavailable, "ZooKeeper: {}: {}",
-              what, zerror(code));
+  return fail(code == ZNONODE ? ErrorCode::kNotFound : ErrorCode::kUnavailable, "ZooKeeper: {}: {}", what,
+              zerror(code));
 }
 
 class Client : public ZooKeeper {
@@ -32,12 +32,10 @@ class Client : public ZooKeeper {
 
   Status open(const std::string& hosts, Nanos session_timeout, Nanos connection_timeout) {
     const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(session_timeout).count();
-    handle_ =
-        zookeeper_init(hosts.c_str(), &Client::on_event, static_cast<int>(ms), nullptr, this, 0);
+    handle_ = zookeeper_init(hosts.c_str(), &Client::on_event, static_cast<int>(ms), nullptr, this, 0);
     if (handle_ == nullptr) return fail_errno(errno, "zookeeper_init " + hosts);
     std::unique_lock lock(mutex_);
-    const auto in_time =
-        changed_.wait_for(lock, connection_timeout, [this] { return was_connected_; });
+    const auto in_time = changed_.wait_for(lock, connection_timeout, [this] { return was_connected_; });
     if (!in_time) {
       return fail(ErrorCode::kUnavailable, "no ZooKeeper server of {} answered within {}", hosts,
                   format_duration(connection_timeout));
@@ -50,19 +48,17 @@ class Client : public ZooKeeper {
   Status make_path(const std::string& path) override {
     for (std::size_t slash = path.find('/', 1);; slash = path.find('/', slash + 1)) {
       const auto part = path.substr(0, slash);
-      const int code =
-          zoo_create(handle_, part.c_str(), "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
+      const int code = zoo_create(handle_, part.c_str(), "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
       if (code != ZOK && code != ZNODEEXISTS) return fail_code(code, "create " + part);
       if (slash == std::string::npos) return {};
     }
   }
 
-  Result<std::string> create_ephemeral_sequential(const std::string& prefix,
-                                                  const std::string& data) override {
+  Result<std::string> create_ephemeral_sequential(const std::string& prefix, const std::string& data) override {
     std::array<char, kMaxPath> path{};
-    const int code = zoo_create(handle_, prefix.c_str(), data.data(), static_cast<int>(data.size()),
-                                &ZOO_OPEN_ACL_UNSAFE, ZOO_EPHEMERAL | ZOO_SEQUENCE, path.data(),
-                                static_cast<int>(path.size()));
+    const int code =
+        zoo_create(handle_, prefix.c_str(), data.data(), static_cast<int>(data.size()), &ZOO_OPEN_ACL_UNSAFE,
+                   ZOO_EPHEMERAL | ZOO_SEQUENCE, path.data(), static_cast<int>(path.size()));
     if (code != ZOK) return fail_code(code, "create " + prefix);
     return std::string(path.data());
   }
@@ -104,17 +100,15 @@ class Client : public ZooKeeper {
       if (!one.data) {
         zoo_delete_op_init(&ops[i], one.path.c_str(), -1);
       } else if (one.exists) {
-        zoo_set_op_init(&ops[i], one.path.c_str(), one.data->data(),
-                        static_cast<int>(one.data->size()), -1, nullptr);
+        zoo_set_op_init(&ops[i], one.path.c_str(), one.data->data(), static_cast<int>(one.data->size()), -1, nullptr);
       } else {
-        zoo_create_op_init(&ops[i], one.path.c_str(), one.data->data(),
-                           static_cast<int>(one.data->size()), &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
+        zoo_create_op_init(&ops[i], one.path.c_str(), one.data->data(), static_cast<int>(one.data->size()),
+                           &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
       }
     }
     const int code = zoo_multi(handle_, static_cast<int>(ops.size()), ops.data(), results.data());
     if (code != ZOK) {
-      return fail_code(code,
-                       "write of " + (writes.empty() ? std::string("nothing") : writes[0].path));
+      return fail_code(code, "write of " + (writes.empty() ? std::string("nothing") : writes[0].path));
     }
     return {};
   }
@@ -168,18 +162,15 @@ Result<ZooKeeperUrl> parse_zookeeper_url(const std::string& text) {
   const auto slash = text.find('/', kScheme.size());
   if (text.rfind(kScheme, 0) != 0 || slash == std::string::npos || slash + 1 == text.size() ||
       slash == kScheme.size()) {
-    return fail(ErrorCode::kInput, "'{}' is not of the form zk://HOST:PORT[,HOST:PORT...]/PATH",
-                text);
+    return fail(ErrorCode::kInput, "'{}' is not of the form zk://HOST:PORT[,HOST:PORT...]/PATH", text);
   }
   ZooKeeperUrl url{text.substr(kScheme.size(), slash - kScheme.size()), text.substr(slash)};
   while (url.path.size() > 1 && url.path.back() == '/') url.path.pop_back();
   return url;
 }
 
-Result<std::unique_ptr<ZooKeeper>> ZooKeeper::connect(const std::string& hosts,
-                                                      Nanos session_timeout,
-                                                      Nanos connection_timeout,
-                                                      OnSession on_session) {
+Result<std::unique_ptr<ZooKeeper>> ZooKeeper::connect(const std::string& hosts, Nanos session_timeout,
+                                                      Nanos connection_timeout, OnSession on_session) {
   // The client tells every attempt to connect; what matters comes as a session's change.
   zoo_set_debug_level(static_cast<ZooLogLevel>(0));
   auto client = std::make_unique<Client>(std::move(on_session));

@@ -40,8 +40,7 @@ class ZooKeeper {
   // Persistent nodes of the whole path; those that are there stay.
   virtual Status make_path(const std::string& path) = 0;
   // The node's path with its sequence number.
-  virtual Result<std::string> create_ephemeral_sequential(const std::string& prefix,
-                                                          const std::string& data) = 0;
+  virtual Result<std::string> create_ephemeral_sequential(const std::string& prefix, const std::string& data) = 0;
   // kNotFound when there is no such node.
   virtual Result<std::vector<std::string>> children(const std::string& path) = 0;
   virtual Result<std::string> get(const std::string& path) = 0;
@@ -59,8 +58,7 @@ class ZooKeeper {
 // The state's nodes under a root. One process writes at a time: the leader.
 class StateStore {
  public:
-  StateStore(ZooKeeper& zookeeper, std::string root)
-      : zookeeper_(zookeeper), root_(std::move(root)) {}
+  StateStore(ZooKeeper& zookeeper, std::string root) : zookeeper_(zookeeper), root_(std::move(root)) {}
 
   // Reads the stored state, which is newer than any write that ended before the call.
   Result<Nodes> load();

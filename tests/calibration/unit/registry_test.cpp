@@ -18,9 +18,7 @@ using nlohmann::json;
 using testing::ElementsAre;
 using testing::HasSubstr;
 
-json agent_info(const std::string& id) {
-  return {{"id", {{"value", id}}}, {"hostname", "host-" + id}};
-}
+json agent_info(const std::string& id) { return {{"id", {{"value", id}}}, {"hostname", "host-" + id}}; }
 
 class Directory {
  public:

@@ -24,8 +24,7 @@ using testing::IsEmpty;
 class Harness : public Outlet {
  public:
   explicit Harness(const std::string& defects = "", const Nodes& stored = {}, Timers timers = {})
-      : nodes(stored),
-        scheduler(timers, Defects::parse(defects).value(), *this, [this] { return now_; }) {
+      : nodes(stored), scheduler(timers, Defects::parse(defects).value(), *this, [this] { return now_; }) {
     EXPECT_TRUE(scheduler.load(stored));
     EXPECT_TRUE(scheduler.on_event(json::parse(R"({"type": "SUBSCRIBED", "subscribed": {
       "framework_id": {"value": "m1-0000"}, "master_info": {"domain": {"fault_domain": {
@@ -65,10 +64,8 @@ class Harness : public Outlet {
   }
 
   void update(const std::string& task, const std::string& state, const std::string& reason = "") {
-    json status = {{"task_id", {{"value", task}}},
-                   {"state", state},
-                   {"reason", reason},
-                   {"agent_id", {{"value", agents[task]}}}};
+    json status = {
+        {"task_id", {{"value", task}}}, {"state", state}, {"reason", reason}, {"agent_id", {{"value", agents[task]}}}};
     if (reason.empty()) status["uuid"] = "BRj7+5N8QcGWgc8+LaCZFg==";
     EXPECT_TRUE(scheduler.on_event({{"type", "UPDATE"}, {"update", {{"status", status}}}}));
   }
@@ -86,8 +83,7 @@ class Harness : public Outlet {
     }
   }
 
-  HttpReply request(const std::string& method, const std::string& target,
-                    const json& body = nullptr) {
+  HttpReply request(const std::string& method, const std::string& target, const json& body = nullptr) {
     return answer(scheduler, about, {method, target, body.dump(), {}});
   }
 
@@ -113,13 +109,11 @@ class Harness : public Outlet {
     return tasks;
   }
   std::ptrdiff_t waiting() const {
-    return std::ranges::count_if(scheduler.state().instances,
-                                 [](const auto& entry) { return entry.second.waits(); });
+    return std::ranges::count_if(scheduler.state().instances, [](const auto& entry) { return entry.second.waits(); });
   }
   std::vector<json> calls_of(const std::string& type) const {
     std::vector<json> found;
-    std::ranges::copy_if(calls, std::back_inserter(found),
-                         [&](const json& one) { return one.at("type") == type; });
+    std::ranges::copy_if(calls, std::back_inserter(found), [&](const json& one) { return one.at("type") == type; });
     return found;
   }
   std::vector<std::string> killed() const {
@@ -142,8 +136,7 @@ class Harness : public Outlet {
 };
 
 json strategy(int inactive, int expunge) {
-  return {{"unreachableStrategy",
-           {{"inactiveAfterSeconds", inactive}, {"expungeAfterSeconds", expunge}}}};
+  return {{"unreachableStrategy", {{"inactiveAfterSeconds", inactive}, {"expungeAfterSeconds", expunge}}}};
 }
 
 TEST(Scheduler, DeploysScalesAndRemoves) {
@@ -261,10 +254,8 @@ TEST(Scheduler, TakesBackWhatAReconciliationReportsAsRunning) {
   next.pass(seconds(2));
   ASSERT_TRUE(next.offer("s3"));  // for both, and one of them runs already
   next.obey();
-  for (const auto& [agent, task] : before)
-    next.update(task, "TASK_RUNNING", "REASON_RECONCILIATION");
-  for (const auto& [agent, task] : before)
-    EXPECT_THAT(next.killed(), testing::Not(testing::Contains(task)));
+  for (const auto& [agent, task] : before) next.update(task, "TASK_RUNNING", "REASON_RECONCILIATION");
+  for (const auto& [agent, task] : before) EXPECT_THAT(next.killed(), testing::Not(testing::Contains(task)));
   next.obey();
   EXPECT_EQ(next.running(), before) << "what was started in their place is the surplus";
 }
@@ -313,8 +304,7 @@ TEST(Scheduler, PlacesAsConstraintsSay) {
 
 TEST(Scheduler, IsUnderstoodByTheAdapterForMarathon) {
   Harness harness;
-  harness.deploy(
-      2, {{"labels", {{"tier", "front"}}}, {"constraints", json::array({{"@zone", "GROUP_BY"}})}});
+  harness.deploy(2, {{"labels", {{"tier", "front"}}}, {"constraints", json::array({{"@zone", "GROUP_BY"}})}});
   harness.update(harness.running().at("s2"), "TASK_KILLING");
   ASSERT_EQ(harness.request("PUT", "/v2/apps/web?force=true", {{"instances", 4}}).status, 200);
   const auto app = parse_marathon_app(harness.request("GET", "/v2/apps/web?embed=app.tasks").body);
@@ -328,10 +318,8 @@ TEST(Scheduler, IsUnderstoodByTheAdapterForMarathon) {
   std::set<std::string> tasks;
   for (const auto& task : app->tasks) tasks.insert(task.host + " " + task.state);
   EXPECT_THAT(tasks, ElementsAre("host-s1 running", "host-s2 killing"));
-  EXPECT_EQ(parse_marathon_apps(harness.request("GET", "/v2/apps?embed=apps.tasks").body)->size(),
-            1U);
-  EXPECT_THAT(*parse_marathon_deployments(harness.request("GET", "/v2/deployments").body),
-              ElementsAre("/web"));
+  EXPECT_EQ(parse_marathon_apps(harness.request("GET", "/v2/apps?embed=apps.tasks").body)->size(), 1U);
+  EXPECT_THAT(*parse_marathon_deployments(harness.request("GET", "/v2/deployments").body), ElementsAre("/web"));
   EXPECT_EQ(parse_marathon_queue(harness.request("GET", "/v2/queue").body)->at("/web"), 2);
   EXPECT_EQ(parse_marathon_leader(harness.request("GET", "/v2/leader").body), "10.66.1.5:8080");
   const auto info = parse_marathon_info(harness.request("GET", "/v2/info").body);
@@ -377,9 +365,7 @@ TEST(Scheduler, TakesTheFlagsThatTheRecipeGivesMarathon) {
   for (std::sregex_iterator one(command.begin(), command.end(), kFlag), end; one != end; ++one) {
     const std::string value = (*one)[2];
     words.push_back((*one)[1]);
-    words.push_back(value.starts_with("zk://") ? "zk://10.66.1.1:2181/path"
-                    : value == "{ip}"          ? "10.66.1.5"
-                                               : value);
+    words.push_back(value.starts_with("zk://") ? "zk://10.66.1.1:2181/path" : value == "{ip}" ? "10.66.1.5" : value);
   }
   EXPECT_THAT(words, testing::Contains("--http_address"));
   std::vector<const char*> arguments;

@@ -15,15 +15,12 @@ using std::chrono::seconds;
 class Up {
  public:
   explicit Up(const Workspace& work) : work_(work) {
-    const auto up =
-        run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(240));
+    const auto up = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(240));
     if (up.exit_code != 0) throw std::runtime_error(up.out + up.err);
   }
   Up(const Up&) = delete;
   Up& operator=(const Up&) = delete;
-  ~Up() {
-    run_to_end({zonequake(), "testbed", "down", "--cluster", work_.cluster_file()}, seconds(60));
-  }
+  ~Up() { run_to_end({zonequake(), "testbed", "down", "--cluster", work_.cluster_file()}, seconds(60)); }
 
  private:
   const Workspace& work_;
@@ -43,13 +40,10 @@ struct Checked {
 };
 
 Checked check(const Workspace& work, const std::vector<std::string>& more = {}) {
-  std::vector<std::string> command{zonequake(), "check", "--json", "--cluster",
-                                   work.cluster_file()};
+  std::vector<std::string> command{zonequake(), "check", "--json", "--cluster", work.cluster_file()};
   command.insert(command.end(), more.begin(), more.end());
   const auto done = run_to_end(command, seconds(120));
-  return {.exit_code = done.exit_code,
-          .document = json::parse(done.out, nullptr, false),
-          .text = done.out + done.err};
+  return {.exit_code = done.exit_code, .document = json::parse(done.out, nullptr, false), .text = done.out + done.err};
 }
 
 void replace(std::string& text, const std::string& what, const std::string& by) {
@@ -76,9 +70,8 @@ TEST(Check, PredictsWhatASwarmThenDoes) {
   }
   EXPECT_GE(predicted, 1U) << all.text;
 
-  const auto run = run_to_end({zonequake(), "run", "t1-c1-capacity-short", "--cluster",
-                               work.cluster_file(), "--db", work.db()},
-                              seconds(300));
+  const auto run = run_to_end(
+      {zonequake(), "run", "t1-c1-capacity-short", "--cluster", work.cluster_file(), "--db", work.db()}, seconds(300));
   EXPECT_EQ(run.exit_code, 0) << run.out << run.err;
   const Store store = work.store();
   const RunRecord record = value_of(store.run(1));
@@ -103,8 +96,7 @@ TEST(Check, FindsAQuorumInOneZone) {
 
 // Runs a script that may use $name, what the names of the testbed's namespaces begin with.
 void in_testbed(const Workspace& work, const std::string& script) {
-  const auto done =
-      run_to_end({"/bin/sh", "-ec", "name=zq-" + work.name() + "\n" + script}, seconds(20));
+  const auto done = run_to_end({"/bin/sh", "-ec", "name=zq-" + work.name() + "\n" + script}, seconds(20));
   if (done.exit_code != 0) throw std::runtime_error(done.out + done.err);
 }
 
@@ -116,8 +108,7 @@ TEST(Check, FindsAddressesThatAreSharedOrTranslated) {
   in_testbed(work, "ip -n $name-z2 address add 10.66.1.1/32 dev eth0");
   const Checked shared = check(work, {"--only", "P-09"});
   EXPECT_EQ(shared.exit_code, 1) << shared.text;
-  EXPECT_NE(shared.text.find("10.66.1.1 is the address of z1 and of z2"), std::string::npos)
-      << shared.text;
+  EXPECT_NE(shared.text.find("10.66.1.1 is the address of z1 and of z2"), std::string::npos) << shared.text;
   in_testbed(work, "ip -n $name-z2 address del 10.66.1.1/32 dev eth0");
 
   // Zone c's outgoing traffic has its router's address, and no incoming connection gets through.
@@ -128,10 +119,8 @@ TEST(Check, FindsAddressesThatAreSharedOrTranslated) {
   )");
   const Checked translated = check(work, {"--only", "P-09"});
   EXPECT_EQ(translated.exit_code, 1) << translated.text;
-  EXPECT_NE(translated.text.find("z1 -> z3: port 2181 cannot be reached"), std::string::npos)
-      << translated.text;
-  EXPECT_NE(translated.text.find("suggests NAT or a firewall in between"), std::string::npos)
-      << translated.text;
+  EXPECT_NE(translated.text.find("z1 -> z3: port 2181 cannot be reached"), std::string::npos) << translated.text;
+  EXPECT_NE(translated.text.find("suggests NAT or a firewall in between"), std::string::npos) << translated.text;
 }
 
 // Instances on c1 have an address of their own, as in a container network.
@@ -142,8 +131,7 @@ TEST(Check, FindsAnInstanceThatCannotBeRouted) {
   });
   const Up up(work);
   const Checked shared = check(work, {"--only", "P-09"});
-  EXPECT_EQ(shared.exit_code, 0) << "apps that use their nodes' addresses share none\n"
-                                 << shared.text;
+  EXPECT_EQ(shared.exit_code, 0) << "apps that use their nodes' addresses share none\n" << shared.text;
   in_testbed(work, R"(
     marathon=http://10.72.1.1:8080/v2/apps/apart
     ip netns exec $name-m1 curl -sS --fail -X PUT -H 'Content-Type: application/json' $marathon -d '{
@@ -154,16 +142,14 @@ TEST(Check, FindsAnInstanceThatCannotBeRouted) {
   )");
   const Checked nowhere = check(work, {"--only", "P-09"});
   EXPECT_EQ(nowhere.exit_code, 1) << nowhere.text;
-  EXPECT_NE(nowhere.text.find("an instance of /apart at 10.72.3.99: port 80 cannot be reached"),
-            std::string::npos)
+  EXPECT_NE(nowhere.text.find("an instance of /apart at 10.72.3.99: port 80 cannot be reached"), std::string::npos)
       << nowhere.text;
 
   // The address is routed: the connection is refused, because no process listens there.
   in_testbed(work, "ip -n $name-c1 address add 10.72.3.99/32 dev eth0");
   const Checked routed = check(work, {"--only", "P-09"});
   EXPECT_EQ(routed.exit_code, 0) << routed.text;
-  EXPECT_NE(routed.text.find("1 instances with addresses of their own"), std::string::npos)
-      << routed.text;
+  EXPECT_NE(routed.text.find("1 instances with addresses of their own"), std::string::npos) << routed.text;
 }
 
 TEST(Check, RefusesWhatItCannotDo) {

@@ -51,17 +51,15 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
   Workspace work("bare-3x2.toml");
   const std::string experiment = partition_experiment("5s");
   const std::string junit = work.file("junit.xml", "");
-  const auto done = run_to_end(
-      work.run_command(work.file("e.toml", experiment), {"--json", "--junit", junit}), seconds(90));
+  const auto done =
+      run_to_end(work.run_command(work.file("e.toml", experiment), {"--json", "--junit", junit}), seconds(90));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   const json ran = parsed(done);
   EXPECT_EQ(ran.at("runs").at(0).at("run").at("verdict"), "passed");
   EXPECT_EQ(ran.at("db"), work.db());
-  EXPECT_NE(done.err.find("partition"), std::string::npos)
-      << "no progress for people: " << done.err;
+  EXPECT_NE(done.err.find("partition"), std::string::npos) << "no progress for people: " << done.err;
 
-  EXPECT_THAT(read_file(junit).value_or(""),
-              HasSubstr(R"(tests="4" failures="0" errors="0" skipped="0")"));
+  EXPECT_THAT(read_file(junit).value_or(""), HasSubstr(R"(tests="4" failures="0" errors="0" skipped="0")"));
 
   const auto shown = on_results(work, {"show", "last"});
   EXPECT_EQ(shown.exit_code, 0) << shown.err;
@@ -95,8 +93,7 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
   EXPECT_NE(judged_events(work)[0].find(": passed -> passed"), std::string::npos);
 
   const std::string stricter =
-      work.file("stricter.toml",
-                edited(experiment, "{from!=cut, to!=cut}) == 1", "{from=cut, to!=cut}) == 1"));
+      work.file("stricter.toml", edited(experiment, "{from!=cut, to!=cut}) == 1", "{from=cut, to!=cut}) == 1"));
   const auto refuted = on_results(work, {"judge", "1", "--experiment", stricter});
   EXPECT_EQ(refuted.exit_code, 1) << refuted.out << refuted.err;
   EXPECT_THAT(refuted.out, StartsWith("FAILED"));
@@ -104,8 +101,7 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
   EXPECT_EQ(value_of(work.store().run(1)).verdict, RunVerdict::kFailed);
   const auto events = judged_events(work);
   ASSERT_EQ(events.size(), 2U);
-  EXPECT_NE(events[1].find(stricter + ": passed -> failed (sha256 "), std::string::npos)
-      << events[1];
+  EXPECT_NE(events[1].find(stricter + ": passed -> failed (sha256 "), std::string::npos) << events[1];
 
   // A verdict is about what was done.
   const std::string other = work.file("other.toml", edited(experiment, "zone:b", "zone:c"));
@@ -123,8 +119,7 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
 
 TEST(Cli, WhatOnlyThePlanCanRefuseIsRefusedBeforeAnythingIsTouched) {
   Workspace work("bare-3x2.toml");
-  const std::string text =
-      edited(partition_experiment("5s"), "max_zones_cut = 1", "max_zones_cut = 0");
+  const std::string text = edited(partition_experiment("5s"), "max_zones_cut = 1", "max_zones_cut = 0");
   const auto done = run_to_end(work.run_command(work.file("e.toml", text)), seconds(20));
   EXPECT_EQ(done.exit_code, 64) << done.out << done.err;
   EXPECT_NE(done.err.find("max_zones_cut"), std::string::npos) << done.err;
@@ -138,8 +133,7 @@ TEST(Cli, ATestbedThatCannotBeUsedIsSaidBeforeAFileIsMade) {
   const auto not_up = on_results(work, {"run", experiment, "--cluster", work.cluster_file()});
   EXPECT_EQ(not_up.exit_code, 64) << not_up.out << not_up.err;
   EXPECT_NE(not_up.err.find("is not up"), std::string::npos) << not_up.err;
-  const auto no_agent =
-      run_to_end(work.run_command(experiment, {"--agent", "/nonexistent/agent"}), seconds(20));
+  const auto no_agent = run_to_end(work.run_command(experiment, {"--agent", "/nonexistent/agent"}), seconds(20));
   EXPECT_EQ(no_agent.exit_code, 64) << no_agent.out << no_agent.err;
   EXPECT_NE(no_agent.err.find("/nonexistent/agent"), std::string::npos) << no_agent.err;
   EXPECT_FALSE(std::filesystem::exists(work.db()));
@@ -148,8 +142,8 @@ TEST(Cli, ATestbedThatCannotBeUsedIsSaidBeforeAFileIsMade) {
 
 TEST(Cli, ReadingMissingResultsCreatesNoFile) {
   Workspace work("bare-3x2.toml");
-  for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
-           {"runs"}, {"show", "last"}, {"export", "1"}, {"judge", "1"}, {"report"}}) {
+  for (const std::vector<std::string>& command :
+       std::vector<std::vector<std::string>>{{"runs"}, {"show", "last"}, {"export", "1"}, {"judge", "1"}, {"report"}}) {
     const auto done = on_results(work, command);
     EXPECT_EQ(done.exit_code, 64) << command[0] << done.out << done.err;
     EXPECT_NE(done.err.find("there is no results file"), std::string::npos) << done.err;
@@ -186,8 +180,7 @@ TEST(Cli, TestbedComesUpIsSeenAndUsedAndGoes) {
   const json names = parsed(testbed({"status", "--json"})).at("testbeds");
   EXPECT_NE(std::find(names.begin(), names.end(), work.name()), names.end()) << names;
 
-  const auto answered =
-      with_cluster({"exec", "a1", "--", "/usr/bin/ping", "-c", "1", "-W", "2", "10.66.2.1"});
+  const auto answered = with_cluster({"exec", "a1", "--", "/usr/bin/ping", "-c", "1", "-W", "2", "10.66.2.1"});
   EXPECT_EQ(answered.exit_code, 0) << answered.out << answered.err;
   EXPECT_EQ(with_cluster({"exec", "a1", "--", "/bin/sh", "-c", "exit 7"}).exit_code, 7);
   EXPECT_EQ(with_cluster({"exec", "z9", "--", "/bin/true"}).exit_code, 64);
@@ -207,9 +200,8 @@ TEST(Cli, TestbedComesUpIsSeenAndUsedAndGoes) {
 // Stopped once the output says `moment`.
 void expect_clean_abort(int signal, const std::string& moment, const std::string& phase) {
   Workspace work("bare-3x2.toml");
-  const std::string lasting =
-      edited(partition_experiment("4s"), "name  = \"" + phase + "\"\nlasts = \"",
-             "name  = \"" + phase + "\"\nlasts = \"1");  // 3s -> 13s: room for the signal
+  const std::string lasting = edited(partition_experiment("4s"), "name  = \"" + phase + "\"\nlasts = \"",
+                                     "name  = \"" + phase + "\"\nlasts = \"1");  // 3s -> 13s: room for the signal
   Running run(work.run_command(work.file("e.toml", lasting)));
   ASSERT_TRUE(run.wait_for_output(moment, seconds(90))) << run.output();
   run.signal(signal);
@@ -228,13 +220,9 @@ void expect_clean_abort(int signal, const std::string& moment, const std::string
 TEST(Cli, CtrlCDuringTheBaseline) { expect_clean_abort(SIGINT, "baseline for", "baseline"); }
 
 // By default it would end the controller on the spot, and hooks would not be undone.
-TEST(Cli, CtrlBackslashDuringTheBaseline) {
-  expect_clean_abort(SIGQUIT, "baseline for", "baseline");
-}
+TEST(Cli, CtrlBackslashDuringTheBaseline) { expect_clean_abort(SIGQUIT, "baseline for", "baseline"); }
 
-TEST(Cli, LossOfTheTerminalDuringTheRecovery) {
-  expect_clean_abort(SIGHUP, "recovery for", "recovery");
-}
+TEST(Cli, LossOfTheTerminalDuringTheRecovery) { expect_clean_abort(SIGHUP, "recovery for", "recovery"); }
 
 }  // namespace
 }  // namespace zq::e2e

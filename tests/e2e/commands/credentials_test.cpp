@@ -33,14 +33,12 @@ class GuardedEtcd {
 
  private:
   std::pair<int, std::string> answer(const std::string& request) {
-    const bool known =
-        request.find(std::string("Authorization: Basic ") + kEncoded + "\r\n") != std::string::npos;
+    const bool known = request.find(std::string("Authorization: Basic ") + kEncoded + "\r\n") != std::string::npos;
     ++(known ? let_in_ : turned_away_);
     // An answer that repeats what it was sent must not carry it into the store either.
-    return {known ? 200 : 401,
-            R"({"header":{"member_id":"1"},"leader":"1","version":"3.4.23","health":"true",)"
-            R"("members":[{"ID":"1","name":"a1"}],"echo":")" +
-                std::string(known ? kEncoded : "") + R"("})"};
+    return {known ? 200 : 401, R"({"header":{"member_id":"1"},"leader":"1","version":"3.4.23","health":"true",)"
+                               R"("members":[{"ID":"1","name":"a1"}],"echo":")" +
+                                   std::string(known ? kEncoded : "") + R"("})"};
   }
 
   std::atomic<int> let_in_{0};
@@ -84,20 +82,19 @@ TEST(Credentials, AreUsedAndOccurNowhere) {
   const std::string socket = dir + "/etcd.sock";
   std::ofstream(dir + "/secret") << kCredentials << "\n";
   const GuardedEtcd etcd(socket);
-  Workspace work("bare-3-zones.toml", [&](std::string& text) {
-    text += system_table(socket, "file:" + dir + "/secret");
-  });
+  Workspace work("bare-3-zones.toml",
+                 [&](std::string& text) { text += system_table(socket, "file:" + dir + "/secret"); });
   const std::string experiment = work.file("cut.toml", partition_experiment("6s"));
-  const auto plan = run_to_end(
-      {zonequake(), "plan", experiment, "--cluster", work.cluster_file(), "--json"}, seconds(30));
+  const auto plan =
+      run_to_end({zonequake(), "plan", experiment, "--cluster", work.cluster_file(), "--json"}, seconds(30));
   expect_no_secret(plan.out + plan.err, "the plan");
   const auto done = run_to_end(work.run_command(experiment), seconds(120));
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
   EXPECT_GT(etcd.let_in(), 0);
   EXPECT_EQ(etcd.turned_away(), 0);
   expect_no_secret(done.out + done.err, "what the run printed");
-  for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
-           {"show", "last"}, {"export", "last"}, {"report", "last", "--html", "-"}}) {
+  for (const std::vector<std::string>& command :
+       std::vector<std::vector<std::string>>{{"show", "last"}, {"export", "last"}, {"report", "last", "--html", "-"}}) {
     std::vector<std::string> argv{zonequake(), "--db", work.db()};
     argv.insert(argv.begin() + 1, command.begin(), command.end());
     const auto printed = run_to_end(argv, seconds(30));
@@ -114,14 +111,12 @@ TEST(Credentials, AreUsedAndOccurNowhere) {
   }
   EXPECT_GT(files, 0U);
   // The record still says where they were.
-  EXPECT_THAT(value_of(work.store().run(1)).cluster_text,
-              HasSubstr("credentials = \"file:" + dir + "/secret\""));
+  EXPECT_THAT(value_of(work.store().run(1)).cluster_text, HasSubstr("credentials = \"file:" + dir + "/secret\""));
 }
 
 TEST(Credentials, MissingOnesAreSaidBeforeAnythingIsTouched) {
-  Workspace work("bare-3-zones.toml", [&](std::string& text) {
-    text += system_table("/nowhere.sock", "env:ZQ_NO_SUCH_CREDENTIALS");
-  });
+  Workspace work("bare-3-zones.toml",
+                 [&](std::string& text) { text += system_table("/nowhere.sock", "env:ZQ_NO_SUCH_CREDENTIALS"); });
   const std::string experiment = work.file("cut.toml", partition_experiment("6s"));
   const auto done = run_to_end(work.run_command(experiment), seconds(60));
   EXPECT_EQ(done.exit_code, 64) << done.out << done.err;

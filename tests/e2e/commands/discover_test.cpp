@@ -28,8 +28,7 @@ void bring_up(const Workspace& work) {
 
 // `zonequake discover` through the agents of these nodes.
 std::vector<std::string> discover(const Workspace& work, const std::string& system,
-                                  const std::vector<std::string>& nodes,
-                                  const std::vector<std::string>& more = {}) {
+                                  const std::vector<std::string>& nodes, const std::vector<std::string>& more = {}) {
   std::vector<std::string> arguments{"discover", system};
   arguments.insert(arguments.end(), more.begin(), more.end());
   arguments.emplace_back("--agents");
@@ -53,9 +52,8 @@ TEST(Discover, WritesAClusterFileAndSeesWhatChangesAfterwards) {
 
   // The system's URL may have one server's address in place of {ip}.
   const std::string written = work.file("written.toml", "");
-  const std::vector<std::string> hints{"--output", written,          "--region", "local",
-                                       "--zone",   "a=10.66.1.0/24", "--zone",   "b=10.66.2.0/24",
-                                       "--zone",   "c=10.66.3.0/24"};
+  const std::vector<std::string> hints{"--output",       written,  "--region",       "local",  "--zone",
+                                       "a=10.66.1.0/24", "--zone", "b=10.66.2.0/24", "--zone", "c=10.66.3.0/24"};
   const auto kept = call(discover(work, "etcd=http://10.66.2.1:2379", nodes, hints));
   EXPECT_EQ(kept.exit_code, 64) << kept.out;
   EXPECT_THAT(kept.err, HasSubstr("--force"));
@@ -81,34 +79,32 @@ TEST(Discover, WritesAClusterFileAndSeesWhatChangesAfterwards) {
   EXPECT_EQ(drift[0].at("node"), "e3");
 
   // `discover` without agents queries the system from its own machine.
-  const auto direct = call({"testbed", "exec", "--cluster", work.cluster_file(), "e1", "--",
-                            zonequake(), "discover", "etcd=http://10.66.2.1:2379"});
+  const auto direct = call({"testbed", "exec", "--cluster", work.cluster_file(), "e1", "--", zonequake(), "discover",
+                            "etcd=http://10.66.2.1:2379"});
   EXPECT_EQ(direct.exit_code, 0) << direct.err;
-  EXPECT_THAT(direct.out,
-              AllOf(HasSubstr("name = \"e1\""), HasSubstr("name = \"e3\""),
-                    HasSubstr("endpoint = \"http://{ip}:2379\""), HasSubstr("agent = \"?\"")));
+  EXPECT_THAT(direct.out, AllOf(HasSubstr("name = \"e1\""), HasSubstr("name = \"e3\""),
+                                HasSubstr("endpoint = \"http://{ip}:2379\""), HasSubstr("agent = \"?\"")));
 }
 
 TEST(Discover, ANodeThatTheSystemHasInAnotherZoneIsRefusedBeforeAnythingIsCut) {
   const Workspace work("swarm-one-zone.toml");
   bring_up(work);
   const std::vector<std::string> nodes{"m1", "m2", "m3", "a1", "b1", "b2", "c1"};
-  const auto found = call(discover(
-      work, "swarm=unix:/run/zonequake/testbed/" + work.name() + "/{name}/docker.sock", nodes));
+  const auto found =
+      call(discover(work, "swarm=unix:/run/zonequake/testbed/" + work.name() + "/{name}/docker.sock", nodes));
   ASSERT_EQ(found.exit_code, 0) << found.err;
   const std::string written = work.file("written.toml", found.out);
   const auto same = call({"discover", "--cluster", written});
   EXPECT_EQ(same.exit_code, 0) << same.out << same.err;
 
-  const auto labelled =
-      run_to_end({"/usr/bin/docker", "-H", "unix://" + work.node_dir("m1") + "/docker.sock", "node",
-                  "update", "--label-add", "zone=c", "b1"},
-                 seconds(30));
+  const auto labelled = run_to_end({"/usr/bin/docker", "-H", "unix://" + work.node_dir("m1") + "/docker.sock", "node",
+                                    "update", "--label-add", "zone=c", "b1"},
+                                   seconds(30));
   ASSERT_EQ(labelled.exit_code, 0) << labelled.err;
   const std::string differs = "swarm says b1 is in zone c, " + work.cluster_file() + ":";
-  const auto run = call({"run", work.file("cut.toml", partition_experiment("5s")), "--cluster",
-                         work.cluster_file(), "--db", work.db()},
-                        seconds(120));
+  const auto run = call(
+      {"run", work.file("cut.toml", partition_experiment("5s")), "--cluster", work.cluster_file(), "--db", work.db()},
+      seconds(120));
   EXPECT_EQ(run.exit_code, 2) << run.out << run.err;
   const Store store = work.store();
   const RunRecord record = value_of(store.run(1));

@@ -21,16 +21,15 @@ TEST(Exploration, FindsStaleReadsAndWritesAnExperimentThatFailsOnlyWithThem) {
     replace_all(cluster, "options = {", "options = { serializable = true,");
   });
   const std::string out = stale.db() + ".out";
-  const Finished found = call_on_testbed(
-      stale, {"explore", "--only", "leader/drop/10s", "--for", "12s", "--out", out});
+  const Finished found = call_on_testbed(stale, {"explore", "--only", "leader/drop/10s", "--for", "12s", "--out", out});
   const auto finding = nlohmann::json::parse(found.out).at("findings").at(0);
   ASSERT_EQ(finding["signature"], "etcd-not-linearizable") << found.err;
   EXPECT_NE(finding["documented"], "");
   EXPECT_GE(finding["witness"].size(), 2U);
   const std::string search_site = R"("$0" report --db "$1" --site "$2" &&
       grep -q etcd-not-linearizable "$2"/explore-*.html && grep -q '"page":"explore-' "$2"/run-2.html)";
-  const Finished site = run_to_end({"/bin/sh", "-c", search_site, zonequake(), stale.db(), out},
-                                   std::chrono::seconds(60));
+  const Finished site =
+      run_to_end({"/bin/sh", "-c", search_site, zonequake(), stale.db(), out}, std::chrono::seconds(60));
   EXPECT_EQ(site.exit_code, 0) << site.err;
   const std::vector<std::string> run{"run", out + "/etcd-not-linearizable.toml"};
   const Finished failed = call_on_testbed(stale, run);

@@ -29,8 +29,8 @@ class GameDayOnATestbed : public testing::Test {
 
   // `more`: lines of the file beside its title and cluster.
   [[nodiscard]] std::vector<std::string> command(const std::string& more) const {
-    const std::string file = work_.file(
-        "day.toml", "title = \"Day\"\ncluster = \"cluster.toml\"\ntimezone = \"UTC\"\n" + more);
+    const std::string file =
+        work_.file("day.toml", "title = \"Day\"\ncluster = \"cluster.toml\"\ntimezone = \"UTC\"\n" + more);
     return {zonequake(), "gameday", "run", file, "--testbed", "--yes", "--db", work_.db()};
   }
   // Returns the table that makes the game day run the experiment.
@@ -44,32 +44,25 @@ class GameDayOnATestbed : public testing::Test {
   }
 
   // The shop is open while this file is there, which the hook `close` removes.
-  const std::string open_ =
-      std::filesystem::temp_directory_path() / ("zq-open-" + std::to_string(::getpid()));
-  Workspace work_{
-      "bare-3x2.toml", [this](std::string& text) {
-        text += "\n[[signal]]\nname = \"shop\"\ncommand = [\"/usr/bin/test\", \"-e\", \"" + open_ +
-                "\"]\n[[hook]]\nname = \"close\"\nrun = [\"/bin/rm\", \"-f\", \"" + open_ +
-                "\"]\nwitness = [\"/usr/bin/test\", \"!\", \"-e\", \"" + open_ + "\"]\n";
-      }};
+  const std::string open_ = std::filesystem::temp_directory_path() / ("zq-open-" + std::to_string(::getpid()));
+  Workspace work_{"bare-3x2.toml", [this](std::string& text) {
+                    text += "\n[[signal]]\nname = \"shop\"\ncommand = [\"/usr/bin/test\", \"-e\", \"" + open_ +
+                            "\"]\n[[hook]]\nname = \"close\"\nrun = [\"/bin/rm\", \"-f\", \"" + open_ +
+                            "\"]\nwitness = [\"/usr/bin/test\", \"!\", \"-e\", \"" + open_ + "\"]\n";
+                  }};
 };
 
 TEST_F(GameDayOnATestbed, BeginsNothingWithoutItsGuard) {
   std::ofstream(open_) << "come in";
   std::string closing = partition_experiment("5s");
   const std::string cut = "between = [\"cut\", \"!cut\"]\n";
-  replace_all(closing, cut,
-              cut + "[[phase.fault]]\nkind = \"hook\"\nnodes = \"node:b1\"\nhook = \"close\"\n");
-  const std::string next =
-      partition_experiment("5s") + "[steady]\nfor = \"1s\"\ntimeout = \"5s\"\n";
-  const std::string guard =
-      "[[guard]]\ntitle = \"the shop is open\"\nholds = \"min(shop.ok) == 1\"\nfor = \"1h\"\n";
-  const Finished done = run_to_end(command(guard + run("closing.toml", closing) +
-                                           run("next.toml", next) + run("last.toml", next)),
-                                   seconds(180));
+  replace_all(closing, cut, cut + "[[phase.fault]]\nkind = \"hook\"\nnodes = \"node:b1\"\nhook = \"close\"\n");
+  const std::string next = partition_experiment("5s") + "[steady]\nfor = \"1s\"\ntimeout = \"5s\"\n";
+  const std::string guard = "[[guard]]\ntitle = \"the shop is open\"\nholds = \"min(shop.ok) == 1\"\nfor = \"1h\"\n";
+  const Finished done = run_to_end(
+      command(guard + run("closing.toml", closing) + run("next.toml", next) + run("last.toml", next)), seconds(180));
   EXPECT_EQ(done.exit_code, 3) << done.out << done.err;
-  EXPECT_THAT(done.out, AllOf(HasSubstr("Blast radius of all"), HasSubstr("STOPPED  Day on "),
-                              HasSubstr("not run")));
+  EXPECT_THAT(done.out, AllOf(HasSubstr("Blast radius of all"), HasSubstr("STOPPED  Day on "), HasSubstr("not run")));
   const GameDayRecord day = only();
   EXPECT_EQ(day.end, GameDayEnd::kStopped);
   EXPECT_THAT(day.reason, HasSubstr("the guard 'the shop is open' did not hold within 5s"));
@@ -91,13 +84,13 @@ TEST(GameDayWindow, IsNotOutlastedByAFault) {
     return fmt::format("{:02}:{:02}", utc.tm_hour, utc.tm_min);
   };
   (void)work.file("long.toml", partition_experiment("max(5s, 980s - 32 * election_max)"));
-  const std::string day = work.file(
-      "day.toml", fmt::format("title = \"Day\"\ncluster = \"cluster.toml\"\ntimezone = \"UTC\"\n"
-                              "[[blocked]]\nfrom = \"{}\"\nto = \"{}\"\nreason = \"release\"\n"
-                              "[[experiment]]\nrun = \"long.toml\"\n",
-                              in_minutes(5), in_minutes(60)));
-  const Finished done = run_to_end(
-      {zonequake(), "gameday", "run", day, "--testbed", "--yes", "--db", work.db()}, seconds(180));
+  const std::string day =
+      work.file("day.toml", fmt::format("title = \"Day\"\ncluster = \"cluster.toml\"\ntimezone = \"UTC\"\n"
+                                        "[[blocked]]\nfrom = \"{}\"\nto = \"{}\"\nreason = \"release\"\n"
+                                        "[[experiment]]\nrun = \"long.toml\"\n",
+                                        in_minutes(5), in_minutes(60)));
+  const Finished done =
+      run_to_end({zonequake(), "gameday", "run", day, "--testbed", "--yes", "--db", work.db()}, seconds(180));
   EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
   const RunRecord run = value_of(work.store().run(1));
   EXPECT_FALSE(run.fault_mono_ns) << "nothing was impaired";
@@ -106,8 +99,7 @@ TEST(GameDayWindow, IsNotOutlastedByAFault) {
 }
 
 TEST_F(GameDayOnATestbed, GoesOnWhereItsControllerDied) {
-  const std::string begin =
-      "interrupted = \"continue\"\n" + run("first.toml", partition_experiment("5s"));
+  const std::string begin = "interrupted = \"continue\"\n" + run("first.toml", partition_experiment("5s"));
   const auto long_one = command(begin + run("second.toml", partition_experiment("60s")));
   {
     Running killed(long_one);

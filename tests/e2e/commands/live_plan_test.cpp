@@ -27,9 +27,8 @@ TEST(LivePlan, KnowsTheLeaderAndWritesNothing) {
 
   // A single plan may end before a workload that it wrongly began has written anything.
   for (int times = 0; times < 6; ++times) {
-    const auto plan = run_to_end(
-        {zonequake(), "plan", "t2-c6-coordinator-leader-zone", "--cluster", cluster, "--live"},
-        seconds(60));
+    const auto plan =
+        run_to_end({zonequake(), "plan", "t2-c6-coordinator-leader-zone", "--cluster", cluster, "--live"}, seconds(60));
     EXPECT_EQ(plan.exit_code, 0) << plan.err;
     EXPECT_THAT(plan.out, HasSubstr("into etcd from each of"));
   }

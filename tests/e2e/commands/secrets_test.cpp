@@ -49,13 +49,12 @@ TEST_F(Secrets, OfAClusterFileAreInNothingThatARunLeaves) {
   const std::string hook = "[\"/bin/sh\", \"-c\", \"touch " + mark +
                            "; echo $PW $0 $*\", \"env:ZQ_E2E_SECRET\", \"--key=file:" + file +
                            "\", \"-U\", \"admin\", \"-P\", \"env:ZQ_E2E_SECRET\"]";
-  const std::string added =
-      "\n[[hook]]\nname = \"power\"\nrun = " + hook + "\nundo = " + hook +
-      "\nenv = { PW = \"file:" + file +
-      "\" }\n[[signal]]\nname = \"shop\"\nhttp = \"http://127.0.0.1:1/health\"\n"
-      "credentials = \"env:ZQ_E2E_SECRET\"\n[[signal]]\nname = \"orders\"\ncommand = "
-      "[\"/bin/sh\", \"-c\", \"[ ! -e " +
-      mark + " ] || { echo $0 >&2; exit 1; }\", \"env:ZQ_E2E_SECRET\"]\n";
+  const std::string added = "\n[[hook]]\nname = \"power\"\nrun = " + hook + "\nundo = " + hook +
+                            "\nenv = { PW = \"file:" + file +
+                            "\" }\n[[signal]]\nname = \"shop\"\nhttp = \"http://127.0.0.1:1/health\"\n"
+                            "credentials = \"env:ZQ_E2E_SECRET\"\n[[signal]]\nname = \"orders\"\ncommand = "
+                            "[\"/bin/sh\", \"-c\", \"[ ! -e " +
+                            mark + " ] || { echo $0 >&2; exit 1; }\", \"env:ZQ_E2E_SECRET\"]\n";
   Workspace work("bare-3x2.toml", [&](std::string& text) { text += added; });
   const std::string experiment = work.file("e.toml", R"(title = "Secrets"
 caveat = "T1-C1"
@@ -82,13 +81,11 @@ eventually = "min(net.reachable) == 1"
 within = "3s"
 )");
   const std::string junit = work.file("junit.xml", ""), summary = work.file("summary.md", "");
-  const auto done = run_to_end(
-      work.run_command(experiment, {"--junit", junit, "--markdown", summary}), seconds(120));
+  const auto done = run_to_end(work.run_command(experiment, {"--junit", junit, "--markdown", summary}), seconds(120));
   ::unsetenv("ZQ_E2E_SECRET");
   std::filesystem::remove(file);
   std::filesystem::remove(mark);
-  EXPECT_EQ(done.exit_code, 3) << done.out
-                               << done.err;  // the reason of abort_if quotes the command
+  EXPECT_EQ(done.exit_code, 3) << done.out << done.err;  // the reason of abort_if quotes the command
   EXPECT_THAT(done.out, HasSubstr("orders"));
   const std::vector<ProcessRecord> steps = *work.store().processes(1);
   ASSERT_EQ(steps.size(), 2U);
@@ -98,8 +95,7 @@ within = "3s"
   expect_none_in(done.out + done.err, "the run's output");
   expect_none_in(content(junit), "JUnit");
   expect_none_in(content(summary), "Markdown");
-  for (const auto& entry :
-       std::filesystem::directory_iterator(std::filesystem::path(work.db()).parent_path())) {
+  for (const auto& entry : std::filesystem::directory_iterator(std::filesystem::path(work.db()).parent_path())) {
     const std::string path = entry.path();
     if (path.starts_with(work.db())) expect_none_in(content(path) + ".", path);
   }

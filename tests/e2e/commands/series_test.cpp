@@ -57,11 +57,10 @@ using Variants = AtOnce;
 
 TEST_F(Variants, RunOnTheirOwnClustersAndEndWithTheComparison) {
   const std::string junit = one_.file("junit.xml", "");
-  const Finished done =
-      run_to_end(one_.run_command(one_.file("e.toml", partition_experiment("3s")),
-                                  {"--variant", "old=" + one_.cluster_file(), "--variant",
-                                   "new=" + other_.cluster_file(), "--junit", junit}),
-                 seconds(240));
+  const Finished done = run_to_end(one_.run_command(one_.file("e.toml", partition_experiment("3s")),
+                                                    {"--variant", "old=" + one_.cluster_file(), "--variant",
+                                                     "new=" + other_.cluster_file(), "--junit", junit}),
+                                   seconds(240));
   EXPECT_EQ(done.exit_code, 2) << "one run each is too few: " << done.out << done.err;
   EXPECT_THAT(done.out, HasSubstr("report variant=old variant=new"));
   EXPECT_THAT(value_of(read_file(junit)), HasSubstr("<error type=\"inconclusive\""));
@@ -73,8 +72,7 @@ TEST_F(Variants, RunOnTheirOwnClustersAndEndWithTheComparison) {
 TEST_F(AtOnce, StopsBothOnInterrupt) {
   Running running(command("60s"));
   for (const Workspace* work : {&one_, &other_}) {
-    ASSERT_TRUE(running.wait_for_output(work->name() + ": partition for", seconds(90)))
-        << running.output();
+    ASSERT_TRUE(running.wait_for_output(work->name() + ": partition for", seconds(90))) << running.output();
   }
   running.signal(SIGINT);
   EXPECT_EQ(running.wait(seconds(60)).exit_code, 3);

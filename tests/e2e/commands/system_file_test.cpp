@@ -51,15 +51,11 @@ TEST(OwnSystem, PassesOnlyWhileAllItsExpressionsEnd) {
     EXPECT_EQ(done.exit_code, exit_code) << done.out << done.err;
     return done.out;
   };
-  const auto describe = [&](const std::string& more) {
-    return work.file("mine.toml", kOwnSystem + more);
-  };
+  const auto describe = [&](const std::string& more) { return work.file("mine.toml", kOwnSystem + more); };
   const std::string file = describe("");
   const std::vector<std::string> run{
-      zonequake(), "run",    work.file("e.toml", kOwnExperiment), "-c", work.cluster_file(),
-      "--db",      work.db()};
-  const std::vector<std::string> attempt{zonequake(), "systems",           "try",    file,
-                                         "-c",        work.cluster_file(), "--write"};
+      zonequake(), "run", work.file("e.toml", kOwnExperiment), "-c", work.cluster_file(), "--db", work.db()};
+  const std::vector<std::string> attempt{zonequake(), "systems", "try", file, "-c", work.cluster_file(), "--write"};
   call({zonequake(), "testbed", "up", "-c", work.cluster_file()}, 0);
   EXPECT_THAT(call(attempt, 0), HasSubstr("passed its test on 3 nodes"));
   call(run, 0);

@@ -11,13 +11,12 @@ struct Name {
   std::string_view name, words;
 };
 
-const std::map<Blow, Name> kBlows{
-    {Blow::kKill, {"Kill", "is killed"}},
-    {Blow::kStop, {"Stop", "is stopped for 7 s"}},
-    {Blow::kHungDisk, {"HungDisk", "has a disk that hangs for 7 s"}},
-    {Blow::kFullDisk, {"FullDisk", "has a disk that is full for 7 s"}},
-    {Blow::kNoMemory, {"NoMemory", "is killed for want of memory"}},
-    {Blow::kReboot, {"Reboot", "loses its power, with its machine"}}};
+const std::map<Blow, Name> kBlows{{Blow::kKill, {"Kill", "is killed"}},
+                                  {Blow::kStop, {"Stop", "is stopped for 7 s"}},
+                                  {Blow::kHungDisk, {"HungDisk", "has a disk that hangs for 7 s"}},
+                                  {Blow::kFullDisk, {"FullDisk", "has a disk that is full for 7 s"}},
+                                  {Blow::kNoMemory, {"NoMemory", "is killed for want of memory"}},
+                                  {Blow::kReboot, {"Reboot", "loses its power, with its machine"}}};
 const std::map<Victim, Name> kVictims{{Victim::kAgent, {"Agent", "an agent"}},
                                       {Victim::kGuardian, {"Guardian", "its guardian"}},
                                       {Victim::kController, {"Controller", "the controller"}}};
@@ -52,14 +51,12 @@ Verdicts after_controller(const Cell& cell) {
   switch (cell.blow) {
     case Blow::kStop:
       if (cell.step == Step::kJudging) return {"passed"};
-      return cell.step >= Step::kArming && cell.step <= Step::kRecovery
-                 ? Verdicts{"invalid"}
-                 : Verdicts{"passed", "invalid"};
+      return cell.step >= Step::kArming && cell.step <= Step::kRecovery ? Verdicts{"invalid"}
+                                                                        : Verdicts{"passed", "invalid"};
     case Blow::kHungDisk:  // nothing is cut before the baseline is on the disk
       return cell.step <= Step::kBaseline ? Verdicts{"passed", "invalid"} : Verdicts{"passed"};
     case Blow::kFullDisk:
-      return has_begun ? Verdicts{"interrupted", "invalid"}
-                       : Verdicts{"unknown", "interrupted", "invalid"};
+      return has_begun ? Verdicts{"interrupted", "invalid"} : Verdicts{"unknown", "interrupted", "invalid"};
     default:
       return has_begun ? Verdicts{"interrupted"} : Verdicts{"unknown", "interrupted"};
   }
@@ -85,8 +82,7 @@ std::size_t why_not(const Cell& cell) {
 std::string_view to_string(Victim victim) { return kVictims.at(victim).words; }
 
 std::string Cell::name() const {
-  return fmt::format("{}_{}_{}", kBlows.at(blow).name, kVictims.at(victim).name,
-                     kSteps.at(step).name);
+  return fmt::format("{}_{}_{}", kBlows.at(blow).name, kVictims.at(victim).name, kSteps.at(step).name);
 }
 
 Verdicts Cell::verdicts() const {
@@ -123,8 +119,7 @@ std::string crash_document() {
       for (const auto& [step, when] : kSteps) {
         const Cell cell{blow, victim, step};
         const std::size_t reason = why_not(cell);
-        text += reason != 0 ? fmt::format(" ({}) |", reason)
-                            : fmt::format(" {} |", fmt::join(cell.verdicts(), ", "));
+        text += reason != 0 ? fmt::format(" ({}) |", reason) : fmt::format(" {} |", fmt::join(cell.verdicts(), ", "));
       }
       text += "\n";
     }

@@ -29,8 +29,8 @@ using ::testing::Not;
 using ::testing::StartsWith;
 
 bool ping(const Workspace& work, const std::string& node, const std::string& address) {
-  return run_to_end({"/usr/bin/nsenter", "--net=/run/netns/" + work.netns(node), "/usr/bin/ping",
-                     "-c", "1", "-W", "1", address},
+  return run_to_end({"/usr/bin/nsenter", "--net=/run/netns/" + work.netns(node), "/usr/bin/ping", "-c", "1", "-W", "1",
+                     address},
                     seconds(5))
              .exit_code == 0;
 }
@@ -50,10 +50,9 @@ class Crash : public ::testing::Test {
  protected:
   // Whether the record has packets that the node dropped.
   [[nodiscard]] bool has_drops_of(const std::string& node) const {
-    return std::ranges::any_of(value_of(work.store().evidence(1)),
-                               [&](const FaultEvidenceRecord& one) {
-                                 return one.node == node && one.reported.dropped_packets() > 0;
-                               });
+    return std::ranges::any_of(value_of(work.store().evidence(1)), [&](const FaultEvidenceRecord& one) {
+      return one.node == node && one.reported.dropped_packets() > 0;
+    });
   }
 
   Workspace work{"bare-3x2.toml"};
@@ -112,9 +111,7 @@ TEST_F(Crash, KilledControllerLeavesNodesThatHealAndTheNextStartSaysSo) {
   const auto diagnosis = [&] {
     return run_to_end({zonequake(), "doctor", "--cluster", work.cluster_file()}, seconds(10)).out;
   };
-  EXPECT_TRUE(eventually(seconds(10), [&] {
-    return diagnosis().find("HELD") == std::string::npos;
-  })) << diagnosis();
+  EXPECT_TRUE(eventually(seconds(10), [&] { return diagnosis().find("HELD") == std::string::npos; })) << diagnosis();
 }
 
 TEST_F(Crash, TheNextRunHealsWhatAKilledControllerLeft) {

@@ -97,8 +97,7 @@ class CrashTest : public ::testing::Test {
   void recover() { cluster_.recover(); }
   [[nodiscard]] pid_t process_of(Victim victim) const { return cluster_.process_of(victim); }
   // Expects the nodes to be restored, and the next run to pass.
-  void expect_a_good_end(const std::string& what, const std::vector<std::string>& verdicts,
-                         Running& run);
+  void expect_a_good_end(const std::string& what, const std::vector<std::string>& verdicts, Running& run);
 
  private:
   std::string write(const std::string& name, const std::string& text) const {
@@ -118,30 +117,25 @@ class CrashTest : public ::testing::Test {
 
 Running& CrashTest::begin_struck(const Cell& cell, seconds cut) {
   // Shared with the tap's thread.
-  const auto blow = std::make_shared<std::packaged_task<void()>>(
-      [this, cell] { strike(cell.blow, cell.victim); });
+  const auto blow = std::make_shared<std::packaged_task<void()>>([this, cell] { strike(cell.blow, cell.victim); });
   std::future<void> struck = blow->get_future();
   std::unique_ptr<Lock> results;
 
   std::function<void()> before = [blow] { (*blow)(); }, after = [] {};
   // A process that dies does so while it handles the request.
-  if (cell.victim != Victim::kGuardian &&
-      (cell.blow == Blow::kKill || cell.blow == Blow::kReboot)) {
+  if (cell.victim != Victim::kGuardian && (cell.blow == Blow::kKill || cell.blow == Blow::kReboot)) {
     before = [] {};
     after = [blow] {
       std::this_thread::sleep_for(kBegun);
       (*blow)();
     };
   }
-  static const std::map<Step, std::string> kCalls{{Step::kDescribe, "Describe"},
-                                                  {Step::kArming, "Arm"},
-                                                  {Step::kHealing, "Heal"},
-                                                  {Step::kDisarm, "Disarm"}};
+  static const std::map<Step, std::string> kCalls{
+      {Step::kDescribe, "Describe"}, {Step::kArming, "Arm"}, {Step::kHealing, "Heal"}, {Step::kDisarm, "Disarm"}};
   const auto call = kCalls.find(cell.step);
   if (call != kCalls.end()) cluster_.tap().on_call({call->second, before, after});
   if (cell.step == Step::kJudging) {
-    cluster_.tap().on_call(
-        {"Disarm", [&] { results = std::make_unique<Lock>(cluster_.db()); }, [] {}});
+    cluster_.tap().on_call({"Disarm", [&] { results = std::make_unique<Lock>(cluster_.db()); }, [] {}});
   }
 
   Running& run = begin(cut);
@@ -185,8 +179,7 @@ std::string CrashTest::expect_truth(const std::vector<std::string>& verdicts) {
   return verdict;
 }
 
-void CrashTest::expect_a_good_end(const std::string& what, const std::vector<std::string>& verdicts,
-                                  Running& run) {
+void CrashTest::expect_a_good_end(const std::string& what, const std::vector<std::string>& verdicts, Running& run) {
   const Finished done = run.wait(seconds(120));
   cluster_.recover();
   // What a dead controller had just asked for may still arrive, and holds a node for the orphan time.
@@ -233,10 +226,9 @@ class Deaths : public CrashTest, public ::testing::WithParamInterface<unsigned> 
 
 TEST_P(Deaths, EndWell) {
   test::Dice dice(GetParam());
-  const std::map<Victim, std::vector<std::string>> verdicts{
-      {Victim::kAgent, {"passed", "invalid"}},
-      {Victim::kGuardian, {"passed"}},
-      {Victim::kController, {"interrupted", "unknown"}}};
+  const std::map<Victim, std::vector<std::string>> verdicts{{Victim::kAgent, {"passed", "invalid"}},
+                                                            {Victim::kGuardian, {"passed"}},
+                                                            {Victim::kController, {"interrupted", "unknown"}}};
   const auto& [victim, right] = *std::next(verdicts.begin(), dice.roll(0, 2));
   // A run takes at least 16 s, and has a guardian for 13 s of them: there is always a process to kill.
   const milliseconds at{dice.roll(0, victim == Victim::kGuardian ? 12'500 : 15'500)};
@@ -252,15 +244,13 @@ TEST_P(Deaths, EndWell) {
     std::this_thread::sleep_for(kRestart);
     recover();
   }
-  expect_a_good_end(fmt::format("seed {}: {} killed after {}", GetParam(), to_string(victim),
-                                format_duration(at)),
+  expect_a_good_end(fmt::format("seed {}: {} killed after {}", GetParam(), to_string(victim), format_duration(at)),
                     right, run);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seed, Deaths,
                          ::testing::Range(test::number_from("ZQ_SEED", 1),
-                                          test::number_from("ZQ_SEED", 1) +
-                                              test::number_from("ZQ_ROUNDS", 300)),
+                                          test::number_from("ZQ_SEED", 1) + test::number_from("ZQ_ROUNDS", 300)),
                          [](const auto& seed) { return std::to_string(seed.param); });
 
 }  // namespace

@@ -23,13 +23,12 @@ using testing::StartsWith;
 class KeptGate {
  public:
   explicit KeptGate(pid_t agent) {
-    const auto kept =
-        run_to_end({"/bin/sh", "-c",
-                    "for id in $(sed -n 's/^prog_id:[^0-9]*//p' /proc/$0/fdinfo/* | sort -u); do "
-                    "/usr/sbin/bpftool prog show id $id | grep -q 'name zq_gate_' || continue; "
-                    "exec /usr/sbin/bpftool prog pin id $id $1; done; exit 1",
-                    std::to_string(agent), folder_.path() + "/gate"},
-                   seconds(20));
+    const auto kept = run_to_end({"/bin/sh", "-c",
+                                  "for id in $(sed -n 's/^prog_id:[^0-9]*//p' /proc/$0/fdinfo/* | sort -u); do "
+                                  "/usr/sbin/bpftool prog show id $id | grep -q 'name zq_gate_' || continue; "
+                                  "exec /usr/sbin/bpftool prog pin id $id $1; done; exit 1",
+                                  std::to_string(agent), folder_.path() + "/gate"},
+                                 seconds(20));
     EXPECT_EQ(kept.exit_code, 0) << kept.out << kept.err;
   }
   ~KeptGate() { ::umount(folder_.path().c_str()); }
@@ -56,8 +55,7 @@ TEST(Leftovers, AreSeenWhereControllerAndAgentWereKilled) {
   EXPECT_THAT(found, Contains(StartsWith("process ")));
   EXPECT_THAT(found, Contains("/run/netns/" + work.netns("b1")));
 
-  const auto down =
-      run_to_end({zonequake(), "testbed", "down", "--name", work.name()}, seconds(60));
+  const auto down = run_to_end({zonequake(), "testbed", "down", "--name", work.name()}, seconds(60));
   EXPECT_EQ(down.exit_code, 0) << down.out << down.err;
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }

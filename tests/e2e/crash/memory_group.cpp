@@ -40,8 +40,7 @@ MemoryGroup::~MemoryGroup() {
 }
 
 std::vector<std::string> MemoryGroup::with(std::vector<std::string> command) const {
-  command.insert(command.begin(),
-                 {"/bin/sh", "-c", "echo $$ >\"$0\"/cgroup.procs && exec \"$@\"", folder_});
+  command.insert(command.begin(), {"/bin/sh", "-c", "echo $$ >\"$0\"/cgroup.procs && exec \"$@\"", folder_});
   return command;
 }
 
@@ -59,8 +58,7 @@ void MemoryGroup::run_out(pid_t process) const {
   std::ifstream(used) >> bytes;
   std::ofstream(limit_) << bytes + kLeft;
   {
-    const Running eater(
-        with({"/usr/bin/tail", "/dev/zero"}));  // keeps the last line, which never ends
+    const Running eater(with({"/usr/bin/tail", "/dev/zero"}));  // keeps the last line, which never ends
     if (!test::wait_until(is_gone, std::chrono::seconds(20))) {
       throw std::runtime_error("the kernel did not end the process that is short of memory");
     }

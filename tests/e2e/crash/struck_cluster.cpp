@@ -15,26 +15,20 @@ namespace {
 
 using std::chrono::seconds;
 
-std::string folder_of(const Workspace& work) {
-  return std::filesystem::path(work.db()).parent_path().string();
-}
+std::string folder_of(const Workspace& work) { return std::filesystem::path(work.db()).parent_path().string(); }
 
 // Makes the testbed, and returns the cluster file for its runs.
 std::string bring_up(const Workspace& work) {
-  const Finished up =
-      run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
+  const Finished up = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
   if (up.exit_code != 0) throw std::runtime_error(up.out + up.err);
   std::string text = value_of(read_file(work.cluster_file()));
   const std::string none = "agent = \"none\"";
-  text.replace(text.find(none), none.size(),
-               fmt::format("agent = \"unix:{}/tap.sock\"", folder_of(work)));
+  text.replace(text.find(none), none.size(), fmt::format("agent = \"unix:{}/tap.sock\"", folder_of(work)));
   return work.file("struck.toml", text);
 }
 
 // Returns standard output only, since ip complains about namespaces that have just vanished.
-std::string output_of(const std::string& command) {
-  return run_to_end({"/bin/sh", "-c", command}, seconds(20)).out;
-}
+std::string output_of(const std::string& command) { return run_to_end({"/bin/sh", "-c", command}, seconds(20)).out; }
 
 }  // namespace
 
@@ -59,8 +53,8 @@ StruckCluster::~StruckCluster() {
 }
 
 Running& StruckCluster::run(const std::string& experiment, const std::vector<std::string>& more) {
-  std::vector<std::string> command{"/usr/bin/env", "XDG_STATE_HOME=" + results_->path(),
-                                   zonequake(), "run", experiment};
+  std::vector<std::string> command{"/usr/bin/env", "XDG_STATE_HOME=" + results_->path(), zonequake(), "run",
+                                   experiment};
   command.insert(command.end(), {"--cluster", cluster_file_, "--db", db()});
   command.insert(command.end(), more.begin(), more.end());
   controller_ = std::make_unique<Running>(controllers_.with(command));
@@ -71,16 +65,14 @@ void StruckCluster::start_agent() {
   agent_.reset();
   // The agent has a boot id of its own, as after a reboot, and does not see the controller's disk.
   // A session of its own gives it its share of a busy machine, as agents of testbeds have it.
-  const std::string boot_id =
-      work_.file("boot_id", value_of(read_file("/proc/sys/kernel/random/uuid")));
+  const std::string boot_id = work_.file("boot_id", value_of(read_file("/proc/sys/kernel/random/uuid")));
   const std::string socket = folder_ + "/agent.sock";
   agent_ = std::make_unique<test::Child>(
-      agents_.with({"/usr/bin/setsid", "/usr/bin/unshare", "--mount", "--propagation", "slave",
-                    "/bin/sh", "-c",
-                    "umount " + results_->path() +
-                        " && mount --bind \"$0\" /proc/sys/kernel/random/boot_id && exec \"$@\"",
-                    boot_id, test::kAgent, "serve", "--node", "b1", "--listen", "unix:" + socket,
-                    "--state-dir", state_->path() + "/agent", "--netns", work_.netns("b1")}),
+      agents_.with(
+          {"/usr/bin/setsid", "/usr/bin/unshare", "--mount", "--propagation", "slave", "/bin/sh", "-c",
+           "umount " + results_->path() + " && mount --bind \"$0\" /proc/sys/kernel/random/boot_id && exec \"$@\"",
+           boot_id, test::kAgent, "serve", "--node", "b1", "--listen", "unix:" + socket, "--state-dir",
+           state_->path() + "/agent", "--netns", work_.netns("b1")}),
       folder_ + "/agent.log");
   if (!eventually(seconds(30), [&] { return value_of(who_listens(socket)).has_value(); })) {
     throw std::runtime_error("the agent does not listen: " + agent_log());
@@ -189,10 +181,10 @@ std::string StruckCluster::network() const {
   std::string text;
   for (const Node* node : {&a_, &b_}) {
     text += node->name + ":\n" + value_of(node->netns.run([] { return dump_everything(); }));
-    text += output_of(
-        fmt::format("for what in address 'route show table all' '-6 route show table all' rule; "
-                    "do ip -netns {} $what; done",
-                    node->netns.name()));
+    text +=
+        output_of(fmt::format("for what in address 'route show table all' '-6 route show table all' rule; "
+                              "do ip -netns {} $what; done",
+                              node->netns.name()));
   }
   return text;
 }
@@ -213,8 +205,8 @@ std::string StruckCluster::processes() const {
 }
 
 std::unique_ptr<Witness> StruckCluster::call_witness() const {
-  return std::make_unique<Witness>(Witness::Node{a_.netns, a_.address},
-                                   Witness::Node{b_.netns, b_.address}, cgroup_of_node("b1"));
+  return std::make_unique<Witness>(Witness::Node{a_.netns, a_.address}, Witness::Node{b_.netns, b_.address},
+                                   cgroup_of_node("b1"));
 }
 
 std::vector<std::string> StruckCluster::take_down() {
@@ -224,8 +216,7 @@ std::vector<std::string> StruckCluster::take_down() {
   (void)agent_->wait();
   state_.reset();
   results_.reset();
-  const Finished down =
-      run_to_end({zonequake(), "testbed", "down", "--name", work_.name()}, seconds(60));
+  const Finished down = run_to_end({zonequake(), "testbed", "down", "--name", work_.name()}, seconds(60));
   if (down.exit_code != 0) return {down.out + down.err};
   return work_.leftovers();
 }

@@ -38,9 +38,7 @@ class StruckCluster {
   [[nodiscard]] std::string db() const { return results_->path() + "/results.db"; }
   // Tells whether the struck agent's audit log has the command.
   [[nodiscard]] bool agent_has_done(const std::string& command) const;
-  [[nodiscard]] std::string agent_log() const {
-    return read_file(folder_ + "/agent.log").value_or("");
-  }
+  [[nodiscard]] std::string agent_log() const { return read_file(folder_ + "/agent.log").value_or(""); }
 
   // Dumps links, addresses, routes, queues, filters and programs of both nodes.
   [[nodiscard]] std::string network() const;

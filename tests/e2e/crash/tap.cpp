@@ -60,8 +60,8 @@ void Tap::welcome(const std::stop_token& stop) {
     UniqueFd controller(::accept4(container_port.fd, nullptr, nullptr, SOCK_CLOEXEC));
     UniqueFd agent = connect_to(agent_);
     if (!controller || !agent) continue;  // the controller sees an unreachable agent
-    relays_.emplace_back([this, controller = std::move(controller), agent = std::move(agent)](
-                             const std::stop_token& end) { relay(end, controller, agent); });
+    relays_.emplace_back([this, controller = std::move(controller),
+                          agent = std::move(agent)](const std::stop_token& end) { relay(end, controller, agent); });
   }
 }
 
@@ -89,8 +89,7 @@ bool Tap::pass_request(int controller, int agent, std::string& seen) {
     // A call's name is in plain text when a connection has it for the first time (RFC 7541, 6.2.1).
     const std::lock_guard lock(mutex_);
     seen += bytes;
-    const bool is_it =
-        !call_.method.empty() && seen.find("/zonequake.Agent/" + call_.method) != std::string::npos;
+    const bool is_it = !call_.method.empty() && seen.find("/zonequake.Agent/" + call_.method) != std::string::npos;
     if (is_it) call = std::exchange(call_, {});
     constexpr std::size_t kLongestName = 64;
     if (seen.size() > kLongestName) seen.erase(0, seen.size() - kLongestName);

@@ -11,8 +11,7 @@ constexpr Nanos kLag = std::chrono::milliseconds(500);
 
 }  // namespace
 
-Witness::Witness(const Node& a, const Node& b, ProcessCgroup processes)
-    : processes_(std::move(processes)) {
+Witness::Witness(const Node& a, const Node& b, ProcessCgroup processes) : processes_(std::move(processes)) {
   for (const Node* node : {&a, &b}) {
     datagrams_.add_endpoint(datagrams_.add_host(node->netns), node->address);
   }
@@ -48,22 +47,18 @@ Witness::Harm Witness::harm_after(MonoTime moment) const {
 }
 
 std::string Witness::contradiction(MonoTime from, MonoTime until) const {
-  const auto inside = [&](MonoTime began, MonoTime ended) {
-    return began > from + kLag && ended < until - kLag;
-  };
+  const auto inside = [&](MonoTime began, MonoTime ended) { return began > from + kLag && ended < until - kLag; };
   std::size_t sent = 0;
   for (const Datagram& one : sent_) {
     if (!inside(one.sent, one.sent)) continue;
     ++sent;
     if (one.arrived) {
-      return fmt::format("a datagram got through {} after the partition started",
-                         format_duration(one.sent - from));
+      return fmt::format("a datagram got through {} after the partition started", format_duration(one.sent - from));
     }
   }
   for (const Look& look : looks_) {
     if (inside(look.began, look.ended) && !look.stood_still) {
-      return fmt::format("processes ran {} after they were paused",
-                         format_duration(look.began - from));
+      return fmt::format("processes ran {} after they were paused", format_duration(look.began - from));
     }
   }
   return sent > 0 ? "" : "no datagram was sent meanwhile";

@@ -14,8 +14,7 @@ using testing::IsEmpty;
 TEST(Bulk, FollowsTheCapWhileTheRestDoesNotNotice) {
   Workspace work("bare-3-zones.toml");
   const std::string experiment = source_dir() + "/experiments/examples/bulk.toml";
-  const auto plan =
-      run_to_end({zonequake(), "plan", experiment, "--cluster", work.cluster_file()}, seconds(30));
+  const auto plan = run_to_end({zonequake(), "plan", experiment, "--cluster", work.cluster_file()}, seconds(30));
   EXPECT_THAT(plan.out, HasSubstr("a1 -> b1 (10.66.2.1), 2 streams, at most 60Mbit/s"));
   const auto done = run_to_end(work.run_command(experiment), seconds(180));
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;

@@ -33,15 +33,13 @@ echo connected
 exec sleep infinity)";
 
 bool pings(const std::string& netns, const std::string& address) {
-  return run_to_end({"/usr/bin/nsenter", "--net=" + netns, "ping", "-c1", "-W0.3", address},
-                    seconds(20))
-             .exit_code == 0;
+  return run_to_end({"/usr/bin/nsenter", "--net=" + netns, "ping", "-c1", "-W0.3", address}, seconds(20)).exit_code ==
+         0;
 }
 
 TEST(Churn, TheOtherSideKeepsUpThePartition) {
   const Workspace work("bare-3x2.toml", enlarge_zone_b);
-  (void)work.file("roster.toml",
-                  value_of(zq::read_file(source_dir() + "/tests/support/systems/roster.toml")));
+  (void)work.file("roster.toml", value_of(zq::read_file(source_dir() + "/tests/support/systems/roster.toml")));
   (void)work.file("members.json", R"(["a1"])");
   // The agents fail in a phase of their own, so that the test need not guess when the partition has been observed.
   std::string experiment = partition_experiment("5s", "max_churn = '50%'");
@@ -64,8 +62,7 @@ fault = [{ kind = "partition", between = ["cut", "!cut"] }]
 
   const std::string a1 = "/run/netns/" + work.netns("a1");
   const std::pair<std::string, std::string> without_agent[] = {
-      {"/run/netns/" + work.netns("b2"), "10.66.2.2"},
-      {fmt::format("/proc/{}/ns/net", joiner.pid()), "10.66.2.99"}};
+      {"/run/netns/" + work.netns("b2"), "10.66.2.2"}, {fmt::format("/proc/{}/ns/net", joiner.pid()), "10.66.2.99"}};
   // Four rounds outlast the dead agent's lease.
   for (int round = 0; round < 4; ++round) {
     for (const auto& [netns, address] : without_agent) {
@@ -75,13 +72,11 @@ fault = [{ kind = "partition", between = ["cut", "!cut"] }]
   }
   const Finished done = run.wait(seconds(120));
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
-  for (const auto& node : without_agent)
-    EXPECT_TRUE(eventually(seconds(10), [&] { return pings(a1, node.second); }));
+  for (const auto& node : without_agent) EXPECT_TRUE(eventually(seconds(10), [&] { return pings(a1, node.second); }));
 
   const std::string page = work.file("report.html", "");
   run_to_end({zonequake(), "report", "1", "--db", work.db(), "--html", page}, seconds(60));
-  const Finished json =
-      run_to_end({zonequake(), "show", "1", "--db", work.db(), "--json"}, seconds(60));
+  const Finished json = run_to_end({zonequake(), "show", "1", "--db", work.db(), "--json"}, seconds(60));
   for (const std::string& text : {done.out, json.out, value_of(zq::read_file(page))}) {
     for (const char* note : {"without b2", "without b3", "without b4", "b9 joined"})
       EXPECT_TRUE(text.find(note) != std::string::npos) << note << " in " << text.substr(0, 100);
@@ -89,8 +84,7 @@ fault = [{ kind = "partition", between = ["cut", "!cut"] }]
 
   // The stalled agent got neither a heal nor a disarm.
   const auto udp_sockets = [&] {
-    return run_to_end({"/bin/ip", "netns", "exec", work.netns("b3"), "ss", "-Hlun"}, seconds(20))
-        .out;
+    return run_to_end({"/bin/ip", "netns", "exec", work.netns("b3"), "ss", "-Hlun"}, seconds(20)).out;
   };
   EXPECT_THAT(udp_sockets(), HasSubstr("UNCONN")) << "the socket of its path probes";
   ::kill(stalled, SIGCONT);

@@ -75,15 +75,12 @@ void lose_power(const Workspace& work, const Reports& reports) {
   const Finished done = run.wait(seconds(420));
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
   std::printf("%s\n", done.out.c_str());
-  const auto status =
-      run_to_end({zonequake(), "testbed", "status", "--cluster", work.cluster_file()}, seconds(20));
+  const auto status = run_to_end({zonequake(), "testbed", "status", "--cluster", work.cluster_file()}, seconds(20));
   EXPECT_EQ(status.exit_code, 0) << status.out << "all that the testbed started runs again";
   for (const EventRecord& event : value_of(work.store().events(1))) {
-    EXPECT_THAT(event.text, Not(testing::ContainsRegex("not restarted|no longer running")))
-        << event.node;
+    EXPECT_THAT(event.text, Not(testing::ContainsRegex("not restarted|no longer running"))) << event.node;
   }
-  const auto down =
-      run_to_end({zonequake(), "testbed", "down", "--cluster", work.cluster_file()}, seconds(60));
+  const auto down = run_to_end({zonequake(), "testbed", "down", "--cluster", work.cluster_file()}, seconds(60));
   EXPECT_EQ(down.exit_code, 0) << down.err;
   EXPECT_THAT(work.leftovers(), IsEmpty());
 }

@@ -27,15 +27,14 @@ struct Ended {
   std::vector<PhaseRecord> phases;
 };
 Ended run_until_decided(const Workspace& work, const std::string& experiment) {
-  const Finished done = run_to_end(
-      work.run_command(work.file("e.toml", experiment), {"--until-decided"}), seconds(150));
+  const Finished done =
+      run_to_end(work.run_command(work.file("e.toml", experiment), {"--until-decided"}), seconds(150));
   return {done, value_of(work.store().phases(1))};
 }
 
 TEST(UntilDecided, TheCutEndsEverywhereAtOnceAndIsProvenAllTheSame) {
   const Workspace work("bare-3-zones.toml");
-  const auto [done, phases] =
-      run_until_decided(work, with_events_only(partition_experiment("100s")));
+  const auto [done, phases] = run_until_decided(work, with_events_only(partition_experiment("100s")));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   EXPECT_THAT(done.out, HasSubstr("Ended early: phase 'partition' lasted "));
   const std::int64_t lasted = *phases.at(1).until_mono_ns - *phases[1].from_mono_ns;

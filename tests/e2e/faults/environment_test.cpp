@@ -16,8 +16,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 bool joins(const PathRecord& path, char a, char b) {
-  return (path.from.front() == a && path.to.front() == b) ||
-         (path.from.front() == b && path.to.front() == a);
+  return (path.from.front() == a && path.to.front() == b) || (path.from.front() == b && path.to.front() == a);
 }
 
 TEST(Environment, AddsToWhatAFaultDoes) {
@@ -43,8 +42,7 @@ TEST(Environment, AddsToWhatAFaultDoes) {
 
 TEST(Environment, WithPacketsOnTheirWayForLongLeavesThemOutOfAPartition) {
   Workspace work("bare-2-regions.toml");
-  const auto done =
-      run_to_end(work.run_command(work.file("e.toml", partition_experiment("6s"))), seconds(120));
+  const auto done = run_to_end(work.run_command(work.file("e.toml", partition_experiment("6s"))), seconds(120));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   for (const PathRecord& path : value_of(work.store().paths(1))) {
     if (!path.expected_cut) continue;
@@ -66,8 +64,7 @@ TEST(Environment, EndsARunWhenItDies) {
   EXPECT_EQ(record.verdict, RunVerdict::kInvalid);
   EXPECT_THAT(record.reason, HasSubstr("the WAN emulator of the testbed"));
 
-  const auto status =
-      run_to_end({zonequake(), "testbed", "status", "-c", work.cluster_file()}, seconds(20));
+  const auto status = run_to_end({zonequake(), "testbed", "status", "-c", work.cluster_file()}, seconds(20));
   EXPECT_EQ(status.exit_code, 1);
   EXPECT_THAT(status.out, HasSubstr("environment: a <-> b"));
   EXPECT_THAT(status.out, HasSubstr("dead"));

@@ -18,8 +18,7 @@ using ::testing::IsEmpty;
 
 TEST(Fault, PartitionIsProvenHealedAndLeavesNothing) {
   Workspace work("bare-3x2.toml");
-  const auto done =
-      run_to_end(work.run_command(work.file("e.toml", partition_experiment("6s"))), seconds(90));
+  const auto done = run_to_end(work.run_command(work.file("e.toml", partition_experiment("6s"))), seconds(90));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   const Store store = work.store();
   const RunRecord run = value_of(store.run(1));
@@ -47,8 +46,7 @@ TEST(Fault, PartitionIsProvenHealedAndLeavesNothing) {
 TEST(Fault, OpensOnAllNodesAtOneInstantUnderFiveThousandPacketsASecond) {
   Workspace work("bare-3x2.toml");
   const auto done = run_to_end(
-      work.run_command(work.file("e.toml", partition_experiment("5s")), {"--probe-rate", "1500"}),
-      seconds(120));
+      work.run_command(work.file("e.toml", partition_experiment("5s")), {"--probe-rate", "1500"}), seconds(120));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   const Store store = work.store();
   const auto evidence = store.evidence(1);
@@ -61,15 +59,13 @@ TEST(Fault, OpensOnAllNodesAtOneInstantUnderFiveThousandPacketsASecond) {
   for (const FaultEvidenceRecord& record : *evidence) {
     EXPECT_EQ(record.reported.passed_packets(), 0U) << record.node;
     if (record.egress())
-      dropped[record.node.starts_with("b")] +=
-          static_cast<double>(record.reported.dropped_packets());
+      dropped[record.node.starts_with("b")] += static_cast<double>(record.reported.dropped_packets());
     if (record.reported.last_passed_mono_ns() != 0) {
       auto& last = last_passed[record.node];
       last = std::max(last, record.reported.last_passed_mono_ns());
     }
     if (record.reported.first_dropped_mono_ns() != 0) {
-      auto [first, added] =
-          first_dropped.emplace(record.node, record.reported.first_dropped_mono_ns());
+      auto [first, added] = first_dropped.emplace(record.node, record.reported.first_dropped_mono_ns());
       first->second = std::min(first->second, record.reported.first_dropped_mono_ns());
     }
   }
@@ -77,8 +73,7 @@ TEST(Fault, OpensOnAllNodesAtOneInstantUnderFiveThousandPacketsASecond) {
   ASSERT_EQ(last_passed.size(), 6U);
   for (const auto& [node, first] : first_dropped) {
     std::printf("%s: last passed %.3f ms before, first dropped %.3f ms after\n", node.c_str(),
-                static_cast<double>(t - last_passed[node]) / 1e6,
-                static_cast<double>(first - t) / 1e6);
+                static_cast<double>(t - last_passed[node]) / 1e6, static_cast<double>(first - t) / 1e6);
     EXPECT_LT(last_passed[node], t) << node;
     EXPECT_GE(first, t) << node;
   }
@@ -90,8 +85,7 @@ TEST(Fault, EndsAtItsLimit) {
   Workspace work("bare-3x2.toml");
   const std::string limit = "max(net.reachable{from=cut, to!=cut}) == 0";
   const auto done = run_to_end(
-      work.run_command(work.file(
-          "e.toml", partition_experiment("60s", "abort_if = \"" + limit + " for 1s\"\n"))),
+      work.run_command(work.file("e.toml", partition_experiment("60s", "abort_if = \"" + limit + " for 1s\"\n"))),
       seconds(60));
   EXPECT_EQ(done.exit_code, 3) << done.out << done.err;
   const RunRecord run = value_of(work.store().run(1));
@@ -116,8 +110,7 @@ command = ["/usr/bin/test", "-e", "{0}"]
 )",
                         mark);
   });
-  std::string experiment =
-      partition_experiment("5s", "abort_if = \"max(healed.ok) == 1 for 1s\"\n");
+  std::string experiment = partition_experiment("5s", "abort_if = \"max(healed.ok) == 1 for 1s\"\n");
   const std::string recovery = "[[phase]]\nname  = \"recovery\"\nlasts = \"4s\"";
   ASSERT_NE(experiment.find(recovery), std::string::npos);
   experiment.replace(experiment.find(recovery), recovery.size(),
@@ -178,11 +171,9 @@ for = "2s"
   const Store store = work.store();
   int cut = 0, whole = 0;
   for (const PathRecord& path : value_of(store.paths(1))) {
-    const bool a_b =
-        (path.from[0] == 'a' && path.to[0] == 'b') || (path.from[0] == 'b' && path.to[0] == 'a');
+    const bool a_b = (path.from[0] == 'a' && path.to[0] == 'b') || (path.from[0] == 'b' && path.to[0] == 'a');
     const bool c_to_a = path.from[0] == 'c' && path.to[0] == 'a';
-    const bool expected =
-        (path.stage == "during:partial" && a_b) || (path.stage == "during:one-way" && c_to_a);
+    const bool expected = (path.stage == "during:partial" && a_b) || (path.stage == "during:one-way" && c_to_a);
     EXPECT_EQ(path.expected_cut, expected) << path.stage << " " << path.from << path.to;
     EXPECT_EQ(path.received == 0, expected) << path.stage << " " << path.from << path.to;
     ++(expected ? cut : whole);

@@ -70,10 +70,9 @@ Rows rows_of(const Store& store, const std::string& phase) {
 void expect_all_within(const Rows& rows) {
   for (const auto& [quantity, list] : rows) {
     for (const MeasurementRecord& one : list) {
-      EXPECT_EQ(one.within, "yes")
-          << one.stage << " " << one.from << " -> " << one.to << " " << quantity << ": asked "
-          << one.requested << ", measured " << one.measured.value_or(-1) << " of " << one.samples
-          << ", tolerance " << one.low << " to " << one.high;
+      EXPECT_EQ(one.within, "yes") << one.stage << " " << one.from << " -> " << one.to << " " << quantity << ": asked "
+                                   << one.requested << ", measured " << one.measured.value_or(-1) << " of "
+                                   << one.samples << ", tolerance " << one.low << " to " << one.high;
     }
   }
 }
@@ -82,16 +81,12 @@ TEST(Impairment, DelayLossRampsAndRatesAreMeasuredAsRequested) {
   Workspace work("bare-3x2.toml");
   const std::string experiment =
       head("Every impairment between two zones") +
-      phase("far", "5s",
-            "kind = \"impair\"\nbetween = [\"zone:a\", \"zone:b\"]\ndelay = \"40ms\"\n") +
-      phase("lossy", "6s",
-            "kind = \"impair\"\nbetween = [\"zone:a\", \"zone:b\"]\nloss = \"10%\"\n") +
+      phase("far", "5s", "kind = \"impair\"\nbetween = [\"zone:a\", \"zone:b\"]\ndelay = \"40ms\"\n") +
+      phase("lossy", "6s", "kind = \"impair\"\nbetween = [\"zone:a\", \"zone:b\"]\nloss = \"10%\"\n") +
       phase("ramp", "9s",
             "kind = \"impair\"\nfrom = \"zone:a\"\nto = \"zone:c\"\n"
             "delay = [\"10ms\", \"60ms\", \"200ms\"]\n") +
-      phase("narrow", "9s",
-            "kind = \"impair\"\nbetween = [\"zone:b\", \"zone:c\"]\nrate = \"20mbit\"\n") +
-      tail();
+      phase("narrow", "9s", "kind = \"impair\"\nbetween = [\"zone:b\", \"zone:c\"]\nrate = \"20mbit\"\n") + tail();
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(150));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   EXPECT_THAT(done.out, HasSubstr("measurements are within tolerance"));
@@ -146,19 +141,14 @@ TEST(Impairment, ScopedRejectedFlappingRollingAndThreeWayCutsAreProven) {
       phase("probes-only", "4s",
             "kind = \"partition\"\nbetween = [\"zone:a\", \"zone:b\"]\nprotocol = \"udp\"\n"
             "ports = \"5799\"\n") +
-      phase("rejected", "4s",
-            "kind = \"partition\"\nbetween = [\"zone:a\", \"zone:b\"]\nreject = true\n") +
+      phase("rejected", "4s", "kind = \"partition\"\nbetween = [\"zone:a\", \"zone:b\"]\nreject = true\n") +
       phase("flapping", "8s",
             "kind = \"partition\"\nbetween = [\"zone:b\", \"zone:c\"]\n"
             "flap = { period = \"1s\", on = \"250ms\" }\n") +
-      phase("first", "4s",
-            "kind = \"partition\"\nbetween = [\"zone:a\", \"!zone:a\"]\nthrough = \"both\"\n") +
-      phase("both", "4s",
-            "kind = \"partition\"\nbetween = [\"zone:b\", \"!zone:b\"]\nthrough = \"second\"\n") +
+      phase("first", "4s", "kind = \"partition\"\nbetween = [\"zone:a\", \"!zone:a\"]\nthrough = \"both\"\n") +
+      phase("both", "4s", "kind = \"partition\"\nbetween = [\"zone:b\", \"!zone:b\"]\nthrough = \"second\"\n") +
       phase("second", "4s", "") +
-      phase("parted", "4s",
-            "kind = \"partition\"\nbetween = [\"zone:a\", \"zone:b\", \"zone:c\"]\n") +
-      tail();
+      phase("parted", "4s", "kind = \"partition\"\nbetween = [\"zone:a\", \"zone:b\", \"zone:c\"]\n") + tail();
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(150));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   const Store store = work.store();
@@ -194,12 +184,11 @@ TEST(Impairment, ScopedRejectedFlappingRollingAndThreeWayCutsAreProven) {
 
 TEST(Impairment, NothingThatMatchesAScopeIsInconclusive) {
   Workspace work("bare-3x2.toml");
-  const std::string experiment =
-      head("A TCP fault without TCP traffic") +
-      phase("cut", "4s",
-            "kind = \"partition\"\nbetween = [\"zone:a\", \"zone:b\"]\nprotocol = \"tcp\"\n"
-            "ports = \"2181\"\n") +
-      tail();
+  const std::string experiment = head("A TCP fault without TCP traffic") +
+                                 phase("cut", "4s",
+                                       "kind = \"partition\"\nbetween = [\"zone:a\", \"zone:b\"]\nprotocol = \"tcp\"\n"
+                                       "ports = \"2181\"\n") +
+                                 tail();
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(90));
   EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
   EXPECT_EQ(value_of(work.store().run(1)).verdict, RunVerdict::kInconclusive);
@@ -210,8 +199,7 @@ TEST(Impairment, OneSideAloneImpairsBothDirections) {
   Workspace work("bare-one-sided.toml");
   const std::string experiment =
       head("Only zone a has agents") +
-      phase("lossy", "6s",
-            "kind = \"impair\"\nbetween = [\"zone:a\", \"zone:b\"]\nloss = \"20%\"\n") +
+      phase("lossy", "6s", "kind = \"impair\"\nbetween = [\"zone:a\", \"zone:b\"]\nloss = \"20%\"\n") +
       phase("cut", "4s", "kind = \"one-way\"\nfrom = \"zone:b\"\nto = \"zone:a\"\n") + tail();
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(90));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;

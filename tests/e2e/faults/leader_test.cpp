@@ -55,10 +55,8 @@ lasts = "4s"
   EXPECT_NE(first, second);
   std::vector<std::string> said;
   for (const EventRecord& event : value_of(store.events(1))) said.push_back(event.text);
-  EXPECT_THAT(said, testing::Contains(
-                        first + " is the leader of etcd when the faults of phase 'first' start"));
-  EXPECT_THAT(said, testing::Contains(
-                        second + " is the leader of etcd when the faults of phase 'second' start"));
+  EXPECT_THAT(said, testing::Contains(first + " is the leader of etcd when the faults of phase 'first' start"));
+  EXPECT_THAT(said, testing::Contains(second + " is the leader of etcd when the faults of phase 'second' start"));
   std::printf("first %s, second %s\n", first.c_str(), second.c_str());
 }
 

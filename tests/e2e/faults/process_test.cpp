@@ -58,7 +58,8 @@ command = ["/bin/sleep", "1000"]
   }
 
   static std::string experiment(const std::string& phases) {
-    return "title = \"Processes\"\ncaveat = \"T1-C1\"\n[limits]\nquorum_loss = true\n[[phase]]\nname = \"baseline\"\nlasts = "
+    return "title = \"Processes\"\ncaveat = \"T1-C1\"\n[limits]\nquorum_loss = true\n[[phase]]\nname = "
+           "\"baseline\"\nlasts = "
            "\"3s\"\n" +
            phases +
            "[[phase]]\nname = \"recovery\"\nlasts = \"4s\"\n[[expect]]\nid = \"healed\"\nduring = "
@@ -104,8 +105,7 @@ after = "1s"
     EXPECT_EQ(one.error, "") << one.node << " " << one.step;
     ASSERT_TRUE(one.began_mono_ns && one.done_mono_ns) << one.node << " " << one.step;
     // The run passed, so no agent's step was late. Clocks of nodes are known to some milliseconds.
-    EXPECT_GT(*one.began_mono_ns - one.planned_mono_ns, -100'000'000)
-        << one.node << " " << one.step;
+    EXPECT_GT(*one.began_mono_ns - one.planned_mono_ns, -100'000'000) << one.node << " " << one.step;
     steps[one.step].insert(one.node);
   }
   EXPECT_EQ(steps["pause"], (std::set<std::string>{"b1", "b2"}));
@@ -115,8 +115,7 @@ after = "1s"
   EXPECT_EQ(steps["hook power"], (std::set<std::string>{"a1"}));
   EXPECT_EQ(steps["hook power undo"], (std::set<std::string>{"a1"}));
   EXPECT_FALSE(std::filesystem::exists(mark()));
-  const auto status =
-      run_to_end({zonequake(), "testbed", "status", "--cluster", work.cluster_file()}, seconds(20));
+  const auto status = run_to_end({zonequake(), "testbed", "status", "--cluster", work.cluster_file()}, seconds(20));
   EXPECT_EQ(status.exit_code, 0) << status.out;  // all of it runs again
 }
 
@@ -174,15 +173,12 @@ kind = "hook"
 hook = "power"
 nodes = "node:a1"
 )";
-  for (const auto& [witness, reason] :
-       {std::pair("", "hook power ran for a1, but nothing showed an effect"),
-        std::pair("witness = [\"/bin/false\"]\n", "hook power witness on a1 failed"),
-        std::pair("witness = [\"/bin/true\"]\n", "succeeds before the hook runs")}) {
-    Workspace work(
-        "bare-3x2.toml",
-        edit(std::string("\n[[hook]]\nname = \"power\"\nrun = [\"/bin/true\"]\n") + witness));
-    const auto done =
-        run_to_end(work.run_command(work.file("e.toml", experiment(phases))), seconds(90));
+  for (const auto& [witness, reason] : {std::pair("", "hook power ran for a1, but nothing showed an effect"),
+                                        std::pair("witness = [\"/bin/false\"]\n", "hook power witness on a1 failed"),
+                                        std::pair("witness = [\"/bin/true\"]\n", "succeeds before the hook runs")}) {
+    Workspace work("bare-3x2.toml",
+                   edit(std::string("\n[[hook]]\nname = \"power\"\nrun = [\"/bin/true\"]\n") + witness));
+    const auto done = run_to_end(work.run_command(work.file("e.toml", experiment(phases))), seconds(90));
     EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
     EXPECT_THAT(value_of(work.store().run(1)).reason, HasSubstr(reason));
   }
@@ -213,8 +209,7 @@ nodes = "zone:b"
   const auto done = run.wait(seconds(90));
   ::kill(agent, SIGCONT);
   EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
-  EXPECT_THAT(value_of(work.store().run(1)).reason,
-              HasSubstr("may still be stopped: cgroup " + node + " on b1"));
+  EXPECT_THAT(value_of(work.store().run(1)).reason, HasSubstr("may still be stopped: cgroup " + node + " on b1"));
 }
 
 TEST_F(Processes, UndoIsDoneOnInterruptAndReportedAfterACrash) {
@@ -245,8 +240,7 @@ nodes = "node:a1"
   }
   EXPECT_TRUE(marked());
   const auto next = run_to_end({zonequake(), "runs", "--db", work.db()}, seconds(20));
-  EXPECT_THAT(next.err,
-              HasSubstr("was started and not undone; run this now: /bin/sh -c rm " + mark()));
+  EXPECT_THAT(next.err, HasSubstr("was started and not undone; run this now: /bin/sh -c rm " + mark()));
 }
 
 TEST(Doctor, NamesWhatEachNodeOfATestbedLacks) {
@@ -255,8 +249,7 @@ TEST(Doctor, NamesWhatEachNodeOfATestbedLacks) {
   const auto down = run_to_end(doctor, seconds(20));
   EXPECT_EQ(down.exit_code, 64);
   EXPECT_THAT(down.err, HasSubstr("is not up"));
-  const auto up =
-      run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
+  const auto up = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
   ASSERT_EQ(up.exit_code, 0) << up.out << up.err;
   auto as_json = doctor;
   as_json.emplace_back("--json");

@@ -18,8 +18,7 @@ class Witnesses : public testing::Test {
   static constexpr std::chrono::seconds kTimeout{180};
 
   // Runs the fault for eight seconds, and returns the exit code.
-  static int run_fault(const Workspace& work, const std::string& fault,
-                       const std::string& tables = "") {
+  static int run_fault(const Workspace& work, const std::string& fault, const std::string& tables = "") {
     const std::string text = "title = 'Witness'\n[limits]\nquorum_loss = true\n" + tables + R"(
 [[phase]]
 name = "baseline"
@@ -55,9 +54,7 @@ within = "4s"
     return text.str();
   }
 
-  static std::string reason_of(const Workspace& work) {
-    return value_of(work.store().run(1)).reason;
-  }
+  static std::string reason_of(const Workspace& work) { return value_of(work.store().run(1)).reason; }
 };
 
 TEST_F(Witnesses, AKillOrPauseMustSilenceTheServer) {
@@ -71,8 +68,7 @@ TEST_F(Witnesses, AKillOrPauseMustSilenceTheServer) {
     const Workspace real("etcd-1.toml"), wrapper("etcd-1.toml");
     EXPECT_EQ(run_fault(real, fault), 0) << reason_of(real);
     EXPECT_THAT(value_of(real.store().events(1)),
-                testing::Contains(testing::Field(&EventRecord::text,
-                                                 testing::HasSubstr("etcd stopped answering"))));
+                testing::Contains(testing::Field(&EventRecord::text, testing::HasSubstr("etcd stopped answering"))));
     use_recipe(wrapper, wrapped);
     EXPECT_EQ(run_fault(wrapper, fault), 2);
     EXPECT_THAT(reason_of(wrapper), testing::HasSubstr("etcd on e1 still answered"));
@@ -81,8 +77,7 @@ TEST_F(Witnesses, AKillOrPauseMustSilenceTheServer) {
 
 TEST_F(Witnesses, LossOfOffloadUnitsDoesNotPass) {
   const std::string loss = "kind = 'impair'\nfrom = 'zone:a'\nto = 'zone:b'\nloss = '0.3%'";
-  const std::string bulk =
-      "[[workload]]\nkind = 'bulk'\nfrom = 'node:a1'\nto = 'node:b1'\nrate = '20mbit'";
+  const std::string bulk = "[[workload]]\nkind = 'bulk'\nfrom = 'node:a1'\nto = 'node:b1'\nrate = '20mbit'";
   const Workspace units("bare-3x2.toml"), packets("bare-3x2.toml");
   EXPECT_EQ(run_fault(units, loss, bulk), 2);
   EXPECT_THAT(reason_of(units), testing::HasSubstr("segmentation offload on a1"));
@@ -111,12 +106,9 @@ command = ["/bin/ip", "address", "add", "10.68.0.1/32", "dev", "lo"]
 
 TEST_F(Witnesses, ABlackHoleIsProvenByLargeProbes) {
   const Workspace fits("bare-3x2.toml"), beyond_mtu("bare-3x2.toml");
-  const auto done = run_to_end(
-      fits.run_command(source_dir() + "/experiments/examples/mtu-black-hole.toml"), kTimeout);
+  const auto done = run_to_end(fits.run_command(source_dir() + "/experiments/examples/mtu-black-hole.toml"), kTimeout);
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
-  EXPECT_EQ(run_fault(beyond_mtu,
-                      "kind = 'partition'\nbetween = ['zone:b', '!zone:b']\nlarger_than = 1500"),
-            2);
+  EXPECT_EQ(run_fault(beyond_mtu, "kind = 'partition'\nbetween = ['zone:b', '!zone:b']\nlarger_than = 1500"), 2);
   EXPECT_THAT(reason_of(beyond_mtu), testing::HasSubstr("packets over 1500 bytes"));
 }
 

@@ -39,9 +39,8 @@ class Addressed {
   // `source`: an address or a device.
   [[nodiscard]] bool reaches(const std::string& node, const std::string& address,
                              const std::string& source = "eth0") const {
-    const std::vector<std::string> ping{"/bin/ip", "netns", "exec",  work_.netns(node),
-                                        "ping",    "-c1",   "-W0.3", "-I",
-                                        source,    address};
+    const std::vector<std::string> ping{"/bin/ip", "netns", "exec", work_.netns(node), "ping", "-c1", "-W0.3",
+                                        "-I",      source,  address};
     return run_to_end(ping, seconds(10)).exit_code == 0;
   }
 
@@ -67,25 +66,24 @@ void shell(const std::string& command) {
 // which an agent reads, like a virtual machine.
 class Lodgers {
  public:
-  Lodgers(const Workspace& work, unsigned subnet, const std::string& node,
-          const std::string& router)
+  Lodgers(const Workspace& work, unsigned subnet, const std::string& node, const std::string& router)
       : name_(fmt::format("{}-l{}", work.name(), subnet)), subnet_(subnet) {
-    shell(fmt::format(
-        "host={} seen={}-s hidden={}-h net=10.80.{}\n"
-        "ip netns add $seen; ip netns add $hidden\n"
-        "ip -n $host link add pod0 type veth peer name eth0 netns $seen\n"
-        "ip -n $host link set pod0 up; ip -n $host addr add $net.1/24 dev pod0\n"
-        "ip -n $seen link set eth0 up; ip -n $seen addr add $net.2/24 dev eth0\n"
-        "ip -n $seen route add default via $net.1\n"
-        "ip -n $seen link add in0 type veth peer name eth0 netns $hidden\n"
-        "ip -n $seen link set in0 up; ip -n $seen route add $net.3 dev in0\n"
-        "ip -n $hidden link set eth0 up; ip -n $hidden addr add $net.3/32 dev eth0\n"
-        "ip -n $hidden route add default dev eth0\n"
-        "ip netns exec $host sysctl -qw net.ipv4.ip_forward=1\n"
-        "ip netns exec $seen sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.proxy_arp=1 "
-        "net.ipv4.neigh.eth0.proxy_delay=0 net.ipv4.neigh.in0.proxy_delay=0\n"
-        "ip -n {} route add $net.0/24 via {}\n",
-        work.netns(node), name_, name_, subnet_, work.netns("core"), router));
+    shell(
+        fmt::format("host={} seen={}-s hidden={}-h net=10.80.{}\n"
+                    "ip netns add $seen; ip netns add $hidden\n"
+                    "ip -n $host link add pod0 type veth peer name eth0 netns $seen\n"
+                    "ip -n $host link set pod0 up; ip -n $host addr add $net.1/24 dev pod0\n"
+                    "ip -n $seen link set eth0 up; ip -n $seen addr add $net.2/24 dev eth0\n"
+                    "ip -n $seen route add default via $net.1\n"
+                    "ip -n $seen link add in0 type veth peer name eth0 netns $hidden\n"
+                    "ip -n $seen link set in0 up; ip -n $seen route add $net.3 dev in0\n"
+                    "ip -n $hidden link set eth0 up; ip -n $hidden addr add $net.3/32 dev eth0\n"
+                    "ip -n $hidden route add default dev eth0\n"
+                    "ip netns exec $host sysctl -qw net.ipv4.ip_forward=1\n"
+                    "ip netns exec $seen sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.proxy_arp=1 "
+                    "net.ipv4.neigh.eth0.proxy_delay=0 net.ipv4.neigh.in0.proxy_delay=0\n"
+                    "ip -n {} route add $net.0/24 via {}\n",
+                    work.netns(node), name_, name_, subnet_, work.netns("core"), router));
   }
   ~Lodgers() {
     for (const char* one : {"-s", "-h"}) {
@@ -100,9 +98,7 @@ class Lodgers {
   // `which`: seen() or hidden().
   [[nodiscard]] bool reaches(const std::string& which, const std::string& address) const {
     const std::string netns = name_ + (which == seen() ? "-s" : "-h");
-    return run_to_end({"/bin/ip", "netns", "exec", netns, "ping", "-c1", "-W0.3", address},
-                      seconds(10))
-               .exit_code == 0;
+    return run_to_end({"/bin/ip", "netns", "exec", netns, "ping", "-c1", "-W0.3", address}, seconds(10)).exit_code == 0;
   }
 
  private:
@@ -138,14 +134,11 @@ TEST(Address, ThatTheFileLacksIsCutWithItsNode) {
     const auto moved = std::chrono::steady_clock::now();
     testbed.remove(kVirtual, out ? "b1" : "a1");
     testbed.add(kVirtual, out ? "a1" : "b1", "eth0", out ? "10.66.1.1" : "10.66.2.1");
-    EXPECT_TRUE(eventually(seconds(5),
-                           [&] {
-                             return testbed.reaches(out ? "c1" : "b2", kVirtual) &&
-                                    !testbed.reaches(out ? "b2" : "c1", kVirtual);
-                           }))
+    EXPECT_TRUE(eventually(
+        seconds(5),
+        [&] { return testbed.reaches(out ? "c1" : "b2", kVirtual) && !testbed.reaches(out ? "b2" : "c1", kVirtual); }))
         << "move " << moves;
-    slowest =
-        std::max<std::chrono::duration<double>>(slowest, std::chrono::steady_clock::now() - moved);
+    slowest = std::max<std::chrono::duration<double>>(slowest, std::chrono::steady_clock::now() - moved);
   }
   std::cout << "with the right side after " << slowest.count() << " s at most\n";
 
@@ -175,11 +168,9 @@ TEST(Address, OfTheLinkAndOfASecondNetworkAreCutLikeThoseOfTheFile) {
                                               "sed 's/.*inet6 //; s,/.*,,' | tr -d '\\n'"},
                                          seconds(10))
                                   .out;
-  const std::vector<std::pair<std::string, std::string>> ways{{"10.67.0.2", "eth1"},
-                                                              {of_link, "eth0"}};
+  const std::vector<std::pair<std::string, std::string>> ways{{"10.67.0.2", "eth1"}, {of_link, "eth0"}};
   for (const auto& [address, device] : ways) {
-    EXPECT_TRUE(eventually(seconds(5), [&] { return testbed.reaches("b1", address, device); }))
-        << address;
+    EXPECT_TRUE(eventually(seconds(5), [&] { return testbed.reaches("b1", address, device); })) << address;
   }
   std::string experiment = partition_experiment("8s");
   experiment.replace(experiment.find("zone:b"), 6, "node:b1");
@@ -215,11 +206,10 @@ TEST(Address, OfAContainerIsCutWithItsNode) {
   EXPECT_EQ(done.exit_code, 0) << done.out << done.err;
   std::string events;
   for (const EventRecord& event : value_of(work.store().events(1))) events += event.text + "\n";
-  EXPECT_THAT(events,
-              AllOf(HasSubstr("10.80.1.3 appeared on b1 (zone b); the packet filters of all nodes"),
-                    HasSubstr("10.80.2.3 appeared on c1 (zone c); the packet filters of all nodes"),
-                    HasSubstr("from or to undeclared addresses"),
-                    ContainsRegex("10.80.1.3 \\([0-9]+ on [^)]*eth0 of c1")));
+  EXPECT_THAT(events, AllOf(HasSubstr("10.80.1.3 appeared on b1 (zone b); the packet filters of all nodes"),
+                            HasSubstr("10.80.2.3 appeared on c1 (zone c); the packet filters of all nodes"),
+                            HasSubstr("from or to undeclared addresses"),
+                            ContainsRegex("10.80.1.3 \\([0-9]+ on [^)]*eth0 of c1")));
 }
 
 TEST(Address, ThatTheFileGivesToAnotherNodeIsRefusedBeforeTheCut) {
@@ -232,15 +222,13 @@ TEST(Address, ThatTheFileGivesToAnotherNodeIsRefusedBeforeTheCut) {
   const std::size_t a2 = wrong.find("\"10.66.1.2\"");
   ASSERT_TRUE(a1 != std::string::npos && a2 != std::string::npos);
   std::swap(wrong[a1 + 9], wrong[a2 + 9]);
-  const Finished done =
-      run_to_end({zonequake(), "run", work.file("e.toml", partition_experiment("5s")), "--cluster",
-                  work.file("wrong.toml", wrong), "--db", work.db()},
-                 seconds(60));
+  const Finished done = run_to_end({zonequake(), "run", work.file("e.toml", partition_experiment("5s")), "--cluster",
+                                    work.file("wrong.toml", wrong), "--db", work.db()},
+                                   seconds(60));
   EXPECT_EQ(done.exit_code, 2) << done.out << done.err;
   const Store store = work.store();
-  EXPECT_THAT(value_of(store.run(1)).reason,
-              AllOf(HasSubstr("10.66.1.2 is listed for node a1 (zone a, "),
-                    HasSubstr("but a2 (zone a, "), HasSubstr("wrong.toml:")));
+  EXPECT_THAT(value_of(store.run(1)).reason, AllOf(HasSubstr("10.66.1.2 is listed for node a1 (zone a, "),
+                                                   HasSubstr("but a2 (zone a, "), HasSubstr("wrong.toml:")));
   EXPECT_TRUE(value_of(store.paths(1)).empty()) << "no node was armed";
 }
 

@@ -19,8 +19,7 @@ using testing::HasSubstr;
 // A managed database: no agent, no answer to pings.
 TEST(Agentless, ANodeThatAnswersNoPingsIsProbedOnATcpPort) {
   Workspace work("bare-one-sided.toml");
-  const auto up =
-      run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
+  const auto up = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
   ASSERT_EQ(up.exit_code, 0) << up.out << up.err;
   for (const char* node : {"b1", "b2"}) {
     test::TestNetns(work.netns(node)).run([] {
@@ -55,13 +54,11 @@ eventually = "min(net.reachable) == 1"
 within     = "5s"
 )toml");
   const auto run = [&](const std::string& cluster) {
-    return run_to_end({zonequake(), "run", experiment, "--cluster", cluster, "--db", work.db()},
-                      seconds(60));
+    return run_to_end({zonequake(), "run", experiment, "--cluster", cluster, "--db", work.db()}, seconds(60));
   };
   const auto refused = run(work.cluster_file());
   EXPECT_EQ(refused.exit_code, 2) << refused.out << refused.err;
-  EXPECT_THAT(value_of(work.store().run(1)).reason,
-              AllOf(HasSubstr("pings"), HasSubstr("tcp_probe_port = 5432")));
+  EXPECT_THAT(value_of(work.store().run(1)).reason, AllOf(HasSubstr("pings"), HasSubstr("tcp_probe_port = 5432")));
 
   std::string text = value_of(read_file(work.cluster_file()));
   replace_all(text, "agent = \"none\"", "tcp_probe_port = 5432, agent = \"none\"");

@@ -11,9 +11,7 @@ namespace {
 
 using std::chrono::seconds;
 
-void remove_ipv4(std::string& text) {
-  text = std::regex_replace(text, std::regex("\"10\\.[0-9.]+\", ?"), "");
-}
+void remove_ipv4(std::string& text) { text = std::regex_replace(text, std::regex("\"10\\.[0-9.]+\", ?"), ""); }
 
 struct Ipv6Case {
   const char* name;
@@ -71,8 +69,7 @@ INSTANTIATE_TEST_SUITE_P(Clusters, Ipv6Alone,
 // The run is refused before anything is started, and with the reason.
 TEST(Ipv6, IsRefusedWhereTheSoftwareKnowsNone) {
   Workspace work("mesos-t1.toml", remove_ipv4);
-  const auto refused =
-      run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
+  const auto refused = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(60));
   EXPECT_EQ(refused.exit_code, 64) << refused.out << refused.err;
   EXPECT_THAT(refused.err, testing::HasSubstr("has no IPv4 address: Apache Mesos listens on IPv4"));
 }

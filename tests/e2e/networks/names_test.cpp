@@ -26,8 +26,7 @@ class OwnResolver {
   OwnResolver(const Workspace& work, const std::string& server)
       : before_(::open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC)) {
     const std::string file = work.file("resolv.conf", "nameserver " + server + "\n");
-    if (!before_ || ::unshare(CLONE_NEWNS) != 0 ||
-        ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0 ||
+    if (!before_ || ::unshare(CLONE_NEWNS) != 0 || ::mount("", "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0 ||
         ::mount(file.c_str(), "/etc/resolv.conf", nullptr, MS_BIND, nullptr) != 0) {
       throw std::runtime_error(std::string("an own resolv.conf: ") + std::strerror(errno));
     }
@@ -44,8 +43,7 @@ class OwnResolver {
 class NameServer {
  public:
   NameServer(const Workspace& work, const std::string& node, const std::string& address)
-      : socket_(test::TestNetns(work.netns(node)), address, 53),
-        thread_([this](const std::stop_token& stop) {
+      : socket_(test::TestNetns(work.netns(node)), address, 53), thread_([this](const std::stop_token& stop) {
           pollfd polled{socket_.fd(), POLLIN, 0};
           while (!stop.stop_requested()) {
             if (::poll(&polled, 1, 100) > 0) answer();
@@ -63,8 +61,8 @@ class NameServer {
     const auto end = got < 18 ? std::string::npos : message.find('\0', 12);
     if (end == std::string::npos || end + 5 > static_cast<std::size_t>(got)) return;
     message.resize(end + 5);
-    const bool known = message.substr(12, end - 12).ends_with(std::string("\x07") + "example") &&
-                       message[12] == 2 && message[13] == 'e';
+    const bool known = message.substr(12, end - 12).ends_with(std::string("\x07") + "example") && message[12] == 2 &&
+                       message[13] == 'e';
     const bool is_a = message[end + 2] == 1;  // not AAAA
     message[2] = '\x81';                      // an answer, as asked
     message[3] = known ? '\x80' : '\x83';     // or: no such name
@@ -75,8 +73,7 @@ class NameServer {
       message += static_cast<char>(message[14] - '0');
       message += '\1';
     }
-    (void)::sendto(socket_.fd(), message.data(), message.size(), 0,
-                   reinterpret_cast<const sockaddr*>(&from), length);
+    (void)::sendto(socket_.fd(), message.data(), message.size(), 0, reinterpret_cast<const sockaddr*>(&from), length);
   }
 
   const test::UdpSocket socket_;
@@ -89,8 +86,7 @@ TEST(Names, ArePinnedBeforeTheirServerIsCutOff) {
     text.replace(text.find(by_address), by_address.size(), "http://{name}.example:2379");
   });
   const OwnResolver resolver(work, "10.66.3.1");
-  const auto up =
-      run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(90));
+  const auto up = run_to_end({zonequake(), "testbed", "up", "--cluster", work.cluster_file()}, seconds(90));
   ASSERT_EQ(up.exit_code, 0) << up.out << up.err;
   const std::string text = R"toml(title  = "The zone with the name server is cut off"
 caveat = "T2-C5"
@@ -114,13 +110,11 @@ during = "cut"
 always = "min(coordinator.serves{zone!=cut}) == 1"
 for    = "5s"
 )toml";
-  const std::vector<std::string> run{
-      zonequake(), "run",    work.file("e.toml", text), "--cluster", work.cluster_file(),
-      "--db",      work.db()};
+  const std::vector<std::string> run{zonequake(), "run",    work.file("e.toml", text), "--cluster", work.cluster_file(),
+                                     "--db",      work.db()};
 
   // The server is silent yet: refused, soon and by name.
-  auto silent =
-      std::make_optional<test::UdpSocket>(test::TestNetns(work.netns("e3")), "10.66.3.1", 53);
+  auto silent = std::make_optional<test::UdpSocket>(test::TestNetns(work.netns("e3")), "10.66.3.1", 53);
   const auto begun = std::chrono::steady_clock::now();
   const auto refused = run_to_end(run, seconds(100));
   const auto took = std::chrono::steady_clock::now() - begun;
@@ -129,8 +123,7 @@ for    = "5s"
   EXPECT_LT(took, seconds(40));
   EXPECT_THAT(
       value_of(work.store().run(1)).reason,
-      AllOf(HasSubstr("cluster.toml:27:"),
-            HasSubstr("system 'etcd' with endpoint 'http://{name}.example:2379'"),
+      AllOf(HasSubstr("cluster.toml:27:"), HasSubstr("system 'etcd' with endpoint 'http://{name}.example:2379'"),
             HasSubstr("'e1.example'"), HasSubstr("on e1"), HasSubstr("no fault was injected")));
 
   const NameServer server(work, "e3", "10.66.3.1");

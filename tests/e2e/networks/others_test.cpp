@@ -53,10 +53,9 @@ class Meddled {
 };
 
 TEST(Others, ChangesThatTouchNoFaultAreNoted) {
-  const Meddled run(
-      {{"/sbin/tc", "qdisc", "replace", "dev", "eth0", "root", "pfifo", "limit", "500"},
-       {"/bin/ip", "link", "set", "eth0", "mtu", "1400"},
-       {"/bin/ip", "link", "add", "x0", "type", "veth", "peer", "name", "x1"}});
+  const Meddled run({{"/sbin/tc", "qdisc", "replace", "dev", "eth0", "root", "pfifo", "limit", "500"},
+                     {"/bin/ip", "link", "set", "eth0", "mtu", "1400"},
+                     {"/bin/ip", "link", "add", "x0", "type", "veth", "peer", "name", "x1"}});
   EXPECT_EQ(run.done.exit_code, 0) << run.done.out << run.done.err;
   EXPECT_EQ(run.run_record.verdict, RunVerdict::kPassed) << run.run_record.reason;
   const std::string by = "changed by another program during the run: ";
@@ -66,10 +65,9 @@ TEST(Others, ChangesThatTouchNoFaultAreNoted) {
 }
 
 TEST(Others, ChangesThatLeadPastAFaultMakeTheRunInvalid) {
-  const Meddled run(
-      {{"/bin/ip", "link", "add", "x0", "type", "veth", "peer", "name", "x1", "netns", "CORE"},
-       {"/bin/ip", "link", "set", "x0", "up"},
-       {"/bin/ip", "route", "replace", "10.66.2.1", "dev", "x0"}});  // as to a container
+  const Meddled run({{"/bin/ip", "link", "add", "x0", "type", "veth", "peer", "name", "x1", "netns", "CORE"},
+                     {"/bin/ip", "link", "set", "x0", "up"},
+                     {"/bin/ip", "route", "replace", "10.66.2.1", "dev", "x0"}});  // as to a container
   EXPECT_EQ(run.done.exit_code, 2) << run.done.out << run.done.err;
   EXPECT_EQ(run.run_record.verdict, RunVerdict::kInvalid);
   EXPECT_THAT(run.run_record.reason, HasSubstr("moved to x0, which has no packet filter"));

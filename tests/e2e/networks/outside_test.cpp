@@ -22,8 +22,7 @@ class OutsideRun {
   explicit OutsideRun(const std::string& more, const char* cluster = "bare-3x2.toml")
       : work_(cluster, [&](std::string& text) { text += more; }) {
     const Finished up =
-        run_to_end({zonequake(), "testbed", "up", "--cluster", work_.cluster_file()},
-                   std::chrono::seconds(60));
+        run_to_end({zonequake(), "testbed", "up", "--cluster", work_.cluster_file()}, std::chrono::seconds(60));
     if (up.exit_code != 0) throw std::runtime_error(up.out + up.err);
     netns("core").ip(std::string("address add ") + kOutsider + " dev lo");
     // The kernel completes the checks' connections by itself.
@@ -36,15 +35,12 @@ class OutsideRun {
       return fd;
     });
   }
-  [[nodiscard]] test::TestNetns netns(const std::string& node) const {
-    return test::TestNetns(work_.netns(node));
-  }
+  [[nodiscard]] test::TestNetns netns(const std::string& node) const { return test::TestNetns(work_.netns(node)); }
   // Runs the fault. Calls `meanwhile` again and again until the fault heals.
   Finished run(
-      const std::string& fault, const std::string& always,
-      const std::function<void()>& meanwhile = [] {}) const {
-    Running running({zonequake(), "run", experiment(fault, always), "--cluster",
-                     work_.cluster_file(), "--db", work_.db()});
+      const std::string& fault, const std::string& always, const std::function<void()>& meanwhile = [] {}) const {
+    Running running(
+        {zonequake(), "run", experiment(fault, always), "--cluster", work_.cluster_file(), "--db", work_.db()});
     EXPECT_TRUE(running.wait_for_output("off for", std::chrono::seconds(60))) << running.output();
     (void)eventually(std::chrono::seconds(60), [&] {
       meanwhile();
@@ -53,8 +49,8 @@ class OutsideRun {
     return unfolded(running.wait(std::chrono::seconds(60)));
   }
   [[nodiscard]] Finished plan_live(const std::string& fault) const {
-    return unfolded(run_to_end({zonequake(), "plan", experiment(fault, "max(net.reachable) == 1"),
-                                "--live", "--cluster", work_.cluster_file()},
+    return unfolded(run_to_end({zonequake(), "plan", experiment(fault, "max(net.reachable) == 1"), "--live",
+                                "--cluster", work_.cluster_file()},
                                std::chrono::seconds(60)));
   }
 
@@ -106,8 +102,7 @@ TEST(Outside, ADeclaredExternalLosesTheIsolatedSideUnlessItStaysReachable) {
   const OutsideRun lab(std::string(kOutsiderCheck) + kOutsiderDeclared);
   const Finished lost = lab.run(kIsolateZoneB, "min(shop.ok{zone=b}) == 1");
   EXPECT_EQ(lost.exit_code, 1) << lost.out;
-  const Finished kept =
-      lab.run(std::string(kIsolateZoneB) + "\nexternals = 'reachable'", "min(shop.ok) == 1");
+  const Finished kept = lab.run(std::string(kIsolateZoneB) + "\nexternals = 'reachable'", "min(shop.ok) == 1");
   EXPECT_EQ(kept.exit_code, 0) << kept.out;
 }
 

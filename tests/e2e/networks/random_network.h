@@ -20,8 +20,7 @@ class RandomNetwork {
     const char* name;  // its first letter is its zone's
     unsigned number;   // the last of its addresses
   };
-  static inline const std::vector<Node> kNodes{
-      {"a1", 11}, {"a2", 12}, {"b1", 21}, {"b2", 22}, {"c1", 31}};
+  static inline const std::vector<Node> kNodes{{"a1", 11}, {"a2", 12}, {"b1", 21}, {"b2", 22}, {"c1", 31}};
   // Addresses that move, and that come late.
   static constexpr const char* kVirtual = "10.66.0.200";
   static constexpr const char* kLate = "10.66.0.201";
@@ -50,16 +49,12 @@ class RandomNetwork {
   }
 
   // The address that a cluster file lists.
-  static std::string front(std::size_t node) {
-    return fmt::format("10.66.0.{}", kNodes[node].number);
-  }
+  static std::string front(std::size_t node) { return fmt::format("10.66.0.{}", kNodes[node].number); }
   [[nodiscard]] const test::TestNetns& netns(std::size_t node) const { return *node_netns_[node]; }
   // Returns the node of a host of the datagrams: the host itself, or the node that runs the container.
   [[nodiscard]] std::size_t node_of(std::size_t host) const { return hosts_[host].node; }
   // Hosts and their addresses, in the order in which the datagrams number them.
-  [[nodiscard]] const std::vector<std::pair<std::size_t, std::string>>& endpoints() const {
-    return endpoints_;
-  }
+  [[nodiscard]] const std::vector<std::pair<std::size_t, std::string>>& endpoints() const { return endpoints_; }
   [[nodiscard]] Datagrams& datagrams() { return datagrams_; }
   [[nodiscard]] const std::string& description() const { return description_; }
 
@@ -72,8 +67,7 @@ class RandomNetwork {
       changes_.push_back({mono_now(), kVirtual, {}});
       hold(virtual_on_, kVirtual, false);
       hold(to, kVirtual, true);
-      description_ += fmt::format("{} moved from {} to {}; ", kVirtual, kNodes[virtual_on_].name,
-                                  kNodes[to].name);
+      description_ += fmt::format("{} moved from {} to {}; ", kVirtual, kNodes[virtual_on_].name, kNodes[to].name);
       virtual_on_ = to;
     } else if (what == 2) {
       if (has_late_) return;
@@ -86,8 +80,7 @@ class RandomNetwork {
       const std::size_t to = (from + dice_.roll(1, 4)) % kNodes.size();
       changes_.push_back({mono_now(), "", {from, to}});
       node_netns_[from]->ip(fmt::format("route replace {} via {}", front(to), back(to)));
-      description_ +=
-          fmt::format("{} reaches {} by the back; ", kNodes[from].name, kNodes[to].name);
+      description_ += fmt::format("{} reaches {} by the back; ", kNodes[from].name, kNodes[to].name);
     }
     changes_.back().at = mono_now();
   }
@@ -101,9 +94,7 @@ class RandomNetwork {
     std::size_t id = 0;  // of Datagrams
   };
 
-  static std::string back(std::size_t node) {
-    return fmt::format("10.67.0.{}", kNodes[node].number);
-  }
+  static std::string back(std::size_t node) { return fmt::format("10.67.0.{}", kNodes[node].number); }
 
   Host& add_host(std::size_t node) {
     Host& host = hosts_.emplace_back(Host{node, std::make_unique<test::TestNetns>()});
@@ -114,8 +105,7 @@ class RandomNetwork {
     return host;
   }
 
-  void give(const Host& host, const std::string& device, const std::string& address,
-            const std::string& length) {
+  void give(const Host& host, const std::string& device, const std::string& address, const std::string& length) {
     test::add_address(*host.netns, device, address + length);
     endpoints_.push_back({host.id, address});
     (void)datagrams_.add_endpoint(host.id, address);
@@ -152,13 +142,12 @@ class RandomNetwork {
       give(host, "eth1", back(node), "/24");
     }
     if (has_overlay_) {
-      netns.ip(fmt::format("link add vx0 type vxlan id 7 dstport 4789 local {} dev {}", front(node),
-                           device));
+      netns.ip(fmt::format("link add vx0 type vxlan id 7 dstport 4789 local {} dev {}", front(node), device));
       netns.ip("link set vx0 up");
       for (std::size_t other = 0; other < kNodes.size(); ++other) {
         if (other == node) continue;
-        test::shell(fmt::format("bridge -n {} fdb append 00:00:00:00:00:00 dev vx0 dst {}",
-                                netns.name(), front(other)));
+        test::shell(
+            fmt::format("bridge -n {} fdb append 00:00:00:00:00:00 dev vx0 dst {}", netns.name(), front(other)));
       }
       give(host, "vx0", fmt::format("10.68.0.{}", kNodes[node].number), "/24");
     }
@@ -171,8 +160,7 @@ class RandomNetwork {
     const Host& container = add_host(node);
     const unsigned number = kNodes[node].number;
     if (kind == "macvlan") {
-      netns.ip(fmt::format("link add link eth0 name mv0 netns {} type macvlan mode bridge",
-                           container.netns->name()));
+      netns.ip(fmt::format("link add link eth0 name mv0 netns {} type macvlan mode bridge", container.netns->name()));
       container.netns->ip("link set mv0 up");
       give(container, "mv0", fmt::format("10.66.0.{}", 100 + number), "/24");
       return;
@@ -210,11 +198,9 @@ class RandomNetwork {
       (void)datagrams_.add_endpoint(host.id, address);
       if (!now) return;
     }
-    host.netns->ip(
-        fmt::format("addr {} {}/24 dev {}", now ? "add" : "del", address, devices_[node]));
+    host.netns->ip(fmt::format("addr {} {}/24 dev {}", now ? "add" : "del", address, devices_[node]));
     for (const Host& other : hosts_) {
-      test::shell(fmt::format("ip -n {} neigh flush to {} 2>/dev/null || true", other.netns->name(),
-                              address));
+      test::shell(fmt::format("ip -n {} neigh flush to {} 2>/dev/null || true", other.netns->name(), address));
     }
   }
 

@@ -70,8 +70,7 @@ class Round {
     }
     if (cut_.empty() || cut_.size() == RandomNetwork::kNodes.size()) cut_ = {0, 1};
     for (const std::size_t node : cut_) {
-      selector_ += (selector_.empty() ? "node:" : " | node:") +
-                   std::string(RandomNetwork::kNodes[node].name);
+      selector_ += (selector_.empty() ? "node:" : " | node:") + std::string(RandomNetwork::kNodes[node].name);
     }
     fault_ = fmt::format("{} of {}; ", kind_, selector_);
   }
@@ -83,11 +82,10 @@ class Round {
   }
 
   [[nodiscard]] std::string experiment() const {
-    const std::string sides =
-        kind_ == "one-way" ? "from = \"cut\"\nto = \"!cut\"" : "between = [\"cut\", \"!cut\"]";
-    const std::string fault = kind_ == "delay" ? fmt::format("kind = \"impair\"\ndelay = \"{}\"",
-                                                             format_duration(kRequestedDelay))
-                                               : fmt::format("kind = \"{}\"", kind_);
+    const std::string sides = kind_ == "one-way" ? "from = \"cut\"\nto = \"!cut\"" : "between = [\"cut\", \"!cut\"]";
+    const std::string fault = kind_ == "delay"
+                                  ? fmt::format("kind = \"impair\"\ndelay = \"{}\"", format_duration(kRequestedDelay))
+                                  : fmt::format("kind = \"{}\"", kind_);
     return fmt::format(R"(title  = "A fault at random"
 caveat = "T1-C2"
 [select]
@@ -120,9 +118,8 @@ within     = "4s"
       if (node == 0 || RandomNetwork::kNodes[node - 1].name[0] != name[0]) {
         text += fmt::format("[[region.zone]]\nname = \"{}\"\n", name[0]);
       }
-      text += fmt::format(
-          "[[region.zone.node]]\nname = \"{}\"\naddresses = [\"{}\"]\nagent = \"unix:{}/{}.sock\"\n",
-          name, RandomNetwork::front(node), dir_.path(), name);
+      text += fmt::format("[[region.zone.node]]\nname = \"{}\"\naddresses = [\"{}\"]\nagent = \"unix:{}/{}.sock\"\n",
+                          name, RandomNetwork::front(node), dir_.path(), name);
     }
     return text;
   }
@@ -131,9 +128,8 @@ within     = "4s"
     for (std::size_t node = 0; node < RandomNetwork::kNodes.size(); ++node) {
       const std::string at = dir_.path() + "/" + RandomNetwork::kNodes[node].name;
       agents_.push_back(std::make_unique<test::Child>(
-          std::vector<std::string>{
-              test::kAgent, "serve", "--node", RandomNetwork::kNodes[node].name, "--netns",
-              network_.netns(node).name(), "--listen", "unix:" + at + ".sock", "--state-dir", at},
+          std::vector<std::string>{test::kAgent, "serve", "--node", RandomNetwork::kNodes[node].name, "--netns",
+                                   network_.netns(node).name(), "--listen", "unix:" + at + ".sock", "--state-dir", at},
           at + ".log"));
     }
     for (const auto& node : RandomNetwork::kNodes) {
@@ -157,8 +153,7 @@ within     = "4s"
     for (const auto& change : network_.changes()) {
       if (datagram.sent < change.at - kGrace || datagram.sent > change.at + kGrace) continue;
       if (change.address == from || change.address == to) return false;
-      if (change.nodes.contains(network_.node_of(from_host)) &&
-          change.nodes.contains(network_.node_of(to_host))) {
+      if (change.nodes.contains(network_.node_of(from_host)) && change.nodes.contains(network_.node_of(to_host))) {
         return false;
       }
     }
@@ -181,16 +176,14 @@ within     = "4s"
         const Treatment requested = treatment(sender, network_.node_of(one.taken_by));
         if (requested == Treatment::kCut) ++wrong["got through: " + name(one)];
         if (requested != Treatment::kDelay) continue;
-        const auto [known, is_new] =
-            quickest.try_emplace({one.from, one.to}, *one.arrived - one.sent);
+        const auto [known, is_new] = quickest.try_emplace({one.from, one.to}, *one.arrived - one.sent);
         known->second = std::min(known->second, *one.arrived - one.sent);
       } else if (have_way.contains({one.from, one.to})) {
         // The holder of a virtual address is known only for datagrams that arrive.
         const auto& [host, address] = network_.endpoints()[one.to];
         if (address == RandomNetwork::kVirtual || address == RandomNetwork::kLate) continue;
         ++judged;
-        if (treatment(sender, network_.node_of(host)) != Treatment::kCut)
-          ++wrong["lost: " + name(one)];
+        if (treatment(sender, network_.node_of(host)) != Treatment::kCut) ++wrong["lost: " + name(one)];
       }
     }
     for (const auto& [pair, delay] : quickest) {
@@ -205,8 +198,7 @@ within     = "4s"
   [[nodiscard]] std::string name(const Datagram& one) const {
     const auto& [from_host, from] = network_.endpoints()[one.from];
     const auto& [to_host, to] = network_.endpoints()[one.to];
-    return fmt::format("{} of {} to {} of {}", from,
-                       RandomNetwork::kNodes[network_.node_of(from_host)].name, to,
+    return fmt::format("{} of {} to {} of {}", from, RandomNetwork::kNodes[network_.node_of(from_host)].name, to,
                        RandomNetwork::kNodes[network_.node_of(to_host)].name);
   }
 

@@ -49,8 +49,7 @@ class Tcp : public testing::Test {
   }
   // A command on the first node.
   [[nodiscard]] std::vector<std::string> on_first(std::vector<std::string> arguments) const {
-    std::vector<std::string> argv{"/usr/bin/nsenter", "--net=/run/netns/" + netns_[0].name(), "--",
-                                  zonequake()};
+    std::vector<std::string> argv{"/usr/bin/nsenter", "--net=/run/netns/" + netns_[0].name(), "--", zonequake()};
     argv.insert(argv.end(), arguments.begin(), arguments.end());
     return argv;
   }
@@ -65,19 +64,17 @@ class Tcp : public testing::Test {
     EXPECT_THAT(pki({"issue", "agent", "--cluster", cluster_}), HasSubstr("c1.pem"));
   }
   [[nodiscard]] Finished halt(std::size_t from) const {
-    return run_to_end({"/usr/bin/nsenter", "--net=/run/netns/" + netns_[from].name(), "--",
-                       zonequake(), "halt", "--cluster", cluster_, "--reason", "checkout is slow"},
+    return run_to_end({"/usr/bin/nsenter", "--net=/run/netns/" + netns_[from].name(), "--", zonequake(), "halt",
+                       "--cluster", cluster_, "--reason", "checkout is slow"},
                       seconds(60));
   }
   void start_agents() {
     for (std::size_t i = 0; i < kNodes; ++i) {
       const std::string name = fmt::format("{}1", zone(i));
       agents_.push_back(std::make_unique<Running>(std::vector<std::string>{
-          test::kAgent, "serve", "--node", name, "--netns", netns_[i].name(), "--listen",
-          address(i) + ":7667", "--identity", file("pki/agents/" + name + ".pem"), "--state-dir",
-          file(name)}));
-      ASSERT_TRUE(agents_.back()->wait_for_output("listens on", seconds(30)))
-          << agents_.back()->output();
+          test::kAgent, "serve", "--node", name, "--netns", netns_[i].name(), "--listen", address(i) + ":7667",
+          "--identity", file("pki/agents/" + name + ".pem"), "--state-dir", file(name)}));
+      ASSERT_TRUE(agents_.back()->wait_for_output("listens on", seconds(30))) << agents_.back()->output();
     }
   }
 
@@ -96,35 +93,29 @@ TEST_F(Tcp, AClusterIsCutOverItsOwnNetwork) {
   start_agents();
 
   const std::string db = file("results.db");
-  const Finished run = run_to_end(on_first({"run", file("e.toml", partition_experiment("5s")),
-                                            "--cluster", cluster_, "--db", db}),
-                                  seconds(120));
+  const Finished run = run_to_end(
+      on_first({"run", file("e.toml", partition_experiment("5s")), "--cluster", cluster_, "--db", db}), seconds(120));
   EXPECT_EQ(run.exit_code, 0) << run.out << run.err;
   EXPECT_THAT(run.out, HasSubstr("none passed"));
 
   // An operator halts the run from another machine, which does not reach all nodes.
-  Running second(on_first(
-      {"run", file("long.toml", partition_experiment("60s")), "--cluster", cluster_, "--db", db}));
+  Running second(on_first({"run", file("long.toml", partition_experiment("60s")), "--cluster", cluster_, "--db", db}));
   ASSERT_TRUE(second.wait_for_output("partition for", seconds(60))) << second.output();
   netns_[2].ip("route add unreachable " + address(1) + "/32");
   const Finished halted = halt(2);
   EXPECT_EQ(halted.exit_code, 2) << halted.out << halted.err;
   EXPECT_THAT(halted.err, ContainsRegex("b1: .*its faults expire by [0-9:]+ at the latest"));
   const Finished ended = second.wait(seconds(60));
-  EXPECT_EQ(ended.exit_code, 3)
-      << "aborted, as the operator wished: nothing was wrong with the run";
+  EXPECT_EQ(ended.exit_code, 3) << "aborted, as the operator wished: nothing was wrong with the run";
   EXPECT_THAT(second.output(), HasSubstr("checkout is slow"));
-  EXPECT_THAT(value_of(value_of(Store::open_to_read(db)).run(2)).reason,
-              Not(HasSubstr("packet counters")))
+  EXPECT_THAT(value_of(value_of(Store::open_to_read(db)).run(2)).reason, Not(HasSubstr("packet counters")))
       << "no node is reported as lost";
   const Finished refused =
       run_to_end(on_first({"run", file("e.toml"), "--cluster", cluster_, "--db", db}), seconds(60));
   EXPECT_NE(refused.exit_code, 0);
   EXPECT_THAT(refused.out + refused.err, HasSubstr("zonequake resume"));
-  EXPECT_EQ(
-      run_to_end(on_first({"resume", "--cluster", cluster_, "--reason", "it is over"}), seconds(30))
-          .exit_code,
-      0);
+  EXPECT_EQ(run_to_end(on_first({"resume", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
+            0);
 }
 
 // The controller is on a1, and its connections to b1 are cut like everything else.
@@ -135,9 +126,8 @@ TEST_F(Tcp, AClusterIsCutOffFromItsController) {
     return "control = \"disconnected\"\n" + partition_experiment(length);
   };
   // Every node checks a1's agent over the network that is cut.
-  const std::string cluster =
-      file("watched.toml", test::read_file(cluster_) + "[[signal]]\nname = \"first\"\ntcp = \"" +
-                               address(0) + ":7667\"\n");
+  const std::string cluster = file(
+      "watched.toml", test::read_file(cluster_) + "[[signal]]\nname = \"first\"\ntcp = \"" + address(0) + ":7667\"\n");
   const std::string db = file("results.db");
   // These expectations need observations that b1 alone can make.
   const std::string inside = R"(
@@ -160,16 +150,14 @@ during     = "recovery"
 eventually = "min(first.ok{node=b1}) == 1"
 within     = "4s"
 )";
-  const Finished run = run_to_end(on_first({"run", file("e.toml", disconnected("8s") + inside),
-                                            "--cluster", cluster, "--db", db}),
-                                  seconds(120));
+  const Finished run = run_to_end(
+      on_first({"run", file("e.toml", disconnected("8s") + inside), "--cluster", cluster, "--db", db}), seconds(120));
   EXPECT_EQ(run.exit_code, 0) << run.out << run.err;
   const auto events_of = [&](RunId id) {
     std::string events;
     const auto all = value_of(Store::open_to_read(db)).events(id);
     if (!all) return events;
-    for (const EventRecord& event : *all)
-      events += std::string(to_string(event.kind)) + ": " + event.text + "\n";
+    for (const EventRecord& event : *all) events += std::string(to_string(event.kind)) + ": " + event.text + "\n";
     return events;
   };
   const std::string events = events_of(1);
@@ -183,22 +171,17 @@ within     = "4s"
   }
 
   // The partition makes b1 unreachable until its fault has ended, and `halt` reports that.
-  Running second(
-      on_first({"run", file("long.toml", disconnected("30s")), "--cluster", cluster_, "--db", db}));
-  ASSERT_TRUE(eventually(seconds(60), [&] {
-    return events_of(2).find("phase: partition") != std::string::npos;
-  })) << second.output();
+  Running second(on_first({"run", file("long.toml", disconnected("30s")), "--cluster", cluster_, "--db", db}));
+  ASSERT_TRUE(eventually(seconds(60), [&] { return events_of(2).find("phase: partition") != std::string::npos; }))
+      << second.output();
   const Finished halted = halt(0);
   EXPECT_EQ(halted.exit_code, 2) << halted.out;
   EXPECT_THAT(halted.err, HasSubstr("its faults expire within"));
   const Finished ended = second.wait(seconds(90));
   EXPECT_NE(ended.exit_code, 0);
-  EXPECT_THAT(value_of(value_of(Store::open_to_read(db)).run(2)).reason,
-              HasSubstr("after the others: b1"));
-  EXPECT_EQ(
-      run_to_end(on_first({"resume", "--cluster", cluster_, "--reason", "it is over"}), seconds(30))
-          .exit_code,
-      0);
+  EXPECT_THAT(value_of(value_of(Store::open_to_read(db)).run(2)).reason, HasSubstr("after the others: b1"));
+  EXPECT_EQ(run_to_end(on_first({"resume", "--cluster", cluster_, "--reason", "it is over"}), seconds(30)).exit_code,
+            0);
 }
 
 }  // namespace

@@ -29,9 +29,7 @@ class Power : public ::testing::Test {
   const RunId run_ = begin();
 };
 
-TEST_F(Power, LeavesARunThatHasBegun) {
-  EXPECT_EQ(value_of(lose_power().run(run_)).title, "A run");
-}
+TEST_F(Power, LeavesARunThatHasBegun) { EXPECT_EQ(value_of(lose_power().run(run_)).title, "A run"); }
 
 // A user who undoes a step by hand has to know of it.
 TEST_F(Power, LeavesWhatWasToBeDoneToProcesses) {
@@ -40,8 +38,7 @@ TEST_F(Power, LeavesWhatWasToBeDoneToProcesses) {
 }
 
 TEST_F(Power, LeavesEverythingBeforeThePhaseThatHasBegun) {
-  check(store_.add_event(
-      run_, {.at_mono_ns = 1, .kind = EventKind::kNote, .node = {}, .text = "before"}));
+  check(store_.add_event(run_, {.at_mono_ns = 1, .kind = EventKind::kNote, .node = {}, .text = "before"}));
   const std::vector<PhaseRecord> phases{{.name = "off", .from_mono_ns = 1, .until_mono_ns = 2}};
   check(store_.put_phases(run_, phases));
   const Store found = lose_power();

@@ -36,8 +36,7 @@ class Postgres {
   Postgres() {
     std::ofstream(dir_.path() / "password") << kPassword << "\n";
     // It refuses root. Its System V memory would stay if it were killed, but for the namespace.
-    const std::string other =
-        ::getuid() == 0 ? "setpriv --reuid postgres --regid postgres --clear-groups " : "";
+    const std::string other = ::getuid() == 0 ? "setpriv --reuid postgres --regid postgres --clear-groups " : "";
     const std::string script = fmt::format(
         "cd {0}\nchmod 755 . && chmod 644 password\n"
         "install -d -m 700 {1} data\nbin=/usr/lib/postgresql/15/bin\n"
@@ -77,16 +76,14 @@ class Server : public test::WholeRun {
 
   // The first value that the server answers with.
   [[nodiscard]] std::string ask(const std::string& sql) const {
-    const std::unique_ptr<PGconn, FreedBy<PQfinish>> connection(
-        PQconnectdb(postgres_.address().c_str()));
+    const std::unique_ptr<PGconn, FreedBy<PQfinish>> connection(PQconnectdb(postgres_.address().c_str()));
     const std::unique_ptr<PGresult, FreedBy<PQclear>> rows(PQexec(connection.get(), sql.c_str()));
     if (PQresultStatus(rows.get()) == PGRES_COMMAND_OK) return "";
     if (PQresultStatus(rows.get()) != PGRES_TUPLES_OK) return PQerrorMessage(connection.get());
     return PQntuples(rows.get()) == 0 ? "no rows" : PQgetvalue(rows.get(), 0, 0);
   }
   [[nodiscard]] Called push(const std::string& user = "quake") const {
-    return call_command(add_store_commands,
-                        {"push", "--to", postgres_.address(user), "--db", path()});
+    return call_command(add_store_commands, {"push", "--to", postgres_.address(user), "--db", path()});
   }
   Postgres postgres_;
 };
@@ -116,16 +113,14 @@ TEST_F(Server, HasEachRunOnceAsItWasRecorded) {
   EXPECT_EQ(ask("SELECT count(*) FROM zonequake_runs WHERE labels->>'release' = '7' AND "
                 "versions->>'swarm' = '20.10.24' AND verdict = 'passed'"),
             "2");
-  EXPECT_EQ(ask("SELECT min(started) AT TIME ZONE 'UTC' FROM zonequake_runs"),
-            "2026-11-24 22:30:31");
+  EXPECT_EQ(ask("SELECT min(started) AT TIME ZONE 'UTC' FROM zonequake_runs"), "2026-11-24 22:30:31");
 
   // The next push updates runs that have ended, or were judged again, since the last one.
   ASSERT_TRUE(store().add_event(second, {1, EventKind::kJudged, "", "passed -> failed"}));
   ASSERT_TRUE(store().finish_run(second, RunVerdict::kFailed, "refuted"));
   ASSERT_TRUE(store().finish_run(goes_on, RunVerdict::kPassed, ""));
   EXPECT_THAT(push().out, HasSubstr("1 run added"));
-  EXPECT_EQ(ask("SELECT string_agg(verdict, ' ' ORDER BY id) FROM zonequake_runs"),
-            "passed failed passed");
+  EXPECT_EQ(ask("SELECT string_agg(verdict, ' ' ORDER BY id) FROM zonequake_runs"), "passed failed passed");
 }
 
 TEST_F(Server, AnswersTheCommandsThatLookAtResults) {
@@ -148,8 +143,7 @@ TEST_F(Server, AnswersTheCommandsThatLookAtResults) {
                                                {"runs", "--label", "release=8"}}) {
     EXPECT_EQ(on_server(add_results_commands, runs).out, on_file(add_results_commands, runs));
   }
-  for (const std::vector<std::string>& one :
-       {std::vector<std::string>{"show", "last", "--all"}, {"export", "1"}}) {
+  for (const std::vector<std::string>& one : {std::vector<std::string>{"show", "last", "--all"}, {"export", "1"}}) {
     EXPECT_EQ(on_server(add_results_commands, one).out, on_file(add_results_commands, one));
   }
   EXPECT_EQ(on_server(add_compare_command, {"compare", "1", "last"}).out,
@@ -206,8 +200,7 @@ TEST_F(Server, NeverShowsAPassword) {
   std::string with_password = address;
   with_password.insert(with_password.find('@'), std::string(":") + kPassword);
   // libpq would repeat a wrong parameter, and so the password, in its message.
-  for (const std::string& bad :
-       {with_password, with_password + "?no_such=1", address + "?password=hunter2"}) {
+  for (const std::string& bad : {with_password, with_password + "?no_such=1", address + "?password=hunter2"}) {
     const auto refused = ResultsServer::connect(bad);
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, ErrorCode::kInput);

@@ -25,8 +25,7 @@ class TemporaryDirectory {
  public:
   TemporaryDirectory() {
     static std::atomic<unsigned> counter{0};
-    path_ = std::filesystem::temp_directory_path() /
-            fmt::format("zq-results-{}-{}", getpid(), counter++);
+    path_ = std::filesystem::temp_directory_path() / fmt::format("zq-results-{}-{}", getpid(), counter++);
     std::filesystem::create_directories(path_);
   }
   ~TemporaryDirectory() {
@@ -42,8 +41,7 @@ class TemporaryDirectory {
 };
 
 // Returns the output of `zonequake show --all`, or its error.
-inline std::string whole_report(const Store& store, RunId run, std::size_t width,
-                                bool color = false) {
+inline std::string whole_report(const Store& store, RunId run, std::size_t width, bool color = false) {
   std::set<Section> all;
   for (const SectionInfo& one : sections()) all.insert(one.section);
   const auto text = render_run(store, run, all, {}, color, width);
@@ -117,8 +115,7 @@ class ResultsTest : public testing::Test {
     close(ends[1]);
   }
 
-  static Sample sample(double at_seconds, std::optional<double> value,
-                       const std::string& zone = "a") {
+  static Sample sample(double at_seconds, std::optional<double> value, const std::string& zone = "a") {
     return {.signal = "app.answers",
             .labels = {{"app", "web"}, {"zone", zone}},
             .at = MonoTime{from_seconds(at_seconds)},

@@ -50,8 +50,7 @@ class WholeRun : public ResultsTest {
     expect(store().put_process(run, {.node = "a1", .step = "kill", .target = "web"}));
     const Operation write{.system = "db", .node = "a1", .key = "k", .value = "v"};
     expect(put_operations(store(), run, {&write, 1}));
-    expect(store().add_event(
-        run, {start + kOneSecond, EventKind::kNote, "a1", "steady, and \"quiet\""}));
+    expect(store().add_event(run, {start + kOneSecond, EventKind::kNote, "a1", "steady, and \"quiet\""}));
     VerdictRecord verdict;
     verdict.expectation = "apps-run-on";
     verdict.title = "apps run on";
@@ -74,14 +73,12 @@ class WholeRun : public ResultsTest {
   // Counts the rows of each table that has records of runs.
   static std::map<std::string, int> rows_by_table(const Store& store) {
     std::map<std::string, int> rows;
-    SQLite::Statement tables(
-        store.database(),
-        "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE "
-        "'sqlite_%' AND name NOT LIKE 'game_day%'");
+    SQLite::Statement tables(store.database(),
+                             "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE "
+                             "'sqlite_%' AND name NOT LIKE 'game_day%'");
     while (tables.executeStep()) {
       const std::string name = tables.getColumn(0).getString();
-      rows[name] =
-          store.database().execAndGet(fmt::format("SELECT count(*) FROM \"{}\"", name)).getInt();
+      rows[name] = store.database().execAndGet(fmt::format("SELECT count(*) FROM \"{}\"", name)).getInt();
     }
     return rows;
   }

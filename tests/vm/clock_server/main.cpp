@@ -25,10 +25,8 @@ int main(int argc, char** argv) {
     std::int64_t words[2] = {};  // the request's word comes back first
     sockaddr_in peer{};
     socklen_t size = sizeof peer;
-    if (::recvfrom(fd.get(), words, sizeof words, 0, reinterpret_cast<sockaddr*>(&peer), &size) < 0)
-      continue;
+    if (::recvfrom(fd.get(), words, sizeof words, 0, reinterpret_cast<sockaddr*>(&peer), &size) < 0) continue;
     words[1] = zq::to_ns(zq::mono_now());
-    (void)::sendto(fd.get(), words, sizeof words, 0, reinterpret_cast<const sockaddr*>(&peer),
-                   size);
+    (void)::sendto(fd.get(), words, sizeof words, 0, reinterpret_cast<const sockaddr*>(&peer), size);
   }
 }

@@ -25,8 +25,8 @@ void end(std::unique_ptr<e2e::Running>& program) {
 
 }  // namespace
 
-Guest::Guest(const TestNetns& netns, const std::string& address, const std::string& node,
-             int drift_ppm, std::string relay)
+Guest::Guest(const TestNetns& netns, const std::string& address, const std::string& node, int drift_ppm,
+             std::string relay)
     : relay_(std::move(relay)) {
   // adjtimex(2) counts 2^-16 ppm.
   const std::string line = fmt::format(
@@ -36,12 +36,11 @@ Guest::Guest(const TestNetns& netns, const std::string& address, const std::stri
       "{3}/zq_clock_server {0} {4} & "
       "exec {3}/zonequake-agent serve --node {5} --listen unix:/tmp/agent/socket --state-dir /tmp/agent",
       address, drift_ppm * 65536, kAgentPort, ZQ_BIN_DIR, kClockPort, node);
-  machine_ = std::make_unique<e2e::Running>(
-      inside(netns, {std::string(ZQ_SOURCE_DIR) + "/scripts/vm", "run", "-t", "real", "-s", "1",
-                     "-m", "1G", "-T", "400", "-i", "up0", "--", line}));
-  forwarder_ = std::make_unique<e2e::Running>(
-      inside(netns, {"/usr/bin/socat", "UNIX-LISTEN:" + relay_ + ",fork",
-                     fmt::format("TCP:{}:{},nodelay", address, kAgentPort)}));
+  machine_ =
+      std::make_unique<e2e::Running>(inside(netns, {std::string(ZQ_SOURCE_DIR) + "/scripts/vm", "run", "-t", "real",
+                                                    "-s", "1", "-m", "1G", "-T", "400", "-i", "up0", "--", line}));
+  forwarder_ = std::make_unique<e2e::Running>(inside(netns, {"/usr/bin/socat", "UNIX-LISTEN:" + relay_ + ",fork",
+                                                             fmt::format("TCP:{}:{},nodelay", address, kAgentPort)}));
 }
 
 Guest::~Guest() {
@@ -49,13 +48,10 @@ Guest::~Guest() {
   end(machine_);
 }
 
-bool Guest::wait_until_up(std::chrono::seconds within) {
-  return machine_->wait_for_output("listens on", within);
-}
+bool Guest::wait_until_up(std::chrono::seconds within) { return machine_->wait_for_output("listens on", within); }
 
 ClockWatch::ClockWatch(const TestNetns& netns, const std::string& own, const std::string& address)
-    : socket_(netns, own, 0),
-      thread_([this, server = SocketAddress(address, kClockPort)] { watch(server); }) {}
+    : socket_(netns, own, 0), thread_([this, server = SocketAddress(address, kClockPort)] { watch(server); }) {}
 
 void ClockWatch::stop() {
   stop_ = true;
@@ -85,8 +81,7 @@ std::optional<ClockWatch::Bounds> ClockWatch::offset_at(MonoTime instant, int ma
   std::optional<Bounds> result;
   const std::lock_guard lock(mutex_);
   for (const Exchange& exchange : exchanges_) {
-    const Nanos away =
-        instant > exchange.received ? instant - exchange.sent : exchange.received - instant;
+    const Nanos away = instant > exchange.received ? instant - exchange.sent : exchange.received - instant;
     if (away > 2s) continue;
     const Nanos drift = away * max_ppm / 1'000'000;
     const Nanos low = Nanos{exchange.remote_ns - to_ns(exchange.received)} - drift;

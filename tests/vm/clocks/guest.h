@@ -24,8 +24,7 @@ inline constexpr std::uint16_t kClockPort = 4271;
 // `relay` is a unix socket here that leads to it over the link.
 class Guest {
  public:
-  Guest(const TestNetns& netns, const std::string& address, const std::string& node, int drift_ppm,
-        std::string relay);
+  Guest(const TestNetns& netns, const std::string& address, const std::string& node, int drift_ppm, std::string relay);
   Guest(const Guest&) = delete;
   Guest& operator=(const Guest&) = delete;
   ~Guest();

@@ -95,8 +95,8 @@ TEST_P(TwoClocks, BeginWithinTheStatedUncertainty) {
   const std::string there = dir.path() + "/b1.sock";
   Guest guest(netns, kThere, "b1", drift_ppm, there);
   const std::string agent = std::string(ZQ_BIN_DIR) + "/zonequake-agent";
-  e2e::Running own({"/usr/bin/nsenter", "--net=/run/netns/" + netns.name(), "--", agent, "serve",
-                    "--node", "a1", "--listen", "unix:" + here, "--state-dir", dir.path()});
+  e2e::Running own({"/usr/bin/nsenter", "--net=/run/netns/" + netns.name(), "--", agent, "serve", "--node", "a1",
+                    "--listen", "unix:" + here, "--state-dir", dir.path()});
   ASSERT_TRUE(own.wait_for_output("listens on", 30s)) << own.output();
   ASSERT_TRUE(guest.wait_until_up(120s)) << guest.output();
   ClockWatch watch(netns, kHere, kThere);
@@ -106,15 +106,14 @@ TEST_P(TwoClocks, BeginWithinTheStatedUncertainty) {
   // The first answer takes an emulated machine long: programs come over from this one page by page.
   e2e::Finished doctor;
   const auto answers = [&] {
-    doctor = e2e::run_to_end(
-        {e2e::zonequake(), "doctor", "--cluster", dir.path() + "/cluster.toml"}, 60s);
+    doctor = e2e::run_to_end({e2e::zonequake(), "doctor", "--cluster", dir.path() + "/cluster.toml"}, 60s);
     return doctor.out.find("\nb1\n  agent") != std::string::npos;
   };
   ASSERT_TRUE(wait_until(answers, 120s)) << doctor.out << doctor.err << guest.output();
   const std::string db = dir.path() + "/results.db";
-  const auto done = e2e::run_to_end({e2e::zonequake(), "run", dir.path() + "/experiment.toml",
-                                     "--cluster", dir.path() + "/cluster.toml", "--db", db},
-                                    180s);
+  const auto done = e2e::run_to_end(
+      {e2e::zonequake(), "run", dir.path() + "/experiment.toml", "--cluster", dir.path() + "/cluster.toml", "--db", db},
+      180s);
   watch.stop();
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err << guest.output();
 
@@ -132,10 +131,9 @@ TEST_P(TwoClocks, BeginWithinTheStatedUncertainty) {
     // early or late.
     const Nanos taken{node.clock_offset_ns};
     const Nanos uncertainty{node.clock_uncertainty_ns};  // when T was set
-    fmt::print(
-        "{} ppm: offset {:.6f} s +- {:.3f} ms; in truth between {:+.3f} and {:+.3f} ms of it\n",
-        drift_ppm, to_seconds(taken), to_seconds(uncertainty) * 1e3,
-        to_seconds(truth->low - taken) * 1e3, to_seconds(truth->high - taken) * 1e3);
+    fmt::print("{} ppm: offset {:.6f} s +- {:.3f} ms; in truth between {:+.3f} and {:+.3f} ms of it\n", drift_ppm,
+               to_seconds(taken), to_seconds(uncertainty) * 1e3, to_seconds(truth->low - taken) * 1e3,
+               to_seconds(truth->high - taken) * 1e3);
     EXPECT_GT(std::abs(to_seconds(taken)), 2);
     EXPECT_LE(truth->low, truth->high);
     // The two intervals must overlap, and the measured one be narrow enough to tell.

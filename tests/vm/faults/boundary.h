@@ -18,9 +18,8 @@ namespace zq::test {
 
 [[nodiscard]] inline bool capable(const char* name) {
   static const std::vector<Capability> report = capability_report();
-  return std::any_of(report.begin(), report.end(), [&](const Capability& capability) {
-    return capability.name == name && capability.present;
-  });
+  return std::any_of(report.begin(), report.end(),
+                     [&](const Capability& capability) { return capability.name == name && capability.present; });
 }
 // Delays come out of the kernel here, to a tenth of a millisecond; else out of the delay line.
 [[nodiscard]] inline bool has_netem() { return capable(capability::kNetem); }
@@ -30,13 +29,10 @@ struct Path {
   bool v6 = false;
 };
 [[nodiscard]] inline std::string to_string(const Path& path) {
-  return std::string(path.direction == Direction::kEgress ? "Egress" : "Ingress") +
-         (path.v6 ? "6" : "4");
+  return std::string(path.direction == Direction::kEgress ? "Egress" : "Ingress") + (path.v6 ? "6" : "4");
 }
-inline constexpr Path kAllPaths[] = {{Direction::kEgress, false},
-                                     {Direction::kEgress, true},
-                                     {Direction::kIngress, false},
-                                     {Direction::kIngress, true}};
+inline constexpr Path kAllPaths[] = {
+    {Direction::kEgress, false}, {Direction::kEgress, true}, {Direction::kIngress, false}, {Direction::kIngress, true}};
 
 // These return an impairment of a single kind.
 [[nodiscard]] inline Impairment delayed(Nanos delay, Nanos jitter = {}) {
@@ -65,8 +61,7 @@ class Boundary {
     const Nanos now = since_boot();
     ScheduleEntry rule{path_.direction, 1, {{.window = {now, now + kLease}}}};
     rule.segments.front().treatment = Treatment::kImpair;
-    return nodes_.a.run(
-        [&] { return gate_.load({.entries = {rule}, .impairments = {impairment}}); });
+    return nodes_.a.run([&] { return gate_.load({.entries = {rule}, .impairments = {impairment}}); });
   }
   void impair(const Impairment& impairment) { check(try_impair(impairment)); }
   void heal() {
@@ -82,9 +77,7 @@ class Boundary {
     }
     return stream_->run(plan);
   }
-  double goodput(Nanos lead, Nanos span) {
-    return tcp_goodput({from(), to(), target()}, lead, span);
-  }
+  double goodput(Nanos lead, Nanos span) { return tcp_goodput({from(), to(), target()}, lead, span); }
   // Captures the packets that the receiving end gets.
   [[nodiscard]] Wire wire() const {
     return out() ? Wire::on_device(to(), "up0", path_.v6) : Wire::behind_ingress(to(), path_.v6);
@@ -118,8 +111,8 @@ class Boundary {
 [[nodiscard]] inline bool impaired_or_refused(Boundary& boundary, const Impairment& impairment) {
   const Status status = boundary.try_impair(impairment);
   if (status) return true;
-  const bool expected = !has_netem() && (boundary.path().direction == Direction::kIngress ||
-                                         impairment.corrupt > 0 || impairment.reorder > 0);
+  const bool expected = !has_netem() && (boundary.path().direction == Direction::kIngress || impairment.corrupt > 0 ||
+                                         impairment.reorder > 0);
   if (!expected || status.error().code != ErrorCode::kRefused ||
       status.error().message.find("netem") == std::string::npos) {
     throw std::runtime_error(status.error().message);
@@ -128,10 +121,7 @@ class Boundary {
 }
 
 class OnPath : public testing::TestWithParam<Path> {};
-inline std::string path_name(const testing::TestParamInfo<Path>& info) {
-  return to_string(info.param);
-}
-#define ZQ_ON_ALL_PATHS(suite) \
-  INSTANTIATE_TEST_SUITE_P(Path, suite, testing::ValuesIn(kAllPaths), path_name)
+inline std::string path_name(const testing::TestParamInfo<Path>& info) { return to_string(info.param); }
+#define ZQ_ON_ALL_PATHS(suite) INSTANTIATE_TEST_SUITE_P(Path, suite, testing::ValuesIn(kAllPaths), path_name)
 
 }  // namespace zq::test

@@ -33,9 +33,9 @@ TEST_P(Delay, MedianIsWhatWasRequestedAboveTheFloor) {
     if (!impaired_or_refused(boundary, delayed(requested))) continue;
     const auto sorted = measure(boundary, {.time_limit = requested + 500ms});
     const Nanos error = quantile(sorted, 0.5) - floor - requested;
-    fmt::print("{} delay {}: floor {:.3f} ms, median {:+.3f} ms above, p99 {:+.3f} ms\n",
-               to_string(GetParam()), format_duration(requested), milliseconds(floor),
-               milliseconds(error), milliseconds(quantile(sorted, 0.99) - floor - requested));
+    fmt::print("{} delay {}: floor {:.3f} ms, median {:+.3f} ms above, p99 {:+.3f} ms\n", to_string(GetParam()),
+               format_duration(requested), milliseconds(floor), milliseconds(error),
+               milliseconds(quantile(sorted, 0.99) - floor - requested));
     EXPECT_LE(error, tolerance());
     EXPECT_GE(error, -20us);  // the floor's own spread
   }
@@ -65,8 +65,7 @@ std::vector<double> expected_sample(const Impairment& impairment) {
     for (int i = -8192; i < 8192; ++i) table.push_back(static_cast<std::int16_t>(i));
   }
   for (const std::int16_t value : table) {
-    const double delay =
-        milliseconds(impairment.delay) + value * milliseconds(impairment.jitter) / 8192;
+    const double delay = milliseconds(impairment.delay) + value * milliseconds(impairment.jitter) / 8192;
     sample.push_back(std::max(0.0, delay));
   }
   std::sort(sample.begin(), sample.end());
@@ -88,30 +87,25 @@ TEST_P(Jitter, HasTheShapeThatWasRequested) {
   for (const Nanos latency : sorted) got.push_back(milliseconds(latency) - floor);
   const auto requested = expected_sample(impairment);
   const double distance = distance_of(got, requested);
-  fmt::print(
-      "{}: mean {:.3f} ms (requested {:.3f}), deviation {:.3f} ms (requested {:.3f}), distance {:.4f}\n",
-      GetParam().name, mean_of(got), mean_of(requested), deviation_of(got), deviation_of(requested),
-      distance);
+  fmt::print("{}: mean {:.3f} ms (requested {:.3f}), deviation {:.3f} ms (requested {:.3f}), distance {:.4f}\n",
+             GetParam().name, mean_of(got), mean_of(requested), deviation_of(got), deviation_of(requested), distance);
   const double n = static_cast<double>(got.size());
   const double slack = milliseconds(tolerance());
-  EXPECT_NEAR(mean_of(got), mean_of(requested),
-              slack + 4.4 * deviation_of(requested) / std::sqrt(n));
+  EXPECT_NEAR(mean_of(got), mean_of(requested), slack + 4.4 * deviation_of(requested) / std::sqrt(n));
   // 4.4 deviations of a sample's deviation; heavy tails have a larger one than normal samples.
   EXPECT_NEAR(deviation_of(got), deviation_of(requested), slack + 0.1 * deviation_of(requested));
   // Kolmogorov's bound that chance passes once in 10^5, and what the floor's spread blurs.
   if (impairment.distribution != Distribution::kCustom) {
     EXPECT_LT(distance, 2.47 / std::sqrt(n) + 0.02);
   } else {
-    const auto between = std::count_if(got.begin(), got.end(), [&](double latency) {
-      return std::abs(std::abs(latency - 50) - 10) > 10 * slack;
-    });
+    const auto between = std::count_if(
+        got.begin(), got.end(), [&](double latency) { return std::abs(std::abs(latency - 50) - 10) > 10 * slack; });
     EXPECT_EQ(between, 0);
   }
 }
 INSTANTIATE_TEST_SUITE_P(Shape, Jitter,
                          testing::Values(Shape{"Uniform", Distribution::kUniform},
-                                         Shape{"Normal", Distribution::kNormal},
-                                         Shape{"Pareto", Distribution::kPareto},
+                                         Shape{"Normal", Distribution::kNormal}, Shape{"Pareto", Distribution::kPareto},
                                          Shape{"ParetoNormal", Distribution::kParetoNormal},
                                          Shape{"Custom", Distribution::kCustom}),
                          [](const auto& test) { return std::string(test.param.name); });
@@ -123,8 +117,7 @@ TEST(JitterCorrelation, IsWhatWasRequested) {
   Impairment impairment = delayed(50ms, 20ms);
   impairment.delay_correlation = 0.5;
   boundary.impair(impairment);
-  const auto arrivals =
-      boundary.stream({.count = 3000, .flows = 100, .time_limit = 500ms}).distinct();
+  const auto arrivals = boundary.stream({.count = 3000, .flows = 100, .time_limit = 500ms}).distinct();
   ASSERT_EQ(arrivals.size(), 3000U);
   std::vector<double> delays;
   for (const Arrival& arrival : arrivals) delays.push_back(milliseconds(arrival.latency));
@@ -134,8 +127,7 @@ TEST(JitterCorrelation, IsWhatWasRequested) {
   for (std::size_t i = 1; i < delays.size(); ++i) {
     product += (delays[i] - mean) * (delays[i - 1] - mean);
   }
-  const double correlation =
-      product / static_cast<double>(delays.size() - 1) / (deviation * deviation);
+  const double correlation = product / static_cast<double>(delays.size() - 1) / (deviation * deviation);
   fmt::print("correlation {:.3f} (requested 0.5)\n", correlation);
   EXPECT_NEAR(correlation, 0.5, 0.1);
 }

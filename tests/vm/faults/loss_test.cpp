@@ -26,8 +26,8 @@ TEST_P(Loss, IsInsideTheBinomialInterval) {
       EXPECT_EQ(result.send_errors, 0U);
       EXPECT_EQ(result.arrivals.size(), result.distinct().size());
       const Draw draw{result.sent - result.arrivals.size(), result.sent};
-      fmt::print("{} loss {:g} %: {} of {} = {:.2f} %\n", to_string(GetParam()), requested * 100,
-                 draw.hits, draw.of, 100.0 * static_cast<double>(draw.hits) / 4000);
+      fmt::print("{} loss {:g} %: {} of {} = {:.2f} %\n", to_string(GetParam()), requested * 100, draw.hits, draw.of,
+                 100.0 * static_cast<double>(draw.hits) / 4000);
       return draw;
     });
   }
@@ -70,20 +70,18 @@ TEST_P(LossInBursts, HasTheShareAndTheLengthThatWereRequested) {
   Boundary boundary({Direction::kEgress, false});
   boundary.impair(loss(GetParam().model.kind, GetParam().model.parameters));
   const Bursts got = bursts(boundary.stream({.count = 10000, .interval = 100us}));
-  fmt::print("{}: {:.2f} % lost (requested {:.2f} %), bursts of {:.2f} (requested {:.2f})\n",
-             GetParam().name, got.share * 100, GetParam().model.expected() * 100, got.length,
-             GetParam().burst_length);
+  fmt::print("{}: {:.2f} % lost (requested {:.2f} %), bursts of {:.2f} (requested {:.2f})\n", GetParam().name,
+             got.share * 100, GetParam().model.expected() * 100, got.length, GetParam().burst_length);
   EXPECT_NEAR(got.share, GetParam().model.expected(), 0.04);
   EXPECT_NEAR(got.length, GetParam().burst_length, 1.5);
 }
-INSTANTIATE_TEST_SUITE_P(
-    Model, LossInBursts,
-    testing::Values(
-        // Into the bad state with 2 %, out of it with 20 %: bursts of 5.
-        Model{"GilbertElliott", {LossModel::Kind::kGilbertElliott, {0.02, 0.2, 1, 0}}, 5},
-        // The same chain as states 1 and 3, without good packets inside bursts.
-        Model{"FourState", {LossModel::Kind::kFourState, {0.02, 0.2, 0, 0, 0}}, 5}),
-    [](const auto& test) { return std::string(test.param.name); });
+INSTANTIATE_TEST_SUITE_P(Model, LossInBursts,
+                         testing::Values(
+                             // Into the bad state with 2 %, out of it with 20 %: bursts of 5.
+                             Model{"GilbertElliott", {LossModel::Kind::kGilbertElliott, {0.02, 0.2, 1, 0}}, 5},
+                             // The same chain as states 1 and 3, without good packets inside bursts.
+                             Model{"FourState", {LossModel::Kind::kFourState, {0.02, 0.2, 0, 0, 0}}, 5}),
+                         [](const auto& test) { return std::string(test.param.name); });
 
 }  // namespace
 }  // namespace zq::test

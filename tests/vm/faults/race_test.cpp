@@ -63,8 +63,7 @@ Impairment random_impairment(std::mt19937& random) {
   if (impairment.delay > 0ms && below(2) == 0) impairment.jitter = impairment.delay / 2;
   if (below(3) == 0) impairment.loss = {LossModel::Kind::kRandom, {0.05}};
   if (below(3) == 0) impairment.duplicate = 0.05;
-  if (below(2) == 0 || impairment == Impairment{})
-    impairment.rate_bps = 1'000'000 * (1 + below(99));
+  if (below(2) == 0 || impairment == Impairment{}) impairment.rate_bps = 1'000'000 * (1 + below(99));
   return impairment;
 }
 
@@ -76,9 +75,7 @@ TEST(Race, ChangesUnderAFloodLoseNothingOfOthers) {
   GateConfig config = nodes.config();
   config.groups = 3;
   config.address_map.push_back({prefix(kBystander4), 2});
-  const auto dump = [&] {
-    return value_of(nodes.a.run([&] { return dump_network(config.uplinks); }));
-  };
+  const auto dump = [&] { return value_of(nodes.a.run([&] { return dump_network(config.uplinks); })); };
   const std::string before = dump();
 
   const UdpSocket source(nodes.a, TwoNodes::kA4, 0);
@@ -130,8 +127,8 @@ TEST(Race, ChangesUnderAFloodLoseNothingOfOthers) {
   });
   const std::uint64_t overflowed = buffer_losses(nodes.b) - buffer_before;
   const std::uint64_t backlog = backlog_losses() - backlog_before;
-  fmt::print("{} packets, {} schedules, {} gates; {} lost in receive buffers, {} in the backlog\n",
-             sent, loads, lives, overflowed, backlog);
+  fmt::print("{} packets, {} schedules, {} gates; {} lost in receive buffers, {} in the backlog\n", sent, loads, lives,
+             overflowed, backlog);
   EXPECT_LE(received + overflowed, sent);
   EXPECT_GE(received + overflowed + backlog, sent);
   EXPECT_GT(loads, 10);

@@ -17,8 +17,7 @@ TEST_P(Rate, GoodputIsJustBelowTheCap) {
     Nanos lead, span;
   };
   Boundary boundary(GetParam());
-  for (const auto& [bps, lead, span] :
-       {Case{1'000'000, 2s, 6s}, Case{10'000'000, 1s, 4s}, Case{100'000'000, 1s, 2s}}) {
+  for (const auto& [bps, lead, span] : {Case{1'000'000, 2s, 6s}, Case{10'000'000, 1s, 4s}, Case{100'000'000, 1s, 2s}}) {
     boundary.impair(capped(bps));
     double share = 0;
     // A busy machine may keep the sender from filling the pipe, so one that stays empty is filled
@@ -26,8 +25,8 @@ TEST_P(Rate, GoodputIsJustBelowTheCap) {
     for (int attempt = 1; attempt <= 3 && share < 0.9; ++attempt) {
       const double goodput = boundary.goodput(lead, span);
       share = goodput / static_cast<double>(bps);
-      fmt::print("{} rate {}: goodput {:.2f} Mbit/s = {:.1f} % of the cap\n", to_string(GetParam()),
-                 format_rate(bps), goodput / 1e6, share * 100);
+      fmt::print("{} rate {}: goodput {:.2f} Mbit/s = {:.1f} % of the cap\n", to_string(GetParam()), format_rate(bps),
+                 goodput / 1e6, share * 100);
       EXPECT_LE(share, 1.0);
     }
     EXPECT_GE(share, 0.9);

@@ -22,8 +22,7 @@ struct Root {
 void PrintTo(const Root& root, std::ostream* out) { *out << root.kind; }
 
 const std::vector<Root>& roots() {
-  static const char* kAll =
-      "filter add dev up0 parent 1a2b: protocol all u32 match u32 0 0 flowid 1a2b:1";
+  static const char* kAll = "filter add dev up0 parent 1a2b: protocol all u32 match u32 0 0 flowid 1a2b:1";
   static const std::vector<Root> kRoots = {
       {"noqueue", "", {}, true},
       {"pfifo", "limit 1000", {}, true},
@@ -31,10 +30,7 @@ const std::vector<Root>& roots() {
       {"pfifo_fast", "", {}, true},
       {"mq", "", {}, true},
       {"tbf", "rate 900mbit burst 64kb limit 1mb", {}, true},
-      {"htb",
-       "default 1",
-       {"class add dev up0 parent 1a2b: classid 1a2b:1 htb rate 900mbit"},
-       true},
+      {"htb", "default 1", {"class add dev up0 parent 1a2b: classid 1a2b:1 htb rate 900mbit"}, true},
       {"pfifo_head_drop", "limit 1000"},
       {"fq"},
       {"fq_codel"},
@@ -51,9 +47,7 @@ const std::vector<Root>& roots() {
       {"multiq"},
       {"ets", "bands 3"},
       {"skbprio"},
-      {"hfsc",
-       "default 1",
-       {"class add dev up0 parent 1a2b: classid 1a2b:1 hfsc ls rate 900mbit ul rate 900mbit"}},
+      {"hfsc", "default 1", {"class add dev up0 parent 1a2b: classid 1a2b:1 hfsc ls rate 900mbit ul rate 900mbit"}},
       {"drr", "", {"class add dev up0 parent 1a2b: classid 1a2b:1 drr", kAll}},
       {"qfq", "", {"class add dev up0 parent 1a2b: classid 1a2b:1 qfq weight 1", kAll}},
       {"netem", "delay 2ms"},
@@ -84,8 +78,7 @@ std::string root_of(const TwoNodes& nodes, const Root& root) {
 bool put_root(TwoNodes& nodes, const Root& root) {
   const std::string tc = "tc -n " + nodes.a.name() + " ";
   const std::string handle = root.kind == std::string_view("noqueue") ? "" : "handle 1a2b: ";
-  if (std::system(fmt::format("{}qdisc replace dev up0 root {}{} {} 2>/dev/null", tc, handle,
-                              root.kind, root.options)
+  if (std::system(fmt::format("{}qdisc replace dev up0 root {}{} {} 2>/dev/null", tc, handle, root.kind, root.options)
                       .c_str()) != 0) {
     return false;
   }
@@ -96,12 +89,12 @@ bool put_root(TwoNodes& nodes, const Root& root) {
 // mq wants a device with several queues.
 void several_queues(TwoNodes& nodes) {
   nodes.a.ip("link del up0");
-  shell(fmt::format(
-      "ip -n {} link add up0 numtxqueues 4 numrxqueues 4 type veth peer name up0 netns {} "
-      "numtxqueues 4 numrxqueues 4",
-      nodes.a.name(), nodes.b.name()));
-  for (const auto& [node, v4, v6] : {std::tuple(&nodes.a, TwoNodes::kA4, TwoNodes::kA6),
-                                     std::tuple(&nodes.b, TwoNodes::kB4, TwoNodes::kB6)}) {
+  shell(
+      fmt::format("ip -n {} link add up0 numtxqueues 4 numrxqueues 4 type veth peer name up0 netns {} "
+                  "numtxqueues 4 numrxqueues 4",
+                  nodes.a.name(), nodes.b.name()));
+  for (const auto& [node, v4, v6] :
+       {std::tuple(&nodes.a, TwoNodes::kA4, TwoNodes::kA6), std::tuple(&nodes.b, TwoNodes::kB4, TwoNodes::kB6)}) {
     node->ip("link set up0 up");
     add_address(*node, "up0", std::string(v4) + "/24");
     add_address(*node, "up0", std::string(v6) + "/64");

@@ -54,8 +54,7 @@ inline void expect_probability(double probability, const std::function<Draw()>& 
 }
 
 // Kolmogorov-Smirnov distance between two samples, both ascending.
-[[nodiscard]] inline double distance_of(const std::vector<double>& a,
-                                        const std::vector<double>& b) {
+[[nodiscard]] inline double distance_of(const std::vector<double>& a, const std::vector<double>& b) {
   double worst = 0;
   std::size_t i = 0;
   std::size_t j = 0;

@@ -48,9 +48,7 @@ void collect(int fd, std::vector<Arrival>& arrivals) {
 
 }  // namespace
 
-std::uint8_t stream_pattern(std::size_t offset) {
-  return static_cast<std::uint8_t>(offset * 37 + 11);
-}
+std::uint8_t stream_pattern(std::size_t offset) { return static_cast<std::uint8_t>(offset * 37 + 11); }
 
 Nanos quantile(const std::vector<Nanos>& sorted, double share) {
   const auto rank = static_cast<std::size_t>(std::ceil(share * static_cast<double>(sorted.size())));
@@ -76,13 +74,11 @@ std::vector<Nanos> StreamResult::latencies() const {
 }
 
 void StreamResult::leave_out(const MachinePauses& pauses) {
-  std::erase_if(arrivals, [&](const Arrival& arrival) {
-    return pauses.disturbed(arrival.at_ns, arrival.latency.count());
-  });
+  std::erase_if(arrivals,
+                [&](const Arrival& arrival) { return pauses.disturbed(arrival.at_ns, arrival.latency.count()); });
 }
 
-Stream::Stream(const TestNetns& from, std::string source, const TestNetns& to, std::string address,
-               std::uint16_t port)
+Stream::Stream(const TestNetns& from, std::string source, const TestNetns& to, std::string address, std::uint16_t port)
     : from_(from),
       source_(std::move(source)),
       address_(std::move(address)),
@@ -109,8 +105,7 @@ StreamResult Stream::run(const StreamPlan& plan) {
   StreamResult result;
   // Neighbours are resolved, and the path is warm, before the first packet that counts.
   for (const auto& sender : senders) (void)sender->send(target, "warm", 4);
-  (void)receiver_.receive(std::chrono::duration_cast<std::chrono::milliseconds>(plan.time_limit) +
-                          1s);
+  (void)receiver_.receive(std::chrono::duration_cast<std::chrono::milliseconds>(plan.time_limit) + 1s);
   std::this_thread::sleep_for(plan.time_limit);
   (void)receiver_.drain();
 

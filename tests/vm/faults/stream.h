@@ -50,8 +50,7 @@ inline constexpr std::uint64_t kStreamMagic = 0x7a717374726d3031;
 class Stream {
  public:
   // A receiver at `address`, on a port of its own.
-  Stream(const TestNetns& from, std::string source, const TestNetns& to, std::string address,
-         std::uint16_t port);
+  Stream(const TestNetns& from, std::string source, const TestNetns& to, std::string address, std::uint16_t port);
 
   // Sends, waits for the last packet to arrive or the timeout to expire, and collects.
   StreamResult run(const StreamPlan& plan);

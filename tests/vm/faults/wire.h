@@ -38,10 +38,9 @@ class Wire {
   // Records UDP packets as IP hands them on, before their checksums are looked at. Packet sockets
   // see what comes in before the ingress hooks, and do not see what was held there a second time.
   static Wire behind_ingress(const TestNetns& netns, bool v6) {
-    return Wire(netns.run([&] {
-      return roomy(::socket(v6 ? AF_INET6 : AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP));
-    }),
-                (v6 ? 0 : 20) + 8);
+    return Wire(
+        netns.run([&] { return roomy(::socket(v6 ? AF_INET6 : AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_UDP)); }),
+        (v6 ? 0 : 20) + 8);
   }
 
   // The stream's datagrams so far, by their size, since the bits that tell their kind may be wrong.
@@ -51,11 +50,10 @@ class Wire {
     for (;;) {
       sockaddr_storage from{};
       socklen_t size_of_from = sizeof from;
-      const ssize_t size = ::recvfrom(fd_.get(), bytes, sizeof bytes, MSG_DONTWAIT,
-                                      reinterpret_cast<sockaddr*>(&from), &size_of_from);
+      const ssize_t size =
+          ::recvfrom(fd_.get(), bytes, sizeof bytes, MSG_DONTWAIT, reinterpret_cast<sockaddr*>(&from), &size_of_from);
       if (size < 0) return result;
-      if (from.ss_family == AF_PACKET &&
-          reinterpret_cast<const sockaddr_ll*>(&from)->sll_pkttype == PACKET_OUTGOING) {
+      if (from.ss_family == AF_PACKET && reinterpret_cast<const sockaddr_ll*>(&from)->sll_pkttype == PACKET_OUTGOING) {
         continue;
       }
       if (static_cast<std::size_t>(size) != start_ + payload) continue;

@@ -16,8 +16,7 @@ constexpr std::size_t kPayload = 1000;
 class OnTheWire : public OnPath {
  protected:
   void report(const char* kind, double requested, const Draw& draw) const {
-    fmt::print("{} {} {:g} %: {} of {} = {:.2f} %\n", to_string(GetParam()), kind, requested * 100,
-               draw.hits, draw.of,
+    fmt::print("{} {} {:g} %: {} of {} = {:.2f} %\n", to_string(GetParam()), kind, requested * 100, draw.hits, draw.of,
                100.0 * static_cast<double>(draw.hits) / static_cast<double>(draw.of));
   }
 };
@@ -126,8 +125,7 @@ TEST_P(Combination, EachPartIsInForce) {
   impairment.duplicate = 0;
   boundary.impair(impairment);
   const double share = boundary.goodput(2s, 3s) / 20e6;
-  fmt::print("{} {}: goodput {:.1f} % of the cap\n", to_string(GetParam()),
-             zq::to_string(impairment), share * 100);
+  fmt::print("{} {}: goodput {:.1f} % of the cap\n", to_string(GetParam()), zq::to_string(impairment), share * 100);
   EXPECT_GE(share, 0.9);
   EXPECT_LE(share, 1.0);
 }

@@ -63,9 +63,8 @@ zonequake::ArmRequest Agents::arm_request(const Plan& plan, NodeId node) const {
                  .targets = {}};
   // A node without an agent is probed by echo requests, which would be counted with those of ping.
   if (other.has_agent()) {
-    order.targets.push_back({.node = other.name,
-                             .address = *other.host(true),
-                             .group = plan.schedules[1 - node].group});
+    order.targets.push_back(
+        {.node = other.name, .address = *other.host(true), .group = plan.schedules[1 - node].group});
   }
   return to_wire(order);
 }
@@ -84,9 +83,8 @@ void Agents::begin(const Fault& fault) {
   const Plan planned = plan(fault);
   const MonoTime now = mono_now();
   for (const auto& member : members_) {
-    load(*member, {.entries = planned.schedules[member->node].entries,
-                   .impairments = planned.impairments,
-                   .start = now});
+    load(*member,
+         {.entries = planned.schedules[member->node].entries, .impairments = planned.impairments, .start = now});
   }
 }
 

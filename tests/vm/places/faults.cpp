@@ -26,11 +26,9 @@ struct Echoes {
 Echoes ping(const Place& place, int count, double interval_s) {
   // It fails where nothing comes back, which may be what is wanted. In real time, or the agents would take the only
   // processor between the moment that a request is stamped with and its departure.
-  const std::string text =
-      output_of(*place.from.where,
-                fmt::format("chrt --fifo 20 ping -n -q -c {} -i {} -W 0.5 -I {} {} || true", count,
-                            interval_s, place.from.in_vrf ? place.from.device : place.from.address,
-                            place.to.address));
+  const std::string text = output_of(
+      *place.from.where, fmt::format("chrt --fifo 20 ping -n -q -c {} -i {} -W 0.5 -I {} {} || true", count, interval_s,
+                                     place.from.in_vrf ? place.from.device : place.from.address, place.to.address));
   std::smatch found;
   if (!std::regex_search(text, found, std::regex("transmitted, (\\d+) received"))) {
     throw std::runtime_error("ping: " + text);
@@ -66,24 +64,19 @@ void await_output(const Child& program, std::string_view text) {
 // Returns TCP's goodput in both directions at once, in bits per second.
 std::pair<double, double> iperf(const Place& place) {
   const TempDir logs;
-  const Child server({"nsenter", "--net=/run/netns/" + place.to.where->name(), "iperf3",
-                      "--forceflush", "-s", "-1"},
+  const Child server({"nsenter", "--net=/run/netns/" + place.to.where->name(), "iperf3", "--forceflush", "-s", "-1"},
                      logs.path() + "/server");
   await_output(server, "listening");
   const std::string text = output_of(
-      *place.from.where,
-      fmt::format("iperf3 -J -t 4 -O 1 --bidir {} {} -c {}",
-                  place.from.in_vrf ? "--bind-dev" : "-B",
-                  place.from.in_vrf ? place.from.device : place.from.address, place.to.address));
+      *place.from.where, fmt::format("iperf3 -J -t 4 -O 1 --bidir {} {} -c {}", place.from.in_vrf ? "--bind-dev" : "-B",
+                                     place.from.in_vrf ? place.from.device : place.from.address, place.to.address));
   const auto end = nlohmann::json::parse(text).at("end");
-  const auto rate = [&](const char* sum) {
-    return end.at(sum).at("bits_per_second").get<double>();
-  };
+  const auto rate = [&](const char* sum) { return end.at(sum).at("bits_per_second").get<double>(); };
   return {rate("sum_received"), rate("sum_received_bidir_reverse")};
 }
 
-// Returns how many packets tcpdump has not printed yet, of those that it has counted. Some never are: what came before it
-// had its filter.
+// Returns how many packets tcpdump has not printed yet, of those that it has counted. Some never are: what came before
+// it had its filter.
 int untold_packets(const Child& tcpdump) {
   const std::regex counts(R"((\d+) packets? captured, (\d+) packets? received by filter)");
   const std::size_t reported = tcpdump.output().size();
@@ -94,8 +87,7 @@ int untold_packets(const Child& tcpdump) {
     text = tcpdump.output().substr(reported);
     return std::regex_search(text, found, counts);
   });
-  if (!is_reported)
-    throw std::runtime_error("tcpdump does not report its counts: " + tcpdump.output());
+  if (!is_reported) throw std::runtime_error("tcpdump does not report its counts: " + tcpdump.output());
   return std::stoi(found[2]) - std::stoi(found[1]);
 }
 
@@ -104,9 +96,8 @@ std::map<int, int> arrivals_by_connection(const Place& place, int connections, i
   constexpr std::uint16_t kPort = 9000;
   const TempDir logs;
   // tcpdump's buffer holds only a few dozen whole packets, and loses the rest until it has a CPU.
-  Child tcpdump({"nsenter", "--net=/run/netns/" + place.to.where->name(), "tcpdump", "-n", "-l",
-                 "--immediate-mode", "-s", "128", "-Q", "in", "-i", place.to.device,
-                 fmt::format("udp dst port {}", kPort)},
+  Child tcpdump({"nsenter", "--net=/run/netns/" + place.to.where->name(), "tcpdump", "-n", "-l", "--immediate-mode",
+                 "-s", "128", "-Q", "in", "-i", place.to.device, fmt::format("udp dst port {}", kPort)},
                 logs.path() + "/packets");
   await_output(tcpdump, "listening on");
   const int never_reported = untold_packets(tcpdump);
@@ -129,8 +120,7 @@ std::map<int, int> arrivals_by_connection(const Place& place, int connections, i
   const std::string text = tcpdump.output();
   std::map<int, int> arrivals;
   const std::regex line("IP [0-9.]+\\.(\\d+) > [0-9.]+\\.9000:");
-  for (auto it = std::sregex_iterator(text.begin(), text.end(), line); it != std::sregex_iterator();
-       ++it) {
+  for (auto it = std::sregex_iterator(text.begin(), text.end(), line); it != std::sregex_iterator(); ++it) {
     ++arrivals[std::stoi((*it)[1])];
   }
   return arrivals;
@@ -209,18 +199,15 @@ void gray(Agents& agents, const Place& place, const Topology& topology) {
 }
 
 constexpr FaultColumn kFaultColumns[] = {
-    {"Cut", "partition", "`ping`: no answer; `nstat` at the far end: no request came", "answers",
-     cut_off},
+    {"Cut", "partition", "`ping`: no answer; `nstat` at the far end: no request came", "answers", cut_off},
     {"Delay", "delay", "20 ms each way; `ping`: 40 to 42 ms", "0, 20 or 80 ms", delay},
-    {"Loss", "loss", "30 % each way; `ping`: 49 % answered, within sampling error",
-     "100, 70 or 24 %", loss},
-    {"Rate", "rate", "2 Mbit/s each way; `iperf3 --bidir`: 1.5 to 2 Mbit/s both ways",
-     "no cap, or half of it", rate},
+    {"Loss", "loss", "30 % each way; `ping`: 49 % answered, within sampling error", "100, 70 or 24 %", loss},
+    {"Rate", "rate", "2 Mbit/s each way; `iperf3 --bidir`: 1.5 to 2 Mbit/s both ways", "no cap, or half of it", rate},
     {"OneWay", "one-way",
-     "one direction is dropped, then the other; `nstat` at the far end: no request came, then all, and `ping`: no answer",
+     "one direction is dropped, then the other; `nstat` at the far end: no request came, then all, and `ping`: no "
+     "answer",
      "answers, or no request", one_way},
-    {kGrayColumn, "gray",
-     "half of 60 connections; `tcpdump` at the far end: all packets of a connection or none",
+    {kGrayColumn, "gray", "half of 60 connections; `tcpdump` at the far end: all packets of a connection or none",
      "all connections, or parts of them", gray},
 };
 

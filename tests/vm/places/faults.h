@@ -14,8 +14,7 @@ struct FaultColumn {
   std::string_view name;      // in names of tests
   std::string_view title;     // the document's name of the fault
   std::string_view measured;  // the tool, and the result that is expected
-  std::string_view
-      if_wrong;  // the tool's result for packets that do not meet the fault, or meet it twice
+  std::string_view if_wrong;  // the tool's result for packets that do not meet the fault, or meet it twice
   void (*measure)(Agents& agents, const Place& place, const Topology& topology);
 };
 

@@ -25,8 +25,8 @@ class Ipsec : public testing::TestWithParam<Envelope> {
       if (near != std::string(TwoNodes::kA4)) {
         add_address(*node, "up0", fmt::format("{}/24", is_a ? near : far));
       }
-      for (const auto& [from, to, spi] : {std::tuple(TwoNodes::kA4, TwoNodes::kB4, 1),
-                                          std::tuple(TwoNodes::kB4, TwoNodes::kA4, 2)}) {
+      for (const auto& [from, to, spi] :
+           {std::tuple(TwoNodes::kA4, TwoNodes::kB4, 1), std::tuple(TwoNodes::kB4, TwoNodes::kA4, 2)}) {
         node->ip(
             fmt::format("xfrm state add src {} dst {} proto esp spi {} reqid 1 mode {} "
                         "auth 'hmac(sha1)' 0x0102030405060708090a0b0c0d0e0f1011121314 "
@@ -35,10 +35,9 @@ class Ipsec : public testing::TestWithParam<Envelope> {
       }
       for (const bool out : {true, false}) {
         const bool from_a = is_a == out;
-        node->ip(fmt::format(
-            "xfrm policy add src {}/32 dst {}/32 dir {} tmpl src {} dst {} proto esp reqid 1 mode {}",
-            from_a ? near : far, from_a ? far : near, out ? "out" : "in",
-            from_a ? TwoNodes::kA4 : TwoNodes::kB4, from_a ? TwoNodes::kB4 : TwoNodes::kA4, mode));
+        node->ip(fmt::format("xfrm policy add src {}/32 dst {}/32 dir {} tmpl src {} dst {} proto esp reqid 1 mode {}",
+                             from_a ? near : far, from_a ? far : near, out ? "out" : "in",
+                             from_a ? TwoNodes::kA4 : TwoNodes::kB4, from_a ? TwoNodes::kB4 : TwoNodes::kA4, mode));
       }
     }
   }
@@ -69,9 +68,7 @@ TEST_P(Ipsec, MeetsAFaultOnce) {
   late.delay = 50ms;
   const Nanos now = since_boot();
   const FaultSegment segment{.window = {now, now + 1h}, .treatment = Treatment::kImpair};
-  check(nodes_.a.run([&] {
-    return (*gate).load({{{kEgress, 1, {segment}}, {kIngress, 1, {segment}}}, {late}});
-  }));
+  check(nodes_.a.run([&] { return (*gate).load({{{kEgress, 1, {segment}}, {kIngress, 1, {segment}}}, {late}}); }));
   const UdpSocket a(nodes_.a, near, 7000), b(nodes_.b, far, 7000);
   for (const bool out : {true, false}) {
     const MonoTime began = mono_now();
@@ -113,12 +110,11 @@ TEST_P(Ipsec, IsCutAlsoWhereItIsUnwrappedAheadOfTheGate) {
   EXPECT_EQ(counter(*gate, kIngress, 1).unqueued_packets, 1U);
 }
 
-INSTANTIATE_TEST_SUITE_P(
-    Mode, Ipsec,
-    testing::Values(Envelope{"Transport", "transport", TwoNodes::kA4, TwoNodes::kB4},
-                    Envelope{"Tunnel", "tunnel", TwoNodes::kA4, TwoNodes::kB4},
-                    Envelope{"TunnelOfOtherAddresses", "tunnel", "10.67.0.1", "10.67.0.2"}),
-    [](const auto& test) { return std::string(test.param.name); });
+INSTANTIATE_TEST_SUITE_P(Mode, Ipsec,
+                         testing::Values(Envelope{"Transport", "transport", TwoNodes::kA4, TwoNodes::kB4},
+                                         Envelope{"Tunnel", "tunnel", TwoNodes::kA4, TwoNodes::kB4},
+                                         Envelope{"TunnelOfOtherAddresses", "tunnel", "10.67.0.1", "10.67.0.2"}),
+                         [](const auto& test) { return std::string(test.param.name); });
 
 }  // namespace
 }  // namespace zq::test

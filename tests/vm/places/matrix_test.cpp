@@ -1,5 +1,5 @@
-// Each cell of the matrix in docs/development/networks.md is a test. Those of one topology follow each other and share its
-// namespaces and agents, which take longer to make than a cell to measure.
+// Each cell of the matrix in docs/development/networks.md is a test. Those of one topology follow each other and share
+// its namespaces and agents, which take longer to make than a cell to measure.
 #include <optional>
 
 #include "tests/vm/places/faults.h"
@@ -27,8 +27,7 @@ std::vector<Cell> all_cells() {
 
 std::string name_of(const testing::TestParamInfo<Cell>& info) {
   const Cell& cell = info.param;
-  return fmt::format("{}_{}_{}", cell.topology->name, cell.fault->name,
-                     cell.both_ends ? "BothEnds" : "OneEnd");
+  return fmt::format("{}_{}_{}", cell.topology->name, cell.fault->name, cell.both_ends ? "BothEnds" : "OneEnd");
 }
 
 class Matrix : public testing::TestWithParam<Cell> {

@@ -111,8 +111,7 @@ void bridge_with_containers(Place& place) {
 void container_on_nic(Place& place, std::string_view kind) {
   one_nic(place);
   const TestNetns& container = place.add();
-  configure(place.a,
-            fmt::format("link add link up0 name eth0 netns {} type {}", container.name(), kind));
+  configure(place.a, fmt::format("link add link up0 name eth0 netns {} type {}", container.name(), kind));
   configure(container, "link set eth0 up\naddr add 10.66.0.11/24 dev eth0");
   place.from = {&container, "eth0", "10.66.0.11"};
   place.addresses_a.emplace_back("10.66.0.11");
@@ -208,8 +207,7 @@ void user_space_vpn(Place& place) {
   for (const auto& [node, own, other] : {std::tuple(&place.a, 1, 2), std::tuple(&place.b, 2, 1)}) {
     // In real time, or packets would wait in the tunnel while the agents have the only processor.
     place.start(*node,
-                {"chrt", "--fifo", "20", "socat",
-                 fmt::format("TUN:10.67.0.{}/24,tun-name=tun0,iff-no-pi,up", own),
+                {"chrt", "--fifo", "20", "socat", fmt::format("TUN:10.67.0.{}/24,tun-name=tun0,iff-no-pi,up", own),
                  fmt::format("UDP4-DATAGRAM:10.66.0.{}:1194,bind=10.66.0.{}:1194", other, own)});
   }
   for (const TestNetns* node : {&place.a, &place.b}) {
@@ -232,25 +230,21 @@ void add_wireguard(const std::vector<WireguardEnd>& ends) {
   const auto key_file = [&](std::size_t end) { return fmt::format("{}/{}", keys.path(), end); };
   std::vector<std::string> known;
   for (std::size_t i = 0; i < ends.size(); ++i) {
-    known.push_back(output_of(
-        *ends[i].node, fmt::format("umask 077; wg genkey | tee {} | wg pubkey", key_file(i))));
+    known.push_back(output_of(*ends[i].node, fmt::format("umask 077; wg genkey | tee {} | wg pubkey", key_file(i))));
     known.back().pop_back();  // the end of its line
   }
   for (std::size_t i = 0; i < ends.size(); ++i) {
-    configure(*ends[i].node,
-              fmt::format("link add wg0 type wireguard\naddr add {} dev wg0", ends[i].address));
-    (void)output_of(*ends[i].node,
-                    fmt::format("wg set wg0 listen-port 51820 private-key {} ", key_file(i)) +
-                        fmt::format(fmt::runtime(ends[i].peers), known[0], known[1], known.back()));
+    configure(*ends[i].node, fmt::format("link add wg0 type wireguard\naddr add {} dev wg0", ends[i].address));
+    (void)output_of(*ends[i].node, fmt::format("wg set wg0 listen-port 51820 private-key {} ", key_file(i)) +
+                                       fmt::format(fmt::runtime(ends[i].peers), known[0], known[1], known.back()));
     configure(*ends[i].node, "link set wg0 up");
   }
 }
 
 void wireguard(Place& place) {
   one_nic(place);
-  add_wireguard(
-      {{&place.a, "10.67.0.1/24", "peer {1} allowed-ips 10.67.0.2/32 endpoint 10.66.0.2:51820"},
-       {&place.b, "10.67.0.2/24", "peer {0} allowed-ips 10.67.0.1/32 endpoint 10.66.0.1:51820"}});
+  add_wireguard({{&place.a, "10.67.0.1/24", "peer {1} allowed-ips 10.67.0.2/32 endpoint 10.66.0.2:51820"},
+                 {&place.b, "10.67.0.2/24", "peer {0} allowed-ips 10.67.0.1/32 endpoint 10.66.0.1:51820"}});
   enter_tunnel(place, "wg0");
 }
 
@@ -266,12 +260,11 @@ void wireguard_through_hub(Place& place) {
                                  "route add 10.66.{2}.0/24 via 10.66.{0}.254",
                                  own, nic, other));
   }
-  add_wireguard(
-      {{&place.a, "10.67.0.1/24", "peer {2} allowed-ips 10.67.0.0/24 endpoint 10.66.1.254:51820"},
-       {&place.b, "10.67.0.2/24", "peer {2} allowed-ips 10.67.0.0/24 endpoint 10.66.2.254:51820"},
-       {&hub, "10.67.0.254/24",
-        "peer {0} allowed-ips 10.67.0.1/32 endpoint 10.66.1.1:51820 "
-        "peer {1} allowed-ips 10.67.0.2/32 endpoint 10.66.2.1:51820"}});
+  add_wireguard({{&place.a, "10.67.0.1/24", "peer {2} allowed-ips 10.67.0.0/24 endpoint 10.66.1.254:51820"},
+                 {&place.b, "10.67.0.2/24", "peer {2} allowed-ips 10.67.0.0/24 endpoint 10.66.2.254:51820"},
+                 {&hub, "10.67.0.254/24",
+                  "peer {0} allowed-ips 10.67.0.1/32 endpoint 10.66.1.1:51820 "
+                  "peer {1} allowed-ips 10.67.0.2/32 endpoint 10.66.2.1:51820"}});
   place.addresses_a = {"10.66.1.1"};
   place.addresses_b = {"10.66.2.1"};
   enter_tunnel(place, "wg0");

@@ -38,17 +38,14 @@ TEST(Places, AVlanOnABond) {
   }
   add_address(nodes.a, "tagged", "10.66.0.1/24");
   add_address(nodes.b, "tagged", "10.66.0.2/24");
-  const auto active = [&] {
-    return read_line(nodes.a, "/sys/class/net/bond0/bonding/active_slave");
-  };
+  const auto active = [&] { return read_line(nodes.a, "/sys/class/net/bond0/bonding/active_slave"); };
   ASSERT_TRUE(wait_until([&] { return !active().empty(); }));
   const PlacedGate gate(nodes.a, {TwoNodes::kA4}, {TwoNodes::kB4});
   EXPECT_THAT(gate.devices(), ElementsAre("up0", "up1"));
   EXPECT_EQ(gate.exchange(nodes.a, TwoNodes::kA4, nodes.b, TwoNodes::kB4), kOnceEach);
   nodes.a.ip("link set up0 down");
   ASSERT_TRUE(wait_until([&] { return active() == "up1"; }));
-  EXPECT_EQ(gate.exchange(nodes.a, TwoNodes::kA4, nodes.b, TwoNodes::kB4), kOnceEach)
-      << "by the other NIC";
+  EXPECT_EQ(gate.exchange(nodes.a, TwoNodes::kA4, nodes.b, TwoNodes::kB4), kOnceEach) << "by the other NIC";
 }
 
 TEST(Places, ANodeThatIsAContainerOnABridgeOverAVlanOnABond) {
@@ -69,8 +66,8 @@ TEST(Places, ANodeThatIsAContainerOnABridgeOverAVlanOnABond) {
   add_address(nodes.a, "br0", "10.67.0.1/24");
   add_address(container, "eth0", "10.67.0.3/24");
   const auto container_ports = nodes.a.run([&] {
-    return value_of(find_container_ports({{"up0", ::if_nametoindex("up0")}},
-                                         {value_of(IpAddress::parse("10.67.0.3"))}));
+    return value_of(
+        find_container_ports({{"up0", ::if_nametoindex("up0")}}, {value_of(IpAddress::parse("10.67.0.3"))}));
   });
   ASSERT_EQ(container_ports.size(), 1U);
   EXPECT_EQ(container_ports.front().device, "port0");
@@ -85,8 +82,7 @@ TEST(Places, AContainerWithAnIpvlan) {
     container.ip("link set ipv0 up");
     add_address(container, "ipv0", "10.66.0.11/24");
     // An ipvlan container in mode l3 answers no ARP.
-    nodes.b.ip("neigh replace 10.66.0.11 dev up0 lladdr " +
-               read_line(nodes.a, "/sys/class/net/up0/address"));
+    nodes.b.ip("neigh replace 10.66.0.11 dev up0 lladdr " + read_line(nodes.a, "/sys/class/net/up0/address"));
     const PlacedGate gate(nodes.a, {TwoNodes::kA4, "10.66.0.11"}, {TwoNodes::kB4});
     EXPECT_EQ(gate.exchange(container, "10.66.0.11", nodes.b, TwoNodes::kB4), kOnceEach) << mode;
     const PlacedGate inside(container, {"10.66.0.11"}, {TwoNodes::kB4});
@@ -104,10 +100,8 @@ TEST(Places, NodesThatAreReachedInAVrfAlone) {
   add_address(nodes.a, "up1", "10.67.0.1/24");
   add_address(nodes.b, "up1", "10.67.0.2/24");
   const PlacedGate gate(nodes.a, {"10.67.0.1"}, {"10.67.0.2"});
-  const Passed passed = gate.during([&] {
-    shell(fmt::format("ip netns exec {} ping -q -c5 -i0.1 -I blue 10.67.0.2 >/dev/null",
-                      nodes.a.name()));
-  });
+  const Passed passed = gate.during(
+      [&] { shell(fmt::format("ip netns exec {} ping -q -c5 -i0.1 -I blue 10.67.0.2 >/dev/null", nodes.a.name())); });
   EXPECT_EQ(passed, kOnceEach);
 }
 

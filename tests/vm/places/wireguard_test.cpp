@@ -27,21 +27,18 @@ TEST(WireguardEnds, ThatMoveToARelayEndTheFault) {
   EXPECT_EQ(agents.violations(), "");
   place.set_peer("wg show wg0 peers", fmt::format("endpoint {}:51820", kUndeclaredPeer));
   EXPECT_TRUE(wait_until([&] { return !agents.violations().empty(); }));
-  EXPECT_THAT(agents.violations(),
-              HasSubstr("for 10.67.0.2 on wg0 changed to 10.66.0.77, which is not a node"));
+  EXPECT_THAT(agents.violations(), HasSubstr("for 10.67.0.2 on wg0 changed to 10.66.0.77, which is not a node"));
 }
 
 TEST(WireguardEnds, OfWhichOnlySomeAreNodesAreRefused) {
   Tunnelled place;
   place.addresses_b.emplace_back("10.67.0.3");
-  place.set_peer("wg genkey | wg pubkey",
-                 fmt::format("allowed-ips 10.67.0.3/32 endpoint {}:51820", kUndeclaredPeer));
+  place.set_peer("wg genkey | wg pubkey", fmt::format("allowed-ips 10.67.0.3/32 endpoint {}:51820", kUndeclaredPeer));
   try {
     const Agents agents(place, false);
     FAIL() << "armed";
   } catch (const std::runtime_error& error) {
-    EXPECT_THAT(error.what(),
-                HasSubstr("wg0 reaches 10.67.0.2 directly, but 10.67.0.3 through 10.66.0.77"));
+    EXPECT_THAT(error.what(), HasSubstr("wg0 reaches 10.67.0.2 directly, but 10.67.0.3 through 10.66.0.77"));
   }
 }
 

@@ -22,8 +22,7 @@ class TimedBulk : public testing::Test {
   static IpAddress address(const std::string& text) { return value_of(IpAddress::parse(text)); }
   std::unique_ptr<Throughput> take(const std::string& run = "run") const {
     return b_.run([&] {
-      return value_of(
-          Throughput::start(run, {address("10.66.0.2"), address("fd66::2")}, kProbePort));
+      return value_of(Throughput::start(run, {address("10.66.0.2"), address("fd66::2")}, kProbePort));
     });
   }
   // The workload of an agent on node a.
@@ -39,8 +38,7 @@ class TimedBulk : public testing::Test {
       const auto enough = [&](const zonequake::Observation& seen) {
         if (seen.at_mono_ns() == std::exchange(newest, seen.at_mono_ns())) return false;
         fmt::print("{} {}\n", seen.body(), seen.error());
-        const bool as_wanted =
-            seen.outcome() == zonequake::Observation::ANSWER && wanted(probe_test::body_of(seen));
+        const bool as_wanted = seen.outcome() == zonequake::Observation::ANSWER && wanted(probe_test::body_of(seen));
         right = as_wanted ? right + 1 : 0;
         return right == times;
       };
@@ -53,15 +51,13 @@ class TimedBulk : public testing::Test {
                  v4 ? "--to=10.66.0.2" : "--to=fd66::2", fmt::format("--port={}", kProbePort),
                  fmt::format("--streams={}", streams), fmt::format("--rate-bps={}", rate_bps)});
     Sending sending{std::make_unique<probe_test::Collector>(), nullptr};
-    sending.engine = a_.run([&] {
-      return std::make_unique<ProbeEngine>(sending.reports->sink(), probe_test::kLoadProgram);
-    });
+    sending.engine =
+        a_.run([&] { return std::make_unique<ProbeEngine>(sending.reports->sink(), probe_test::kLoadProgram); });
     sending.engine->set_probes(probe_test::make_set({probe}));
     return sending;
   }
   void cap(const std::string& rate) const {
-    a_.tc(fmt::format(
-        "class replace dev up0 parent 1: classid 1:1 htb rate {} burst 16k quantum 1514", rate));
+    a_.tc(fmt::format("class replace dev up0 parent 1: classid 1:1 htb rate {} burst 16k quantum 1514", rate));
   }
   static auto around(double mbps, unsigned streams) {
     return [mbps, streams](const nlohmann::json& report) {
@@ -103,8 +99,7 @@ TEST_F(TimedBulk, WaitsForTheSameRunToBeArmed) {
   const auto sending = send(1, 20'000'000);
   EXPECT_TRUE(sending.reports_that(
       [](const nlohmann::json& report) {
-        return report.at("last_error") != "" && report.at("streams") == 0 &&
-               report.at("bytes") <= 128 << 10;
+        return report.at("last_error") != "" && report.at("streams") == 0 && report.at("bytes") <= 128 << 10;
       },
       1))
       << "the first try is refused, and no more was sent than fits into a socket's buffer";
@@ -115,12 +110,10 @@ TEST_F(TimedBulk, WaitsForTheSameRunToBeArmed) {
 
 TEST_F(TimedBulk, LeavesMeasurementsTheirTurn) {
   const auto taking = take();
-  const auto measuring = a_.run(
-      [&] { return value_of(Throughput::start("run", {address("10.66.0.1")}, kProbePort)); });
+  const auto measuring = a_.run([&] { return value_of(Throughput::start("run", {address("10.66.0.1")}, kProbePort)); });
   const auto sending = send(4, 0);
-  ASSERT_TRUE(sending.reports_that([](const nlohmann::json& report) {
-    return report.at("mbps") > 50 && report.at("streams") == 4;
-  }));
+  ASSERT_TRUE(sending.reports_that(
+      [](const nlohmann::json& report) { return report.at("mbps") > 50 && report.at("streams") == 4; }));
   const Goodput goodput = value_of(measuring->measure(address("10.66.0.2"), 1000ms));
   EXPECT_GT(goodput.bytes, 0U);
 }
@@ -128,8 +121,7 @@ TEST_F(TimedBulk, LeavesMeasurementsTheirTurn) {
 TEST(Bulk, RefusesWhatCannotBe) {
   const auto outcome = [](const std::string& to, const std::string& port) {
     return probe_test::first_result(
-        probe_test::workload_probe(
-            "bulk", {"bulk", "--run=run", "--from=10.66.0.1", "--to=" + to, "--port=" + port}),
+        probe_test::workload_probe("bulk", {"bulk", "--run=run", "--from=10.66.0.1", "--to=" + to, "--port=" + port}),
         probe_test::kLoadProgram);
   };
   for (const auto& refused : {outcome("10.66.0.2", "0"), outcome("fd66::2", "7946")}) {

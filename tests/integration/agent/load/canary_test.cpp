@@ -39,10 +39,9 @@ class CanaryProcess {
       ::prctl(PR_SET_PDEATHSIG, SIGKILL);
       if (::getpid() != 1) ::_exit(97);
     }
-    ::execl(kLoadProgram.c_str(), "zonequake-load", "canary", "--app", app.c_str(), "--instance",
-            instance.c_str(), "--bind", bind.c_str(), "--port-first",
-            std::to_string(kFirst).c_str(), "--port-last", std::to_string(last).c_str(), "--zone",
-            "b", nullptr);
+    ::execl(kLoadProgram.c_str(), "zonequake-load", "canary", "--app", app.c_str(), "--instance", instance.c_str(),
+            "--bind", bind.c_str(), "--port-first", std::to_string(kFirst).c_str(), "--port-last",
+            std::to_string(last).c_str(), "--zone", "b", nullptr);
     ::_exit(96);
   }
   ~CanaryProcess() {
@@ -75,8 +74,7 @@ class CanaryProcess {
   pid_t pid_ = -1;
 };
 
-zonequake::Probe canary_probe(const std::string& host, const std::string& app,
-                              std::uint32_t timeout_ms = 500) {
+zonequake::Probe canary_probe(const std::string& host, const std::string& app, std::uint32_t timeout_ms = 500) {
   zonequake::Probe probe = make_probe("canary", 50, timeout_ms);
   probe.mutable_canary()->set_host(host);
   probe.mutable_canary()->set_port_first(kFirst);
@@ -104,8 +102,7 @@ TEST(Canary, SaysWhoItIsAndCountsAnswers) {
   Collector collector;
   ProbeEngine engine(collector.sink());
   engine.set_probes(make_set({http_probe(host, kFirst, "/whoami")}));
-  const auto result = collector.wait(
-      "http", [](const Observation& o) { return o.outcome() == Observation::ANSWER; });
+  const auto result = collector.wait("http", [](const Observation& o) { return o.outcome() == Observation::ANSWER; });
   ASSERT_TRUE(result);
   const auto whoami = body_of(*result);
   EXPECT_EQ(whoami.at("app"), "shop");
@@ -116,9 +113,8 @@ TEST(Canary, SaysWhoItIsAndCountsAnswers) {
   EXPECT_GT(whoami.at("started_wall_ns").get<std::int64_t>(), 1'600'000'000'000'000'000);
   const auto answered = whoami.at("answered").get<std::uint64_t>();
   EXPECT_GE(answered, 1U);
-  EXPECT_TRUE(collector.wait("http", [answered](const Observation& o) {
-    return body_of(o).at("answered").get<std::uint64_t>() > answered;
-  }));
+  EXPECT_TRUE(collector.wait(
+      "http", [answered](const Observation& o) { return body_of(o).at("answered").get<std::uint64_t>() > answered; }));
   EXPECT_EQ(first_result(http_probe(host, kFirst, "/healthz")).status(), 200);
   EXPECT_EQ(first_result(http_probe(host, kFirst, "/else")).status(), 404);
 }
@@ -219,8 +215,7 @@ TEST(TimedCanaryProbe, AStoppedCanaryHangs) {
   EXPECT_EQ(body_of(*result)[1].at("instance"), "shop.2");
   EXPECT_LT(Nanos(result->took_ns()), 600ms);
   one.kill(SIGCONT);
-  EXPECT_TRUE(
-      collector.wait("canary", [&](const auto& o) { return body_of(o).size() == 2 && !hangs(o); }));
+  EXPECT_TRUE(collector.wait("canary", [&](const auto& o) { return body_of(o).size() == 2 && !hangs(o); }));
 }
 
 TEST(CanaryProbe, ServersThatAreNoCanariesAreLeftOut) {
@@ -230,8 +225,7 @@ TEST(CanaryProbe, ServersThatAreNoCanariesAreLeftOut) {
   // Any user of the node can listen there. Neither may end the agent, which is root, nor blind it.
   const std::string start = R"({"app":"shop","instance":"x","host":"y","zone":)";
   const Server deep = Server::tcp(answer_http(start + std::string(6'000, '[')));
-  const Server whole =
-      Server::tcp(answer_http(start + std::string(6'000, '[') + std::string(6'000, ']') + "}"));
+  const Server whole = Server::tcp(answer_http(start + std::string(6'000, '[') + std::string(6'000, ']') + "}"));
   const Server huge = Server::tcp(answer_http(start + std::string(1 << 20, ' ') + "\"b\"}"));
   for (const Server* server : {&json, &text, &closes, &deep, &whole, &huge}) {
     zonequake::Probe probe = canary_probe("127.0.0.1", "shop");

@@ -43,8 +43,7 @@ class ClientTest : public testing::Test {
     fs::permissions(program, fs::perms{0755});
     fs::permissions(programs_.path(), fs::perms::owner_all);
     fs::permissions(data_.path(), fs::perms::all);
-    for (const std::string& word : {program, data_.path().string(), before_reply})
-      client().add_command(word);
+    for (const std::string& word : {program, data_.path().string(), before_reply}) client().add_command(word);
     for (const char* const op : {"write", "read", "cas", "delete"}) client().add_operations(op);
     engine_.set_probes(make_set({probe_}));
   }
@@ -54,8 +53,7 @@ class ClientTest : public testing::Test {
     const auto seen = collector_.wait(
         "write",
         [&](const Observation& one) {
-          return body_of(one).contains(key) &&
-                 body_of(one)[key].dump().find(text) != std::string::npos;
+          return body_of(one).contains(key) && body_of(one)[key].dump().find(text) != std::string::npos;
         },
         40s);
     if (!seen) throw std::runtime_error(collector_.wait("write")->DebugString());
@@ -63,8 +61,7 @@ class ClientTest : public testing::Test {
   }
 
   void wait_for_writes() {
-    EXPECT_TRUE(collector_.wait(
-        "write", [](const Observation& one) { return body_of(one).at("attempted") > 5; }));
+    EXPECT_TRUE(collector_.wait("write", [](const Observation& one) { return body_of(one).at("attempted") > 5; }));
   }
 
   nlohmann::json read_back() {
@@ -75,21 +72,19 @@ class ClientTest : public testing::Test {
   }
 
   const TempDir programs_, data_;
-  zonequake::Probe probe_ = workload_probe(
-      "write",
-      {"write", "acme", "-", "--prefix=/zonequake/r/a1/", "--interval-ms=20", "--read-access"});
+  zonequake::Probe probe_ =
+      workload_probe("write", {"write", "acme", "-", "--prefix=/zonequake/r/a1/", "--interval-ms=20", "--read-access"});
   Collector collector_;
   ProbeEngine engine_{collector_.sink(), kLoadProgram};
 };
 
 TEST_F(ClientTest, AProgramServesRegistersWatchesAndLocks) {
-  for (const char* argument : {"--shared-prefix=/zonequake/r/b1/", "--client=registers",
-                               "--client=watches", "--client=locks"})
+  for (const char* argument :
+       {"--shared-prefix=/zonequake/r/b1/", "--client=registers", "--client=watches", "--client=locks"})
     probe_.mutable_workload()->add_arguments(argument);
   start_program("if op in ('event', 'lock'): reply.update(revision=77, session=5, lease_ms=900)");
-  for (const char* text :
-       {R"("client":"registers")", R"("op":"event","outcome":"ok","revision":77)",
-        R"("lease":900000000,"op":"lock")", R"("session":5)", R"("op":"unlock")"})
+  for (const char* text : {R"("client":"registers")", R"("op":"event","outcome":"ok","revision":77)",
+                           R"("lease":900000000,"op":"lock")", R"("session":5)", R"("op":"unlock")"})
     report_with("operations", text);
   read_back();
   EXPECT_TRUE(std::filesystem::is_empty(data_.path()));
@@ -114,11 +109,9 @@ TEST_F(ClientTest, EveryOperationOfAProgramIsReportedInOrder) {
     }
   }
   const int writes = last["attempted"];  // the client's test adds one write and three reads
-  EXPECT_EQ(counts, (std::map<std::string, int>{{"write ok", writes},
-                                                {"write unknown", 1},
-                                                {"read ok", writes + 3},
-                                                {"cas ok", 1},
-                                                {"cas fail", 1}}));
+  EXPECT_EQ(counts,
+            (std::map<std::string, int>{
+                {"write ok", writes}, {"write unknown", 1}, {"read ok", writes + 3}, {"cas ok", 1}, {"cas fail", 1}}));
 }
 
 TEST_F(ClientTest, ALostWriteIsFoundEvenIfTheProgramRemembersIt) {
@@ -132,8 +125,7 @@ TEST_F(ClientTest, GetsItsSecretFilesAndDoesNotRevealThem) {
   std::ofstream(programs_.path() / "login") << "me:swordfish\n";
   (*probe_.mutable_workload()->mutable_secret_files())["LOGIN"] = programs_.path() / "login";
   start_program("sys.exit(open(os.environ['LOGIN']).read())");
-  EXPECT_THAT(report_with("broken", "me:[redacted]").dump(),
-              testing::Not(testing::HasSubstr("swordfish")));
+  EXPECT_THAT(report_with("broken", "me:[redacted]").dump(), testing::Not(testing::HasSubstr("swordfish")));
 }
 
 struct Misbehaviour {
@@ -152,21 +144,18 @@ INSTANTIATE_TEST_SUITE_P(
     testing::Values(Misbehaviour{"if third: signal.pause()", "broken", "did not reply within 9s"},
                     Misbehaviour{"if third: 1 / 0", "broken", "ZeroDivisionError"},
                     Misbehaviour{"if third: print('connecting')", "broken", "printed 'connecting'"},
-                    Misbehaviour{"while third: print(end='x' * 9999)", "broken",
-                                 "more than 16 MiB"},
+                    Misbehaviour{"while third: print(end='x' * 9999)", "broken", "more than 16 MiB"},
                     Misbehaviour{"if third: reply['id'] -= 1", "broken", "expected a JSON object"},
                     Misbehaviour{"if third: reply['outcome'] = True", "broken", "expected the"},
                     Misbehaviour{"del reply['value']", "broken", "a string or null"},
                     Misbehaviour{"reply['value'] = None", "untested", "read after write failed"},
-                    Misbehaviour{"reply['value'] = reply['value'] or ''", "untested",
-                                 "read of a missing key failed"},
+                    Misbehaviour{"reply['value'] = reply['value'] or ''", "untested", "read of a missing key failed"},
                     Misbehaviour{"reply['outcome'] = 'ok'", "untested", "cas failed"}));
 
 TEST_F(ClientTest, TemplatesWriteToAStoreOverHttpAndFindALostWrite) {
   const auto store = make_etcd();
   store->start();
-  client().set_functions(
-      R"(def key: {key: ("/" + .key | @base64)}; def put: key + {value: (.value | @base64)};)");
+  client().set_functions(R"(def key: {key: ("/" + .key | @base64)}; def put: key + {value: (.value | @base64)};)");
   const auto add = [&](const char* op, const char* path, const char* json) {
     client().add_operations(op);
     zonequake::HttpProbe& request = *probe_.mutable_workload()->add_requests();
@@ -179,8 +168,7 @@ TEST_F(ClientTest, TemplatesWriteToAStoreOverHttpAndFindALostWrite) {
   };
   add("write", "put", "put");
   add("delete", "deleterange", "key");
-  add("cas", "txn",
-      R"({compare: [key + {target: "VALUE", value: (.old | @base64)}], success: [{requestPut: put}]})")
+  add("cas", "txn", R"({compare: [key + {target: "VALUE", value: (.old | @base64)}], success: [{requestPut: put}]})")
       ->set_fail(".status == 200 and (.body.succeeded | not)");
   auto* const read = add("read", "range", "key");
   read->set_missing(".status == 200 and .body.kvs == null");

@@ -12,8 +12,7 @@ const MonoTime kStart = mono_from_ns(1'000'000'000'000);
 
 std::string state_with(const std::vector<std::string>& ids) {
   json tasks = json::array();
-  for (const auto& id : ids)
-    tasks.push_back({{"task_id", {{"value", id}}}, {"state", "TASK_RUNNING"}});
+  for (const auto& id : ids) tasks.push_back({{"task_id", {{"value", id}}}, {"state", "TASK_RUNNING"}});
   return json{{"get_tasks", {{"launched_tasks", tasks}}}}.dump();
 }
 

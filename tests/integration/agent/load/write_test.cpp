@@ -21,8 +21,8 @@ std::uint64_t count_of(const Observation& result, const char* key) {
   return body_of(result).at(key).get<std::uint64_t>();
 }
 
-zonequake::Probe write_probe(const std::string& kind, const std::string& endpoint,
-                             const std::string& prefix, std::uint32_t timeout_ms = 1000) {
+zonequake::Probe write_probe(const std::string& kind, const std::string& endpoint, const std::string& prefix,
+                             std::uint32_t timeout_ms = 1000) {
   return workload_probe("write", {"write", kind, endpoint, "--prefix=" + prefix, "--interval-ms=20",
                                   fmt::format("--timeout-ms={}", timeout_ms)});
 }
@@ -41,8 +41,7 @@ class WriteWorkloadTest : public testing::TestWithParam<std::unique_ptr<Store> (
   }
 
   std::optional<Observation> wait_at_least(const char* key, std::uint64_t count) {
-    return collector_.wait("write",
-                           [&](const Observation& o) { return count_of(o, key) >= count; });
+    return collector_.wait("write", [&](const Observation& o) { return count_of(o, key) >= count; });
   }
   std::optional<Observation> wait_read_back() {
     return collector_.wait("write", [](const Observation& o) {
@@ -137,8 +136,7 @@ TEST_P(WriteWorkloadTest, DeadServerMakesFailuresNotLosses) {
   ASSERT_TRUE(result);
   EXPECT_EQ(count_of(*result, "lost"), 0U);
   EXPECT_GE(count_of(*result, "failed"), 3U);
-  EXPECT_EQ(count_of(*result, "acknowledged") + count_of(*result, "failed"),
-            count_of(*result, "attempted"));
+  EXPECT_EQ(count_of(*result, "acknowledged") + count_of(*result, "failed"), count_of(*result, "attempted"));
 }
 
 TEST_P(WriteWorkloadTest, HangingServerMakesFailuresThatMayBeThere) {
@@ -150,8 +148,7 @@ TEST_P(WriteWorkloadTest, HangingServerMakesFailuresThatMayBeThere) {
   ASSERT_TRUE(wait_at_least("failed", 2));
   store_->resume();
   const auto before = collector_.all("write").back();
-  ASSERT_TRUE(wait_at_least("acknowledged", count_of(before, "acknowledged") + 10))
-      << "the workload did not come back";
+  ASSERT_TRUE(wait_at_least("acknowledged", count_of(before, "acknowledged") + 10)) << "the workload did not come back";
   engine.set_probes(make_set({probe(true, 300)}));
   const auto result = wait_read_back();
   ASSERT_TRUE(result);
@@ -213,8 +210,7 @@ TEST_P(WriteWorkloadTest, WhatEarlierRunsHaveLeftIsSwept) {
   engine.stop();
 
   const TempDir dir;
-  ChildProcess sweep({kLoadProgram, "sweep", store_->kind(), store_->endpoint()},
-                     dir.path() / "log");
+  ChildProcess sweep({kLoadProgram, "sweep", store_->kind(), store_->endpoint()}, dir.path() / "log");
   EXPECT_EQ(sweep.wait_end(20s), 0);
   std::ifstream log(dir.path() / "log");
   const std::string reported(std::istreambuf_iterator<char>(log), {});
@@ -228,14 +224,12 @@ std::string store_name(const testing::TestParamInfo<std::unique_ptr<Store> (*)()
 }
 
 INSTANTIATE_TEST_SUITE_P(Stores, WriteWorkloadTest,
-                         testing::Values(&make_etcd, &make_zookeeper, &make_redis, &make_postgres),
-                         store_name);
+                         testing::Values(&make_etcd, &make_zookeeper, &make_redis, &make_postgres), store_name);
 
 TEST(WriteProbe, WhatCannotBeWrittenToIsFailed) {
   const auto outcome = [](const char* kind, const char* endpoint, const char* prefix) {
     const Observation result = first_result(write_probe(kind, endpoint, prefix), kLoadProgram);
-    EXPECT_THAT(result.error(),
-                testing::StartsWith("zonequake-load ended with status 64: zonequake-load: "))
+    EXPECT_THAT(result.error(), testing::StartsWith("zonequake-load ended with status 64: zonequake-load: "))
         << kind << endpoint << prefix;
     return result.outcome();
   };
@@ -257,8 +251,7 @@ TEST(WriteProbe, ContactsNoLinkLocalAddress) {
   Collector collector;
   ProbeEngine engine(collector.sink(), kLoadProgram);
   engine.set_probes(make_set({write_probe("etcd", "http://[fe80::1]:2379", kPrefix)}));
-  const auto failed =
-      collector.wait("write", [](const Observation& o) { return count_of(o, "failed") > 0; });
+  const auto failed = collector.wait("write", [](const Observation& o) { return count_of(o, "failed") > 0; });
   ASSERT_TRUE(failed);
   EXPECT_THAT(failed->body(), testing::HasSubstr("may not send HTTP to the link-local"));
 }
@@ -268,8 +261,7 @@ TEST(WriteProbe, ReadingBackWithoutAWorkloadIsFailed) {
   probe.mutable_workload()->set_read_back(true);
   const Observation result = first_result(probe, kLoadProgram);
   EXPECT_EQ(result.outcome(), Observation::FAILED);
-  EXPECT_EQ(result.error(),
-            "cannot read writes back: the write workload is not running on this agent");
+  EXPECT_EQ(result.error(), "cannot read writes back: the write workload is not running on this agent");
 }
 
 // If all processes are killed at once, none of them cleans up.
@@ -280,8 +272,7 @@ TEST(WriteProbe, ValuesExpireInStoresThatCanDoThat) {
     Collector collector;
     ProbeEngine engine(collector.sink(), kLoadProgram);
     engine.set_probes(make_set({write_probe(store->kind(), store->endpoint(), kPrefix)}));
-    ASSERT_TRUE(collector.wait(
-        "write", [](const Observation& o) { return count_of(o, "acknowledged") > 0; }));
+    ASSERT_TRUE(collector.wait("write", [](const Observation& o) { return count_of(o, "acknowledged") > 0; }));
     EXPECT_TRUE(store->expires(kPrefix, store->names(kPrefix).at(0))) << store->kind();
   }
 }
@@ -289,10 +280,9 @@ TEST(WriteProbe, ValuesExpireInStoresThatCanDoThat) {
 TEST(TimedWriteProbe, StopsSoonWithAServerThatNeverAnswers) {
   const Server server = Server::tcp(hang);
   const std::string address = fmt::format("127.0.0.1:{}", server.port());
-  for (const auto& [kind, endpoint] :
-       {std::pair{"etcd", server.url("")}, std::pair{"zookeeper", address},
-        std::pair{"redis-sentinel", address + "/main"},
-        std::pair{"patroni", fmt::format("host=127.0.0.1 port={}", server.port())}}) {
+  for (const auto& [kind, endpoint] : {std::pair{"etcd", server.url("")}, std::pair{"zookeeper", address},
+                                       std::pair{"redis-sentinel", address + "/main"},
+                                       std::pair{"patroni", fmt::format("host=127.0.0.1 port={}", server.port())}}) {
     const zonequake::Probe probe = write_probe(kind, endpoint, "/zonequake/x/", 60'000);
     Collector collector;
     ProbeEngine engine(collector.sink(), kLoadProgram);

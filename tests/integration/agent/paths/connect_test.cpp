@@ -40,8 +40,7 @@ TEST(PathConnects, ProbeAgentlessTargetsByAttemptsToConnect) {
   ASSERT_TRUE(wait_until(
       [&] {
         const auto counts = a->measure();
-        return std::min({counts.sent(0).echoed(), counts.sent(1).echoed(),
-                         counts.sent(2).echoed()}) >= 10;
+        return std::min({counts.sent(0).echoed(), counts.sent(1).echoed(), counts.sent(2).echoed()}) >= 10;
       },
       20s))
       << a->measure().ShortDebugString();
@@ -58,9 +57,8 @@ TEST(PathConnects, ProbeAgentlessTargetsByAttemptsToConnect) {
   EXPECT_EQ(counts.sent(4).echoed(), 0U) << "it answers no pings";
   EXPECT_EQ(::accept4(listener.get(), nullptr, nullptr, SOCK_CLOEXEC), -1)
       << "the database's own program never hears of it";
-  a->set_schedule({.entries = {{Direction::kEgress, 1, {{.window = {Nanos{0}, 60s}}}}},
-                   .impairments = {},
-                   .start = mono_now()});
+  a->set_schedule(
+      {.entries = {{Direction::kEgress, 1, {{.window = {Nanos{0}, 60s}}}}}, .impairments = {}, .start = mono_now()});
   EXPECT_TRUE(wait_until([&] { return a->measure().sent(0).echoed_in_window() > 2; }, 20s))
       << "there is no gate here: a leak";
 }
@@ -75,15 +73,13 @@ TEST(PathConnects, TakeNoAnswerFromThisNodeForThePeers) {
   order.own = {ip(TwoNodes::kA4), ip(TwoNodes::kA6)};
   order.probe_port = 5799;
   order.probe_rate = 100;
-  order.targets = {{"db", ip(TwoNodes::kB4), 1, true, 5432},
-                   {"db", ip(TwoNodes::kB6), 1, true, 5432}};
+  order.targets = {{"db", ip(TwoNodes::kB4), 1, true, 5432}, {"db", ip(TwoNodes::kB6), 1, true, 5432}};
   const auto prober = nodes.a.run([&] { return value_of(PathProber::start(order, "a")); });
   const auto both = [&](std::uint64_t (zonequake::PathSent::*count)() const) {
     const auto counts = prober->measure();
     return std::min((counts.sent(0).*count)(), (counts.sent(1).*count)());
   };
-  ASSERT_TRUE(wait_until([&] { return both(&zonequake::PathSent::echoed) > 5; }, 20s))
-      << "the peer refuses by itself";
+  ASSERT_TRUE(wait_until([&] { return both(&zonequake::PathSent::echoed) > 5; }, 20s)) << "the peer refuses by itself";
   FaultSchedule reject = cut(1);
   for (ScheduleEntry& entry : reject.entries) entry.segments[0].treatment = Treatment::kReject;
   check(gate.load(reject));

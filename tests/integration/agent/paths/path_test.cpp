@@ -26,19 +26,16 @@ TEST(LatencyHistogram, PercentilesAreCloseToTheExactOnes) {
   const std::int64_t days = 86'400'000'000'000 * 30;
   for (const std::int64_t offset : {std::int64_t{0}, days, -days}) {
     SCOPED_TRACE(offset);
-    LatencyHistogram histogram(offset == 0 ? LatencyHistogram::Origin::kZero
-                                           : LatencyHistogram::Origin::kFirstValue);
+    LatencyHistogram histogram(offset == 0 ? LatencyHistogram::Origin::kZero : LatencyHistogram::Origin::kFirstValue);
     for (const std::int64_t value : values) histogram.add(value + offset);
     auto sorted = values;
     std::sort(sorted.begin(), sorted.end());
     const auto figures = histogram.figures();
     EXPECT_EQ(figures.count(), values.size());
-    for (const auto& [found, rank] : {std::pair(figures.p50_ns(), 2'500),
-                                      {figures.p90_ns(), 4'500},
-                                      {figures.p99_ns(), 4'950}}) {
+    for (const auto& [found, rank] :
+         {std::pair(figures.p50_ns(), 2'500), {figures.p90_ns(), 4'500}, {figures.p99_ns(), 4'950}}) {
       const std::int64_t exact = sorted[static_cast<std::size_t>(rank) - 1];
-      const double allowed =
-          offset == 0 ? std::min(0.0005 * static_cast<double>(exact) + 1, 20e3) : 20e3;
+      const double allowed = offset == 0 ? std::min(0.0005 * static_cast<double>(exact) + 1, 20e3) : 20e3;
       EXPECT_LE(std::abs(static_cast<double>(found - offset - exact)), allowed) << exact;
     }
     histogram.clear();
@@ -91,8 +88,8 @@ struct Probers {
     add_address(a, "up0", "10.66.0.1/24");
     add_address(b, "up0", "10.66.0.2/24");
   }
-  [[nodiscard]] static ProberOrder config(const std::string& node, const std::string& own,
-                                          const std::string& target, double rate) {
+  [[nodiscard]] static ProberOrder config(const std::string& node, const std::string& own, const std::string& target,
+                                          double rate) {
     ProberOrder config;
     config.run = "run";
     config.node = node;
@@ -102,8 +99,7 @@ struct Probers {
     config.targets = {{"peer", address(target), 1}};
     return config;
   }
-  [[nodiscard]] static std::unique_ptr<PathProber> start(const TestNetns& where,
-                                                         const ProberOrder& config) {
+  [[nodiscard]] static std::unique_ptr<PathProber> start(const TestNetns& where, const ProberOrder& config) {
     return where.run([&] { return value_of(PathProber::start(config, config.node)); });
   }
 };
@@ -116,8 +112,8 @@ TEST(TimedPathProber, KeepsItsRateAndMeasuresRoundTrips) {
   const auto before = a->measure();
   std::this_thread::sleep_for(1s);
   const auto after = a->measure();
-  const double rate = static_cast<double>(after.sent(0).sent() - before.sent(0).sent()) /
-                      to_seconds(mono_now() - begin);
+  const double rate =
+      static_cast<double>(after.sent(0).sent() - before.sent(0).sent()) / to_seconds(mono_now() - begin);
   fmt::print("{:.0f} probes/s, {} echoes, round trip {} us\n", rate, after.sent(0).echoed(),
              after.sent(0).rtt_p50_ns() / 1000);
   EXPECT_GT(rate, 4900);
@@ -142,15 +138,13 @@ TEST(TimedPathProber, SeesALeak) {
   const auto drops = [&](Direction direction, std::uint32_t group, Nanos length) {
     return ScheduleEntry{direction, group, {{.window = {Nanos{0}, length}}}};
   };
-  a->set_schedule(
-      {.entries = {drops(Direction::kIngress, 1, 60s), drops(Direction::kEgress, 0, 60s)},
-       .impairments = {},
-       .start = from});
+  a->set_schedule({.entries = {drops(Direction::kIngress, 1, 60s), drops(Direction::kEgress, 0, 60s)},
+                   .impairments = {},
+                   .start = from});
   ASSERT_TRUE(wait_until([&] { return a->measure().sent(0).sent() > 100; }));
   EXPECT_EQ(a->measure().sent(0).sent_in_window(), 0U) << "another direction, another group";
   const Nanos length = mono_now() - from + kWindowMargin + 200ms;
-  a->set_schedule(
-      {.entries = {drops(Direction::kEgress, 1, length)}, .impairments = {}, .start = from});
+  a->set_schedule({.entries = {drops(Direction::kEgress, 1, length)}, .impairments = {}, .start = from});
   ASSERT_TRUE(wait_until([&] { return mono_now() > from + kWindowMargin + 500ms; }));
   a->set_schedule({});
   const auto sent = a->measure().sent(0);
@@ -170,8 +164,7 @@ TEST(PathProber, LargeProbesShowALeakOfAFaultBySizeAndAreNeverFragmented) {
   const auto drop_over = [&](std::uint16_t size) {
     FaultSegment segment{.window = {Nanos{0}, 60s}};
     segment.scope.larger_than = size;
-    a->set_schedule(
-        {.entries = {{Direction::kEgress, 1, {segment}}}, .impairments = {}, .start = mono_now()});
+    a->set_schedule({.entries = {{Direction::kEgress, 1, {segment}}}, .impairments = {}, .start = mono_now()});
   };
   drop_over(1500);  // the interface's MTU
   ASSERT_TRUE(wait_until([&] { return a->measure().sent(0).send_errors() > 0; }));
@@ -267,8 +260,8 @@ class Forger {
     ASSERT_TRUE(wait_until([&] {
       bool found = false;
       (void)socket_.drain([&](std::string_view text) {
-        const auto decoded = decode_path_packet(
-            std::span(reinterpret_cast<const std::uint8_t*>(text.data()), text.size()));
+        const auto decoded =
+            decode_path_packet(std::span(reinterpret_cast<const std::uint8_t*>(text.data()), text.size()));
         if (!decoded || decoded->damaged || !decoded->packet.want_echo) return;
         echo = decoded->packet;
         name = std::string(decoded->packet.node);
@@ -299,8 +292,7 @@ TEST(PathProber, CountsDuplicatedReorderedAndDamagedProbes) {
   const Probers nodes;
   const Forger forger(nodes.a);
   const auto b = Probers::start(nodes.b, Probers::config("b", "10.66.0.2", "10.66.0.1", 0));
-  for (const std::uint64_t sequence : {1U, 2U, 2U, 5U, 3U, 5U, 4U, 6U})
-    forger.send(Forger::probe(sequence));
+  for (const std::uint64_t sequence : {1U, 2U, 2U, 5U, 3U, 5U, 4U, 6U}) forger.send(Forger::probe(sequence));
   // Each of these bits is in another field: the magic, the run, the sequence, the name.
   for (const std::size_t bit : {3U, 70U, 150U, 64U * 8 + 9}) forger.send(Forger::probe(7), bit);
   forger.send(Forger::probe(8));
@@ -398,8 +390,7 @@ TEST(TimedPathProber, ProbesAgentlessTargetsByIcmpEcho) {
   for (const int i : {0, 1}) {
     SCOPED_TRACE(i);
     EXPECT_TRUE(counts.sent(i).agentless());
-    EXPECT_GE(counts.sent(i).echoed() + 50, counts.sent(i).sent())
-        << "every probe requests an echo";
+    EXPECT_GE(counts.sent(i).echoed() + 50, counts.sent(i).sent()) << "every probe requests an echo";
     EXPECT_LE(counts.sent(i).echoed(), counts.sent(i).sent());
     EXPECT_EQ(counts.sent(i).send_errors(), 0U);
     EXPECT_EQ(counts.sent(i).echoed_in_window(), 0U);
@@ -411,9 +402,8 @@ TEST(TimedPathProber, ProbesAgentlessTargetsByIcmpEcho) {
   EXPECT_EQ(silent.drain(), 0U);
   a->begin_stage(0);
   EXPECT_LT(a->measure().sent(0).stage_rtt().count(), 50U);
-  a->set_schedule({.entries = {{Direction::kEgress, 1, {{.window = {Nanos{0}, 60s}}}}},
-                   .impairments = {},
-                   .start = mono_now()});
+  a->set_schedule(
+      {.entries = {{Direction::kEgress, 1, {{.window = {Nanos{0}, 60s}}}}}, .impairments = {}, .start = mono_now()});
   EXPECT_TRUE(wait_until([&] { return a->measure().sent(0).echoed_in_window() > 100; }))
       << "there is no gate here: a leak";
 }
@@ -430,8 +420,7 @@ TEST(TimedPathProber, ABusyMachineDoesNotLookLikeASlowNetwork) {
     const auto rtt = a->measure().sent(0).stage_rtt();
     const auto one_way = b->measure().received(0).stage_one_way();
     fmt::print("{}: round trip {}/{} us of {}, one way {}/{} us of {}\n", name, rtt.p50_ns() / 1000,
-               rtt.p99_ns() / 1000, rtt.count(), one_way.p50_ns() / 1000, one_way.p99_ns() / 1000,
-               one_way.count());
+               rtt.p99_ns() / 1000, rtt.count(), one_way.p50_ns() / 1000, one_way.p99_ns() / 1000, one_way.count());
     return std::pair(rtt.p50_ns(), one_way.p50_ns());
   };
   const auto idle = stage("idle");

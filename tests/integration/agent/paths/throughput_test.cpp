@@ -23,17 +23,14 @@ class Goodputs : public testing::Test {
     a_.tc("qdisc add dev up0 root handle 1: htb default 1");
   }
   static IpAddress address(const std::string& text) { return value_of(IpAddress::parse(text)); }
-  static std::unique_ptr<Throughput> start(const TestNetns& node, int last,
-                                           const std::string& run = "run") {
+  static std::unique_ptr<Throughput> start(const TestNetns& node, int last, const std::string& run = "run") {
     return node.run([&] {
       return value_of(Throughput::start(
-          run, {address(fmt::format("10.66.0.{}", last)), address(fmt::format("fd66::{}", last))},
-          kProbePort));
+          run, {address(fmt::format("10.66.0.{}", last)), address(fmt::format("fd66::{}", last))}, kProbePort));
     });
   }
   void cap(const std::string& rate) const {
-    a_.tc(fmt::format(
-        "class replace dev up0 parent 1: classid 1:1 htb rate {} burst 16k quantum 1514", rate));
+    a_.tc(fmt::format("class replace dev up0 parent 1: classid 1:1 htb rate {} burst 16k quantum 1514", rate));
   }
 
   TestNetns a_, b_;
@@ -56,8 +53,7 @@ TEST_F(TimedGoodputs, IsCloseBelowTheCapAlsoWhereItIsLow) {
       Goodput goodput;
       for (int attempt = 0; attempt < 4 && megabits(goodput) <= 0.9 * rate; ++attempt) {
         goodput = value_of(from->measure(address(peer), length));
-        fmt::print("{} Mbit/s to {}: {:.3f} in {}\n", rate, peer, megabits(goodput),
-                   format_duration(goodput.took));
+        fmt::print("{} Mbit/s to {}: {:.3f} in {}\n", rate, peer, megabits(goodput), format_duration(goodput.took));
         EXPECT_LE(megabits(goodput), rate);
       }
       EXPECT_GT(megabits(goodput), 0.9 * rate);
@@ -139,10 +135,9 @@ class Losses {
  public:
   explicit Losses(const TestNetns& node) : node_(node), uplink_{"up0", node.device_index("up0")} {
     const UniqueFd program = bpf::load_program(
-        "test_lossy",
-        {bpf::instruction(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_prandom_u32),
-         bpf::bits(BPF_AND, BPF_REG_0, 1), bpf::skip_unless_equal(BPF_REG_0, 0, 2),
-         bpf::set(BPF_REG_0, TC_ACT_SHOT), bpf::leave(), bpf::set(BPF_REG_0, -1), bpf::leave()});
+        "test_lossy", {bpf::instruction(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_prandom_u32),
+                       bpf::bits(BPF_AND, BPF_REG_0, 1), bpf::skip_unless_equal(BPF_REG_0, 0, 2),
+                       bpf::set(BPF_REG_0, TC_ACT_SHOT), bpf::leave(), bpf::set(BPF_REG_0, -1), bpf::leave()});
     node_.run([&] {
       auto netlink = value_of(NetlinkSocket::open());
       (void)value_of(add_clsact(netlink, uplink_));
@@ -170,16 +165,14 @@ class TimedLongPath : public testing::Test {
   // The cap's queue holds a tenth of a second.
   void start(double cap_mbps, Nanos delay) {
     nodes_.a.tc("qdisc add dev up0 root handle 1: htb default 1");
-    nodes_.a.tc(fmt::format(
-        "class add dev up0 parent 1: classid 1:1 htb rate {}mbit burst 3k quantum 1514", cap_mbps));
+    nodes_.a.tc(fmt::format("class add dev up0 parent 1: classid 1:1 htb rate {}mbit burst 3k quantum 1514", cap_mbps));
     nodes_.a.tc(fmt::format("qdisc add dev up0 parent 1:1 bfifo limit {:.0f}", cap_mbps * 12'500));
     nodes_.start({line_class(1, delayed(delay))});
     from_ = start(nodes_.a, LineNodes::kA4);
     to_ = start(nodes_.b, LineNodes::kB4);
   }
   [[nodiscard]] double measure() const {
-    const Goodput goodput =
-        value_of(from_->measure(value_of(IpAddress::parse(LineNodes::kB4)), 2s));
+    const Goodput goodput = value_of(from_->measure(value_of(IpAddress::parse(LineNodes::kB4)), 2s));
     fmt::print("{:.3f} Mbit/s in {}\n", megabits(goodput), format_duration(goodput.took));
     return megabits(goodput);
   }
@@ -188,9 +181,7 @@ class TimedLongPath : public testing::Test {
 
  private:
   static std::unique_ptr<Throughput> start(const TestNetns& node, const char* own) {
-    return node.run([&] {
-      return value_of(Throughput::start("run", {value_of(IpAddress::parse(own))}, kProbePort));
-    });
+    return node.run([&] { return value_of(Throughput::start("run", {value_of(IpAddress::parse(own))}, kProbePort)); });
   }
   std::unique_ptr<Throughput> from_, to_;
 };
@@ -263,11 +254,10 @@ TEST(AgentCapabilities, AreAllNamedWithWhatFollows) {
     present[capability.name()] = capability.present();
     EXPECT_FALSE(capability.text().empty());
   }
-  EXPECT_THAT(names, testing::ElementsAre("gate", "tcx", "reject", "queues", "htb", "netem",
-                                          "delay-line", "zonequake-load", "freezer", "systemd",
-                                          "pod-network", "pod-processes", "host"));
-  for (const std::string name : {"gate", "reject", "zonequake-load", "freezer"})
-    EXPECT_TRUE(present[name]) << name;
+  EXPECT_THAT(names,
+              testing::ElementsAre("gate", "tcx", "reject", "queues", "htb", "netem", "delay-line", "zonequake-load",
+                                   "freezer", "systemd", "pod-network", "pod-processes", "host"));
+  for (const std::string name : {"gate", "reject", "zonequake-load", "freezer"}) EXPECT_TRUE(present[name]) << name;
 }
 
 TEST(TimedAgentCapabilities, AreTriedOnce) {

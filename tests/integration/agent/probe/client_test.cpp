@@ -38,11 +38,10 @@ Server redirecting_server() {
     if (path.starts_with("/30") || path == "/loop") {
       write_all(connection,
                 fmt::format("HTTP/1.1 {} Moved\r\nLocation: {}\r\nContent-Length: 0\r\n\r\n",
-                            path == "/loop" ? "302" : path.substr(1, 3),
-                            path == "/loop" ? path : path.substr(5)));
+                            path == "/loop" ? "302" : path.substr(1, 3), path == "/loop" ? path : path.substr(5)));
     } else {
-      write_all(connection, fmt::format("HTTP/1.1 {} X\r\nContent-Length: {}\r\n\r\n{}",
-                                        path == "/sorry" ? 503 : 200, head.size(), head));
+      write_all(connection, fmt::format("HTTP/1.1 {} X\r\nContent-Length: {}\r\n\r\n{}", path == "/sorry" ? 503 : 200,
+                                        head.size(), head));
     }
     hang(connection);  // closing with an unread body would reset the connection
   });
@@ -89,9 +88,8 @@ TEST(ClientProbe, ObeysTheConnectRuleAfterRedirectsAndLookUps) {
   tcp.mutable_tcp()->set_host("127.66.0.9");
   tcp.mutable_tcp()->set_port(server.port());
   Collector collector;
-  ProbeEngine engine(collector.sink(), "", [](const IpAddress& address) {
-    return address.to_string() == "127.66.0.9" ? "forbidden" : "";
-  });
+  ProbeEngine engine(collector.sink(), "",
+                     [](const IpAddress& address) { return address.to_string() == "127.66.0.9" ? "forbidden" : ""; });
   engine.set_probes(make_set({client_probe(server.url("/302?http://127.66.0.9/")), tcp}));
   for (const char* const id : {"client", "tcp"}) {
     const Observation result = collector.wait(id).value_or(Observation());
@@ -116,8 +114,7 @@ TEST(ClientProbe, DistinguishesClientErrorsFromProbeFailures) {
     write_all(connection, "this is not HTTP\r\n\r\n");
   });
   const std::string https = fmt::format("https://127.0.0.1:{}/", untrusted.port());
-  for (const std::string& url :
-       {server.url("/loop"), server.url("/302?file:///etc/passwd"), https, babbler.url()}) {
+  for (const std::string& url : {server.url("/loop"), server.url("/302?file:///etc/passwd"), https, babbler.url()}) {
     const Observation result = first_result(client_probe(url));
     EXPECT_EQ(result.outcome(), Observation::CLIENT_ERROR) << url << ": " << result.error();
   }
@@ -130,9 +127,7 @@ TEST(ClientProbe, ResolvesItsNameForEachRequest) {
   const Server server = redirecting_server();
   const TempDir dir;
   const std::string hosts = dir.path() / "hosts", resolver = dir.path() / "resolv.conf";
-  const auto move_to = [&](const char* address) {
-    std::ofstream(hosts) << address << " shop.test\n";
-  };
+  const auto move_to = [&](const char* address) { std::ofstream(hosts) << address << " shop.test\n"; };
   move_to("127.0.0.1");
   std::ofstream(resolver) << "nameserver 127.66.0.53\n";
   // The mounts go with this thread and those that it starts.
@@ -145,8 +140,7 @@ TEST(ClientProbe, ResolvesItsNameForEachRequest) {
     tcp.set_as_client(true);
     tcp.mutable_tcp()->set_host("shop.test");
     tcp.mutable_tcp()->set_port(server.port());
-    zonequake::ProbeSet set =
-        make_set({client_probe(fmt::format("http://shop.test:{}/", server.port())), tcp});
+    zonequake::ProbeSet set = make_set({client_probe(fmt::format("http://shop.test:{}/", server.port())), tcp});
     set.add_names()->set_name("shop.test");
     set.mutable_names(0)->add_addresses("127.0.0.1");
     Collector collector;
@@ -176,9 +170,7 @@ TEST(ClientCertificate, IsShownToItsOwnOriginOnly) {
       SSL_write(ssl, text.data(), static_cast<int>(text.size()));
     }));
   };
-  const auto url_of = [](const Server& one) {
-    return fmt::format("https://127.0.0.1:{}/", one.port());
-  };
+  const auto url_of = [](const Server& one) { return fmt::format("https://127.0.0.1:{}/", one.port()); };
   const Server shop = answering("200 OK");
   const Server mover = answering("302 Found\r\nLocation: " + url_of(shop));
   const auto status_at = [&](const Server& server, bool with_certificate) {

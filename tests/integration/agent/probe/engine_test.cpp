@@ -8,8 +8,8 @@
 namespace zq::probe_test {
 namespace {
 
-zonequake::Probe http_probe(const std::string& id, const std::string& url,
-                            std::uint32_t interval_ms, std::uint32_t timeout_ms = 1000) {
+zonequake::Probe http_probe(const std::string& id, const std::string& url, std::uint32_t interval_ms,
+                            std::uint32_t timeout_ms = 1000) {
   zonequake::Probe probe = make_probe(id, interval_ms, timeout_ms);
   probe.mutable_http()->set_url(url);
   return probe;
@@ -46,8 +46,7 @@ TEST(TimedProbeEngine, IsInStepAgainAfterALateAnswer) {
   ASSERT_TRUE(collector.wait_count("a", 10));
   const auto results = collector.all("a");
   const auto start = [&](std::size_t i) {
-    return Nanos{results[i].at_mono_ns() - results[i].took_ns() - results[0].at_mono_ns() +
-                 results[0].took_ns()};
+    return Nanos{results[i].at_mono_ns() - results[i].took_ns() - results[0].at_mono_ns() + results[0].took_ns()};
   };
   EXPECT_GE(start(3), 325ms) << "at once after the late one";
   EXPECT_LT(start(3), 360ms);
@@ -71,11 +70,9 @@ TEST(ProbeEngine, SaysWhoseTimeMatters) {
   zonequake::Probe timed = http_probe("timed", server.url(), 50);
   timed.set_timed(true);
   engine.set_probes(make_set({timed, http_probe("plain", server.url(), 50)}));
-  for (const MonoTime end = mono_now() + 20s; reported() < 2 && mono_now() < end;)
-    std::this_thread::sleep_for(5ms);
+  for (const MonoTime end = mono_now() + 20s; reported() < 2 && mono_now() < end;) std::this_thread::sleep_for(5ms);
   engine.stop();
-  EXPECT_EQ(news, (std::map<std::string, ProbeNews>{{"plain", ProbeNews::kResult},
-                                                    {"timed", ProbeNews::kTimed}}));
+  EXPECT_EQ(news, (std::map<std::string, ProbeNews>{{"plain", ProbeNews::kResult}, {"timed", ProbeNews::kTimed}}));
 }
 
 TEST(ProbeEngine, NeverOverlapsItselfAndReportsEachTimeOut) {
@@ -108,8 +105,7 @@ TEST(TimedProbeEngine, HundredsOfProbesAtOnceAlsoHangingOnes) {
   const Server hangs = Server::tcp(hang);
   std::vector<zonequake::Probe> probes;
   for (int i = 0; i < 300; ++i)
-    probes.push_back(
-        http_probe(fmt::format("p{}", i), (i % 3 == 0 ? hangs : answers).url(), 1000, 1500));
+    probes.push_back(http_probe(fmt::format("p{}", i), (i % 3 == 0 ? hangs : answers).url(), 1000, 1500));
   Collector collector;
   ProbeEngine engine(collector.sink());
   const MonoTime begin = mono_now();
@@ -117,8 +113,7 @@ TEST(TimedProbeEngine, HundredsOfProbesAtOnceAlsoHangingOnes) {
   for (int i = 0; i < 300; ++i) {
     const std::string id = fmt::format("p{}", i);
     ASSERT_TRUE(collector.wait_count(id, 1)) << id;
-    EXPECT_EQ(collector.all(id).front().outcome(),
-              i % 3 == 0 ? Observation::TIMED_OUT : Observation::ANSWER);
+    EXPECT_EQ(collector.all(id).front().outcome(), i % 3 == 0 ? Observation::TIMED_OUT : Observation::ANSWER);
   }
   EXPECT_LT(mono_now() - begin, 4s);
 }
@@ -131,13 +126,11 @@ TEST(ProbeEngine, SetProbesKeepsUnchangedRestartsChangedStopsMissing) {
   ProbeEngine engine(collector.sink());
   // "kept" has one long attempt under way: were it restarted, the server would see a second one.
   const zonequake::Probe kept = http_probe("kept", hangs.url(), 60'000, 1500);
-  engine.set_probes(
-      make_set({kept, http_probe("changed", one.url(), 30), http_probe("missing", one.url(), 30)}));
+  engine.set_probes(make_set({kept, http_probe("changed", one.url(), 30), http_probe("missing", one.url(), 30)}));
   ASSERT_TRUE(collector.wait_count("changed", 2));
   ASSERT_TRUE(collector.wait_count("missing", 2));
 
-  engine.set_probes(
-      make_set({kept, http_probe("changed", two.url(), 30), http_probe("new", two.url(), 30)}));
+  engine.set_probes(make_set({kept, http_probe("changed", two.url(), 30), http_probe("new", two.url(), 30)}));
   ASSERT_TRUE(collector.wait("changed", [](const auto& o) { return o.body() == "two"; }));
   ASSERT_TRUE(collector.wait_count("new", 1));
   const std::size_t missing = collector.all("missing").size();
@@ -178,8 +171,7 @@ TEST(ProbeEngine, ResultsComeOneAtATimeFromOneThreadAndNoneAfterStop) {
     return true;
   });
   std::vector<zonequake::Probe> probes;
-  for (int i = 0; i < 20; ++i)
-    probes.push_back(http_probe(fmt::format("p{}", i), server.url(), 10));
+  for (int i = 0; i < 20; ++i) probes.push_back(http_probe(fmt::format("p{}", i), server.url(), 10));
   engine.set_probes(make_set(probes));
   const MonoTime deadline = mono_now() + 10s;
   while (count < 100 && mono_now() < deadline) std::this_thread::sleep_for(5ms);
@@ -204,9 +196,8 @@ TEST(TimedProbeEngine, StopsAtOnceWithHangingProbes) {
   const FullQueue queue = full_tcp_queue();
   Collector collector;
   ProbeEngine engine(collector.sink());
-  engine.set_probes(
-      make_set({http_probe("a", server.url(), 100, 60'000),
-                http_probe("b", fmt::format("http://127.0.0.1:{}/", queue.port), 100, 60'000)}));
+  engine.set_probes(make_set({http_probe("a", server.url(), 100, 60'000),
+                              http_probe("b", fmt::format("http://127.0.0.1:{}/", queue.port), 100, 60'000)}));
   const MonoTime deadline = mono_now() + 10s;
   while (server.accepted() == 0 && mono_now() < deadline) std::this_thread::sleep_for(1ms);
   const MonoTime begin = mono_now();

@@ -36,8 +36,7 @@ pid_t read_pid(const std::filesystem::path& file) {
 }
 
 TEST(ExecProbe, OutputIsTheBodyExitCodeTheStatus) {
-  const Observation result =
-      first_result(exec_probe({"sh", "-c", "echo out; echo complaint >&2; exit 3"}));
+  const Observation result = first_result(exec_probe({"sh", "-c", "echo out; echo complaint >&2; exit 3"}));
   EXPECT_EQ(result.outcome(), Observation::ANSWER) << result.error();
   EXPECT_EQ(result.status(), 3);
   EXPECT_EQ(result.body(), "out\n");
@@ -76,8 +75,8 @@ TEST(ExecProbe, OutputOfAMebibytePassesMoreFails) {
 
 TEST(TimedExecProbe, TimeOutKillsTheWholeGroup) {
   const TempDir dir;
-  const std::string script = fmt::format(
-      "sleep 1000 & echo $! > {0}/child; echo $$ > {0}/shell; wait", dir.path().string());
+  const std::string script =
+      fmt::format("sleep 1000 & echo $! > {0}/child; echo $$ > {0}/shell; wait", dir.path().string());
   Collector collector;
   ProbeEngine engine(collector.sink());
   engine.set_probes(make_set({exec_probe({"sh", "-c", script}, 500)}));
@@ -104,8 +103,7 @@ TEST(TimedExecProbe, EndlessComplaintsDoNotStopOtherProbes) {
 
 TEST(ExecProbe, BackgroundProcessNeitherDelaysNorOutlivesTheResult) {
   const TempDir dir;
-  const std::string script =
-      fmt::format("sleep 1000 & echo $! > {}/child; echo done", dir.path().string());
+  const std::string script = fmt::format("sleep 1000 & echo $! > {}/child; echo done", dir.path().string());
   const Observation result = first_result(exec_probe({"sh", "-c", script}));
   EXPECT_EQ(result.outcome(), Observation::ANSWER) << result.error();
   EXPECT_EQ(result.body(), "done\n");
@@ -114,8 +112,7 @@ TEST(ExecProbe, BackgroundProcessNeitherDelaysNorOutlivesTheResult) {
 
 TEST(ExecProbe, StopKillsWhatRuns) {
   const TempDir dir;
-  const std::string script =
-      fmt::format("echo $$ > {}/shell; exec sleep 1000", dir.path().string());
+  const std::string script = fmt::format("echo $$ > {}/shell; exec sleep 1000", dir.path().string());
   pid_t pid = 0;
   {
     Collector collector;
@@ -129,8 +126,8 @@ TEST(ExecProbe, StopKillsWhatRuns) {
 
 TEST(ExecProbe, ChildHasNoSignalsBlockedAndNoForeignDescriptors) {
   ::signal(SIGPIPE, SIG_IGN);  // as a daemon would
-  const Observation result = first_result(
-      exec_probe({"sh", "-c", "grep SigBlk /proc/self/status; ls /proc/self/fd | wc -l"}));
+  const Observation result =
+      first_result(exec_probe({"sh", "-c", "grep SigBlk /proc/self/status; ls /proc/self/fd | wc -l"}));
   const Observation broken_pipe = first_result(exec_probe({"sh", "-c", "kill -PIPE $$"}));
   ::signal(SIGPIPE, SIG_DFL);
   EXPECT_EQ(result.body(), "SigBlk:\t0000000000000000\n4\n");  // 0, 1, 2 and ls's own

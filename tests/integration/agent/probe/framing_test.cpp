@@ -21,9 +21,8 @@ struct Taken {
 Taken take(std::unique_ptr<Framing> framing, const std::string& text, std::size_t piece) {
   Taken taken;
   for (std::size_t at = 0; at < text.size() && taken.error.empty(); at += piece) {
-    const Status status = framing->take(std::string_view(text).substr(at, piece), [&](auto event) {
-      taken.events.push_back(std::move(event));
-    });
+    const Status status = framing->take(std::string_view(text).substr(at, piece),
+                                        [&](auto event) { taken.events.push_back(std::move(event)); });
     if (!status) taken.error = status.error().message;
   }
   taken.in_the_middle = framing->in_the_middle();
@@ -51,8 +50,7 @@ TEST(RecordIo, WhatIsNotALengthEndsTheStream) {
     EXPECT_THAT(taken.error, HasSubstr("not RecordIO")) << text;
     EXPECT_TRUE(taken.events.empty());
   }
-  EXPECT_THAT(take(make_record_io(), std::string(100, '0'), 7).error,
-              HasSubstr("more than 20 digits"));
+  EXPECT_THAT(take(make_record_io(), std::string(100, '0'), 7).error, HasSubstr("more than 20 digits"));
 }
 
 TEST(RecordIo, TooLargeIsKnownFromItsLength) {
@@ -68,10 +66,9 @@ TEST(ServerSent, AnyCutGivesTheSameEvents) {
   for (std::size_t piece = 1; piece <= text.size(); ++piece) {
     const Taken taken = take(make_server_sent(), text, piece);
     EXPECT_EQ(taken.error, "");
-    EXPECT_THAT(taken.events, ElementsAre(R"({"data":"{\"a\":1}","event":"status_update_event"})",
-                                          R"({"data":"","event":"message"})",
-                                          R"({"data":"one\ntwo","event":"message"})",
-                                          R"({"data":" x:y","event":"e"})"))
+    EXPECT_THAT(taken.events,
+                ElementsAre(R"({"data":"{\"a\":1}","event":"status_update_event"})", R"({"data":"","event":"message"})",
+                            R"({"data":"one\ntwo","event":"message"})", R"({"data":" x:y","event":"e"})"))
         << piece;
     EXPECT_FALSE(taken.in_the_middle);
   }
@@ -92,9 +89,8 @@ TEST(ServerSent, TooLargeAlsoInManyLinesOrWithoutALineEnd) {
   for (int i = 0; i < 17; ++i) line += megabyte;
   EXPECT_THAT(take(make_server_sent(), line, 65'536).error, HasSubstr("limit of 16 MiB"));
   // Fits as it came, but not as JSON.
-  EXPECT_THAT(
-      take(make_server_sent(), "data: " + std::string(9U << 20, '"') + "\n\n", 65'536).error,
-      HasSubstr("limit of 16 MiB"));
+  EXPECT_THAT(take(make_server_sent(), "data: " + std::string(9U << 20, '"') + "\n\n", 65'536).error,
+              HasSubstr("limit of 16 MiB"));
 }
 
 }  // namespace

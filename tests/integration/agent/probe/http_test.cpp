@@ -49,9 +49,8 @@ TEST(HttpProbe, SendsMethodBodyAndHeaders) {
 }
 
 TEST(HttpProbe, PostWithoutBodySaysSo) {
-  const Server server = Server::tcp([](int connection) {
-    write_all(connection, "HTTP/1.1 200 OK\r\n\r\n" + read_head(connection));
-  });
+  const Server server =
+      Server::tcp([](int connection) { write_all(connection, "HTTP/1.1 200 OK\r\n\r\n" + read_head(connection)); });
   zonequake::Probe probe = http_probe(server.url());
   probe.mutable_http()->set_method("POST");
   const Observation result = first_result(probe);
@@ -76,8 +75,7 @@ TEST(HttpProbe, ConnectsOnlyWhereItMay) {
 TEST(HttpProbe, RedirectIsAnAnswer) {
   const Server server = Server::tcp([](int connection) {
     read_head(connection);
-    write_all(connection,
-              "HTTP/1.1 307 X\r\nLocation: http://10.66.255.1/\r\nContent-Length: 0\r\n\r\n");
+    write_all(connection, "HTTP/1.1 307 X\r\nLocation: http://10.66.255.1/\r\nContent-Length: 0\r\n\r\n");
   });
   const Observation result = first_result(http_probe(server.url()));
   EXPECT_EQ(result.outcome(), Observation::ANSWER) << result.error();
@@ -92,8 +90,7 @@ TEST(HttpProbe, HandsOnTheHeadersThatAreWanted) {
               "Via: 1.1 b\r\nDate: now\r\nContent-Length: 0\r\n\r\n");
   });
   zonequake::Probe probe = http_probe(server.url());
-  for (const char* name : {"x-marathon-leader", "Via", "Location"})
-    probe.mutable_http()->add_want_headers(name);
+  for (const char* name : {"x-marathon-leader", "Via", "Location"}) probe.mutable_http()->add_want_headers(name);
   const Observation result = first_result(probe);
   EXPECT_EQ(result.outcome(), Observation::ANSWER) << result.error();
   EXPECT_EQ(result.headers().size(), 2U);
@@ -123,8 +120,7 @@ TEST(HttpProbe, IgnoresProxiesOfTheEnvironment) {
 }
 
 TEST(HttpProbe, ClosedPortIsRefused) {
-  const Observation result =
-      first_result(http_probe(fmt::format("http://127.0.0.1:{}/", closed_port())));
+  const Observation result = first_result(http_probe(fmt::format("http://127.0.0.1:{}/", closed_port())));
   EXPECT_EQ(result.outcome(), Observation::REFUSED) << result.error();
   EXPECT_FALSE(result.was_accepted());
   EXPECT_EQ(result.error(), "Connection refused");
@@ -159,8 +155,7 @@ TEST(TimedHttpProbe, AcceptsAndHangs) {
 
 TEST(TimedHttpProbe, ConnectHangs) {
   const FullQueue queue = full_tcp_queue();
-  const Observation result =
-      first_result(http_probe(fmt::format("http://127.0.0.1:{}/", queue.port), 300));
+  const Observation result = first_result(http_probe(fmt::format("http://127.0.0.1:{}/", queue.port), 300));
   EXPECT_EQ(result.outcome(), Observation::TIMED_OUT);
   EXPECT_EQ(result.error(), "no connection in time");
   EXPECT_LT(Nanos(result.took_ns()), 300ms + kSlack);
@@ -211,8 +206,7 @@ TEST(HttpProbe, SendsNoCommandAsAHeaderOrMethod) {
   for (const char* name : {"DEL orders", "DEL\torders", "Host:", ""}) {
     zonequake::Probe probe = http_probe(server.url("/"));
     (*probe.mutable_http()->mutable_headers())[name] = "x";
-    EXPECT_NE(first_result(probe).error().find("not a valid header name"), std::string::npos)
-        << name;
+    EXPECT_NE(first_result(probe).error().find("not a valid header name"), std::string::npos) << name;
   }
   zonequake::Probe probe = http_probe(server.url("/"));
   probe.mutable_http()->set_method("DEL orders\r\nGET");
@@ -220,8 +214,7 @@ TEST(HttpProbe, SendsNoCommandAsAHeaderOrMethod) {
 }
 
 TEST(HttpProbe, BadUrlsAreFailed) {
-  for (const char* url :
-       {"", "http://", "ftp://127.0.0.1/", "file:///etc/hostname", "http://[::"}) {
+  for (const char* url : {"", "http://", "ftp://127.0.0.1/", "file:///etc/hostname", "http://[::"}) {
     const Observation result = first_result(http_probe(url));
     EXPECT_EQ(result.probe(), "http") << url;
     EXPECT_EQ(result.outcome(), Observation::FAILED) << url;
@@ -293,8 +286,7 @@ TEST(HttpProbe, UnixPathsLongerThanTheKernelTakesAreFailed) {
 
   const Observation result = first_result(unix_probe(path + "x"));
   EXPECT_EQ(result.outcome(), Observation::FAILED);
-  EXPECT_NE(result.error().find("108 bytes, above the kernel's limit of 107"), std::string::npos)
-      << result.error();
+  EXPECT_NE(result.error().find("108 bytes, above the kernel's limit of 107"), std::string::npos) << result.error();
 }
 
 }  // namespace

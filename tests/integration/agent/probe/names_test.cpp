@@ -41,10 +41,8 @@ Server echo_host() {
   return Server::tcp([](int connection) {
     const std::string head = read_head(connection);
     const auto at = head.find("Host: ");
-    const std::string host =
-        at == std::string::npos ? "" : head.substr(at, head.find('\r', at) - at);
-    write_all(connection,
-              fmt::format("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{}", host.size(), host));
+    const std::string host = at == std::string::npos ? "" : head.substr(at, head.find('\r', at) - at);
+    write_all(connection, fmt::format("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{}", host.size(), host));
   });
 }
 

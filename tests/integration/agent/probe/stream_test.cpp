@@ -18,9 +18,7 @@ constexpr const char* kChunked =
 constexpr const char* kServerSent =
     "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n";
 
-std::string chunk(const std::string& bytes) {
-  return fmt::format("{:x}\r\n{}\r\n", bytes.size(), bytes);
-}
+std::string chunk(const std::string& bytes) { return fmt::format("{:x}\r\n{}\r\n", bytes.size(), bytes); }
 std::string record(const std::string& body) { return fmt::format("{}\n{}", body.size(), body); }
 
 zonequake::Probe stream_probe(const std::string& url, std::uint32_t interval_ms = 200) {
@@ -75,18 +73,15 @@ TEST(StreamProbe, ListsAllPagesAndThenWatchesFromTheirVersion) {
       const bool continues = head.find("continue=x%26y ") != std::string::npos;
       return write_all(connection, kChunked + chunk(continues ? last : first) + chunk(""));
     }
-    write_all(connection,
-              kChunked + chunk(head.substr(0, head.find(" HTTP")) + "\nse") + chunk("cond\n"));
+    write_all(connection, kChunked + chunk(head.substr(0, head.find(" HTTP")) + "\nse") + chunk("cond\n"));
     hang(connection);
   });
   Collector collector;
   ProbeEngine engine(collector.sink());
   engine.set_probes(make_set({list_and_watch(server)}));
   ASSERT_TRUE(collector.wait_count("stream", 4));
-  EXPECT_THAT(
-      bodies(collector.all("stream")),
-      ElementsAre(first, last, "GET /things?a=b&watch=1&allowWatchBookmarks=true&resourceVersion=7",
-                  "second"));
+  EXPECT_THAT(bodies(collector.all("stream")),
+              ElementsAre(first, last, "GET /things?a=b&watch=1&allowWatchBookmarks=true&resourceVersion=7", "second"));
 }
 
 TEST(StreamProbe, AListWithoutAVersionIsNoEvent) {
@@ -135,8 +130,7 @@ TEST(StreamProbe, ServerSentEventsAsJson) {
   engine.set_probes(make_set({probe}));
   ASSERT_TRUE(collector.wait_count("stream", 2));
   EXPECT_THAT(bodies(collector.all("stream")),
-              ElementsAre(R"({"data":"{}","event":"event_stream_attached"})",
-                          R"({"data":"GET","event":"message"})"));
+              ElementsAre(R"({"data":"{}","event":"event_stream_attached"})", R"({"data":"GET","event":"message"})"));
 }
 
 TEST(StreamProbe, APageForPeopleIsNoServerSentStream) {
@@ -237,8 +231,7 @@ TEST(StreamProbe, ClosedPortIsRetriedAtEachInterval) {
   ProbeEngine engine(collector.sink());
   engine.set_probes(make_set({stream_probe(fmt::format("http://127.0.0.1:{}/", closed_port()))}));
   ASSERT_TRUE(collector.wait_count("stream", 3));
-  for (const Observation& observation : collector.all("stream"))
-    EXPECT_EQ(observation.outcome(), Observation::REFUSED);
+  for (const Observation& observation : collector.all("stream")) EXPECT_EQ(observation.outcome(), Observation::REFUSED);
   EXPECT_EQ(collector.alive("stream"), 0U);
 }
 

@@ -27,9 +27,8 @@ class TlsProbe : public testing::Test {
   }
 
   const Certificate certificate_;
-  const Server server_ = Server::tcp(over_tls(certificate_, [](SSL* ssl) {
-    answer(ssl, "HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nsecret");
-  }));
+  const Server server_ = Server::tcp(
+      over_tls(certificate_, [](SSL* ssl) { answer(ssl, "HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nsecret"); }));
 };
 
 TEST_F(TlsProbe, AnswersWhenTheCertificateIsTrusted) {

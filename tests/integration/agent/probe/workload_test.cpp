@@ -26,24 +26,19 @@ zonequake::Probe shell_probe(const std::string& script) {
 }
 
 // Reports `text`, expanded by the shell, and runs until it is stopped.
-zonequake::Probe report_of(const std::string& text) {
-  return shell_probe("echo \"7 " + text + "\"; exec sleep 60");
-}
+zonequake::Probe report_of(const std::string& text) { return shell_probe("echo \"7 " + text + "\"; exec sleep 60"); }
 
 TEST(WorkloadProcess, HasNoPrivilegeAndNothingOfTheAgent) {
-  const Observation seen = first_result(
-      report_of(
-          "$(grep -E '^(Uid|Gid|Groups|Cap|NoNewPrivs)' /proc/self/status | tr -s '\\t\\n' ' ')"
-          " open: $(ls /proc/self/fd | tr '\\n' ' ') environment: $(env | grep -v PWD | sort)"),
-      kShell);
+  const Observation seen =
+      first_result(report_of("$(grep -E '^(Uid|Gid|Groups|Cap|NoNewPrivs)' /proc/self/status | tr -s '\\t\\n' ' ')"
+                             " open: $(ls /proc/self/fd | tr '\\n' ' ') environment: $(env | grep -v PWD | sort)"),
+                   kShell);
   EXPECT_EQ(seen.outcome(), Observation::ANSWER) << seen.error();
   EXPECT_EQ(seen.at_mono_ns(), 7) << "the time is the program's";
-  EXPECT_THAT(
-      seen.body(),
-      AllOf(HasSubstr("Uid: 65534 65534 65534 65534 Gid: 65534 65534 65534 65534 Groups: Cap"),
-            HasSubstr("CapInh: 0000000000000000 CapPrm: 0000000000000000 CapEff: 0000000000000000 "
-                      "CapBnd: 0000000000000000 CapAmb: 0000000000000000 NoNewPrivs: 1"),
-            HasSubstr("open: 0 1 2 3  environment: PATH=/usr/local/bin:/usr/bin:/bin")))
+  EXPECT_THAT(seen.body(), AllOf(HasSubstr("Uid: 65534 65534 65534 65534 Gid: 65534 65534 65534 65534 Groups: Cap"),
+                                 HasSubstr("CapInh: 0000000000000000 CapPrm: 0000000000000000 CapEff: 0000000000000000 "
+                                           "CapBnd: 0000000000000000 CapAmb: 0000000000000000 NoNewPrivs: 1"),
+                                 HasSubstr("open: 0 1 2 3  environment: PATH=/usr/local/bin:/usr/bin:/bin")))
       << "3 is the listed directory itself";
 }
 
@@ -58,8 +53,7 @@ TEST(WorkloadProcess, GetsSecretsOutOfSight) {
   (*probe.mutable_workload()->mutable_secret_files())["MISSING"] = path + "-not";
   zonequake::HttpProbe& request = *probe.mutable_workload()->add_requests();
   request.set_url("http://a");
-  (*request.mutable_headers())["Authorization"] =
-      std::string(200'000, 'x');  // more than a pipe has
+  (*request.mutable_headers())["Authorization"] = std::string(200'000, 'x');  // more than a pipe has
   Collector collector;
   ProbeEngine engine(collector.sink(), kShell);
   engine.set_probes(make_set({probe}));
@@ -67,8 +61,7 @@ TEST(WorkloadProcess, GetsSecretsOutOfSight) {
   // The shell reads to the end of its input, which comes with the order to read back.
   probe.mutable_workload()->set_read_back(true);
   engine.set_probes(make_set({probe}));
-  const auto seen =
-      collector.wait("load", [](const Observation& o) { return o.body() != "begun"; });
+  const auto seen = collector.wait("load", [](const Observation& o) { return o.body() != "begun"; });
   ASSERT_TRUE(seen);
   EXPECT_THAT(seen->body().substr(0, 100),
               HasSubstr(R"(swordfish refused none {"requests":[{"url":"http://a","headers":)"));
@@ -102,8 +95,7 @@ TEST(WorkloadProcess, AnEndIsFinalAndSaysWhy) {
   const std::string starts = dir.path() / "starts";
   Collector collector;
   ProbeEngine engine(collector.sink(), kShell);
-  engine.set_probes(make_set(
-      {shell_probe("echo once >> " + starts + "; echo 7 a; echo the reason >&2; exit 3")}));
+  engine.set_probes(make_set({shell_probe("echo once >> " + starts + "; echo 7 a; echo the reason >&2; exit 3")}));
   ASSERT_TRUE(collector.wait_count("load", 3));
   const auto results = collector.all("load");
   EXPECT_EQ(results[0].body(), "a") << "what it had reported is not lost";
@@ -133,8 +125,8 @@ TEST(WorkloadProcess, CleansUpWhenItsProbeIsGone) {
   const std::string file = dir.path() / "cleaned";
   Collector collector;
   ProbeEngine engine(collector.sink(), kShell);
-  engine.set_probes(make_set({shell_probe(
-      "trap 'echo yes > " + file + "; exit' TERM; echo 7 a; while :; do sleep 0.05; done")}));
+  engine.set_probes(
+      make_set({shell_probe("trap 'echo yes > " + file + "; exit' TERM; echo 7 a; while :; do sleep 0.05; done")}));
   ASSERT_TRUE(collector.wait("load"));
   engine.stop();
   EXPECT_TRUE(std::filesystem::exists(file));

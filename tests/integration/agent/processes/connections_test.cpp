@@ -30,8 +30,7 @@ class ClosedEarly {
     });
     reader_.reset(::accept4(listening.get(), nullptr, nullptr, SOCK_CLOEXEC));
     const std::string some(65536, 'x');
-    for (ssize_t one = 0; one >= 0;
-         one = ::send(closed.get(), some.data(), some.size(), MSG_DONTWAIT)) {
+    for (ssize_t one = 0; one >= 0; one = ::send(closed.get(), some.data(), some.size(), MSG_DONTWAIT)) {
       sent_ += static_cast<std::size_t>(one);
     }
   }
@@ -88,12 +87,10 @@ TEST(Connections, OfListenersThatOthersHaveTooStayAsTheyAre) {
 TEST(Connections, ThatCannotBeSilencedMakeALossOfPowerFail) {
   const TempDir dir;
   const TestCgroup cgroup;
-  Child foreign({"setpriv", "--reuid=65534", "--clear-groups", "sleep", "1000"},
-                dir.path() + "/log");
+  Child foreign({"setpriv", "--reuid=65534", "--clear-groups", "sleep", "1000"}, dir.path() + "/log");
   cgroup.add(foreign.pid());
-  ASSERT_TRUE(wait_until([&] {
-    return read_file(fmt::format("/proc/{}/cmdline", foreign.pid())).starts_with("sleep");
-  }));
+  ASSERT_TRUE(
+      wait_until([&] { return read_file(fmt::format("/proc/{}/cmdline", foreign.pid())).starts_with("sleep"); }));
   const TestNetns netns;
   const auto result = netns.run([&] {
     give_up(CAP_SYS_PTRACE);  // needed to inspect processes of other users

@@ -24,9 +24,8 @@ class GuardianTest : public testing::Test {
     cgroup_.add(ticker_.process().pid());
     cgroup_.write("cgroup.freeze", "1");
     check(write_process_journal(
-        dir_.path(), {"this",
-                      value_of(current_boot_id()),
-                      {{ProcessUndoRecord::What::kPaused, cgroup_.name(), mono_now()}}}));
+        dir_.path(),
+        {"this", value_of(current_boot_id()), {{ProcessUndoRecord::What::kPaused, cgroup_.name(), mono_now()}}}));
     check(guardian_.keep());
   }
   [[nodiscard]] bool is_paused() const { return cgroup_.read("cgroup.freeze") == "1\n"; }
@@ -81,8 +80,7 @@ TEST_F(GuardianTest, IgnoresTheJournalOfAnotherAgentProcess) {
 // Cgroup 1 has no group of which all processes die by one write, but systemd kills a service by it.
 TEST(GuardianCgroup, IsLeftByAProcessInAServiceOfCgroup1) {
   const TempDir mount;
-  ASSERT_EQ(::mount("none", mount.path().c_str(), "cgroup", 0, "none,name=systemd"), 0)
-      << std::strerror(errno);
+  ASSERT_EQ(::mount("none", mount.path().c_str(), "cgroup", 0, "none,name=systemd"), 0) << std::strerror(errno);
   const std::string service = mount.path() + "/" + unique_name("zqt");
   std::filesystem::create_directory(service);
   const pid_t child = ::fork();

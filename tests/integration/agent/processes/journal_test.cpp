@@ -27,8 +27,8 @@ UniqueFd hold_calls_about_files() {
   }
   program.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW));
   const sock_fprog filter{static_cast<unsigned short>(program.size()), program.data()};
-  return UniqueFd(static_cast<int>(
-      ::syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER, &filter)));
+  return UniqueFd(
+      static_cast<int>(::syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER, &filter)));
 }
 
 // Does the work, whose `nth` call about files fails for want of memory. Returns how many it made.
@@ -60,10 +60,9 @@ int with_one_call_failing(int nth, const std::function<void()>& work) {
 TEST(ProcessJournalTest, ForgetsNoPauseWhicheverCallFails) {
   const TempDir state;
   const TestCgroup cgroup;
-  const ProcessJournal journal{
-      .life = "dead",
-      .boot_id = value_of(current_boot_id()),
-      .undo_records = {{ProcessUndoRecord::What::kPaused, cgroup.name(), MonoTime{}}}};
+  const ProcessJournal journal{.life = "dead",
+                               .boot_id = value_of(current_boot_id()),
+                               .undo_records = {{ProcessUndoRecord::What::kPaused, cgroup.name(), MonoTime{}}}};
   const auto settle_all = [&] { (void)settle_process_journal(state.path()); };
   int nth = 0;
   for (int made = 0; nth <= made;) {  // until the work ends before the call that would fail

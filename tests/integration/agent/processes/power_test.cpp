@@ -77,9 +77,9 @@ TEST_F(LossOfPower, EndsConnectionsThatNoProcessHasAnyMore) {
   const UniqueFd listening = listen_on(fleet_[1]);
   const std::string pipe = dir_.path() + "/pipe";
   ASSERT_EQ(::mkfifo(pipe.c_str(), 0600), 0);
-  Child talker(talking("echo first >&3; read -r line <" + pipe +
-                       "; echo last >&3; exec 3>&-; echo closed; exec sleep 1000"),
-               dir_.path() + "/log");
+  Child talker(
+      talking("echo first >&3; read -r line <" + pipe + "; echo last >&3; exec 3>&-; echo closed; exec sleep 1000"),
+      dir_.path() + "/log");
   ASSERT_TRUE(is_heard(listening, 5s)) << talker.output();
   const UniqueFd connection(::accept4(listening.get(), nullptr, nullptr, SOCK_NONBLOCK));
   ASSERT_TRUE(is_heard(connection, 5s));
@@ -99,19 +99,17 @@ TEST_F(LossOfPower, EndsConnectionsThatNoProcessHasAnyMore) {
 TEST_F(LossOfPower, TakesContainersWithTheNodeAndNothingElse) {
   fleet_[0].start("", {"unshare", "--pid", "--fork", "--mount-proc", "--kill-child", "nsenter",
                        "--net=/run/netns/" + fleet_[0].netns().name(), "tini", "--"});
-  const std::string first =
-      read_file(fmt::format("/proc/{0}/task/{0}/children", fleet_[0].process().pid()));
+  const std::string first = read_file(fmt::format("/proc/{0}/task/{0}/children", fleet_[0].process().pid()));
   const auto on_machine = [&](const std::string& name, const std::string& script) {
     std::filesystem::create_directories(cgroup_.directory(name));
-    return std::vector<std::string>{
-        "nsenter",
-        "--target",
-        std::to_string(std::stoi(first)),
-        "--pid",
-        "--mount",
-        "sh",
-        "-c",
-        fmt::format("echo 0 >{}/cgroup.procs; {}", cgroup_.directory(name), script)};
+    return std::vector<std::string>{"nsenter",
+                                    "--target",
+                                    std::to_string(std::stoi(first)),
+                                    "--pid",
+                                    "--mount",
+                                    "sh",
+                                    "-c",
+                                    fmt::format("echo 0 >{}/cgroup.procs; {}", cgroup_.directory(name), script)};
   };
   const std::string box(64, 'b');
   std::filesystem::create_directories(cgroup_.directory(box));
@@ -131,9 +129,8 @@ TEST_F(LossOfPower, TakesContainersWithTheNodeAndNothingElse) {
   EXPECT_TRUE(lives("unrelated"));
   EXPECT_EQ(daemon.output(), "starts\n") << "no process sees another die";
   const auto disarmed = fleet_[0].disarm(fleet_.run());
-  EXPECT_THAT(
-      disarmed.reply.dead(),
-      testing::Contains(testing::AllOf(testing::HasSubstr("sleep 1002"), testing::HasSubstr(box))));
+  EXPECT_THAT(disarmed.reply.dead(),
+              testing::Contains(testing::AllOf(testing::HasSubstr("sleep 1002"), testing::HasSubstr(box))));
 }
 
 }  // namespace

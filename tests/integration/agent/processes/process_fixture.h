@@ -14,10 +14,8 @@ class Ticker {
  public:
   // Its command is like no other's: an agent takes one that was killed for back if the same command runs anywhere.
   explicit Ticker(const std::string& prelude = "")
-      : child_(
-            {"sh", "-c",
-             fmt::format(": {}; {}while :; do echo; sleep 0.005; done", unique_name("t"), prelude)},
-            path()) {}
+      : child_({"sh", "-c", fmt::format(": {}; {}while :; do echo; sleep 0.005; done", unique_name("t"), prelude)},
+               path()) {}
 
   [[nodiscard]] Child& process() { return child_; }
   [[nodiscard]] std::uintmax_t ticks() const { return std::filesystem::file_size(path()); }

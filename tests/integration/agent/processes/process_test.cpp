@@ -12,9 +12,7 @@
 namespace zq::test {
 namespace {
 
-ProcessAction on(const TestCgroup& cgroup, ProcessVerb verb, MonoTime at = {}) {
-  return {verb, "", cgroup.name(), at};
-}
+ProcessAction on(const TestCgroup& cgroup, ProcessVerb verb, MonoTime at = {}) { return {verb, "", cgroup.name(), at}; }
 
 // For this thread and all that it starts.
 void use_up_inotify_instances() {
@@ -34,9 +32,7 @@ class ProcessFaults : public testing::Test {
     }
     return true;
   }
-  [[nodiscard]] ProcessResult result(std::size_t index) const {
-    return control_.results().at(index);
-  }
+  [[nodiscard]] ProcessResult result(std::size_t index) const { return control_.results().at(index); }
 
   TempDir dir_;
   TestCgroup cgroup_;
@@ -51,8 +47,7 @@ TEST_F(TimedProcessFaults, PausesAndResumesAtItsInstants) {
   cgroup_.add(below.process().pid(), "child");
   const MonoTime from = mono_now() + 150ms;
   const MonoTime until = from + 400ms;
-  check(control_.schedule(
-      {on(cgroup_, ProcessVerb::kPause, from), on(cgroup_, ProcessVerb::kResume, until)}));
+  check(control_.schedule({on(cgroup_, ProcessVerb::kPause, from), on(cgroup_, ProcessVerb::kResume, until)}));
   EXPECT_TRUE(ticker_.runs_within(100ms));
   EXPECT_FALSE(cgroup_.frozen());
   std::this_thread::sleep_until(from + 100ms);
@@ -86,8 +81,7 @@ TEST_F(TimedProcessFaults, MeetsInstantsWhileTheMachineIsBusy) {
   std::vector<ProcessAction> actions;
   const MonoTime from = mono_now() + 1s;  // journal and guardian take their time here
   for (int i = 0; i < 20; ++i) {
-    actions.push_back(
-        on(cgroup_, i % 2 == 0 ? ProcessVerb::kPause : ProcessVerb::kResume, from + i * 30ms));
+    actions.push_back(on(cgroup_, i % 2 == 0 ? ProcessVerb::kPause : ProcessVerb::kResume, from + i * 30ms));
   }
   check(control_.schedule(actions));
   ASSERT_TRUE(wait_until([&] { return all_done(); }, 10s));
@@ -165,8 +159,7 @@ TEST_F(ProcessFaults, AProcessThatRanElsewhereAndIsBackIsAViolation) {
   ASSERT_TRUE(wait_until([&] { return busy.ticks() > ticks + 10'000; }));
   cgroup_.add(busy.process().pid());
   pauses.forget([](const ProcessCgroup&) { return true; });
-  EXPECT_THAT(pauses.take_disturbed(),
-              testing::ElementsAre(testing::HasSubstr("did not stay paused")));
+  EXPECT_THAT(pauses.take_disturbed(), testing::ElementsAre(testing::HasSubstr("did not stay paused")));
 }
 
 // As on a node with many containers.
@@ -178,8 +171,7 @@ TEST_F(ProcessFaults, APauseThatCannotBeWatchedIsAViolation) {
     ProcessControl control(dir.path(), kAgent);
     check(control.act({on(cgroup_, ProcessVerb::kPause)}, 5s));
     ASSERT_TRUE(wait_until([&] { return !control.violations().empty(); }));
-    EXPECT_THAT(control.violations(),
-                testing::ElementsAre(testing::HasSubstr("raise fs.inotify.max_user_instances")));
+    EXPECT_THAT(control.violations(), testing::ElementsAre(testing::HasSubstr("raise fs.inotify.max_user_instances")));
   }).join();
 }
 
@@ -221,8 +213,7 @@ TEST_F(ProcessFaults, KillsAllOfAnInstantBeforeAnySeesAnotherDie) {
   std::vector<ProcessAction> deaths;
   const auto add = [&](const std::string& command) {
     const std::string name = std::to_string(others.size());
-    others.push_back(std::make_unique<Child>(std::vector<std::string>{"sh", "-c", command},
-                                             dir_.path() + "/" + name));
+    others.push_back(std::make_unique<Child>(std::vector<std::string>{"sh", "-c", command}, dir_.path() + "/" + name));
     cgroup_.add(others.back()->pid(), name);
     deaths.push_back({ProcessVerb::kKill, "", cgroup_.name() + "/" + name, {}});
   };
@@ -307,22 +298,16 @@ TEST_F(ProcessFaults, WhatIsDueWhileOthersAreScheduledIsUndoneAllTheSame) {
 }
 
 TEST_F(ProcessFaults, RefusesWhatItMustNotTouch) {
-  const auto refusal = [&](const ProcessAction& action) {
-    return error_of(control_.schedule({action}));
-  };
-  const auto of_cgroup = [&](const std::string& name) {
-    return refusal({ProcessVerb::kPause, "", name, {}});
-  };
+  const auto refusal = [&](const ProcessAction& action) { return error_of(control_.schedule({action})); };
+  const auto of_cgroup = [&](const std::string& name) { return refusal({ProcessVerb::kPause, "", name, {}}); };
   for (const std::string root : {"/", "//"}) {
     EXPECT_THAT(of_cgroup(root), testing::HasSubstr("is the root cgroup"));
   }
   for (const std::string odd : {"..", "../x", "./x"}) {
-    EXPECT_THAT(of_cgroup(cgroup_.name() + "/" + odd),
-                testing::HasSubstr("not a valid path component"));
+    EXPECT_THAT(of_cgroup(cgroup_.name() + "/" + odd), testing::HasSubstr("not a valid path component"));
   }
   EXPECT_THAT(of_cgroup(cgroup_.name() + "/none"), testing::HasSubstr("there is no cgroup"));
-  EXPECT_THAT(refusal(on(cgroup_, ProcessVerb::kStart)),
-              testing::HasSubstr("only systemd's units"));
+  EXPECT_THAT(refusal(on(cgroup_, ProcessVerb::kStart)), testing::HasSubstr("only systemd's units"));
   cgroup_.add(ticker_.process().pid());
   cgroup_.write("cgroup.freeze", "1");
   for (const auto verb : {ProcessVerb::kPause, ProcessVerb::kResume}) {

@@ -15,8 +15,7 @@ class ProcessSurvival : public testing::Test {
     cgroup_.add(ticker_.process().pid());
     fleet_.arm(with);
   }
-  zonequake::ProcessAction* add(zonequake::ProcessRequest& request, ProcessVerb verb,
-                                const std::string& cgroup) {
+  zonequake::ProcessAction* add(zonequake::ProcessRequest& request, ProcessVerb verb, const std::string& cgroup) {
     *request.mutable_run() = fleet_.run();
     auto* const action = request.add_actions();
     action->set_verb(std::string(to_string(verb)));
@@ -49,8 +48,7 @@ class ProcessSurvival : public testing::Test {
   // Returns the agent's only child process.
   [[nodiscard]] std::optional<pid_t> guardian() {
     const pid_t agent = fleet_[0].process().pid();
-    for (const auto& task :
-         std::filesystem::directory_iterator(fmt::format("/proc/{}/task", agent))) {
+    for (const auto& task : std::filesystem::directory_iterator(fmt::format("/proc/{}/task", agent))) {
       std::istringstream children(read_file(task.path() / "children"));
       for (pid_t child = 0; children >> child;) {
         if (read_file(fmt::format("/proc/{}/comm", child)) == "zq-guardian\n") return child;
@@ -85,8 +83,7 @@ TEST_F(ProcessSurvival, AgentKilled) {
   fmt::print("runs again {} ms after SIGKILL\n", (mono_now() - killed) / 1ms);
   (void)fleet_[0].process().wait();
   EXPECT_TRUE(wait_until([&] { return !std::filesystem::exists(journal()); }));
-  EXPECT_TRUE(wait_until(
-      [&] { return fleet_[0].log().find("guardian: the agent is gone") != std::string::npos; }));
+  EXPECT_TRUE(wait_until([&] { return fleet_[0].log().find("guardian: the agent is gone") != std::string::npos; }));
 }
 
 TEST_F(ProcessSurvival, AHaltReportsWhatDoesNotRunAgain) {
@@ -119,8 +116,7 @@ TEST_F(ProcessSurvival, AgentAndGuardianGoneAndTheJournalDamaged) {
   fleet_[0].process().signal(SIGKILL);
   (void)fleet_[0].process().wait();
   std::ofstream(journal()) << "";
-  const auto cleaned = run_agent(
-      {"clean", "--state-dir", fleet_[0].state_dir(), "--netns", fleet_[0].netns().name()});
+  const auto cleaned = run_agent({"clean", "--state-dir", fleet_[0].state_dir(), "--netns", fleet_[0].netns().name()});
   EXPECT_EQ(cleaned.code, 64) << "it cannot know of stopped units";
   EXPECT_THAT(cleaned.output, testing::HasSubstr("is damaged"));
   EXPECT_TRUE(ticker_.runs_within(5s));
@@ -143,9 +139,7 @@ TEST_F(ProcessSurvival, AgentThatStartsAgainLeavesPausesOfOthers) {
   const auto size = ::getxattr(cgroup_.directory().c_str(), kOfItsOwner, mark.data(), mark.size());
   ASSERT_GT(size, 0);
   const TestCgroup forged;
-  ASSERT_EQ(::setxattr(forged.directory().c_str(), kOfItsOwner, mark.data(),
-                       static_cast<std::size_t>(size), 0),
-            0);
+  ASSERT_EQ(::setxattr(forged.directory().c_str(), kOfItsOwner, mark.data(), static_cast<std::size_t>(size), 0), 0);
   fleet_[0].process().signal(SIGKILL);
   (void)fleet_[0].process().wait();
   ASSERT_TRUE(wait_until([&] { return !std::filesystem::exists(journal()); })) << "by its guardian";
@@ -161,8 +155,8 @@ TEST_F(ProcessSurvival, AgentGuardianAndJournalGone) {
   of_others.write("cgroup.freeze", "1");
   const pid_t guards = stop_both();
   const auto clean = [&](std::size_t node) {
-    return run_agent({"clean", "--state-dir", fleet_[node].state_dir() + "/none", "--netns",
-                      fleet_[node].netns().name()});
+    return run_agent(
+        {"clean", "--state-dir", fleet_[node].state_dir() + "/none", "--netns", fleet_[node].netns().name()});
   };
   EXPECT_EQ(clean(0).code, 0);
   EXPECT_TRUE(cgroup_.frozen()) << "its agent still lives";
@@ -201,8 +195,7 @@ TEST_F(ProcessSurvival, AgentStopped) {
   fmt::print("runs again {} ms after SIGSTOP\n", (mono_now() - stopped) / 1ms);
   fleet_[0].process().signal(SIGCONT);
   EXPECT_TRUE(wait_until([&] {
-    return fleet_.heart(0).violations().find("guardian process has reverted the process faults") !=
-           std::string::npos;
+    return fleet_.heart(0).violations().find("guardian process has reverted the process faults") != std::string::npos;
   })) << fleet_.heart(0).violations();
   EXPECT_EQ(control(ProcessVerb::kPause).code(), kPrecondition);
   EXPECT_FALSE(cgroup_.frozen());
@@ -253,16 +246,14 @@ TEST_F(ProcessSurvival, TheAgentsControlGroupKilled) {
   arm();
   pause();
   ASSERT_TRUE(wait_until([&] { return guardian().has_value(); }));
-  ASSERT_TRUE(wait_until([&] { return cgroup_of(*guardian()) == "/zonequake-guardian"; }))
-      << cgroup_of(*guardian());
+  ASSERT_TRUE(wait_until([&] { return cgroup_of(*guardian()) == "/zonequake-guardian"; })) << cgroup_of(*guardian());
   service.write("cgroup.kill", "1");
   EXPECT_TRUE(ticker_.runs_within(5s));
   EXPECT_EQ(fleet_[0].process().wait(), 128 + SIGKILL);
   // The guardian's cgroup is removed when it is empty; other tests may have their guardians there.
   const std::string group = value_of(cgroup2_mount()) + "/zonequake-guardian";
-  EXPECT_TRUE(wait_until([&] {
-    return !std::filesystem::exists(group) || !read_file(group + "/cgroup.procs").empty();
-  }));
+  EXPECT_TRUE(
+      wait_until([&] { return !std::filesystem::exists(group) || !read_file(group + "/cgroup.procs").empty(); }));
 }
 
 TEST_F(ProcessSurvival, TheGuardianIsEndedLastAndHasOneRight) {
@@ -353,10 +344,8 @@ TEST_F(ProcessSurvival, AHealResumesAndTakesNoMore) {
 
 TEST_F(ProcessSurvival, WhatBelongsToOtherUsersIsPausedAndStopped) {
   const TempDir dir;
-  Child other({"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "sleep", "1000"},
-              dir.path() + "/log");
-  ASSERT_TRUE(wait_until(
-      [&] { return read_file(fmt::format("/proc/{}/comm", other.pid())) == "sleep\n"; }));
+  Child other({"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "sleep", "1000"}, dir.path() + "/log");
+  ASSERT_TRUE(wait_until([&] { return read_file(fmt::format("/proc/{}/comm", other.pid())) == "sleep\n"; }));
   cgroup_.add(other.pid());
   give_cgroup_to_nobody();
   fleet_.arm({.lease = 600ms, .orphan = 30s});

@@ -13,8 +13,8 @@ class SystemdWithUnits {
  public:
   // Starts the service `name`, which runs until it is stopped, with more lines for its [Service];
   // and another unit, with lines for its [Unit].
-  explicit SystemdWithUnits(const std::string& name, const std::string& more = "",
-                            const std::string& other = "", const std::string& relations = "") {
+  explicit SystemdWithUnits(const std::string& name, const std::string& more = "", const std::string& other = "",
+                            const std::string& relations = "") {
     const std::string service = "[Service]\nExecStart=/bin/sleep 1000\n";
     add(name, service + more);
     if (!other.empty()) add(other, relations + service);

@@ -10,15 +10,12 @@ const std::string kUnit = "sleeper.service";
 
 class UnitFaults : public testing::Test {
  protected:
-  explicit UnitFaults(const std::string& service = "", const std::string& other = "",
-                      const std::string& relations = "")
+  explicit UnitFaults(const std::string& service = "", const std::string& other = "", const std::string& relations = "")
       : systemd_(kUnit, service, other, relations) {
     check(systemd_.units().start(kUnit));
     EXPECT_TRUE(becomes("active"));
   }
-  [[nodiscard]] UnitState state(const std::string& unit = kUnit) {
-    return value_of(systemd_.units().state(unit));
-  }
+  [[nodiscard]] UnitState state(const std::string& unit = kUnit) { return value_of(systemd_.units().state(unit)); }
   [[nodiscard]] bool becomes(const std::string& active, const std::string& unit = kUnit) {
     return wait_until([&] {
       const auto now = state(unit);
@@ -95,8 +92,7 @@ TEST_F(UnitThatMayFail, IsReportedOfWhenItDoesNotStartAgain) {
   std::ofstream(kObstacle) << "in its way";
   check(control_.undo());
   ASSERT_TRUE(wait_until([&] { return control_.results().back().done != MonoTime{}; }));
-  EXPECT_THAT(control_.results().back().error,
-              testing::HasSubstr("after the fault, but is failed"));
+  EXPECT_THAT(control_.results().back().error, testing::HasSubstr("after the fault, but is failed"));
 }
 
 class UnitThatSystemdDoesNotKill : public UnitFaults {
@@ -129,8 +125,7 @@ TEST_F(RestartingUnit, IsAViolationWhenAnotherProgramStartsIt) {
   EXPECT_EQ(act(ProcessVerb::kKill).error, "");
   check(systemd_.units().start(kUnit));
   ASSERT_TRUE(wait_until([&] { return !control_.violations().empty(); }));
-  EXPECT_THAT(control_.violations()[0],
-              testing::HasSubstr("unit sleeper.service restarted unexpectedly"));
+  EXPECT_THAT(control_.violations()[0], testing::HasSubstr("unit sleeper.service restarted unexpectedly"));
 }
 
 TEST_F(UnitFaults, AreWatchedAlsoAfterSystemdWasExecutedAnew) {
@@ -138,15 +133,13 @@ TEST_F(UnitFaults, AreWatchedAlsoAfterSystemdWasExecutedAnew) {
   ASSERT_TRUE(systemd_.execute_anew());
   check(systemd_.units().start(kUnit));
   ASSERT_TRUE(wait_until([&] { return !control_.violations().empty(); }));
-  EXPECT_THAT(control_.violations()[0],
-              testing::HasSubstr("unit sleeper.service restarted unexpectedly"));
+  EXPECT_THAT(control_.violations()[0], testing::HasSubstr("unit sleeper.service restarted unexpectedly"));
 }
 
 // The unit is socket-activated, as Docker is: a connection to its socket starts it.
 class UnitWithSocket : public UnitFaults {
  protected:
-  UnitWithSocket()
-      : UnitFaults("", kListener, "[Socket]\nListenStream=" + kPath + "\nRemoveOnStop=yes\n") {
+  UnitWithSocket() : UnitFaults("", kListener, "[Socket]\nListenStream=" + kPath + "\nRemoveOnStop=yes\n") {
     check(systemd_.units().stop(kUnit));
     EXPECT_TRUE(becomes("inactive"));
     check(systemd_.units().start(kListener));
@@ -219,8 +212,7 @@ TEST_F(UnitThatAnotherWants, TakesItAlongWhenTheWholeNodeDies) {
 
 class UnitWithDependant : public UnitFaults {
  protected:
-  UnitWithDependant()
-      : UnitFaults("", kReader, "Requires=sleeper.service\nAfter=sleeper.service\n") {
+  UnitWithDependant() : UnitFaults("", kReader, "Requires=sleeper.service\nAfter=sleeper.service\n") {
     check(systemd_.units().start(kReader));
     EXPECT_TRUE(becomes("active", kReader));
   }
@@ -236,12 +228,9 @@ TEST_F(UnitWithDependant, BringsItBackWhenItIsStartedAgain) {
 
 TEST_F(UnitWithDependant, MayBeStoppedItselfAfterItWentDown) {
   const MonoTime at = mono_now() + 300ms;
-  check(control_.schedule(
-      {{ProcessVerb::kStop, kUnit, "", at}, {ProcessVerb::kStop, kReader, "", at}}));
-  ASSERT_TRUE(wait_until([&] {
-    return std::ranges::all_of(control_.results(),
-                               [](const auto& one) { return one.done != MonoTime{}; });
-  }));
+  check(control_.schedule({{ProcessVerb::kStop, kUnit, "", at}, {ProcessVerb::kStop, kReader, "", at}}));
+  ASSERT_TRUE(wait_until(
+      [&] { return std::ranges::all_of(control_.results(), [](const auto& one) { return one.done != MonoTime{}; }); }));
   for (const ProcessResult& stopped : control_.results()) EXPECT_EQ(stopped.error, "");
   check(control_.undo());
   EXPECT_TRUE(becomes("active", kReader));
@@ -363,8 +352,7 @@ TEST_F(UnitFaults, RefusesWhatIsNoUnitOfThisNode) {
   check(systemd_.units().stop(kUnit));
   EXPECT_TRUE(becomes("inactive"));
   for (const ProcessVerb verb : {ProcessVerb::kKill, ProcessVerb::kStop, ProcessVerb::kRestart}) {
-    EXPECT_THAT(error_of(control_.schedule({{verb, kUnit, "", {}}})),
-                testing::HasSubstr("has no processes"))
+    EXPECT_THAT(error_of(control_.schedule({{verb, kUnit, "", {}}})), testing::HasSubstr("has no processes"))
         << "it would pass for a fault that did no harm";
   }
 }
@@ -373,8 +361,7 @@ TEST_F(UnitFaults, TheGuardianStartsThemWhenTheAgentIsKilledAndTheAgentsOwnUnitI
   Fleet fleet(2);
   fleet.arm({.lease = 600ms, .orphan = 30s});
   EXPECT_THAT(fleet[0].describe().reply.capabilities(),
-              testing::Contains(testing::Property(&zonequake::Capability::text,
-                                                  testing::HasSubstr("systemd 2"))));
+              testing::Contains(testing::Property(&zonequake::Capability::text, testing::HasSubstr("systemd 2"))));
   zonequake::ProcessRequest request;
   *request.mutable_run() = fleet.run();
   auto* const action = request.add_actions();

@@ -32,9 +32,8 @@ class Access : public testing::Test {
     const std::string bridge = dir_.path() + "/bridge";
     std::filesystem::remove(bridge);
     bridge_ = std::make_unique<Child>(
-        std::vector<std::string>{"/usr/bin/nsenter", "--net=/run/netns/" + fleet_[0].netns().name(),
-                                 "--", "/usr/bin/socat", "UNIX-LISTEN:" + bridge + ",fork",
-                                 std::string("TCP:") + kTcp},
+        std::vector<std::string>{"/usr/bin/nsenter", "--net=/run/netns/" + fleet_[0].netns().name(), "--",
+                                 "/usr/bin/socat", "UNIX-LISTEN:" + bridge + ",fork", std::string("TCP:") + kTcp},
         dir_.path() + "/log");
     EXPECT_TRUE(wait_until([&] { return std::filesystem::exists(bridge); }));
   }
@@ -50,8 +49,7 @@ class Access : public testing::Test {
     return wait_until([&] { return read_file(path).find(text) != std::string::npos; });
   }
 
-  [[nodiscard]] std::string identity(Role role, const std::string& name,
-                                     days valid = days(9)) const {
+  [[nodiscard]] std::string identity(Role role, const std::string& name, days valid = days(9)) const {
     return value_of(authority_.issue({role, name}, valid)).path;
   }
   // Connects with this identity, or without a certificate if it is empty.
@@ -71,14 +69,11 @@ class Access : public testing::Test {
         grpc::CreateCustomChannel("unix:" + dir_.path() + "/bridge", credentials, arguments)));
     return *stubs_.back();
   }
-  zonequake::Agent::Stub& connect(Role role, const std::string& name) {
-    return connect(identity(role, name));
-  }
+  zonequake::Agent::Stub& connect(Role role, const std::string& name) { return connect(identity(role, name)); }
 
   template <class Request, class Reply>
   static grpc::Status ask(zonequake::Agent::Stub& stub,
-                          grpc::Status (zonequake::Agent::Stub::*method)(grpc::ClientContext*,
-                                                                         const Request&, Reply*),
+                          grpc::Status (zonequake::Agent::Stub::*method)(grpc::ClientContext*, const Request&, Reply*),
                           const Request& request) {
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + 20s);
@@ -93,8 +88,7 @@ class Access : public testing::Test {
   grpc::Status arm(zonequake::Agent::Stub& stub) {
     return ask(stub, &zonequake::Agent::Stub::Arm, fleet_.arm_request(fleet_[0]));
   }
-  grpc::Status observe(zonequake::Agent::Stub& stub, const std::string& program,
-                       bool resumes = false) {
+  grpc::Status observe(zonequake::Agent::Stub& stub, const std::string& program, bool resumes = false) {
     zonequake::Probe probe;
     probe.mutable_exec()->add_argv(program);
     return observe(stub, probe, resumes);

@@ -19,8 +19,7 @@ TEST_F(Access, TakesACertificateOfTheAuthority) {
       {"expired", identity(Role::kOperator, "late", days(-1))},
       {"of an agent", identity(Role::kAgent, "n1")},
   };
-  for (const auto& [what, path] : undeclared_peers)
-    EXPECT_FALSE(describe(connect(path)).ok()) << what;
+  for (const auto& [what, path] : undeclared_peers) EXPECT_FALSE(describe(connect(path)).ok()) << what;
   EXPECT_TRUE(describe(connect(Role::kOperator, "alice")).ok()) << "the agent still serves";
 }
 
@@ -28,8 +27,7 @@ TEST_F(Access, LetsObserversRead) {
   zonequake::Agent::Stub& bob = connect(Role::kObserver, "bob");
   EXPECT_TRUE(describe(bob).ok());
   EXPECT_THAT(arm(bob).error_message(), HasSubstr("requires an operator"));
-  EXPECT_THAT(ask(bob, &zonequake::Agent::Stub::Halt, {}).error_message(),
-              HasSubstr("requires an operator"));
+  EXPECT_THAT(ask(bob, &zonequake::Agent::Stub::Halt, {}).error_message(), HasSubstr("requires an operator"));
   EXPECT_TRUE(audited("\"who\":\"bob at ipv4:10.66.0.1:")) << "who was refused is named";
 
   zonequake::Agent::Stub& alice = connect(Role::kOperator, "alice");
@@ -46,8 +44,7 @@ TEST_F(Access, ObeysTheControllersThatItNames) {
   zonequake::Agent::Stub& alice = connect(Role::kOperator, "alice");
   EXPECT_TRUE(describe(alice).ok());
   EXPECT_FALSE(arm(alice).ok()) << "the node's word counts, not the certificate's";
-  EXPECT_THAT(describe(connect(Role::kOperator, "carol")).error_message(),
-              HasSubstr("not an authorised controller"));
+  EXPECT_THAT(describe(connect(Role::kOperator, "carol")).error_message(), HasSubstr("not an authorised controller"));
 
   reload("[[controller]]\nname = \"carol\"\nrole = \"operator\"\n");
   EXPECT_TRUE(wait_until([&] { return !describe(alice).ok(); }));
@@ -62,8 +59,7 @@ TEST_F(Access, RunsOnlyProgramsThatTheNodeNames) {
   start("[limits]\ncommands = [\"/bin/true\"]\n");
   EXPECT_TRUE(observe(connect(Role::kOperator, "alice"), "/bin/true").ok());
   EXPECT_FALSE(observe(connect(Role::kOperator, "alice"), "/bin/false").ok());
-  EXPECT_TRUE(
-      audited(R"(probe: /bin/true","run":")" + fleet_.run().run() + R"(","came_of_it":"done")"));
+  EXPECT_TRUE(audited(R"(probe: /bin/true","run":")" + fleet_.run().run() + R"(","came_of_it":"done")"));
   EXPECT_TRUE(audited("probe: /bin/false"));
 }
 
@@ -83,8 +79,7 @@ TEST_F(Access, RefusesProbesForTheMachinesSecrets) {
   zonequake::Agent::Stub& bob = connect(Role::kObserver, "bob");
   EXPECT_THAT(answer_of(bob, own), HasSubstr("does not let controllers use 127.0.0.1"));
   start("[limits]\ncommands = [\"169.254.169.254\"]\n");
-  EXPECT_THAT(answer_of(connect(Role::kOperator, "alice"), cloud),
-              testing::Not(HasSubstr("does not let")));
+  EXPECT_THAT(answer_of(connect(Role::kOperator, "alice"), cloud), testing::Not(HasSubstr("does not let")));
 }
 
 TEST_F(Access, LetsNoKindOfAnObserversProbesReachLoopback) {
@@ -136,9 +131,8 @@ TEST_F(Access, TakesNoAddressThatTheNodeSpares) {
   zonequake::AddressMapRequest later;
   *later.mutable_run() = fleet_.run();
   *later.add_put() = spared;
-  EXPECT_THAT(
-      fleet_[0].call(&zonequake::Agent::Stub::ChangeAddressMap, later).status.error_message(),
-      HasSubstr("protects 10.66.0.9"));
+  EXPECT_THAT(fleet_[0].call(&zonequake::Agent::Stub::ChangeAddressMap, later).status.error_message(),
+              HasSubstr("protects 10.66.0.9"));
 }
 
 TEST_F(Access, TouchesOnlyUnitsThatTheNodeNames) {
@@ -168,8 +162,7 @@ TEST_F(Access, LetsNoObserverTakeARunOver) {
   request.mutable_run()->set_epoch(~0ULL);
   zonequake::Agent::Stub& bob = connect(Role::kObserver, "bob");
   (void)ask(bob, &zonequake::Agent::Stub::ReadEvidence, request);
-  EXPECT_THAT(observe(bob, "/bin/true", /*resumes=*/true).error_message(),
-              HasSubstr("requires an operator"));
+  EXPECT_THAT(observe(bob, "/bin/true", /*resumes=*/true).error_message(), HasSubstr("requires an operator"));
   EXPECT_EQ(fleet_[0].heal(fleet_.run()).code(), kOk) << "its own controller still has it";
 }
 
@@ -188,13 +181,11 @@ TEST_F(Access, LetsAnotherOperatorEndARunButNotChangeIt) {
   const MonoTime now = mono_now();
   const auto cut = fleet_.cut_request({1}, now, now + 60s);
   Stub& other = connect(Role::kOperator, "ali");
-  for (const grpc::Status& status :
-       {ask(other, &Stub::ControlProcesses, resume), ask(other, &Stub::Load, cut),
-        ask(other, &Stub::Heal, of_the_run(zonequake::HealRequest{})),
-        ask(other, &Stub::ChangeAddressMap, of_the_run(zonequake::AddressMapRequest{})),
-        ask(other, &Stub::MeasurePaths, of_the_run(zonequake::PathsRequest{}))}) {
-    EXPECT_THAT(status.error_message(),
-                HasSubstr("does not belong to ali; 'zonequake halt' ends it"));
+  for (const grpc::Status& status : {ask(other, &Stub::ControlProcesses, resume), ask(other, &Stub::Load, cut),
+                                     ask(other, &Stub::Heal, of_the_run(zonequake::HealRequest{})),
+                                     ask(other, &Stub::ChangeAddressMap, of_the_run(zonequake::AddressMapRequest{})),
+                                     ask(other, &Stub::MeasurePaths, of_the_run(zonequake::PathsRequest{}))}) {
+    EXPECT_THAT(status.error_message(), HasSubstr("does not belong to ali; 'zonequake halt' ends it"));
   }
   EXPECT_EQ(ask(alice, &Stub::Load, cut).error_message(), "");
   EXPECT_TRUE(audited(" packet faults"));
@@ -218,8 +209,7 @@ TEST_F(Access, TakesNoCommandOnAConnectionOfADroppedAuthority) {
 }
 
 TEST_F(Access, ReleasesTheRunOfAnOperatorWhoIsNoLongerAuthorised) {
-  for (const char* later :
-       {"name = \"carol\"\nrole = \"operator\"", "name = \"alice\"\nrole = \"observer\""}) {
+  for (const char* later : {"name = \"carol\"\nrole = \"operator\"", "name = \"alice\"\nrole = \"observer\""}) {
     start("");
     auto request = fleet_.arm_request(fleet_[0], {.orphan = 1h});
     request.mutable_run()->set_run(unique_name("run"));
@@ -239,12 +229,10 @@ TEST_F(Access, EndsProbesThatTheNodeAllowsNoLonger) {
   *set.mutable_run() = fleet_.run();
   zonequake::Probe& probe = *set.add_probes();
   probe.set_timeout_ms(3'600'000);
-  for (const std::string& word :
-       std::vector<std::string>{"/bin/sh", "-c", "echo $$ >" + path + "; exec sleep 1h"}) {
+  for (const std::string& word : std::vector<std::string>{"/bin/sh", "-c", "echo $$ >" + path + "; exec sleep 1h"}) {
     probe.mutable_exec()->add_argv(word);
   }
-  for (const std::string& later :
-       {std::string(), shell + "[[controller]]\nname = \"alice\"\nrole = \"observer\"\n"}) {
+  for (const std::string& later : {std::string(), shell + "[[controller]]\nname = \"alice\"\nrole = \"observer\"\n"}) {
     start(shell);
     std::ofstream(path) << "";
     grpc::ClientContext context;
@@ -333,12 +321,11 @@ TEST(Impostor, IsNoAgentToItsController) {
   const TempDir dir;
   std::filesystem::permissions(dir.path(), std::filesystem::perms::all);
   const std::string path = dir.path() + "/agent.sock";
-  const Child impostor({"/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
-                        "/usr/bin/socat", "UNIX-LISTEN:" + path + ",fork", "EXEC:/bin/cat"},
+  const Child impostor({"/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "/usr/bin/socat",
+                        "UNIX-LISTEN:" + path + ",fork", "EXEC:/bin/cat"},
                        dir.path() + "/log");
   EXPECT_TRUE(wait_until([&] {
-    return error_of(check_listener("unix:" + path)).find("cannot trust the agent") !=
-           std::string::npos;
+    return error_of(check_listener("unix:" + path)).find("cannot trust the agent") != std::string::npos;
   })) << impostor.output();
 }
 
@@ -348,15 +335,13 @@ TEST(Impostor, ThatAnswersLikeAnAgentIsNoneToASession) {
   const TempDir dir;
   std::filesystem::permissions(dir.path(), std::filesystem::perms::all);
   const std::string path = dir.path() + "/agent.sock", open = dir.path() + "/open.sock";
-  const Child helper({"/usr/bin/socat", "UNIX-LISTEN:" + open + ",fork,mode=666",
-                      "UNIX-CONNECT:" + fleet[0].socket()},
+  const Child helper({"/usr/bin/socat", "UNIX-LISTEN:" + open + ",fork,mode=666", "UNIX-CONNECT:" + fleet[0].socket()},
                      dir.path() + "/log");
-  const Child impostor({"/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
-                        "/usr/bin/socat", "UNIX-LISTEN:" + path + ",fork", "UNIX-CONNECT:" + open},
+  const Child impostor({"/usr/bin/setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "/usr/bin/socat",
+                        "UNIX-LISTEN:" + path + ",fork", "UNIX-CONNECT:" + open},
                        dir.path() + "/log");
-  ASSERT_TRUE(wait_until([&] {
-    return std::filesystem::exists(open) && std::filesystem::exists(path);
-  })) << impostor.output();
+  ASSERT_TRUE(wait_until([&] { return std::filesystem::exists(open) && std::filesystem::exists(path); }))
+      << impostor.output();
 
   Cluster cluster;
   cluster.nodes.emplace_back().name = fleet[0].name();
@@ -368,8 +353,7 @@ TEST_F(Access, RefusesMessagesThatAreTooLarge) {
   zonequake::Agent::Stub& alice = connect(Role::kOperator, "alice");
   zonequake::ArmRequest request = fleet_.arm_request(fleet_[0]);
   request.set_address_map_hash(std::string(std::size_t{65} << 20, 'x'));
-  EXPECT_EQ(ask(alice, &zonequake::Agent::Stub::Arm, request).error_code(),
-            grpc::StatusCode::RESOURCE_EXHAUSTED);
+  EXPECT_EQ(ask(alice, &zonequake::Agent::Stub::Arm, request).error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
   EXPECT_TRUE(describe(alice).ok());
 }
 

@@ -29,8 +29,7 @@ inline constexpr auto kInvalid = grpc::StatusCode::INVALID_ARGUMENT;
 // Sends a beat every 50 ms and keeps the newest answer.
 class Heart {
  public:
-  Heart(zonequake::Agent::Stub& stub, const zonequake::RunRef& run)
-      : stream_(stub.Heartbeat(&context_)) {
+  Heart(zonequake::Agent::Stub& stub, const zonequake::RunRef& run) : stream_(stub.Heartbeat(&context_)) {
     writer_ = std::jthread([this, run](const std::stop_token& stop) {
       zonequake::Beat beat;
       *beat.mutable_run() = run;
@@ -118,8 +117,8 @@ class Node {
     if (listen.empty()) listen = "unix:" + socket();
     process_.reset();
     for (const std::string& word :
-         {kAgent, std::string("serve"), std::string("--node"), name(), std::string("--listen"),
-          listen, std::string("--state-dir"), state_dir(), std::string("--netns"), netns_.name()}) {
+         {kAgent, std::string("serve"), std::string("--node"), name(), std::string("--listen"), listen,
+          std::string("--state-dir"), state_dir(), std::string("--netns"), netns_.name()}) {
       through.push_back(word);
     }
     through.insert(through.end(), more.begin(), more.end());
@@ -131,16 +130,14 @@ class Node {
     }
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    stub_ = zonequake::Agent::NewStub(
-        grpc::CreateCustomChannel(listen, grpc::InsecureChannelCredentials(), arguments));
+    stub_ = zonequake::Agent::NewStub(grpc::CreateCustomChannel(listen, grpc::InsecureChannelCredentials(), arguments));
     if (local && !wait_until([&] { return describe().status.ok(); }, kUp)) {
       throw std::runtime_error("agent " + name() + " does not answer:\n" + log());
     }
   }
 
   template <class Request, class Reply>
-  Answer<Reply> call(grpc::Status (zonequake::Agent::Stub::*method)(grpc::ClientContext*,
-                                                                    const Request&, Reply*),
+  Answer<Reply> call(grpc::Status (zonequake::Agent::Stub::*method)(grpc::ClientContext*, const Request&, Reply*),
                      const Request& request) {
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + 10s);
@@ -246,8 +243,8 @@ class Fleet {
     return request;
   }
   // Returns a full partition between the node and the groups, in both directions.
-  [[nodiscard]] zonequake::LoadRequest cut_request(const std::vector<std::uint32_t>& groups,
-                                                   MonoTime from, MonoTime until) {
+  [[nodiscard]] zonequake::LoadRequest cut_request(const std::vector<std::uint32_t>& groups, MonoTime from,
+                                                   MonoTime until) {
     zonequake::LoadRequest request;
     *request.mutable_run() = run_;
     FaultSchedule schedule;
@@ -334,8 +331,7 @@ class Observing {
 
  private:
   grpc::ClientContext context_;
-  std::unique_ptr<grpc::ClientReaderWriter<zonequake::ProbeSet, zonequake::ObservationBatch>>
-      stream_;
+  std::unique_ptr<grpc::ClientReaderWriter<zonequake::ProbeSet, zonequake::ObservationBatch>> stream_;
   mutable std::mutex mutex_;
   zonequake::ObservationBatch all_;
   std::optional<grpc::Status> ended_;
@@ -356,29 +352,20 @@ inline std::uint64_t leaked(const zonequake::PathsReply& at) {
   return total;
 }
 // Waits until new probes of `from` have reached `to`, as its agent reports.
-inline bool path_opens(Node& from, Node& to, const zonequake::RunRef& run,
-                       std::chrono::milliseconds within) {
+inline bool path_opens(Node& from, Node& to, const zonequake::RunRef& run, std::chrono::milliseconds within) {
   const std::uint64_t before = received_from(to.paths(run).reply, from.name());
-  return wait_until([&] { return received_from(to.paths(run).reply, from.name()) > before + 3; },
-                    within);
+  return wait_until([&] { return received_from(to.paths(run).reply, from.name()) > before + 3; }, within);
 }
 
 // Sends a datagram per millisecond between two nodes, in one direction at a time.
 class Flow {
  public:
-  Flow(Node& a, Node& b)
-      : a_(a.netns(), a.v4(), 7001), b_(b.netns(), b.v4(), 7001), a_v4_(a.v4()), b_v4_(b.v4()) {}
+  Flow(Node& a, Node& b) : a_(a.netns(), a.v4(), 7001), b_(b.netns(), b.v4(), 7001), a_v4_(a.v4()), b_v4_(b.v4()) {}
   // Returns whether a datagram arrives in time.
-  [[nodiscard]] bool to_b(std::chrono::milliseconds within) const {
-    return passes(a_, b_, b_v4_, within);
-  }
-  [[nodiscard]] bool to_a(std::chrono::milliseconds within) const {
-    return passes(b_, a_, a_v4_, within);
-  }
+  [[nodiscard]] bool to_b(std::chrono::milliseconds within) const { return passes(a_, b_, b_v4_, within); }
+  [[nodiscard]] bool to_a(std::chrono::milliseconds within) const { return passes(b_, a_, a_v4_, within); }
   // Returns whether nothing arrives on either side; each gets half of the time.
-  [[nodiscard]] bool is_cut(std::chrono::milliseconds during) const {
-    return !to_b(during / 2) && !to_a(during / 2);
-  }
+  [[nodiscard]] bool is_cut(std::chrono::milliseconds during) const { return !to_b(during / 2) && !to_a(during / 2); }
 
  private:
   static bool passes(const UdpSocket& from, const UdpSocket& to, const std::string& address,

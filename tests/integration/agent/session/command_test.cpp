@@ -56,8 +56,8 @@ TEST(Command, RefusesBadArguments) {
       {serve("[fd66::1]:7000"), "TCP without a certificate"},
       {serve("unix:" + dir.path() + "/missing/too/agent.sock"), "cannot listen"},
       {run_agent({"serve", "--config", dir.path() + "/missing.toml"}), "missing.toml"},
-      {run_agent({"serve", "--node", "n", "--listen", "unix:" + dir.path() + "/s", "--state-dir",
-                  state, "--netns", "there-is-no-such-namespace"}),
+      {run_agent({"serve", "--node", "n", "--listen", "unix:" + dir.path() + "/s", "--state-dir", state, "--netns",
+                  "there-is-no-such-namespace"}),
        "there-is-no-such-namespace"},
       {run_agent({"describe", "--peer", "10.66.0.300"}), "10.66.0.300"},
   };
@@ -70,8 +70,7 @@ TEST(Command, RefusesBadArguments) {
 TEST(Command, RefusesAnotherClock) {
   const TempDir dir;
   const auto finished =
-      run_agent({"serve", "--node", "n", "--listen", "unix:" + dir.path() + "/s", "--state-dir",
-                 dir.path() + "/state"},
+      run_agent({"serve", "--node", "n", "--listen", "unix:" + dir.path() + "/s", "--state-dir", dir.path() + "/state"},
                 {"unshare", "--time", "--fork", "--kill-child", "--monotonic", "1000"});
   EXPECT_EQ(finished.code, 64) << finished.output;
   EXPECT_NE(finished.output.find("time namespace"), std::string::npos) << finished.output;
@@ -81,26 +80,20 @@ TEST(Command, NamesTheNodeAfterItsHostAsClusterFilesDo) {
   const TempDir dir;
   const TestNetns netns;
   const Child agent(
-      {"unshare", "--uts", "sh", "-c", "echo DB_01 >/proc/sys/kernel/hostname && exec \"$@\"", "sh",
-       kAgent, "serve", "--listen", "unix:" + dir.path() + "/s", "--state-dir",
-       dir.path() + "/state", "--netns", netns.name()},
+      {"unshare", "--uts", "sh", "-c", "echo DB_01 >/proc/sys/kernel/hostname && exec \"$@\"", "sh", kAgent, "serve",
+       "--listen", "unix:" + dir.path() + "/s", "--state-dir", dir.path() + "/state", "--netns", netns.name()},
       dir.path() + "/log");
-  EXPECT_TRUE(wait_until([&] {
-    return agent.output().find("node db-01: zonequake-agent") != std::string::npos;
-  })) << agent.output();
+  EXPECT_TRUE(wait_until([&] { return agent.output().find("node db-01: zonequake-agent") != std::string::npos; }))
+      << agent.output();
 }
 
 TEST(Command, RefusesASecondAgentOnTheSameState) {
   Fleet fleet(1);
-  const auto second =
-      run_agent({"serve", "--node", "other", "--listen", "unix:" + fleet[0].socket() + "2",
-                 "--state-dir", fleet[0].state_dir(), "--netns", fleet[0].netns().name()});
+  const auto second = run_agent({"serve", "--node", "other", "--listen", "unix:" + fleet[0].socket() + "2",
+                                 "--state-dir", fleet[0].state_dir(), "--netns", fleet[0].netns().name()});
   EXPECT_EQ(second.code, 64);
   EXPECT_NE(second.output.find("an agent is running"), std::string::npos) << second.output;
-  EXPECT_EQ(
-      run_agent({"clean", "--state-dir", fleet[0].state_dir(), "--netns", fleet[0].netns().name()})
-          .code,
-      64);
+  EXPECT_EQ(run_agent({"clean", "--state-dir", fleet[0].state_dir(), "--netns", fleet[0].netns().name()}).code, 64);
   EXPECT_TRUE(fleet[0].describe().status.ok());
 }
 
@@ -120,8 +113,7 @@ TEST(Command, RefusesASecondAgentOnTheSameSocket) {
     const auto second = run_agent(serve);
     EXPECT_EQ(second.code, 64);
     EXPECT_NE(second.output.find(fleet[0].socket()), std::string::npos) << second.output;
-    EXPECT_NE(second.output.find(fmt::format("process {} ", fleet[0].process().pid())),
-              std::string::npos)
+    EXPECT_NE(second.output.find(fmt::format("process {} ", fleet[0].process().pid())), std::string::npos)
         << second.output;
   };
   refused();
@@ -166,8 +158,7 @@ TEST(Command, CleansWithoutAStateDirectory) {
       check(add_gate_filter(socket, hook, object.program_fd(hook.direction)));
     }
   });
-  const auto cleaned =
-      run_agent({"clean", "--state-dir", nodes.state.path() + "/gone", "--netns", nodes.a.name()});
+  const auto cleaned = run_agent({"clean", "--state-dir", nodes.state.path() + "/gone", "--netns", nodes.a.name()});
   EXPECT_EQ(cleaned.code, 0) << cleaned.output;
   nodes.a.run([&] {
     auto socket = value_of(NetlinkSocket::open());
@@ -176,12 +167,12 @@ TEST(Command, CleansWithoutAStateDirectory) {
 }
 
 TEST(Command, DescribesTheNode) {
-  // The module ifb, where it is one, creates two devices when it is loaded, unless the machine has options against that.
+  // The module ifb, where it is one, creates two devices when it is loaded, unless the machine has options against
+  // that.
   const auto lasting = [] { return std::filesystem::exists("/sys/module/ifb"); };
   const bool before = lasting();
   Fleet fleet(2);
-  const auto finished =
-      run_agent({"describe", "--netns", fleet[0].netns().name(), "--peer", fleet[1].v4()});
+  const auto finished = run_agent({"describe", "--netns", fleet[0].netns().name(), "--peer", fleet[1].v4()});
   EXPECT_EQ(finished.code, 0) << finished.output;
   EXPECT_NE(finished.output.find("uplink   up0"), std::string::npos) << finished.output;
   EXPECT_NE(finished.output.find("clock    kernel clock"), std::string::npos) << finished.output;

@@ -25,8 +25,7 @@ TEST(TimedCycle, CutsAndHealsAndLeavesNothing) {
   for (const std::size_t i : {0U, 1U}) {
     SCOPED_TRACE(fleet[i].name());
     const auto end = fleet[i].paths(fleet.run()).reply;
-    EXPECT_EQ(received_from(end, fleet[1 - i].name()),
-              received_from(begin[i], fleet[1 - i].name()));
+    EXPECT_EQ(received_from(end, fleet[1 - i].name()), received_from(begin[i], fleet[1 - i].name()));
     ASSERT_EQ(end.sent_size(), 2);
     for (int path = 0; path < end.sent_size(); ++path) {
       EXPECT_GT(end.sent(path).sent(), begin[i].sent(path).sent() + 100);
@@ -61,8 +60,7 @@ TEST(TimedCycle, CutsAndHealsAndLeavesNothing) {
     ASSERT_EQ(healed.code(), kOk) << healed.status.error_message();
     EXPECT_EQ(fleet[i].heal(fleet.run()).reply.healed_mono_ns(), healed.reply.healed_mono_ns());
     EXPECT_EQ(fleet[i].evidence(fleet.run()).reply.windows_size(), 2) << "kept over the heal";
-    EXPECT_EQ(fleet[i].load(fleet.cut_request({1}, mono_now(), mono_now() + 1s)).code(),
-              kPrecondition);
+    EXPECT_EQ(fleet[i].load(fleet.cut_request({1}, mono_now(), mono_now() + 1s)).code(), kPrecondition);
     EXPECT_EQ(fleet.heart(i).violations(), "") << "a heal is no violation";
   }
   for (const std::size_t i : {0U, 1U}) {
@@ -82,10 +80,8 @@ TEST(TimedCycle, CutsAndHealsAndLeavesNothing) {
 class SteadyTraffic {
  public:
   explicit SteadyTraffic(Fleet& fleet)
-      : sockets_{{{fleet[0].netns(), fleet[0].v4(), kPort},
-                  {fleet[1].netns(), fleet[1].v4(), kPort}}},
-        thread_([this, to = std::array{SocketAddress(fleet[1].v4(), kPort),
-                                       SocketAddress(fleet[0].v4(), kPort)}](
+      : sockets_{{{fleet[0].netns(), fleet[0].v4(), kPort}, {fleet[1].netns(), fleet[1].v4(), kPort}}},
+        thread_([this, to = std::array{SocketAddress(fleet[1].v4(), kPort), SocketAddress(fleet[0].v4(), kPort)}](
                     const std::stop_token& stop) {
           EXPECT_TRUE(run_in_real_time(Urgency::kDelayLine));
           for (MonoTime next = mono_now(); !stop.stop_requested(); next += 500us) {
@@ -137,8 +133,7 @@ TEST(TimedCycle, OpensTheWindowAtOneInstantEverywhere) {
       const Nanos before{to_ns(T) - window.last_passed_mono_ns()};
       const Nanos after{window.first_dropped_mono_ns() - to_ns(T)};
       fmt::print("{} {}: last passed {} before, first dropped {} after\n", fleet[i].name(),
-                 zonequake::FlowDirection_Name(direction), format_duration(before),
-                 format_duration(after));
+                 zonequake::FlowDirection_Name(direction), format_duration(before), format_duration(after));
       EXPECT_GT(before, 0ns);
       EXPECT_LT(before, 2ms);
       EXPECT_GE(after, 0ns);

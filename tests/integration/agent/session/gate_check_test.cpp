@@ -66,8 +66,7 @@ struct MachineWithContainer {
     add_address(outside, "under", "10.99.0.1/24");
     add_address(away, "under", "10.99.0.2/24");
     const auto add_tunnel = [](const TestNetns& netns, const char* name, const char* far) {
-      netns.ip(
-          fmt::format("link add {} type vxlan id 7 remote {} dstport 4789 dev under", name, far));
+      netns.ip(fmt::format("link add {} type vxlan id 7 remote {} dstport 4789 dev under", name, far));
     };
     add_tunnel(outside, "nic0", "10.99.0.2");
     add_tunnel(away, "nic1", "10.99.0.1");
@@ -174,8 +173,7 @@ TEST(GateCheck, ProbesThatPassTheGateByAreRefused) {
   const std::uint64_t before = received_from(fleet[1].paths(fleet.run()).reply, "n0");
   const auto answer = cut_after_probes(fleet, 3 * before + kManyProbes);
   EXPECT_EQ(answer.code(), kPrecondition);
-  EXPECT_THAT(answer.status.error_message(),
-              HasSubstr("path probes to n1 (10.66.0.2) do not pass the gate on up0"));
+  EXPECT_THAT(answer.status.error_message(), HasSubstr("path probes to n1 (10.66.0.2) do not pass the gate on up0"));
 }
 
 TEST(RouteWatch, AWayThatMovesPastTheGateEndsTheFault) {
@@ -187,8 +185,7 @@ TEST(RouteWatch, AWayThatMovesPastTheGateEndsTheFault) {
   EXPECT_EQ(fleet.heart(0).violations(), "") << "no peer is reached by it yet";
   fleet[0].netns().ip(fmt::format("route add {} via 10.67.0.2", fleet[1].v4()));
   EXPECT_TRUE(wait_until([&] { return !fleet.heart(0).violations().empty(); }, 10s));
-  EXPECT_EQ(fleet.heart(0).violations(),
-            "the route to n1 (10.66.0.2) moved to late0, which has no packet filter");
+  EXPECT_EQ(fleet.heart(0).violations(), "the route to n1 (10.66.0.2) moved to late0, which has no packet filter");
 }
 
 // As clouds plug in NICs for the addresses of new containers.
@@ -211,8 +208,7 @@ TEST(DeviceWatch, ANicThatComesDuringAFaultIsCutAsWell) {
   EXPECT_TRUE(wait_until([&] { return !arrives(); }));
   EXPECT_FALSE(arrives());
   node.ip("link delete nic0");
-  EXPECT_FALSE(wait_until([&] { return !fleet.heart(0).violations().empty(); }, 1s))
-      << fleet.heart(0).violations();
+  EXPECT_FALSE(wait_until([&] { return !fleet.heart(0).violations().empty(); }, 1s)) << fleet.heart(0).violations();
 }
 
 TEST(DeviceWatch, ASecondVethOfAContainerIsCutAsWell) {
@@ -225,8 +221,7 @@ TEST(DeviceWatch, ASecondVethOfAContainerIsCutAsWell) {
   add_address(node, "up1", "10.66.0.100/24");
   node.ip("route add 10.66.0.0/24 dev up1 table 100");
   node.ip("rule add from 10.66.0.100 table 100");
-  ASSERT_TRUE(
-      wait_until([&] { return fleet[0].log().find("the gate is on up1") != std::string::npos; }));
+  ASSERT_TRUE(wait_until([&] { return fleet[0].log().find("the gate is on up1") != std::string::npos; }));
   const UdpSocket from(node, "10.66.0.100", 7001), to(fleet[1].netns(), fleet[1].v4(), 7001);
   EXPECT_EQ(from.send(fleet[1].v4(), 7001), 0);
   EXPECT_FALSE(to.receive(300ms));
@@ -238,8 +233,7 @@ TEST(Backstops, BlockATunnelWithAnUnknownRemoteEnd) {
   Fleet fleet(2);
   const VirtualNic vpn(fleet[0].netns(), "vpn0", fleet[1].netns(), "vpn0");
   for (std::size_t i = 0; i < 2; ++i) {
-    fleet[i].netns().ip(
-        fmt::format("route add {} dev vpn0 src {}", fleet[1 - i].v4(), fleet[i].v4()));
+    fleet[i].netns().ip(fmt::format("route add {} dev vpn0 src {}", fleet[1 - i].v4(), fleet[i].v4()));
   }
   fleet.arm();
   ASSERT_TRUE(Flow(fleet[0], fleet[1]).to_b(5s));
@@ -258,8 +252,7 @@ TEST(RouteWatch, AWayThatMovesAfterTheHealTouchesNoFault) {
   add_late_link(fleet);
   ASSERT_EQ(fleet[0].heal(fleet.run()).code(), kOk);
   fleet[0].netns().ip(fmt::format("route add {} via 10.67.0.2", fleet[1].v4()));
-  EXPECT_FALSE(wait_until([&] { return !fleet.heart(0).violations().empty(); }, 1500ms))
-      << fleet.heart(0).violations();
+  EXPECT_FALSE(wait_until([&] { return !fleet.heart(0).violations().empty(); }, 1500ms)) << fleet.heart(0).violations();
 }
 
 TEST(RouteWatch, ARuleThatSendsOneSourcePastTheGateEndsTheFault) {
@@ -271,8 +264,7 @@ TEST(RouteWatch, ARuleThatSendsOneSourcePastTheGateEndsTheFault) {
   node.ip(fmt::format("route add {} via 10.67.0.2 table 100", fleet[1].v4()));
   node.ip(fmt::format("rule add from {} table 100", fleet[0].v4()));
   EXPECT_TRUE(wait_until([&] { return !fleet.heart(0).violations().empty(); }, 10s));
-  EXPECT_EQ(fleet.heart(0).violations(),
-            "the route to n1 (10.66.0.2) moved to late0, which has no packet filter");
+  EXPECT_EQ(fleet.heart(0).violations(), "the route to n1 (10.66.0.2) moved to late0, which has no packet filter");
 }
 
 }  // namespace

@@ -44,8 +44,7 @@ TEST(Holder, ServesNewerControllersAndRefusesOlderOnes) {
   EXPECT_EQ(newer.code(), kOk);
   EXPECT_EQ(newer.reply.protocol(), kProtocol);
   request.set_protocol(kProtocol - 1);
-  EXPECT_EQ(fleet[0].call(&zonequake::Agent::Stub::Describe, request).code(),
-            grpc::StatusCode::INVALID_ARGUMENT);
+  EXPECT_EQ(fleet[0].call(&zonequake::Agent::Stub::Describe, request).code(), grpc::StatusCode::INVALID_ARGUMENT);
 }
 
 TEST(Holder, RefusesAnOutdatedEpoch) {
@@ -101,8 +100,7 @@ TEST(Holder, HoldsARunOnlyOnceItsRecordIsOnDisk) {
   const UniqueFd reader(::open(pipe.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   const auto refused = fleet[0].arm(fleet.arm_request(fleet[0]));
   EXPECT_NE(refused.code(), kOk);
-  EXPECT_NE(refused.status.error_message().find("syncing"), std::string::npos)
-      << refused.status.error_message();
+  EXPECT_NE(refused.status.error_message().find("syncing"), std::string::npos) << refused.status.error_message();
   EXPECT_EQ(fleet[0].describe().reply.holder(), "");
 }
 
@@ -123,13 +121,11 @@ TEST(Holder, HaltsAnyRunThatHoldsTheNode) {
   EXPECT_TRUE(flow.to_b(1s));
   const auto evidence = fleet[0].evidence(fleet.run());
   ASSERT_EQ(evidence.reply.windows_size(), 2) << evidence.status.error_message();
-  EXPECT_GT(
-      evidence.reply.windows(0).dropped_packets() + evidence.reply.windows(1).dropped_packets(), 0)
+  EXPECT_GT(evidence.reply.windows(0).dropped_packets() + evidence.reply.windows(1).dropped_packets(), 0)
       << "it still knows what the fault did";
   EXPECT_TRUE(wait_until([&] { return fleet.heart(0).ended().has_value(); }));
   EXPECT_EQ(fleet.heart(0).ended()->error_code(), grpc::StatusCode::ABORTED);
-  EXPECT_NE(fleet.heart(0).ended()->error_message().find("halted by root: checkout is slow"),
-            std::string::npos)
+  EXPECT_NE(fleet.heart(0).ended()->error_message().find("halted by root: checkout is slow"), std::string::npos)
       << fleet.heart(0).ended()->error_message();
 
   auto next = fleet.arm_request(fleet[0]);
@@ -149,9 +145,7 @@ TEST(Holder, HaltsAnyRunThatHoldsTheNode) {
   zonequake::HaltRequest again;
   again.set_why("no reason was given");
   EXPECT_EQ(fleet[0].call(&zonequake::Agent::Stub::Halt, again).code(), kOk);
-  const auto resume = [&] {
-    return fleet[0].call(&zonequake::Agent::Stub::Resume, zonequake::ResumeRequest{});
-  };
+  const auto resume = [&] { return fleet[0].call(&zonequake::Agent::Stub::Resume, zonequake::ResumeRequest{}); };
   const auto resumed = resume();
   ASSERT_EQ(resumed.code(), kOk);
   EXPECT_NE(resumed.reply.halted().find("checkout is slow"), std::string::npos);
@@ -209,8 +203,7 @@ TEST(Holder, RefusesBadRequestsAndNamesTheField) {
       {"own", [](Request& r) { r.add_own("x"); }},
       {"probe_rate", [](Request& r) { r.set_probe_rate(-1); }},
       {"probe_rate", [](Request& r) { r.set_probe_rate(1e9); }},
-      {"probe_rate",
-       [](Request& r) { r.set_probe_rate(std::numeric_limits<double>::quiet_NaN()); }},
+      {"probe_rate", [](Request& r) { r.set_probe_rate(std::numeric_limits<double>::quiet_NaN()); }},
       {"probe_rate 20000 with 11 targets is 220000 probes",
        [](Request& r) {
          while (r.targets_size() < 11) *r.add_targets() = r.targets(0);
@@ -243,9 +236,7 @@ TEST(Holder, RefusesBadRequestsAndNamesTheField) {
   EXPECT_EQ(node.load(fleet.cut_request({2}, now, now + 1s)).code(), kInvalid);
   EXPECT_EQ(node.load(fleet.cut_request({1, 1}, now, now + 1s)).code(), kInvalid);
   auto overlapping = fleet.cut_request({1}, now, now + 1ms);
-  const auto first = [](zonequake::LoadRequest& request) {
-    return request.mutable_schedule()->mutable_entries(0);
-  };
+  const auto first = [](zonequake::LoadRequest& request) { return request.mutable_schedule()->mutable_entries(0); };
   *first(overlapping)->add_segments() = first(overlapping)->segments(0);
   EXPECT_EQ(node.load(overlapping).code(), kOk) << "the first decides";
   auto unknown = overlapping;

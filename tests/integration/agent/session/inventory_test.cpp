@@ -58,8 +58,8 @@ struct Switch {
 };
 
 // Connects a container by its eth0 to the node's `container_port`.
-void connect_container(const TestNetns& node, const std::string& container_port,
-                       const TestNetns& container, const std::string& address) {
+void connect_container(const TestNetns& node, const std::string& container_port, const TestNetns& container,
+                       const std::string& address) {
   connect_veth(node, container_port, container, "eth0");
   add_address(container, "eth0", address);
 }
@@ -105,8 +105,7 @@ TEST(Inventory, HasExactlyTheContainersOfTheNode) {
   const TestNetns a, b, routed, subnet, masqueraded, own_nic;
   sw.connect(a, "pa");
   sw.connect(b, "pb");
-  for (const auto& [node, address] :
-       {std::pair(&a, "10.66.0.1/24"), std::pair(&b, "10.66.0.2/24")}) {
+  for (const auto& [node, address] : {std::pair(&a, "10.66.0.1/24"), std::pair(&b, "10.66.0.2/24")}) {
     add_address(*node, "eth0", address);
     node->ip("route add default via 10.66.0.254");
   }
@@ -123,8 +122,8 @@ TEST(Inventory, HasExactlyTheContainersOfTheNode) {
   const auto of_a = keeper_in(a);
   const auto of_b = keeper_in(b);
   const auto reported = value_of(of_a->poll());
-  EXPECT_THAT(containers(*reported), ElementsAre("10.80.1.2 by cali1", "10.80.2.2 by pod2",
-                                                 "172.17.0.2 by docker0", "fd80::2 by cali1"));
+  EXPECT_THAT(containers(*reported),
+              ElementsAre("10.80.1.2 by cali1", "10.80.2.2 by pod2", "172.17.0.2 by docker0", "fd80::2 by cali1"));
   EXPECT_THAT(reported->inner, ElementsAre(prefix("172.17.0.0/16")));
   EXPECT_THAT(containers(*value_of(of_b->poll())), IsEmpty()) << "neighbours are not containers";
 
@@ -133,8 +132,7 @@ TEST(Inventory, HasExactlyTheContainersOfTheNode) {
   own_nic.ip("link set mv0 up");
   add_address(own_nic, "mv0", "10.66.0.101/24");
   const auto a_has = [&](const std::string& line) {
-    return wait_until(
-        [&] { return testing::Value(containers(*value_of(of_a->poll())), Contains(line)); });
+    return wait_until([&] { return testing::Value(containers(*value_of(of_a->poll())), Contains(line)); });
   };
   EXPECT_TRUE(a_has("10.66.0.101 by eth0"));
   add_address(own_nic, "mv0", "10.66.0.102/24");
@@ -172,8 +170,7 @@ TEST(Inventory, HasLinkLocalAddressesOnlyOnLinksThatLeadOut) {
   connect_container(at.node, "veth1", behind, "fe80::c/64");
   at.node.ip("link set veth1 master docker0");
   EXPECT_THAT(found(*keeper_in(at.node)), own);
-  EXPECT_THAT(containers(at.poll()),
-              testing::AllOf(Contains("fe80::b by eth0"), Not(Contains("fe80::c by docker0"))));
+  EXPECT_THAT(containers(at.poll()), testing::AllOf(Contains("fe80::b by eth0"), Not(Contains("fe80::c by docker0"))));
 }
 
 TEST(Inventory, ReportsNicsThatContainersHaveOfTheirOwn) {
@@ -187,8 +184,7 @@ TEST(Inventory, ReportsNicsThatContainersHaveOfTheirOwn) {
   EXPECT_THAT(at.poll().containers.at(0).ungated, IsEmpty()) << "the node's NIC carries it";
   at.sw.netns.ip("link add net2 link br0 netns " + pod.name() + " type macvlan mode bridge");
   add_address(pod, "net2", "10.81.0.1/24");
-  EXPECT_THAT(at.poll().containers.at(0).ungated,
-              ElementsAre(LocalAddress{prefix("10.81.0.1").address(), "net2"}));
+  EXPECT_THAT(at.poll().containers.at(0).ungated, ElementsAre(LocalAddress{prefix("10.81.0.1").address(), "net2"}));
 }
 
 TEST(Inventory, HasWholeNetworksThatAreLocal) {
@@ -196,12 +192,10 @@ TEST(Inventory, HasWholeNetworksThatAreLocal) {
   const auto keeper = keeper_in(at.node);
   EXPECT_THAT(value_of(keeper->poll())->local, IsEmpty());
   at.node.ip("route add local fd66:77::/64 dev lo");
-  at.node.ip(
-      "route add local 10.78.0.0/16 dev lo table 100");  // for marked packets, as proxies have it
+  at.node.ip("route add local 10.78.0.0/16 dev lo table 100");  // for marked packets, as proxies have it
   EXPECT_THAT(value_of(keeper->poll())->local, ElementsAre(prefix("fd66:77::/64")));
   add_address(at.node, "lo", "10.77.1.1/24");
-  EXPECT_THAT(value_of(keeper->poll())->local,
-              ElementsAre(prefix("10.77.1.0/24"), prefix("fd66:77::/64")));
+  EXPECT_THAT(value_of(keeper->poll())->local, ElementsAre(prefix("10.77.1.0/24"), prefix("fd66:77::/64")));
 }
 
 TEST(Inventory, FollowsContainersAlsoWhereTheirNoticesCannotBeHeard) {
@@ -217,9 +211,8 @@ TEST(Inventory, FollowsContainersAlsoWhereTheirNoticesCannotBeHeard) {
   });
   EXPECT_THAT(containers(*value_of(keeper->poll())), ElementsAre("10.80.1.2 by pod1"));
   add_address(container, "eth0", "10.80.1.3/24");
-  EXPECT_TRUE(wait_until([&] {
-    return testing::Value(containers(*value_of(keeper->poll())), Contains("10.80.1.3 by pod1"));
-  }));
+  EXPECT_TRUE(
+      wait_until([&] { return testing::Value(containers(*value_of(keeper->poll())), Contains("10.80.1.3 by pod1")); }));
 }
 
 TEST(Inventory, FollowsContainersAlsoAfterABusyMachineHeldItUp) {
@@ -235,9 +228,8 @@ TEST(Inventory, FollowsContainersAlsoAfterABusyMachineHeldItUp) {
     EXPECT_THAT(containers(*value_of(keeper->poll())), ElementsAre("10.80.1.2 by pod1"));
   }).join();
   add_address(container, "eth0", "10.80.1.3/24");
-  EXPECT_TRUE(wait_until([&] {
-    return testing::Value(containers(*value_of(keeper->poll())), Contains("10.80.1.3 by pod1"));
-  }));
+  EXPECT_TRUE(
+      wait_until([&] { return testing::Value(containers(*value_of(keeper->poll())), Contains("10.80.1.3 by pod1")); }));
 }
 
 TEST(Inventory, DistinguishesTheContainersOfABridgeFromItsWayOut) {
@@ -281,8 +273,7 @@ TEST(Inventory, KnowsAContainerThatIsANodeByItsNumber) {
   EXPECT_THAT(containers(*inside), ElementsAre("10.71.0.2 by br1"));
   std::set<std::uint64_t> numbers;
   for (const Container& one : reported->containers) numbers.insert(one.netns);
-  EXPECT_THAT(numbers,
-              testing::UnorderedElementsAre(inside->netns, inside->containers.at(0).netns));
+  EXPECT_THAT(numbers, testing::UnorderedElementsAre(inside->netns, inside->containers.at(0).netns));
   EXPECT_NE(reported->netns, inside->netns);
 }
 
@@ -299,27 +290,25 @@ TEST(Inventory, IsEveryAddressThatOthersCanMean) {
   add_address(nodes.a, "port0", "fe80::5/64");
   add_address(nodes.a, "up0", "10.69.0.1 peer 10.69.0.2");
   const auto keeper = nodes.a.run([] { return value_of(InventoryKeeper::open()); });
-  for (const char* line : {"10.66.0.1 on up0", "fd66::1 on up0", "10.68.0.1 on lo",
-                           "172.17.0.1 on br0", "fe80::6 on up0", "10.69.0.1 on up0"}) {
+  for (const char* line : {"10.66.0.1 on up0", "fd66::1 on up0", "10.68.0.1 on lo", "172.17.0.1 on br0",
+                           "fe80::6 on up0", "10.69.0.1 on up0"}) {
     EXPECT_THAT(found(*keeper), Contains(line));
   }
   for (const char* line : {"127.0.0.1 on lo", "::1 on lo", "10.69.0.2 on up0"}) {
     EXPECT_THAT(found(*keeper), Not(Contains(line)));
   }
-  EXPECT_THAT(found(*keeper), Not(Contains("fe80::5 on port0")))
-      << "no traffic is addressed to a port";
+  EXPECT_THAT(found(*keeper), Not(Contains("fe80::5 on port0"))) << "no traffic is addressed to a port";
 }
 
 TEST(Inventory, HasTheAddressesThatTheKernelMakesUpForPrivacy) {
   const TwoNodes nodes;
   const auto keeper = nodes.a.run([] { return value_of(InventoryKeeper::open()); });
-  shell(
-      fmt::format("ip netns exec {} sysctl -qw net.ipv6.conf.up0.use_tempaddr=2", nodes.a.name()));
+  shell(fmt::format("ip netns exec {} sysctl -qw net.ipv6.conf.up0.use_tempaddr=2", nodes.a.name()));
   nodes.a.ip("addr add fd67::1/64 dev up0 mngtmpaddr nodad");
   EXPECT_TRUE(wait_until(
       [&] {
-        return testing::Value(found(*keeper), Contains(testing::AllOf(testing::StartsWith("fd67::"),
-                                                                      Not("fd67::1 on up0"))));
+        return testing::Value(found(*keeper),
+                              Contains(testing::AllOf(testing::StartsWith("fd67::"), Not("fd67::1 on up0"))));
       },
       20s));
 }
@@ -332,8 +321,7 @@ TEST(Inventory, HasNoAddressOfAnotherHost) {
   ASSERT_TRUE(wait_until(
       [&] {
         EXPECT_THAT(found(*keeper), Not(Contains(line))) << "while it is checked";
-        return std::system(fmt::format("ip -n {} -6 addr show dadfailed | grep -q {}",
-                                       nodes.a.name(), TwoNodes::kB6)
+        return std::system(fmt::format("ip -n {} -6 addr show dadfailed | grep -q {}", nodes.a.name(), TwoNodes::kB6)
                                .c_str()) == 0;
       },
       20s));
@@ -344,9 +332,7 @@ TEST(Inventory, HasAnotherRevisionForOtherAddressesOnly) {
   const TwoNodes nodes;
   const auto keeper = nodes.a.run([] { return value_of(InventoryKeeper::open()); });
   // The kernel's own link-local address is in use a moment after the device.
-  ASSERT_TRUE(wait_until(
-      [&] { return testing::Value(found(*keeper), Contains(testing::StartsWith("fe80::"))); },
-      20s));
+  ASSERT_TRUE(wait_until([&] { return testing::Value(found(*keeper), Contains(testing::StartsWith("fe80::"))); }, 20s));
   const auto before = value_of(keeper->poll());
   nodes.a.ip("addr change 10.66.0.1/24 dev up0 valid_lft 1000 preferred_lft 1000");
   EXPECT_EQ(value_of(keeper->poll()), before) << "a notice, and nothing new";

@@ -19,8 +19,7 @@ TEST(TimedObserve, ReportsChangesAndConfirmsOnceASecond) {
   EXPECT_EQ(all.observations(0).body(), "one");
   EXPECT_EQ(all.observations(0).outcome(), zonequake::Observation::ANSWER);
   for (int i = 1; i < all.confirmations_size(); ++i) {
-    EXPECT_LE(all.confirmations(i).at_mono_ns() - all.confirmations(i - 1).at_mono_ns(),
-              1'000'000'000);
+    EXPECT_LE(all.confirmations(i).at_mono_ns() - all.confirmations(i - 1).at_mono_ns(), 1'000'000'000);
   }
   std::filesystem::rename(path, path + ".gone");
   ASSERT_TRUE(wait_until([&] { return observing.all().observations_size() >= 2; }));
@@ -43,8 +42,7 @@ TEST(Observe, EndsWorkloadsWhenTheNodeIsHaltedOrLetsTheRunGo) {
     *set.mutable_run() = fleet.run();
     zonequake::Probe& probe = *set.add_probes();
     probe.set_id("load");
-    for (const char* word :
-         {"write", "redis-sentinel", "10.66.0.1:1/none", "--prefix=/zonequake/"}) {
+    for (const char* word : {"write", "redis-sentinel", "10.66.0.1:1/none", "--prefix=/zonequake/"}) {
       probe.mutable_workload()->add_arguments(word);
     }
     Observing observing(fleet[0], set);
@@ -57,8 +55,7 @@ TEST(Observe, EndsWorkloadsWhenTheNodeIsHaltedOrLetsTheRunGo) {
     ASSERT_TRUE(wait_until([&] { return observing.all().observations_size() > 0; }));
     EXPECT_FALSE(has_ended());
     if (halted) {
-      EXPECT_TRUE(
-          fleet[0].call(&zonequake::Agent::Stub::Halt, zonequake::HaltRequest()).status.ok());
+      EXPECT_TRUE(fleet[0].call(&zonequake::Agent::Stub::Halt, zonequake::HaltRequest()).status.ok());
     } else {
       fleet.stop_heart(0);
     }

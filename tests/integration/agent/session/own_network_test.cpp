@@ -6,8 +6,7 @@ namespace {
 
 using testing::HasSubstr;
 
-constexpr const char* kGone =
-    "the agent's network namespace is no longer in use; restart the agent";
+constexpr const char* kGone = "the agent's network namespace is no longer in use; restart the agent";
 
 // Expects the message in the run, and before the next one.
 void expect_reported(Fleet& fleet, const std::string& why) {

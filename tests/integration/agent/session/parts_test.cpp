@@ -14,10 +14,8 @@ TEST(AddressMapHash, IsTheSameWhateverTheOrder) {
   const MappedPrefix v4{value_of(IpPrefix::parse("10.66.1.0/24")), 1};
   const MappedPrefix v6{value_of(IpPrefix::parse("fd66::2")), 258};
   EXPECT_EQ(hash_address_map({v6, v4}), hash_address_map({v4, v6}));
-  EXPECT_EQ(hash_address_map({v4, v6}),
-            "f29dd1daa4a664f0db7036a58dcb3c39113717ab65927c5063964163b85406f3");
-  EXPECT_EQ(hash_address_map({}),
-            "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
+  EXPECT_EQ(hash_address_map({v4, v6}), "f29dd1daa4a664f0db7036a58dcb3c39113717ab65927c5063964163b85406f3");
+  EXPECT_EQ(hash_address_map({}), "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
   EXPECT_NE(hash_address_map({{v4.prefix, 2}}), hash_address_map({v4}));
 }
 
@@ -153,8 +151,7 @@ TEST(Observer, CountsWhatAFullBufferLost) {
 TEST(Observer, NeverMergesEventsOfAStreamAndConfirmsThatItLives) {
   Observer observer;
   const std::stop_source stop;
-  for (int at = 0; at < 3000; at += 1000)
-    EXPECT_TRUE(observer.add(seen("heartbeat", at), ProbeNews::kEvent));
+  for (int at = 0; at < 3000; at += 1000) EXPECT_TRUE(observer.add(seen("heartbeat", at), ProbeNews::kEvent));
   EXPECT_TRUE(observer.add(seen("", 2100), ProbeNews::kAlive));
   const auto first = observer.take(stop.get_token());
   EXPECT_EQ(first.observations_size(), 3);

@@ -43,8 +43,7 @@ TEST(Race, OneControllerGetsAllNodes) {
       }
       session.streams().hold();
       ready.arrive_and_wait();
-      for (const auto& armed :
-           session.faults().arm({.common = {}, .own = requests}, /*needs_all=*/true, {})) {
+      for (const auto& armed : session.faults().arm({.common = {}, .own = requests}, /*needs_all=*/true, {})) {
         if (armed) ++held[controller];
       }
       done.arrive_and_wait();  // neither disarms while the other is arming

@@ -52,8 +52,7 @@ TEST(SeenContainers, AreSendersBehindDevicesThatAreNotUplinks) {
   it.see("169.254.1.1", "port");
   it.see("0.0.0.0", "tap0");
   it.see("fe80::1", "tap0");
-  EXPECT_THAT(it.reported(),
-              ElementsAre("10.66.0.50 by br0", "10.90.0.2 by port", "10.91.0.2 by routed"));
+  EXPECT_THAT(it.reported(), ElementsAre("10.66.0.50 by br0", "10.90.0.2 by port", "10.91.0.2 by routed"));
 }
 
 TEST(SeenContainers, AreReportedNoMoreWhereTheyHaveGoneUntilTheyAreBack) {

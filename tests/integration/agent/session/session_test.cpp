@@ -34,8 +34,8 @@ class Armed {
     for (const auto& [address, group] : address_map) list(request, address, 128, group);
     return request;
   }
-  static void list(zonequake::ArmRequest& request, const std::string& address,
-                   std::uint32_t mapped_length, std::uint32_t group) {
+  static void list(zonequake::ArmRequest& request, const std::string& address, std::uint32_t mapped_length,
+                   std::uint32_t group) {
     auto* const entry = request.add_address_map();
     entry->set_address(to_wire(value_of(IpAddress::parse(address))));
     entry->set_length(mapped_length);
@@ -52,10 +52,8 @@ class Armed {
   }
   void load_cut() const {
     auto request = about<zonequake::LoadRequest>();
-    *request.mutable_schedule() =
-        to_wire(FaultSchedule{.entries = {{Direction::kEgress, 1, {{.window = {Nanos{0}, 60s}}}}},
-                              .impairments = {},
-                              .start = mono_now()});
+    *request.mutable_schedule() = to_wire(FaultSchedule{
+        .entries = {{Direction::kEgress, 1, {{.window = {Nanos{0}, 60s}}}}}, .impairments = {}, .start = mono_now()});
     (void)value_of(session_->load(request));
   }
   [[nodiscard]] Result<zonequake::EvidenceReply> evidence() const {
@@ -118,8 +116,7 @@ TEST(SessionEvidence, ReportsExemptAndUndeclaredTraffic) {
   EXPECT_EQ(by_uplink.device(), "up0");
   EXPECT_GE(by_uplink.undeclared_packets(), 3U);  // and what the kernel answers
   ASSERT_EQ(by_uplink.undeclared_peers_size(), 1);
-  EXPECT_EQ(by_uplink.undeclared_peers(0).address(),
-            to_wire(value_of(IpAddress::parse(kUndeclared))));
+  EXPECT_EQ(by_uplink.undeclared_peers(0).address(), to_wire(value_of(IpAddress::parse(kUndeclared))));
 }
 
 TEST(TimedSessionBeats, AreAnsweredWhileTheNodeIsArmed) {
@@ -143,8 +140,8 @@ TEST(TimedSessionBeats, AreAnsweredWhileTheNodeIsArmed) {
     ++answers;
     std::this_thread::sleep_for(5ms);
   }
-  fmt::print("{} beats answered in the {} of arming, the slowest in {}\n", answers,
-             format_duration(mono_now() - begun), format_duration(slowest));
+  fmt::print("{} beats answered in the {} of arming, the slowest in {}\n", answers, format_duration(mono_now() - begun),
+             format_duration(slowest));
   EXPECT_GT(answers, 5);
   EXPECT_LT(slowest, 1s);
   zonequake::DescribeReply described;
@@ -185,9 +182,8 @@ TEST(SessionBeats, ReportContainersByTheirPackets) {
   add_address(hidden, "eth0", "10.90.0.3/32");
   hidden.ip("route add default dev eth0");
   for (const TestNetns* router : {&a, &container}) {
-    shell(fmt::format(
-        "ip netns exec {} sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.proxy_arp=1",
-        router->name()));
+    shell(
+        fmt::format("ip netns exec {} sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.proxy_arp=1", router->name()));
   }
   (void)value_of(armed.arm(armed.arm_request()));
   const auto inventory = [&] {
@@ -236,12 +232,10 @@ TEST(SessionAddressMap, AnAddressThatMovesIsCutAsItsNewNode) {
   EXPECT_TRUE(reaches(5s)) << "each change is to the armed address map";
   EXPECT_EQ(change({}), "");
 
-  zonequake::AddressMapRequest other =
-      to_wire(AddressMapChange{.put = {{prefix(kMoving), 1}}, .gone = {}});
+  zonequake::AddressMapRequest other = to_wire(AddressMapChange{.put = {{prefix(kMoving), 1}}, .gone = {}});
   *other.mutable_run() = request.run();
   other.set_address_map_hash(hash_address_map(address_map));
-  EXPECT_THAT(error_of(armed.session().change_address_map(other)),
-              testing::HasSubstr("address_map_hash"));
+  EXPECT_THAT(error_of(armed.session().change_address_map(other)), testing::HasSubstr("address_map_hash"));
   EXPECT_TRUE(reaches(5s)) << "nothing of it was done";
 }
 

@@ -14,9 +14,7 @@ namespace {
 
 const ArmSettings kShort{.rate = 200, .lease = 600ms, .orphan = 900ms};
 
-std::string network(Node& node, const std::string& peer) {
-  return node.describe({peer}).reply.dump();
-}
+std::string network(Node& node, const std::string& peer) { return node.describe({peer}).reply.dump(); }
 
 TEST(TimedSurvival, AgentKilledInsideTheFault) {
   Fleet fleet(2);
@@ -37,8 +35,7 @@ TEST(TimedSurvival, AgentKilledInsideTheFault) {
   EXPECT_LT(took, 600ms + 500ms);
 
   fleet[0].start();
-  const bool left =
-      fleet[0].log().find("removed leftover of a previous agent") != std::string::npos;
+  const bool left = fleet[0].log().find("removed leftover of a previous agent") != std::string::npos;
   EXPECT_NE(left, has_tcx()) << fleet[0].log();
   const auto disarmed = fleet[0].disarm(fleet.run());
   ASSERT_EQ(disarmed.code(), kOk) << disarmed.status.error_message();
@@ -47,8 +44,7 @@ TEST(TimedSurvival, AgentKilledInsideTheFault) {
   const Heart late(fleet[0].stub(), fleet.run());
   ASSERT_TRUE(wait_until([&] { return late.ended().has_value(); }));
   EXPECT_EQ(late.ended()->error_code(), kPrecondition);
-  EXPECT_NE(late.ended()->error_message().find("started again"), std::string::npos)
-      << late.ended()->error_message();
+  EXPECT_NE(late.ended()->error_message().find("started again"), std::string::npos) << late.ended()->error_message();
 }
 
 TEST(TimedSurvival, AgentStoppedLongerThanItsLease) {
@@ -64,8 +60,7 @@ TEST(TimedSurvival, AgentStoppedLongerThanItsLease) {
   EXPECT_TRUE(flow.to_b(600ms + 500ms));
   fleet[0].process().signal(SIGCONT);
   ASSERT_TRUE(wait_until([&] { return fleet.heart(0).newest().violations_size() > 0; }));
-  EXPECT_NE(fleet.heart(0).violations().find("lease lapsed"), std::string::npos)
-      << fleet.heart(0).violations();
+  EXPECT_NE(fleet.heart(0).violations().find("lease lapsed"), std::string::npos) << fleet.heart(0).violations();
   // Beats go on arriving; the lease never comes back, and no fault schedule is accepted any more.
   const MonoTime end = mono_now() + 1500ms;
   while (mono_now() < end) {
@@ -88,8 +83,7 @@ TEST(Survival, AgentStoppedWithinItsLease) {
   EXPECT_TRUE(flow.is_cut(2500ms)) << "the lease holds on";
   fleet[0].process().signal(SIGCONT);
   ASSERT_TRUE(wait_until([&] { return fleet.heart(0).newest().violations_size() > 0; }));
-  EXPECT_NE(fleet.heart(0).violations().find("stalled for"), std::string::npos)
-      << fleet.heart(0).violations();
+  EXPECT_NE(fleet.heart(0).violations().find("stalled for"), std::string::npos) << fleet.heart(0).violations();
   EXPECT_TRUE(flow.to_b(1s));
 }
 
@@ -103,8 +97,7 @@ TEST(TimedSurvival, ControllerGone) {
   for (const std::size_t i : {0U, 1U}) fleet.stop_heart(i);
   EXPECT_TRUE(flow.to_b(5s));
   const Nanos took = mono_now() - gone;
-  fmt::print("traffic flows {} after the last heartbeat (orphan 900ms, lease 600ms)\n",
-             format_duration(took));
+  fmt::print("traffic flows {} after the last heartbeat (orphan 900ms, lease 600ms)\n", format_duration(took));
   EXPECT_GT(took, 700ms) << "a short silence must not end a run";
   EXPECT_LT(took, 900ms + 600ms + 500ms);
   for (const std::size_t i : {0U, 1U}) {
@@ -162,15 +155,13 @@ TEST(TimedSurvival, AgentReportedToEndInsideTheFault) {
   EXPECT_TRUE(flow.to_b(50ms)) << "healed before it ended, not by the lease";
   EXPECT_FALSE(std::filesystem::exists(fleet[0].socket()));
   fleet[0].start();
-  EXPECT_EQ(fleet[0].log().find("leftover of a previous agent"), std::string::npos)
-      << fleet[0].log();
+  EXPECT_EQ(fleet[0].log().find("leftover of a previous agent"), std::string::npos) << fleet[0].log();
   EXPECT_EQ(network(fleet[0], fleet[1].v4()), fleet.dump_before(0));
 }
 
 // Returns a foreign program that says "pass", after which the kernel calls no further program.
 UniqueFd blinding_program() {
-  const bpf_insn code[] = {{BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, 0},
-                           {BPF_JMP | BPF_EXIT, 0, 0, 0, 0}};
+  const bpf_insn code[] = {{BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, 0}, {BPF_JMP | BPF_EXIT, 0, 0, 0, 0}};
   UniqueFd program(::bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "foreign", "GPL", code, 2, nullptr));
   if (!program) throw std::runtime_error("loading a program: " + std::string(strerror(errno)));
   return program;
@@ -185,9 +176,7 @@ void add_foreign_filter(const Node& node) {
     (void)value_of(add_clsact(socket, uplink));
     // The filter has the gate's place, but not its name.
     NetlinkMessage message(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL);
-    message
-        .header(tc_header(uplink.index, hook_parent(Direction::kEgress), 1,
-                          1U << 16 | htons(ETH_P_ALL)))
+    message.header(tc_header(uplink.index, hook_parent(Direction::kEgress), 1, 1U << 16 | htons(ETH_P_ALL)))
         .put_string(TCA_KIND, "bpf")
         .nest(TCA_OPTIONS, [&](NetlinkMessage& options) {
           options.put(TCA_BPF_FD, static_cast<std::uint32_t>(program.get()))
@@ -226,8 +215,7 @@ TEST(Survival, ProgramsThatComeAheadAreOvertaken) {
   ASSERT_TRUE(flow.is_cut(100ms));
   const UniqueFd program = blinding_program();
   const auto link = fleet[0].netns().run([&] {
-    return value_of(
-        attach_by_tcx({{"up0", ::if_nametoindex("up0")}, Direction::kEgress}, program.get()));
+    return value_of(attach_by_tcx({{"up0", ::if_nametoindex("up0")}, Direction::kEgress}, program.get()));
   });
   EXPECT_TRUE(wait_until([&] { return flow.is_cut(100ms); }));
   EXPECT_TRUE(flow.is_cut(300ms));

@@ -15,24 +15,18 @@ using testing::Not;
 class DefaultsFile : public test::UserHome {
  protected:
   void write_cluster(const std::string& path, const std::string& name) const {
-    std::string text =
-        "name = '" + name + "'\n[testbed]\nrecipe = 'bare'\n[[region]]\nname = 'r'\n";
+    std::string text = "name = '" + name + "'\n[testbed]\nrecipe = 'bare'\n[[region]]\nname = 'r'\n";
     for (const char* const zone : {"a", "b", "c"}) {
-      text += fmt::format(
-          "[[region.zone]]\nname = '{0}'\nnode = [{{ name = '{0}1', addresses = ['fd66:{0}::1'] }}]\n",
-          zone);
+      text += fmt::format("[[region.zone]]\nname = '{0}'\nnode = [{{ name = '{0}1', addresses = ['fd66:{0}::1'] }}]\n",
+                          zone);
     }
     write(path, text);
   }
-  [[nodiscard]] e2e::Finished plan(const std::string& before = "",
-                                   const std::string& options = "") const {
-    return shell(before + " zonequake plan " ZQ_SOURCE_DIR "/experiments/examples/reject.toml " +
-                 options);
+  [[nodiscard]] e2e::Finished plan(const std::string& before = "", const std::string& options = "") const {
+    return shell(before + " zonequake plan " ZQ_SOURCE_DIR "/experiments/examples/reject.toml " + options);
   }
   // Returns the error of a command that names the missing results file.
-  [[nodiscard]] std::string store_of(const std::string& command) const {
-    return shell(command).err;
-  }
+  [[nodiscard]] std::string store_of(const std::string& command) const { return shell(command).err; }
 };
 
 TEST_F(DefaultsFile, WithoutOneTheClusterIsRequired) {
@@ -49,9 +43,8 @@ TEST_F(DefaultsFile, TheCommandLineWinsOverTheDirectoryAndTheDirectoryOverTheHom
   write("../.config/zonequake.toml", "cluster = 'c.toml'\n");
   const e2e::Finished at_home = plan();
   EXPECT_THAT(at_home.out, HasSubstr("from-home"));
-  EXPECT_THAT(
-      at_home.err,
-      HasSubstr(fmt::format("cluster {0}/.config/c.toml from {0}/.config/zonequake.toml", home())));
+  EXPECT_THAT(at_home.err,
+              HasSubstr(fmt::format("cluster {0}/.config/c.toml from {0}/.config/zonequake.toml", home())));
   EXPECT_EQ(plan("XDG_CONFIG_HOME=/nonexistent").exit_code, kExitBadInput);
   EXPECT_THAT(plan("XDG_CONFIG_HOME=~/.config HOME=/nonexistent").out, HasSubstr("from-home"));
 
@@ -73,8 +66,7 @@ TEST_F(DefaultsFile, ALocalFileCannotReplaceABuiltInCluster) {
 TEST_F(DefaultsFile, AnOptionalClusterGetsNoDefault) {
   write("zonequake.toml", "cluster = 'missing.toml'\n");
   EXPECT_EQ(shell("zonequake testbed status").exit_code, kExitPassed);
-  EXPECT_THAT(shell("zonequake testbed exec --name none a1 -- true").err,
-              Not(HasSubstr("missing.toml")));
+  EXPECT_THAT(shell("zonequake testbed exec --name none a1 -- true").err, Not(HasSubstr("missing.toml")));
   EXPECT_THAT(shell("zonequake testbed exec a1 -- true").err, HasSubstr("missing.toml"));
 }
 
@@ -109,13 +101,11 @@ TEST_F(DefaultsFile, FilesThatOthersCanChangeAreRefused) {
       const e2e::Finished refused = plan(change + " " + path + " &&");
       EXPECT_EQ(refused.exit_code, kExitBadInput) << change;
       EXPECT_THAT(refused.err, HasSubstr("cannot take defaults from")) << change;
-      EXPECT_EQ(plan(fmt::format("chown 0 {0} && chmod -t,o-w {0} &&", path)).exit_code,
-                kExitPassed);
+      EXPECT_EQ(plan(fmt::format("chown 0 {0} && chmod -t,o-w {0} &&", path)).exit_code, kExitPassed);
     }
     EXPECT_EQ(plan("chmod g+w " + path + " &&").exit_code, kExitPassed) << "a private group";
     EXPECT_EQ(plan("chgrp users " + path + " &&").exit_code, kExitBadInput);
-    EXPECT_EQ(plan(fmt::format("chmod g-w {0} && chown 4321 {0} && SUDO_UID=4321", path)).exit_code,
-              kExitPassed);
+    EXPECT_EQ(plan(fmt::format("chmod g-w {0} && chown 4321 {0} && SUDO_UID=4321", path)).exit_code, kExitPassed);
     ASSERT_EQ(shell("chown 0:0 " + path).exit_code, 0);
   }
 }

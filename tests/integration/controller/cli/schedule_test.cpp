@@ -59,12 +59,11 @@ TEST_F(ScheduledGameDay, BeginsOnlyInItsWindows) {
   const auto today = std::chrono::floor<days>(std::chrono::system_clock::now());
   const auto date = [](std::chrono::sys_days day) {
     const std::chrono::year_month_day parts(day);
-    return fmt::format("{:04}-{:02}-{:02}", static_cast<int>(parts.year()),
-                       static_cast<unsigned>(parts.month()), static_cast<unsigned>(parts.day()));
+    return fmt::format("{:04}-{:02}-{:02}", static_cast<int>(parts.year()), static_cast<unsigned>(parts.month()),
+                       static_cast<unsigned>(parts.day()));
   };
-  write_day(
-      fmt::format("missed = \"run\"\n[[blocked]]\nfirst = {}\nlast = {}\nreason = \"holidays\"\n",
-                  date(today - days(1)), date(today + days(2))));
+  write_day(fmt::format("missed = \"run\"\n[[blocked]]\nfirst = {}\nlast = {}\nreason = \"holidays\"\n",
+                        date(today - days(1)), date(today + days(2))));
   const Finished scheduled = schedule({"--db", dir_.path() + "/results.db"});
   ASSERT_EQ(scheduled.exit_code, 0) << scheduled.out << scheduled.err;
   // The second start shows that systemd has finished the first one.
@@ -75,8 +74,8 @@ TEST_F(ScheduledGameDay, BeginsOnlyInItsWindows) {
   const auto main_process = [&] {
     return call({"systemctl", "show", "--value", "--property=ExecMainPID", service}).out;
   };
-  EXPECT_EQ(main_process(), "0\n")
-      << "systemd has begun what was put off: " << call({"systemctl", "status", service}).out;
+  EXPECT_EQ(main_process(), "0\n") << "systemd has begun what was put off: "
+                                   << call({"systemctl", "status", service}).out;
 
   write_day("");
   EXPECT_TRUE(wait_until([&] { return count_in_log(StartEvent::kStarted) > 0; }, seconds(60)))

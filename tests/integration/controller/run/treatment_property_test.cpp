@@ -84,11 +84,9 @@ NaiveFault random_fault(Dice& dice, const Cluster& cluster) {
       side = moved;
     }
   }
-  const auto kind = dice.one_of(std::vector<FaultKind>{FaultKind::kPartition, FaultKind::kOneWay,
-                                                       FaultKind::kImpair, FaultKind::kImpair,
-                                                       FaultKind::kImpair});
-  fault.spec =
-      test::fault(kind, nodes_text(cluster, fault.sides[0]), nodes_text(cluster, fault.sides[1]));
+  const auto kind = dice.one_of(std::vector<FaultKind>{FaultKind::kPartition, FaultKind::kOneWay, FaultKind::kImpair,
+                                                       FaultKind::kImpair, FaultKind::kImpair});
+  fault.spec = test::fault(kind, nodes_text(cluster, fault.sides[0]), nodes_text(cluster, fault.sides[1]));
   fault.spec.scope = random_scope(dice);
   if (kind != FaultKind::kImpair) {
     fault.spec.reject = dice.once_in(3);
@@ -146,8 +144,7 @@ class Mesh {
       for (const bool v4 : {true, false}) {
         addresses_.push_back(v4 ? fleet[i].v4() : fleet[i].v6());
         for (const std::uint16_t port : kPorts) {
-          sockets_.push_back(
-              std::make_unique<UdpSocket>(fleet[i].netns(), addresses_.back(), port));
+          sockets_.push_back(std::make_unique<UdpSocket>(fleet[i].netns(), addresses_.back(), port));
         }
       }
     }
@@ -169,8 +166,7 @@ class Mesh {
 
  private:
   UdpSocket& socket(NodeId node, bool v4, std::uint16_t port) {
-    const std::size_t which =
-        static_cast<std::size_t>(std::ranges::find(kPorts, port) - kPorts.begin());
+    const std::size_t which = static_cast<std::size_t>(std::ranges::find(kPorts, port) - kPorts.begin());
     return *sockets_[(2 * node + (v4 ? 0 : 1)) * kPorts.size() + which];
   }
 
@@ -220,8 +216,7 @@ struct Sent {
 
 // Returns what the faults do to a packet that is sent at that time; nothing if an edge is too near,
 // or if a partition starts while the packet waits.
-std::optional<Outcome> expected(const World& world, const Plan& plan, const PortFlow& flow,
-                                Nanos at) {
+std::optional<Outcome> expected(const World& world, const Plan& plan, const PortFlow& flow, Nanos at) {
   const Outcome now = naive(world, plan, flow.from, flow.to, flow.packet, at);
   const Nanos held = now.impairment ? now.impairment->delay + now.impairment->jitter : Nanos{0};
   const auto say = [](const Outcome& outcome) {
@@ -256,9 +251,8 @@ std::pair<double, double> interval(std::size_t count, double share) {
 
 void judge(const PortFlow& flow, Bundle& bundle) {
   const Outcome& requested = bundle.outcome;
-  SCOPED_TRACE(fmt::format("n{} -> n{} IPv{} ports {} {}: {} packets, {} arrived, should be {}",
-                           flow.from, flow.to, flow.v4 ? 4 : 6, flow.packet.source,
-                           flow.packet.destination, bundle.sent, bundle.arrived,
+  SCOPED_TRACE(fmt::format("n{} -> n{} IPv{} ports {} {}: {} packets, {} arrived, should be {}", flow.from, flow.to,
+                           flow.v4 ? 4 : 6, flow.packet.source, flow.packet.destination, bundle.sent, bundle.arrived,
                            requested.dropped      ? "dropped"
                            : requested.rejected   ? "rejected"
                            : requested.impairment ? to_string(*requested.impairment)
@@ -281,8 +275,7 @@ void judge(const PortFlow& flow, Bundle& bundle) {
   if (bundle.latencies.size() < 5) return;
   std::ranges::sort(bundle.latencies);
   EXPECT_GE(bundle.latencies.front(), impairment.delay - impairment.jitter);
-  EXPECT_LE(bundle.latencies[bundle.latencies.size() / 2],
-            impairment.delay + impairment.jitter + Nanos{kLate});
+  EXPECT_LE(bundle.latencies[bundle.latencies.size() / 2], impairment.delay + impairment.jitter + Nanos{kLate});
 }
 
 class Sequence {
@@ -310,8 +303,7 @@ class Sequence {
 
  private:
   void arm(const World& world, const Plan& plan) {
-    const auto requests =
-        arm_requests(world.cluster, plan, run_, {.probe_rate = 20, .probe_port = kProbePort});
+    const auto requests = arm_requests(world.cluster, plan, run_, {.probe_rate = 20, .probe_port = kProbePort});
     for (std::size_t i = 0; i < kNodes; ++i) {
       zonequake::ArmRequest request = requests.common;
       request.MergeFrom(requests.own[i]);
@@ -355,9 +347,8 @@ class Sequence {
     for (const Sent& one : sent) {
       const auto outcome = expected(world, plan, flows[one.flow], one.at);
       if (!outcome) continue;
-      const std::string key =
-          fmt::format("{}{}{}", outcome->dropped, outcome->rejected,
-                      outcome->impairment ? to_string(*outcome->impairment) : "");
+      const std::string key = fmt::format("{}{}{}", outcome->dropped, outcome->rejected,
+                                          outcome->impairment ? to_string(*outcome->impairment) : "");
       Bundle& bundle = bundles[{one.flow, key}];
       bundle.outcome = *outcome;
       ++bundle.sent;

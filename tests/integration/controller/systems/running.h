@@ -37,8 +37,7 @@ class Running {
   }
 
   // False once time has run out without results of the probe that make samples that `matches`.
-  bool eventually(NodeId node, const std::string& probe,
-                  const std::function<bool(const std::vector<Sample>&)>& matches,
+  bool eventually(NodeId node, const std::string& probe, const std::function<bool(const std::vector<Sample>&)>& matches,
                   Nanos within = std::chrono::seconds(20)) {
     const MonoTime until = mono_now() + within;
     while (mono_now() < until) {

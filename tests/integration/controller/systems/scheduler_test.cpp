@@ -38,18 +38,16 @@ TEST(LiveScheduler, IsUnderstoodThroughLossAndFailover) {
 
   Running running(cluster, cluster.systems[1], {kM1, kM2, kM3});
   const auto leads = [&](NodeId node, double value) {
-    return running.eventually(node, "marathon/leader", [&](const auto& samples) {
-      return says(samples, "scheduler.leads", value);
-    });
+    return running.eventually(node, "marathon/leader",
+                              [&](const auto& samples) { return says(samples, "scheduler.leads", value); });
   };
   const auto web_runs = [&](NodeId node) {
     return running.eventually(node, "marathon/app/web",
                               [&](const auto& samples) { return sum(samples, "running") == 3; });
   };
   const auto accepts = [&](NodeId node) {
-    return running.eventually(node, "marathon/accepts", [&](const auto& samples) {
-      return says(samples, "scheduler.accepts", 1);
-    });
+    return running.eventually(node, "marathon/accepts",
+                              [&](const auto& samples) { return says(samples, "scheduler.accepts", 1); });
   };
   EXPECT_TRUE(leads(first, 1));
   EXPECT_TRUE(leads(standby, 0));
@@ -57,9 +55,8 @@ TEST(LiveScheduler, IsUnderstoodThroughLossAndFailover) {
   EXPECT_TRUE(all_unknown(running.samples(standby, "marathon/app/web", 1)));
   EXPECT_TRUE(accepts(first));
   EXPECT_TRUE(accepts(standby)) << "through the leader";
-  EXPECT_TRUE(running.eventually(first, "marathon/queue", [](const auto& samples) {
-    return says(samples, "app.waiting", 0);
-  }));
+  EXPECT_TRUE(
+      running.eventually(first, "marathon/queue", [](const auto& samples) { return says(samples, "app.waiting", 0); }));
   EXPECT_TRUE(running.samples(first, "marathon/info").empty());  // it is kept for the next two
   EXPECT_FALSE(running.adapter().version().empty());
   EXPECT_EQ(running.adapter().bounds()["reconciliation_interval"].seconds, 3);
@@ -74,9 +71,8 @@ TEST(LiveScheduler, IsUnderstoodThroughLossAndFailover) {
 
   live.process(leader, "scheduler").kill(SIGKILL);
   EXPECT_TRUE(leads(first, 0));
-  EXPECT_TRUE(running.eventually(first, "marathon/port", [](const auto& samples) {
-    return says(samples, "scheduler.up", 0);
-  }));
+  EXPECT_TRUE(
+      running.eventually(first, "marathon/port", [](const auto& samples) { return says(samples, "scheduler.up", 0); }));
   EXPECT_TRUE(accepts(standby)) << "through the current leader";
 }
 

@@ -25,8 +25,7 @@ Request read_request(int connection) {
   if (end == std::string::npos) return request;
   request.body = all.substr(end + 4);
   const auto length_at = request.head.find("Content-Length: ");
-  const std::size_t length =
-      length_at == std::string::npos ? 0 : std::stoul(request.head.substr(length_at + 16));
+  const std::size_t length = length_at == std::string::npos ? 0 : std::stoul(request.head.substr(length_at + 16));
   char buffer[1024];
   while (request.body.size() < length) {
     const ssize_t got = ::recv(connection, buffer, sizeof(buffer), 0);
@@ -37,14 +36,13 @@ Request read_request(int connection) {
 }
 
 void reply(int connection, int status, const std::string& body, const std::string& headers = "") {
-  probe_test::write_all(connection, fmt::format("HTTP/1.1 {} X\r\n{}Content-Length: {}\r\n\r\n{}",
-                                                status, headers, body.size(), body));
+  probe_test::write_all(
+      connection, fmt::format("HTTP/1.1 {} X\r\n{}Content-Length: {}\r\n\r\n{}", status, headers, body.size(), body));
 }
 
 // Chunks that follow each other, and then silence.
 void stream(int connection, const std::string& type, const std::vector<std::string>& chunks) {
-  std::string text = fmt::format(
-      "HTTP/1.1 200 OK\r\nContent-Type: {}\r\nTransfer-Encoding: chunked\r\n\r\n", type);
+  std::string text = fmt::format("HTTP/1.1 200 OK\r\nContent-Type: {}\r\nTransfer-Encoding: chunked\r\n\r\n", type);
   for (const std::string& part : chunks) text += fmt::format("{:x}\r\n{}\r\n", part.size(), part);
   probe_test::write_all(connection, text);
   probe_test::hang(connection);
@@ -74,12 +72,11 @@ void leading_master(int connection) {
     if (request.body.find("UPDATE_WEIGHTS") != std::string::npos) return reply(connection, 200, "");
     return reply(connection, 400, "Failed to validate");
   }
-  const std::map<std::string, std::string> files{
-      {"GET /prefix/slaves", "master-slaves"},
-      {"GET /prefix/registrar(1)/registry", "master-registry"},
-      {"GET /prefix/flags", "master-flags"},
-      {"GET /prefix/version", "master-version"},
-      {"GET /prefix/metrics/snapshot?timeout=2secs", "master-metrics"}};
+  const std::map<std::string, std::string> files{{"GET /prefix/slaves", "master-slaves"},
+                                                 {"GET /prefix/registrar(1)/registry", "master-registry"},
+                                                 {"GET /prefix/flags", "master-flags"},
+                                                 {"GET /prefix/version", "master-version"},
+                                                 {"GET /prefix/metrics/snapshot?timeout=2secs", "master-metrics"}};
   if (request.line == "GET /prefix/health") return reply(connection, 200, "");
   const auto file = files.find(request.line);
   if (file == files.end()) return reply(connection, 404, "");
@@ -118,12 +115,10 @@ void marathon_answers(int connection, const std::string& headers) {
 }
 
 // The endpoint of each node is the port that its name is.
-Cluster cluster_on(const std::vector<std::uint16_t>& ports, std::size_t system,
-                   const std::string& prefix) {
+Cluster cluster_on(const std::vector<std::uint16_t>& ports, std::size_t system, const std::string& prefix) {
   Cluster cluster = mesos_cluster({"web"});
   // The nodes that are never queried need a valid port too.
-  for (std::size_t i = 0; i < cluster.nodes.size(); ++i)
-    cluster.nodes[i].name = std::to_string(i + 1);
+  for (std::size_t i = 0; i < cluster.nodes.size(); ++i) cluster.nodes[i].name = std::to_string(i + 1);
   for (std::size_t i = 0; i < ports.size(); ++i) {
     cluster.nodes[i].name = std::to_string(ports[i]);
     cluster.nodes[i].addresses = {IpPrefix::parse(fmt::format("10.98.0.{}", i + 1)).value()};
@@ -144,8 +139,7 @@ TEST(WireMesos, MastersAnswerTheProbes) {
   EXPECT_EQ(value_of(running.samples(kM1, "mesos/agents"), "member.state", agent), 1);
   EXPECT_EQ(value_of(running.samples(kM1, "mesos/registry"), "member.unreachable", agent), 0);
   EXPECT_EQ(value_of(running.samples(kM1, "mesos/accepts"), "master.accepts", {}), 1);
-  EXPECT_EQ(value_of(running.samples(kM1, "mesos/events", 2), "app.instances",
-                     {{"zone", "a"}, {"state", "running"}}),
+  EXPECT_EQ(value_of(running.samples(kM1, "mesos/events", 2), "app.instances", {{"zone", "a"}, {"state", "running"}}),
             1)
       << "a snapshot and a heartbeat";
   EXPECT_EQ(value_of(running.samples(kM2, "mesos/leader"), "master.leads", {}), 0);
@@ -158,8 +152,8 @@ TEST(WireMesos, MastersAnswerTheProbes) {
 
 TEST(WireMarathon, StandbysDifferFromTheLeader) {
   const Server leader = Server::tcp([](int connection) { marathon_answers(connection, ""); });
-  const Server standby = Server::tcp(
-      [](int connection) { marathon_answers(connection, "X-Marathon-Via: 1.1 standby:8080\r\n"); });
+  const Server standby =
+      Server::tcp([](int connection) { marathon_answers(connection, "X-Marathon-Via: 1.1 standby:8080\r\n"); });
   const Cluster cluster = cluster_on({leader.port(), standby.port()}, 1, "");
   Running running(cluster, cluster.systems[1], {kM1, kM2});
   const Labels running_in_a{{"zone", "a"}, {"state", "running"}};
@@ -167,8 +161,7 @@ TEST(WireMarathon, StandbysDifferFromTheLeader) {
     const bool leads = node == kM1;
     SCOPED_TRACE(leads);
     EXPECT_EQ(value_of(running.samples(node, "marathon/port"), "scheduler.up", {}), 1);
-    EXPECT_EQ(value_of(running.samples(node, "marathon/leader"), "scheduler.leads", {}),
-              leads ? 1 : 0);
+    EXPECT_EQ(value_of(running.samples(node, "marathon/leader"), "scheduler.leads", {}), leads ? 1 : 0);
     EXPECT_EQ(value_of(running.samples(node, "marathon/app/web"), "app.instances", running_in_a),
               leads ? std::optional<double>(1) : std::nullopt);
     EXPECT_EQ(value_of(running.samples(node, "marathon/accepts"), "scheduler.accepts", {}), 1);

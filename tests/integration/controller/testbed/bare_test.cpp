@@ -13,8 +13,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 int ping(const Testbed& testbed, const std::string& node, const std::string& address) {
-  const auto code =
-      testbed.exec(node, {"sh", "-c", "exec ping -n -c 1 -W 2 " + address + " > /dev/null 2>&1"});
+  const auto code = testbed.exec(node, {"sh", "-c", "exec ping -n -c 1 -W 2 " + address + " > /dev/null 2>&1"});
   return code ? *code : -1;
 }
 
@@ -90,8 +89,7 @@ pid_t start_undeclared_peer(const Testbed& testbed, const char* seconds) {
   }
   EXPECT_TRUE(eventually([&] {
     std::error_code code;
-    return std::filesystem::equivalent(fmt::format("/proc/{}/ns/net", undeclared_peer), netns,
-                                       code);
+    return std::filesystem::equivalent(fmt::format("/proc/{}/ns/net", undeclared_peer), netns, code);
   }));
   return undeclared_peer;
 }

@@ -20,8 +20,7 @@ constexpr const char* kNetnsDir = "/run/netns";
 // A machine that has no named network namespace yet, for the calling thread and those that
 // it starts.
 bool see_an_empty_run() {
-  return ::unshare(CLONE_NEWNS) == 0 &&
-         ::mount("", "/", "none", MS_REC | MS_PRIVATE, nullptr) == 0 &&
+  return ::unshare(CLONE_NEWNS) == 0 && ::mount("", "/", "none", MS_REC | MS_PRIVATE, nullptr) == 0 &&
          testbed::unmount_below("/run") && ::mount("run", "/run", "tmpfs", 0, nullptr) == 0 &&
          std::filesystem::create_directory("/run/zonequake");
 }

@@ -19,8 +19,7 @@ std::string output(const Testbed& testbed, const std::string& node, const std::s
 // Waits: a job runs before its server listens.
 bool has_canary(const Testbed& testbed, const std::string& node) {
   return eventually([&] {
-    return output(testbed, node, "curl -s -m 3 http://127.0.0.1:18080/whoami").find("\"web\"") !=
-           std::string::npos;
+    return output(testbed, node, "curl -s -m 3 http://127.0.0.1:18080/whoami").find("\"web\"") != std::string::npos;
   });
 }
 
@@ -40,8 +39,8 @@ TEST(MoreSystems, RedisSentinelsKnowTheirMasterAfterARestart) {
   ASSERT_TRUE(testbed->kill({"r3"}));
   ASSERT_TRUE(testbed->restart({"r3"}));
   EXPECT_TRUE(eventually([&] {
-    return output(*testbed, "r3", "redis-cli -h 10.66.3.1 -p 26379 SENTINEL CKQUORUM mymaster")
-               .find("OK 3 usable") != std::string::npos;
+    return output(*testbed, "r3", "redis-cli -h 10.66.3.1 -p 26379 SENTINEL CKQUORUM mymaster").find("OK 3 usable") !=
+           std::string::npos;
   }));
   expect_gone(*testbed, name);
 }
@@ -51,12 +50,9 @@ TEST(MoreSystems, PatroniTakesAKilledServerBack) {
   const TakenDown cleanup(name);
   auto testbed = Testbed::up(shipped_cluster("patroni-3-sync.toml", name), quiet_options());
   ASSERT_TRUE(testbed) << testbed.error().message;
-  const auto members = [&] {
-    return output(*testbed, "p2", "curl -s http://10.66.2.1:8008/cluster");
-  };
+  const auto members = [&] { return output(*testbed, "p2", "curl -s http://10.66.2.1:8008/cluster"); };
   // Named by the leader in its next loop.
-  EXPECT_TRUE(eventually([&] { return members().find("sync_standby") != std::string::npos; },
-                         std::chrono::seconds(30)))
+  EXPECT_TRUE(eventually([&] { return members().find("sync_standby") != std::string::npos; }, std::chrono::seconds(30)))
       << members();
   ASSERT_TRUE(testbed->kill({"p1"}));
   ASSERT_TRUE(testbed->restart({"p1"}));
@@ -77,8 +73,7 @@ TEST(MoreSystems, PacemakerRunsItsCanariesInEveryZone) {
   for (const char* node : {"p1", "p2", "p3"}) {
     EXPECT_TRUE(has_canary(*testbed, node)) << node;
   }
-  EXPECT_FALSE(std::filesystem::exists("/var/lib/pacemaker/cib/cib.xml"))
-      << "what the daemons write must stay inside";
+  EXPECT_FALSE(std::filesystem::exists("/var/lib/pacemaker/cib/cib.xml")) << "what the daemons write must stay inside";
   expect_gone(*testbed, name);
 }
 
@@ -110,8 +105,7 @@ TEST(MoreSystems, MesosRecipeBringsUpStandIns) {
                 "printf 'HTTP/1.1 200 OK\\r\\nContent-Length: 17\\r\\nConnection: close\\r\\n\\r\\n"
                 "\"tasksRunning\":6 '\n");
   for (const char* program : {"mesos-master", "mesos-agent", "marathon"}) {
-    std::filesystem::permissions(bin.write(program, answer + "\n"),
-                                 std::filesystem::perms::owner_all);
+    std::filesystem::permissions(bin.write(program, answer + "\n"), std::filesystem::perms::owner_all);
   }
   std::filesystem::permissions(bin.path() + "/answer", std::filesystem::perms::owner_all);
   Cluster cluster = shipped_cluster("mesos-t2.toml", name);
@@ -122,12 +116,9 @@ TEST(MoreSystems, MesosRecipeBringsUpStandIns) {
   ASSERT_TRUE(testbed) << testbed.error().message;
   const std::string agent = output(*testbed, "a1", "cat $ZQ_DIR/command-line-mesos-agent");
   EXPECT_THAT(agent, HasSubstr(bin.path() + "/mesos-agent\n--ip=10.66.1.2\n--port=5051\n"));
-  EXPECT_THAT(agent,
-              HasSubstr("--master=zk://10.66.1.1:2181,10.66.2.1:2181,10.66.3.1:2181/mesos\n"));
-  EXPECT_THAT(output(*testbed, "m3", "cat $ZQ_DIR/command-line-mesos-master"),
-              HasSubstr("--quorum=2\n"));
-  EXPECT_THAT(output(*testbed, "m1", "cat $ZQ_DIR/command-line-marathon"),
-              HasSubstr("--master\nzk://10.66.1.1:2181,"));
+  EXPECT_THAT(agent, HasSubstr("--master=zk://10.66.1.1:2181,10.66.2.1:2181,10.66.3.1:2181/mesos\n"));
+  EXPECT_THAT(output(*testbed, "m3", "cat $ZQ_DIR/command-line-mesos-master"), HasSubstr("--quorum=2\n"));
+  EXPECT_THAT(output(*testbed, "m1", "cat $ZQ_DIR/command-line-marathon"), HasSubstr("--master\nzk://10.66.1.1:2181,"));
   expect_gone(*testbed, name);
 }
 

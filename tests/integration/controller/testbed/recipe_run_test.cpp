@@ -45,8 +45,7 @@ class RecipeRun : public ::testing::Test {
     ADD_FAILURE() << "it came up";
     return {};
   }
-  static std::string output(const Testbed& testbed, const std::string& node,
-                            const std::string& command) {
+  static std::string output(const Testbed& testbed, const std::string& node, const std::string& command) {
     const std::string file = testbed.node_dir(node) + "/output";
     const auto code = testbed.exec(node, {"sh", "-c", command + " > " + file + " 2>&1"});
     EXPECT_TRUE(code);
@@ -112,17 +111,15 @@ TEST_F(RecipeRun, KillsAndRestartsTheProcessesOfNodes) {
   EXPECT_TRUE(killed) << killed.error().message;
   EXPECT_EQ(alive(*testbed, "server"), 1U);
   EXPECT_EQ(alive(*testbed, "agent"), 3U) << "agents are outside of what is killed";
-  EXPECT_EQ(output(*testbed, "a1", "curl -s -m 3 http://10.66.2.1:8080/who || echo dead"),
-            "dead\n");
+  EXPECT_EQ(output(*testbed, "a1", "curl -s -m 3 http://10.66.2.1:8080/who || echo dead"), "dead\n");
   // The child that the server's shell left behind is gone with it.
   EXPECT_THAT(cgroup->processes(), IsEmpty());
 
   const Status restarted = testbed->restart({"b1", "c1"});
   ASSERT_TRUE(restarted) << restarted.error().message;
   EXPECT_EQ(alive(*testbed, "server"), 3U);
-  EXPECT_TRUE(eventually([&] {
-    return output(*testbed, "a1", "curl -s -m 3 http://10.66.3.1:8080/who") == "c1 of 3\n";
-  }));
+  EXPECT_TRUE(
+      eventually([&] { return output(*testbed, "a1", "curl -s -m 3 http://10.66.3.1:8080/who") == "c1 of 3\n"; }));
   EXPECT_EQ(output(*testbed, "b1", "cat $ZQ_DIR/starts"), "started\nstarted\n");
   ASSERT_TRUE(testbed->restart({"a1"})) << "a running process is not restarted";
   EXPECT_EQ(output(*testbed, "a1", "cat $ZQ_DIR/starts"), "started\n");
@@ -162,8 +159,7 @@ TEST_F(RecipeRun, IsNotTakenFromUnderTheRunOfAnotherProcess) {
   };
   EXPECT_EQ(reported_elsewhere(), "unused");
   ASSERT_TRUE(testbed->prepare_run(cluster, quiet_options()));
-  EXPECT_THAT(reported_elsewhere(),
-              testing::HasSubstr(fmt::format("process {} is running an", ::getpid())));
+  EXPECT_THAT(reported_elsewhere(), testing::HasSubstr(fmt::format("process {} is running an", ::getpid())));
   ASSERT_TRUE(testbed->down());
 }
 
@@ -179,10 +175,8 @@ command = ["/usr/bin/taskset", "1", "/bin/sh", "-c", "while :; do :; done"]
   ASSERT_TRUE(testbed) << testbed.error().message;
   const auto before = testbed->cpu_wait();
   ASSERT_TRUE(before);
-  const Child other({"setsid", "taskset", "1", "sh", "-c", "while :; do :; done"},
-                    folder_.path() + "/other");
-  EXPECT_TRUE(
-      eventually([&] { return *testbed->cpu_wait() - *before > std::chrono::milliseconds(500); }));
+  const Child other({"setsid", "taskset", "1", "sh", "-c", "while :; do :; done"}, folder_.path() + "/other");
+  EXPECT_TRUE(eventually([&] { return *testbed->cpu_wait() - *before > std::chrono::milliseconds(500); }));
   ASSERT_TRUE(testbed->kill({"a1", "b1", "c1"}));
   const auto after = testbed->cpu_wait();
   std::this_thread::sleep_for(std::chrono::milliseconds(50));
@@ -235,9 +229,8 @@ command = ["/bin/sh", "-c", "printf %s '{var:token}' > {dir}/token"]
   ASSERT_TRUE(testbed) << testbed.error().message;
   EXPECT_EQ(output(*testbed, "c1", "cat $ZQ_DIR/token"), "secret of a1");
   EXPECT_EQ(output(*testbed, "b1", "cat $ZQ_DIR/tries"), "x\nx\nx\n");
-  EXPECT_THAT(
-      output(*testbed, "a1", "ls $ZQ_DIR"),
-      ::testing::AllOf(::testing::Not(HasSubstr("token")), ::testing::Not(HasSubstr("tries"))));
+  EXPECT_THAT(output(*testbed, "a1", "ls $ZQ_DIR"),
+              ::testing::AllOf(::testing::Not(HasSubstr("token")), ::testing::Not(HasSubstr("tries"))));
 }
 
 TEST_F(RecipeRun, SaysWhichStepFailedAndTearsDown) {

@@ -118,21 +118,18 @@ inline std::vector<std::string> traces_of(const std::string& name) {
   };
   const auto add_matching_names = [&](const std::string& folder) {
     std::error_code code;
-    for (std::filesystem::directory_iterator it(folder, code), end; !code && it != end;
-         it.increment(code)) {
+    for (std::filesystem::directory_iterator it(folder, code), end; !code && it != end; it.increment(code)) {
       if (it->path().filename().string().find(name) != std::string::npos) {
         found.push_back(it->path());
       }
     }
   };
   add_matching_lines("/proc/self/mountinfo");
-  for (const char* folder :
-       {"/run/netns", "/run/zonequake/testbed", "/var/lib/zonequake/testbed"}) {
+  for (const char* folder : {"/run/netns", "/run/zonequake/testbed", "/var/lib/zonequake/testbed"}) {
     add_matching_names(folder);
   }
   std::ifstream mounts("/proc/self/mounts");
-  for (std::string source, point, type, rest;
-       mounts >> source >> point >> type && std::getline(mounts, rest);) {
+  for (std::string source, point, type, rest; mounts >> source >> point >> type && std::getline(mounts, rest);) {
     if (type.starts_with("cgroup")) add_matching_names(point + "/zonequake");
   }
   for (const auto& entry : std::filesystem::directory_iterator("/proc")) {

@@ -55,8 +55,7 @@ std::vector<PortRange> random_ports(Dice& dice) {
   std::vector<PortRange> ranges;
   for (unsigned more = dice.roll(0, 2); more > 0; --more) {
     const unsigned first = dice.roll(0, 65'535);
-    ranges.push_back(
-        {static_cast<std::uint16_t>(first), static_cast<std::uint16_t>(dice.roll(first, 65'535))});
+    ranges.push_back({static_cast<std::uint16_t>(first), static_cast<std::uint16_t>(dice.roll(first, 65'535))});
   }
   return ranges;
 }
@@ -114,8 +113,8 @@ TEST(ScheduleCodec, RefusesAnImpairmentThatTheAgentDoesNotKnowOrThatIsOutOfBound
     const std::string name(field.name);
     const auto most = static_cast<double>(to_number(field.most));
     EXPECT_EQ(refusal(name, most), "");
-    for (const double wrong : {-1.0, most * 1.001, std::numeric_limits<double>::quiet_NaN(),
-                               std::numeric_limits<double>::infinity()}) {
+    for (const double wrong :
+         {-1.0, most * 1.001, std::numeric_limits<double>::quiet_NaN(), std::numeric_limits<double>::infinity()}) {
       EXPECT_THAT(refusal(name, wrong), testing::HasSubstr(name)) << wrong;
     }
   });
@@ -123,8 +122,7 @@ TEST(ScheduleCodec, RefusesAnImpairmentThatTheAgentDoesNotKnowOrThatIsOutOfBound
 
 ProcessAction random_action(Dice& dice) {
   ProcessAction action;
-  action.verb =
-      static_cast<ProcessVerb>(dice.roll(0, static_cast<unsigned>(kProcessVerbs.size()) - 1));
+  action.verb = static_cast<ProcessVerb>(dice.roll(0, static_cast<unsigned>(kProcessVerbs.size()) - 1));
   (dice.once_in(2) ? action.unit : action.cgroup) = std::to_string(dice.roll(0, 1000));
   if (dice.once_in(2)) action.at = mono_from_ns(dice.roll(0, 4'000'000'000));
   return action;
@@ -174,8 +172,7 @@ TEST(AddressMapCodec, ReadsWhatItWrites) {
                             static_cast<std::uint8_t>(dice.roll(0, kMaxNetworks))});
       change.gone.push_back(IpPrefix::host(random_address(dice)));
       inventory.addresses.push_back({random_address(dice), std::to_string(dice.roll(0, 9))});
-      inventory.containers.push_back(
-          {dice.roll(0, 9), inventory.addresses, {{random_address(dice), "net1"}}});
+      inventory.containers.push_back({dice.roll(0, 9), inventory.addresses, {{random_address(dice), "net1"}}});
       inventory.seen.push_back({random_address(dice), "tap0", mono_from_ns(dice.roll(0, 1000))});
       inventory.inner.push_back(network_around(random_address(dice), dice.roll(0, 32)));
       inventory.local.push_back(network_around(random_address(dice), dice.roll(0, 32)));
@@ -213,8 +210,7 @@ TEST(ArmCodec, ReadsWhatItWritesInTwoParts) {
     own.group = dice.roll(0, kGroups - 1);
     own.own = {random_address(dice)};
     own.targets = {{"b1", random_address(dice), dice.roll(0, kGroups - 1), dice.once_in(2)}};
-    if (own.targets[0].agentless)
-      own.targets[0].tcp_port = static_cast<std::uint16_t>(dice.roll(0, 65'535));
+    if (own.targets[0].agentless) own.targets[0].tcp_port = static_cast<std::uint16_t>(dice.roll(0, 65'535));
     zonequake::ArmRequest request = to_wire(common);
     request.MergeFrom(to_wire(own));
     ArmOrder whole = common;

@@ -13,10 +13,9 @@ TEST(Identity, IsReadAsItIsWritten) {
 }
 
 TEST(Identity, TakesNoForeignUri) {
-  for (const char* uri :
-       {"", "zonequake:", "zonequake:operator", "zonequake:operator/", "zonequake:root/alice",
-        "https://operator/alice", "zonequake:operator/Alice", "zonequake:operator/a,DNS:b",
-        "zonequake:operator/../agent/m1", "zonequake:operator/a/b"}) {
+  for (const char* uri : {"", "zonequake:", "zonequake:operator", "zonequake:operator/", "zonequake:root/alice",
+                          "https://operator/alice", "zonequake:operator/Alice", "zonequake:operator/a,DNS:b",
+                          "zonequake:operator/../agent/m1", "zonequake:operator/a/b"}) {
     EXPECT_FALSE(read_identity(uri)) << uri;
   }
   EXPECT_FALSE(check_identity_name(std::string(64, 'a')));

@@ -37,8 +37,7 @@ template <typename Parent>
 void list_enums(const Parent& parent, const std::string& scope, WireFormat& format) {
   for (const auto& type : parent.enum_type()) {
     for (const auto& value : type.value()) {
-      format.insert(
-          fmt::format("enum {}.{} {} = {}", scope, type.name(), value.name(), value.number()));
+      format.insert(fmt::format("enum {}.{} {} = {}", scope, type.name(), value.name(), value.number()));
     }
   }
 }
@@ -46,11 +45,11 @@ void list_enums(const Parent& parent, const std::string& scope, WireFormat& form
 void list_fields(const DescriptorProto& type, const std::string& scope, WireFormat& format) {
   const std::string name = scope + "." + type.name();
   for (const FieldDescriptorProto& field : type.field()) {
-    format.insert(fmt::format(
-        "field {} {} = {}: {}{}{}", name, field.name(), field.number(),
-        field.label() == FieldDescriptorProto::LABEL_REPEATED ? "repeated " : "",
-        field.has_type_name() ? field.type_name() : FieldDescriptorProto::Type_Name(field.type()),
-        field.has_oneof_index() ? " in oneof " + type.oneof_decl(field.oneof_index()).name() : ""));
+    format.insert(
+        fmt::format("field {} {} = {}: {}{}{}", name, field.name(), field.number(),
+                    field.label() == FieldDescriptorProto::LABEL_REPEATED ? "repeated " : "",
+                    field.has_type_name() ? field.type_name() : FieldDescriptorProto::Type_Name(field.type()),
+                    field.has_oneof_index() ? " in oneof " + type.oneof_decl(field.oneof_index()).name() : ""));
   }
   list_enums(type, name, format);
   for (const DescriptorProto& nested : type.nested_type()) list_fields(nested, name, format);
@@ -64,10 +63,9 @@ WireFormat wire_format(const std::function<void(FileDescriptorProto&)>& change =
   WireFormat format;
   for (const auto& service : file.service()) {
     for (const auto& call : service.method()) {
-      format.insert(fmt::format("call {}.{}/{}: {}{} -> {}{}", file.package(), service.name(),
-                                call.name(), call.client_streaming() ? "stream " : "",
-                                call.input_type(), call.server_streaming() ? "stream " : "",
-                                call.output_type()));
+      format.insert(fmt::format("call {}.{}/{}: {}{} -> {}{}", file.package(), service.name(), call.name(),
+                                call.client_streaming() ? "stream " : "", call.input_type(),
+                                call.server_streaming() ? "stream " : "", call.output_type()));
     }
   }
   list_enums(file, file.package(), format);
@@ -101,8 +99,7 @@ TEST(Protocol, AControllerAcceptsAgentsFromItsOldestProtocolToItsOwn) {
 }
 
 TEST(Protocol, ThisControllerAcceptsThePreviousOne) {
-  EXPECT_EQ(match_protocols(std::max(kProtocol - 1, kFirstPromisedProtocol)),
-            ProtocolMatch::kCompatible);
+  EXPECT_EQ(match_protocols(std::max(kProtocol - 1, kFirstPromisedProtocol)), ProtocolMatch::kCompatible);
   // Protocol 8 had another name for one call, and did not report the addresses that checks connect to.
   EXPECT_EQ(match_protocols(kFirstPromisedProtocol - 1), ProtocolMatch::kAgentTooOld);
 }

@@ -31,19 +31,14 @@ std::string problem(const Impairment& impairment) {
 
 TEST(Scope, IsFormatted) {
   EXPECT_EQ(to_string(Scope{}), "all");
-  EXPECT_EQ(to_string(Scope{.protocol = IPPROTO_TCP,
-                            .ports = {{2181, 2181}, {2888, 3888}},
-                            .source_ports = {},
-                            .destination_ports = {}}),
-            "tcp ports 2181,2888-3888");
-  EXPECT_EQ(to_string(Scope{.protocol = IPPROTO_UDP,
-                            .ports = {},
-                            .source_ports = {{5000, 5000}},
-                            .destination_ports = {{53, 53}}}),
-            "udp from 5000 to 53");
   EXPECT_EQ(
-      to_string(Scope{.protocol = 47, .ports = {}, .source_ports = {}, .destination_ports = {}}),
-      "protocol 47");
+      to_string(Scope{
+          .protocol = IPPROTO_TCP, .ports = {{2181, 2181}, {2888, 3888}}, .source_ports = {}, .destination_ports = {}}),
+      "tcp ports 2181,2888-3888");
+  EXPECT_EQ(to_string(Scope{
+                .protocol = IPPROTO_UDP, .ports = {}, .source_ports = {{5000, 5000}}, .destination_ports = {{53, 53}}}),
+            "udp from 5000 to 53");
+  EXPECT_EQ(to_string(Scope{.protocol = 47, .ports = {}, .source_ports = {}, .destination_ports = {}}), "protocol 47");
   Scope second;
   second.network = 2;
   EXPECT_FALSE(second.everything());
@@ -53,9 +48,9 @@ TEST(Scope, IsFormatted) {
 // The property test of the plan combines by the same functions.
 TEST(Impairment, MeetsAnotherAsItsFieldSays) {
   // Of 2 ns and 3 ns, shares of 0.2 and 0.3, and 2 and 3 bits per second.
-  const std::map<std::string_view, double> expected{
-      {"delay", 5},  {"jitter", 5},     {"correlation", 0.3}, {"duplicate", 0.44},
-      {"gray", 0.3}, {"corrupt", 0.44}, {"reorder", 0.44},    {"rate", 2}};
+  const std::map<std::string_view, double> expected{{"delay", 5},        {"jitter", 5}, {"correlation", 0.3},
+                                                    {"duplicate", 0.44}, {"gray", 0.3}, {"corrupt", 0.44},
+                                                    {"reorder", 0.44},   {"rate", 2}};
   for_each_field([&](const auto& field) {
     using Value = decltype(field.most);
     ASSERT_TRUE(expected.contains(field.key)) << "say here what two of " << field.key << " do";
@@ -161,8 +156,7 @@ TEST(LossModel, ExpectsWhatTheChainLosesInTheLongRun) {
       {Kind::kFourState, {0.1, 0.2, 0.2, 0, 0.1}},     {Kind::kFourState, {0.1, 0, 0, 0.5, 0}},
   };
   for (const LossModel& model : models) {
-    EXPECT_NEAR(model.expected(), simulated_loss(model, 400'000), 0.006)
-        << testing::PrintToString(model.parameters);
+    EXPECT_NEAR(model.expected(), simulated_loss(model, 400'000), 0.006) << testing::PrintToString(model.parameters);
   }
   EXPECT_EQ((LossModel{Kind::kRandom, {0.1, 0.25}}).expected(), 0.1);
 }

@@ -14,8 +14,8 @@ TEST(IpPrefix, ParsesBothFamiliesAndPrintsThemBack) {
 }
 
 TEST(IpPrefix, RefusesWhatIsNoPrefix) {
-  for (const char* text : {"", "10.66.0", "10.66.0.0/33", "10.66.0.1/16", "fd66::1/16",
-                           "fd66::/129", "10.0.0.0/", "10.0.0.0/8x", "host"}) {
+  for (const char* text : {"", "10.66.0", "10.66.0.0/33", "10.66.0.1/16", "fd66::1/16", "fd66::/129", "10.0.0.0/",
+                           "10.0.0.0/8x", "host"}) {
     EXPECT_FALSE(IpPrefix::parse(text)) << text;
   }
 }

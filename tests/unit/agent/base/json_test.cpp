@@ -8,8 +8,7 @@ namespace zq {
 namespace {
 
 std::string nested(int levels) {
-  return std::string(static_cast<std::size_t>(levels), '[') +
-         std::string(static_cast<std::size_t>(levels), ']');
+  return std::string(static_cast<std::size_t>(levels), '[') + std::string(static_cast<std::size_t>(levels), ']');
 }
 
 TEST(Json, OfAnyDepthEndsNoProgram) {

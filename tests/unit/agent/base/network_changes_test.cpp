@@ -31,9 +31,8 @@ TEST(NetworkChanges, OthersAreReportedFromWhatToWhat) {
   const NetworkChanges changes = changes_between(kBefore, after);
   EXPECT_THAT(changes.left, IsEmpty());
   EXPECT_THAT(changes.others,
-              UnorderedElementsAre(
-                  "eth0: mtu 1500 -> 1400", "eth0: root qdisc noqueue -> pfifo limit 500",
-                  "lo: state up -> down", "route to b1: 10.66.2.1 eth0 via 10.66.1.254 -> eth1"));
+              UnorderedElementsAre("eth0: mtu 1500 -> 1400", "eth0: root qdisc noqueue -> pfifo limit 500",
+                                   "lo: state up -> down", "route to b1: 10.66.2.1 eth0 via 10.66.1.254 -> eth1"));
   EXPECT_THAT(changes_between(kBefore, kBefore).others, IsEmpty());
 }
 
@@ -54,25 +53,21 @@ constexpr const char* kGate =
     "name=zonequake_gate 8=01000000\n";
 
 TEST(NetworkChanges, OurLeftoversAreReportedSeparately) {
-  const NetworkChanges changes = changes_between(
-      kBefore, std::string(kBefore) + kClsact + kGate +
-                   "link zq-egress index 7 mtu 1500 flags 0x83 master 0 kind ifb xdp -\n");
+  const NetworkChanges changes =
+      changes_between(kBefore, std::string(kBefore) + kClsact + kGate +
+                                   "link zq-egress index 7 mtu 1500 flags 0x83 master 0 kind ifb xdp -\n");
   EXPECT_THAT(changes.others, IsEmpty());
   EXPECT_THAT(changes.left,
-              UnorderedElementsAre("eth0: hooks clsact",
-                                   "eth0: egress filter pref 1 bpf 0x7a71 zonequake_gate",
+              UnorderedElementsAre("eth0: hooks clsact", "eth0: egress filter pref 1 bpf 0x7a71 zonequake_gate",
                                    "zq-egress: device ifb"));
 }
 
 TEST(NetworkChanges, OurClsactStaysForAForeignFilter) {
-  const NetworkChanges changes =
-      changes_between(kBefore, std::string(kBefore) + kClsact + kForeign);
+  const NetworkChanges changes = changes_between(kBefore, std::string(kBefore) + kClsact + kForeign);
   EXPECT_THAT(changes.left, IsEmpty());
   EXPECT_THAT(changes.others,
-              UnorderedElementsAre("eth0: hooks none -> clsact",
-                                   "eth0: egress filter pref 9 bpf 0x1 none -> counter"));
-  EXPECT_THAT(changes_between(kBefore, std::string(kBefore) + kClsact).left,
-              ElementsAre("eth0: hooks clsact"));
+              UnorderedElementsAre("eth0: hooks none -> clsact", "eth0: egress filter pref 9 bpf 0x1 none -> counter"));
+  EXPECT_THAT(changes_between(kBefore, std::string(kBefore) + kClsact).left, ElementsAre("eth0: hooks clsact"));
 }
 
 TEST(NetworkChanges, OtherProgramsOnAHookAreNamed) {

@@ -30,8 +30,7 @@ TEST(Pattern, EndsNoProgramWhateverTheTextAndThePatternAre) {
 }
 
 TEST(Pattern, SaysWhatIsWrongWithOne) {
-  EXPECT_THAT(Pattern::compile("(b").error().message,
-              HasSubstr("'(b' is not a regular expression"));
+  EXPECT_THAT(Pattern::compile("(b").error().message, HasSubstr("'(b' is not a regular expression"));
   EXPECT_FALSE(Pattern::compile("(a)\\1"));
   EXPECT_FALSE(Pattern::compile("(a{1000}){1000}"));
   EXPECT_THAT(Pattern::compile(std::string(1001, 'a')).error().message, HasSubstr("at most 1000"));

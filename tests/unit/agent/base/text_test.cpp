@@ -29,8 +29,7 @@ TEST(Text, ParseIntegerAcceptsOnlyAWholeNumberThatFits) {
 }
 
 TEST(ToPlainText, LeavesCharactersAsTheyAre) {
-  for (const std::string text :
-       {"", "plain\n", "größer", "€ 5", "\ta\r\nb", "\u00A0", "\U0010FFFF and \U0001F600"}) {
+  for (const std::string text : {"", "plain\n", "größer", "€ 5", "\ta\r\nb", "\u00A0", "\U0010FFFF and \U0001F600"}) {
     EXPECT_EQ(to_plain_text(text), text);
   }
 }
@@ -47,8 +46,7 @@ TEST(ToPlainText, ReplacesEachByteThatIsOfNone) {
 }
 
 TEST(ToPlainText, LeavesNothingThatATerminalObeys) {
-  EXPECT_EQ(to_plain_text("\x1B[2Jfailed\rpassed\x7F\b"),
-            "\uFFFD[2Jfailed\uFFFDpassed\uFFFD\uFFFD");
+  EXPECT_EQ(to_plain_text("\x1B[2Jfailed\rpassed\x7F\b"), "\uFFFD[2Jfailed\uFFFDpassed\uFFFD\uFFFD");
   EXPECT_EQ(to_plain_text("\u009B2J"), "\uFFFD2J") << "the same in one character";
 }
 

@@ -20,8 +20,7 @@ TEST(Duration, ParsesEveryUnit) {
 }
 
 TEST(Duration, RefusesWhatHasNoUnitOrNoSense) {
-  for (const char* text :
-       {"", "10", "s", "-1s", "1 s", "1s ", "1d", "1m30", "30s1m", "nan", "1e3s", "99999999h"}) {
+  for (const char* text : {"", "10", "s", "-1s", "1 s", "1s ", "1d", "1m30", "30s1m", "nan", "1e3s", "99999999h"}) {
     EXPECT_FALSE(parse_duration(text)) << text;
   }
 }

@@ -17,8 +17,7 @@ TEST(Url, HostAndPortOfHttpUrls) {
   EXPECT_EQ(parts("https://me:secret@db.example:8443/x?y"), "db.example 8443");
   EXPECT_EQ(parts("http://[fd66::1]:2379/"), "fd66::1 2379");
   EXPECT_EQ(parts("http://[fd66::1]"), "fd66::1 80");
-  for (const char* wrong :
-       {"", "db.example:2181", "ftp://db.example", "http://", "http:///x", "http://x:70000"}) {
+  for (const char* wrong : {"", "db.example:2181", "ftp://db.example", "http://", "http:///x", "http://x:70000"}) {
     EXPECT_EQ(parts(wrong), " 0") << wrong;
   }
 }
@@ -38,8 +37,8 @@ TEST(Url, EndpointsNeedAHostAndAPort) {
   EXPECT_EQ(split_host_port("10.66.1.1:2181"), (HostPort{"10.66.1.1", 2181}));
   EXPECT_EQ(split_host_port("[fd66::1]:65535"), (HostPort{"fd66::1", 65535}));
   EXPECT_EQ(split_host_port("db.example:1"), (HostPort{"db.example", 1}));
-  for (const char* wrong : {"", "db", "db:", ":1", "db:0", "db:65536", "db:1/x", "fd66::1:2181",
-                            "[fd66::1]", "[db]:1", "[]:1", "[10.66.1.1]:1", "http://db:1"}) {
+  for (const char* wrong : {"", "db", "db:", ":1", "db:0", "db:65536", "db:1/x", "fd66::1:2181", "[fd66::1]", "[db]:1",
+                            "[]:1", "[10.66.1.1]:1", "http://db:1"}) {
     EXPECT_FALSE(split_host_port(wrong)) << wrong;
   }
 }

@@ -25,9 +25,9 @@ TEST(Jq, AnExpressionHasOneResultOrNone) {
 TEST(Jq, AddedFunctions) {
   EXPECT_EQ(jq_result(R"(map(is("a", "b")))", R"(["b","c",null])"), "[true,false,null]");
   EXPECT_EQ(jq_result("map(seconds)", R"(["1m30s","250ms","soon"])"), "[90,0.25,null]");
-  EXPECT_EQ(jq_result(R"([metric("up", "up{a=\"1\"}", "down")])",
-                      R"("# HELP up 7\nset_up 3\nup 1e2\nup{a=\"1\"} 5 1700\n")"),
-            "[100,5,null]");
+  EXPECT_EQ(
+      jq_result(R"([metric("up", "up{a=\"1\"}", "down")])", R"("# HELP up 7\nset_up 3\nup 1e2\nup{a=\"1\"} 5 1700\n")"),
+      "[100,5,null]");
 }
 
 TEST(Jq, HasNoEnvironmentAndCannotReadLaterRequests) {
@@ -36,8 +36,8 @@ TEST(Jq, HasNoEnvironmentAndCannotReadLaterRequests) {
 }
 
 TEST(Jq, StopsWhenAnExpressionExceedsALimit) {
-  for (const std::string greedy : {"until(false; .)", R"("x" | until(false; . + .))",
-                                   "def f: 1 + f; f", R"("x" * 20000000)"}) {
+  for (const std::string greedy :
+       {"until(false; .)", R"("x" | until(false; . + .))", "def f: 1 + f; f", R"("x" * 20000000)"}) {
     Jq jq("", {greedy, "not"});
     EXPECT_EQ(jq.evaluate("not", "true").value(), false);
     const auto result = jq.evaluate(greedy, "true");
@@ -58,8 +58,7 @@ TEST(Jq, ManySlowEvaluationsExceedTheLimitTogether) {
 TEST(Jq, LocatesAMistake) {
   EXPECT_FALSE(Jq("def f: 1;", {"f"}).check().value());
   const Jq::Mistake typo = Jq("def f:\n 1;", {"f", ".a\n| lenght"}).check().value().value();
-  EXPECT_EQ(std::tuple(typo.expression, typo.offset, typo.message),
-            std::tuple(1U, 5U, "lenght/0 is not defined"));
+  EXPECT_EQ(std::tuple(typo.expression, typo.offset, typo.message), std::tuple(1U, 5U, "lenght/0 is not defined"));
   const Jq::Mistake syntax = Jq("def f: );", {"."}).check().value().value();
   EXPECT_EQ(std::tuple(syntax.expression, syntax.offset), std::tuple(std::nullopt, 7U));
 }

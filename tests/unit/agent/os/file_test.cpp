@@ -24,8 +24,7 @@ TEST(ReadFile, DistinguishesAMissingOne) {
   const auto missing = read_file("/nonexistent/file");
   ASSERT_FALSE(missing);
   EXPECT_EQ(missing.error().code, ErrorCode::kNotFound);
-  EXPECT_EQ(missing.error().message,
-            "/nonexistent/file: cannot be read: No such file or directory");
+  EXPECT_EQ(missing.error().message, "/nonexistent/file: cannot be read: No such file or directory");
 }
 
 // A directory stands in for a process under /proc that ends while it is read.

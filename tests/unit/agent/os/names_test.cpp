@@ -12,12 +12,12 @@ using testing::IsEmpty;
 IpAddress ip(const char* text) { return *IpAddress::parse(text); }
 
 TEST(Names, ANameIsNoMistypedAddress) {
-  for (const char* name : {"db", "db-1.example", "10.example", "3com", "xn--bcher-kva.example",
-                           "a_b.example", "db.example."}) {
+  for (const char* name :
+       {"db", "db-1.example", "10.example", "3com", "xn--bcher-kva.example", "a_b.example", "db.example."}) {
     EXPECT_TRUE(is_host_name(name)) << name;
   }
-  for (const char* other : {"", ".", "10.66.1.300", "10.66.1", "10.0.0.0/8", "fd66::1", "a..b",
-                            "-a.example", "a-.example", "a b", "http://a", "a:80", "*"}) {
+  for (const char* other : {"", ".", "10.66.1.300", "10.66.1", "10.0.0.0/8", "fd66::1", "a..b", "-a.example",
+                            "a-.example", "a b", "http://a", "a:80", "*"}) {
     EXPECT_FALSE(is_host_name(other)) << other;
   }
 }

@@ -32,8 +32,7 @@ TEST(Subprocess, ReportsWhyAChildCannotStart) {
     return child ? "started" : child.error().message;
   };
   EXPECT_EQ(cause({.argv = {"zq-none"}}), "cannot run zq-none: No such file or directory");
-  EXPECT_EQ(cause({.argv = {"true"}, .directory = "/zq-none"}),
-            "cannot run true: chdir: No such file or directory");
+  EXPECT_EQ(cause({.argv = {"true"}, .directory = "/zq-none"}), "cannot run true: chdir: No such file or directory");
   // A file that the kernel cannot execute is not passed to a shell.
   const UniqueFd script = memory_file("script", "exit 0\n").value();
   const std::string path = fmt::format("/proc/{}/fd/{}", ::getpid(), script.get());
@@ -84,9 +83,7 @@ TEST(Subprocess, HasTheRequestedGroupAndSession) {
 
 TEST(Subprocess, GetsItsDeathSignalWhenTheStartingThreadEnds) {
   std::optional<Subprocess> child;
-  std::thread([&] {
-    child = Subprocess::start({.argv = {"sleep", "20"}, .death_signal = SIGTERM}).value();
-  }).join();
+  std::thread([&] { child = Subprocess::start({.argv = {"sleep", "20"}, .death_signal = SIGTERM}).value(); }).join();
   EXPECT_EQ(child->wait(), 128 + SIGTERM);
 }
 
@@ -106,8 +103,7 @@ TEST(Subprocess, ADetachedChildOutlivesItsOwner) {
 TEST(Subprocess, AStopRequestEndsACapturedChild) {
   std::stop_source stop;
   stop.request_stop();
-  const auto output =
-      run_and_capture({.argv = {"sleep", "20"}}, Capture::kOutput, stop.get_token());
+  const auto output = run_and_capture({.argv = {"sleep", "20"}}, Capture::kOutput, stop.get_token());
   EXPECT_EQ(output.value().exit_code, 128 + SIGTERM);
 }
 

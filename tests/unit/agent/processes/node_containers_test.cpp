@@ -39,9 +39,7 @@ std::vector<std::string> node_containers(const std::vector<NodeProcess>& more) {
   return found.value_or(std::vector<std::string>{"?"});
 }
 
-TEST(Household, IsEmptyWhereOnlyServicesAndLoginsRun) {
-  EXPECT_THAT(node_containers({}), IsEmpty());
-}
+TEST(Household, IsEmptyWhereOnlyServicesAndLoginsRun) { EXPECT_THAT(node_containers({}), IsEmpty()); }
 
 // It starts the others again if the agent does not.
 TEST(Household, DoesNotHoldTheAgentsGuardian) {
@@ -50,13 +48,12 @@ TEST(Household, DoesNotHoldTheAgentsGuardian) {
 
 // The daemon that people know is not the one that watches the containers.
 TEST(Household, HoldsContainersAndTheServiceThatWatchesThem) {
-  EXPECT_THAT(
-      node_containers({{600, 1, "dockerd", "/system.slice/docker.service"},
-                       {601, 1, "containerd", "/system.slice/containerd.service"},
-                       {602, 1, "shim", "/system.slice/containerd.service"},
-                       {603, 602, "systemd", "/system.slice/docker-" + kId + ".scope/init.scope"},
-                       {604, 603, "sshd", "/system.slice/docker-" + kId + ".scope/a.service"}}),
-      ElementsAre("system.slice/containerd.service", "system.slice/docker-" + kId + ".scope"));
+  EXPECT_THAT(node_containers({{600, 1, "dockerd", "/system.slice/docker.service"},
+                               {601, 1, "containerd", "/system.slice/containerd.service"},
+                               {602, 1, "shim", "/system.slice/containerd.service"},
+                               {603, 602, "systemd", "/system.slice/docker-" + kId + ".scope/init.scope"},
+                               {604, 603, "sshd", "/system.slice/docker-" + kId + ".scope/a.service"}}),
+              ElementsAre("system.slice/containerd.service", "system.slice/docker-" + kId + ".scope"));
 }
 
 TEST(Household, HoldsAContainerThatIsASshServer) {
@@ -65,10 +62,9 @@ TEST(Household, HoldsAContainerThatIsASshServer) {
 }
 
 TEST(Household, HoldsPodsExecutorsAndVirtualMachines) {
-  EXPECT_THAT(node_containers(
-                  {{600, 1, "pause", "/kubepods.slice/kubepods-pod1.slice/crio-" + kId + ".scope"},
-                   {601, 1, "task", "/executors/7b/tasks"},
-                   {602, 1, "qemu", "/machine.slice/machine-qemu-1.scope/emulator"}}),
+  EXPECT_THAT(node_containers({{600, 1, "pause", "/kubepods.slice/kubepods-pod1.slice/crio-" + kId + ".scope"},
+                               {601, 1, "task", "/executors/7b/tasks"},
+                               {602, 1, "qemu", "/machine.slice/machine-qemu-1.scope/emulator"}}),
               ElementsAre("executors", "kubepods.slice/kubepods-pod1.slice/crio-" + kId + ".scope",
                           "machine.slice/machine-qemu-1.scope"));
 }
@@ -82,26 +78,23 @@ TEST(Household, HoldsAServiceWithAContainerInside) {
 
 TEST(Household, IsNothingThatALoginStartedNorATestbed) {
   const std::string testbed = "/zonequake/lab/nodes/a1/" + kId;
-  EXPECT_THAT(
-      node_containers({{600, 402, "sleep", "/by-hand"},
-                       {601, 400, "sshd", "/system.slice/ssh.service"},  // without PAM
-                       {602, 601, "sleep", "/by-hand-too"},
-                       {603, 1, "podman", "/user.slice/user-0.slice/libpod-" + kId + ".scope"},
-                       {604, 1, "sleep", testbed}}),
-      IsEmpty());
+  EXPECT_THAT(node_containers({{600, 402, "sleep", "/by-hand"},
+                               {601, 400, "sshd", "/system.slice/ssh.service"},  // without PAM
+                               {602, 601, "sleep", "/by-hand-too"},
+                               {603, 1, "podman", "/user.slice/user-0.slice/libpod-" + kId + ".scope"},
+                               {604, 1, "sleep", testbed}}),
+              IsEmpty());
 }
 
 // Numbers of processes are used again while /proc is read.
 TEST(Household, IsFoundAlsoWhereParentsSeemToFormACircle) {
   const std::string group = "/system.slice/docker-" + kId + ".scope";
-  EXPECT_THAT(node_containers({{600, 601, "web", group}, {601, 600, "shim", "/"}}),
-              ElementsAre(group.substr(1)));
+  EXPECT_THAT(node_containers({{600, 601, "web", group}, {601, 600, "shim", "/"}}), ElementsAre(group.substr(1)));
 }
 
 // A machine without systemd and with cgroup 1.
 TEST(Household, IsRefusedWhereAContainerHasNoGroupToBeKilledBy) {
-  const auto found =
-      find_node_containers({{1, 0, "init", "/"}, {600, 1, "web", "/", true}}, kAgent);
+  const auto found = find_node_containers({{1, 0, "init", "/"}, {600, 1, "web", "/", true}}, kAgent);
   ASSERT_FALSE(found);
   EXPECT_EQ(found.error().code, ErrorCode::kRefused);
 }

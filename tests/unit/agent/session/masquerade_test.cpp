@@ -12,11 +12,9 @@ class Masquerade : public testing::Test {
   Masquerade() { segment_.scope.pod_set = 1; }
   static IpAddress ip(const std::string& end) { return *IpAddress::parse("10.66." + end); }
   bool escapes(const char* client, const char* dialled, const char* server, const char* seen) {
-    return !find_masqueraded(
-                {{IPPROTO_TCP, {ip(client), ip(dialled), 40'000}, {ip(server), ip(seen), 8080}}},
-                order_,
-                {{*IpPrefix::parse("10.66.1.0/24"), 0}, {*IpPrefix::parse("10.66.2.0/24"), 1}},
-                {{ip("1.7"), 1}, {ip("2.7"), 1}}, {{Direction::kEgress, 1, {segment_}}})
+    return !find_masqueraded({{IPPROTO_TCP, {ip(client), ip(dialled), 40'000}, {ip(server), ip(seen), 8080}}}, order_,
+                             {{*IpPrefix::parse("10.66.1.0/24"), 0}, {*IpPrefix::parse("10.66.2.0/24"), 1}},
+                             {{ip("1.7"), 1}, {ip("2.7"), 1}}, {{Direction::kEgress, 1, {segment_}}})
                 .empty();
   }
 

@@ -35,8 +35,7 @@ TEST(Permissions, SpareAddresses) {
   order.address_map.push_back({prefix("10.1.0.0/24"), 1});
   EXPECT_THAT(refusal(permissions.check(order)), HasSubstr("[[exempt]] with prefix = \"10.1.0.5"));
   order.exempt = {exempt("10.1.0.5", 22)};
-  EXPECT_THAT(refusal(permissions.check(order)), HasSubstr("protects 10.1.0.5"))
-      << "all of it is spared";
+  EXPECT_THAT(refusal(permissions.check(order)), HasSubstr("protects 10.1.0.5")) << "all of it is spared";
   order.exempt = {exempt("10.1.0.0/24")};
   EXPECT_EQ(refusal(permissions.check(order)), "");
 }
@@ -52,18 +51,15 @@ TEST(Permissions, BoundTheLengthOfFaults) {
   };
   EXPECT_EQ(refusal(permissions.check(of({{5s, 15s}}), {}, false)), "");
   EXPECT_THAT(refusal(permissions.check(of({{5s, 16s}}), {}, false)), HasSubstr("would last 11s"));
-  EXPECT_THAT(refusal(permissions.check(of({{0s, 4s}, {8s, 12s}}), {}, false)),
-              HasSubstr("would last 12s"));
+  EXPECT_THAT(refusal(permissions.check(of({{0s, 4s}, {8s, 12s}}), {}, false)), HasSubstr("would last 12s"));
 }
 
 TEST(Permissions, BoundHowLongProcessesAreAway) {
   const Permissions permissions({.longest_fault = 10s});
   const MonoTime at = mono_now() + 60s;
   const auto pause_for = [&](Nanos length) {
-    return refusal(permissions.check({},
-                                     {{ProcessVerb::kPause, "a.service", "", at},
-                                      {ProcessVerb::kResume, "a.service", "", at + length}},
-                                     false));
+    return refusal(permissions.check(
+        {}, {{ProcessVerb::kPause, "a.service", "", at}, {ProcessVerb::kResume, "a.service", "", at + length}}, false));
   };
   EXPECT_EQ(pause_for(10s), "");
   EXPECT_THAT(pause_for(11s), HasSubstr("would last 11s"));
@@ -74,14 +70,13 @@ std::string used(Role role, const std::function<void(zonequake::Probe&)>& make,
                  const std::vector<std::string>& commands = {}) {
   zonequake::ProbeSet set;
   make(*set.add_probes());
-  return refusal(
-      Permissions({.commands = commands})
-          .check(Caller{.identity = {role, "alice"}, .address = "ipv4:10.0.0.9:1"}, set));
+  return refusal(Permissions({.commands = commands})
+                     .check(Caller{.identity = {role, "alice"}, .address = "ipv4:10.0.0.9:1"}, set));
 }
 
 TEST(Permissions, LetObserversOnlyRead) {
-  const auto http = [](const std::string& method, const std::string& socket,
-                       const std::string& body = "", const std::string& header = "") {
+  const auto http = [](const std::string& method, const std::string& socket, const std::string& body = "",
+                       const std::string& header = "") {
     return [=](zonequake::Probe& probe) {
       zonequake::HttpProbe& request = *probe.mutable_http();
       request.set_url("http://10.0.0.1:8080/services");
@@ -93,17 +88,14 @@ TEST(Permissions, LetObserversOnlyRead) {
   };
   const std::string docker = "/run/docker.sock";
   EXPECT_EQ(used(Role::kObserver, http("GET", "")), "");
-  EXPECT_THAT(used(Role::kObserver, http("DELETE", "")),
-              HasSubstr("http://10.0.0.1:8080/services"));
+  EXPECT_THAT(used(Role::kObserver, http("DELETE", "")), HasSubstr("http://10.0.0.1:8080/services"));
   EXPECT_NE(used(Role::kObserver, http("GET", "", "", "X-HTTP-Method-Override")), "");
-  EXPECT_THAT(used(Role::kObserver, http("GET", docker)), HasSubstr(docker))
-      << "it reveals secrets";
+  EXPECT_THAT(used(Role::kObserver, http("GET", docker)), HasSubstr(docker)) << "it reveals secrets";
   EXPECT_EQ(used(Role::kOperator, http("POST", "")), "");
   EXPECT_EQ(used(Role::kOperator, http("GET", docker)), "");
   EXPECT_THAT(used(Role::kOperator, http("POST", docker)), HasSubstr(docker));
   // A body of a GET request can smuggle another request past a server that ignores bodies.
-  EXPECT_THAT(used(Role::kOperator, http("GET", docker, "POST /containers/create")),
-              HasSubstr(docker));
+  EXPECT_THAT(used(Role::kOperator, http("GET", docker, "POST /containers/create")), HasSubstr(docker));
   EXPECT_THAT(used(Role::kOperator, http("GET", docker, "", "Content-Length")), HasSubstr(docker));
 }
 
@@ -124,8 +116,7 @@ TEST(Permissions, MakeNoObserverRootByWhatTheNodeNames) {
   for (const bool streams : {false, true}) {
     EXPECT_EQ(used(Role::kOperator, request("POST", streams), named), "");
     EXPECT_EQ(used(Role::kObserver, request("GET", streams), named), "");
-    EXPECT_THAT(used(Role::kObserver, request("POST", streams), named),
-                HasSubstr("requires an operator"));
+    EXPECT_THAT(used(Role::kObserver, request("POST", streams), named), HasSubstr("requires an operator"));
   }
 }
 
@@ -139,10 +130,9 @@ TEST(Permissions, AClientProgramMustBeListed) {
 
 TEST(Permissions, LetNoCallerReadFilesThroughASocketThatIsNotForThat) {
   const std::string docker = "/run/docker.sock";
-  for (const char* url :
-       {"http://d/containers/db/archive?path=/etc/shadow", "http://d/containers/db/export#/info",
-        "d/containers/db/export#://d/info", "http://d/containers/db/export?/info",
-        "http://d/info/../containers/db/export", "http://d/containers/db/info", "http:///info"}) {
+  for (const char* url : {"http://d/containers/db/archive?path=/etc/shadow", "http://d/containers/db/export#/info",
+                          "d/containers/db/export#://d/info", "http://d/containers/db/export?/info",
+                          "http://d/info/../containers/db/export", "http://d/containers/db/info", "http:///info"}) {
     const auto get = [&](zonequake::Probe& probe) {
       probe.mutable_http()->set_url(url);
       probe.mutable_http()->set_unix_socket(docker);
@@ -161,24 +151,22 @@ TEST(Permissions, ListTheActionsOfProbesWithoutTheirSecrets) {
   post.set_url("http://root:hunter2@10.0.0.1/v3/kv/put?token=hunter3");
   zonequake::ExecProbe& program = *set.add_probes()->mutable_exec();
   for (const char* word : {"redis-cli", "-a", "hunter4"}) program.add_argv(word);
-  EXPECT_THAT(audit_entries_of(set),
-              testing::ElementsAre("POST http://10.0.0.1/v3/kv/put", "redis-cli"));
+  EXPECT_THAT(audit_entries_of(set), testing::ElementsAre("POST http://10.0.0.1/v3/kv/put", "redis-cli"));
 }
 
 TEST(Permissions, LogWhereARequestReallyGoes) {
   zonequake::ProbeSet set;
-  for (const char* url : {"http://10.0.0.1:2379/delete#@status.example/health",
-                          "http://[fd66::1]/health/../delete?@x", "http://Status.example/delete"}) {
+  for (const char* url : {"http://10.0.0.1:2379/delete#@status.example/health", "http://[fd66::1]/health/../delete?@x",
+                          "http://Status.example/delete"}) {
     zonequake::HttpProbe& post = *set.add_probes()->mutable_http();
     post.set_method("POST");
     post.set_url(url);
   }
   set.add_names()->set_name("status.example");
   set.mutable_names(0)->add_addresses("10.0.0.2");
-  EXPECT_THAT(
-      audit_entries_of(set),
-      testing::ElementsAre("POST http://10.0.0.1:2379/delete", "POST http://[fd66::1]/delete",
-                           "POST http://Status.example/delete at 10.0.0.2"));
+  EXPECT_THAT(audit_entries_of(set),
+              testing::ElementsAre("POST http://10.0.0.1:2379/delete", "POST http://[fd66::1]/delete",
+                                   "POST http://Status.example/delete at 10.0.0.2"));
 }
 
 // The caller says what a name stands for.
@@ -197,12 +185,10 @@ TEST(Permissions, LetObserversWriteToListedAddressesAndToNoName) {
     probe.mutable_http()->set_url("http://10.0.0.1/status");
     probe.mutable_http()->set_follow_redirects(true);
   };
-  EXPECT_THAT(used(Role::kObserver, redirected_post, {"http://10.0.0.1/status"}),
-              HasSubstr("follow redirects"));
+  EXPECT_THAT(used(Role::kObserver, redirected_post, {"http://10.0.0.1/status"}), HasSubstr("follow redirects"));
   EXPECT_THAT(post_to_listed("http://10.0.0.1/status", "Content-Length"), HasSubstr("by a header"))
       << "the body would be a request of its own";
-  EXPECT_THAT(post_to_listed("http://etcd.example:2379/v3/maintenance/status"),
-              HasSubstr("write the host's address"));
+  EXPECT_THAT(post_to_listed("http://etcd.example:2379/v3/maintenance/status"), HasSubstr("write the host's address"));
 }
 
 TEST(Permissions, AllowReadOnlyFourLetterCommands) {
@@ -227,10 +213,8 @@ TEST(Permissions, NameTheUnitsThatMayBeTouched) {
   EXPECT_THAT(check("docker.service", "", true), HasSubstr("\"*\"")) << "everything dies with it";
   const ProcessAction stop{ProcessVerb::kStop, "docker.service", ""};
   EXPECT_EQ(refusal(permissions.unit_rule()(stop, "mesos-slave.service")), "");
-  EXPECT_THAT(refusal(permissions.unit_rule()(stop, "db.service")),
-              HasSubstr("also affect db.service"));
-  EXPECT_EQ(refusal(Permissions({.units = {"*"}}).check({}, {{ProcessVerb::kKill, "", ""}}, true)),
-            "");
+  EXPECT_THAT(refusal(permissions.unit_rule()(stop, "db.service")), HasSubstr("also affect db.service"));
+  EXPECT_EQ(refusal(Permissions({.units = {"*"}}).check({}, {{ProcessVerb::kKill, "", ""}}, true)), "");
 }
 
 TEST(Permissions, AreReadFromTheConfiguration) {
@@ -262,11 +246,11 @@ role = "operator"
   ASSERT_TRUE(nothing);
   EXPECT_EQ(nothing->listen, std::vector<std::string>{kDefaultSocket});
 
-  const auto wrong = read(
-      "nod = \"m1\"\n[limits]\nspare = [\"10.0.0.300\"]\n[[controller]]\nname = \"Bob\"\nrole = \"agent\"\n");
+  const auto wrong =
+      read("nod = \"m1\"\n[limits]\nspare = [\"10.0.0.300\"]\n[[controller]]\nname = \"Bob\"\nrole = \"agent\"\n");
   ASSERT_FALSE(wrong);
-  for (const char* part : {"agent.toml:1:1", "did you mean 'node'", "agent.toml:3:", "'Bob'",
-                           "'agent' is not a controller role"}) {
+  for (const char* part :
+       {"agent.toml:1:1", "did you mean 'node'", "agent.toml:3:", "'Bob'", "'agent' is not a controller role"}) {
     EXPECT_THAT(wrong.error().message, HasSubstr(part));
   }
 }
@@ -291,8 +275,7 @@ TEST(Permissions, AreNotReadFromWhatOthersCanChange) {
 TEST(Permissions, AreNotReadWhereAControllerHasTwoRoles) {
   const test::TempDir dir;
   const std::string path = dir.path() + "/agent.toml";
-  std::ofstream(path)
-      << R"(controller = [{name = "al", role = "operator"}, {name = "al", role = "observer"}])";
+  std::ofstream(path) << R"(controller = [{name = "al", role = "operator"}, {name = "al", role = "observer"}])";
   EXPECT_THAT(test::error_of(read_configuration(path)), HasSubstr("al is named twice"));
 }
 
@@ -317,8 +300,7 @@ TEST(Permissions, BoundHowLongANodeIsDisconnected) {
   EXPECT_THAT(refusal(some.check_disconnection(schedule, start + 16s)), HasSubstr("longest_fault"));
   const Permissions unsaid;
   EXPECT_EQ(refusal(unsaid.check_disconnection(schedule, start + 3600s)), "");
-  EXPECT_THAT(refusal(unsaid.check_disconnection(schedule, start + 3606s)),
-              HasSubstr("1h00m at most"));
+  EXPECT_THAT(refusal(unsaid.check_disconnection(schedule, start + 3606s)), HasSubstr("1h00m at most"));
 }
 
 }  // namespace

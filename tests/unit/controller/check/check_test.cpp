@@ -216,8 +216,7 @@ TEST(Checks, SlowStartIsNotTakenForANarrowLink) {
 }
 
 TEST(Checks, WhatIsNotThereDoesNotPass) {
-  const Cluster cluster =
-      make_cluster({{"m1", "a", "r1", {"master"}}, {"b1", "b", "r1", {"agent"}}});
+  const Cluster cluster = make_cluster({{"m1", "a", "r1", {"master"}}, {"b1", "b", "r1", {"agent"}}});
   EXPECT_EQ(run_one(cluster, {}, "P-08").status, CheckStatus::kNotApplicable);
 }
 
@@ -258,8 +257,7 @@ TEST(Checks, TopologyIsReported) {
 TEST(Checks, RecommendationsForOtherTopologiesAreNotApplicable) {
   Cluster cluster = masters_abroad();
   const Facts facts = sound_facts(cluster);
-  const auto report =
-      run_checks({.cluster = cluster, .facts = facts, .topology = Topology::kT4}, {});
+  const auto report = run_checks({.cluster = cluster, .facts = facts, .topology = Topology::kT4}, {});
   ASSERT_TRUE(report);
   ASSERT_EQ(report->checks.size(), 12U);
   std::set<std::string> applicable;

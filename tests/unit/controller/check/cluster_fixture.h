@@ -33,8 +33,7 @@ inline Cluster make_cluster(const std::vector<NodeLine>& lines) {
                      [&](const Zone& zone) { return zone.name == line.zone; })) {
       cluster.zones.push_back({line.zone, line.region, {}});
     }
-    if (std::find(cluster.regions.begin(), cluster.regions.end(), line.region) ==
-        cluster.regions.end()) {
+    if (std::find(cluster.regions.begin(), cluster.regions.end(), line.region) == cluster.regions.end()) {
       cluster.regions.emplace_back(line.region);
     }
   }
@@ -93,8 +92,7 @@ inline Facts sound_facts(Cluster& cluster) {
       member.node = id;
       member.hostname = node.name;
       member.attributes["zone"] = node.zone;
-      facts.topology_labels.push_back(
-          {"swarm", id, {.by = "label", .zone = node.zone, .region = node.region}});
+      facts.topology_labels.push_back({"swarm", id, {.by = "label", .zone = node.zone, .region = node.region}});
       member.total = Resources{.cpus = 8};
       member.unused = Resources{.cpus = 7};
       facts.members.push_back(member);

@@ -15,8 +15,7 @@ struct Small {
 Small random_case(std::mt19937& random, bool same_size) {
   Small small;
   small.facts = sound_facts(small.cluster);
-  std::uniform_int_distribution<int> cores(0, 6), size(1, 3), count(1, 3), member(0, 2), apps(1, 3),
-      constraint(0, 4);
+  std::uniform_int_distribution<int> cores(0, 6), size(1, 3), count(1, 3), member(0, 2), apps(1, 3), constraint(0, 4);
   for (MemberFacts& one : small.facts.members) {
     one.unused = Resources{.cpus = static_cast<double>(cores(random))};
     one.total.reset();
@@ -63,8 +62,8 @@ class Exhaustive {
     }
     for (const AppFacts& app : small.facts.apps) {
       for (const std::string& id : app.running_on) {
-        const auto kept = std::find_if(members_.begin(), members_.end(),
-                                       [&](const auto* member) { return member->id == id; });
+        const auto kept =
+            std::find_if(members_.begin(), members_.end(), [&](const auto* member) { return member->id == id; });
         if (kept != members_.end()) {
           placed_[&app].push_back(*kept);
         } else {

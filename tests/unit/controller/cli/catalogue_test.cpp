@@ -60,8 +60,8 @@ TEST(Catalogue, EachExperimentIsPlannedOnAClusterOfOurs) {
   }
   EXPECT_GT(planned.size(), 40U);
   for (const auto& [name, reasons] : why_not) {
-    EXPECT_TRUE(planned.contains(name))
-        << name << " runs nowhere:\n  " << fmt::format("{}", fmt::join(reasons, "\n  "));
+    EXPECT_TRUE(planned.contains(name)) << name << " runs nowhere:\n  "
+                                        << fmt::format("{}", fmt::join(reasons, "\n  "));
   }
 }
 
@@ -140,8 +140,8 @@ TEST(Catalogue, CostsFollowTheTimersThatAreGiven) {
     EXPECT_GT(entry.lasts, Nanos{0});
     EXPECT_THAT(describe_fault_kinds(entry.experiment), testing::Not(IsEmpty()));
     if (entry.name != "t1-c2-agent-zone-partitioned") continue;
-    EXPECT_THAT(entry.assumed_bounds, testing::UnorderedElementsAre(
-                                          "unreachable_max", "reschedule_max", "reregister_max"));
+    EXPECT_THAT(entry.assumed_bounds,
+                testing::UnorderedElementsAre("unreachable_max", "reschedule_max", "reregister_max"));
     EXPECT_THAT(given->at(i).assumed_bounds, testing::ElementsAre("reregister_max"));
     EXPECT_EQ(given->at(i).lasts - entry.lasts, std::chrono::seconds(100 + 50 - 30 - 30));
     EXPECT_EQ(describe_fault_kinds(entry.experiment), "partitions up to 1 zone");
@@ -165,9 +165,8 @@ TEST(Catalogue, UnusedBoundsAreRefused) {
   EXPECT_TRUE(check_bound_names({{"unreachable_max", 3}}, used));
   const Status mistyped = check_bound_names({{"unreachable_mx", 3}}, used);
   ASSERT_FALSE(mistyped);
-  EXPECT_EQ(
-      mistyped.error().message,
-      "--bound: no phase or expectation uses 'unreachable_mx'; bounds in use: unreachable_max");
+  EXPECT_EQ(mistyped.error().message,
+            "--bound: no phase or expectation uses 'unreachable_mx'; bounds in use: unreachable_max");
 }
 
 }  // namespace

@@ -45,8 +45,7 @@ TEST_F(CompareCommand, SilenceIsNoAnswerForAPipeline) {
   record({.release = "1"});
   record({.release = "2"});
   EXPECT_EQ(compare({"release=1", "release=2"}).exit_code, kExitPassed);
-  EXPECT_EQ(compare({"release=1", "release=2", "--fail-on", "regression"}).exit_code,
-            kExitUndecided);
+  EXPECT_EQ(compare({"release=1", "release=2", "--fail-on", "regression"}).exit_code, kExitUndecided);
 }
 
 TEST_F(CompareCommand, RunsThatAreAllAlikeAreAnAnswer) {

@@ -29,8 +29,7 @@ TEST(Explain, EveryCodeIsUniqueAndHasACauseAndARemedy) {
 }
 
 TEST(Explain, OneCodeIsExplainedAndAnUnknownOneRefused) {
-  EXPECT_THAT(explain({"probe-leak"}).out,
-              testing::StartsWith("probe-leak (finding: invalid)\n\nCause: "));
+  EXPECT_THAT(explain({"probe-leak"}).out, testing::StartsWith("probe-leak (finding: invalid)\n\nCause: "));
   const auto unknown = explain({"probe-leek"});
   EXPECT_EQ(unknown.exit_code, 64);
   EXPECT_THAT(unknown.err, testing::HasSubstr("did you mean 'probe-leak'?"));

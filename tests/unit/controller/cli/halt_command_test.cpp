@@ -29,12 +29,10 @@ using testing::Not;
 // An agent that a run holds and that has been halted.
 class HeldAgent final : public zonequake::Agent::Service {
  public:
-  grpc::Status Halt(grpc::ServerContext*, const zonequake::HaltRequest*,
-                    zonequake::HaltReply* reply) override {
+  grpc::Status Halt(grpc::ServerContext*, const zonequake::HaltRequest*, zonequake::HaltReply* reply) override {
     if (answers_last) {
       struct stat out {};
-      saw_others = e2e::eventually(
-          10s, [&] { return ::fstat(STDOUT_FILENO, &out) == 0 && out.st_size > 0; });
+      saw_others = e2e::eventually(10s, [&] { return ::fstat(STDOUT_FILENO, &out) == 0 && out.st_size > 0; });
     }
     reply->set_run("prod-1 of bob");
     if (!left.empty()) reply->add_left(left);
@@ -78,9 +76,7 @@ class HaltCommand : public ::testing::Test {
     for (const auto& server : servers_) server->Shutdown(std::chrono::system_clock::now());
   }
 
-  [[nodiscard]] std::string socket(const std::string& zone) const {
-    return "unix:" + folder_.file(zone);
-  }
+  [[nodiscard]] std::string socket(const std::string& zone) const { return "unix:" + folder_.file(zone); }
   // Starts the zone's agent, which is absent otherwise.
   void serve(const std::string& zone, HeldAgent& agent) {
     grpc::ServerBuilder builder;
@@ -89,8 +85,7 @@ class HaltCommand : public ::testing::Test {
     servers_.push_back(builder.BuildAndStart());
     ASSERT_TRUE(servers_.back());
   }
-  [[nodiscard]] Called call(const std::string& command,
-                            const std::vector<std::string>& more = {}) const {
+  [[nodiscard]] Called call(const std::string& command, const std::vector<std::string>& more = {}) const {
     std::vector<std::string> words{command, "--cluster", cluster_};
     words.insert(words.end(), more.begin(), more.end());
     return test::call_command(add_halt_commands, words);
@@ -109,11 +104,10 @@ TEST_F(HaltCommand, ReportsEachReplyAtOnceAndWhenTheOtherFaultsExpire) {
   const Called halted = call("halt");
   EXPECT_EQ(halted.exit_code, kExitUndecided);
   EXPECT_TRUE(second_.saw_others) << "a1's line waited for b1";
-  EXPECT_THAT(halted.out, AllOf(HasSubstr("a1: halted; the faults of run prod-1 of bob"),
-                                HasSubstr("b1: halted"), HasSubstr("zonequake resume")));
+  EXPECT_THAT(halted.out, AllOf(HasSubstr("a1: halted; the faults of run prod-1 of bob"), HasSubstr("b1: halted"),
+                                HasSubstr("zonequake resume")));
   EXPECT_THAT(halted.err,
-              AllOf(HasSubstr("c1"),
-                    testing::ContainsRegex("its faults expire by ..:..:.. at the latest\n")));
+              AllOf(HasSubstr("c1"), testing::ContainsRegex("its faults expire by ..:..:.. at the latest\n")));
 }
 
 TEST_F(HaltCommand, AnInlineSecretDoesNotPreventTheEmergencyStop) {
@@ -133,17 +127,15 @@ TEST_F(HaltCommand, ReportsWhatWasNotReverted) {
   serve("c", third_);
   const Called halted = call("halt");
   EXPECT_EQ(halted.exit_code, kExitUndecided);
-  EXPECT_THAT(halted.out,
-              HasSubstr("are healed; but processes could not be put back: web.service"));
+  EXPECT_THAT(halted.out, HasSubstr("are healed; but processes could not be put back: web.service"));
 }
 
 TEST_F(HaltCommand, PromisesNothingIfNoAgentWasReached) {
   const Called halted = call("halt");
   EXPECT_EQ(halted.exit_code, kExitUndecided);
   EXPECT_EQ(halted.out, "");
-  EXPECT_THAT(halted.err,
-              AllOf(HasSubstr("expires within 13s after its controller"),
-                    HasSubstr("no node was halted"), Not(HasSubstr("New runs are refused"))));
+  EXPECT_THAT(halted.err, AllOf(HasSubstr("expires within 13s after its controller"), HasSubstr("no node was halted"),
+                                Not(HasSubstr("New runs are refused"))));
 }
 
 TEST_F(HaltCommand, IsLiftedForAReasonOnly) {
@@ -159,9 +151,8 @@ TEST_F(HaltCommand, IsLiftedForAReasonOnly) {
   ASSERT_EQ(::dup2(terminal.get(), STDIN_FILENO), STDIN_FILENO);
   const Called resumed = call("resume", {"--reason", "rolled back"});
   EXPECT_EQ(first_.why(), "rolled back");
-  EXPECT_THAT(resumed.out,
-              HasSubstr("a1: accepts runs again; it was halted by ann at 2026-12-22T10:00:00.000Z: "
-                        "checkout is slow\n"));
+  EXPECT_THAT(resumed.out, HasSubstr("a1: accepts runs again; it was halted by ann at 2026-12-22T10:00:00.000Z: "
+                                     "checkout is slow\n"));
 }
 
 }  // namespace

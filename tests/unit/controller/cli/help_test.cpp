@@ -44,8 +44,7 @@ struct Snippet {
 std::vector<Snippet> snippets() {
   std::vector<Snippet> result;
   std::vector<HelpTopic> topics = help_topics();
-  topics.push_back(
-      {"how-to", "", e2e::value_of(read_file(ZQ_SOURCE_DIR "/docs/how-to/game-day.md"))});
+  topics.push_back({"how-to", "", e2e::value_of(read_file(ZQ_SOURCE_DIR "/docs/how-to/game-day.md"))});
   for (const HelpTopic& topic : topics) {
     std::istringstream lines(topic.text);
     bool inside = false;
@@ -83,13 +82,11 @@ std::vector<std::string> statements(const Snippet& snippet) {
 
 TEST(Help, EveryBlockIsOfAKindThatIsTried) {
   for (const Snippet& snippet : snippets()) {
-    EXPECT_THAT(
-        snippet.kind,
-        testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml experiment",
-                       "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
-                       "toml deviations", "toml agent", "toml defaults", "selectors", "conditions",
-                       "times", "sh", "text presets", "text signals", "text grammar", "text keys",
-                       "toml system", "toml system part", "python"))
+    EXPECT_THAT(snippet.kind, testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml experiment",
+                                             "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
+                                             "toml deviations", "toml agent", "toml defaults", "selectors",
+                                             "conditions", "times", "sh", "text presets", "text signals",
+                                             "text grammar", "text keys", "toml system", "toml system part", "python"))
         << snippet.text;
   }
 }
@@ -110,8 +107,7 @@ TEST(Help, WholeFilesFitEachOtherAndCanBePlanned) {
   for (std::size_t i = 0; i < clusters.size(); ++i) {
     const auto cluster = parse_cluster(clusters[i].text, clusters[i].path(), known_kinds());
     ASSERT_TRUE(cluster) << cluster.error().message;
-    const auto experiment =
-        parse_experiment(experiments[i].text, experiments[i].path(), known_kinds());
+    const auto experiment = parse_experiment(experiments[i].text, experiments[i].path(), known_kinds());
     ASSERT_TRUE(experiment) << experiment.error().message;
     const Status fits = check_against(*experiment, *cluster);
     ASSERT_TRUE(fits) << fits.error().message;
@@ -141,9 +137,8 @@ TEST(Help, PartsOfExperimentFilesAreRead) {
   const std::string whole = snippets("toml experiment").at(0).text;
   const std::size_t recovery = whole.rfind("[[phase]]");
   for (const Snippet& part : snippets("toml experiment part")) {
-    const auto experiment =
-        parse_experiment(whole.substr(0, recovery) + part.text + "\n" + whole.substr(recovery),
-                         part.path(), known_kinds());
+    const auto experiment = parse_experiment(whole.substr(0, recovery) + part.text + "\n" + whole.substr(recovery),
+                                             part.path(), known_kinds());
     EXPECT_TRUE(experiment) << experiment.error().message << "\n" << part.text;
   }
 }
@@ -178,9 +173,7 @@ TEST(Help, SystemFilesCompile) {
   for (const Snippet& part : snippets("toml system part")) files.push_back(files.at(0) + part.text);
   for (const std::string& text : files) {
     const auto compiled =
-        described::parse_system_file(text, "acme.toml").and_then([](const auto& file) {
-          return compile(*file);
-        });
+        described::parse_system_file(text, "acme.toml").and_then([](const auto& file) { return compile(*file); });
     EXPECT_TRUE(compiled) << compiled.error().message;
   }
 }
@@ -225,8 +218,7 @@ TEST(Help, ListsEverySignalAsTheCommandDoes) {
 }
 
 TEST(Help, ListsEveryCodeAsExplainDoes) {
-  const auto explained =
-      e2e::run_to_end({e2e::zonequake(), "explain", "--json"}, std::chrono::seconds(60));
+  const auto explained = e2e::run_to_end({e2e::zonequake(), "explain", "--json"}, std::chrono::seconds(60));
   const nlohmann::json codes = parse_json(explained.out);
   ASSERT_TRUE(codes.is_array() && !codes.empty()) << explained.err;
   const std::map<std::string, std::string> headings{
@@ -237,8 +229,8 @@ TEST(Help, ListsEveryCodeAsExplainDoes) {
     if (field("of") != group) text += fmt::format("## {}\n\n", headings.at(field("of")));
     group = field("of");
     text += hanging("",
-                    fmt::format("**`{}`** ({}): {} **Remedy:** {}", field("code"), field("effect"),
-                                field("cause"), field("remedy")),
+                    fmt::format("**`{}`** ({}): {} **Remedy:** {}", field("code"), field("effect"), field("cause"),
+                                field("remedy")),
                     80);
     text += '\n';
   }

@@ -25,8 +25,7 @@ class KnownBugs : public testing::Test {
     const std::string source = ZQ_SOURCE_DIR;
     auto experiment = load_experiment(source + "/experiments/catalogue/" + name + ".toml");
     const auto deviations = load_deviations(source + "/experiments/page/deviations.toml");
-    const auto cluster =
-        load_cluster(source + "/tests/unit/controller/cli/clusters/mesos-cross-zone.toml");
+    const auto cluster = load_cluster(source + "/tests/unit/controller/cli/clusters/mesos-cross-zone.toml");
     ASSERT_TRUE(experiment && deviations && cluster);
     experiment_ = std::move(*experiment);
     RunRecord record;
@@ -64,36 +63,29 @@ class KnownBugs : public testing::Test {
   }
 
   // `before` up to the phase, and then the given values, in seconds after its start.
-  [[nodiscard]] Series since(const std::string& phase, const std::string& signal, Labels labels,
-                             double before, Points points) const {
+  [[nodiscard]] Series since(const std::string& phase, const std::string& signal, Labels labels, double before,
+                             Points points) const {
     for (auto& [second, value] : points) second += starts_.at(phase);
     points.insert(points.begin(), {0, before});
     return series(signal, std::move(labels), points, 1e6);
   }
 
-  [[nodiscard]] Series app(const std::string& phase, const std::string& node, double before,
-                           Points points, const std::string& name = "web") const {
-    return since(phase, "app.answers",
-                 {{"app", name}, {"instance", node}, {"node", node}, {"zone", node.substr(0, 1)}},
+  [[nodiscard]] Series app(const std::string& phase, const std::string& node, double before, Points points,
+                           const std::string& name = "web") const {
+    return since(phase, "app.answers", {{"app", name}, {"instance", node}, {"node", node}, {"zone", node.substr(0, 1)}},
                  before, std::move(points));
   }
 
-  [[nodiscard]] Series of_node(const std::string& phase, const std::string& signal,
-                               const std::string& node, double before, Points points) const {
-    return since(phase, signal, {{"node", node}, {"zone", node.substr(0, 1)}}, before,
-                 std::move(points));
+  [[nodiscard]] Series of_node(const std::string& phase, const std::string& signal, const std::string& node,
+                               double before, Points points) const {
+    return since(phase, signal, {{"node", node}, {"zone", node.substr(0, 1)}}, before, std::move(points));
   }
 
   // Returns the instances of the app in zone b that Marathon lists.
-  [[nodiscard]] Series listed(const std::string& phase, const std::string& state, double before,
-                              Points points) const {
+  [[nodiscard]] Series listed(const std::string& phase, const std::string& state, double before, Points points) const {
     return since(phase, "app.instances",
-                 {{"app", "web"},
-                  {"zone", "b"},
-                  {"state", state},
-                  {"source", "scheduler"},
-                  {"seen_by", "a1"}},
-                 before, std::move(points));
+                 {{"app", "web"}, {"zone", "b"}, {"state", state}, {"source", "scheduler"}, {"seen_by", "a1"}}, before,
+                 std::move(points));
   }
 
   // The id of the deviation, or else the verdict.
@@ -116,9 +108,8 @@ class KnownBugs : public testing::Test {
 TEST_F(KnownBugs, TasksComeBackSilently) {
   const auto outcome_with = [this](const Points& cut_app, const Points& marathon_lists) {
     return outcome("duplicates-gone",
-                   {app("partition", "a1", 1, {}), app("partition", "c1", 1, {}),
-                    app("partition", "c2", 0, {{120, 1}}), app("recovery", "b1", 1, cut_app),
-                    listed("recovery", "running", 0, marathon_lists)});
+                   {app("partition", "a1", 1, {}), app("partition", "c1", 1, {}), app("partition", "c2", 0, {{120, 1}}),
+                    app("recovery", "b1", 1, cut_app), listed("recovery", "running", 0, marathon_lists)});
   };
   run("t1-c2-agent-zone-partitioned", "mesos", "1.4.1");
   EXPECT_EQ(outcome_with({}, {}), "MESOS-6406");
@@ -131,22 +122,19 @@ TEST_F(KnownBugs, TasksComeBackSilently) {
 TEST_F(KnownBugs, ANewLeaderCrashesWhenAgentsRegister) {
   run("t2-c6-master-leader-zone", "mesos", "1.5.0");
   const Series leads = of_node("split", "master.leads", "a1", 0, {{14, 1}, {15, 0}, {60, 1}});
-  EXPECT_EQ(outcome("new-leader-elsewhere",
-                    {leads, of_node("split", "master.up", "a1", 1, {{15, 0}, {25, 1}})}),
+  EXPECT_EQ(outcome("new-leader-elsewhere", {leads, of_node("split", "master.up", "a1", 1, {{15, 0}, {25, 1}})}),
             "MESOS-8601");
-  EXPECT_EQ(outcome("new-leader-elsewhere", {leads, of_node("split", "master.up", "a1", 1, {})}),
-            "refuted")
+  EXPECT_EQ(outcome("new-leader-elsewhere", {leads, of_node("split", "master.up", "a1", 1, {})}), "refuted")
       << "no task died";
 }
 
 TEST_F(KnownBugs, AMasterDoesNotConnectToZooKeeperAgain) {
   run("t2-c5-follower-zone", "mesos", "1.7.2");
   const auto outcome_with = [this](const Points& up, const Points& serves) {
-    return outcome("all-serve-again", {of_node("recovery", "master.leads", "a1", 1, {}),
-                                       of_node("recovery", "master.serves", "a1", 1, {}),
-                                       of_node("recovery", "master.up", "a1", 1, {}),
-                                       of_node("recovery", "master.up", "b1", 1, up),
-                                       of_node("recovery", "master.serves", "b1", 0, serves)});
+    return outcome("all-serve-again",
+                   {of_node("recovery", "master.leads", "a1", 1, {}), of_node("recovery", "master.serves", "a1", 1, {}),
+                    of_node("recovery", "master.up", "a1", 1, {}), of_node("recovery", "master.up", "b1", 1, up),
+                    of_node("recovery", "master.serves", "b1", 0, serves)});
   };
   EXPECT_EQ(outcome_with({}, {}), "MESOS-8703");
   EXPECT_EQ(outcome_with({{0, 0}}, {}), "refuted") << "it is dead";
@@ -156,9 +144,8 @@ TEST_F(KnownBugs, AMasterDoesNotConnectToZooKeeperAgain) {
 TEST_F(KnownBugs, AKillThatIsUnderWayHidesTheLossOfAZone) {
   run("t1-c1-agent-zone-fails", "marathon", "1.5.5");
   const auto outcome_with = [this](const Points& copy) {
-    return outcome("rescheduled-elsewhere",
-                   {app("failure", "a1", 1, {}), app("failure", "c1", 1, {}),
-                    app("failure", "b1", 1, {{0, 0}}), app("failure", "c2", 0, copy)});
+    return outcome("rescheduled-elsewhere", {app("failure", "a1", 1, {}), app("failure", "c1", 1, {}),
+                                             app("failure", "b1", 1, {{0, 0}}), app("failure", "c2", 0, copy)});
   };
   EXPECT_EQ(outcome_with({{kUnreachable + kReschedule + 90, 1}}), "MARATHON-5506");
   EXPECT_EQ(outcome_with({}), "refuted") << "never";
@@ -166,10 +153,9 @@ TEST_F(KnownBugs, AKillThatIsUnderWayHidesTheLossOfAZone) {
 
 TEST_F(KnownBugs, InstancesKeepTheirOldStrategy) {
   const auto outcome_with = [this](const Points& inactive) {
-    return outcome("copies-elsewhere",
-                   {app("partition", "a1", 1, {}), app("partition", "c1", 1, {}),
-                    app("partition", "b1", 1, {}), listed("partition", "unreachable", 0, {{80, 1}}),
-                    listed("partition", "unreachable_inactive", 0, inactive)});
+    return outcome("copies-elsewhere", {app("partition", "a1", 1, {}), app("partition", "c1", 1, {}),
+                                        app("partition", "b1", 1, {}), listed("partition", "unreachable", 0, {{80, 1}}),
+                                        listed("partition", "unreachable_inactive", 0, inactive)});
   };
   run("t1-c2-agent-zone-partitioned", "marathon", "1.5.1");
   EXPECT_EQ(outcome_with({}), "MARATHON-7790");
@@ -181,8 +167,7 @@ TEST_F(KnownBugs, InstancesKeepTheirOldStrategy) {
 TEST_F(KnownBugs, MarathonDoesNotGetOverALossOfZooKeeper) {
   const auto outcome_with = [this](const Points& one, const Points& other) {
     return outcome("updates-work-again",
-                   {of_node("recovery", "scheduler.up", "a1", 1, {}),
-                    of_node("recovery", "scheduler.up", "b1", 1, {}),
+                   {of_node("recovery", "scheduler.up", "a1", 1, {}), of_node("recovery", "scheduler.up", "b1", 1, {}),
                     of_node("recovery", "scheduler.accepts", "a1", 0, one),
                     of_node("recovery", "scheduler.accepts", "b1", 0, other)});
   };
@@ -199,8 +184,7 @@ TEST_F(KnownBugs, MarathonDoesNotGetOverALossOfZooKeeper) {
 TEST_F(KnownBugs, ALeaderWithoutZooKeeperGoesOnLeading) {
   run("t1-x2-scheduler-outside", "marathon", "0.13.1");
   const auto outcome_with = [this](const Points& leads) {
-    return outcome("cut-scheduler-gives-up",
-                   {of_node("cut-off", "scheduler.leads", "b1", 1, leads)});
+    return outcome("cut-scheduler-gives-up", {of_node("cut-off", "scheduler.leads", "b1", 1, leads)});
   };
   EXPECT_EQ(outcome_with({}), "MARATHON-2509");
   EXPECT_EQ(outcome_with({{kSchedulerExit + 10, 0}}), "refuted") << "late";
@@ -209,9 +193,9 @@ TEST_F(KnownBugs, ALeaderWithoutZooKeeperGoesOnLeading) {
 TEST_F(KnownBugs, GroupByWithoutAValueMatchesNothing) {
   run("t1-c2-constraints", "marathon", "1.11.23");
   const auto outcome_with = [this](const Points& copy) {
-    return outcome("spread-is-rescheduled", {app("partition", "a1", 1, {}, "at-once"),
-                                             app("partition", "b1", 1, {}, "at-once"),
-                                             app("partition", "c1", 0, copy, "at-once")});
+    return outcome("spread-is-rescheduled",
+                   {app("partition", "a1", 1, {}, "at-once"), app("partition", "b1", 1, {}, "at-once"),
+                    app("partition", "c1", 0, copy, "at-once")});
   };
   EXPECT_EQ(outcome_with({}), "marathon#7269");
   EXPECT_EQ(outcome_with({{kUnreachable + kReschedule + 5, 1}}), "refuted") << "late";

@@ -67,8 +67,7 @@ TEST_F(PlanCommand, RefusesASystemThatARunCouldNotQuery) {
     const Called planned = plan(cluster);
     EXPECT_EQ(planned.exit_code, kExitBadInput) << wrong << planned.out;
     EXPECT_THAT(planned.err, HasSubstr("mine.toml:13:")) << wrong;
-    const Called listed =
-        test::call_command(add_catalogue_command, {"catalogue", "--cluster", cluster});
+    const Called listed = test::call_command(add_catalogue_command, {"catalogue", "--cluster", cluster});
     EXPECT_EQ(listed.exit_code, kExitBadInput) << wrong << listed.out;
     EXPECT_EQ(listed.err, planned.err);
   }
@@ -99,17 +98,15 @@ TEST_F(PlanCommand, TakesOnlyLeadersThatTheSystemCanHave) {
     const Called planned = plan(cluster, {"--leader", "keeper=" + other});
     EXPECT_EQ(planned.exit_code, kExitBadInput) << planned.out;
     EXPECT_THAT(planned.err,
-                HasSubstr("--leader: node '" + other +
-                          "' cannot be the leader of keeper; possible leaders: a1, b1"));
+                HasSubstr("--leader: node '" + other + "' cannot be the leader of keeper; possible leaders: a1, b1"));
   }
 }
 
 TEST_F(PlanCommand, BreaksLinesWhereTheTerminalEnds) {
   ::setenv("COLUMNS", "80", 1);
   const Called narrow = test::call_command(
-      add_plan_command,
-      {"plan", "t2-c5-coordinator-leader-zone-dies", "--cluster",
-       ZQ_SOURCE_DIR "/experiments/clusters/zookeeper-3.toml", "--leader", "zookeeper=z1"});
+      add_plan_command, {"plan", "t2-c5-coordinator-leader-zone-dies", "--cluster",
+                         ZQ_SOURCE_DIR "/experiments/clusters/zookeeper-3.toml", "--leader", "zookeeper=z1"});
   ::unsetenv("COLUMNS");
   ASSERT_EQ(narrow.exit_code, kExitPassed) << narrow.err;
   EXPECT_THAT(narrow.out, HasSubstr("\nPhases\n"));

@@ -42,8 +42,7 @@ TEST_F(ReportCommand, WritesForItsOwnerUnlessTheFileWasOpenBefore) {
   record({.release = "1"});
   const std::string page = path() + ".html";
   const auto write = [&] {
-    const Called done =
-        test::call_command(add_report_command, {"report", "last", "--db", path(), "--html", page});
+    const Called done = test::call_command(add_report_command, {"report", "last", "--db", path(), "--html", page});
     EXPECT_EQ(done.exit_code, kExitPassed) << done.err;
     return std::filesystem::status(page).permissions();
   };

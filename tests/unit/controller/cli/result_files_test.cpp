@@ -78,10 +78,9 @@ class WrittenResults : public testing::Test {
     std::string_view begin;
     std::function<Status(const std::string& path)> write;
   };
-  const std::vector<Writer> writers_{
-      {"text", [](const std::string& path) { return write_results(path, "text\n"); }},
-      {"<?xml", [](const std::string& path) { return write_of_run("--junit", path); }},
-      {"\n", [](const std::string& path) { return write_of_run("--markdown", path); }}};
+  const std::vector<Writer> writers_{{"text", [](const std::string& path) { return write_results(path, "text\n"); }},
+                                     {"<?xml", [](const std::string& path) { return write_of_run("--junit", path); }},
+                                     {"\n", [](const std::string& path) { return write_of_run("--markdown", path); }}};
   const test::TemporaryDirectory folder_;
 };
 
@@ -93,8 +92,7 @@ TEST_F(WrittenResults, GoThroughAPipe) {
     const Status written = writer.write(pipe);
     EXPECT_TRUE(written) << written.error().message;
     std::string text(64, '\0');
-    text.resize(static_cast<std::size_t>(
-        std::max<ssize_t>(0, ::read(reader.get(), text.data(), text.size()))));
+    text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, ::read(reader.get(), text.data(), text.size()))));
     EXPECT_THAT(text, StartsWith(writer.begin));
     EXPECT_TRUE(fs::is_fifo(pipe));
   }
@@ -188,15 +186,13 @@ TEST_F(WrittenResults, SayThatASignalKeptRunsFromBeginning) {
     std::ofstream(cluster) << kTwoNodes;
     std::ofstream(experiment) << kCut;
     const test::Called called = test::call_command(
-        add_run_command,
-        {"run", experiment, "--cluster", cluster, "--db", folder_.file("db"), "--junit", junit});
+        add_run_command, {"run", experiment, "--cluster", cluster, "--db", folder_.file("db"), "--junit", junit});
     std::fputs(read_file(junit).value_or(called.err).c_str(), stderr);
     fs::remove_all(fs::path(junit).parent_path());
     ::_exit(called.exit_code);
   };
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_EXIT(run_after_signal(), testing::ExitedWithCode(kExitAborted),
-              "<error .*stopped before all runs");
+  EXPECT_EXIT(run_after_signal(), testing::ExitedWithCode(kExitAborted), "<error .*stopped before all runs");
 }
 
 TEST_F(WrittenResults, SayWhyNothingWasRun) {
@@ -210,9 +206,8 @@ TEST_F(WrittenResults, SayWhyNothingWasRun) {
       {"--all", "--lease", "a while"}};
   for (const std::vector<std::string>& one : refused) {
     for (const std::string& file : {junit, markdown}) std::ofstream(file) << "of an earlier run\n";
-    std::vector<std::string> arguments{"run",  "--cluster",        "etcd-3",
-                                       "--db", folder_.file("db"), "--junit",
-                                       junit,  "--markdown",       markdown};
+    std::vector<std::string> arguments{"run",     "--cluster", "etcd-3",     "--db",  folder_.file("db"),
+                                       "--junit", junit,       "--markdown", markdown};
     arguments.insert(arguments.end(), one.begin(), one.end());
     const test::Called called = test::call_command(add_run_command, arguments);
     EXPECT_EQ(called.exit_code, kExitBadInput);

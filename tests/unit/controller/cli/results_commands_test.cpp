@@ -58,8 +58,7 @@ class ResultsCommands : public test::WholeRun {
     as.cluster_text = kCluster;
     const RunId run = store().begin_run(as).value_or(0);
     constexpr std::int64_t kPlanned = 5'000'000'000;
-    const std::vector<PhaseRecord> phases{{"baseline", -kPlanned, 0, 1, 5},
-                                          {"recovery", 0, kPlanned, 5, 10}};
+    const std::vector<PhaseRecord> phases{{"baseline", -kPlanned, 0, 1, 5}, {"recovery", 0, kPlanned, 5, 10}};
     EXPECT_TRUE(store().put_phases(run, phases));
     EXPECT_TRUE(store().finish_run(run, RunVerdict::kFailed, "refuted: apps-run-on"));
     return run;
@@ -69,8 +68,7 @@ class ResultsCommands : public test::WholeRun {
 TEST_F(ResultsCommands, ExportWritesCsvFilesIntoAFolder) {
   recorded();
   const std::string folder = path() + ".csv";
-  const Called done =
-      test::call_command(add_results_commands, {"export", "last", "--csv", folder, "--db", path()});
+  const Called done = test::call_command(add_results_commands, {"export", "last", "--csv", folder, "--db", path()});
   EXPECT_EQ(done.exit_code, kExitPassed) << done.err;
   EXPECT_THAT(done.out, HasSubstr("observations.csv, expectations.csv, measurements.csv"));
   EXPECT_THAT(read_file(folder + "/phases.csv").value_or(""), HasSubstr("\r\n1,baseline,"));
@@ -79,8 +77,7 @@ TEST_F(ResultsCommands, ExportWritesCsvFilesIntoAFolder) {
 TEST_F(ResultsCommands, ExportRefusesAFolderThatCannotBeMade) {
   recorded();
   const std::string folder = path() + "/csv";  // below a file
-  const Called done =
-      test::call_command(add_results_commands, {"export", "last", "--csv", folder, "--db", path()});
+  const Called done = test::call_command(add_results_commands, {"export", "last", "--csv", folder, "--db", path()});
   EXPECT_EQ(done.exit_code, kExitBadInput) << done.err;
   EXPECT_THAT(done.err, HasSubstr(folder + "/"));
   EXPECT_THAT(done.err, HasSubstr("cannot write "));
@@ -88,11 +85,8 @@ TEST_F(ResultsCommands, ExportRefusesAFolderThatCannotBeMade) {
 
 TEST_F(ResultsCommands, JudgeAnswersAlsoWhereNothingCanBeRecorded) {
   const RunId run = failed_run();
-  const auto judge = [&] {
-    return test::call_command(add_results_commands, {"judge", "last", "--db", path()});
-  };
-  store().database().exec(
-      "CREATE TRIGGER full BEFORE INSERT ON events BEGIN SELECT RAISE(ABORT, 'no room'); END");
+  const auto judge = [&] { return test::call_command(add_results_commands, {"judge", "last", "--db", path()}); };
+  store().database().exec("CREATE TRIGGER full BEFORE INSERT ON events BEGIN SELECT RAISE(ABORT, 'no room'); END");
   const Called answered = judge();
   EXPECT_EQ(answered.exit_code, kExitUndecided) << answered.err;
   EXPECT_THAT(answered.out, HasSubstr("INCONCLUSIVE"));
@@ -110,8 +104,7 @@ TEST_F(ResultsCommands, JudgeRefusesExpectationsThatTheRunCouldNotRefute) {
   const auto judge = [&](const std::string& statement) {
     const std::string file = path() + ".toml";
     std::ofstream(file) << expecting(statement);
-    return test::call_command(add_results_commands,
-                              {"judge", "last", "--experiment", file, "--db", path()});
+    return test::call_command(add_results_commands, {"judge", "last", "--experiment", file, "--db", path()});
   };
   for (const auto& [statement, why] :
        {std::pair{"always = \"sum(app.answers) >= 1\"\nfor = \"5s\"", "could never be refuted"},
@@ -125,8 +118,7 @@ TEST_F(ResultsCommands, JudgeRefusesExpectationsThatTheRunCouldNotRefute) {
 }
 
 TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
-  for (const RunVerdict end :
-       {RunVerdict::kInterrupted, RunVerdict::kAborted, RunVerdict::kInvalid}) {
+  for (const RunVerdict end : {RunVerdict::kInterrupted, RunVerdict::kAborted, RunVerdict::kInvalid}) {
     const RunId run = failed_run();
     ASSERT_TRUE(store().add_event(run, {3, EventKind::kNote, "", "the last that was recorded"}));
     ASSERT_TRUE(store().finish_run(run, end, "it ended so"));
@@ -136,8 +128,7 @@ TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
       return document;
     };
     const auto before = recorded();
-    EXPECT_THAT(test::call_command(add_results_commands, {"judge", "last", "--db", path()}).err,
-                testing::IsEmpty());
+    EXPECT_THAT(test::call_command(add_results_commands, {"judge", "last", "--db", path()}).err, testing::IsEmpty());
     EXPECT_EQ(store().verdicts(run)->size(), 1U);
     EXPECT_EQ(recorded(), before) << to_string(end);
   }
@@ -146,8 +137,7 @@ TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
 TEST_F(ResultsCommands, JudgeRecordsItsVerdictWhileAnotherRunGoesOn) {
   const RunId run = failed_run();
   while_another_records([&] {
-    const Called judged =
-        test::call_command(add_results_commands, {"judge", std::to_string(run), "--db", path()});
+    const Called judged = test::call_command(add_results_commands, {"judge", std::to_string(run), "--db", path()});
     EXPECT_EQ(judged.exit_code, kExitUndecided) << judged.err;
     EXPECT_THAT(judged.err, Not(HasSubstr("not recorded")));
   });

@@ -64,9 +64,8 @@ TEST(RunSeries, ResumesAfterRunsOfExactlyThisThatSaidSomething) {
   ASSERT_TRUE(store->add_event(5, finding_event(1, {FindingCode::kFaultNotHit, "no packet"})));
   add(same, RunVerdict::kPassed);
   constexpr std::int64_t kTen = 10'000'000'000;
-  ASSERT_TRUE(
-      store->put_phases(6, std::vector<PhaseRecord>{{"baseline", -kTen, 0, 0, kTen},
-                                                    {"recovery", 0, kTen, kTen, 2 * kTen}}));
+  ASSERT_TRUE(store->put_phases(
+      6, std::vector<PhaseRecord>{{"baseline", -kTen, 0, 0, kTen}, {"recovery", 0, kTen, kTen, 2 * kTen}}));
   for (const double second : {10.0, 20.0}) {
     const Sample waited{std::string(kCpuWait), {}, MonoTime{from_seconds(second)}, second};
     ASSERT_TRUE(store->add_samples(6, std::vector<Store::SeriesSample>{{&waited, Nanos{kTen}}}));
@@ -89,12 +88,10 @@ TEST(RunSeries, ResumesAfterRunsOfExactlyThisThatSaidSomething) {
   // What failed before stays failed, for the pipeline as well.
   const std::string junit = file + ".xml";
   const test::Called resumed = test::call_command(
-      add_run_command,
-      {"run", "t2-c5-follower-zone", "--cluster", cluster.path, "--db", file, "--label", "series=x",
-       "--repeat", "2", "--resume", "--testbed", "--agent", "/bin/true", "--junit", junit});
+      add_run_command, {"run", "t2-c5-follower-zone", "--cluster", cluster.path, "--db", file, "--label", "series=x",
+                        "--repeat", "2", "--resume", "--testbed", "--agent", "/bin/true", "--junit", junit});
   EXPECT_EQ(resumed.exit_code, kExitFailed) << resumed.err;
-  EXPECT_THAT(resumed.out,
-              AllOf(HasSubstr("2 of 2 runs are already recorded"), HasSubstr("passed, failed")));
+  EXPECT_THAT(resumed.out, AllOf(HasSubstr("2 of 2 runs are already recorded"), HasSubstr("passed, failed")));
   EXPECT_THAT(read_file(junit).value_or(""), HasSubstr("<testsuite "));
   std::filesystem::remove(junit);
   std::filesystem::remove(file);
@@ -117,10 +114,9 @@ TEST(RunSeries, SaysWhereItStandsAndWhatCameOut) {
   EXPECT_THAT(summary, HasSubstr("3 of 4 runs in 3m35s; not run: 1"));
   series.leave_out(experiment_of("t1-c2-short-cut"), swarm());
   EXPECT_EQ(series.begin(), "3 of 3");
-  EXPECT_THAT(series.summary(seconds(215), kWholeLines, false),
-              HasSubstr("3 of 3 runs in 3m35s; skipped: "
-                        "t1-c2-short-cut cannot run on "
-                        "swarm-cross-zone\n"));
+  EXPECT_THAT(series.summary(seconds(215), kWholeLines, false), HasSubstr("3 of 3 runs in 3m35s; skipped: "
+                                                                          "t1-c2-short-cut cannot run on "
+                                                                          "swarm-cross-zone\n"));
   EXPECT_TRUE(series.check_tried());
   EXPECT_EQ(RunSeries(1).begin(), "");
   EXPECT_EQ(RunSeries(1).summary(seconds(1), kWholeLines, false), "");
@@ -133,13 +129,11 @@ TEST(RunSeries, ThatTriedNothingIsNoSuccess) {
   series.leave_out(experiment_of("t1-c2-short-cut"), swarm());
   const Status tried = series.check_tried();
   ASSERT_FALSE(tried);
-  EXPECT_EQ(tried.error().message,
-            "no experiment was run: t1-c2-short-cut cannot run on swarm-cross-zone");
+  EXPECT_EQ(tried.error().message, "no experiment was run: t1-c2-short-cut cannot run on swarm-cross-zone");
 }
 
 TEST(RunCommand, SaysWhatTheClusterLacksForAllThatIsSelected) {
-  const test::Called refused =
-      test::call_command(add_run_command, {"run", "--select", "T4", "--cluster", "etcd-3"});
+  const test::Called refused = test::call_command(add_run_command, {"run", "--select", "T4", "--cluster", "etcd-3"});
   EXPECT_EQ(refused.exit_code, kExitBadInput);
   EXPECT_THAT(refused.err, HasSubstr("no selected experiment can run on etcd-3: "));
   EXPECT_THAT(refused.err, HasSubstr("the experiment needs 3 regions, but cluster 'etcd-3' has 1"));
@@ -164,8 +158,7 @@ TEST(ExitCode, OfSeveralRunsIsTheWorstInTheOrderThatTheHelpGives) {
   CLI::App app;
   int exit_code = 0;
   add_run_command(app, exit_code);
-  EXPECT_THAT(app.get_subcommand("run")->get_footer(),
-              HasSubstr("in the order 70, 64, 3, 1, 2, 0."));
+  EXPECT_THAT(app.get_subcommand("run")->get_footer(), HasSubstr("in the order 70, 64, 3, 1, 2, 0."));
 }
 
 // A deviation is known only for the version that the run found, on a system of that kind.
@@ -187,8 +180,7 @@ TEST(KnownDeviations, AreThoseOfTheDetectedVersion) {
   // The name cannot be looked up any more, which must not matter.
   const std::string address = "addresses = [\"";
   ASSERT_NE(record.cluster_text.find(address), std::string::npos);
-  record.cluster_text.insert(record.cluster_text.find(address) + address.size(),
-                             "gone.invalid\", \"");
+  record.cluster_text.insert(record.cluster_text.find(address) + address.size(), "gone.invalid\", \"");
   EXPECT_EQ(known().size(), 1U);
   record.versions = {{"swarm", "1.12.6"}};
   EXPECT_TRUE(known().empty());

@@ -40,19 +40,15 @@ class Shells : public test::UserHome {
       expected += line.substr(0, line.rfind(' ') + 1) + word + "\n";
     }
     write("../keys", keys + "exit\n");
-    const e2e::Finished typing =
-        shell("TERM=xterm script -qec '" + program + "' /dev/null <../keys");
+    const e2e::Finished typing = shell("TERM=xterm script -qec '" + program + "' /dev/null <../keys");
     EXPECT_EQ(shell("cat ../lines").out, expected) << typing.out << typing.err;
   }
 };
 
-TEST_F(Shells, BashCompletes) {
-  expect_completions("bash --norc", "source <(zonequake completion bash)");
-}
+TEST_F(Shells, BashCompletes) { expect_completions("bash --norc", "source <(zonequake completion bash)"); }
 
 TEST_F(Shells, ZshCompletesWithASourcedScript) {
-  expect_completions(
-      "zsh -f", "bindkey -e; autoload compinit; compinit -D; source <(zonequake completion zsh)");
+  expect_completions("zsh -f", "bindkey -e; autoload compinit; compinit -D; source <(zonequake completion zsh)");
 }
 
 TEST_F(Shells, ZshCompletesWithAnInstalledScript) {
@@ -62,9 +58,8 @@ TEST_F(Shells, ZshCompletesWithAnInstalledScript) {
 
 TEST_F(Shells, FishCompletes) {
   for (const auto& [typed, word] : kCompletions) {
-    const e2e::Finished fish = shell(fmt::format(
-        "fish -c 'zonequake completion fish | source; complete -C \"zonequake {}\"' | cut -f1",
-        typed));
+    const e2e::Finished fish = shell(
+        fmt::format("fish -c 'zonequake completion fish | source; complete -C \"zonequake {}\"' | cut -f1", typed));
     const bool unchanged = std::string(typed).ends_with(word);
     EXPECT_EQ(fish.out, unchanged ? "" : std::string(word) + "\n") << typed;
     EXPECT_EQ(fish.err, "");
@@ -72,13 +67,11 @@ TEST_F(Shells, FishCompletes) {
 }
 
 TEST_F(Shells, ManShowsEveryPageWithoutAWarning) {
-  const e2e::Finished written = shell(
-      "zonequake man man/man1 && mkdir man/man8 && zonequake-agent --man-page >man/man8/zonequake-agent.8");
+  const e2e::Finished written =
+      shell("zonequake man man/man1 && mkdir man/man8 && zonequake-agent --man-page >man/man8/zonequake-agent.8");
   ASSERT_EQ(written.exit_code, 0) << written.err;
   EXPECT_EQ(shell("for page in man/*/*; do groff -k -man -Tutf8 -ww -z $page; done").err, "");
-  const auto page = [this](const std::string& name) {
-    return shell("MANWIDTH=80 man -M man " + name).out;
-  };
+  const auto page = [this](const std::string& name) { return shell("MANWIDTH=80 man -M man " + name).out; };
   EXPECT_THAT(page("zonequake"), HasSubstr("zonequake-run(1)"));
   EXPECT_THAT(page("zonequake run"), HasSubstr("-c, --cluster CLUSTER"));
   EXPECT_THAT(page("zonequake-testbed"), HasSubstr("zonequake testbed exec [OPTIONS] NODE"));

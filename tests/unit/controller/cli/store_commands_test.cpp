@@ -54,11 +54,9 @@ TEST_F(StoreCommands, PruneRemovesOnlyWhatIsAllThatIsSaid) {
   for (int i = 0; i < 5; ++i) recorded();
   const Called neither = call({"prune", "1", "3", "--yes"});
   EXPECT_EQ(neither.exit_code, kExitBadInput);
-  EXPECT_THAT(neither.err,
-              HasSubstr("no run matches all of 1 and 3; to select several numbers, write"));
+  EXPECT_THAT(neither.err, HasSubstr("no run matches all of 1 and 3; to select several numbers, write"));
   EXPECT_EQ(numbers(path()).size(), 5U);
-  EXPECT_THAT(call({"prune", "release=7", "2..4", "last:3", "--yes"}).out,
-              HasSubstr("2 runs removed\n"));
+  EXPECT_THAT(call({"prune", "release=7", "2..4", "last:3", "--yes"}).out, HasSubstr("2 runs removed\n"));
   EXPECT_THAT(numbers(path()), ElementsAre(5, 2, 1));
 }
 
@@ -67,8 +65,7 @@ TEST_F(StoreCommands, PruneWaitsForTheEndOfARun) {
   const RunId goes_on = begin();
   const Called done = call({"prune", "release=7", "--yes"});
   EXPECT_NE(done.exit_code, kExitPassed);
-  EXPECT_THAT(done.err,
-              HasSubstr(fmt::format("run {} is in progress and writes to the same file", goes_on)));
+  EXPECT_THAT(done.err, HasSubstr(fmt::format("run {} is in progress and writes to the same file", goes_on)));
   EXPECT_EQ(numbers(path()).size(), 2U);
 }
 
@@ -90,8 +87,7 @@ TEST_F(StoreCommands, PruneTakesNoConditionForAnotherThanWasWritten) {
   for (int i = 0; i < 10; ++i) recorded();
   for (const char* const option : {"--keep-last", "--older-than"}) {
     for (const char* const text : {"", " ", "0x2", "2 runs"}) {
-      EXPECT_EQ(call({"prune", "1..10", option, text, "--yes"}).exit_code, kExitBadInput)
-          << option << text;
+      EXPECT_EQ(call({"prune", "1..10", option, text, "--yes"}).exit_code, kExitBadInput) << option << text;
     }
   }
   EXPECT_THAT(call({"prune", "--keep-last", "010", "--yes"}).out, HasSubstr("nothing to remove"));
@@ -123,9 +119,7 @@ TEST_F(StoreCommands, MergeSaysWhichNumbersRunsHaveNow) {
         "VALUES (40, 'old', '', '', '', '', '', '', '', 1, 1, 1, 'passed', 1, 1, '')");
   }
   const std::string old_text = *read_file(old);
-  const auto merge = [&] {
-    return test::call_command(add_store_commands, {"merge", path(), old, "--db", all});
-  };
+  const auto merge = [&] { return test::call_command(add_store_commands, {"merge", path(), old, "--db", all}); };
   const Called done = merge();
   EXPECT_EQ(done.exit_code, kExitPassed) << done.err;
   EXPECT_THAT(done.out, testing::ContainsRegex("\\.old +40 +3 +added"));
@@ -134,8 +128,8 @@ TEST_F(StoreCommands, MergeSaysWhichNumbersRunsHaveNow) {
   EXPECT_THAT(merge().out, HasSubstr("0 runs added to"));
   EXPECT_THAT(numbers(all), ElementsAre(2, 1, 3)) << "newest first";
 
-  const Called missing = test::call_command(
-      add_store_commands, {"merge", path() + ".missing", "--db", path() + ".none"});
+  const Called missing =
+      test::call_command(add_store_commands, {"merge", path() + ".missing", "--db", path() + ".none"});
   EXPECT_EQ(missing.exit_code, kExitBadInput);
   EXPECT_FALSE(std::filesystem::exists(path() + ".none"));
 }

@@ -28,9 +28,8 @@ TEST(PlainProgress, HasALineForEachChangeOfStateAndFewForNumbersThatGrow) {
   TerminalListener listener(out.get(), "a title");
   listener.phase("split", 7200s);
   const auto tick = [&](Nanos elapsed, const std::string& leader, double written) {
-    listener.tick(
-        "split", elapsed, 7200s,
-        {value_on("coordinator.leads", leader, 1), value_on("write.acknowledged", "a", written)});
+    listener.tick("split", elapsed, 7200s,
+                  {value_on("coordinator.leads", leader, 1), value_on("write.acknowledged", "a", written)});
   };
   for (int second = 0; second < 300; ++second) tick(second * 1s, "a", second);
   tick(300s, "b", 300);
@@ -54,8 +53,7 @@ TEST(LiveProgress, IsAsWideAsTheTerminalThatItIsWrittenTo) {
   size.ws_row = 24;
   size.ws_col = 50;
   ASSERT_EQ(::ioctl(terminal.get(), TIOCSWINSZ, &size), 0);
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> out(
-      std::fopen(::ptsname(terminal.get()), "w"), &std::fclose);
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> out(std::fopen(::ptsname(terminal.get()), "w"), &std::fclose);
   ASSERT_NE(out, nullptr);
   TerminalListener listener(out.get(), "a title");
   std::vector<Series> written;

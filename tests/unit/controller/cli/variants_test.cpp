@@ -47,8 +47,7 @@ TEST(VariantOrder, EstimatesFromEachVariantsRunsAndReplacements) {
 
 class Variants : public test::RecordedSeries {
  protected:
-  static Result<std::vector<Variant>> parse(const std::vector<std::string>& texts,
-                                            bool make = true) {
+  static Result<std::vector<Variant>> parse(const std::vector<std::string>& texts, bool make = true) {
     TestbedArguments testbed;
     testbed.make = make;
     return parse_variants(texts, {"etcd-3"}, testbed);
@@ -62,11 +61,8 @@ class Variants : public test::RecordedSeries {
     Cluster cluster;
     cluster.name = cluster.text = "three";
     std::stop_source stop;
-    VariantSeries series{.experiments = experiments,
-                         .repeat = 5,
-                         .resume = resume,
-                         .run = {},
-                         .stop = stop.get_token()};
+    VariantSeries series{
+        .experiments = experiments, .repeat = 5, .resume = resume, .run = {}, .stop = stop.get_token()};
     series.sides.push_back({cluster, Variant{"old", "", {}, "1"}.labels_with({})});
     series.sides.push_back({cluster, Variant{"new", "", {}, hash}.labels_with({})});
     series.run = [&](VariantOrder::Turn turn) -> Result<RunOutcome> {
@@ -130,8 +126,7 @@ TEST_F(Variants, DoNotPassByReplacingARunThatALimitEnded) {
 
 TEST_F(Variants, DoNotPassWithMissingRuns) {
   for (const RunId run : {10, 11, 12, 14, 15, 16}) special_[run].verdict = RunVerdict::kInvalid;
-  EXPECT_THAT(compare(false).value().comparison.doubts(),
-              ElementsAre(HasSubstr("3 runs in a row")));
+  EXPECT_THAT(compare(false).value().comparison.doubts(), ElementsAre(HasSubstr("3 runs in a row")));
   EXPECT_EQ(compare(true).value().comparison.verdict(true), RunVerdict::kPassed);
   EXPECT_EQ(compare(false).error().code, ErrorCode::kUnavailable);
 }

@@ -91,14 +91,12 @@ TEST(Draft, HintsSupplyUnknownZonesAndRegions) {
   const std::vector<ListedSystem> listed{
       {source("etcd=http://10.1.0.1:2379"),
        {member("m1", "10.1.0.1", {"coordinator"}), member("b1", "10.2.0.1", {"coordinator"})}}};
-  const DraftHints hints{
-      .zones = {{*IpPrefix::parse("10.1.0.0/16"), "a"}, {*IpPrefix::parse("10.2.0.0/16"), "b"}},
-      .region = "east"};
+  const DraftHints hints{.zones = {{*IpPrefix::parse("10.1.0.0/16"), "a"}, {*IpPrefix::parse("10.2.0.0/16"), "b"}},
+                         .region = "east"};
   const std::string text = cluster_text(make_draft(agents(), listed, hints), "store", "a test");
   const auto cluster = parse_cluster(text, "store.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
-  EXPECT_EQ(cluster->find_node("a1")->zone, "a")
-      << "of no system, but its agent reported its address";
+  EXPECT_EQ(cluster->find_node("a1")->zone, "a") << "of no system, but its agent reported its address";
   EXPECT_EQ(cluster->find_node("b1")->zone, "b");
   EXPECT_EQ(cluster->systems[0].endpoint, "http://{ip}:2379");
   EXPECT_EQ(cluster->systems[0].nodes.text(), "role:coordinator");
@@ -108,26 +106,22 @@ TEST(Draft, HintsSupplyUnknownZonesAndRegions) {
 TEST(Draft, IsInTheZoneOfTheAddressAtWhichANodeIsReached) {
   const std::vector<AgentNode> nodes{{"b1", "unix:/b1.sock", {ip("10.2.0.5"), ip("10.1.7.1")}},
                                      {"a1", "unix:/a1.sock", {ip("192.168.0.1"), ip("10.1.0.1")}}};
-  const DraftHints hints{
-      .zones = {{*IpPrefix::parse("10.1.0.0/16"), "a"}, {*IpPrefix::parse("10.2.0.0/16"), "b"}},
-      .region = "east"};
+  const DraftHints hints{.zones = {{*IpPrefix::parse("10.1.0.0/16"), "a"}, {*IpPrefix::parse("10.2.0.0/16"), "b"}},
+                         .region = "east"};
   const Draft draft = make_draft(nodes, {}, hints);
   ASSERT_EQ(draft.nodes.size(), 2U);
   EXPECT_EQ(draft.nodes[0].name + " in " + draft.nodes[0].zone, "a1 in a");
   EXPECT_EQ(draft.nodes[1].name + " in " + draft.nodes[1].zone, "b1 in b");
-  EXPECT_THAT(
-      draft.notes,
-      ElementsAre(
-          "b1 is placed in zone b by its address 10.2.0.5, although its address 10.1.7.1 matches "
-          "zone a"));
+  EXPECT_THAT(draft.notes,
+              ElementsAre("b1 is placed in zone b by its address 10.2.0.5, although its address 10.1.7.1 matches "
+                          "zone a"));
 }
 
 TEST(Draft, SystemsAreJoinedByAddressAndKeepTheirOwnNodes) {
   auto listed = a_swarm();
   // Names that differ, an address in common; and a scheduler that knows where its apps run.
-  listed.push_back(
-      {source("mesos=http://10.1.0.1:5050"),
-       {member("ip-10-1-0-1", "10.1.0.1", {"master"}), member("", "10.2.0.1", {"agent"})}});
+  listed.push_back({source("mesos=http://10.1.0.1:5050"),
+                    {member("ip-10-1-0-1", "10.1.0.1", {"master"}), member("", "10.2.0.1", {"agent"})}});
   listed.push_back({source("marathon=http://10.1.0.1:8080"),
                     {member("", "10.1.0.1", {"scheduler"}), member("", "10.2.0.1", {"agent"})}});
   const Draft draft = make_draft(agents(), listed, {});
@@ -146,8 +140,7 @@ TEST(Draft, NamesAreMadeToFit) {
   const std::vector<ListedSystem> listed{
       {source("mesos=http://10.1.0.1:5050"),
        {member("Node_1", "10.1.0.1", {"agent"}, "aws/us-west-2a", "aws/us-west-2"),
-        member("", "fd66::1", {"agent"}, "one", "x"),
-        member("", "10.1.0.3", {"agent"}, "one", "y")}}};
+        member("", "fd66::1", {"agent"}, "one", "x"), member("", "10.1.0.3", {"agent"}, "one", "y")}}};
   const Draft draft = make_draft({}, listed, {});
   ASSERT_EQ(draft.nodes.size(), 3U);
   EXPECT_EQ(draft.nodes[0].name, "node-1");
@@ -161,8 +154,7 @@ TEST(Draft, NamesAreMadeToFit) {
 TEST(Draft, TheSameNameAtAnotherAddressIsAnotherNode) {
   const std::vector<ListedSystem> listed{
       {source("swarm=unix:/run/docker.sock"),
-       {member("debian", "10.1.0.50", {"agent"}, "a", "r"),
-        member("debian", "10.2.0.50", {"agent"}, "b", "r")}},
+       {member("debian", "10.1.0.50", {"agent"}, "a", "r"), member("debian", "10.2.0.50", {"agent"}, "b", "r")}},
       {source("slurm=exec:"), {member("m1", "", {"master"}), member("b1", "10.9.9.9", {"agent"})}}};
   const Draft draft = make_draft(agents(), listed, {});
   std::map<std::string, std::string> zones;
@@ -179,9 +171,8 @@ TEST(Draft, TheSameNameAtAnotherAddressIsAnotherNode) {
 TEST(Draft, ARegionThatCouldBeOneOfTwoIsFilledIn) {
   const std::vector<ListedSystem> listed{
       {source("mesos=http://10.1.0.1:5050"),
-       {member("w1", "10.1.0.1", {"agent"}, "a", "east"),
-        member("w2", "10.2.0.1", {"agent"}, "a", "west"), member("w3", "10.3.0.1", {"agent"}, "a"),
-        member("w4", "10.4.0.1", {"agent"}, "b", "west"),
+       {member("w1", "10.1.0.1", {"agent"}, "a", "east"), member("w2", "10.2.0.1", {"agent"}, "a", "west"),
+        member("w3", "10.3.0.1", {"agent"}, "a"), member("w4", "10.4.0.1", {"agent"}, "b", "west"),
         member("w5", "10.5.0.1", {"agent"}, "b")}}};
   std::map<std::string, std::string> places;
   for (const DraftNode& node : make_draft({}, listed, {}).nodes) {
@@ -229,15 +220,13 @@ TEST(Draft, AnAddressThatMayBeVirtualIsFilledIn) {
   EXPECT_EQ(node.addresses.front(), ip("10.1.0.5"));
   const ListedSystem by_name{source("slurm=exec:"), {member("a1", "", {"agent"}, "a", "r")}};
   const std::string text = cluster_text(make_draft({node}, {by_name}, {}), "x", "a test");
-  EXPECT_THAT(text, AllOf(HasSubstr("addresses = [\"?\"]"),
-                          HasSubstr("# its own address is 10.1.0.5 or 10.1.0.9\n")));
+  EXPECT_THAT(text, AllOf(HasSubstr("addresses = [\"?\"]"), HasSubstr("# its own address is 10.1.0.5 or 10.1.0.9\n")));
   const auto refused = parse_cluster(text, "x.toml");
   ASSERT_FALSE(refused);
   EXPECT_THAT(refused.error().message, HasSubstr("x.toml:"));
   // A system that reaches the node at one of the addresses decides which is its own.
   const ListedSystem reached{source("etcd=http://{ip}:1"), {member("a1", "10.1.0.9", {"agent"})}};
-  EXPECT_THAT(make_draft({node}, {by_name, reached}, {}).nodes[0].addresses,
-              ElementsAre(ip("10.1.0.9")));
+  EXPECT_THAT(make_draft({node}, {by_name, reached}, {}).nodes[0].addresses, ElementsAre(ip("10.1.0.9")));
 }
 
 TEST(Draft, AnEndpointIsGeneralOnlyAtTheAddressThatThePlaceholderStandsFor) {
@@ -250,9 +239,9 @@ TEST(Draft, AnEndpointIsGeneralOnlyAtTheAddressThatThePlaceholderStandsFor) {
 }
 
 TEST(Draft, AUselessAddressBelongsToNoNode) {
-  const std::vector<ListedSystem> listed{{source("swarm=unix:/run/docker.sock"),
-                                          {member("m1", "0.0.0.0", {"master"}, "a", "r"),
-                                           member("a1", "0.0.0.0", {"agent"}, "a", "r")}}};
+  const std::vector<ListedSystem> listed{
+      {source("swarm=unix:/run/docker.sock"),
+       {member("m1", "0.0.0.0", {"master"}, "a", "r"), member("a1", "0.0.0.0", {"agent"}, "a", "r")}}};
   EXPECT_EQ(make_draft({}, listed, {}).nodes.size(), 2U);
 }
 
@@ -262,24 +251,21 @@ TEST(Source, SaysWhereOneServerIsNotAll) {
   EXPECT_THAT(note_unknown_servers({mesos, source("etcd=http://10.1.0.1:2379")}),
               ElementsAre(AllOf(HasSubstr("only the server at http://10.1.0.1:5050 was queried"),
                                 HasSubstr("as an argument mesos=ENDPOINT"))));
-  EXPECT_THAT(note_unknown_servers({mesos, source("mesos=http://10.2.0.1:5050")}),
-              testing::IsEmpty());
+  EXPECT_THAT(note_unknown_servers({mesos, source("mesos=http://10.2.0.1:5050")}), testing::IsEmpty());
 }
 
 TEST(Source, SaysWhatItIsAndWhatElseItNeeds) {
   const SystemSource secured =
       source("etcd=https://10.1.0.1:2379,credentials=env:ETCD,tls_verify=false,heartbeat_ms=50");
   EXPECT_EQ(secured.endpoint, "https://10.1.0.1:2379");
-  const Draft draft =
-      make_draft(agents(), {{secured, {member("m1", "10.1.0.1", {"coordinator"}, "a", "r")}}},
-                 {.zones = {{*IpPrefix::parse("10.0.0.0/8"), "a"}}, .region = "r"});
+  const Draft draft = make_draft(agents(), {{secured, {member("m1", "10.1.0.1", {"coordinator"}, "a", "r")}}},
+                                 {.zones = {{*IpPrefix::parse("10.0.0.0/8"), "a"}}, .region = "r"});
   const auto cluster = parse_cluster(cluster_text(draft, "x", "a test"), "x.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
   EXPECT_EQ(cluster->systems[0].access.credentials, "env:ETCD");
   EXPECT_FALSE(cluster->systems[0].access.tls_verify);
   EXPECT_EQ(cluster->systems[0].options.at("heartbeat_ms"), "50");
-  for (const char* const wrong :
-       {"http://10.1.0.1:2379", "etcd", "etcd=", "etdc=http://x:1", "etcd=http://x:1,y"}) {
+  for (const char* const wrong : {"http://10.1.0.1:2379", "etcd", "etcd=", "etdc=http://x:1", "etcd=http://x:1,y"}) {
     const auto refused = parse_source(wrong);
     ASSERT_FALSE(refused) << wrong;
     EXPECT_EQ(refused.error().code, ErrorCode::kInput);

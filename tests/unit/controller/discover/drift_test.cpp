@@ -56,8 +56,7 @@ class DriftTest : public ::testing::Test {
   }
   [[nodiscard]] std::vector<std::string> drift() const {
     std::vector<std::string> lines;
-    for (const Drift& one :
-         find_drift(cluster_, roll_, attribute_containers(cluster_, inventories_))) {
+    for (const Drift& one : find_drift(cluster_, roll_, attribute_containers(cluster_, inventories_))) {
       lines.push_back(one.kind + " " + one.node + ": " + one.text);
     }
     return lines;
@@ -74,9 +73,8 @@ TEST_F(DriftTest, NodesComeAndGo) {
   members()[2].node.reset();
   members()[2].name = "c1";
   members()[2].addresses = {*IpAddress::parse("10.3.0.1")};
-  EXPECT_THAT(drift(),
-              ElementsAre("added c1: swarm lists c1 at 10.3.0.1, which prod.toml does not have",
-                          "removed b1: swarm does not list b1, but prod.toml:12:9 does"));
+  EXPECT_THAT(drift(), ElementsAre("added c1: swarm lists c1 at 10.3.0.1, which prod.toml does not have",
+                                   "removed b1: swarm does not list b1, but prod.toml:12:9 does"));
 }
 
 TEST_F(DriftTest, NodesMoveToOtherZones) {
@@ -94,10 +92,8 @@ TEST_F(DriftTest, AddressesChange) {
   members()[2].node = 2;  // known by its name
   EXPECT_EQ(drift().size(), 1U);
   hold(1, "10.2.0.1");
-  EXPECT_THAT(
-      drift(),
-      Contains("address b1: 10.2.0.1 is not on b1, although prod.toml:12:9 says so; it is on "
-               "a1"));
+  EXPECT_THAT(drift(), Contains("address b1: 10.2.0.1 is not on b1, although prod.toml:12:9 says so; it is on "
+                                "a1"));
 }
 
 // Virtual machines that are listed as they should be, and what only others see of a node.
@@ -118,8 +114,7 @@ TEST_F(DriftTest, ASystemThatFailsToListItsMembersIsReported) {
   roll_.unable["apps"] = "systems of its kind do not list their members";
   EXPECT_THAT(drift(), IsEmpty());
   roll_.silent["swarm"] = "Connection refused";
-  EXPECT_THAT(drift(),
-              ElementsAre("silent swarm: swarm did not report its members: Connection refused"));
+  EXPECT_THAT(drift(), ElementsAre("silent swarm: swarm did not report its members: Connection refused"));
 }
 
 }  // namespace

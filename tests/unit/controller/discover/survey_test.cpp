@@ -39,9 +39,8 @@ class LonelyAgent final : public zonequake::Agent::Service {
     *reply->mutable_inventory() = to_wire(inventory);
     return grpc::Status::OK;
   }
-  grpc::Status Observe(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
+  grpc::Status Observe(grpc::ServerContext*,
+                       grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
     zonequake::ProbeSet set;
     while (stream->Read(&set)) {
       zonequake::ObservationBatch batch;
@@ -61,9 +60,7 @@ class LonelyAgent final : public zonequake::Agent::Service {
 
 class SurveyOverTcp : public ::testing::Test {
  protected:
-  SurveyOverTcp() {
-    ::setenv("ZONEQUAKE_IDENTITY", issue(authority_, {Role::kOperator, "alice"}).c_str(), 1);
-  }
+  SurveyOverTcp() { ::setenv("ZONEQUAKE_IDENTITY", issue(authority_, {Role::kOperator, "alice"}).c_str(), 1); }
   ~SurveyOverTcp() override {
     for (const auto& server : servers_) server->Shutdown(std::chrono::system_clock::now());
     ::unsetenv("ZONEQUAKE_IDENTITY");
@@ -80,8 +77,7 @@ class SurveyOverTcp : public ::testing::Test {
     options.set_cert_request_type(GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY);
     grpc::ServerBuilder builder;
     int port = 0;
-    builder.AddListeningPort("127.0.0.1:0", grpc::experimental::TlsServerCredentials(options),
-                             &port);
+    builder.AddListeningPort("127.0.0.1:0", grpc::experimental::TlsServerCredentials(options), &port);
     builder.RegisterService(agents_.emplace_back(std::make_unique<LonelyAgent>("m1")).get());
     servers_.push_back(builder.BuildAndStart());
     return fmt::format("127.0.0.1:{}", port);
@@ -112,9 +108,9 @@ TEST_F(SurveyOverTcp, BelievesNoAgentThatItIsAnother) {
 
 TEST_F(SurveyOverTcp, TakesNamesFromAgentsOfTheAuthorityOnly) {
   const Authority other = value_of(Authority::create(dir_.path() + "/other"));
-  const std::vector<std::string> addresses{
-      serve(issue(authority_, {Role::kAgent, "m1"})), serve(issue(other, {Role::kAgent, "m1"})),
-      serve(issue(authority_, {Role::kOperator, "bob"})), "unix:/run/m1.sock"};
+  const std::vector<std::string> addresses{serve(issue(authority_, {Role::kAgent, "m1"})),
+                                           serve(issue(other, {Role::kAgent, "m1"})),
+                                           serve(issue(authority_, {Role::kOperator, "bob"})), "unix:/run/m1.sock"};
   EXPECT_THAT(names_of_agents(addresses, std::chrono::seconds(20)), ElementsAre("m1", "", "", ""));
 }
 

@@ -75,9 +75,7 @@ class SimulatedLab : public Lab {
   std::optional<std::size_t> stops_after;
 };
 
-bool has_shape(const Trial& trial, const char* shape) {
-  return std::ranges::count(trial, shape, &Step::shape) > 0;
-}
+bool has_shape(const Trial& trial, const char* shape) { return std::ranges::count(trial, shape, &Step::shape) > 0; }
 
 TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
   for (const char* name : {"etcd-3", "zookeeper-5", "swarm-cross-zone"}) {
@@ -141,8 +139,7 @@ TEST(Explore, GoesBackIfASmallerTrialShowedItByLuck) {
   SimulatedLab lab;
   bool was_lucky = false;
   lab.breaks = [&](const Trial& trial) {
-    return has_shape(trial, "bridge") &&
-           (length_of(lab.subject, trial) >= 8s || !std::exchange(was_lucky, true));
+    return has_shape(trial, "bridge") && (length_of(lab.subject, trial) >= 8s || !std::exchange(was_lucky, true));
   };
   EXPECT_EQ(lab.explore({.until = lab.code}).at(0).reproducer, "bridge/drop/election");
   EXPECT_TRUE(was_lucky);
@@ -168,8 +165,7 @@ TEST(Explore, ResumedSearchesAndShardsRepeatNoTrial) {
   auto names = first.trials(Purpose::kSearch);
   names.merge(second.trials(Purpose::kSearch));
   const std::vector<Trial> order = search_order(first.subject, 1);
-  for (const Trial& trial : std::span(order).first(60))
-    EXPECT_EQ(names.count(name_of(trial)), 1U) << name_of(trial);
+  for (const Trial& trial : std::span(order).first(60)) EXPECT_EQ(names.count(name_of(trial)), 1U) << name_of(trial);
 }
 
 TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {

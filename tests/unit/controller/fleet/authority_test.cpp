@@ -22,15 +22,13 @@ using test::value_of;
 using testing::HasSubstr;
 
 class Hollow final : public zonequake::Agent::Service {
-  grpc::Status Describe(grpc::ServerContext*, const zonequake::DescribeRequest*,
-                        zonequake::DescribeReply*) override {
+  grpc::Status Describe(grpc::ServerContext*, const zonequake::DescribeRequest*, zonequake::DescribeReply*) override {
     return grpc::Status::OK;
   }
 };
 
 // Tells whether a controller with one identity and the agent of m1 with another accept each other.
-bool agree(const std::string& agent, const std::string& controller,
-           const std::string& node = "m1") {
+bool agree(const std::string& agent, const std::string& controller, const std::string& node = "m1") {
   Hollow service;
   grpc::experimental::TlsServerCredentialsOptions serving(identity_provider(agent));
   serving.watch_root_certs();
@@ -55,9 +53,7 @@ bool agree(const std::string& agent, const std::string& controller,
   zonequake::DescribeReply reply;
   if (!stub->Describe(&context, {}, &reply).ok()) return false;
   // The agent looks at the certificate again later, and must find the same.
-  EXPECT_EQ(test::error_of(
-                verify_certificate(value_of(read_file(controller)), value_of(read_file(agent)))),
-            "");
+  EXPECT_EQ(test::error_of(verify_certificate(value_of(read_file(controller)), value_of(read_file(agent)))), "");
   return true;
 }
 

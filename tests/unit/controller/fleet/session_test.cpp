@@ -42,29 +42,24 @@ class ArmedAgent final : public test::BeatingAgent {
     reply->set_holder(holder());
     return grpc::Status::OK;
   }
-  grpc::Status Arm(grpc::ServerContext*, const zonequake::ArmRequest* request,
-                   zonequake::ArmReply*) override {
+  grpc::Status Arm(grpc::ServerContext*, const zonequake::ArmRequest* request, zonequake::ArmReply*) override {
     const std::lock_guard lock(mutex_);
     holder_ = request->run().run();
     return grpc::Status::OK;
   }
-  grpc::Status Disarm(grpc::ServerContext*, const zonequake::DisarmRequest* request,
-                      zonequake::DisarmReply*) override {
+  grpc::Status Disarm(grpc::ServerContext*, const zonequake::DisarmRequest* request, zonequake::DisarmReply*) override {
     const std::lock_guard lock(mutex_);
     if (holder_ == request->run().run()) holder_.clear();
     return grpc::Status::OK;
   }
-  grpc::Status Load(grpc::ServerContext*, const zonequake::LoadRequest*,
-                    zonequake::LoadReply*) override {
+  grpc::Status Load(grpc::ServerContext*, const zonequake::LoadRequest*, zonequake::LoadReply*) override {
     return grpc::Status::OK;
   }
-  grpc::Status Heal(grpc::ServerContext*, const zonequake::HealRequest*,
-                    zonequake::HealReply*) override {
+  grpc::Status Heal(grpc::ServerContext*, const zonequake::HealRequest*, zonequake::HealReply*) override {
     return grpc::Status::OK;
   }
-  grpc::Status Observe(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
+  grpc::Status Observe(grpc::ServerContext*,
+                       grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
     zonequake::ProbeSet set;
     while (stream->Read(&set)) {
       zonequake::ObservationBatch batch;
@@ -96,9 +91,8 @@ class FleetSessionTest : public ::testing::Test {
   }
   ~FleetSessionTest() override { server_->Shutdown(std::chrono::system_clock::now()); }
 
-  const std::string address_ = "unix:" + (std::filesystem::temp_directory_path() /
-                                          ("zq-session-" + std::to_string(getpid())))
-                                             .string();
+  const std::string address_ =
+      "unix:" + (std::filesystem::temp_directory_path() / ("zq-session-" + std::to_string(getpid()))).string();
   Cluster cluster_;
   ArmedAgent agent_;
   std::unique_ptr<grpc::Server> server_;
@@ -170,16 +164,14 @@ TEST_F(FleetSessionTest, HangsUpAndCallsAgain) {
     });
   };
   session.streams().hold();
-  session.streams().start_observing(std::vector<zonequake::ProbeSet>(1),
-                                    [&](auto, const auto& batch) {
-                                      const std::lock_guard lock(mutex);
-                                      reported.push_back(batch);
-                                    });
+  session.streams().start_observing(std::vector<zonequake::ProbeSet>(1), [&](auto, const auto& batch) {
+    const std::lock_guard lock(mutex);
+    reported.push_back(batch);
+  });
   ASSERT_TRUE(comes_true([&] { return session.streams().health()[0].last_reply.has_value(); }));
   ASSERT_TRUE(has_reported(1));
   ASSERT_FALSE(session.streams().has_hung_up(0).value());
-  EXPECT_EQ(session.streams().call_back(std::chrono::seconds(1))[0].error().code,
-            ErrorCode::kNotFound);
+  EXPECT_EQ(session.streams().call_back(std::chrono::seconds(1))[0].error().code, ErrorCode::kNotFound);
 
   session.streams().hang_up(0);
   ASSERT_TRUE(comes_true([&] { return session.streams().has_hung_up(0).value(); }));
@@ -220,9 +212,7 @@ TEST_F(FleetSessionTest, BeatsInAFaultOnlyForAThreadThatLives) {
     return true;
   };
   ASSERT_TRUE(beats_within(std::chrono::seconds(20)));
-  ASSERT_TRUE(session.faults()
-                  .load(std::vector<zonequake::LoadRequest>(1), std::chrono::seconds(1))
-                  .front());
+  ASSERT_TRUE(session.faults().load(std::vector<zonequake::LoadRequest>(1), std::chrono::seconds(1)).front());
   EXPECT_TRUE(session.faults().may_be_faulty());
   EXPECT_TRUE(falls_silent());
   (void)session.streams().health();
@@ -253,8 +243,7 @@ TEST_F(FleetSessionTest, SaysAtOnceThatThereIsNoSocket) {
 TEST_F(FleetSessionTest, SendsNothingOverTcpWithoutACertificate) {
   ::setenv("ZONEQUAKE_IDENTITY", "/nonexistent/identity.pem", 1);
   FleetSession session(cluster_, {"127.0.0.1:1"}, "test");
-  EXPECT_THAT(session.describe(std::chrono::seconds(1)).front().error,
-              HasSubstr("without a client certificate"));
+  EXPECT_THAT(session.describe(std::chrono::seconds(1)).front().error, HasSubstr("without a client certificate"));
   ::unsetenv("ZONEQUAKE_IDENTITY");
 }
 
@@ -304,23 +293,19 @@ class JournalAgent final : public zonequake::Agent::Service {
     tcx.set_present(!feels_it_);
     return grpc::Status::OK;
   }
-  grpc::Status Arm(grpc::ServerContext* context, const zonequake::ArmRequest*,
-                   zonequake::ArmReply*) override {
+  grpc::Status Arm(grpc::ServerContext* context, const zonequake::ArmRequest*, zonequake::ArmReply*) override {
     journal_.add("arm " + node_);
     while (arming == Arming::kHangs && !context->IsCancelled()) journal_.let_others_come();
     journal_.let_others_come();
     journal_.add("done");
-    return arming == Arming::kIsRefused
-               ? grpc::Status(grpc::StatusCode::FAILED_PRECONDITION, "held by another run")
-               : grpc::Status::OK;
+    return arming == Arming::kIsRefused ? grpc::Status(grpc::StatusCode::FAILED_PRECONDITION, "held by another run")
+                                        : grpc::Status::OK;
   }
-  grpc::Status Heal(grpc::ServerContext*, const zonequake::HealRequest*,
-                    zonequake::HealReply*) override {
+  grpc::Status Heal(grpc::ServerContext*, const zonequake::HealRequest*, zonequake::HealReply*) override {
     journal_.add("heal");
     return grpc::Status::OK;
   }
-  grpc::Status Disarm(grpc::ServerContext*, const zonequake::DisarmRequest*,
-                      zonequake::DisarmReply*) override {
+  grpc::Status Disarm(grpc::ServerContext*, const zonequake::DisarmRequest*, zonequake::DisarmReply*) override {
     journal_.add("disarm " + node_);
     journal_.let_others_come();
     journal_.add("done");
@@ -342,9 +327,9 @@ class Arming : public ::testing::Test {
   void SetUp() override {
     for (const char* const node : nodes_) {
       cluster_.nodes.emplace_back().name = node;
-      addresses_.push_back("unix:" + (std::filesystem::temp_directory_path() /
-                                      fmt::format("zq-session-{}-{}", ::getpid(), node))
-                                         .string());
+      addresses_.push_back(
+          "unix:" +
+          (std::filesystem::temp_directory_path() / fmt::format("zq-session-{}-{}", ::getpid(), node)).string());
       agents_.push_back(std::make_unique<JournalAgent>(journal_, node, node[0] == 'b'));
       grpc::ServerBuilder builder;
       builder.AddListeningPort(addresses_.back(), grpc::InsecureServerCredentials());
@@ -363,8 +348,7 @@ class Arming : public ::testing::Test {
   // Returns for each node "" if it was armed, or else the error.
   std::vector<std::string> arm(bool needs_all = true, const std::stop_token& stop = {}) {
     std::vector<std::string> outcomes;
-    for (const auto& reply :
-         session_->faults().arm({.common = {}, .own = requests_}, needs_all, stop)) {
+    for (const auto& reply : session_->faults().arm({.common = {}, .own = requests_}, needs_all, stop)) {
       outcomes.push_back(reply ? "" : reply.error().message);
     }
     return outcomes;
@@ -393,8 +377,8 @@ TEST_F(UnfeltArming, AsksForTheOthersOnceItHasTheFirstNode) {
   EXPECT_EQ(reported[0], "arm a1");
   EXPECT_EQ(reported[1], "done");
   agents_[0]->arming = JournalAgent::Arming::kIsRefused;
-  EXPECT_THAT(arm(), ElementsAre("a1: held by another run", HasSubstr("a2 was not armed"),
-                                 HasSubstr("a3 was not armed")));
+  EXPECT_THAT(arm(),
+              ElementsAre("a1: held by another run", HasSubstr("a2 was not armed"), HasSubstr("a3 was not armed")));
   EXPECT_THAT(journal_.take(), ElementsAre("arm a1", "done"));
 }
 
@@ -413,26 +397,22 @@ TEST(ArmingBatches, DisturbOnePercentOfTheWorkersAndOtherNodesAlone) {
   Batches batches;
   add_disturbing_batches(cluster, all, batches);
   ASSERT_EQ(batches.size(), 103U);
-  EXPECT_THAT(
-      std::vector(batches.begin(), batches.begin() + 4),
-      ElementsAre(ElementsAre(0), ElementsAre(200), ElementsAre(400), ElementsAre(1, 2, 3, 4, 5)));
+  EXPECT_THAT(std::vector(batches.begin(), batches.begin() + 4),
+              ElementsAre(ElementsAre(0), ElementsAre(200), ElementsAre(400), ElementsAre(1, 2, 3, 4, 5)));
 }
 
 TEST_F(FeltArming, ComesAndGoesOneByOneAndFaultsEndAtOnce) {
   EXPECT_THAT(arm(), Each(""));
-  EXPECT_THAT(journal_.take(),
-              ElementsAre("arm a1", "done", "arm b1", "done", "arm b2", "done", "arm b3", "done"));
-  EXPECT_THAT(session_->faults().disarm(),
-              Each(Truly([](const auto& reply) { return reply.has_value(); })));
-  EXPECT_THAT(journal_.take(),
-              ElementsAre("heal", "heal", "heal", "heal", "disarm a1", "done", "disarm b1", "done",
-                          "disarm b2", "done", "disarm b3", "done"));
+  EXPECT_THAT(journal_.take(), ElementsAre("arm a1", "done", "arm b1", "done", "arm b2", "done", "arm b3", "done"));
+  EXPECT_THAT(session_->faults().disarm(), Each(Truly([](const auto& reply) { return reply.has_value(); })));
+  EXPECT_THAT(journal_.take(), ElementsAre("heal", "heal", "heal", "heal", "disarm a1", "done", "disarm b1", "done",
+                                           "disarm b2", "done", "disarm b3", "done"));
 }
 
 TEST_F(FeltArming, EndsWithTheFirstNodeThatRefuses) {
   agents_[1]->arming = JournalAgent::Arming::kIsRefused;
-  EXPECT_THAT(arm(), ElementsAre("", "b1: held by another run", HasSubstr("b2 was not armed"),
-                                 HasSubstr("b3 was not armed")));
+  EXPECT_THAT(arm(),
+              ElementsAre("", "b1: held by another run", HasSubstr("b2 was not armed"), HasSubstr("b3 was not armed")));
   EXPECT_THAT(journal_.take(), ElementsAre("arm a1", "done", "arm b1", "done"));
   EXPECT_THAT(arm(/*needs_all=*/false), ElementsAre("", "b1: held by another run", "", ""));
   journal_.take();
@@ -449,8 +429,7 @@ TEST_F(FeltArming, DoesNotWaitForAHungAgentWhenItIsStopped) {
     user.request_stop();
   });
   EXPECT_THAT(arm(true, user.get_token()),
-              ElementsAre("", "b1: stopped by the user", HasSubstr("b2 was not armed"),
-                          HasSubstr("b3 was not armed")));
+              ElementsAre("", "b1: stopped by the user", HasSubstr("b2 was not armed"), HasSubstr("b3 was not armed")));
 }
 
 }  // namespace

@@ -17,16 +17,14 @@ namespace {
 // Answers every message until its stream ends. Says "größer" in Latin-1 of a probe "broken", which no message may hold.
 class EchoingAgent final : public zonequake::Agent::Service {
  public:
-  grpc::Status Heartbeat(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
+  grpc::Status Heartbeat(grpc::ServerContext*,
+                         grpc::ServerReaderWriter<zonequake::BeatReply, zonequake::Beat>* stream) override {
     zonequake::Beat beat;
     while (stream->Read(&beat)) stream->Write({});
     return grpc::Status::OK;
   }
-  grpc::Status Observe(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
+  grpc::Status Observe(grpc::ServerContext*,
+                       grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
     zonequake::ProbeSet set;
     while (stream->Read(&set)) {
       zonequake::ObservationBatch batch;
@@ -63,9 +61,8 @@ class Streams : public testing::Test {
   }
   ~Streams() override { server_->Shutdown(std::chrono::system_clock::now()); }
 
-  const std::string address_ = "unix:" + (std::filesystem::temp_directory_path() /
-                                          ("zq-streams-" + std::to_string(::getpid())))
-                                             .string();
+  const std::string address_ =
+      "unix:" + (std::filesystem::temp_directory_path() / ("zq-streams-" + std::to_string(::getpid()))).string();
   EchoingAgent agent_;
   std::unique_ptr<grpc::Server> server_;
 };
@@ -87,8 +84,7 @@ TEST_F(Streams, ThatCannotBeReadAnyMoreAreReported) {
     return fleet.streams().health()[0].blind;
   };
   EXPECT_EQ(blind_after("whole", std::chrono::seconds(2)), "");
-  EXPECT_EQ(blind_after("broken", std::chrono::seconds(20)),
-            "cannot parse a message from the agent");
+  EXPECT_EQ(blind_after("broken", std::chrono::seconds(20)), "cannot parse a message from the agent");
 }
 
 TEST_F(Streams, EndNothingOfTheirsOnGrpcsThreads) {

@@ -53,10 +53,9 @@ class History : public test::PlayedDay {
 
   // `learned` is the first experiment's.
   void write(const std::string& learned) const {
-    std::ofstream(day_.path)
-        << "title = \"Autumn\"\ncluster = \"c.toml\"\ntimezone = \"UTC\"\n"
-           "[[experiment]]\nrun = \"one\"\nlearned = \""
-        << learned << "\"\n[[experiment]]\nrun = \"two\"\n[[experiment]]\nrun = \"three\"\n";
+    std::ofstream(day_.path) << "title = \"Autumn\"\ncluster = \"c.toml\"\ntimezone = \"UTC\"\n"
+                                "[[experiment]]\nrun = \"one\"\nlearned = \""
+                             << learned << "\"\n[[experiment]]\nrun = \"two\"\n[[experiment]]\nrun = \"three\"\n";
   }
 
   void play_on(std::int64_t day, double elected) {
@@ -74,9 +73,7 @@ class History : public test::PlayedDay {
     return std::move(all->front());
   }
 
-  std::string text() {
-    return render_histories(store_, {history()}, /*whole=*/false, {}, 80, /*color=*/false);
-  }
+  std::string text() { return render_histories(store_, {history()}, /*whole=*/false, {}, 80, /*color=*/false); }
 
   test::TemporaryDirectory folder_;
   double elected_ = 15;
@@ -88,8 +85,7 @@ TEST_F(History, IsOfWhateverTheFileHasBeforeTheFirstGameDay) {
   EXPECT_THAT(history.days, IsEmpty());
   ASSERT_THAT(history.experiments, SizeIs(3));
   EXPECT_FALSE(history.experiments[0].overdue) << "the file may be minutes old";
-  EXPECT_EQ(game_day_histories(store_, folder_.file("none.toml"), now_, kQuarter).error().code,
-            ErrorCode::kInput);
+  EXPECT_EQ(game_day_histories(store_, folder_.file("none.toml"), now_, kQuarter).error().code, ErrorCode::kInput);
   EXPECT_THAT(*game_day_histories(store_, std::nullopt, now_, kQuarter), IsEmpty());
 }
 
@@ -112,8 +108,7 @@ TEST_F(History, ShowsHowEachExperimentWentAndWhatChanged) {
 TEST_F(History, SaysWhatDoesNotComeTrueAnyMore) {
   play_on(0, 15);
   play_on(28, 60);
-  EXPECT_THAT(history().experiments[0].changed,
-              testing::Contains("a leader again: is no longer met"));
+  EXPECT_THAT(history().experiments[0].changed, testing::Contains("a leader again: is no longer met"));
 }
 
 TEST_F(History, ShowsKnownBugsOfRunsThatPassed) {
@@ -139,11 +134,10 @@ TEST_F(History, KeepsApartWhatAFileHasTwice) {
   outcomes_[2] = {.id = 0, .verdict = RunVerdict::kFailed, .reason = "refuted: leader"};
   play_on(0, 15);
   play_on(28, 15);
-  std::ofstream(day_.path)
-      << "title = \"Autumn\"\ncluster = \"c.toml\"\ntimezone = \"UTC\"\n"
-         "[[experiment]]\nrun = \"one\"\nlearned = \"Alerts are missed at night\"\n"
-         "[[experiment]]\nrun = \"two\"\n"
-         "[[experiment]]\nrun = \"one\"\nhypothesis = \"Again\"\nlearned = \"By day they do\"\n";
+  std::ofstream(day_.path) << "title = \"Autumn\"\ncluster = \"c.toml\"\ntimezone = \"UTC\"\n"
+                              "[[experiment]]\nrun = \"one\"\nlearned = \"Alerts are missed at night\"\n"
+                              "[[experiment]]\nrun = \"two\"\n"
+                              "[[experiment]]\nrun = \"one\"\nhypothesis = \"Again\"\nlearned = \"By day they do\"\n";
   const GameDayHistory history = this->history();
   ASSERT_THAT(history.experiments, SizeIs(3));
   const ExperimentHistory &first = history.experiments[0], &last = history.experiments[2];
@@ -158,9 +152,7 @@ TEST_F(History, KeepsApartWhatAFileHasTwice) {
 }
 
 TEST_F(History, RemindsOfWhatWasPlannedLongAgoAndNeverRun) {
-  world_.may_run = [](std::chrono::sys_seconds, Nanos) {
-    return WindowAnswer{false, "closed", {}};
-  };
+  world_.may_run = [](std::chrono::sys_seconds, Nanos) { return WindowAnswer{false, "closed", {}}; };
   play_on(0, 15);
   EXPECT_FALSE(history().experiments[0].overdue);
   play_on(100, 15);
@@ -255,33 +247,28 @@ TEST_F(History, IsReportedInThreeLines) {
 TEST_F(History, CallsNothingCompletedThatWasNotTried) {
   const auto reported = [this](const GameDayRecord& record) {
     const Outcome outcome = outcome_of(store_, record, "");
-    return fmt::format("{}\n{}\n{}", render_game_day(store_, record, 200, false),
-                       fmt::join(outcome.lines, "\n"), outcome.details.dump());
+    return fmt::format("{}\n{}\n{}", render_game_day(store_, record, 200, false), fmt::join(outcome.lines, "\n"),
+                       outcome.details.dump());
   };
   outcomes_[1] = {.id = 0, .verdict = RunVerdict::kInvalid, .reason = "the agent of a1 is gone"};
-  EXPECT_THAT(
-      reported(play()),
-      AllOf(HasSubstr("COMPLETED WITH 1 OF 3 INVALID  Autumn"),
-            HasSubstr("\ncompleted with 1 of 3 invalid on production"),
-            HasSubstr("No expectation was refuted in the 2 of 3 experiments that were valid.")));
+  EXPECT_THAT(reported(play()),
+              AllOf(HasSubstr("COMPLETED WITH 1 OF 3 INVALID  Autumn"),
+                    HasSubstr("\ncompleted with 1 of 3 invalid on production"),
+                    HasSubstr("No expectation was refuted in the 2 of 3 experiments that were valid.")));
   outcomes_[0] = outcomes_[2] = outcomes_[1];
-  EXPECT_THAT(reported(play()),
-              AllOf(HasSubstr("INVALID  Autumn"), HasSubstr("\ninvalid on production"),
-                    HasSubstr("No expectation was tested."), HasSubstr(R"("invalid":3)")));
+  EXPECT_THAT(reported(play()), AllOf(HasSubstr("INVALID  Autumn"), HasSubstr("\ninvalid on production"),
+                                      HasSubstr("No expectation was tested."), HasSubstr(R"("invalid":3)")));
   use_.holder = "prod-1 of bob";
-  EXPECT_THAT(reported(play()),
-              AllOf(HasSubstr("NOT RUN  Autumn"), HasSubstr("\nnot run on production"),
-                    HasSubstr(": the cluster is in use by run prod-1 of bob"),
-                    HasSubstr("No expectation was tested."), HasSubstr(R"("end":"not run")")));
+  EXPECT_THAT(reported(play()), AllOf(HasSubstr("NOT RUN  Autumn"), HasSubstr("\nnot run on production"),
+                                      HasSubstr(": the cluster is in use by run prod-1 of bob"),
+                                      HasSubstr("No expectation was tested."), HasSubstr(R"("end":"not run")")));
   EXPECT_THAT(histories_page(store_, {history()}),
               AllOf(HasSubstr(">completed with 1 of 3 invalid<"), HasSubstr(">invalid</span> on "),
                     HasSubstr(">not run</span> on ")));
 }
 
 TEST_F(History, ClaimsNothingOfWhatWasNotFoundOut) {
-  world_.may_run = [](std::chrono::sys_seconds, Nanos) {
-    return WindowAnswer{false, "closed", {}};
-  };
+  world_.may_run = [](std::chrono::sys_seconds, Nanos) { return WindowAnswer{false, "closed", {}}; };
   EXPECT_EQ(outcome_of(store_, play(), "").lines[1], "No expectation was tested.");
   world_.may_run = [](std::chrono::sys_seconds, Nanos) { return WindowAnswer{true, "", {}}; };
   EXPECT_EQ(outcome_of(store_, play(), "").lines[1], "No expectation was refuted.");
@@ -289,14 +276,12 @@ TEST_F(History, ClaimsNothingOfWhatWasNotFoundOut) {
 
 TEST_F(History, IsAPageWithoutMarkupOrFoldersOfOthers) {
   runs_[0].title = "<script>alert(1)</script>";
-  outcomes_[1] = {
-      .id = 0, .verdict = RunVerdict::kInvalid, .reason = "/root/secret/cut.toml is bad"};
+  outcomes_[1] = {.id = 0, .verdict = RunVerdict::kInvalid, .reason = "/root/secret/cut.toml is bad"};
   play_on(0, 15);
   const std::string page = histories_page(store_, {history()});
-  EXPECT_THAT(page, AllOf(HasSubstr("<title>Autumn</title>"), HasSubstr("&lt;script&gt;"),
-                          HasSubstr("cut.toml is bad"), HasSubstr("<th>22 Dec<br>2026</th>")));
-  EXPECT_THAT(
-      page, AllOf(Not(HasSubstr("<script")), Not(HasSubstr("/root/secret")), Not(HasSubstr("{{"))));
+  EXPECT_THAT(page, AllOf(HasSubstr("<title>Autumn</title>"), HasSubstr("&lt;script&gt;"), HasSubstr("cut.toml is bad"),
+                          HasSubstr("<th>22 Dec<br>2026</th>")));
+  EXPECT_THAT(page, AllOf(Not(HasSubstr("<script")), Not(HasSubstr("/root/secret")), Not(HasSubstr("{{"))));
 }
 
 TEST_F(History, IsJsonForPrograms) {

@@ -69,8 +69,7 @@ class Notices : public testing::Test {
       const int status = statuses.at(std::min(number, statuses.size() - 1));
       probe_test::write_all(
           connection,
-          fmt::format("HTTP/1.1 {} X\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{}", status,
-                      body.size(), body));
+          fmt::format("HTTP/1.1 {} X\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{}", status, body.size(), body));
     });
   }
   std::string file(const std::string& name, const std::string& text) const {
@@ -79,9 +78,7 @@ class Notices : public testing::Test {
     std::filesystem::permissions(path, std::filesystem::perms(0700));
     return path;
   }
-  std::string text_of(const std::string& name) const {
-    return read_file(folder_.path() / name).value_or("");
-  }
+  std::string text_of(const std::string& name) const { return read_file(folder_.path() / name).value_or(""); }
   NoticeSpec& add() {
     day_.notices.emplace_back().position.file = day_.path;
     return day_.notices.back();
@@ -99,10 +96,9 @@ class Notices : public testing::Test {
     day.owners = {"sre@example.com"};
     return day;
   }();
-  const Outcome outcome_{
-      .headline = "Quarterly: 4 passed, 1 failed",
-      .lines = {"completed on prod", "Refuted: a new leader: 52 s", "zonequake show 7"},
-      .details = {{"end", "completed"}}};
+  const Outcome outcome_{.headline = "Quarterly: 4 passed, 1 failed",
+                         .lines = {"completed on prod", "Refuted: a new leader: 52 s", "zonequake show 7"},
+                         .details = {{"end", "completed"}}};
 
  private:
   std::mutex mutex_;
@@ -125,24 +121,20 @@ TEST_F(Notices, WebhooksGetJsonThatTheySeeIsOurs) {
   EXPECT_EQ(message.at("headline"), outcome_.headline);
   EXPECT_EQ(message.at("lines"), outcome_.lines);
   EXPECT_EQ(message.at("details"), outcome_.details);
-  EXPECT_EQ(
-      message.at("text"),
-      "Quarterly: 4 passed, 1 failed\ncompleted on prod\nRefuted: a new leader: 52 s\nzonequake show 7\n");
+  EXPECT_EQ(message.at("text"),
+            "Quarterly: 4 passed, 1 failed\ncompleted on prod\nRefuted: a new leader: 52 s\nzonequake show 7\n");
 
   // docs/reference/alerts.md gives this script to receivers of webhooks.
-  const std::string check = file(
-      "check.py",
-      "import hashlib, hmac, sys\n"
-      "key, signature, body = sys.argv[1].encode(), sys.argv[2], open(sys.argv[3], 'rb').read()\n"
-      "parts = dict(part.split('=') for part in signature.split(','))\n"
-      "wanted = hmac.new(key, parts['t'].encode() + b'.' + body, hashlib.sha256).hexdigest()\n"
-      "sys.exit(0 if hmac.compare_digest(wanted, parts['v1']) else 1)\n");
-  const std::string signature = header(request, "Zonequake-Signature"),
-                    body = file("body", request.body);
-  EXPECT_EQ(e2e::run_to_end({"/usr/bin/python3", check, "the key", signature, body}, 60s).exit_code,
-            0);
-  EXPECT_EQ(e2e::run_to_end({"/usr/bin/python3", check, "another", signature, body}, 60s).exit_code,
-            1);
+  const std::string check =
+      file("check.py",
+           "import hashlib, hmac, sys\n"
+           "key, signature, body = sys.argv[1].encode(), sys.argv[2], open(sys.argv[3], 'rb').read()\n"
+           "parts = dict(part.split('=') for part in signature.split(','))\n"
+           "wanted = hmac.new(key, parts['t'].encode() + b'.' + body, hashlib.sha256).hexdigest()\n"
+           "sys.exit(0 if hmac.compare_digest(wanted, parts['v1']) else 1)\n");
+  const std::string signature = header(request, "Zonequake-Signature"), body = file("body", request.body);
+  EXPECT_EQ(e2e::run_to_end({"/usr/bin/python3", check, "the key", signature, body}, 60s).exit_code, 0);
+  EXPECT_EQ(e2e::run_to_end({"/usr/bin/python3", check, "another", signature, body}, 60s).exit_code, 1);
 }
 
 // The expected value is that of: printf 1798794000.body | openssl dgst -sha256 -hmac key
@@ -168,8 +160,7 @@ TEST_F(Notices, GrafanaGetsItsDocumentedRequests) {
   notice.access.auth = "bearer";
   notice.access.credentials = "file:" + file("token", "glsa_1234\n");
   FaultReceiver grafana(notice);
-  FaultUpdate update{
-      .from = 1798794000s, .until = 1798794060s, .title = "kill", .tags = {"zonequake"}};
+  FaultUpdate update{.from = 1798794000s, .until = 1798794060s, .title = "kill", .tags = {"zonequake"}};
   using enum FaultUpdate::State;
   for (const auto state : {kStarted, kInForce, kAborted}) {
     update.state = state;
@@ -179,8 +170,7 @@ TEST_F(Notices, GrafanaGetsItsDocumentedRequests) {
   const std::vector<Request> got = requests();
   ASSERT_EQ(got.size(), 2U);
   EXPECT_THAT(got[0].head, testing::StartsWith("POST /api/annotations "));
-  EXPECT_EQ(got[0].body,
-            R"({"tags":["zonequake"],"text":"kill","time":1798794000000,"timeEnd":1798794060000})");
+  EXPECT_EQ(got[0].body, R"({"tags":["zonequake"],"text":"kill","time":1798794000000,"timeEnd":1798794060000})");
   EXPECT_THAT(got[1].head, testing::StartsWith("PATCH /api/annotations/17 "));
   EXPECT_EQ(parse_json(got[1].body).at("timeEnd"), 1798794012000);
   for (const Request& request : got) {
@@ -194,8 +184,7 @@ TEST_F(Notices, ALoginPageIsNoAnnotationAndNoSilence) {
   add().grafana = server.url("");
   add().alertmanager = server.url("");
   for (const NoticeSpec& notice : day_.notices) {
-    EXPECT_FALSE(
-        FaultReceiver(notice).deliver({.until = Nanos{wall_now_ns()} + 1h}, mono_now() + 60s));
+    EXPECT_FALSE(FaultReceiver(notice).deliver({.until = Nanos{wall_now_ns()} + 1h}, mono_now() + 60s));
   }
 }
 
@@ -214,8 +203,7 @@ TEST_F(Notices, WebhooksThatSayNoAreNotRequestedAgain) {
   notice.webhook = "file:" + file("url", server.url("/T0/secret-path"));
   const auto problems = send_notices(day_, outcome_);
   ASSERT_EQ(problems.size(), 1U);
-  EXPECT_THAT(problems[0], AllOf(HasSubstr(notice.webhook), HasSubstr("status 403"),
-                                 Not(HasSubstr("secret-path"))));
+  EXPECT_THAT(problems[0], AllOf(HasSubstr(notice.webhook), HasSubstr("status 403"), Not(HasSubstr("secret-path"))));
   EXPECT_EQ(requests().size(), 1U);
 }
 
@@ -242,9 +230,8 @@ TEST_F(Notices, AreCheckedBeforehand) {
     const Status missing = check_notices(day_, now);
     ASSERT_FALSE(missing);
     EXPECT_EQ(missing.error().code, ErrorCode::kInput);
-    EXPECT_THAT(missing.error().message,
-                AllOf(HasSubstr("quarterly.toml:10:1: "), HasSubstr("quarterly.toml:11:1: "),
-                      HasSubstr("quarterly.toml:12:1: "), HasSubstr("quarterly.toml:13:1: ")));
+    EXPECT_THAT(missing.error().message, AllOf(HasSubstr("quarterly.toml:10:1: "), HasSubstr("quarterly.toml:11:1: "),
+                                               HasSubstr("quarterly.toml:12:1: "), HasSubstr("quarterly.toml:13:1: ")));
   }
   file("notify", "#!/bin/sh\n");
   file("letter", "#!/bin/sh\n");
@@ -278,8 +265,8 @@ TEST_F(Notices, CommandsGetSecretsByReferenceAndCannotPrintThem) {
 }
 
 TEST_F(Notices, CommandsGetTheSameJson) {
-  file("notify", "#!/bin/sh\necho \"$@\" >" + folder_.path().string() + "/words\ncat >" +
-                     folder_.path().string() + "/input\n");
+  file("notify",
+       "#!/bin/sh\necho \"$@\" >" + folder_.path().string() + "/words\ncat >" + folder_.path().string() + "/input\n");
   add().command = {"./notify", "--to", "on call"};
   EXPECT_THAT(send_notices(day_, outcome_), IsEmpty());
   EXPECT_EQ(text_of("words"), "--to on call\n");
@@ -293,17 +280,15 @@ TEST_F(Notices, CommandsThatCannotRunAreNamed) {
   file("notify", "#!/no/such/shell\n");
   add().command = {"./notify"};
   add().command = {"./none"};
-  EXPECT_THAT(
-      send_notices(day_, outcome_),
-      testing::Each(AllOf(HasSubstr("./no"), Not(HasSubstr("/proc/")), Not(HasSubstr("setsid")))));
+  EXPECT_THAT(send_notices(day_, outcome_),
+              testing::Each(AllOf(HasSubstr("./no"), Not(HasSubstr("/proc/")), Not(HasSubstr("setsid")))));
 }
 
 TEST_F(Notices, CommandsThatFailSayWhy) {
   file("notify", "#!/bin/sh\necho first >&2\necho 'refused: token=hunter2' >&2\nexit 3\n");
   add().command = {"./notify"};
-  EXPECT_THAT(
-      send_notices(day_, outcome_),
-      ElementsAre(AllOf(HasSubstr("./notify"), HasSubstr("refused"), Not(HasSubstr("hunter2")))));
+  EXPECT_THAT(send_notices(day_, outcome_),
+              ElementsAre(AllOf(HasSubstr("./notify"), HasSubstr("refused"), Not(HasSubstr("hunter2")))));
 }
 
 // The first receiver answers when the second has been notified.
@@ -325,19 +310,17 @@ TEST_F(Notices, CommandsThatHangAreKilled) {
   add().command = {program};
   EXPECT_THAT(send_notices(day_, outcome_, 3s), ElementsAre(HasSubstr("did not end in time")));
   const auto hangs = [&](int process) {
-    return read_file(fmt::format("/proc/{}/cmdline", process)).value_or("").find(program) !=
-           std::string::npos;
+    return read_file(fmt::format("/proc/{}/cmdline", process)).value_or("").find(program) != std::string::npos;
   };
   EXPECT_TRUE(e2e::eventually(20s, [&] { return std::ranges::none_of(list_processes(), hangs); }));
 }
 
 TEST_F(Notices, MailGoesThroughSendmail) {
-  file("sendmail", "#!/bin/sh\necho \"$@\" >" + folder_.path().string() + "/words\ncat >" +
-                       folder_.path().string() + "/mail\n");
+  file("sendmail",
+       "#!/bin/sh\necho \"$@\" >" + folder_.path().string() + "/words\ncat >" + folder_.path().string() + "/mail\n");
   const std::string before = std::getenv("PATH");
   add().mail = "sre@example.com";
-  const bool is_there =
-      std::filesystem::exists("/usr/sbin/sendmail") || std::filesystem::exists("/usr/lib/sendmail");
+  const bool is_there = std::filesystem::exists("/usr/sbin/sendmail") || std::filesystem::exists("/usr/lib/sendmail");
   EXPECT_EQ(check_notices(day_, true).has_value(), is_there);
   ::setenv("PATH", (folder_.path().string() + ":" + before).c_str(), 1);
   EXPECT_TRUE(check_notices(day_, true));
@@ -350,8 +333,7 @@ TEST_F(Notices, MailGoesThroughSendmail) {
   const std::string mail = text_of("mail");
   EXPECT_THAT(mail, testing::StartsWith("To: sre@example.com\nSubject: =?UTF-8?B?"));
   EXPECT_THAT(mail, Not(HasSubstr("\nBcc")));
-  EXPECT_THAT(mail, testing::EndsWith(
-                        "\n\ncompleted on prod\nRefuted: a new leader: 52 s\nzonequake show 7\n"));
+  EXPECT_THAT(mail, testing::EndsWith("\n\ncompleted on prod\nRefuted: a new leader: 52 s\nzonequake show 7\n"));
 }
 
 }  // namespace

@@ -24,9 +24,7 @@ class NotingListener final : public GameDayListener {
   void ended(std::size_t experiment, const GameDayExperimentRecord& record) override {
     add(fmt::format("{} {}", record.verdict ? to_string(*record.verdict) : "not run", experiment));
   }
-  void waits(const std::string& why, std::int64_t /*until_wall_ns*/) override {
-    add("waits: " + why);
-  }
+  void waits(const std::string& why, std::int64_t /*until_wall_ns*/) override { add("waits: " + why); }
   void note(const std::string& text) override { notes.push_back(text); }
 
   std::vector<std::string> reported, notes;
@@ -49,9 +47,7 @@ class PlayedDay : public ::testing::Test {
       runs_.push_back({.title = name, .caveat = "T1-C2", .lasts = std::chrono::minutes(10)});
     }
     world_.wall_now = [this] { return now_; };
-    world_.may_run = [](std::chrono::sys_seconds, Nanos) {
-      return WindowAnswer{true, "", std::nullopt};
-    };
+    world_.may_run = [](std::chrono::sys_seconds, Nanos) { return WindowAnswer{true, "", std::nullopt}; };
     world_.use = [this] { return use_; };
     world_.run = [this](std::size_t experiment) { return run(experiment); };
     world_.sleep = [this](Nanos length) {
@@ -104,9 +100,8 @@ class PlayedDay : public ::testing::Test {
     if (during_) during_(experiment);
     now_ += 10 * kMinute;
     const auto reported = outcomes_.find(experiment);
-    RunOutcome outcome = reported == outcomes_.end()
-                             ? RunOutcome{.id = 0, .verdict = RunVerdict::kPassed, .reason = {}}
-                             : reported->second;
+    RunOutcome outcome = reported == outcomes_.end() ? RunOutcome{.id = 0, .verdict = RunVerdict::kPassed, .reason = {}}
+                                                     : reported->second;
     outcome.id = id;
     ZQ_RETURN_IF_ERROR(store_.finish_run(id, outcome.verdict, outcome.reason));
     return outcome;

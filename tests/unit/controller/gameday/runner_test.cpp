@@ -23,14 +23,12 @@ class GameDayRun : public test::PlayedDay {
   // Windows that are open between so many minutes after the start.
   void open_between(std::vector<std::pair<std::int64_t, std::int64_t>> windows) {
     const auto at = [](std::int64_t minutes) {
-      return std::chrono::sys_seconds(
-          std::chrono::seconds((kStart + minutes * kMinute) / test::kSecond));
+      return std::chrono::sys_seconds(std::chrono::seconds((kStart + minutes * kMinute) / test::kSecond));
     };
     world_.may_run = [=](std::chrono::sys_seconds now, Nanos lasts) -> Result<WindowAnswer> {
       for (const auto& [from, until] : windows) {
         if (std::max(now, at(from)) + lasts > at(until)) continue;
-        return now < at(from) ? WindowAnswer{false, "blocked: lunch", at(from)}
-                              : WindowAnswer{true, "", at(until)};
+        return now < at(from) ? WindowAnswer{false, "blocked: lunch", at(from)} : WindowAnswer{true, "", at(until)};
       }
       return WindowAnswer{false, "it takes too long", std::nullopt};
     };
@@ -54,9 +52,7 @@ class GameDayRun : public test::PlayedDay {
     now_ += kMinute;
   }
 
-  std::vector<GameDayRecord> recorded() {
-    return game_days(store_).value_or(std::vector<GameDayRecord>{});
-  }
+  std::vector<GameDayRecord> recorded() { return game_days(store_).value_or(std::vector<GameDayRecord>{}); }
 };
 
 TEST_F(GameDayRun, RunsOneAfterTheOtherAndRecordsIt) {
@@ -65,8 +61,8 @@ TEST_F(GameDayRun, RunsOneAfterTheOtherAndRecordsIt) {
   outcomes_[1] = {.id = 0, .verdict = RunVerdict::kFailed, .reason = "refuted: x"};
   const GameDayRecord record = play();
   EXPECT_EQ(record.end, GameDayEnd::kCompleted) << "a failure ends nothing";
-  EXPECT_THAT(listener_.reported, ElementsAre("began 0", "passed 0", "waits: pause", "began 1",
-                                              "failed 1", "began 2", "passed 2"));
+  EXPECT_THAT(listener_.reported,
+              ElementsAre("began 0", "passed 0", "waits: pause", "began 1", "failed 1", "began 2", "passed 2"));
   EXPECT_EQ(minutes_since_start(), 35) << "nothing follows the last pause";
   ASSERT_THAT(recorded(), SizeIs(1));
   const GameDayRecord stored = recorded().front();
@@ -140,15 +136,14 @@ TEST_F(GameDayRun, WaitsPastWindowsThatAreTooShort) {
 
 TEST_F(GameDayRun, WaitsPastAWindowThatIsTooShortForWhatTheLiveClusterNeeds) {
   open_between({{0, 25}, {60, 300}});
-  outcomes_[0] = {
-      .id = 0, .verdict = RunVerdict::kInvalid, .reason = "too short", .not_allowed = 30min};
+  outcomes_[0] = {.id = 0, .verdict = RunVerdict::kInvalid, .reason = "too short", .not_allowed = 30min};
   during_ = [this](std::size_t) {
     if (minutes_since_start() >= 60) outcomes_.clear();
   };
   const GameDayRecord record = play(/*waits=*/true);
   EXPECT_EQ(record.end, GameDayEnd::kCompleted);
-  EXPECT_THAT(listener_.reported, ElementsAre("began 0", HasSubstr("waits"), "began 0", "passed 0",
-                                              "began 1", "passed 1", "began 2", "passed 2"));
+  EXPECT_THAT(listener_.reported, ElementsAre("began 0", HasSubstr("waits"), "began 0", "passed 0", "began 1",
+                                              "passed 1", "began 2", "passed 2"));
 }
 
 TEST_F(GameDayRun, DoesNotWaitForWindowsThatAreAllTooShort) {
@@ -191,10 +186,9 @@ TEST_F(GameDayRun, EndsAsHaltedWhenTheClusterIsHaltedInTheMiddle) {
   outcomes_[1] = {.id = 0, .verdict = RunVerdict::kInvalid, .reason = "the agent of a1 is gone"};
   const GameDayRecord record = play();
   EXPECT_EQ(record.end, GameDayEnd::kHalted);
-  EXPECT_EQ(
-      record.reason,
-      "halted on Tue 22 December 2026, 10:10 UTC by ann: checkout is slow; 'zonequake resume' "
-      "allows runs again");
+  EXPECT_EQ(record.reason,
+            "halted on Tue 22 December 2026, 10:10 UTC by ann: checkout is slow; 'zonequake resume' "
+            "allows runs again");
   EXPECT_FALSE(record.experiments[2].began_wall_ns);
 }
 
@@ -233,8 +227,7 @@ TEST_F(GameDayRun, WaitsForOthersWhoUseTheCluster) {
   };
   EXPECT_EQ(play().end, GameDayEnd::kCompleted);
   EXPECT_EQ(minutes_since_start(), 50);
-  EXPECT_THAT(listener_.notes,
-              ElementsAre("'one' cannot start: the cluster is in use by run prod-1 of bob"));
+  EXPECT_THAT(listener_.notes, ElementsAre("'one' cannot start: the cluster is in use by run prod-1 of bob"));
 }
 
 TEST_F(GameDayRun, RunsAnExperimentAgainThatOthersCameBefore) {
@@ -250,9 +243,9 @@ TEST_F(GameDayRun, RunsAnExperimentAgainThatOthersCameBefore) {
   const GameDayRecord record = play();
   EXPECT_EQ(record.end, GameDayEnd::kCompleted);
   EXPECT_EQ(record.experiments[1].verdict, RunVerdict::kPassed);
-  EXPECT_THAT(listener_.reported, ElementsAre("began 0", "passed 0", "began 1",
-                                              "waits: the cluster is in use by run prod-1",
-                                              "began 1", "passed 1", "began 2", "passed 2"));
+  EXPECT_THAT(listener_.reported,
+              ElementsAre("began 0", "passed 0", "began 1", "waits: the cluster is in use by run prod-1", "began 1",
+                          "passed 1", "began 2", "passed 2"));
 }
 
 TEST_F(GameDayRun, IsNotRunWhereOthersNeverLetGo) {
@@ -284,9 +277,8 @@ TEST_F(GameDayRun, GoesOnWhereItWasInterruptedIfTheFileSaysSo) {
   const GameDayRecord record = play();
   EXPECT_EQ(record.end, GameDayEnd::kCompleted);
   EXPECT_THAT(listener_.reported, ElementsAre("began 1", "passed 1", "began 2", "passed 2"));
-  EXPECT_THAT(listener_.notes,
-              ElementsAre(AllOf(HasSubstr("interrupted: its controller"), HasSubstr("during 'two'"),
-                                HasSubstr("continuing with 'two'"))));
+  EXPECT_THAT(listener_.notes, ElementsAre(AllOf(HasSubstr("interrupted: its controller"), HasSubstr("during 'two'"),
+                                                 HasSubstr("continuing with 'two'"))));
   EXPECT_THAT(recorded(), SizeIs(1)) << "it is the same game day";
 }
 
@@ -369,8 +361,7 @@ TEST_F(GameDayRun, BeginsAnewADayAfterAnInterruption) {
     EXPECT_THAT(listener_.notes, ElementsAre(HasSubstr("too long ago to continue")));
     const GameDayRecord before = recorded().at(1);
     EXPECT_EQ(before.end, GameDayEnd::kInterrupted);
-    EXPECT_LE(*before.ended_wall_ns - before.started_wall_ns, 30 * kMinute)
-        << "it did not last for months";
+    EXPECT_LE(*before.ended_wall_ns - before.started_wall_ns, 30 * kMinute) << "it did not last for months";
   }
 }
 

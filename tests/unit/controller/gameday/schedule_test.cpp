@@ -24,9 +24,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::Not;
 
-sys_seconds in_utc(year_month_day date, std::chrono::seconds time = {}) {
-  return std::chrono::sys_days(date) + time;
-}
+sys_seconds in_utc(year_month_day date, std::chrono::seconds time = {}) { return std::chrono::sys_days(date) + time; }
 
 GameDay scheduled(const std::string& schedule) {
   GameDay day;
@@ -65,8 +63,7 @@ TEST(Schedule, WhatSystemdDoesNotKnowIsRefused) {
   const auto starts = next_starts(scheduled("every Tuesday"), in_utc(2027y / 1 / 1), 1);
   ASSERT_FALSE(starts);
   EXPECT_EQ(starts.error().code, ErrorCode::kInput);
-  EXPECT_THAT(starts.error().message,
-              testing::AllOf(HasSubstr("quarterly.toml"), HasSubstr("every Tuesday")));
+  EXPECT_THAT(starts.error().message, testing::AllOf(HasSubstr("quarterly.toml"), HasSubstr("every Tuesday")));
 }
 
 TEST(Schedule, TakesNoTimeZoneBesideThatOfTheGameDay) {
@@ -95,9 +92,7 @@ TEST(Schedule, IsDescribedAcrossTheChangeOfTheClocks) {
   const auto text = describe_starts(scheduled("Sun 2:30"), in_utc(2027y / 3 / 20));
   ASSERT_TRUE(text) << text.error().message;
   EXPECT_THAT(*text, HasSubstr("Sun 21 March 2027, 02:30 CET\n"));
-  EXPECT_THAT(
-      *text,
-      HasSubstr("change on 28 March; the first start after that is Sun 4 April 2027, 02:30 CEST"));
+  EXPECT_THAT(*text, HasSubstr("change on 28 March; the first start after that is Sun 4 April 2027, 02:30 CEST"));
   EXPECT_THAT(*text, HasSubstr("skips the hour of a start"));
   const auto day = describe_starts(scheduled("Sun 10:00"), in_utc(2027y / 3 / 20));
   ASSERT_TRUE(day) << day.error().message;
@@ -109,8 +104,8 @@ TEST(Schedule, InAnHourThatTheClocksLeaveOutIsNotOver) {
   const Status left_out = check_schedule(scheduled("2027-03-28 02:30"), now);
   ASSERT_FALSE(left_out);
   EXPECT_EQ(left_out.error().code, ErrorCode::kInput);
-  EXPECT_THAT(left_out.error().message, testing::AllOf(HasSubstr("Europe/Berlin skips"),
-                                                       Not(HasSubstr("has no future start"))));
+  EXPECT_THAT(left_out.error().message,
+              testing::AllOf(HasSubstr("Europe/Berlin skips"), Not(HasSubstr("has no future start"))));
   const Status over = check_schedule(scheduled("2027-03-19 02:30"), now);
   ASSERT_FALSE(over);
   EXPECT_EQ(over.error().code, ErrorCode::kNotFound);
@@ -121,14 +116,11 @@ TEST(Schedule, InAnHourThatTheClocksLeaveOutIsNotOver) {
 }
 
 TEST(Schedule, SaysWhatWindowsMakeOfAStart) {
-  const auto skipped =
-      describe_starts(opening_on(2027y / 1 / 7, MissedStart::kSkip), in_utc(2027y / 1 / 1));
+  const auto skipped = describe_starts(opening_on(2027y / 1 / 7, MissedStart::kSkip), in_utc(2027y / 1 / 1));
   ASSERT_TRUE(skipped) << skipped.error().message;
-  EXPECT_THAT(*skipped,
-              HasSubstr("Tue 5 January 2027, 10:00 CET  skipped: outside the allowed windows"));
+  EXPECT_THAT(*skipped, HasSubstr("Tue 5 January 2027, 10:00 CET  skipped: outside the allowed windows"));
   EXPECT_THAT(*skipped, HasSubstr("Tue 12 January 2027, 10:00 CET\n"));
-  const auto later =
-      describe_starts(opening_on(2027y / 1 / 7, MissedStart::kRun), in_utc(2027y / 1 / 1));
+  const auto later = describe_starts(opening_on(2027y / 1 / 7, MissedStart::kRun), in_utc(2027y / 1 / 1));
   ASSERT_TRUE(later) << later.error().message;
   EXPECT_THAT(*later, HasSubstr("postponed to Thu 7 January 2027, 10:00 CET"));
 }
@@ -143,8 +135,7 @@ TEST(Schedule, CountsNoStartThatHasTooLittleTime) {
   EXPECT_THAT(refused.error().message, HasSubstr("the experiment takes about 31m"));
   const auto text = describe_starts(day, now, {31min});
   ASSERT_TRUE(text) << text.error().message;
-  EXPECT_THAT(*text,
-              HasSubstr("Tue 12 January 2027, 11:30 CET  skipped: the experiment takes about"));
+  EXPECT_THAT(*text, HasSubstr("Tue 12 January 2027, 11:30 CET  skipped: the experiment takes about"));
 }
 
 TEST(Schedule, SaysHowManyExperimentsHaveTime) {
@@ -167,8 +158,7 @@ class Starts : public testing::Test {
     return {.path = kPath, .event = event, .at = at, .due = at};
   }
   // Returns the decision about a start that follows these.
-  static StartRecord decided(const GameDay& day, const std::vector<StartRecord>& before,
-                             sys_seconds at) {
+  static StartRecord decided(const GameDay& day, const std::vector<StartRecord>& before, sys_seconds at) {
     const auto start = decide_start(day, kPath, before, at);
     EXPECT_TRUE(start) << start.error().message;
     return start.value_or(record(StartEvent::kEnded, at));
@@ -232,8 +222,7 @@ TEST_F(Starts, ThatWerePutOffBeginNoEarlierAndOutliveANewTimer) {
   const StartRecord start = decided(day, {again}, *again.until);
   EXPECT_EQ(start.event, StartEvent::kStarted);
   EXPECT_EQ(start.due, due_);
-  EXPECT_EQ(decided(opening_on(2027y / 1 / 7, MissedStart::kSkip), {again}, *again.until).event,
-            StartEvent::kSkipped)
+  EXPECT_EQ(decided(opening_on(2027y / 1 / 7, MissedStart::kSkip), {again}, *again.until).event, StartEvent::kSkipped)
       << "the file has changed its mind";
 }
 
@@ -250,8 +239,7 @@ TEST_F(Starts, ThatHaveTooLittleTimeArePutOff) {
 }
 
 TEST_F(Starts, AreOpenUntilTheirEndIsRecorded) {
-  const StartRecord started = record(StartEvent::kStarted, due_),
-                    again = record(StartEvent::kScheduled, due_ + 1h),
+  const StartRecord started = record(StartEvent::kStarted, due_), again = record(StartEvent::kScheduled, due_ + 1h),
                     ended = record(StartEvent::kEnded, due_ + 2h);
   const std::vector<StartRecord> running{started, again}, over{started, again, ended};
   ASSERT_NE(open_start(running), nullptr);
@@ -262,8 +250,7 @@ TEST_F(Starts, AreOpenUntilTheirEndIsRecorded) {
 
 // The game day's own record says that it was not allowed.
 TEST_F(Starts, ThatWindowsForbidBeginWhereTheyAreNotMadeUpFor) {
-  EXPECT_EQ(decided(opening_on(2027y / 1 / 7, MissedStart::kSkip), scheduled_, due_).event,
-            StartEvent::kStarted);
+  EXPECT_EQ(decided(opening_on(2027y / 1 / 7, MissedStart::kSkip), scheduled_, due_).event, StartEvent::kStarted);
 }
 
 // Variables as a test wants them, until it ends.
@@ -326,8 +313,7 @@ class Timers : public testing::Test {
   std::string calls() const { return read_file(folder_.path() / "calls").value_or(""); }
   std::vector<std::string> files() const {
     std::vector<std::string> names;
-    for (const auto& entry : std::filesystem::directory_iterator(units_))
-      names.push_back(entry.path().filename());
+    for (const auto& entry : std::filesystem::directory_iterator(units_)) names.push_back(entry.path().filename());
     return names;
   }
 
@@ -348,12 +334,11 @@ TEST_F(Timers, AreUnitsThatSystemdTakes) {
   const std::string path = folder_.path() / "a b" / "100%$HOME\".toml";
   std::filesystem::create_directories(std::filesystem::path(path).parent_path());
   const TimerUnits units = units_of(path);
-  const std::string timer = units_ / (units.name + ".timer"),
-                    service = units_ / (units.name + ".service");
+  const std::string timer = units_ / (units.name + ".timer"), service = units_ / (units.name + ".service");
   std::ofstream(timer) << units.timer;
   std::ofstream(service) << units.service;
-  const e2e::Finished verified = e2e::run_to_end(
-      {"/usr/bin/systemd-analyze", "verify", "--recursive-errors=yes", timer, service}, 60s);
+  const e2e::Finished verified =
+      e2e::run_to_end({"/usr/bin/systemd-analyze", "verify", "--recursive-errors=yes", timer, service}, 60s);
   EXPECT_EQ(verified.exit_code, 0);
   EXPECT_EQ(verified.err, "");
   EXPECT_THAT(units.timer, HasSubstr("OnCalendar=Tue 10:00 Europe/Berlin\n"));
@@ -367,14 +352,13 @@ TEST_F(Timers, ComeAndGoWithoutATrace) {
   const TimerUnits units = units_of(path);
   ASSERT_TRUE(install_timer(units, path));
   ASSERT_TRUE(add_start(path, in_utc(2027y / 1 / 7, 9h)));
-  EXPECT_THAT(files(), testing::UnorderedElementsAre(units.name + ".timer", units.name + ".service",
-                                                     units.name + ".timer.d"));
+  EXPECT_THAT(files(),
+              testing::UnorderedElementsAre(units.name + ".timer", units.name + ".service", units.name + ".timer.d"));
   EXPECT_THAT(scheduled_game_days(), ElementsAre(path));
   EXPECT_EQ(timer_expression(path), "Tue 10:00 Europe/Berlin");
   // systemd's state of an earlier timer of that name would start this one at once.
-  EXPECT_THAT(calls(),
-              testing::EndsWith("stop " + units.name + ".timer\nclean --what=state " + units.name +
-                                ".timer\nenable --now " + units.name + ".timer\ndaemon-reload\n"));
+  EXPECT_THAT(calls(), testing::EndsWith("stop " + units.name + ".timer\nclean --what=state " + units.name +
+                                         ".timer\nenable --now " + units.name + ".timer\ndaemon-reload\n"));
   ASSERT_TRUE(install_timer(units, path));
   EXPECT_THAT(files(), testing::SizeIs(3)) << "what was put off stays so";
   ASSERT_TRUE(remove_timer(path));
@@ -391,8 +375,7 @@ TEST_F(Timers, DoNotChangeForeignUnits) {
   const TimerUnits units = units_of(path);
   const std::string timer = units_ / (units.name + ".timer");
   std::ofstream(timer) << others;
-  for (const Status& refused :
-       {install_timer(units, path), remove_timer(path), add_start(path, {})}) {
+  for (const Status& refused : {install_timer(units, path), remove_timer(path), add_start(path, {})}) {
     ASSERT_FALSE(refused);
     EXPECT_EQ(refused.error().code, ErrorCode::kRefused);
   }

@@ -38,9 +38,7 @@ GameDay day_in(const std::string& timezone) {
 }
 
 // Returns the instant of a date and time in UTC.
-sys_seconds utc(year_month_day date, std::chrono::seconds time = {}) {
-  return std::chrono::sys_days(date) + time;
-}
+sys_seconds utc(year_month_day date, std::chrono::seconds time = {}) { return std::chrono::sys_days(date) + time; }
 
 WindowAnswer evaluate(const GameDay& day, sys_seconds at) {
   const auto answer = may_run(day, at);
@@ -51,10 +49,8 @@ WindowAnswer evaluate(const GameDay& day, sys_seconds at) {
 // Every instant in a stretch of time at which it opens or closes, in UTC.
 std::vector<std::string> changes(const GameDay& day, sys_seconds from, sys_seconds to) {
   std::vector<std::string> all;
-  for (auto next = evaluate(day, from).changes; next && *next <= to;
-       next = evaluate(day, *next).changes) {
-    all.push_back((evaluate(day, *next).open ? "opens " : "closes ") +
-                  local_time(day_in("UTC"), *next).substr(4));
+  for (auto next = evaluate(day, from).changes; next && *next <= to; next = evaluate(day, *next).changes) {
+    all.push_back((evaluate(day, *next).open ? "opens " : "closes ") + local_time(day_in("UTC"), *next).substr(4));
   }
   return all;
 }
@@ -85,10 +81,9 @@ TEST(Windows, BlockedBeatsAllowed) {
   GameDay day = day_in("Europe/Berlin");
   day.allowed.push_back(daily(9h, 17h));
   day.blocked.push_back(daily(12h, 13h));
-  EXPECT_THAT(
-      changes(day, utc(2027y / 1 / 5), utc(2027y / 1 / 6)),
-      testing::ElementsAre("opens 5 January 2027, 08:00 UTC", "closes 5 January 2027, 11:00 UTC",
-                           "opens 5 January 2027, 12:00 UTC", "closes 5 January 2027, 16:00 UTC"));
+  EXPECT_THAT(changes(day, utc(2027y / 1 / 5), utc(2027y / 1 / 6)),
+              testing::ElementsAre("opens 5 January 2027, 08:00 UTC", "closes 5 January 2027, 11:00 UTC",
+                                   "opens 5 January 2027, 12:00 UTC", "closes 5 January 2027, 16:00 UTC"));
 }
 
 TEST(Windows, GoOnOverMidnight) {
@@ -108,8 +103,7 @@ TEST(Windows, TheLastDayOfAYearReachesIntoTheNext) {
   day.allowed.push_back(daily(20h, 4h));
   day.allowed[0].first = day.allowed[0].last = 2027y / 12 / 31;
   EXPECT_THAT(changes(day, utc(2027y / 1 / 1), utc(2030y / 1 / 1)),
-              testing::ElementsAre("opens 31 December 2027, 19:00 UTC",
-                                   "closes 1 January 2028, 03:00 UTC"));
+              testing::ElementsAre("opens 31 December 2027, 19:00 UTC", "closes 1 January 2028, 03:00 UTC"));
 }
 
 TEST(Windows, WaitForTheTwentyNinthOfFebruary) {
@@ -126,14 +120,12 @@ TEST(Windows, WaitForTheTwentyNinthOfFebruary) {
 TEST(Windows, InBerlinKeepToTheClockWhenItChanges) {
   GameDay day = day_in("Europe/Berlin");
   day.allowed.push_back(daily(2h + 30min, 4h));
-  EXPECT_THAT(
-      changes(day, utc(2027y / 3 / 27, 12h), utc(2027y / 3 / 28, 12h)),
-      testing::ElementsAre("opens 28 March 2027, 01:00 UTC", "closes 28 March 2027, 02:00 UTC"));
+  EXPECT_THAT(changes(day, utc(2027y / 3 / 27, 12h), utc(2027y / 3 / 28, 12h)),
+              testing::ElementsAre("opens 28 March 2027, 01:00 UTC", "closes 28 March 2027, 02:00 UTC"));
   // 02:00 to 02:30 comes once more after 02:30.
   EXPECT_THAT(changes(day, utc(2027y / 10 / 30, 12h), utc(2027y / 10 / 31, 12h)),
-              testing::ElementsAre(
-                  "opens 31 October 2027, 00:30 UTC", "closes 31 October 2027, 01:00 UTC",
-                  "opens 31 October 2027, 01:30 UTC", "closes 31 October 2027, 03:00 UTC"));
+              testing::ElementsAre("opens 31 October 2027, 00:30 UTC", "closes 31 October 2027, 01:00 UTC",
+                                   "opens 31 October 2027, 01:30 UTC", "closes 31 October 2027, 03:00 UTC"));
 }
 
 TEST(Windows, InAnHourThatDoesNotExistDoNotOpen) {
@@ -146,12 +138,10 @@ TEST(Windows, InAnHourThatDoesNotExistDoNotOpen) {
 TEST(Windows, InNewYorkKeepToTheClockWhenItChanges) {
   GameDay day = day_in("America/New_York");
   day.blocked.push_back(daily(1h, 2h));
-  EXPECT_THAT(
-      changes(day, utc(2027y / 3 / 14), utc(2027y / 3 / 14, 12h)),
-      testing::ElementsAre("closes 14 March 2027, 06:00 UTC", "opens 14 March 2027, 07:00 UTC"));
+  EXPECT_THAT(changes(day, utc(2027y / 3 / 14), utc(2027y / 3 / 14, 12h)),
+              testing::ElementsAre("closes 14 March 2027, 06:00 UTC", "opens 14 March 2027, 07:00 UTC"));
   EXPECT_THAT(changes(day, utc(2027y / 11 / 7), utc(2027y / 11 / 7, 12h)),
-              testing::ElementsAre("closes 7 November 2027, 05:00 UTC",
-                                   "opens 7 November 2027, 07:00 UTC"));
+              testing::ElementsAre("closes 7 November 2027, 05:00 UTC", "opens 7 November 2027, 07:00 UTC"));
 }
 
 TEST(Windows, InKolkataAreTheSameAllYear) {
@@ -162,12 +152,9 @@ TEST(Windows, InKolkataAreTheSameAllYear) {
 }
 
 TEST(Windows, LocalTimeHasTheZoneOfItsDay) {
-  EXPECT_EQ(local_time(day_in("Europe/Berlin"), utc(2027y / 1 / 5, 9h)),
-            "Tue 5 January 2027, 10:00 CET");
-  EXPECT_EQ(local_time(day_in("Europe/Berlin"), utc(2027y / 3 / 30, 8h)),
-            "Tue 30 March 2027, 10:00 CEST");
-  EXPECT_EQ(local_time(day_in("Asia/Kolkata"), utc(2027y / 1 / 5, 20h)),
-            "Wed 6 January 2027, 01:30 IST");
+  EXPECT_EQ(local_time(day_in("Europe/Berlin"), utc(2027y / 1 / 5, 9h)), "Tue 5 January 2027, 10:00 CET");
+  EXPECT_EQ(local_time(day_in("Europe/Berlin"), utc(2027y / 3 / 30, 8h)), "Tue 30 March 2027, 10:00 CEST");
+  EXPECT_EQ(local_time(day_in("Asia/Kolkata"), utc(2027y / 1 / 5, 20h)), "Wed 6 January 2027, 01:30 IST");
 }
 
 TEST(Windows, ThatNeverOpenAreRefused) {
@@ -179,8 +166,7 @@ TEST(Windows, ThatNeverOpenAreRefused) {
   day.blocked.push_back(daily(8h, 18h));
   const Status blocked = check_windows(day, now);
   ASSERT_FALSE(blocked);
-  EXPECT_THAT(blocked.error().message,
-              AllOf(HasSubstr("day.toml:7:1"), HasSubstr("can never run")));
+  EXPECT_THAT(blocked.error().message, AllOf(HasSubstr("day.toml:7:1"), HasSubstr("can never run")));
   day.blocked.clear();
   day.allowed[0].last = 2026y / 12 / 31;
   EXPECT_FALSE(check_windows(day, now));
@@ -260,26 +246,21 @@ TEST_F(CalendarWindows, FollowEventsThatRepeat) {
       "EXDATE;TZID=Office:20270316T100000\nEND:VEVENT\n"
       "BEGIN:VEVENT\nUID:1\nSUMMARY:Release\nRECURRENCE-ID;TZID=Office:20270323T100000\n"
       "DTSTART;TZID=Office:20270324T100000\nDURATION:PT1H\nEND:VEVENT\n");
-  EXPECT_THAT(
-      changes(day, utc(2027y / 3 / 1), utc(2028y / 1 / 1)),
-      testing::ElementsAre("closes 9 March 2027, 09:00 UTC", "opens 9 March 2027, 11:00 UTC",
-                           "closes 24 March 2027, 09:00 UTC", "opens 24 March 2027, 10:00 UTC",
-                           "closes 30 March 2027, 08:00 UTC", "opens 30 March 2027, 10:00 UTC"));
-  EXPECT_EQ(evaluate(day, utc(2027y / 3 / 9, 10h)).why,
-            "blocked: release days (Release) until 9 March, 06:00");
+  EXPECT_THAT(changes(day, utc(2027y / 3 / 1), utc(2028y / 1 / 1)),
+              testing::ElementsAre("closes 9 March 2027, 09:00 UTC", "opens 9 March 2027, 11:00 UTC",
+                                   "closes 24 March 2027, 09:00 UTC", "opens 24 March 2027, 10:00 UTC",
+                                   "closes 30 March 2027, 08:00 UTC", "opens 30 March 2027, 10:00 UTC"));
+  EXPECT_EQ(evaluate(day, utc(2027y / 3 / 9, 10h)).why, "blocked: release days (Release) until 9 March, 06:00");
 }
 
 // In the hour that spring leaves out, and in that which autumn has twice.
 TEST_F(CalendarWindows, FollowEventsWhereClocksChange) {
   const auto at = [](const char* date) {
-    return fmt::format(
-        "BEGIN:VEVENT\nUID:{0}\nDTSTART;TZID=Office:{0}T023000\nDURATION:PT1H\nEND:VEVENT\n", date);
+    return fmt::format("BEGIN:VEVENT\nUID:{0}\nDTSTART;TZID=Office:{0}T023000\nDURATION:PT1H\nEND:VEVENT\n", date);
   };
-  EXPECT_THAT(
-      changes(blocked_by(at("20270328") + at("20271031")), utc(2027y / 3 / 1), utc(2028y / 1 / 1)),
-      testing::ElementsAre("closes 28 March 2027, 01:30 UTC", "opens 28 March 2027, 02:30 UTC",
-                           "closes 31 October 2027, 00:30 UTC",
-                           "opens 31 October 2027, 01:30 UTC"));
+  EXPECT_THAT(changes(blocked_by(at("20270328") + at("20271031")), utc(2027y / 3 / 1), utc(2028y / 1 / 1)),
+              testing::ElementsAre("closes 28 March 2027, 01:30 UTC", "opens 28 March 2027, 02:30 UTC",
+                                   "closes 31 October 2027, 00:30 UTC", "opens 31 October 2027, 01:30 UTC"));
 }
 
 // They are those of the game day's own zone, also where one of them has 23 hours.
@@ -289,21 +270,16 @@ TEST_F(CalendarWindows, TakeWholeDays) {
       "END:VEVENT\n"
       "BEGIN:VEVENT\nUID:2\nDTSTART;VALUE=DATE:20240229\nRRULE:FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=29\n"
       "END:VEVENT\n");
-  EXPECT_THAT(
-      changes(day, utc(2027y / 3 / 1), utc(2029y / 1 / 1)),
-      testing::ElementsAre("closes 13 March 2027, 05:00 UTC", "opens 15 March 2027, 04:00 UTC",
-                           "closes 29 February 2028, 05:00 UTC", "opens 1 March 2028, 05:00 UTC"));
-  EXPECT_EQ(evaluate(day, utc(2027y / 3 / 14)).why,
-            "blocked: release days (Freeze) until 14 March");
+  EXPECT_THAT(changes(day, utc(2027y / 3 / 1), utc(2029y / 1 / 1)),
+              testing::ElementsAre("closes 13 March 2027, 05:00 UTC", "opens 15 March 2027, 04:00 UTC",
+                                   "closes 29 February 2028, 05:00 UTC", "opens 1 March 2028, 05:00 UTC"));
+  EXPECT_EQ(evaluate(day, utc(2027y / 3 / 14)).why, "blocked: release days (Freeze) until 14 March");
 }
 
 TEST_F(CalendarWindows, LeaveOutWhatIsCancelled) {
-  EXPECT_FALSE(
-      evaluate(
-          blocked_by(
-              "BEGIN:VEVENT\nUID:1\nSTATUS:CANCELLED\nDTSTART;VALUE=DATE:20270313\nEND:VEVENT\n"),
-          utc(2027y / 3 / 1))
-          .changes);
+  EXPECT_FALSE(evaluate(blocked_by("BEGIN:VEVENT\nUID:1\nSTATUS:CANCELLED\nDTSTART;VALUE=DATE:20270313\nEND:VEVENT\n"),
+                        utc(2027y / 3 / 1))
+                   .changes);
 }
 
 TEST_F(CalendarWindows, OverlapAndTouch) {
@@ -311,22 +287,18 @@ TEST_F(CalendarWindows, OverlapAndTouch) {
       "BEGIN:VEVENT\nUID:1\nDTSTART:20270313T100000Z\nDTEND:20270313T140000Z\nEND:VEVENT\n"
       "BEGIN:VEVENT\nUID:2\nDTSTART:20270313T110000Z\nDTEND:20270313T120000Z\nEND:VEVENT\n"
       "BEGIN:VEVENT\nUID:3\nDTSTART:20270313T140000Z\nDTEND:20270313T150000Z\nEND:VEVENT\n");
-  EXPECT_THAT(
-      changes(day, utc(2027y / 3 / 1), utc(2028y / 1 / 1)),
-      testing::ElementsAre("closes 13 March 2027, 10:00 UTC", "opens 13 March 2027, 15:00 UTC"));
+  EXPECT_THAT(changes(day, utc(2027y / 3 / 1), utc(2028y / 1 / 1)),
+              testing::ElementsAre("closes 13 March 2027, 10:00 UTC", "opens 13 March 2027, 15:00 UTC"));
 }
 
 // An event that was ignored silently could let a game day run on a release day.
 TEST_F(CalendarWindows, RefuseWhatTheyDoNotUnderstand) {
-  const std::string start =
-      "BEGIN:VEVENT\nUID:1\nSUMMARY:Release\nDTSTART;TZID=Office:20270309T100000\n";
+  const std::string start = "BEGIN:VEVENT\nUID:1\nSUMMARY:Release\nDTSTART;TZID=Office:20270309T100000\n";
   EXPECT_EQ(mistake_in(start + "DURATION:PT1H\nX-EMPTY:\nLOCATION:\nEND:VEVENT\n"), "none");
   EXPECT_THAT(mistake_in(start + "RRULE:FREQ=SOMETIMES\nEND:VEVENT\n"),
-              AllOf(HasSubstr("day.toml:7:1"), HasSubstr("releases.ics"), HasSubstr("'Release'"),
-                    HasSubstr("RRULE")));
-  EXPECT_THAT(
-      mistake_in("BEGIN:VEVENT\nUID:1\nDTSTART;TZID=Atlantis:20270309T100000\nEND:VEVENT\n"),
-      HasSubstr("'Atlantis'"));
+              AllOf(HasSubstr("day.toml:7:1"), HasSubstr("releases.ics"), HasSubstr("'Release'"), HasSubstr("RRULE")));
+  EXPECT_THAT(mistake_in("BEGIN:VEVENT\nUID:1\nDTSTART;TZID=Atlantis:20270309T100000\nEND:VEVENT\n"),
+              HasSubstr("'Atlantis'"));
   EXPECT_THAT(mistake_in("BEGIN:VEVENT\nUID:1\nDTSTART:2027\nEND:VEVENT\n"),
               AllOf(HasSubstr("DTSTART"), HasSubstr("the event with UID 1: ")));
   EXPECT_THAT(mistake_in("BEGIN:VEVENT\nUID:1\n"), HasSubstr("is truncated"));
@@ -351,12 +323,9 @@ TEST_F(CalendarWindows, RefuseWhatTheyDoNotUnderstand) {
 }
 
 TEST_F(CalendarWindows, ReadTimesWithoutAZoneInTheCalendarsOwn) {
-  const std::string event =
-      "BEGIN:VEVENT\nUID:1\nDTSTART:20270309T100000\nDURATION:PT1H\nEND:VEVENT\n";
-  EXPECT_THAT(
-      changes(blocked_by("X-WR-TIMEZONE:Asia/Tokyo\n" + event), utc(2027y / 3 / 1),
-              utc(2028y / 1 / 1)),
-      testing::ElementsAre("closes 9 March 2027, 01:00 UTC", "opens 9 March 2027, 02:00 UTC"));
+  const std::string event = "BEGIN:VEVENT\nUID:1\nDTSTART:20270309T100000\nDURATION:PT1H\nEND:VEVENT\n";
+  EXPECT_THAT(changes(blocked_by("X-WR-TIMEZONE:Asia/Tokyo\n" + event), utc(2027y / 3 / 1), utc(2028y / 1 / 1)),
+              testing::ElementsAre("closes 9 March 2027, 01:00 UTC", "opens 9 March 2027, 02:00 UTC"));
   EXPECT_THAT(mistake_in("X-WR-TIMEZONE:Atlantis\n" + event), HasSubstr("Atlantis"));
 }
 
@@ -364,10 +333,9 @@ TEST_F(CalendarWindows, FollowEveryRule) {
   const GameDay day = blocked_by(
       "BEGIN:VEVENT\nUID:1\nDTSTART:20270309T100000Z\nDURATION:PT1H\nRRULE:FREQ=WEEKLY;COUNT=2\n"
       "RRULE:FREQ=DAILY;INTERVAL=3;COUNT=2\nEND:VEVENT\n");
-  EXPECT_THAT(
-      changes(day, utc(2027y / 3 / 10), utc(2028y / 1 / 1)),
-      testing::ElementsAre("closes 12 March 2027, 10:00 UTC", "opens 12 March 2027, 11:00 UTC",
-                           "closes 16 March 2027, 10:00 UTC", "opens 16 March 2027, 11:00 UTC"));
+  EXPECT_THAT(changes(day, utc(2027y / 3 / 10), utc(2028y / 1 / 1)),
+              testing::ElementsAre("closes 12 March 2027, 10:00 UTC", "opens 12 March 2027, 11:00 UTC",
+                                   "closes 16 March 2027, 10:00 UTC", "opens 16 March 2027, 11:00 UTC"));
 }
 
 TEST_F(CalendarWindows, PassOverNothingThatMayBeARelease) {

@@ -42,15 +42,13 @@ class NamingAgent final : public zonequake::Agent::Service {
     }
     return grpc::Status::OK;
   }
-  grpc::Status Observe(
-      grpc::ServerContext*,
-      grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
+  grpc::Status Observe(grpc::ServerContext*,
+                       grpc::ServerReaderWriter<zonequake::ObservationBatch, zonequake::ProbeSet>* stream) override {
     zonequake::ProbeSet set;
     while (stream->Read(&set)) {
       zonequake::ObservationBatch batch;
       for (const zonequake::Probe& probe : set.probes()) {
-        if (probe.id() == "forbidden")
-          return {grpc::StatusCode::FAILED_PRECONDITION, "not this one"};
+        if (probe.id() == "forbidden") return {grpc::StatusCode::FAILED_PRECONDITION, "not this one"};
         zonequake::Observation& seen = *batch.add_observations();
         seen.set_probe(probe.id());
         for (const zonequake::HostName& name : set.names()) {
@@ -65,8 +63,7 @@ class NamingAgent final : public zonequake::Agent::Service {
 
 TEST(ProbeOnce, ResolvesTheHostsOfProbes) {
   const std::string address =
-      "unix:" +
-      (std::filesystem::temp_directory_path() / fmt::format("zq-ask-{}", ::getpid())).string();
+      "unix:" + (std::filesystem::temp_directory_path() / fmt::format("zq-ask-{}", ::getpid())).string();
   NamingAgent agent;
   grpc::ServerBuilder builder;
   builder.AddListeningPort(address, grpc::InsecureServerCredentials());
@@ -77,11 +74,10 @@ TEST(ProbeOnce, ResolvesTheHostsOfProbes) {
   cluster.nodes.emplace_back().name = "a1";
   {
     FleetSession fleet(cluster, {address}, "test");
-    const auto answers =
-        probe_once(fleet, cluster,
-                   {four_letter("known", "zk1.example"), four_letter("unknown", "zk2.example"),
-                    four_letter("address", "10.66.1.1")},
-                   {});
+    const auto answers = probe_once(fleet, cluster,
+                                    {four_letter("known", "zk1.example"), four_letter("unknown", "zk2.example"),
+                                     four_letter("address", "10.66.1.1")},
+                                    {});
     ASSERT_EQ(answers.size(), 3U);
     ASSERT_TRUE(answers[0]) << answers[0].error().message;
     EXPECT_EQ(answers[0]->body(), "10.66.1.7");

@@ -21,10 +21,7 @@ class KubernetesCheck : public RecordedCluster {
     const Cluster cluster = discovered(listing());
     Facts facts;
     add_cluster_facts(cluster, cluster.systems.front(), list, facts);
-    return run_checks({cluster, facts, detect_topology(cluster).value()}, {id})
-        .value()
-        .checks.at(0)
-        .status;
+    return run_checks({cluster, facts, detect_topology(cluster).value()}, {id}).value().checks.at(0).status;
   }
   void set_pods(const std::string& pointer, const std::string& value) {
     set("pods", "", "/spec/" + pointer, parse_json(value));
@@ -49,25 +46,22 @@ TEST_F(KubernetesCheck, ADeprecatedZoneLabelMustAgree) {
 TEST_F(KubernetesCheck, EachRecordedWorkload) {
   const json pods = all("pods");
   using Row = std::array<CheckStatus, 3>;
-  for (const auto& [name, expected] :
-       std::map<std::string, Row>{{"honor", {kPassed, kPassed, kPassed}},
-                                  {"ignore", {kPassed, kFailed, kFailed}},
-                                  {"pinned", {kFailed, kFailed, kFailed}},
-                                  {"zonal", {kFailed, kPassed, kPassed}},
-                                  {"db", {kFailed, kPassed, kPassed}},
-                                  {"zonequake-agent", {kPassed, kPassed, kPassed}}}) {
+  for (const auto& [name, expected] : std::map<std::string, Row>{{"honor", {kPassed, kPassed, kPassed}},
+                                                                 {"ignore", {kPassed, kFailed, kFailed}},
+                                                                 {"pinned", {kFailed, kFailed, kFailed}},
+                                                                 {"zonal", {kFailed, kPassed, kPassed}},
+                                                                 {"db", {kFailed, kPassed, kPassed}},
+                                                                 {"zonequake-agent", {kPassed, kPassed, kPassed}}}) {
     all("pods") = pods;
     keep("pods", name);
     EXPECT_EQ((Row{status("P-03"), status("P-04"), status("P-13")}), expected) << name;
   }
-  for (const char* const id : {"P-03", "P-04", "P-05", "P-13"})
-    EXPECT_EQ(status(id, "pods"), kUnknown) << id;
+  for (const char* const id : {"P-03", "P-04", "P-05", "P-13"}) EXPECT_EQ(status(id, "pods"), kUnknown) << id;
 }
 
 TEST_F(KubernetesCheck, ARegionalVolumeCanMove) {
   keep("pods", "zonal");
-  set("persistentvolumes", "",
-      "/spec/nodeAffinity/required/nodeSelectorTerms/0/matchExpressions/0/values/-", "c");
+  set("persistentvolumes", "", "/spec/nodeAffinity/required/nodeSelectorTerms/0/matchExpressions/0/values/-", "c");
   EXPECT_EQ(status("P-03"), kPassed);
   EXPECT_EQ(status("P-03", "persistentvolumes"), kUnknown);
   set("nodes", "c1", "/spec/taints/0", {{"key", "gpu"}, {"effect", "NoSchedule"}});
@@ -137,8 +131,7 @@ TEST_F(KubernetesCheck, SchedulerPlacement) {
 
 TEST_F(KubernetesCheck, AManagedControlPlaneIsUnknown) {
   hide_master();
-  for (const char* const id : {"P-05", "P-06", "P-08", "P-11"})
-    EXPECT_EQ(status(id), kUnknown) << id;
+  for (const char* const id : {"P-05", "P-06", "P-08", "P-11"}) EXPECT_EQ(status(id), kUnknown) << id;
   label("c1", "topology.kubernetes.io/region", "far");
   for (const char* const id : {"P-02", "P-07"}) EXPECT_EQ(status(id), kUnknown) << id;
 }
@@ -155,8 +148,7 @@ TEST_F(KubernetesCheck, Webhooks) {
   EXPECT_EQ(status("P-14"), kPassed);
   for (const char* const kind : {"nodes", "endpointslices", "validatingwebhookconfigurations"})
     EXPECT_EQ(status("P-14", kind), kUnknown) << kind;
-  set("mutatingwebhookconfigurations", "", "/webhooks/0/clientConfig",
-      {{"url", "https://policy.example"}});
+  set("mutatingwebhookconfigurations", "", "/webhooks/0/clientConfig", {{"url", "https://policy.example"}});
   EXPECT_EQ(status("P-14"), kUnknown);
 }
 
@@ -169,13 +161,8 @@ TEST_F(KubernetesCheck, Dns) {
 }
 
 TEST(KubernetesQuantity, HasDecimalAndBinarySuffixes) {
-  for (const auto& [text, value] : std::map<std::string, double>{{"", 0},
-                                                                 {"250m", 0.25},
-                                                                 {"2k", 2e3},
-                                                                 {"1.5Ki", 1536},
-                                                                 {"1Gi", 1 << 30},
-                                                                 {"12e6", 12e6},
-                                                                 {"1E", 1e18}})
+  for (const auto& [text, value] : std::map<std::string, double>{
+           {"", 0}, {"250m", 0.25}, {"2k", 2e3}, {"1.5Ki", 1536}, {"1Gi", 1 << 30}, {"12e6", 12e6}, {"1E", 1e18}})
     EXPECT_DOUBLE_EQ(quantity_value(text), value) << text;
 }
 

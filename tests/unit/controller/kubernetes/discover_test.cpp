@@ -35,16 +35,13 @@ TEST_F(KubernetesDiscovery, TakesTheAgentsFromTheDaemonSet) {
 TEST_F(KubernetesDiscovery, ListsPodPrefixesOnlyOnRequest) {
   set("nodes", "b1", "/spec/podCIDRs", json::array({"10.71.0.0/24"}));
   EXPECT_EQ(discovered(listing()).find_node("b1")->addresses.size(), 1U);
-  EXPECT_THAT(discovered(listing(), {.zones = {}, .region = "", .pod_cidrs = true})
-                  .find_node("b1")
-                  ->addresses,
+  EXPECT_THAT(discovered(listing(), {.zones = {}, .region = "", .pod_cidrs = true}).find_node("b1")->addresses,
               Contains(*IpPrefix::parse("10.71.0.0/24")));
 }
 
 TEST_F(KubernetesDiscovery, AManagedControlPlaneIsExternal) {
   hide_master();
-  EXPECT_THAT(names_of(discovered(listing()).externals),
-              ElementsAre("api-servers", "api-load-balancer"));
+  EXPECT_THAT(names_of(discovered(listing()).externals), ElementsAre("api-servers", "api-load-balancer"));
   EXPECT_THAT(names_of(draft_of(listing(), {}, {*IpPrefix::parse("10.97.0.0/24")})->externals),
               ElementsAre("api-servers"));
 }
@@ -93,8 +90,7 @@ TEST_F(KubernetesDiscovery, WindowsAndFargateNodesAreExternal) {
 TEST(NodesFrom, MistakesHaveAPosition) {
   const std::string file = "nodes_from = 'k'\n[[system]]\nname = 'k'\n";
   EXPECT_THAT(with_current_nodes(file + "kind = 'swarm'", "f").error().message, HasSubstr("f:1:"));
-  EXPECT_THAT(with_current_nodes(file + "kind = 'kubernetes'\n[[region]]", "f").error().message,
-              HasSubstr("f:5:"));
+  EXPECT_THAT(with_current_nodes(file + "kind = 'kubernetes'\n[[region]]", "f").error().message, HasSubstr("f:5:"));
 }
 
 }  // namespace

@@ -26,8 +26,7 @@ class Kubeconfig : public testing::Test {
     ::unsetenv("KUBERNETES_SERVICE_HOST");
   }
 
-  static std::string config(const std::string& user,
-                            const std::string& cluster = "server: 'https://api.example/'") {
+  static std::string config(const std::string& user, const std::string& cluster = "server: 'https://api.example/'") {
     return "current-context: one\ncontexts: [{name: one, context: {cluster: c, user: u}}]\n"
            "clusters: [{name: c, cluster: {" +
            cluster + "}}]\nusers: [{name: u, user: {" + user + "}}]\n";
@@ -37,15 +36,10 @@ class Kubeconfig : public testing::Test {
     ASSERT_TRUE(testbed::write_file(path(name), text));
     std::filesystem::permissions(path(name), std::filesystem::perms::owner_all);
   }
-  Result<Context> parse(const std::string& text) const {
-    return parse_context({{path("config"), text}}, "");
-  }
+  Result<Context> parse(const std::string& text) const { return parse_context({{path("config"), text}}, ""); }
   auto with_plugin(const std::string& script, const std::string& keys = "") const {
     write("plugin", "#!/bin/sh\ncd \"${0%/*}\"\n" + script);
-    return parse(
-               config(
-                   "exec: {command: ./plugin, apiVersion: client.authentication.k8s.io/v1beta1, " +
-                   keys + "}"))
+    return parse(config("exec: {command: ./plugin, apiVersion: client.authentication.k8s.io/v1beta1, " + keys + "}"))
         .and_then(Credentials::make);
   }
   static zonequake::HttpProbe request(const Credentials& credentials) {
@@ -66,12 +60,10 @@ class Kubeconfig : public testing::Test {
 
 TEST_F(Kubeconfig, MergesFilesAndTheFirstDefinitionWins) {
   write("empty", "");
-  write("a/config",
-        "users: [{name: u, user: {client-key: key}}]\nclusters: null\ncurrent-context: ''");
+  write("a/config", "users: [{name: u, user: {client-key: key}}]\nclusters: null\ncurrent-context: ''");
   write("a/key", "first");
   write("b/config", config("token: second"));
-  ::setenv("KUBECONFIG",
-           fmt::format("{0}missing::{0}empty:{0}a/config:{0}b/config", path("")).c_str(), 1);
+  ::setenv("KUBECONFIG", fmt::format("{0}missing::{0}empty:{0}a/config:{0}b/config", path("")).c_str(), 1);
   const Context context = load_context(kDefaultKubeconfig, "").value();
   EXPECT_EQ(context.server, "https://api.example");
   EXPECT_EQ(context.identity, (ClientIdentity{"", "", "first"}));
@@ -95,18 +87,16 @@ TEST_F(Kubeconfig, SendsNoCredentialsWithoutTls) {
 }
 
 TEST_F(Kubeconfig, NeedsNoUser) {
-  EXPECT_TRUE(parse_context(
-      {{"a", "contexts: [{name: one, context: {cluster: c}}]"}, {"b", config("")}}, ""));
+  EXPECT_TRUE(parse_context({{"a", "contexts: [{name: one, context: {cluster: c}}]"}, {"b", config("")}}, ""));
 }
 
 TEST_F(Kubeconfig, RejectsBadInput) {
   for (const std::string& text : std::vector<std::string>{
            "", "text", "[1]", "{a: [", std::string(100'000, '['), "current-context: [a]",
-           "current-context: a\ncontexts: {a: b}", "current-context: a\ncontexts: [{name: a}]",
-           config("as: root"), config("auth-provider: {name: gcp}"), config("client-key: missing"),
-           config("client-key-data: DATA+OMITTED!"),
-           config("client-key-data: " + std::string(43, 'A')), config("exec: {args: [a]}"),
-           config("exec: {command: a, env: [b]}"), config("", "server: 'ftp://a'"),
+           "current-context: a\ncontexts: {a: b}", "current-context: a\ncontexts: [{name: a}]", config("as: root"),
+           config("auth-provider: {name: gcp}"), config("client-key: missing"),
+           config("client-key-data: DATA+OMITTED!"), config("client-key-data: " + std::string(43, 'A')),
+           config("exec: {args: [a]}"), config("exec: {command: a, env: [b]}"), config("", "server: 'ftp://a'"),
            config("", "server: 'https://a', proxy-url: 'socks5://b'")}) {
     const auto context = parse(text);
     EXPECT_TRUE(!context && context.error().code == ErrorCode::kInput) << text.substr(0, 300);
@@ -115,21 +105,19 @@ TEST_F(Kubeconfig, RejectsBadInput) {
 
 TEST_F(Kubeconfig, FindsTheServerOfAnyText) {
   EXPECT_EQ(first_server(config("")), "https://api.example/");
-  for (const char* const text : {"", "a.b.c", "clusters: []", "{"})
-    EXPECT_EQ(first_server(text), "");
+  for (const char* const text : {"", "a.b.c", "clusters: []", "{"}) EXPECT_EQ(first_server(text), "");
 }
 
 TEST_F(Kubeconfig, APluginGetsItsArgumentsAndEnvironmentAsForEks) {
-  const auto made = with_plugin(
-      R"(echo "{\"status\": {\"token\": \"k8s-aws-v1.$2.$AWS_PROFILE.$HOME\"}}")",
-      "args: [eks, get-token], env: [{name: AWS_PROFILE, value: prod}, {name: HOME, value: own}]");
+  const auto made =
+      with_plugin(R"(echo "{\"status\": {\"token\": \"k8s-aws-v1.$2.$AWS_PROFILE.$HOME\"}}")",
+                  "args: [eks, get-token], env: [{name: AWS_PROFILE, value: prod}, {name: HOME, value: own}]");
   EXPECT_EQ(bearer(*made.value()), "Bearer k8s-aws-v1.get-token.prod.own");
 }
 
 TEST_F(Kubeconfig, APluginGetsTheClusterAsForGke) {
-  ASSERT_TRUE(with_plugin(
-      R"(printenv KUBERNETES_EXEC_INFO >info; echo '{"status": {"token": "ya29.example"}}')",
-      "args: null, provideClusterInfo: true"));
+  ASSERT_TRUE(with_plugin(R"(printenv KUBERNETES_EXEC_INFO >info; echo '{"status": {"token": "ya29.example"}}')",
+                          "args: null, provideClusterInfo: true"));
   nlohmann::json info = parse_json(read_file(path("info")).value());
   EXPECT_EQ(info["apiVersion"], "client.authentication.k8s.io/v1beta1");
   EXPECT_EQ(info["spec"]["cluster"]["server"], "https://api.example");
@@ -142,25 +130,22 @@ TEST_F(Kubeconfig, APluginMayPrintALoginPromptAsForAks) {
 }
 
 TEST_F(Kubeconfig, APluginMayReturnACertificate) {
-  const auto probe = request(
-      *with_plugin(R"(echo '{"status": {"clientCertificateData": "c", "clientKeyData": "k"}}')")
-           .value());
+  const auto probe =
+      request(*with_plugin(R"(echo '{"status": {"clientCertificateData": "c", "clientKeyData": "k"}}')").value());
   EXPECT_EQ(probe.cert_pem() + probe.key_pem(), "ck");
   EXPECT_TRUE(probe.headers().empty());
 }
 
 TEST_F(Kubeconfig, RejectsAPluginWithoutCredentials) {
-  for (const char* const script : {"echo text", R"(echo '{"status": {"token": ""}}')",
-                                   R"(echo '{"status": {"token": "t"}}'; exit 1)"})
+  for (const char* const script :
+       {"echo text", R"(echo '{"status": {"token": ""}}')", R"(echo '{"status": {"token": "t"}}'; exit 1)"})
     EXPECT_FALSE(with_plugin(script)) << script;
-  const auto missing =
-      parse(config("exec: {command: ./none, installHint: run gcloud}")).and_then(Credentials::make);
+  const auto missing = parse(config("exec: {command: ./none, installHint: run gcloud}")).and_then(Credentials::make);
   EXPECT_THAT(missing.error().message, HasSubstr("run gcloud"));
 }
 
 TEST_F(Kubeconfig, KeepsAnExpiringTokenUntilThePluginWorksAgain) {
-  write("reply",
-        R"({"status": {"token": "old.example", "expirationTimestamp": "2020-01-01T00:00:00Z"}})");
+  write("reply", R"({"status": {"token": "old.example", "expirationTimestamp": "2020-01-01T00:00:00Z"}})");
   const auto credentials = with_plugin("cat reply && rm reply || touch failed").value();
   ASSERT_TRUE(becomes_true([&] { return testbed::path_exists(path("failed")); }));
   EXPECT_EQ(bearer(*credentials), "Bearer old.example");

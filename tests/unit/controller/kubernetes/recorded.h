@@ -23,10 +23,8 @@ class RecordedCluster : public testing::Test {
     const auto [list, is_new] = lists_.try_emplace(kind, json::array());
     if (!is_new) return list->second;
     const std::string text =
-        read_file(ZQ_SOURCE_DIR "/tests/unit/controller/kubernetes/data/" + kind + ".jsonl")
-            .value();
-    for (const std::string_view line : lines_of(text))
-      list->second.push_back(parse_json(std::string(line)));
+        read_file(ZQ_SOURCE_DIR "/tests/unit/controller/kubernetes/data/" + kind + ".jsonl").value();
+    for (const std::string_view line : lines_of(text)) list->second.push_back(parse_json(std::string(line)));
     return list->second;
   }
   // These select the objects whose names start with `prefix`.
@@ -38,11 +36,9 @@ class RecordedCluster : public testing::Test {
     return found;
   }
   void keep(const std::string& kind, const std::string& prefix) { all(kind) = named(kind, prefix); }
-  void set(const std::string& kind, const std::string& prefix, const std::string& pointer,
-           const json& value) {
+  void set(const std::string& kind, const std::string& prefix, const std::string& pointer, const json& value) {
     for (json& object : all(kind)) {
-      if (fields::object_name(object).starts_with(prefix))
-        object[json::json_pointer(pointer)] = value;
+      if (fields::object_name(object).starts_with(prefix)) object[json::json_pointer(pointer)] = value;
     }
   }
   // Null removes the label.

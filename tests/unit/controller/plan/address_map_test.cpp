@@ -47,8 +47,7 @@ struct Nodes {
   // "ADDRESS GROUP", "ADDRESS GROUP/NETWORK" where that is not the first.
   [[nodiscard]] std::vector<std::string> address_map(const Inventories& reported) const {
     std::vector<std::string> lines;
-    const auto address_map =
-        make_address_map(cluster, groups, attribute_containers(cluster, reported));
+    const auto address_map = make_address_map(cluster, groups, attribute_containers(cluster, reported));
     if (!address_map) return {address_map.error().message};
     for (const MappedPrefix& entry : *address_map) {
       lines.push_back(fmt::format("{} {}{}", entry.prefix.to_string(), entry.group,
@@ -82,10 +81,9 @@ TEST(AddressMap, HasWhatTheAgentsReportAndTheFileForTheRest) {
   nodes.had[5].emplace_back("192.168.7.7", "eth0");
   Inventories reported = nodes.inventories();
   reported[4] = nullptr;  // without an agent
-  EXPECT_THAT(
-      nodes.address_map(reported),
-      ElementsAre("10.60.0.9 2", "10.60.0.10 2/0", "10.66.1.1 0", "10.66.1.2 1", "10.66.2.1 2",
-                  "10.66.2.2 3", "10.66.3.1 4", "10.66.3.2 5", "192.168.7.7 5/0", "fe80::9 2"));
+  EXPECT_THAT(nodes.address_map(reported),
+              ElementsAre("10.60.0.9 2", "10.60.0.10 2/0", "10.66.1.1 0", "10.66.1.2 1", "10.66.2.1 2", "10.66.2.2 3",
+                          "10.66.3.1 4", "10.66.3.2 5", "192.168.7.7 5/0", "fe80::9 2"));
 }
 
 TEST(AddressMap, GivesAnAddressTheNetworkOfItsDevice) {
@@ -94,8 +92,7 @@ TEST(AddressMap, GivesAnAddressTheNetworkOfItsDevice) {
   nodes.had[0] = {{"10.66.1.1", "eth0"}, {"10.67.0.1", "eth1"}, {"10.67.0.100", "eth1"}};
   EXPECT_THAT(nodes.address_map(nodes.inventories()), Contains("10.67.0.100 0/2"));
   nodes.had[0] = {{"10.66.1.1", "eth0"}, {"10.67.0.1", "eth0"}, {"10.67.0.100", "eth0"}};
-  EXPECT_THAT(nodes.address_map(nodes.inventories()), Contains("10.67.0.100 0/0"))
-      << "its device is in both";
+  EXPECT_THAT(nodes.address_map(nodes.inventories()), Contains("10.67.0.100 0/0")) << "its device is in both";
 }
 
 TEST(AddressMap, FollowsTheNodeThatHasAnAddressOfTheFile) {
@@ -149,10 +146,9 @@ TEST(AddressMap, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   Nodes nodes;
   EXPECT_EQ(nodes.claims(), "");
   std::swap(nodes.had[0], nodes.had[2]);
-  EXPECT_THAT(nodes.claims(),
-              AllOf(HasSubstr("10.66.1.1 is listed for node a1 (zone a, cluster.toml:10:1), but b1 "
-                              "(zone b, cluster.toml:12:1) has it;"),
-                    HasSubstr("10.66.2.1 is listed for node b1"), HasSubstr("a1 (zone a")));
+  EXPECT_THAT(nodes.claims(), AllOf(HasSubstr("10.66.1.1 is listed for node a1 (zone a, cluster.toml:10:1), but b1 "
+                                              "(zone b, cluster.toml:12:1) has it;"),
+                                    HasSubstr("10.66.2.1 is listed for node b1"), HasSubstr("a1 (zone a")));
   std::swap(nodes.had[0], nodes.had[2]);
   nodes.had[2].emplace_back("10.66.1.1", "lo");
   EXPECT_THAT(nodes.claims(), HasSubstr("but b1 (zone b, cluster.toml:12:1) has it as well"));
@@ -166,10 +162,8 @@ TEST(AddressMap, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   EXPECT_THAT(nodes.claims(), HasSubstr("10.60.9.8 of 10.60.0.0/16 is listed for node c2"));
 
   const Inventories reported = nodes.inventories();
-  const auto plan = make_plan({.cluster = nodes.cluster,
-                               .experiment = experiment({}),
-                               .variables = {},
-                               .inventories = reported});
+  const auto plan =
+      make_plan({.cluster = nodes.cluster, .experiment = experiment({}), .variables = {}, .inventories = reported});
   ASSERT_FALSE(plan) << "before anything is cut";
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
 }
@@ -181,13 +175,12 @@ TEST(AddressMap, DescribesWhatElseIsDifferent) {
   for (Had& had : nodes.had) had.emplace_back("172.17.0.1", "docker0");
   for (Had& had : nodes.had) had.emplace_back("fe80::1", "docker0");
   nodes.had[2].front().first = "192.168.7.7";
-  EXPECT_THAT(
-      nodes.differences(nodes.inventories()),
-      ElementsAre(
-          HasSubstr("not on any node, which is correct only with NAT: "
-                    "10.66.2.1 of b1 (zone b, cluster.toml:12:1)"),
-          "on several nodes at once, and so assigned to no node if a fault treats those nodes differently: 172.17.0.1 on a1, "
-          "a2, b1, b2, c1, c2"));
+  EXPECT_THAT(nodes.differences(nodes.inventories()),
+              ElementsAre(HasSubstr("not on any node, which is correct only with NAT: "
+                                    "10.66.2.1 of b1 (zone b, cluster.toml:12:1)"),
+                          "on several nodes at once, and so assigned to no node if a fault treats those nodes "
+                          "differently: 172.17.0.1 on a1, "
+                          "a2, b1, b2, c1, c2"));
 }
 
 // Agents' reports on containers, by node. The number of a node's own namespace is 100 + its id.
@@ -196,8 +189,7 @@ struct Lived : Nodes {
   std::vector<std::vector<std::string>> inner{cluster.nodes.size()};
   std::vector<Had> seen{cluster.nodes.size()};
 
-  void add(NodeId node, std::uint64_t netns, const std::string& address,
-           const std::string& device = "br0") {
+  void add(NodeId node, std::uint64_t netns, const std::string& address, const std::string& device = "br0") {
     containers[node].push_back({netns, {{*IpAddress::parse(address), device}}});
   }
   [[nodiscard]] Inventories reported() const {
@@ -239,8 +231,7 @@ TEST(Attribution, ContainersCountAsTheirNode) {
   EXPECT_EQ(nodes.owner("10.66.1.1"), "0");
   AddressMoves moves(nodes.cluster, nodes.attributed());
   std::swap(nodes.containers[0], nodes.containers[4]);
-  EXPECT_THAT(moves.update(nodes.attributed()),
-              ElementsAre("10.80.1.2 moved from a1 (zone a) to c1 (zone c)"));
+  EXPECT_THAT(moves.update(nodes.attributed()), ElementsAre("10.80.1.2 moved from a1 (zone a) to c1 (zone c)"));
 }
 
 TEST(Attribution, NamesNicsOfContainersThatNoExemptionCovers) {
@@ -312,8 +303,8 @@ TEST(Attribution, UnusedNetworksAreNotReported) {
 
 TEST(PrefixSet, FindsTheWidestAroundAnAddress) {
   const auto prefix = [](const char* text) { return *IpPrefix::parse(text); };
-  const PrefixSet set({prefix("10.1.2.0/24"), prefix("10.1.0.0/16"), prefix("10.3.0.1"),
-                       prefix("::/0"), prefix("10.1.2.3")});
+  const PrefixSet set(
+      {prefix("10.1.2.0/24"), prefix("10.1.0.0/16"), prefix("10.3.0.1"), prefix("::/0"), prefix("10.1.2.3")});
   const auto found = [&](const char* address) {
     const IpPrefix* const around = set.find(*IpAddress::parse(address));
     return around == nullptr ? "" : around->to_string();
@@ -338,9 +329,8 @@ TEST(Attribution, AContainerThatIsANodeIsItsOwn) {
   Inventories reported = nodes.reported();
   reported[5] = nullptr;
   EXPECT_EQ(nodes.claims(reported), "");
-  EXPECT_THAT(nodes.address_map(reported),
-              ElementsAre("10.66.1.1 0", "10.66.1.2 1", "10.66.2.1 2", "10.66.2.2 3", "10.66.3.1 4",
-                          "10.66.3.2 5", "10.80.1.2 2/0"));
+  EXPECT_THAT(nodes.address_map(reported), ElementsAre("10.66.1.1 0", "10.66.1.2 1", "10.66.2.1 2", "10.66.2.2 3",
+                                                       "10.66.3.1 4", "10.66.3.2 5", "10.80.1.2 2/0"));
   for (Container& container : nodes.containers[0]) container.netns = 0;
   EXPECT_EQ(nodes.owner("10.66.2.1"), "2") << "also where its processes are hidden from a1";
 }
@@ -352,19 +342,14 @@ TEST(Attribution, AContainerThatIsANodeSharesNoGroupWithItsMachine) {
   nodes.add(0, 104, "10.66.3.1");
   nodes.add(1, 104, "10.66.3.1");
   const auto groups = [&](const Experiment& experiment) {
-    const auto plan = make_plan({.cluster = nodes.cluster,
-                                 .experiment = experiment,
-                                 .variables = {},
-                                 .inventories = nodes.reported()});
+    const auto plan = make_plan(
+        {.cluster = nodes.cluster, .experiment = experiment, .variables = {}, .inventories = nodes.reported()});
     return plan ? plan->groups : std::vector<std::vector<NodeId>>{};
   };
   const Experiment nothing = experiment({phase("nothing", "30s")});
-  const Experiment slow =
-      experiment({phase("slow", "30s", {fault(FaultKind::kPartition, "node:a2", "!node:a2")})});
-  EXPECT_THAT(groups(nothing),
-              ElementsAre(ElementsAre(0, 2, 3, 5), ElementsAre(1), ElementsAre(4)));
-  EXPECT_THAT(groups(slow),
-              ElementsAre(ElementsAre(0), ElementsAre(1), ElementsAre(2, 3, 5), ElementsAre(4)))
+  const Experiment slow = experiment({phase("slow", "30s", {fault(FaultKind::kPartition, "node:a2", "!node:a2")})});
+  EXPECT_THAT(groups(nothing), ElementsAre(ElementsAre(0, 2, 3, 5), ElementsAre(1), ElementsAre(4)));
+  EXPECT_THAT(groups(slow), ElementsAre(ElementsAre(0), ElementsAre(1), ElementsAre(2, 3, 5), ElementsAre(4)))
       << "what others send to a2 passes a1, which treats only its own";
   nodes.containers[0].front().netns = 0;
   EXPECT_EQ(groups(nothing).size(), 3U) << "also where its processes are hidden from a1";
@@ -423,14 +408,11 @@ TEST(AddressMap, InALargeClusterAListedPrefixStandsForTheContainersInIt) {
   nodes.cluster.nodes[0].addresses.push_back(IpPrefix::parse("10.70.0.0/24").value());
   const auto with_pods = [&](const Had& pods) {
     Inventory host = *inventory(nodes.had[0]);
-    for (const auto& pod : pods)
-      host.containers.push_back({7 + host.containers.size(), inventory({pod})->addresses});
+    for (const auto& pod : pods) host.containers.push_back({7 + host.containers.size(), inventory({pod})->addresses});
     return host;
   };
   const Inventory two = with_pods({{"10.70.0.1", "cni0"}, {"10.70.0.2", "cni0"}});
-  const auto is_alike = [&](const Had& pods) {
-    return differ_within_prefixes(nodes.cluster, 0, two, with_pods(pods));
-  };
+  const auto is_alike = [&](const Had& pods) { return differ_within_prefixes(nodes.cluster, 0, two, with_pods(pods)); };
   Inventories reported = nodes.inventories();
   reported[0] = std::make_shared<const Inventory>(two);
   EXPECT_THAT(nodes.address_map(reported), Contains("10.70.0.2 0/0"));
@@ -438,15 +420,12 @@ TEST(AddressMap, InALargeClusterAListedPrefixStandsForTheContainersInIt) {
 
   nodes.cluster.nodes.resize(100);
   EXPECT_THAT(nodes.address_map(reported),
-              AllOf(Contains("10.70.0.0/24 0/0"), Contains("10.70.0.1 0/0"),
-                    testing::Not(Contains("10.70.0.2 0/0"))));
+              AllOf(Contains("10.70.0.0/24 0/0"), Contains("10.70.0.1 0/0"), testing::Not(Contains("10.70.0.2 0/0"))));
   EXPECT_TRUE(is_alike({{"10.70.0.3", "cni0"}}));
   EXPECT_FALSE(is_alike({{"10.71.0.3", "cni0"}})) << "outside the prefix";
   EXPECT_FALSE(is_alike({{"10.70.0.3", "eth0"}})) << "on the node's first network";
   reported[2] = inventory({{"10.70.0.2", "eth0"}});
-  EXPECT_EQ(
-      find_shared_addresses(nodes.cluster, attribute_containers(nodes.cluster, reported)).size(),
-      1U);
+  EXPECT_EQ(find_shared_addresses(nodes.cluster, attribute_containers(nodes.cluster, reported)).size(), 1U);
 }
 
 }  // namespace

@@ -25,8 +25,7 @@ class ChurnRuleTest : public testing::Test {
   }
 
   void declare_subnet(std::size_t zone) {
-    cluster_.zones[zone].subnets.push_back(
-        IpPrefix::parse(fmt::format("10.66.{}.0/24", zone)).value());
+    cluster_.zones[zone].subnets.push_back(IpPrefix::parse(fmt::format("10.66.{}.0/24", zone)).value());
   }
   std::vector<Fault>& faults() { return tested_.phases[1].faults; }
   ChurnRule& rule() {
@@ -44,8 +43,7 @@ class ChurnRuleTest : public testing::Test {
   }
 
   Cluster cluster_ = empty_testbed("thirty");
-  Experiment tested_ =
-      experiment({phase("fault", "9s", {fault(FaultKind::kPartition, "zone:b", "!zone:b")})});
+  Experiment tested_ = experiment({phase("fault", "9s", {fault(FaultKind::kPartition, "zone:b", "!zone:b")})});
   Plan plan_;
   std::optional<ChurnRule> rule_;
 };
@@ -82,8 +80,7 @@ TEST_F(ChurnRuleTest, SomeNodesAreNeeded) {
   declare_subnet(1);
   add_system(cluster_, "store", "node:b1");
   faults().push_back(fault(ProcessVerb::kKill, "node:b2"));
-  tested_.workloads.push_back(
-      {.kind = WorkloadKind::kBulk, .from = selector("node:b3"), .to = selector("node:b4")});
+  tested_.workloads.push_back({.kind = WorkloadKind::kBulk, .from = selector("node:b3"), .to = selector("node:b4")});
   EXPECT_THAT(lose(kA), HasSubstr("voter"));
   EXPECT_THAT(lose(kB + 1), HasSubstr("voter"));
   EXPECT_THAT(lose(kB + 2), HasSubstr("process fault"));

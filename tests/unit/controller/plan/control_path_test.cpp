@@ -10,15 +10,12 @@ class ControlPathTest : public testing::Test {
   bool allows(const Fault& injected, const ControlPath& path) const {
     Experiment tried = test::experiment({test::phase("fault", "30s", {injected})});
     tried.disconnects_agents = disconnects_;
-    const Plan made =
-        make_plan({.cluster = cluster_, .experiment = tried, .variables = {}}).value();
+    const Plan made = make_plan({.cluster = cluster_, .experiment = tried, .variables = {}}).value();
     const Status checked = check_control_path(cluster_, made, path);
     EXPECT_TRUE(checked || checked.error().code == ErrorCode::kRefused);
     return checked.has_value();
   }
-  static Fault isolation(const std::string& side) {
-    return test::fault(FaultKind::kPartition, side, "!" + side);
-  }
+  static Fault isolation(const std::string& side) { return test::fault(FaultKind::kPartition, side, "!" + side); }
   static ControlPath pod_on(const char* node, bool tolerates) {
     return {.pod = ControllerPod{.node = node, .tolerates_node_loss = tolerates}};
   }

@@ -19,11 +19,10 @@ struct Example {
 Example example() {
   Example result;
   add_system(result.cluster, "zk", "role:master");
-  result.experiment = experiment(
-      {phase("partition", "60s",
-             {fault(FaultKind::kPartition, "cut", "!cut"),
-              fault(FaultKind::kOneWay, "zone:a", "zone:c")}),
-       phase("failure", "90s", {fault(ProcessVerb::kKill, "cut", {}, Nanos{500'000'000})})});
+  result.experiment =
+      experiment({phase("partition", "60s",
+                        {fault(FaultKind::kPartition, "cut", "!cut"), fault(FaultKind::kOneWay, "zone:a", "zone:c")}),
+                  phase("failure", "90s", {fault(ProcessVerb::kKill, "cut", {}, Nanos{500'000'000})})});
   result.experiment.select.push_back({"cut", selector("zone:b")});
   auto plan = plan_of(result.cluster, result.experiment);
   if (!plan) ADD_FAILURE() << plan.error().message;
@@ -42,8 +41,7 @@ TEST(DescribePlan, JsonHoldsTheWholePlan) {
   EXPECT_EQ(document["groups"].size(), 3U);
   EXPECT_EQ(document["groups"][1]["nodes"], (std::vector<std::string>{"b1", "b2"}));
   for (const auto& entry : document["groups"][1]["schedule"]) {
-    EXPECT_EQ(entry["windows"],
-              nlohmann::json::parse(R"([{"from_ns": 0, "until_ns": 60000000000}])"));
+    EXPECT_EQ(entry["windows"], nlohmann::json::parse(R"([{"from_ns": 0, "until_ns": 60000000000}])"));
     EXPECT_EQ(entry["segments"], nlohmann::json::parse(R"([{"from_ns": 0, "until_ns": 60000000000,
                                                            "scope": {}, "treatment": "drop"}])"));
   }
@@ -58,8 +56,7 @@ TEST(DescribePlan, JsonHoldsTheWholePlan) {
   EXPECT_EQ(document["phases"][2]["down"], (std::vector<std::string>{"b1", "b2"}));
   EXPECT_EQ(document["phases"][2]["kill_after_ns"], 500'000'000);
   EXPECT_EQ(document["selections"]["cut"], (std::vector<std::string>{"b1", "b2"}));
-  EXPECT_EQ(document["path_targets"]["a1"],
-            (std::vector<std::string>{"a2", "b1", "b2", "c1", "c2"}));
+  EXPECT_EQ(document["path_targets"]["a1"], (std::vector<std::string>{"a2", "b1", "b2", "c1", "c2"}));
   EXPECT_EQ(document["blast"]["pairs_impaired"], 20);
   EXPECT_EQ(document["blast"]["quorum_at_risk"], (std::vector<std::string>{"zk"}));
   EXPECT_EQ(document["fault_end_ns"], 150'000'000'000);
@@ -68,11 +65,8 @@ TEST(DescribePlan, JsonHoldsTheWholePlan) {
 // "everything dropped" would mislead without the list of exemptions.
 TEST(DescribePlan, NamesWhatNoFaultTouches) {
   Example it = example();
-  it.cluster.exempt = {{.prefix = std::nullopt,
-                        .protocol = "tcp",
-                        .port = 22,
-                        .why = "the operators' way in",
-                        .position = {}}};
+  it.cluster.exempt = {
+      {.prefix = std::nullopt, .protocol = "tcp", .port = 22, .why = "the operators' way in", .position = {}}};
   EXPECT_THAT(describe_plan(it.plan, it.cluster, it.experiment),
               HasSubstr("everything dropped\n  exempt from all faults: tcp port 22 "
                         "(the operators' way in)\n"));
@@ -104,14 +98,12 @@ TEST(DescribePlan, DescribesWhatIsBetweenTheZonesOfATestbedAnyway) {
   cluster.testbed = TestbedSpec{"recipe.toml", {{"a", "b", far, {}}}, {}};
   EXPECT_THAT(describe_plan(*plan, cluster, quiet), testing::HasSubstr("  a <-> b: delay 50ms\n"));
   const auto document = nlohmann::json::parse(plan_to_json(*plan, cluster));
-  EXPECT_EQ(document["environment"],
-            nlohmann::json::parse(R"([{"between": ["a", "b"], "impairment": "delay 50ms"}])"));
+  EXPECT_EQ(document["environment"], nlohmann::json::parse(R"([{"between": ["a", "b"], "impairment": "delay 50ms"}])"));
 }
 
 TEST(DescribePlan, DescribesWhatTheRunWritesAndLaunches) {
   Example it = example();
-  EXPECT_THAT(describe_plan(it.plan, it.cluster, it.experiment),
-              testing::Not(testing::HasSubstr("writes")));
+  EXPECT_THAT(describe_plan(it.plan, it.cluster, it.experiment), testing::Not(testing::HasSubstr("writes")));
   Workload writes;
   writes.system = "coordinator";
   Workload launches;
@@ -121,9 +113,8 @@ TEST(DescribePlan, DescribesWhatTheRunWritesAndLaunches) {
   launches.from = selector("zone:b");
   it.experiment.workloads = {writes, launches};
   const std::string text = describe_plan(it.plan, it.cluster, it.experiment);
-  EXPECT_THAT(text, testing::HasSubstr(
-                        "\nValues that the run writes, reads back after the heal, and removes\n"
-                        "  one every 100ms into zk from each of a1, b1, c1\n\n"));
+  EXPECT_THAT(text, testing::HasSubstr("\nValues that the run writes, reads back after the heal, and removes\n"
+                                       "  one every 100ms into zk from each of a1, b1, c1\n\n"));
   EXPECT_THAT(text, testing::HasSubstr("  one every 1s through zk from each of b1, b2\n\n"));
 }
 
@@ -138,14 +129,11 @@ TEST(DescribePlan, NamesBoundsThatEndAfterTheRecord) {
   it.experiment.expectations = {bounded};
   const Nanos left = it.plan.phases.back().until - it.plan.phases[2].from;
   const double fits = to_seconds(left) - 80;
-  EXPECT_THAT(find_late_bounds(it.plan, it.experiment, {{"unreachable_max", fits}}),
-              testing::IsEmpty());
-  EXPECT_THAT(find_late_bounds(it.plan, it.experiment, {}), testing::IsEmpty())
-      << "the bound is unknown";
-  EXPECT_THAT(
-      find_late_bounds(it.plan, it.experiment, {{"unreachable_max", fits + 5}}),
-      testing::ElementsAre(testing::HasSubstr(
-          "'b-is-unreachable' can be confirmed but never refuted: its time limit expires 5s after")));
+  EXPECT_THAT(find_late_bounds(it.plan, it.experiment, {{"unreachable_max", fits}}), testing::IsEmpty());
+  EXPECT_THAT(find_late_bounds(it.plan, it.experiment, {}), testing::IsEmpty()) << "the bound is unknown";
+  EXPECT_THAT(find_late_bounds(it.plan, it.experiment, {{"unreachable_max", fits + 5}}),
+              testing::ElementsAre(testing::HasSubstr(
+                  "'b-is-unreachable' can be confirmed but never refuted: its time limit expires 5s after")));
 }
 
 TEST(EvaluateNumber, CalculatesAndRefusesWhatIsNotANumber) {
@@ -180,10 +168,9 @@ TEST(CheckTimes, FindsEachNameThatNoSystemProvides) {
   EXPECT_EQ(mistyped.error().code, ErrorCode::kInput);
   EXPECT_THAT(mistyped.error().message, testing::HasSubstr("did you mean 'leader_exit_max'?"));
   // The text starts at column 10 of the file.
-  EXPECT_THAT(
-      mistyped.error().message,
-      testing::HasSubstr("experiment.toml:9:14: the cluster's systems provide no bound or variable "
-                         "'elektion_max'; did you mean 'election_max'?"));
+  EXPECT_THAT(mistyped.error().message,
+              testing::HasSubstr("experiment.toml:9:14: the cluster's systems provide no bound or variable "
+                                 "'elektion_max'; did you mean 'election_max'?"));
 }
 
 }  // namespace

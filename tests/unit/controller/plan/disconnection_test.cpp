@@ -35,17 +35,13 @@ Disconnected names(const Plan& plan) {
   return result;
 }
 
-Fault cut_off(const char* zone) {
-  return fault(FaultKind::kPartition, zone, std::string("!") + zone);
-}
+Fault cut_off(const char* zone) { return fault(FaultKind::kPartition, zone, std::string("!") + zone); }
 
 TEST(Disconnection, AffectsNodesPartitionedFromTheController) {
   const Experiment cut = severing({phase("calm", "5s"), phase("cut", "30s", {cut_off("zone:b")})});
   EXPECT_EQ(names(planned(cut, "a1")), (Disconnected{{"b1", 5_sec}, {"b2", 5_sec}}));
-  EXPECT_EQ(names(planned(cut, "b1")),
-            (Disconnected{{"a1", 5_sec}, {"a2", 5_sec}, {"c1", 5_sec}, {"c2", 5_sec}}));
-  EXPECT_EQ(names(planned(cut)), names(planned(cut, "a1")))
-      << "it is on no node: on the whole side";
+  EXPECT_EQ(names(planned(cut, "b1")), (Disconnected{{"a1", 5_sec}, {"a2", 5_sec}, {"c1", 5_sec}, {"c2", 5_sec}}));
+  EXPECT_EQ(names(planned(cut)), names(planned(cut, "a1"))) << "it is on no node: on the whole side";
   EXPECT_TRUE(planned(cut, "a1").cuts_control);
   EXPECT_FALSE(planned(cut).cuts_control) << "no gate sees its connections";
 }
@@ -53,12 +49,10 @@ TEST(Disconnection, AffectsNodesPartitionedFromTheController) {
 TEST(Disconnection, LastsFromTheFirstFaultOnTheWay) {
   Fault delay = fault(FaultKind::kImpair, "zone:a", "zone:c");
   delay.impairments.emplace_back().delay = 1_sec;
-  const Experiment both = severing(
-      {phase("slow", "10s", {delay}), phase("cut", "30s", {cut_off("zone:b"), cut_off("zone:c")})});
-  EXPECT_EQ(names(planned(both, "a1")),
-            (Disconnected{{"b1", 10_sec}, {"b2", 10_sec}, {"c1", 0_sec}, {"c2", 0_sec}}));
-  const Experiment elsewhere =
-      severing({phase("cut", "30s", {fault(FaultKind::kPartition, "zone:b", "zone:c")})});
+  const Experiment both =
+      severing({phase("slow", "10s", {delay}), phase("cut", "30s", {cut_off("zone:b"), cut_off("zone:c")})});
+  EXPECT_EQ(names(planned(both, "a1")), (Disconnected{{"b1", 10_sec}, {"b2", 10_sec}, {"c1", 0_sec}, {"c2", 0_sec}}));
+  const Experiment elsewhere = severing({phase("cut", "30s", {fault(FaultKind::kPartition, "zone:b", "zone:c")})});
   EXPECT_THAT(names(planned(elsewhere, "a1")), IsEmpty());
 }
 
@@ -70,8 +64,7 @@ TEST(Disconnection, AffectsNoNodeUnlessRequested) {
 
 TEST(Disconnection, IsReportedToPeople) {
   const Experiment cut = severing({phase("cut", "30s", {cut_off("zone:b")})});
-  EXPECT_THAT(describe_plan(planned(cut, "a1"), three_zones(), cut),
-              HasSubstr("T to T+30s: b1, b2\n"));
+  EXPECT_THAT(describe_plan(planned(cut, "a1"), three_zones(), cut), HasSubstr("T to T+30s: b1, b2\n"));
 }
 
 TEST(Disconnection, RejectsLaterFaultsThatDependOnALeader) {
@@ -80,12 +73,10 @@ TEST(Disconnection, RejectsLaterFaultsThatDependOnALeader) {
   const LiveCluster live{.leader = [](const std::string&) -> Result<NodeId> { return 4; }};
   const auto plan_with = [&](std::vector<Phase> phases) {
     const Experiment experiment = severing(std::move(phases));
-    const auto plan =
-        make_plan({.cluster = cluster, .experiment = experiment, .variables = {}, .live = &live});
+    const auto plan = make_plan({.cluster = cluster, .experiment = experiment, .variables = {}, .live = &live});
     return plan ? std::string() : plan.error().message;
   };
-  const Phase led =
-      phase("led", "30s", {fault(FaultKind::kPartition, "node_of(leader(store))", "zone:a")});
+  const Phase led = phase("led", "30s", {fault(FaultKind::kPartition, "node_of(leader(store))", "zone:a")});
   EXPECT_EQ(plan_with({led}), "");
   EXPECT_THAT(plan_with({phase("cut", "30s", {cut_off("zone:b")}), phase("calm", "5s"), led}),
               HasSubstr("the current leader when phase 'led' begins"));

@@ -39,12 +39,12 @@ zone = "c"
 std::string lost_by_nodes(const std::string& fault, const std::string& select = "") {
   const auto cluster = parse_cluster(kWithExternals, "cluster.toml");
   if (!cluster) return cluster.error().message;
-  const auto experiment = parse_experiment(
-      "title = 't'\n" + select + "\n[[phase]]\nname = 'baseline'\nlasts = '5s'\n" +
-          "[[phase]]\nname = 'off'\nlasts = '10s'\n[[phase.fault]]\n" + fault +
-          "\n[[phase]]\nname = 'recovery'\nlasts = '5s'\n[[expect]]\nid = 'x'\nduring = 'off'\n"
-          "always = 'max(net.reachable) == 1'\n",
-      "experiment.toml");
+  const auto experiment =
+      parse_experiment("title = 't'\n" + select + "\n[[phase]]\nname = 'baseline'\nlasts = '5s'\n" +
+                           "[[phase]]\nname = 'off'\nlasts = '10s'\n[[phase.fault]]\n" + fault +
+                           "\n[[phase]]\nname = 'recovery'\nlasts = '5s'\n[[expect]]\nid = 'x'\nduring = 'off'\n"
+                           "always = 'max(net.reachable) == 1'\n",
+                       "experiment.toml");
   if (!experiment) return experiment.error().message;
   if (const Status fits = check_against(*experiment, *cluster); !fits) return fits.error().message;
   const auto plan = test::plan_of(*cluster, *experiment);
@@ -57,9 +57,8 @@ std::string lost_by_nodes(const std::string& fault, const std::string& select = 
   for (const NodeId node : {0U, 2U, 3U}) {
     text += (text.empty() ? "" : "; ") + cluster->nodes[node].name + ":";
     for (const auto& [name, address] :
-         {std::pair("a2", "10.66.1.2"), std::pair("in-a", "10.66.1.50"),
-          std::pair("in-b", "10.66.7.50"), std::pair("lb", "10.66.1.99"),
-          std::pair("db", "10.66.1.200"), std::pair("customer", "10.99.0.1")}) {
+         {std::pair("a2", "10.66.1.2"), std::pair("in-a", "10.66.1.50"), std::pair("in-b", "10.66.7.50"),
+          std::pair("lb", "10.66.1.99"), std::pair("db", "10.66.1.200"), std::pair("customer", "10.99.0.1")}) {
       const GroupId* const listed = groups.find(*IpAddress::parse(address));
       if (listed == nullptr && plan->external_ids.outside == 0) continue;
       const GroupId peer = listed != nullptr ? *listed : plan->external_ids.outside;
@@ -83,10 +82,8 @@ TEST(Externals, TheLongestPrefixDecidesAndAnExternalWithoutAZoneLosesTheIsolated
 
 TEST(Externals, TheExperimentCanKeepOneReachable) {
   const std::string sides = "'zone:a', '!zone:a'";
-  EXPECT_EQ(partition_of(sides, "externals = { lb = 'reachable' }"),
-            "a1: in-b db; b1: a2 in-a; c1: a2 in-a");
-  EXPECT_EQ(partition_of(sides, "externals = 'zone:a'"),
-            "a1: in-b db; b1: a2 in-a lb; c1: a2 in-a lb");
+  EXPECT_EQ(partition_of(sides, "externals = { lb = 'reachable' }"), "a1: in-b db; b1: a2 in-a; c1: a2 in-a");
+  EXPECT_EQ(partition_of(sides, "externals = 'zone:a'"), "a1: in-b db; b1: a2 in-a lb; c1: a2 in-a lb");
   EXPECT_THAT(partition_of(sides, "externals = { db = 'reachable' }"),
               testing::HasSubstr("no [[external]] 'db' without a zone"));
   EXPECT_THAT(partition_of(sides, "externals = 'zone:b'"), testing::HasSubstr("is not a side"));
@@ -96,40 +93,33 @@ TEST(Externals, WithoutAClearlyIsolatedSideTheExperimentMustSay) {
   for (const char* sides : {"'zone:a', 'zone:b'", "'zone:a', 'zone:b', 'zone:c'"}) {
     EXPECT_THAT(partition_of(sides), testing::HasSubstr("which side loses external 'lb'"));
   }
-  EXPECT_EQ(partition_of("'zone:a', 'zone:b'", "externals = 'unreachable'"),
-            "a1: in-b lb; b1: a2 in-a lb; c1:");
+  EXPECT_EQ(partition_of("'zone:a', 'zone:b'", "externals = 'unreachable'"), "a1: in-b lb; b1: a2 in-a lb; c1:");
 }
 
 TEST(Externals, OnlyTheWordOutsideSelectsIt) {
   EXPECT_EQ(partition_of("'zone:a', 'outside'"), "a1: lb customer; b1:; c1:");
-  EXPECT_EQ(partition_of("'outside', '!outside'"),
-            "a1: lb customer; b1: lb customer; c1: lb customer");
+  EXPECT_EQ(partition_of("'outside', '!outside'"), "a1: lb customer; b1: lb customer; c1: lb customer");
   EXPECT_EQ(partition_of("'zone:a', 'all & !zone:a'"), partition_of("'zone:a', '!zone:a'"));
-  EXPECT_EQ(lost_by_nodes("kind = 'one-way'\nfrom = 'zone:c'\nto = 'world'",
-                          "[select]\nworld = 'outside'"),
+  EXPECT_EQ(lost_by_nodes("kind = 'one-way'\nfrom = 'zone:c'\nto = 'world'", "[select]\nworld = 'outside'"),
             "a1:; b1:; c1: lb customer");
   EXPECT_THAT(partition_of("'zone:a | outside', 'zone:b | outside'"),
               testing::HasSubstr("two sides of the fault contain outside"));
-  EXPECT_THAT(lost_by_nodes("kind = 'kill'\nnodes = 'zone:a | outside'"),
-              testing::HasSubstr("processes of 'outside'"));
+  EXPECT_THAT(lost_by_nodes("kind = 'kill'\nnodes = 'zone:a | outside'"), testing::HasSubstr("processes of 'outside'"));
 }
 
 TEST(Externals, AZoneWithoutPowerLosesEverythingAndTakesItsExternalsAlong) {
-  EXPECT_EQ(lost_by_nodes("kind = 'zone-down'\nnodes = 'zone:c'"),
-            "a1: db; b1: db; c1: a2 in-a in-b lb db customer");
+  EXPECT_EQ(lost_by_nodes("kind = 'zone-down'\nnodes = 'zone:c'"), "a1: db; b1: db; c1: a2 in-a in-b lb db customer");
 }
 
 TEST(Externals, AnImpairmentInsideAZoneIncludesItsSubnets) {
-  EXPECT_EQ(lost_by_nodes("kind = 'impair'\ninside = 'zone:a'\ndelay = '200ms'"),
-            "a1: a2 in-a; b1:; c1:");
+  EXPECT_EQ(lost_by_nodes("kind = 'impair'\ninside = 'zone:a'\ndelay = '200ms'"), "a1: a2 in-a; b1:; c1:");
   EXPECT_THAT(lost_by_nodes("kind = 'impair'\ninside = 'node:c1'\ndelay = '200ms'"),
               testing::HasSubstr("none of its packets passes a node with an agent"));
 }
 
 TEST(Externals, APrefixHasOneOwner) {
   const auto error = [](const std::string& keys) {
-    const auto cluster =
-        parse_cluster(std::string(kWithExternals) + "[[external]]\nname = 'x'\n" + keys, "c.toml");
+    const auto cluster = parse_cluster(std::string(kWithExternals) + "[[external]]\nname = 'x'\n" + keys, "c.toml");
     return cluster ? std::string() : cluster.error().message;
   };
   EXPECT_EQ(error("addresses = ['0.0.0.0/0']"), "");

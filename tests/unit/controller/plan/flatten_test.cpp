@@ -15,10 +15,7 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 
 Scope tcp(std::uint16_t port) {
-  return {.protocol = IPPROTO_TCP,
-          .ports = {{port, port}},
-          .source_ports = {},
-          .destination_ports = {}};
+  return {.protocol = IPPROTO_TCP, .ports = {{port, port}}, .source_ports = {}, .destination_ports = {}};
 }
 
 Fault impair(Nanos delay, std::uint32_t line = 20) {
@@ -41,9 +38,8 @@ struct Row {
 };
 
 void PrintTo(const Row& row, std::ostream* out) {  // NOLINT(readability-identifier-naming)
-  *out << row.window.from.count() << ".." << row.window.until.count() << " "
-       << format_duration(row.delay) << " " << to_string(row.scope) << " "
-       << format_duration(row.on) << "/" << format_duration(row.period);
+  *out << row.window.from.count() << ".." << row.window.until.count() << " " << format_duration(row.delay) << " "
+       << to_string(row.scope) << " " << format_duration(row.on) << "/" << format_duration(row.period);
 }
 
 std::vector<Row> rows(std::vector<Phase> phases) {
@@ -58,10 +54,9 @@ std::vector<Row> rows(std::vector<Phase> phases) {
   const ScheduleEntry* entry = find_entry(sender, Direction::kEgress, plan->schedules[2].group);
   if (entry == nullptr) return {};
   for (const FaultSegment& one : entry->segments) {
-    result.push_back(
-        {one.window,
-         one.treatment == Treatment::kImpair ? plan->impairments[one.impairment].delay : Nanos{0},
-         one.scope, one.period, one.on});
+    result.push_back({one.window,
+                      one.treatment == Treatment::kImpair ? plan->impairments[one.impairment].delay : Nanos{0},
+                      one.scope, one.period, one.on});
   }
   const ScheduleEntry* received = find_entry(plan->schedules[2], Direction::kIngress, sender.group);
   for (const FaultSegment& one : received == nullptr ? Segments{} : received->segments) {
@@ -99,8 +94,7 @@ TEST(Flatten, ScopesThatNoPacketSharesStandSideBySide) {
   Fault two = impair(20ms);
   two.scope.protocol = IPPROTO_UDP;
   EXPECT_THAT(rows({phase("one", "10s", {one, two})}),
-              testing::UnorderedElementsAre(Row{{0s, 10s}, 10ms, tcp(80)},
-                                            Row{{0s, 10s}, 20ms, two.scope}));
+              testing::UnorderedElementsAre(Row{{0s, 10s}, 10ms, tcp(80)}, Row{{0s, 10s}, 20ms, two.scope}));
   two.scope = {};
   two.scope.protocol = IPPROTO_TCP;
   two.position.line = 30;
@@ -138,12 +132,11 @@ TEST(Flatten, FlappingKeepsItsPhaseWhereWhatIsUnderItChanges) {
   Fault late = impair(5ms);
   late.after = 5s;
   EXPECT_THAT(rows({phase("one", "12s", {flapping, late})}),
-              ElementsAre(Row{{0s, 5s}, 10ms, {}, 4s, 3s}, Row{{5s, 7s}, 15ms},
-                          Row{{8s, 12s}, 15ms, {}, 4s, 3s}, Row{{5s, 12s}, 5ms}));
+              ElementsAre(Row{{0s, 5s}, 10ms, {}, 4s, 3s}, Row{{5s, 7s}, 15ms}, Row{{8s, 12s}, 15ms, {}, 4s, 3s},
+                          Row{{5s, 12s}, 5ms}));
   flapping.on = 1s;  // off when the other begins
   EXPECT_THAT(rows({phase("one", "12s", {flapping, late})}),
-              ElementsAre(Row{{0s, 5s}, 10ms, {}, 4s, 1s}, Row{{8s, 12s}, 15ms, {}, 4s, 1s},
-                          Row{{5s, 12s}, 5ms}));
+              ElementsAre(Row{{0s, 5s}, 10ms, {}, 4s, 1s}, Row{{8s, 12s}, 15ms, {}, 4s, 1s}, Row{{5s, 12s}, 5ms}));
 }
 
 TEST(Flatten, OnlyOneFlapsAtATime) {
@@ -168,8 +161,7 @@ TEST(Flatten, DropsComeBeforeRejectsBeforeImpairments) {
   reject.lasts = 4s;
   Fault drop = fault(FaultKind::kOneWay, "zone:a", "zone:b");
   drop.scope = tcp(80);
-  const auto plan =
-      plan_of(three_zones(), experiment({phase("x", "9s", {impair(5ms), reject, drop})}));
+  const auto plan = plan_of(three_zones(), experiment({phase("x", "9s", {impair(5ms), reject, drop})}));
   ASSERT_TRUE(plan) << plan.error().message;
   const ScheduleEntry& entry = plan->schedules[0].entries[0];
   ASSERT_EQ(entry.segments.size(), 3U);

@@ -11,9 +11,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-Experiment cut_once(std::vector<Fault> faults) {
-  return experiment({phase("cut", "5s", std::move(faults))});
-}
+Experiment cut_once(std::vector<Fault> faults) { return experiment({phase("cut", "5s", std::move(faults))}); }
 
 std::vector<std::string> zones_cut(std::vector<Fault> faults) {
   const Cluster cluster = three_zones();
@@ -30,15 +28,14 @@ std::vector<std::string> at_risk(const Cluster& cluster, const Experiment& exper
 
 TEST(Blast, ZonesCutAreThoseOfTheSmallerSide) {
   EXPECT_THAT(zones_cut({fault(FaultKind::kPartition, "!zone:b", "zone:b")}), ElementsAre("b"));
-  EXPECT_THAT(zones_cut({fault(FaultKind::kOneWay, "zone:a | zone:b", "zone:c")}),
-              ElementsAre("c"));
+  EXPECT_THAT(zones_cut({fault(FaultKind::kOneWay, "zone:a | zone:b", "zone:c")}), ElementsAre("c"));
   EXPECT_THAT(zones_cut({fault(FaultKind::kPartition, "zone:c", "zone:a")}), ElementsAre("c"));
   EXPECT_THAT(zones_cut({fault(FaultKind::kPartition, "zone:c", "node:a2")}), ElementsAre("a"));
   EXPECT_THAT(zones_cut({fault(FaultKind::kPartition, "node:b1", "node:b2")}), ElementsAre("b"));
-  EXPECT_THAT(zones_cut({fault(FaultKind::kPartition, "zone:a", "zone:b"),
-                         fault(FaultKind::kPartition, "zone:a", "zone:c"),
-                         fault(FaultKind::kPartition, "zone:b", "zone:c")}),
-              ElementsAre("a", "b"));
+  EXPECT_THAT(
+      zones_cut({fault(FaultKind::kPartition, "zone:a", "zone:b"), fault(FaultKind::kPartition, "zone:a", "zone:c"),
+                 fault(FaultKind::kPartition, "zone:b", "zone:c")}),
+      ElementsAre("a", "b"));
   Fault lossy = fault(FaultKind::kImpair, "zone:a", "zone:b | zone:c");
   lossy.impairments.resize(1);
   lossy.impairments[0].loss = {LossModel::Kind::kRandom, {0.99}};
@@ -63,8 +60,7 @@ TEST(Blast, MastersWithoutAnAdapterAreAQuorum) {
   apart.more = {selector("zone:c")};
   EXPECT_THAT(at_risk(cluster, two_die), ElementsAre("role:master"));
   EXPECT_THAT(at_risk(cluster, cut_once({apart})), ElementsAre("role:master"));
-  EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")})),
-              IsEmpty());
+  EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")})), IsEmpty());
   add_system(cluster, "store", "role:agent");
   EXPECT_THAT(at_risk(cluster, two_die), ElementsAre("role:master")) << "others vote in it";
   two_die.limits.quorum_loss = false;
@@ -77,8 +73,8 @@ TEST(Blast, MastersWithoutAnAdapterAreAQuorum) {
 
 TEST(Blast, TooManyZonesAreRefusedWithTheWayOut) {
   const Cluster cluster = three_zones();
-  Experiment wide = cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a"),
-                              fault(FaultKind::kPartition, "zone:b", "!zone:b")});
+  Experiment wide =
+      cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a"), fault(FaultKind::kPartition, "zone:b", "!zone:b")});
   wide.limits.max_zones_cut = 1;
   const auto plan = plan_of(cluster, wide);
   ASSERT_FALSE(plan);
@@ -95,12 +91,10 @@ TEST(Blast, TooManyZonesAreRefusedWithTheWayOut) {
 TEST(Quorum, OneOfThreeZonesMayGo) {
   Cluster cluster = three_zones();
   add_system(cluster, "zk", "role:master");
-  EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")})),
-              IsEmpty());
+  EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")})), IsEmpty());
   EXPECT_THAT(at_risk(cluster, cut_once({fault(ProcessVerb::kKill, "zone:a")})), IsEmpty());
   // A partial cut leaves a majority through the third zone.
-  EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "zone:b")})),
-              IsEmpty());
+  EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "zone:b")})), IsEmpty());
 }
 
 TEST(Quorum, IsLostWhenNoSideKeepsAMajority) {
@@ -114,8 +108,7 @@ TEST(Quorum, IsLostWhenNoSideKeepsAMajority) {
                                          fault(FaultKind::kOneWay, "zone:b", "zone:c"),
                                          fault(FaultKind::kOneWay, "zone:c", "zone:a")})),
               ElementsAre("zk"));
-  EXPECT_THAT(at_risk(cluster, cut_once({fault(ProcessVerb::kKill, "zone:a | zone:b")})),
-              ElementsAre("zk"));
+  EXPECT_THAT(at_risk(cluster, cut_once({fault(ProcessVerb::kKill, "zone:a | zone:b")})), ElementsAre("zk"));
   // One zone cut, another one killed.
   EXPECT_THAT(at_risk(cluster, cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a"),
                                          fault(ProcessVerb::kKill, "zone:c")})),
@@ -125,25 +118,20 @@ TEST(Quorum, IsLostWhenNoSideKeepsAMajority) {
 TEST(Quorum, FaultsAtDifferentTimesDoNotAddUp) {
   Cluster cluster = three_zones();
   add_system(cluster, "zk", "role:master");
-  EXPECT_THAT(
-      at_risk(cluster,
-              experiment({phase("first", "5s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")}),
-                          phase("second", "5s", {fault(ProcessVerb::kKill, "zone:b")})})),
-      IsEmpty());
+  EXPECT_THAT(at_risk(cluster, experiment({phase("first", "5s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")}),
+                                           phase("second", "5s", {fault(ProcessVerb::kKill, "zone:b")})})),
+              IsEmpty());
 }
 
 TEST(Quorum, WhatIsBeingStartedAgainStillCountsAsDead) {
   Cluster cluster = three_zones();
   add_system(cluster, "zk", "role:master");
   // a and b alternate: when b dies, a is only booting.
+  EXPECT_THAT(at_risk(cluster, experiment({phase("one", "5s", {fault(ProcessVerb::kKill, "zone:a")}),
+                                           phase("two", "5s", {fault(ProcessVerb::kKill, "zone:b", {}, 1_sec)})})),
+              ElementsAre("zk"));
   EXPECT_THAT(
-      at_risk(cluster,
-              experiment({phase("one", "5s", {fault(ProcessVerb::kKill, "zone:a")}),
-                          phase("two", "5s", {fault(ProcessVerb::kKill, "zone:b", {}, 1_sec)})})),
-      ElementsAre("zk"));
-  EXPECT_THAT(
-      at_risk(cluster, experiment({phase("one", "5s", {fault(ProcessVerb::kKill, "zone:a")}),
-                                   phase("pause", "5s", {}),
+      at_risk(cluster, experiment({phase("one", "5s", {fault(ProcessVerb::kKill, "zone:a")}), phase("pause", "5s", {}),
                                    phase("two", "5s", {fault(ProcessVerb::kKill, "zone:b")})})),
       IsEmpty());
 }
@@ -152,10 +140,8 @@ TEST(Quorum, CountsTheVotersOfEachSystem) {
   Cluster cluster = three_zones();
   add_system(cluster, "etcd", "role:agent");
   add_system(cluster, "elsewhere", "zone:b");
-  EXPECT_THAT(at_risk(cluster, cut_once({fault(ProcessVerb::kKill, "node:a2 | node:c2")})),
-              ElementsAre("etcd"));
-  EXPECT_THAT(at_risk(cluster, cut_once({fault(ProcessVerb::kKill, "node:b1")})),
-              ElementsAre("elsewhere"));
+  EXPECT_THAT(at_risk(cluster, cut_once({fault(ProcessVerb::kKill, "node:a2 | node:c2")})), ElementsAre("etcd"));
+  EXPECT_THAT(at_risk(cluster, cut_once({fault(ProcessVerb::kKill, "node:b1")})), ElementsAre("elsewhere"));
 }
 
 TEST(Quorum, AGrayFailureMayTakeTheConnectionsOfAnyVoters) {
@@ -199,8 +185,7 @@ TEST(Quorum, EndsEvenWhenEveryVoterIsAGroupOfItsOwn) {
   add_system(cluster, "zk", "all");
   std::vector<Fault> faults;
   for (unsigned i = 0; i < 60; i += 2) {
-    faults.push_back(
-        fault(FaultKind::kOneWay, fmt::format("node:n{}", i), fmt::format("node:n{}", i + 1)));
+    faults.push_back(fault(FaultKind::kOneWay, fmt::format("node:n{}", i), fmt::format("node:n{}", i + 1)));
   }
   EXPECT_THAT(at_risk(cluster, cut_once(std::move(faults))), ElementsAre("zk"));
 }

@@ -27,8 +27,7 @@ Experiment slow(const Scope& scope = {}) {
 std::vector<bool> impaired_by_receivers(const Plan& plan) {
   std::vector<bool> only_to_many;
   for (const NodeId node : {2U, 3U}) {
-    const ScheduleEntry* entry =
-        find_entry(plan.schedules[node], Direction::kIngress, plan.schedules[0].group);
+    const ScheduleEntry* entry = find_entry(plan.schedules[node], Direction::kIngress, plan.schedules[0].group);
     if (entry == nullptr) continue;
     for (const FaultSegment& segment : entry->segments) {
       if (segment.treatment == Treatment::kImpair) only_to_many.push_back(segment.to_many);
@@ -81,12 +80,11 @@ TEST(PlanMulticast, ReceiversWithoutAnAgentAreNamed) {
 TEST(PlanMulticast, ReceiversThatLackSomethingAreNamedAndRequestedForNothing) {
   const Cluster cluster = three_zones();
   const Experiment wanted = slow();
-  const std::set<std::string> line{capability::kGate, capability::kDelayLine, capability::kQueues,
-                                   capability::kHtb};
+  const std::set<std::string> line{capability::kGate, capability::kDelayLine, capability::kQueues, capability::kHtb};
   std::vector<std::set<std::string>> capabilities(6, line);
   for (const NodeId node : {0U, 1U, 2U}) capabilities[node].insert(capability::kNetem);
-  const auto plan = make_plan(
-      {.cluster = cluster, .experiment = wanted, .variables = {}, .capabilities = capabilities});
+  const auto plan =
+      make_plan({.cluster = cluster, .experiment = wanted, .variables = {}, .capabilities = capabilities});
   ASSERT_TRUE(plan) << plan.error().message;
   EXPECT_THAT(impaired_by_receivers(*plan), IsEmpty()) << "b2 has no netem";
   EXPECT_THAT(untreated(*plan), ElementsAre("0 to 1: no netem"));

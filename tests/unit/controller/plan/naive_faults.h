@@ -27,19 +27,16 @@ struct Outcome {
 };
 
 inline bool in(const std::vector<PortRange>& ranges, std::uint16_t port) {
-  return std::any_of(ranges.begin(), ranges.end(), [&](const PortRange& range) {
-    return range.first <= port && port <= range.last;
-  });
+  return std::any_of(ranges.begin(), ranges.end(),
+                     [&](const PortRange& range) { return range.first <= port && port <= range.last; });
 }
 
 inline bool matches(const Scope& scope, const Packet& packet) {
   if (scope.protocol != 0 && scope.protocol != packet.protocol) return false;
-  const bool narrow =
-      !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
+  const bool narrow = !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
   if (!narrow) return true;
   if (packet.protocol != IPPROTO_TCP && packet.protocol != IPPROTO_UDP) return false;
-  if (!scope.ports.empty() && !in(scope.ports, packet.source) &&
-      !in(scope.ports, packet.destination)) {
+  if (!scope.ports.empty() && !in(scope.ports, packet.source) && !in(scope.ports, packet.destination)) {
     return false;
   }
   return (scope.source_ports.empty() || in(scope.source_ports, packet.source)) &&
@@ -94,23 +91,18 @@ inline void meet(std::optional<Impairment>& all, const Impairment& one) {
     return;
   }
   Impairment& both = *all;
-  for_each_field([&](const auto& field) {
-    both.*field.member = field.combine(both.*field.member, one.*field.member);
-  });
+  for_each_field([&](const auto& field) { both.*field.member = field.combine(both.*field.member, one.*field.member); });
   // Only the long-run share is compared, which a chain and an independent loss have in common.
-  both.loss = {LossModel::Kind::kRandom,
-               {together::either(both.loss.expected(), one.loss.expected())}};
+  both.loss = {LossModel::Kind::kRandom, {together::either(both.loss.expected(), one.loss.expected())}};
 }
 
 // Applies all faults, one by one.
-inline Outcome naive(const World& world, const Plan& plan, NodeId from, NodeId to,
-                     const Packet& packet, Nanos at) {
+inline Outcome naive(const World& world, const Plan& plan, NodeId from, NodeId to, const Packet& packet, Nanos at) {
   Outcome outcome;
   for (const NaiveFault& fault : world.faults) {
     bool reversed = false;
     if (!fault.on(at) || !fault.between(from, to, reversed)) continue;
-    const Packet seen =
-        reversed ? Packet{packet.protocol, packet.destination, packet.source} : packet;
+    const Packet seen = reversed ? Packet{packet.protocol, packet.destination, packet.source} : packet;
     if (!matches(fault.spec.scope, seen)) continue;
     if (fault.spec.kind != FaultKind::kImpair) {
       (fault.spec.reject ? outcome.rejected : outcome.dropped) = true;
@@ -120,8 +112,8 @@ inline Outcome naive(const World& world, const Plan& plan, NodeId from, NodeId t
     if (fault.spec.cross_section_bps > 0) {
       // Each pair of nodes gets an equal share of the total, and a queue serves several pairs.
       const GroupId peer = plan.schedules[world.cluster.nodes[from].has_agent() ? to : from].group;
-      step.rate_bps = fault.spec.cross_section_bps * plan.groups[peer].size() /
-                      (fault.sides[0].size() * fault.sides[1].size());
+      step.rate_bps =
+          fault.spec.cross_section_bps * plan.groups[peer].size() / (fault.sides[0].size() * fault.sides[1].size());
     }
     meet(outcome.impairment, step);
   }

@@ -18,8 +18,7 @@ Experiment during(std::vector<Fault> faults) {
   return experiment({phase("x", "10s", std::move(faults)), phase("y", "10s")});
 }
 
-Fault impair(const Impairment& impairment, std::string_view a = "zone:a",
-             std::string_view b = "zone:b") {
+Fault impair(const Impairment& impairment, std::string_view a = "zone:a", std::string_view b = "zone:b") {
   Fault result = fault(FaultKind::kImpair, a, b);
   result.impairments = {impairment};
   return result;
@@ -71,9 +70,8 @@ TEST(Placement, OneSideMustHaveAnAgent) {
   const auto plan = plan_of(cluster, during({fault(FaultKind::kPartition, "zone:a", "zone:b")}));
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kInput);
-  EXPECT_THAT(
-      plan.error().message,
-      HasSubstr("experiment.toml:20:1: cannot inject the fault: neither a1 nor b1, b2 has"));
+  EXPECT_THAT(plan.error().message,
+              HasSubstr("experiment.toml:20:1: cannot inject the fault: neither a1 nor b1, b2 has"));
 }
 
 TEST(Placement, ACrossSectionIsDividedOverTheSendersAndTheirPeers) {
@@ -83,8 +81,7 @@ TEST(Placement, ACrossSectionIsDividedOverTheSendersAndTheirPeers) {
   const auto plan = plan_of(three_zones(), during({fault, impair(delayed(), "zone:b", "zone:c")}));
   ASSERT_TRUE(plan) << plan.error().message;
   const auto rate = [&](NodeId node, NodeId peer) {
-    const ScheduleEntry* entry =
-        find_entry(plan->schedules[node], Direction::kEgress, plan->schedules[peer].group);
+    const ScheduleEntry* entry = find_entry(plan->schedules[node], Direction::kEgress, plan->schedules[peer].group);
     return plan->impairments[entry->segments[0].impairment].rate_bps;
   };
   EXPECT_EQ(rate(0, 2), 20'000'000U);  // 2 senders x 2 groups of peers
@@ -148,8 +145,7 @@ std::string lacking(const std::vector<Fault>& faults, const std::set<std::string
 TEST(Capabilities, NodesThatLosePacketsByBeingArmedAreNamed) {
   const Cluster cluster = three_zones();
   const Experiment experiment = during({fault(FaultKind::kPartition, "zone:a", "zone:b")});
-  std::vector<std::set<std::string>> capabilities(cluster.nodes.size(),
-                                                  {capability::kGate, capability::kTcx});
+  std::vector<std::set<std::string>> capabilities(cluster.nodes.size(), {capability::kGate, capability::kTcx});
   const auto describe = [&] {
     const auto plan = make_plan({cluster, experiment, {}, nullptr, capabilities});
     return plan ? describe_plan(*plan, cluster, experiment) : plan.error().message;
@@ -176,8 +172,7 @@ TEST(Capabilities, AreNamedWithNodeAndPurpose) {
   EXPECT_THAT(lacking({impair(rate)}, {kGate, kHtb}), HasSubstr("no queues, which a rate needs"));
   Impairment corrupt;
   corrupt.corrupt = 0.1;
-  EXPECT_THAT(lacking({impair(corrupt)}, {kGate, kDelayLine}),
-              HasSubstr("no netem, which corrupt needs"));
+  EXPECT_THAT(lacking({impair(corrupt)}, {kGate, kDelayLine}), HasSubstr("no netem, which corrupt needs"));
   Impairment loss;
   loss.loss = {LossModel::Kind::kRandom, {0.1}};
   EXPECT_EQ(lacking({impair(loss)}, {kGate}), "");
@@ -194,8 +189,7 @@ TEST(Capabilities, OfProcessesOutsideATestbed) {
   add_system(cluster, "zk", "role:master");
   cluster.systems[0].units = {{"", "zookeeper.service"}};
   const Fault pause = fault(ProcessVerb::kPause, "node:b1");
-  EXPECT_THAT(lacking({pause}, {kGate, kSystemd}, cluster),
-              HasSubstr("b1: no freezer, which pause needs"));
+  EXPECT_THAT(lacking({pause}, {kGate, kSystemd}, cluster), HasSubstr("b1: no freezer, which pause needs"));
   EXPECT_THAT(lacking({pause}, {kGate, kFreezer}, cluster),
               HasSubstr("b1: no systemd, which a process fault on a systemd unit needs"));
   EXPECT_EQ(lacking({pause}, {kGate, kFreezer, kSystemd}, cluster), "");
@@ -206,8 +200,7 @@ TEST(Capabilities, WorkloadsNeedTheirProgramWhereTheyRun) {
   Cluster cluster = three_zones();
   add_system(cluster, "zk", "role:master");
   Experiment experiment = during({fault(FaultKind::kPartition, "zone:a", "zone:b")});
-  std::vector<std::set<std::string>> capabilities(cluster.nodes.size(),
-                                                  {capability::kGate, capability::kLoadProgram});
+  std::vector<std::set<std::string>> capabilities(cluster.nodes.size(), {capability::kGate, capability::kLoadProgram});
   capabilities[0] = {capability::kGate};  // a1
   const auto refusal = [&](Workload workload) {
     experiment.workloads = {std::move(workload)};
@@ -284,16 +277,14 @@ TEST(Processes, TheDeadDoNotVote) {
   };
   EXPECT_FALSE(at_risk({fault(ProcessVerb::kPause, "node:a1")}));
   EXPECT_TRUE(at_risk({fault(ProcessVerb::kPause, "node:a1 | node:b1")}));
-  EXPECT_TRUE(
-      at_risk({fault(FaultKind::kZoneDown, "zone:a"), fault(ProcessVerb::kStop, "node:b1")}));
+  EXPECT_TRUE(at_risk({fault(FaultKind::kZoneDown, "zone:a"), fault(ProcessVerb::kStop, "node:b1")}));
   EXPECT_TRUE(at_risk({fault(ProcessVerb::kRestart, "role:master")}));
   // The pauses do not overlap, as a pause ends on time; a restart counts until its phase ends.
   Fault first = fault(ProcessVerb::kPause, "node:a1");
   first.lasts = 2s;
   const Fault second = fault(ProcessVerb::kPause, "node:b1", {}, 3s);
   EXPECT_FALSE(at_risk({first, second}));
-  EXPECT_TRUE(at_risk(
-      {fault(ProcessVerb::kRestart, "node:a1"), fault(ProcessVerb::kRestart, "node:b1", {}, 3s)}));
+  EXPECT_TRUE(at_risk({fault(ProcessVerb::kRestart, "node:a1"), fault(ProcessVerb::kRestart, "node:b1", {}, 3s)}));
   // Any system may use the ports, but none depends on ICMP.
   Fault ports = fault(FaultKind::kPartition, "node:a1", "all & !node:a1");
   ports.scope.ports = {{2181, 2181}};
@@ -318,8 +309,7 @@ TEST(Processes, HooksAndSystemsAreLookedUp) {
   const auto unknown = plan_of(cluster, during({hook}));
   ASSERT_FALSE(unknown);
   EXPECT_THAT(unknown.error().message, HasSubstr("experiment.toml:20:1: cluster 'three' has no"));
-  cluster.hooks.push_back(
-      {.name = "power", .run = {"true"}, .undo = {}, .env = {}, .position = {}});
+  cluster.hooks.push_back({.name = "power", .run = {"true"}, .undo = {}, .env = {}, .position = {}});
   const auto plan = plan_of(cluster, during({hook}));
   ASSERT_TRUE(plan) << plan.error().message;
   EXPECT_EQ(plan->processes[0].hook, "power");
@@ -338,8 +328,7 @@ TEST(Times, AFaultFitsIntoItsPhases) {
     const auto plan = plan_of(three_zones(), during({fault}));
     return plan ? "planned" : plan.error().message;
   };
-  EXPECT_THAT(message(late),
-              HasSubstr("begins 10s after the start of phase 'x', which lasts only"));
+  EXPECT_THAT(message(late), HasSubstr("begins 10s after the start of phase 'x', which lasts only"));
   late.after = 5s;
   late.lasts = 6s;
   EXPECT_THAT(message(late), HasSubstr("phase 'x' ends 5s after its start"));

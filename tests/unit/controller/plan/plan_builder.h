@@ -45,8 +45,7 @@ inline void add_zone(Cluster& cluster, const std::string& name, const std::strin
 }
 
 inline void add_node(Cluster& cluster, const std::string& name, const std::string& zone,
-                     const std::vector<std::string>& roles,
-                     const std::vector<std::string>& addresses) {
+                     const std::vector<std::string>& roles, const std::vector<std::string>& addresses) {
   zq::Node node;
   node.name = name;
   node.zone = zone;
@@ -106,15 +105,13 @@ inline Fault fault(FaultKind kind, std::string_view a, std::string_view b = {}, 
   return result;
 }
 
-inline Fault fault(ProcessVerb verb, std::string_view nodes, std::string_view none = {},
-                   Nanos after = {}) {
+inline Fault fault(ProcessVerb verb, std::string_view nodes, std::string_view none = {}, Nanos after = {}) {
   Fault result = fault(FaultKind::kProcesses, nodes, none, after);
   result.verb = verb;
   return result;
 }
 
-inline Phase phase(const std::string& name, std::string_view lasts,
-                   std::vector<Fault> faults = {}) {
+inline Phase phase(const std::string& name, std::string_view lasts, std::vector<Fault> faults = {}) {
   Phase result;
   result.name = name;
   result.lasts = seconds(lasts);
@@ -140,16 +137,13 @@ inline Result<Plan> plan_of(const Cluster& cluster, const Experiment& experiment
   return make_plan({cluster, experiment, std::move(variables), nullptr});
 }
 
-inline const ScheduleEntry* find_entry(const NodeSchedule& schedule, Direction direction,
-                                       GroupId peer) {
+inline const ScheduleEntry* find_entry(const NodeSchedule& schedule, Direction direction, GroupId peer) {
   for (const ScheduleEntry& entry : schedule.entries) {
     if (entry.direction == direction && entry.peer == peer) return &entry;
   }
   return nullptr;
 }
 
-inline constexpr Nanos operator""_sec(unsigned long long count) {
-  return std::chrono::seconds(count);
-}
+inline constexpr Nanos operator""_sec(unsigned long long count) { return std::chrono::seconds(count); }
 
 }  // namespace zq::test

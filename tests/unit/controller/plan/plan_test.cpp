@@ -16,8 +16,7 @@ std::string message_of(const Result<Plan>& plan) { return plan ? "planned" : pla
 
 TEST(Plan, PartitionDropsBothDirectionsOnBothSides) {
   const Cluster cluster = three_zones();
-  const Experiment cut =
-      experiment({phase("partition", "60s", {fault(FaultKind::kPartition, "zone:b", "!zone:b")})});
+  const Experiment cut = experiment({phase("partition", "60s", {fault(FaultKind::kPartition, "zone:b", "!zone:b")})});
   const auto plan = plan_of(cluster, cut);
   ASSERT_TRUE(plan) << message_of(plan);
 
@@ -42,9 +41,8 @@ TEST(Plan, PartitionDropsBothDirectionsOnBothSides) {
 
 TEST(Plan, PartialPartitionLeavesTheThirdZoneAlone) {
   const Cluster cluster = three_zones();
-  const auto plan = plan_of(
-      cluster,
-      experiment({phase("partial", "5s", {fault(FaultKind::kPartition, "zone:a", "zone:b")})}));
+  const auto plan =
+      plan_of(cluster, experiment({phase("partial", "5s", {fault(FaultKind::kPartition, "zone:a", "zone:b")})}));
   ASSERT_TRUE(plan) << message_of(plan);
   EXPECT_EQ(plan->groups.size(), 3U);
   EXPECT_THAT(plan->schedules[4].entries, IsEmpty());
@@ -56,9 +54,8 @@ TEST(Plan, PartialPartitionLeavesTheThirdZoneAlone) {
 
 TEST(Plan, OneWayDropsAtTheSendersEgressAndTheReceiversIngress) {
   const Cluster cluster = three_zones();
-  const auto plan = plan_of(
-      cluster,
-      experiment({phase("one-way", "5s", {fault(FaultKind::kOneWay, "zone:a", "zone:b")})}));
+  const auto plan =
+      plan_of(cluster, experiment({phase("one-way", "5s", {fault(FaultKind::kOneWay, "zone:a", "zone:b")})}));
   ASSERT_TRUE(plan) << message_of(plan);
   const NodeSchedule& sender = plan->schedules[0];
   const NodeSchedule& receiver = plan->schedules[2];
@@ -74,9 +71,8 @@ TEST(Plan, OneWayDropsAtTheSendersEgressAndTheReceiversIngress) {
 TEST(Plan, TouchingWindowsAreMergedAndSeparateOnesStaySeparate) {
   const Cluster cluster = three_zones();
   const auto cut = [] { return fault(FaultKind::kPartition, "zone:b", "!zone:b"); };
-  const auto plan =
-      plan_of(cluster, experiment({phase("one", "5s", {cut(), cut()}), phase("two", "5s", {cut()}),
-                                   phase("calm", "3s"), phase("three", "2s", {cut()})}));
+  const auto plan = plan_of(cluster, experiment({phase("one", "5s", {cut(), cut()}), phase("two", "5s", {cut()}),
+                                                 phase("calm", "3s"), phase("three", "2s", {cut()})}));
   ASSERT_TRUE(plan) << message_of(plan);
   EXPECT_THAT(cut_windows(plan->schedules[0].entries[0].segments),
               ElementsAre(Window{0_sec, 10_sec}, Window{13_sec, 15_sec}));
@@ -85,11 +81,11 @@ TEST(Plan, TouchingWindowsAreMergedAndSeparateOnesStaySeparate) {
 
 TEST(Plan, PhasesFollowEachOtherAroundT) {
   const Cluster cluster = three_zones();
-  const auto plan = plan_of(cluster,
-                            experiment({phase("cut", "unreachable_max + 15s",
-                                              {fault(FaultKind::kPartition, "zone:b", "zone:a")}),
-                                        phase("rest", "max(1s, 2s) * 2")}),
-                            {{"unreachable_max", 2.5}});
+  const auto plan =
+      plan_of(cluster,
+              experiment({phase("cut", "unreachable_max + 15s", {fault(FaultKind::kPartition, "zone:b", "zone:a")}),
+                          phase("rest", "max(1s, 2s) * 2")}),
+              {{"unreachable_max", 2.5}});
   ASSERT_TRUE(plan) << message_of(plan);
   ASSERT_EQ(plan->phases.size(), 4U);
   EXPECT_EQ(plan->phases[0].name, "baseline");
@@ -117,9 +113,9 @@ TEST(Plan, WithoutFaultsAllNodesAreOneGroup) {
 TEST(Plan, KillsMarkPhasesAndSplitGroupsButOpenNoWindows) {
   const Cluster cluster = three_zones();
   const auto plan = plan_of(
-      cluster, experiment({phase("all", "10s", {fault(ProcessVerb::kKill, "zone:a", {}, 2_sec)}),
-                           phase("half", "10s", {fault(ProcessVerb::kKill, "node:a2", {}, 5_sec)}),
-                           phase("none", "5s")}));
+      cluster,
+      experiment({phase("all", "10s", {fault(ProcessVerb::kKill, "zone:a", {}, 2_sec)}),
+                  phase("half", "10s", {fault(ProcessVerb::kKill, "node:a2", {}, 5_sec)}), phase("none", "5s")}));
   ASSERT_TRUE(plan) << message_of(plan);
   EXPECT_EQ(plan->groups.size(), 3U);  // a1; a2; the rest
   EXPECT_THAT(plan->phases[1].down, ElementsAre(0, 1));
@@ -135,8 +131,7 @@ TEST(Plan, KillsMarkPhasesAndSplitGroupsButOpenNoWindows) {
 
 TEST(Plan, SelectionsBuildOnEachOther) {
   const Cluster cluster = three_zones();
-  Experiment cut =
-      experiment({phase("cut", "5s", {fault(FaultKind::kPartition, "lost", "!lost")})});
+  Experiment cut = experiment({phase("cut", "5s", {fault(FaultKind::kPartition, "lost", "!lost")})});
   cut.select.push_back({"masters", selector("role:master")});
   cut.select.push_back({"lost", selector("masters & zone:c")});
   const auto plan = plan_of(cluster, cut);
@@ -148,8 +143,8 @@ TEST(Plan, SelectionsBuildOnEachOther) {
 TEST(Plan, DynamicSelectorsQueryTheLiveCluster) {
   Cluster cluster = three_zones();
   add_system(cluster, "zk", "role:master");
-  const Experiment cut = experiment({phase(
-      "cut", "5s", {fault(FaultKind::kPartition, "zone_of(leader(zk))", "!zone_of(leader(zk))")})});
+  const Experiment cut =
+      experiment({phase("cut", "5s", {fault(FaultKind::kPartition, "zone_of(leader(zk))", "!zone_of(leader(zk))")})});
   const LiveCluster live{.leader = [](const std::string&) -> Result<std::uint32_t> { return 4; }};
   const auto plan = make_plan({cluster, cut, {}, &live});
   ASSERT_TRUE(plan) << message_of(plan);
@@ -219,9 +214,8 @@ TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
   EXPECT_THAT(said(), HasSubstr("without any check during a fault"));
   cut.phases[1].faults.clear();
   shop.timeout = 10_sec;
-  EXPECT_THAT(said(),
-              testing::AllOf(HasSubstr("experiment.toml:30:1"), HasSubstr("cluster.toml:15:1"),
-                             HasSubstr("timeout 10s"), HasSubstr("make the phase longer")));
+  EXPECT_THAT(said(), testing::AllOf(HasSubstr("experiment.toml:30:1"), HasSubstr("cluster.toml:15:1"),
+                                     HasSubstr("timeout 10s"), HasSubstr("make the phase longer")));
   shop.timeout = 1_sec;
   shop.every = 10_sec;
   EXPECT_THAT(said(), HasSubstr("every 10s"));
@@ -236,8 +230,7 @@ TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
 }
 
 TEST(Plan, RefusesReachabilityAsEvidenceOfAShortFault) {
-  Experiment flapping =
-      experiment({phase("flap", "9s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")})});
+  Experiment flapping = experiment({phase("flap", "9s", {fault(FaultKind::kPartition, "zone:a", "!zone:a")})});
   Expectation& reachable = flapping.expectations.emplace_back();
   reachable.during = "flap";
   reachable.condition = Expression::parse_condition("min(net.reachable) == 1", {}).value();
@@ -263,8 +256,7 @@ TEST(Plan, RefusesMoreWindowsThanTheKernelHolds) {
   const auto flapping = [](unsigned times) {
     std::vector<Phase> phases;
     for (unsigned i = 0; i < times; ++i) {
-      phases.push_back(
-          phase(fmt::format("off{}", i), "1s", {fault(FaultKind::kPartition, "zone:a", "zone:b")}));
+      phases.push_back(phase(fmt::format("off{}", i), "1s", {fault(FaultKind::kPartition, "zone:a", "zone:b")}));
       phases.push_back(phase(fmt::format("on{}", i), "1s"));
     }
     return experiment(std::move(phases));
@@ -297,9 +289,8 @@ TEST(Plan, RefusesAddressesOfTwoNodesThatOverlap) {
 TEST(Plan, AddressMapIsSortedAndWithoutDuplicates) {
   Cluster cluster = three_zones();
   add_node(cluster, "c3", "c", {"agent"}, {"fd66::3", "10.66.9.0/24", "10.66.9.3", "10.66.9.3"});
-  const auto plan = plan_of(
-      cluster,
-      experiment({phase("cut", "5s", {fault(FaultKind::kPartition, "node:c3", "!node:c3")})}));
+  const auto plan =
+      plan_of(cluster, experiment({phase("cut", "5s", {fault(FaultKind::kPartition, "node:c3", "!node:c3")})}));
   ASSERT_TRUE(plan) << message_of(plan);
   ASSERT_EQ(plan->address_map.size(), 9U);
   for (std::size_t i = 1; i < plan->address_map.size(); ++i) {
@@ -317,8 +308,7 @@ TEST(Plan, AFaultCanBeOfOneOfSeveralNetworks) {
     add_zone(cluster, zone);
     const char* host = *zone == 'a' ? "1" : "2";
     add_node(cluster, zone, zone, {"master"},
-             {fmt::format("10.66.0.{}", host), fmt::format("fd66::{}", host),
-              fmt::format("10.67.0.{}", host)});
+             {fmt::format("10.66.0.{}", host), fmt::format("fd66::{}", host), fmt::format("10.67.0.{}", host)});
   }
   add_system(cluster, "zookeeper", "all");
   Fault lost = fault(FaultKind::kPartition, "zone:a", "zone:b");
@@ -332,8 +322,7 @@ TEST(Plan, AFaultCanBeOfOneOfSeveralNetworks) {
   const ScheduleEntry& entry = plan->schedules[0].entries.at(0);
   EXPECT_EQ(entry.segments.at(0).scope.network, 2);
   EXPECT_TRUE(cut_windows(entry.segments).empty()) << "the first network is left";
-  EXPECT_THAT(plan->blast.quorum_at_risk, testing::ElementsAre("zookeeper"))
-      << "it may use that one only";
+  EXPECT_THAT(plan->blast.quorum_at_risk, testing::ElementsAre("zookeeper")) << "it may use that one only";
 
   lost.scope.network = 3;
   const auto none = plan_of(cluster, experiment({phase("lost", "5s", {lost})}));

@@ -88,16 +88,13 @@ World random_world(unsigned seed) {
     for (unsigned count = dice.roll(0, 4); count > 0; --count) {
       NaiveFault naive;
       naive.phase = phases.size() + 1;
-      naive.kind = std::array{FaultKind::kPartition, FaultKind::kOneWay,
-                              FaultKind::kProcesses}[dice.roll(0, 2)];
+      naive.kind = std::array{FaultKind::kPartition, FaultKind::kOneWay, FaultKind::kProcesses}[dice.roll(0, 2)];
       std::tie(naive.a, naive.b) = random_sides(dice, world.cluster);
       if (naive.kind == FaultKind::kProcesses) naive.b.clear();
-      faults.push_back(fault(naive.kind, nodes_text(world.cluster, naive.a),
-                             nodes_text(world.cluster, naive.b)));
+      faults.push_back(fault(naive.kind, nodes_text(world.cluster, naive.a), nodes_text(world.cluster, naive.b)));
       world.faults.push_back(naive);
     }
-    phases.push_back(phase(fmt::format("p{}", phases.size()), fmt::format("{}s", dice.roll(1, 9)),
-                           std::move(faults)));
+    phases.push_back(phase(fmt::format("p{}", phases.size()), fmt::format("{}s", dice.roll(1, 9)), std::move(faults)));
   }
   world.experiment = experiment(std::move(phases));
   return world;
@@ -137,8 +134,7 @@ std::vector<Nanos> interesting_instants(const Plan& plan) {
 }
 
 // Index of the phase at each instant; none before the first and after the last.
-std::vector<std::optional<std::size_t>> phases_at(const World& world,
-                                                  const std::vector<Nanos>& instants) {
+std::vector<std::optional<std::size_t>> phases_at(const World& world, const std::vector<Nanos>& instants) {
   std::vector<std::optional<std::size_t>> result;
   for (const Nanos at : instants) {
     std::optional<std::size_t> found;
@@ -169,10 +165,9 @@ std::size_t compare(const World& world, const Plan& plan) {
     for (NodeId to = 0; to < count; ++to) {
       if (from == to) continue;
       for (std::size_t i = 0; i < instants.size(); ++i) {
-        const bool expected =
-            std::any_of(world.faults.begin(), world.faults.end(), [&](const NaiveFault& fault) {
-              return fault.phase == phase_at[i] && fault.drops(from, to);
-            });
+        const bool expected = std::any_of(world.faults.begin(), world.faults.end(), [&](const NaiveFault& fault) {
+          return fault.phase == phase_at[i] && fault.drops(from, to);
+        });
         bool equal = true;
         for (const GroupId peer : groups_by_address[to]) {
           equal &= dropped(plan.schedules[from], Direction::kEgress, peer, instants[i]) == expected;
@@ -181,8 +176,8 @@ std::size_t compare(const World& world, const Plan& plan) {
           equal &= dropped(plan.schedules[to], Direction::kIngress, peer, instants[i]) == expected;
         }
         if (!equal && differences++ == 0) {
-          ADD_FAILURE() << "n" << from << " -> n" << to << " at " << instants[i].count()
-                        << " ns should be " << (expected ? "dropped" : "passed");
+          ADD_FAILURE() << "n" << from << " -> n" << to << " at " << instants[i].count() << " ns should be "
+                        << (expected ? "dropped" : "passed");
         }
       }
     }
@@ -303,9 +298,9 @@ TEST(PlanProperty, PathTargetsAreFewSpreadAndReachable) {
         EXPECT_TRUE(chosen[plan->schedules[target].group].insert(target).second);
       }
       for (GroupId group = 0; group < plan->groups.size(); ++group) {
-        const auto reachable = static_cast<std::size_t>(std::count_if(
-            plan->groups[group].begin(), plan->groups[group].end(),
-            [&](NodeId node) { return node != schedule.node && can_reach(schedule.node, node); }));
+        const auto reachable = static_cast<std::size_t>(
+            std::count_if(plan->groups[group].begin(), plan->groups[group].end(),
+                          [&](NodeId node) { return node != schedule.node && can_reach(schedule.node, node); }));
         const std::size_t most = group == schedule.group ? 1 : 2;
         EXPECT_EQ(chosen[group].size(), std::min(most, reachable));
       }
@@ -327,23 +322,20 @@ TEST(TimedPlan, FiveThousandNodesTakeAboutASecond) {
     add_zone(cluster, fmt::format("z{}", zone), fmt::format("r{}", zone / 3));
     for (unsigned node = 0; node < 500; ++node) {
       const unsigned number = zone * 500 + node;
-      add_node(
-          cluster, fmt::format("n{}", number), fmt::format("z{}", zone),
-          {node == 0 ? "master" : "agent"},
-          {fmt::format("10.{}.{}.{}", 66 + number / 62500, number / 250 % 250, number % 250 + 1),
-           fmt::format("fd66::{:x}", number + 1)});
+      add_node(cluster, fmt::format("n{}", number), fmt::format("z{}", zone), {node == 0 ? "master" : "agent"},
+               {fmt::format("10.{}.{}.{}", 66 + number / 62500, number / 250 % 250, number % 250 + 1),
+                fmt::format("fd66::{:x}", number + 1)});
     }
   }
   add_system(cluster, "zk", "role:master");
   add_system(cluster, "swarm", "role:agent");
   std::vector<Phase> phases;
   for (unsigned i = 0; i < 10; ++i) {
-    phases.push_back(phase(
-        fmt::format("p{}", i), "5s",
-        {fault(FaultKind::kPartition, fmt::format("zone:z{}", i), fmt::format("!zone:z{}", i)),
-         fault(FaultKind::kOneWay, fmt::format("zone:z{}", (i + 1) % 10),
-               fmt::format("zone:z{}", (i + 2) % 10)),
-         fault(ProcessVerb::kKill, fmt::format("zone:z{} & role:agent", i))}));
+    phases.push_back(
+        phase(fmt::format("p{}", i), "5s",
+              {fault(FaultKind::kPartition, fmt::format("zone:z{}", i), fmt::format("!zone:z{}", i)),
+               fault(FaultKind::kOneWay, fmt::format("zone:z{}", (i + 1) % 10), fmt::format("zone:z{}", (i + 2) % 10)),
+               fault(ProcessVerb::kKill, fmt::format("zone:z{} & role:agent", i))}));
   }
   const Experiment big = experiment(std::move(phases));
   const auto start = std::chrono::steady_clock::now();
@@ -355,9 +347,7 @@ TEST(TimedPlan, FiveThousandNodesTakeAboutASecond) {
   std::size_t targets = 0;
   for (const NodeSchedule& schedule : plan->schedules) targets += schedule.path_targets.size();
   EXPECT_LE(targets, 5000U * (2 * 20));
-  RecordProperty(
-      "milliseconds",
-      std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(took).count()));
+  RecordProperty("milliseconds", std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(took).count()));
   EXPECT_LT(took, std::chrono::seconds(5));
   EXPECT_FALSE(plan_to_json(*plan, cluster).empty());
 }

@@ -52,8 +52,7 @@ TEST(RandomSelector, TakesACountOrAShareOfItsOperand) {
     EXPECT_EQ(drawn_nodes(text, 1).value().size(), count) << text;
   }
   EXPECT_EQ(drawn_nodes("random(2, zone:b)", 1).value(), (NodeSet{2, 3}));
-  EXPECT_THAT(drawn_nodes("random(3, zone:b)", 1).error().message,
-              testing::HasSubstr("cannot select 3 of 2 nodes"));
+  EXPECT_THAT(drawn_nodes("random(3, zone:b)", 1).error().message, testing::HasSubstr("cannot select 3 of 2 nodes"));
 }
 
 TEST(RandomSelector, PicksEveryNodeEquallyOften) {
@@ -67,9 +66,8 @@ TEST(RandomSelector, PicksEveryNodeEquallyOften) {
 }
 
 TEST(RandomSelector, RefusesBadAmountsAndOtherFilesThanExperiments) {
-  for (const char* text :
-       {"random(0, all)", "random(1.5, all)", "random(101%, all)", "random(all)", "random(-1, all)",
-        "random(nan, all)", "random(inf, all)", "random(2 all)", "random("}) {
+  for (const char* text : {"random(0, all)", "random(1.5, all)", "random(101%, all)", "random(all)", "random(-1, all)",
+                           "random(nan, all)", "random(inf, all)", "random(2 all)", "random("}) {
     EXPECT_FALSE(Selector::parse(text, {})) << text;
   }
   const auto unseeded = test::selector("random(1, all)").resolve(test::three_zones(), {}, nullptr);
@@ -84,8 +82,7 @@ TEST(RandomSelector, TheRecordedSeedSelectsTheSameNodesAgain) {
     const Plan first = test::plan_of(cluster, random_experiment("")).value();
     ASSERT_TRUE(first.seed);
     choices.insert(first.groups);
-    EXPECT_THAT(plan_to_json(first, cluster),
-                testing::HasSubstr(fmt::format("\"seed\": {}", *first.seed)));
+    EXPECT_THAT(plan_to_json(first, cluster), testing::HasSubstr(fmt::format("\"seed\": {}", *first.seed)));
     Experiment by_option = random_experiment("");
     set_seed(by_option, *first.seed);
     EXPECT_EQ(test::plan_of(cluster, by_option).value().groups, first.groups);

@@ -36,11 +36,8 @@ class PhaseLeaders : public ::testing::Test {
     return experiment;
   }
   // `live_leader` leads from the first phase on that `leaders` does not name.
-  [[nodiscard]] PlanInput input(const Experiment& experiment, const Leaders& leaders,
-                                NodeId live_leader) {
-    live_.leader = [live_leader](const std::string&) -> Result<std::uint32_t> {
-      return live_leader;
-    };
+  [[nodiscard]] PlanInput input(const Experiment& experiment, const Leaders& leaders, NodeId live_leader) {
+    live_.leader = [live_leader](const std::string&) -> Result<std::uint32_t> { return live_leader; };
     PlanInput input{.cluster = cluster_, .experiment = experiment, .variables = {}, .live = &live_};
     input.leaders = leaders;
     return input;
@@ -57,9 +54,8 @@ class PhaseLeaders : public ::testing::Test {
     for (const NodeSchedule& schedule : plan.schedules) {
       std::size_t peers = 0;
       for (const ScheduleEntry& entry : schedule.entries) {
-        const bool cut = std::ranges::any_of(entry.segments, [&](const FaultSegment& segment) {
-          return segment.in_force(phase->from);
-        });
+        const bool cut = std::ranges::any_of(
+            entry.segments, [&](const FaultSegment& segment) { return segment.in_force(phase->from); });
         if (cut && entry.direction == Direction::kEgress) ++peers;
       }
       if (peers + 1 == plan.groups.size()) nodes.push_back(cluster_.nodes[schedule.node].name);
@@ -73,8 +69,8 @@ class PhaseLeaders : public ::testing::Test {
 
 TEST_F(PhaseLeaders, AreLookedUpAgainForALaterCut) {
   const Leaders first{{}, {{"zk", kA1}}};
-  for (const Experiment& cuts : {two_cuts(kLeader, {phase("whole", "5s")}),
-                                 with_name(two_cuts("cut", {phase("whole", "5s")}))}) {
+  for (const Experiment& cuts :
+       {two_cuts(kLeader, {phase("whole", "5s")}), with_name(two_cuts("cut", {phase("whole", "5s")}))}) {
     const Plan planned = plan(cuts, first, kC1);
     EXPECT_THAT(cut_off(planned, "off"), ElementsAre("a1", "a2"));
     EXPECT_THAT(cut_off(planned, "whole"), IsEmpty());
@@ -118,8 +114,7 @@ TEST_F(PhaseLeaders, NamesOfExpectationsGoWithThePhase) {
 TEST_F(PhaseLeaders, GroupsFitEveryLeader) {
   const Experiment cuts = two_cuts("node_of(leader(zk))", {phase("whole", "5s")});
   const Plan one = plan(cuts, {}, kA1);
-  EXPECT_THAT(one.groups,
-              ElementsAre(ElementsAre(0), ElementsAre(1, 3, 5), ElementsAre(2), ElementsAre(4)));
+  EXPECT_THAT(one.groups, ElementsAre(ElementsAre(0), ElementsAre(1, 3, 5), ElementsAre(2), ElementsAre(4)));
   for (const NodeId leader : {kB1, kC1}) {
     const Plan other = plan(cuts, {}, leader);
     EXPECT_EQ(other.groups, one.groups);
@@ -131,8 +126,7 @@ TEST_F(PhaseLeaders, GroupsFitEveryLeader) {
 
 TEST_F(PhaseLeaders, OneThatMovedAtTheLastMomentIsNamed) {
   const auto moved = [&](const Experiment& cuts, std::size_t phase, NodeId now) {
-    const auto text =
-        find_moved_target(input(cuts, {{}, {{"zk", kA1}}, {}, {{"zk", kB1}}}, now), phase);
+    const auto text = find_moved_target(input(cuts, {{}, {{"zk", kA1}}, {}, {{"zk", kB1}}}, now), phase);
     return text ? *text : "error: " + text.error().message;
   };
   const Experiment written = two_cuts(kLeader, {phase("whole", "5s")});

@@ -79,17 +79,16 @@ std::vector<NodeSet> random_sides(Dice& dice, const Cluster& cluster, std::size_
 
 NaiveFault random_fault(Dice& dice, const Cluster& cluster) {
   NaiveFault fault;
-  const std::vector<FaultKind> kinds{FaultKind::kPartition, FaultKind::kOneWay,
-                                     FaultKind::kImpair,    FaultKind::kImpair,
-                                     FaultKind::kImpair,    FaultKind::kZoneDown};
+  const std::vector<FaultKind> kinds{FaultKind::kPartition, FaultKind::kOneWay, FaultKind::kImpair,
+                                     FaultKind::kImpair,    FaultKind::kImpair, FaultKind::kZoneDown};
   const FaultKind kind = dice.one_of(kinds);
   std::size_t sides = 2;
   if (kind == FaultKind::kZoneDown) sides = 1;
   if (kind == FaultKind::kPartition && cluster.zones.size() > 2 && dice.once_in(3)) sides = 3;
   fault.sides = random_sides(dice, cluster, sides);
   if (kind == FaultKind::kZoneDown) std::erase_if(fault.sides[0], [](NodeId id) { return id > 1; });
-  fault.spec = test::fault(kind, nodes_text(cluster, fault.sides[0]),
-                           sides > 1 ? nodes_text(cluster, fault.sides[1]) : "");
+  fault.spec =
+      test::fault(kind, nodes_text(cluster, fault.sides[0]), sides > 1 ? nodes_text(cluster, fault.sides[1]) : "");
   if (sides > 2) fault.spec.more.push_back(selector(nodes_text(cluster, fault.sides[2])));
   if (kind == FaultKind::kZoneDown) return fault;
   fault.spec.scope = random_scope(dice, sides == 2);
@@ -136,8 +135,7 @@ World random_world(unsigned seed) {
       faults.push_back(fault.spec);
       world.faults.push_back(std::move(fault));
     }
-    phases.push_back(
-        phase(fmt::format("p{}", number), fmt::format("{}s", lengths[number]), std::move(faults)));
+    phases.push_back(phase(fmt::format("p{}", number), fmt::format("{}s", lengths[number]), std::move(faults)));
     start = end;
   }
   world.experiment = experiment(std::move(phases));
@@ -145,8 +143,8 @@ World random_world(unsigned seed) {
 }
 
 // Evaluates the segments as the kernel of one of the two nodes does.
-Outcome planned(const Plan& plan, const NodeSchedule& schedule, Direction direction, GroupId peer,
-                const Packet& packet, Nanos at, bool to_many = false) {
+Outcome planned(const Plan& plan, const NodeSchedule& schedule, Direction direction, GroupId peer, const Packet& packet,
+                Nanos at, bool to_many = false) {
   Outcome outcome;
   const ScheduleEntry* entry = find_entry(schedule, direction, peer);
   if (entry == nullptr) return outcome;
@@ -173,13 +171,10 @@ bool alike(const Outcome& one, const Outcome& other) {
   if (!one.impairment) return true;
   const Impairment& a = *one.impairment;
   const Impairment& b = *other.impairment;
-  const auto near = [](auto x, auto y) {
-    return std::abs(static_cast<double>(x) - static_cast<double>(y)) < 1e-9;
-  };
+  const auto near = [](auto x, auto y) { return std::abs(static_cast<double>(x) - static_cast<double>(y)) < 1e-9; };
   bool same = near(a.loss.expected(), b.loss.expected());
-  for_each_field([&](const auto& field) {
-    same = same && near(to_number(a.*field.member), to_number(b.*field.member));
-  });
+  for_each_field(
+      [&](const auto& field) { same = same && near(to_number(a.*field.member), to_number(b.*field.member)); });
   return same;
 }
 
@@ -234,8 +229,7 @@ std::size_t compare(const World& world, const Plan& plan, unsigned seed) {
         if (!to_many) {
           sent = planned(plan, sender, Direction::kEgress, receiver.group, packet, at);
         }
-        const Outcome received =
-            planned(plan, receiver, Direction::kIngress, sender.group, packet, at, to_many);
+        const Outcome received = planned(plan, receiver, Direction::kIngress, sender.group, packet, at, to_many);
         const bool cuts = wanted.dropped || wanted.rejected;
         // Impairments happen once, cuts at every end that can.
         const Outcome untouched;
@@ -250,9 +244,9 @@ std::size_t compare(const World& world, const Plan& plan, unsigned seed) {
         ++compared;
         if (sent_well && received_well) continue;
         ADD_FAILURE() << "n" << from << " -> n" << to << " at " << at.count() << " ns, protocol "
-                      << int{packet.protocol} << " ports " << packet.source << " "
-                      << packet.destination << ": should be " << say(wanted) << ", but is "
-                      << say(sent) << " as sent and " << say(received) << " as received\n"
+                      << int{packet.protocol} << " ports " << packet.source << " " << packet.destination
+                      << ": should be " << say(wanted) << ", but is " << say(sent) << " as sent and " << say(received)
+                      << " as received\n"
                       << describe_plan(plan, world.cluster, world.experiment);
         return compared;
       }
@@ -272,8 +266,8 @@ TEST(TreatmentProperty, EveryPacketGetsWhatTheFaultsSayTogether) {
     if (!plan) {
       // Only documented reasons may refuse a plan.
       bool known = false;
-      for (const char* reason : {"cannot be combined", "a packet can match both", "flaps while",
-                                 "has an agent", "act on processes of"}) {
+      for (const char* reason :
+           {"cannot be combined", "a packet can match both", "flaps while", "has an agent", "act on processes of"}) {
         if (plan.error().message.find(reason) == std::string::npos) continue;
         known = true;
         ++refused[reason];
@@ -305,10 +299,9 @@ TEST(TreatmentProperty, SegmentsAreInOrderAndWithinTheirTimes) {
       for (const ScheduleEntry& entry : schedule.entries) {
         ASSERT_FALSE(entry.segments.empty());
         EXPECT_LE(entry.segments.size(), kMaxSegments);
-        EXPECT_TRUE(std::is_sorted(entry.segments.begin(), entry.segments.end(),
-                                   [](const FaultSegment& one, const FaultSegment& two) {
-                                     return one.treatment < two.treatment;
-                                   }));
+        EXPECT_TRUE(std::is_sorted(
+            entry.segments.begin(), entry.segments.end(),
+            [](const FaultSegment& one, const FaultSegment& two) { return one.treatment < two.treatment; }));
         for (const FaultSegment& segment : entry.segments) {
           EXPECT_LT(segment.window.from, segment.window.until);
           EXPECT_LE(segment.window.until, plan->fault_end());

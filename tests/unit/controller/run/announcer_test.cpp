@@ -48,8 +48,7 @@ TEST(Announcer, NeverBlocksAndDeliversAllInOrder) {
     announcer.step("disarming");
     terminal.goes_on.count_down();
   }
-  EXPECT_THAT(terminal.lines,
-              ElementsAre("run 7", "plan 0", "cut", "cut 2h46m", "b1 is gone", "disarming"));
+  EXPECT_THAT(terminal.lines, ElementsAre("run 7", "plan 0", "cut", "cut 2h46m", "b1 is gone", "disarming"));
 }
 
 }  // namespace

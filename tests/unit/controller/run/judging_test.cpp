@@ -31,9 +31,8 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
   const auto experiment = parse_experiment(kExperiment, "x.toml");
   ASSERT_TRUE(experiment) << experiment.error().message;
   const RunId run = begin();
-  const std::vector<PhaseRecord> phases{
-      {"baseline", -5'000'000'000, 0, 1'000'000'000, 6'000'000'000},
-      {"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
+  const std::vector<PhaseRecord> phases{{"baseline", -5'000'000'000, 0, 1'000'000'000, 6'000'000'000},
+                                        {"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
   ASSERT_TRUE(store().put_phases(run, phases));
   for (int second = 1; second < 12; ++second) ASSERT_TRUE(add(run, sample(second, 0)));
   const auto failed = judge_recorded(store(), run, *experiment, {});
@@ -43,8 +42,7 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
     EXPECT_TRUE(store().add_event(run, finding_event(7'000'000'000, {code, text})));
     return judge_recorded(store(), run, *experiment, {}).value_or(Judged{});
   };
-  EXPECT_EQ(again_with(FindingCode::kObservationsLost, "an answer was late").verdict,
-            RunVerdict::kFailed)
+  EXPECT_EQ(again_with(FindingCode::kObservationsLost, "an answer was late").verdict, RunVerdict::kFailed)
       << "what was seen is certain";
   const Judged open = again_with(FindingCode::kFaultNotHit, "no packet matched the fault");
   EXPECT_EQ(open.verdict, RunVerdict::kInconclusive);
@@ -53,8 +51,7 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
   EXPECT_EQ(open.records.front().rules, kJudgeRules);
   EXPECT_EQ(open.reason, "no packet matched the fault");
   EXPECT_EQ(open.verdicts.front().kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(open.verdicts.front().evidence,
-              testing::HasSubstr("cannot attribute that to the fault"));
+  EXPECT_THAT(open.verdicts.front().evidence, testing::HasSubstr("cannot attribute that to the fault"));
 }
 
 TEST_F(Judging, ACheckThatWasNeverHealthyConfirmsNothing) {
@@ -62,9 +59,8 @@ TEST_F(Judging, ACheckThatWasNeverHealthyConfirmsNothing) {
   text.replace(text.find("sum(app"), std::string::npos, "max(shop.ok) == 0\"\n");
   const auto experiment = parse_experiment(text, "x.toml");
   ASSERT_TRUE(experiment) << experiment.error().message;
-  const std::vector<PhaseRecord> phases{
-      {"baseline", -5'000'000'000, 0, 1'000'000'000, 6'000'000'000},
-      {"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
+  const std::vector<PhaseRecord> phases{{"baseline", -5'000'000'000, 0, 1'000'000'000, 6'000'000'000},
+                                        {"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
   for (const bool was_healthy : {true, false}) {
     const RunId run = begin();
     ASSERT_TRUE(store().put_phases(run, phases));
@@ -83,9 +79,8 @@ TEST_F(Judging, ARunDoesNotPassWithAFaultThatNothingShows) {
   const auto experiment = parse_experiment(kExperiment, "x.toml");
   ASSERT_TRUE(experiment) << experiment.error().message;
   const RunId run = begin();
-  const std::vector<PhaseRecord> phases{
-      {"baseline", -5'000'000'000, 0, 1'000'000'000, 4'000'000'000},
-      {"recovery", 2'000'000'000, 7'000'000'000, 6'000'000'000, 11'000'000'000}};
+  const std::vector<PhaseRecord> phases{{"baseline", -5'000'000'000, 0, 1'000'000'000, 4'000'000'000},
+                                        {"recovery", 2'000'000'000, 7'000'000'000, 6'000'000'000, 11'000'000'000}};
   ASSERT_TRUE(store().put_phases(run, phases));
   for (int second = 1; second < 12; ++second) ASSERT_TRUE(add(run, sample(second, 1)));
   const auto verdict = [&] { return judge_recorded(store(), run, *experiment, {}).value(); };

@@ -22,10 +22,8 @@ class Guard : public ::testing::Test {
     return ends(LimitGuard(limits), from, until);
   }
   double breaks(const std::string& text, double from, double until) {
-    const GameDayGuard guard{.title = "the shop sells",
-                             .holds = condition(text),
-                             .for_ = std::chrono::seconds(10),
-                             .position = {}};
+    const GameDayGuard guard{
+        .title = "the shop sells", .holds = condition(text), .for_ = std::chrono::seconds(10), .position = {}};
     return ends(LimitGuard(guard), from, until);
   }
   double ends(LimitGuard guard, double from, double until) {
@@ -51,8 +49,7 @@ TEST_F(Guard, EndsARunThatHasBeenBeyondItsLimitForLongEnough) {
 
 // A limit stays exceeded while the signal is unknown.
 TEST_F(Guard, IsNotResetByMissingData) {
-  series_ = {
-      series("app.answers", {{"node", "a1"}}, {{0, 3}, {20, 0}, {25, std::nullopt}, {28, 0}})};
+  series_ = {series("app.answers", {{"node", "a1"}}, {{0, 3}, {20, 0}, {25, std::nullopt}, {28, 0}})};
   EXPECT_EQ(ends("sum(app.answers) < 1", 0, 100), 30);
 }
 
@@ -79,9 +76,7 @@ TEST_F(Guard, OfAGameDayEndsARunOnceItHasBeenBrokenForLongEnough) {
 TEST_F(Guard, OfAGameDayEndsARunInWhichItsSignalIsSilent) {
   series_ = {series("shop.ok", {{"node", "a1"}}, {{0, 1}, {20, std::nullopt}})};
   EXPECT_EQ(breaks("min(shop.ok) == 1", 0, 100), 30);
-  EXPECT_EQ(
-      why_,
-      "cannot determine whether the guard 'the shop sells' holds: no data for shop.ok{node=a1}");
+  EXPECT_EQ(why_, "cannot determine whether the guard 'the shop sells' holds: no data for shop.ok{node=a1}");
 }
 
 // Zone b is cut off for 20 s, after 30 s in which only b's way to c is cut.
@@ -100,9 +95,8 @@ class ForeseenGuard : public ::testing::Test {
   }
 
   const Cluster cluster_ = three_zones();
-  const Experiment experiment_ =
-      experiment({phase("one way", "30s", {fault(FaultKind::kOneWay, "zone:b", "zone:c")}),
-                  phase("cut", "20s", {fault(FaultKind::kPartition, "zone:b", "!zone:b")})});
+  const Experiment experiment_ = experiment({phase("one way", "30s", {fault(FaultKind::kOneWay, "zone:b", "zone:c")}),
+                                             phase("cut", "20s", {fault(FaultKind::kPartition, "zone:b", "!zone:b")})});
 };
 
 TEST_F(ForeseenGuard, IsBrokenByTheCutsThemselves) {

@@ -38,12 +38,11 @@ class PodFaults : public testing::Test {
     return made ? std::nullopt : std::optional(made.error().code);
   }
   std::string steps_for(const Fault& one) {
-    const auto all =
-        schedule_processes(cluster_, planned({one}).value(), false, targets_of_systems(cluster_));
+    const auto all = schedule_processes(cluster_, planned({one}).value(), false, targets_of_systems(cluster_));
     std::string text;
     for (const AgentStep& each : all.value().agents) {
-      text += fmt::format("{} {} {}{}; ", cluster_.nodes[each.node].name, to_string(each.verb),
-                          each.target.unit, each.target.cgroup);
+      text += fmt::format("{} {} {}{}; ", cluster_.nodes[each.node].name, to_string(each.verb), each.target.unit,
+                          each.target.cgroup);
     }
     return text;
   }
@@ -93,8 +92,7 @@ TEST_F(PodFaults, AServicePortMeansItsTargetPorts) {
                        {"shop", IPPROTO_TCP, 8080, 8083}};
   cut_.scope.protocol = IPPROTO_TCP;
   cut_.scope.ports = {{80, 80}};
-  EXPECT_EQ(planned({cut_}).value().segments().front()->scope.ports,
-            (std::vector<PortRange>{{80, 80}, {8080, 8080}}));
+  EXPECT_EQ(planned({cut_}).value().segments().front()->scope.ports, (std::vector<PortRange>{{80, 80}, {8080, 8080}}));
 }
 
 TEST_F(PodFaults, PodsThatCannotBeHitAloneAreRefused) {
@@ -126,10 +124,8 @@ TEST_F(PodFaults, EachNeedsItsCapability) {
 
 TEST_F(PodFaults, ATargetIsAPodOrElseAUnit) {
   EXPECT_EQ(steps_for(kill_), "c2 kill u1; c2 resume u1; ");
-  EXPECT_EQ(steps_for(stop_of("kubelet", "node:c2")),
-            "c2 stop kubelet.service; c2 start kubelet.service; ");
-  reading_.pods[{"kube-system", "component=kube-scheduler"}] = {
-      {"kube-system/scheduler", "u2", "c1"}};
+  EXPECT_EQ(steps_for(stop_of("kubelet", "node:c2")), "c2 stop kubelet.service; c2 start kubelet.service; ");
+  reading_.pods[{"kube-system", "component=kube-scheduler"}] = {{"kube-system/scheduler", "u2", "c1"}};
   EXPECT_EQ(steps_for(stop_of("kube-scheduler", "zone:c")), "c1 stop u2; c1 resume u2; ");
   EXPECT_EQ(refusal({stop_of("kube-scheduler", "all")}), ErrorCode::kRefused) << "quorum";
   EXPECT_EQ(refusal({stop_of("kublet", "all")}), ErrorCode::kInput);
@@ -166,8 +162,7 @@ TEST_F(PodFaults, TheAddressOfAFinishedPodDoesNotCount) {
 TEST_F(PodFaults, AContainerThatOutlivesItsPodBecomesDoubtful) {
   EXPECT_EQ(track(1).value(), selected_);
   pods().clear();
-  for (const PodAddresses& wanted : {selected_, selected_, doubtful_})
-    EXPECT_EQ(track(1).value(), wanted);
+  for (const PodAddresses& wanted : {selected_, selected_, doubtful_}) EXPECT_EQ(track(1).value(), wanted);
 }
 
 }  // namespace

@@ -14,8 +14,7 @@ struct ProbedCluster {
     for (std::size_t group = 0; group < sizes.size(); ++group) {
       while (groups[group].size() < sizes[group]) {
         const auto node = static_cast<NodeId>(cluster.nodes.size());
-        add_node(cluster, fmt::format("n{}", node), "a", {"agent"},
-                 {fmt::format("fd66::{:x}", node + 1)});
+        add_node(cluster, fmt::format("n{}", node), "a", {"agent"}, {fmt::format("fd66::{:x}", node + 1)});
         groups[group].push_back(node);
         group_of.push_back(group);
       }
@@ -28,8 +27,7 @@ struct ProbedCluster {
 };
 
 TEST(ProbeSample, CoversEveryNodeAndPairOfGroupsAtAConstantCost) {
-  for (const std::vector<std::size_t>& sizes :
-       {std::vector<std::size_t>{50, 50}, {1, 4999}, {1, 2, 17, 300, 1000}}) {
+  for (const std::vector<std::size_t>& sizes : {std::vector<std::size_t>{50, 50}, {1, 4999}, {1, 2, 17, 300, 1000}}) {
     const ProbedCluster large(sizes);
     const auto targets = choose_path_targets(large.cluster, large.groups);
     std::vector<std::size_t> probers(targets.size());
@@ -39,8 +37,7 @@ TEST(ProbeSample, CoversEveryNodeAndPairOfGroupsAtAConstantCost) {
       ASSERT_LE(targets[node].size(), sizes.size());
       for (const NodeId target : targets[node]) {
         ++probers[target];
-        if (large.group_of[node] != large.group_of[target])
-          pairs.emplace(large.group_of[node], large.group_of[target]);
+        if (large.group_of[node] != large.group_of[target]) pairs.emplace(large.group_of[node], large.group_of[target]);
       }
     }
     EXPECT_EQ(pairs.size(), sizes.size() * (sizes.size() - 1));
@@ -51,8 +48,7 @@ TEST(ProbeSample, CoversEveryNodeAndPairOfGroupsAtAConstantCost) {
 
 TEST(ProbeSample, IsSparseOnlyIfALargeRunMeasuresNothing) {
   const Cluster large = ProbedCluster({kSparseProbesFrom}).cluster;
-  const Experiment plain =
-      experiment({phase("cut", "10s", {fault(FaultKind::kPartition, "node:n0", "node:n1")})});
+  const Experiment plain = experiment({phase("cut", "10s", {fault(FaultKind::kPartition, "node:n0", "node:n1")})});
   const RunOptions sparse = with_probe_rate({}, plain, large);
   EXPECT_EQ(sparse.arm.probe_rate, kSparseProbeRate);
   EXPECT_GT(to_seconds(sparse.pace.paths_before) * kSparseProbeRate, double{kEnoughProbes});
@@ -68,10 +64,8 @@ TEST(ProbeSample, IsSparseOnlyIfALargeRunMeasuresNothing) {
   measuring[1].phases[1].faults.at(0).period = 1_sec;
   measuring[2].phases[1].faults.at(0).scope.larger_than = 1400;
   measuring[3].limits.abort_if = Expression::parse_condition("max(net.loss) > 0.1", {}).value();
-  measuring[4].expectations.emplace_back().condition =
-      Expression::parse_condition("max(net.rtt_ms) < 9", {}).value();
-  for (const Experiment& one : measuring)
-    EXPECT_EQ(with_probe_rate({}, one, large).arm.probe_rate, kProbeRate);
+  measuring[4].expectations.emplace_back().condition = Expression::parse_condition("max(net.rtt_ms) < 9", {}).value();
+  for (const Experiment& one : measuring) EXPECT_EQ(with_probe_rate({}, one, large).arm.probe_rate, kProbeRate);
 }
 
 }  // namespace

@@ -19,19 +19,17 @@ using ::testing::SizeIs;
 // The agent of the node is gone.
 TEST(Settlement, TargetsThatMayStillBeStoppedAreNamed) {
   const ProcessTarget web{.unit = "web.service", .cgroup = {}}, shop{.unit = {}, .cgroup = "shop"};
-  const std::vector<AgentStep> steps{
-      {.node = 0, .verb = ProcessVerb::kStop, .target = web, .at = seconds(1)},
-      {.node = 0, .verb = ProcessVerb::kStart, .target = web, .at = seconds(5)},
-      {.node = 0, .verb = ProcessVerb::kPause, .target = shop, .at = seconds(3)},
-      {.node = 0, .verb = ProcessVerb::kResume, .target = shop, .at = seconds(20)},
-      {.node = 1, .verb = ProcessVerb::kPause, .target = shop, .at = seconds(3)},
-      {.node = 1, .verb = ProcessVerb::kResume, .target = shop, .at = seconds(20)},
-      // A testbed starts these again itself.
-      {.node = 1, .verb = ProcessVerb::kKill, .target = web, .at = seconds(1)}};
+  const std::vector<AgentStep> steps{{.node = 0, .verb = ProcessVerb::kStop, .target = web, .at = seconds(1)},
+                                     {.node = 0, .verb = ProcessVerb::kStart, .target = web, .at = seconds(5)},
+                                     {.node = 0, .verb = ProcessVerb::kPause, .target = shop, .at = seconds(3)},
+                                     {.node = 0, .verb = ProcessVerb::kResume, .target = shop, .at = seconds(20)},
+                                     {.node = 1, .verb = ProcessVerb::kPause, .target = shop, .at = seconds(3)},
+                                     {.node = 1, .verb = ProcessVerb::kResume, .target = shop, .at = seconds(20)},
+                                     // A testbed starts these again itself.
+                                     {.node = 1, .verb = ProcessVerb::kKill, .target = web, .at = seconds(1)}};
   EXPECT_THAT(may_be_stopped(steps, 0, seconds(0), milliseconds(500)), IsEmpty());
   // The agent follows its own clock, even after the controller has lost it.
-  EXPECT_THAT(may_be_stopped(steps, 0, seconds(0), seconds(4)),
-              ElementsAre("unit web.service", "cgroup shop"));
+  EXPECT_THAT(may_be_stopped(steps, 0, seconds(0), seconds(4)), ElementsAre("unit web.service", "cgroup shop"));
   EXPECT_THAT(may_be_stopped(steps, 0, seconds(10), seconds(12)), ElementsAre("cgroup shop"));
   EXPECT_THAT(may_be_stopped(steps, 0, seconds(30), seconds(60)), IsEmpty());
   EXPECT_THAT(may_be_stopped(steps, 1, seconds(10), seconds(60)), ElementsAre("cgroup shop"));
@@ -58,8 +56,7 @@ TEST(ProcessResults, FailedLateAndForgottenStepsMakeTheRunInvalid) {
   EXPECT_EQ(records[0].step, "pause");
   EXPECT_TRUE(records[0].by_agent);
   EXPECT_THAT(assess_steps(records).texts(FindingEffect::kInvalid),
-              ElementsAre(HasSubstr("no such cgroup"), HasSubstr("began 1s too late"),
-                          HasSubstr("never started")));
+              ElementsAre(HasSubstr("no such cgroup"), HasSubstr("began 1s too late"), HasSubstr("never started")));
 }
 
 // A step that is due at `at` seconds, and begins then.
@@ -83,8 +80,7 @@ TEST(ProcessResults, AFaultThatNeverTookEffectMakesTheRunInvalid) {
 
 TEST(ProcessResults, AStopThatTakesMostOfItsFaultProvesNothing) {
   const auto unproven = [](int stopped_at) {
-    return assess_steps({step("stop", 1, 1), step("start", 9, 9), step("stop", 10, stopped_at),
-                         step("start", 18, 18)})
+    return assess_steps({step("stop", 1, 1), step("start", 9, 9), step("stop", 10, stopped_at), step("start", 18, 18)})
         .texts(FindingEffect::kUnproven);
   };
   EXPECT_THAT(unproven(14), IsEmpty());

@@ -50,12 +50,7 @@ timeout = "2s"
 }
 
 ProcessStep step(ProcessVerb verb, std::vector<NodeId> nodes) {
-  return {.verb = verb,
-          .nodes = std::move(nodes),
-          .system = {},
-          .hook = {},
-          .at = seconds(1),
-          .undo_at = seconds(5)};
+  return {.verb = verb, .nodes = std::move(nodes), .system = {}, .hook = {}, .at = seconds(1), .undo_at = seconds(5)};
 }
 
 ProcessStep hook_step(std::vector<NodeId> nodes) {
@@ -100,8 +95,7 @@ TEST(ProcessSchedule, AgentsOfARealClusterStopAndStartUnitsAtTheirInstants) {
   plan.schedules.resize(2);
   plan.schedules[1].node = 1;
   const std::vector<ClockEstimate> clocks{{.offset = seconds(100), .uncertainty = {}}, {}};
-  const auto requests =
-      load_requests(plan, {}, mono_from_ns(0) + seconds(10), clocks, schedule->agents);
+  const auto requests = load_requests(plan, {}, mono_from_ns(0) + seconds(10), clocks, schedule->agents);
   ASSERT_EQ(requests[0].processes_size(), 4);
   EXPECT_EQ(requests[0].processes(2).unit(), "etcd.service");
   EXPECT_EQ(requests[0].processes(2).at_mono_ns(), Nanos{seconds(111)}.count());
@@ -166,8 +160,7 @@ TEST(ProcessSchedule, ATestbedStartsAgainWhatItsAgentsKill) {
 
 TEST(ProcessSchedule, AFaultThatWouldMeetNoProcessIsRefused) {
   const Cluster cluster = two_nodes();
-  for (const ProcessVerb verb :
-       {ProcessVerb::kKill, ProcessVerb::kStop, ProcessVerb::kRestart, ProcessVerb::kPause}) {
+  for (const ProcessVerb verb : {ProcessVerb::kKill, ProcessVerb::kStop, ProcessVerb::kRestart, ProcessVerb::kPause}) {
     Plan plan;
     plan.processes = {step(verb, {1})};
     const auto idle = schedule_processes(cluster, plan, true, only_on_a1());
@@ -195,8 +188,7 @@ TEST(ProcessSchedule, UncontrollableNodesAreRefused) {
   plan.processes = {step(ProcessVerb::kKill, {0})};
   const auto nameless = schedule_processes(unnamed, plan, false, targets_of_systems(unnamed));
   ASSERT_FALSE(nameless) << "a system that went on would not be down";
-  EXPECT_THAT(nameless.error().message,
-              HasSubstr("add unit = \"NAME.service\" to system 'store' at cluster.toml:8:1"));
+  EXPECT_THAT(nameless.error().message, HasSubstr("add unit = \"NAME.service\" to system 'store' at cluster.toml:8:1"));
   plan.processes = {hook_step({1})};
   EXPECT_TRUE(schedule_processes(cluster, plan, false, targets_of_systems(cluster)));
   plan.processes[0].hook = "nothing";
@@ -207,8 +199,7 @@ TEST(ProcessSchedule, UncontrollableNodesAreRefused) {
 class Hooks : public ::testing::Test {
  protected:
   std::unique_ptr<ProcessSteps> steps(std::vector<std::string> run, std::vector<std::string> undo,
-                                      milliseconds timeout = seconds(5),
-                                      Nanos undo_at = std::chrono::hours(1)) {
+                                      milliseconds timeout = seconds(5), Nanos undo_at = std::chrono::hours(1)) {
     cluster_ = two_nodes();
     cluster_.hooks[0].run = std::move(run);
     cluster_.hooks[0].undo = std::move(undo);
@@ -222,9 +213,8 @@ class Hooks : public ::testing::Test {
     if (!schedule) ADD_FAILURE() << schedule.error().message;
     return std::make_unique<ProcessSteps>(
         cluster_, real_clock, site_, std::move(schedule->controller), mono_now(),
-        ProcessSteps::Log{
-            .put = [this](const ProcessRecord& record) { reported_.push_back(record); },
-            .is_written = [this] { return disk_writes_; }});
+        ProcessSteps::Log{.put = [this](const ProcessRecord& record) { reported_.push_back(record); },
+                          .is_written = [this] { return disk_writes_; }});
   }
 
   Status run_until_reported(ProcessSteps& steps, std::size_t records) {
@@ -278,21 +268,19 @@ TEST_F(Hooks, GetSecretsByReferenceThatNoRecordHolds) {
   ::setenv("ZQ_HOOK_SECRET", "of the variable", 1);
   cluster_ = two_nodes();
   const std::string folder = testing::TempDir() + "zq-hook-secret-";
-  ControllerStep step{
-      .node = 0,
-      .name = "hook power",
-      .argv =
-          hook_command({"/bin/sh", "-c", "echo \"$0, $1, $PW\"; [ \"$0$1$PW\" = \"$EXPECTED\" ]",
-                        "env:ZQ_HOOK_SECRET", "--key=file:" + folder + "{name}"},
-                       cluster_, cluster_.nodes[0]),
-      .env = {{"PW", "file:" + file}, {"EXPECTED", "of the variable--key=of-the-fileof-the-file"}},
-      .timeout = seconds(5)};
+  ControllerStep step{.node = 0,
+                      .name = "hook power",
+                      .argv = hook_command({"/bin/sh", "-c", "echo \"$0, $1, $PW\"; [ \"$0$1$PW\" = \"$EXPECTED\" ]",
+                                            "env:ZQ_HOOK_SECRET", "--key=file:" + folder + "{name}"},
+                                           cluster_, cluster_.nodes[0]),
+                      .env = {{"PW", "file:" + file}, {"EXPECTED", "of the variable--key=of-the-fileof-the-file"}},
+                      .timeout = seconds(5)};
   std::vector<std::string> words = step.argv;
   words.push_back(step.env.at("PW"));
   ASSERT_TRUE(step.secrets.read(words));
-  ProcessSteps steps(cluster_, real_clock, site_, {step}, mono_now(),
-                     {.put = [this](const ProcessRecord& record) { reported_.push_back(record); },
-                      .is_written = [] { return true; }});
+  ProcessSteps steps(
+      cluster_, real_clock, site_, {step}, mono_now(),
+      {.put = [this](const ProcessRecord& record) { reported_.push_back(record); }, .is_written = [] { return true; }});
   ASSERT_TRUE(run_until_reported(steps, 2));
   EXPECT_EQ(reported_[1].error, "");
   EXPECT_EQ(reported_[1].output, "[redacted], --key=[redacted], [redacted]");
@@ -305,14 +293,13 @@ TEST_F(Hooks, GetSecretsByReferenceThatNoRecordHolds) {
 
 TEST_F(Hooks, ThatFailAreReportedWithoutTheirPasswords) {
   cluster_ = two_nodes();
-  const ControllerStep step{
-      .node = 0,
-      .name = "hook power",
-      .argv = {"/bin/sh", "-c", "echo power --password hunter$((1 + 1)); exit 1"},
-      .timeout = seconds(5)};
-  ProcessSteps steps(cluster_, real_clock, site_, {step}, mono_now(),
-                     {.put = [this](const ProcessRecord& record) { reported_.push_back(record); },
-                      .is_written = [] { return true; }});
+  const ControllerStep step{.node = 0,
+                            .name = "hook power",
+                            .argv = {"/bin/sh", "-c", "echo power --password hunter$((1 + 1)); exit 1"},
+                            .timeout = seconds(5)};
+  ProcessSteps steps(
+      cluster_, real_clock, site_, {step}, mono_now(),
+      {.put = [this](const ProcessRecord& record) { reported_.push_back(record); }, .is_written = [] { return true; }});
   const Status failed = run_until_reported(steps, 2);
   ASSERT_FALSE(failed);
   EXPECT_EQ(reported_.back().output, "power --password [redacted]");
@@ -320,8 +307,8 @@ TEST_F(Hooks, ThatFailAreReportedWithoutTheirPasswords) {
 }
 
 TEST_F(Hooks, RunWithTheNodesNamesAndAreUndoneEarlyToo) {
-  const auto hooks = steps({"sh", "-c", "echo {name} {ip} {zone} {cluster}; echo off >&2"},
-                           {"/bin/sh", "-c", "echo on {name}"});
+  const auto hooks =
+      steps({"sh", "-c", "echo {name} {ip} {zone} {cluster}; echo off >&2"}, {"/bin/sh", "-c", "echo on {name}"});
   ASSERT_TRUE(run_until_reported(*hooks, 2));
   ASSERT_THAT(reported_, SizeIs(2));  // before and after
   EXPECT_TRUE(reported_[0].began_mono_ns);
@@ -339,8 +326,7 @@ TEST_F(Hooks, RunWithTheNodesNamesAndAreUndoneEarlyToo) {
 }
 
 TEST_F(Hooks, OneThatHangsIsKilledWithWhatItStarted) {
-  const auto hooks =
-      steps({"/bin/sh", "-c", "sleep 1000 & sleep 1000"}, {"/bin/true"}, milliseconds(300));
+  const auto hooks = steps({"/bin/sh", "-c", "sleep 1000 & sleep 1000"}, {"/bin/true"}, milliseconds(300));
   const Status status = run_until_reported(*hooks, 2);
   ASSERT_FALSE(status);
   EXPECT_THAT(status.error().message, HasSubstr("timed out after 300ms and was killed"));
@@ -357,18 +343,16 @@ TEST_F(Hooks, OneThatHangsKeepsNoOtherNodeFromBeingPutBack) {
   plan.processes = {hook_step({0, 1})};
   auto schedule = schedule_processes(cluster_, plan, false, targets_of_systems(cluster_));
   ASSERT_TRUE(schedule) << schedule.error().message;
-  ProcessSteps hooks(cluster_, real_clock, site_, std::move(schedule->controller),
-                     mono_now() - seconds(1),
-                     {.put = [this](const ProcessRecord& record) { reported_.push_back(record); },
-                      .is_written = [] { return true; }});
+  ProcessSteps hooks(
+      cluster_, real_clock, site_, std::move(schedule->controller), mono_now() - seconds(1),
+      {.put = [this](const ProcessRecord& record) { reported_.push_back(record); }, .is_written = [] { return true; }});
   ASSERT_TRUE(hooks.take_due(mono_now()));
   hooks.undo_all();
   std::vector<std::string> ended;
   for (const ProcessRecord& record : reported_) {
     if (record.done_mono_ns) ended.push_back(record.node + " " + record.step);
   }
-  EXPECT_THAT(ended, ElementsAre("a2 hook power", "a2 hook power undo", "a1 hook power",
-                                 "a1 hook power undo"));
+  EXPECT_THAT(ended, ElementsAre("a2 hook power", "a2 hook power undo", "a1 hook power", "a1 hook power undo"));
 }
 
 TEST_F(Hooks, FailuresAreReportedAndAFailedUndoSaysWhatToDo) {
@@ -377,8 +361,7 @@ TEST_F(Hooks, FailuresAreReportedAndAFailedUndoSaysWhatToDo) {
   ASSERT_FALSE(status);
   EXPECT_THAT(status.error().message, HasSubstr("exit code 3"));
   hooks->undo_all();
-  EXPECT_THAT(hooks->take_problems(),
-              ElementsAre(HasSubstr("run it manually: /nowhere/power a1 on")));
+  EXPECT_THAT(hooks->take_problems(), ElementsAre(HasSubstr("run it manually: /nowhere/power a1 on")));
 }
 
 TEST_F(Hooks, NoneIsTakenBeforeItsRecordIsOnDisk) {

@@ -75,8 +75,7 @@ TEST(TestbedTargets, AreTheProcessesOfTheSystemAlone) {
     const auto targets = find(0, system);
     if (!targets) return std::vector<std::string>{targets.error().message};
     for (const ProcessTarget& target : *targets) {
-      EXPECT_EQ(target.cgroup, "zonequake/mesos-t1/nodes/m1" +
-                                   (target.process.empty() ? "" : "/" + target.process));
+      EXPECT_EQ(target.cgroup, "zonequake/mesos-t1/nodes/m1" + (target.process.empty() ? "" : "/" + target.process));
       names.push_back(target.process);
     }
     return names;
@@ -91,13 +90,11 @@ TEST(TestbedTargets, AreTheProcessesOfTheSystemAlone) {
 TEST(TestbedTargets, AreNotGuessed) {
   const Cluster cluster = read_cluster(ZQ_SOURCE_DIR "/experiments/clusters/zookeeper-3.toml");
   const auto capabilities = all_can_freeze(cluster);
-  const FindTargets find =
-      targets_of_testbed(cluster, {{cluster.nodes[0].name, "server", "server"}}, capabilities);
+  const FindTargets find = targets_of_testbed(cluster, {{cluster.nodes[0].name, "server", "server"}}, capabilities);
   const auto unknown = find(0, "zookeeper");
   ASSERT_FALSE(unknown);
   EXPECT_EQ(unknown.error().code, ErrorCode::kInput);
-  EXPECT_THAT(unknown.error().message,
-              HasSubstr("set system = \"zookeeper\" in their [[process]]"));
+  EXPECT_THAT(unknown.error().message, HasSubstr("set system = \"zookeeper\" in their [[process]]"));
   EXPECT_EQ(find(1, "zookeeper").error().code, ErrorCode::kNotFound) << "nothing runs there";
 }
 

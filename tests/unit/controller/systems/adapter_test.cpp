@@ -11,8 +11,7 @@ std::string error_for(const Cluster& cluster) {
   const auto result = make_adapter(cluster, cluster.systems[0]);
   if (result) return "no error";
   EXPECT_EQ(result.error().code, ErrorCode::kInput);
-  EXPECT_NE(result.error().message.find("test.toml:7:3"), std::string::npos)
-      << result.error().message;
+  EXPECT_NE(result.error().message.find("test.toml:7:3"), std::string::npos) << result.error().message;
   return result.error().message;
 }
 
@@ -23,16 +22,15 @@ TEST(AdapterTest, KnowsItsKinds) {
 }
 
 TEST(AdapterTest, BadEndpointsAreNamed) {
-  for (const char* endpoint : {"", ":2181", "{ip}", "{ip}:", "{ip}:0", "{ip}:70000", "{ip}:21x",
-                               "fd66::1:2181", "[fd66::1:2181", "[]:2181", "http://{ip}:2181"}) {
+  for (const char* endpoint : {"", ":2181", "{ip}", "{ip}:", "{ip}:0", "{ip}:70000", "{ip}:21x", "fd66::1:2181",
+                               "[fd66::1:2181", "[]:2181", "http://{ip}:2181"}) {
     EXPECT_NE(error_for(coordinator_cluster("zookeeper", endpoint)), "no error") << endpoint;
   }
-  for (const char* endpoint : {"", "{ip}:2379", "http://", "unix:", "unix:///", "https://",
-                               "ftp://{ip}", "http:///mesos"}) {
+  for (const char* endpoint :
+       {"", "{ip}:2379", "http://", "unix:", "unix:///", "https://", "ftp://{ip}", "http:///mesos"}) {
     EXPECT_NE(error_for(coordinator_cluster("etcd", endpoint)), "no error") << endpoint;
   }
-  EXPECT_NE(error_for(coordinator_cluster("etcd", "unix:{dir}/x")).find("'{dir}'"),
-            std::string::npos);
+  EXPECT_NE(error_for(coordinator_cluster("etcd", "unix:{dir}/x")).find("'{dir}'"), std::string::npos);
   EXPECT_NE(error_for(coordinator_cluster("etcd", "unix:{na/x")).find("'{na"), std::string::npos);
 
   Cluster prefixes = coordinator_cluster("etcd", "http://{ip}:2379");
@@ -58,41 +56,36 @@ struct Case {
 std::vector<Case> recorded_answers() {
   std::vector<Case> cases;
   for (const char* what : {"nodes", "tasks", "services", "info"}) {
-    cases.push_back({swarm_cluster(), 0, std::string("swarm/") + what,
-                     fixture(std::string("swarm-") + what + ".json")});
+    cases.push_back(
+        {swarm_cluster(), 0, std::string("swarm/") + what, fixture(std::string("swarm-") + what + ".json")});
   }
   cases.push_back({swarm_cluster(), 3, "swarm/containers", fixture("swarm-containers.json")});
   for (const char* what : {"leader", "follower", "no-leader"}) {
     cases.push_back({coordinator_cluster("etcd", "http://{ip}:2379"), 0, "etcd/status",
                      fixture(std::string("etcd-status-") + what + ".json")});
   }
-  cases.push_back({coordinator_cluster("etcd", "http://{ip}:2379"), 0, "etcd/members",
-                   fixture("etcd-members.json")});
-  for (const auto& [probe, file] :
-       {std::pair{"patroni", "patroni-primary"}, std::pair{"patroni", "patroni-standby"},
-        std::pair{"cluster", "patroni-cluster"}}) {
-    cases.push_back({coordinator_cluster("patroni", "http://{ip}:8008"), 0,
-                     std::string("patroni/") + probe, fixture(std::string(file) + ".json")});
+  cases.push_back({coordinator_cluster("etcd", "http://{ip}:2379"), 0, "etcd/members", fixture("etcd-members.json")});
+  for (const auto& [probe, file] : {std::pair{"patroni", "patroni-primary"}, std::pair{"patroni", "patroni-standby"},
+                                    std::pair{"cluster", "patroni-cluster"}}) {
+    cases.push_back({coordinator_cluster("patroni", "http://{ip}:8008"), 0, std::string("patroni/") + probe,
+                     fixture(std::string(file) + ".json")});
   }
   for (const auto& [probe, file] :
        {std::pair{"dns", "dcos-dns-leader.json"}, std::pair{"config", "dcos-dns-config.json"},
-        std::pair{"health", "dcos-health.json"},
-        std::pair{"router", "mesos/master-get-master.json"}}) {
-    cases.push_back({coordinator_cluster("dcos", "http://{ip}"), 0, std::string("dcos/") + probe,
-                     fixture(file)});
+        std::pair{"health", "dcos-health.json"}, std::pair{"router", "mesos/master-get-master.json"}}) {
+    cases.push_back({coordinator_cluster("dcos", "http://{ip}"), 0, std::string("dcos/") + probe, fixture(file)});
   }
   const Cluster mesos = mesos_cluster({"pa-31", "np-31"});
-  for (const auto& [node, probe, file] : std::vector<std::tuple<NodeId, const char*, const char*>>{
-           {kM1, "leader", "master-get-master"},
-           {kM1, "agents", "master-slaves"},
-           {kM1, "registry", "master-registry-unreachable"},
-           {kM1, "events", "master-subscribed-unreachable"},
-           {kM1, "tasks", "master-state-unreachable"},
-           {kM1, "frameworks", "master-get-frameworks"},
-           {kM1, "master-flags", "master-flags"},
-           {kA1, "state", "agent-get-tasks"}}) {
-    cases.push_back({mesos, node, std::string("mesos/") + probe,
-                     fixture(std::string("mesos/") + file + ".json")});
+  for (const auto& [node, probe, file] :
+       std::vector<std::tuple<NodeId, const char*, const char*>>{{kM1, "leader", "master-get-master"},
+                                                                 {kM1, "agents", "master-slaves"},
+                                                                 {kM1, "registry", "master-registry-unreachable"},
+                                                                 {kM1, "events", "master-subscribed-unreachable"},
+                                                                 {kM1, "tasks", "master-state-unreachable"},
+                                                                 {kM1, "frameworks", "master-get-frameworks"},
+                                                                 {kM1, "master-flags", "master-flags"},
+                                                                 {kA1, "state", "agent-get-tasks"}}) {
+    cases.push_back({mesos, node, std::string("mesos/") + probe, fixture(std::string("mesos/") + file + ".json")});
   }
   return cases;
 }
@@ -103,8 +96,7 @@ TEST(AdapterTest, TruncatedAnswersSayNothing) {
     const std::size_t whole = recorded.body.find_last_not_of(" \n") + 1;
     const auto adapter = adapter_of(recorded.cluster);
     for (std::size_t length = 0; length < whole; length += 7) {
-      const auto samples = adapter->interpret(
-          answer(recorded.node, recorded.probe, recorded.body.substr(0, length)));
+      const auto samples = adapter->interpret(answer(recorded.node, recorded.probe, recorded.body.substr(0, length)));
       EXPECT_TRUE(all_unknown(samples)) << recorded.probe << " " << length;
     }
   }
@@ -132,8 +124,7 @@ TEST(AdapterTest, OddValuesDoNotCrash) {
     const auto adapter = adapter_of(recorded.cluster);
     for (const std::string& body :
          {deep, std::string("[[],{},5,null]"), std::string(R"([{"ID":5,"Status":"x"}])"),
-          std::string(R"([{"ID":"x","Status":{"State":["ready"]}}])"),
-          std::string(R"({"ServerVersion":{},"Swarm":5})"),
+          std::string(R"([{"ID":"x","Status":{"State":["ready"]}}])"), std::string(R"({"ServerVersion":{},"Swarm":5})"),
           std::string(R"({"ServerVersion":"x","Swarm":{"Cluster":[1]}})"), std::string("1e400"),
           std::string(R"({"members":[null]})")}) {
       EXPECT_TRUE(all_unknown(adapter->interpret(answer(recorded.node, recorded.probe, body))))

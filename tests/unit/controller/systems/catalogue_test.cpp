@@ -32,8 +32,7 @@ std::set<std::string> bounds_of(const std::string& kind) {
     adapter->interpret(answer(0, "zookeeper/tcp", "1000\n", 0));
   } else if (kind == "redis-sentinel") {
     adapter = adapter_of(coordinator_cluster(kind, "{ip}:26379"));
-    adapter->interpret(
-        answer(0, "redis-sentinel/master", fixture("redis-sentinel-master.json"), 0));
+    adapter->interpret(answer(0, "redis-sentinel/master", fixture("redis-sentinel-master.json"), 0));
     adapter->interpret(answer(0, "redis-sentinel/tcp", "1000\n", 0));
   } else if (kind == "pacemaker") {
     Cluster cluster = swarm_cluster();
@@ -65,14 +64,12 @@ class CatalogueTest : public ::testing::TestWithParam<std::string> {};
 // Returns the kinds that meet all needs of the experiment by themselves.
 std::vector<std::string> kinds_for(const Experiment& experiment) {
   std::vector<std::string> kinds;
-  for (const char* kind :
-       {"swarm", "zookeeper", "etcd", "redis-sentinel", "pacemaker", "patroni"}) {
+  for (const char* kind : {"swarm", "zookeeper", "etcd", "redis-sentinel", "pacemaker", "patroni"}) {
     // Each node of Pacemaker is a master, so that no zone is without them.
     const std::string masters_in = experiment.needs.masters_in.value_or("");
     if (kind == std::string("pacemaker") && masters_in.starts_with("one ")) continue;
-    if (std::ranges::all_of(experiment.needs.systems, [&](const std::string& need) {
-          return meets_need(kind, known_kinds().at(kind), need);
-        })) {
+    if (std::ranges::all_of(experiment.needs.systems,
+                            [&](const std::string& need) { return meets_need(kind, known_kinds().at(kind), need); })) {
       kinds.emplace_back(kind);
     }
   }
@@ -106,13 +103,11 @@ TEST_P(CatalogueTest, IsReadableAndOwesNoTimer) {
 TEST_P(CatalogueTest, QuotesTheGuideUnlessItIsAControl) {
   const auto experiment = load_experiment(GetParam());
   ASSERT_TRUE(experiment) << experiment.error().message;
-  const bool faults = std::ranges::any_of(experiment->phases,
-                                          [](const Phase& phase) { return !phase.faults.empty(); });
+  const bool faults = std::ranges::any_of(experiment->phases, [](const Phase& phase) { return !phase.faults.empty(); });
   EXPECT_EQ(experiment->caveat == "control", !faults);
-  const bool quotes = !experiment->quote.empty() ||
-                      std::ranges::any_of(experiment->expectations, [](const Expectation& one) {
-                        return !one.quote.empty();
-                      });
+  const bool quotes =
+      !experiment->quote.empty() ||
+      std::ranges::any_of(experiment->expectations, [](const Expectation& one) { return !one.quote.empty(); });
   // The guide does not cover what is special about Kubernetes.
   EXPECT_EQ(quotes, faults && experiment->caveat != "kubernetes");
 }
@@ -123,19 +118,17 @@ TEST_P(CatalogueTest, SaysInFewWordsWhatEachExpectationMeans) {
   ASSERT_TRUE(experiment) << experiment.error().message;
   std::set<std::string> titles;
   for (const Expectation& one : experiment->expectations) {
-    EXPECT_NE(experiment->text.find("\"" + one.id + "\"\ntitle "), std::string::npos)
-        << one.id << " has no title";
+    EXPECT_NE(experiment->text.find("\"" + one.id + "\"\ntitle "), std::string::npos) << one.id << " has no title";
     EXPECT_LE(one.title.size(), 45U) << one.title;
     EXPECT_TRUE(titles.insert(one.title).second) << "twice: " << one.title;
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(All, CatalogueTest, ::testing::ValuesIn(catalogue()),
-                         [](const auto& file) {
-                           std::string name = fs::path(file.param).stem();
-                           std::replace(name.begin(), name.end(), '-', '_');
-                           return name;
-                         });
+INSTANTIATE_TEST_SUITE_P(All, CatalogueTest, ::testing::ValuesIn(catalogue()), [](const auto& file) {
+  std::string name = fs::path(file.param).stem();
+  std::replace(name.begin(), name.end(), '-', '_');
+  return name;
+});
 
 }  // namespace
 }  // namespace zq::test

@@ -68,8 +68,7 @@ TEST_F(SwarmFacts, DrainedNodesTakeNothing) {
 }
 
 TEST_F(SwarmFacts, ServicesHaveConstraintsMountsAndRestarts) {
-  spec()["Placement"] = {{"Constraints", {"node.labels.zone == b", "node.role!=manager"}},
-                         {"MaxReplicas", 2}};
+  spec()["Placement"] = {{"Constraints", {"node.labels.zone == b", "node.role!=manager"}}, {"MaxReplicas", 2}};
   spec()["RestartPolicy"]["Condition"] = "none";
   spec()["ContainerSpec"]["Mounts"] = json::array({{{"Type", "volume"}, {"Source", "data"}}});
   const AppFacts app = facts().apps.at(0);
@@ -88,8 +87,7 @@ TEST_F(SwarmFacts, ServicesHaveConstraintsMountsAndRestarts) {
 }
 
 TEST_F(SwarmFacts, WhatIsOnlyReadIsNoVolume) {
-  spec()["ContainerSpec"]["Mounts"] =
-      json::array({{{"Type", "bind"}, {"Source", "/usr"}, {"ReadOnly", true}}});
+  spec()["ContainerSpec"]["Mounts"] = json::array({{{"Type", "bind"}, {"Source", "/usr"}, {"ReadOnly", true}}});
   EXPECT_FALSE(facts().apps.at(0).local_volumes);
 }
 

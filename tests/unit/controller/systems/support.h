@@ -20,8 +20,8 @@ inline std::string fixture(const std::string& name) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-inline Node make_node(const std::string& name, const std::string& zone,
-                      std::vector<std::string> roles, const std::string& address) {
+inline Node make_node(const std::string& name, const std::string& zone, std::vector<std::string> roles,
+                      const std::string& address) {
   Node node;
   node.name = name;
   node.zone = zone;
@@ -91,8 +91,7 @@ inline std::vector<NodeId> voters_reported_by(const Adapter& adapter) {
   return voters;
 }
 
-inline Answer answer(NodeId node, const std::string& probe, const std::string& body,
-                     int status = 200) {
+inline Answer answer(NodeId node, const std::string& probe, const std::string& body, int status = 200) {
   Answer answer;
   answer.node = node;
   answer.probe = probe;
@@ -104,8 +103,7 @@ inline Answer answer(NodeId node, const std::string& probe, const std::string& b
   return answer;
 }
 
-inline Answer silence(NodeId node, const std::string& probe,
-                      zonequake::Observation::Outcome outcome) {
+inline Answer silence(NodeId node, const std::string& probe, zonequake::Observation::Outcome outcome) {
   Answer result = answer(node, probe, "", 0);
   result.observation.set_outcome(outcome);
   return result;

@@ -27,8 +27,7 @@ class TopologyLabelsTest : public ::testing::Test {
     for (const std::string zone : {"a", "b", "c"}) {
       for (int i = 1; i <= 3; ++i) {
         const auto id = cluster_.nodes.size() + 1;
-        cluster_.nodes.push_back(
-            make_node(zone + std::to_string(i), zone, {"agent"}, "10.66.0." + std::to_string(id)));
+        cluster_.nodes.push_back(make_node(zone + std::to_string(i), zone, {"agent"}, "10.66.0." + std::to_string(id)));
         cluster_.nodes.back().position = {"cluster.toml", static_cast<std::uint32_t>(10 * id), 3};
       }
     }
@@ -69,26 +68,21 @@ TEST_F(TopologyLabelsTest, TheSameNamesAgreeAndNamelessNodesSayNothing) {
 TEST_F(TopologyLabelsTest, ADifferenceNamesBothClaimsAndThePlaceInTheFile) {
   EXPECT_THAT(refusal({"a", "a", "a", "b", "b", "c", "b", "c", "c"}),
               AllOf(HasSubstr("swarm says b3 is in zone c, cluster.toml:60:3 says b"),
-                    HasSubstr("swarm says c1 is in zone b, cluster.toml:70:3 says c"),
-                    Not(HasSubstr("zone_names"))));
+                    HasSubstr("swarm says c1 is in zone b, cluster.toml:70:3 says c"), Not(HasSubstr("zone_names"))));
 }
 
 // Two zones that were mixed up as a whole are no matter of names: they are the file's own.
 TEST_F(TopologyLabelsTest, ExchangedZonesAreADifference) {
   EXPECT_EQ(misplaced({"a", "a", "a", "c", "c", "c", "b", "b", "b"}).size(), 6U);
-  EXPECT_EQ(
-      misplaced({"e-1a", "e-1a", "e-1a", "e-1c", "e-1c", "e-1c", "e-1b", "e-1b", "e-1b"}).size(),
-      6U);
+  EXPECT_EQ(misplaced({"e-1a", "e-1a", "e-1a", "e-1c", "e-1c", "e-1c", "e-1b", "e-1b", "e-1b"}).size(), 6U);
 }
 
 TEST_F(TopologyLabelsTest, OtherNamesForTheSameZonesAgree) {
-  const std::vector<std::string> named{"e-1a", "e-1a", "e-1a", "e-1b", "e-1b",
-                                       "e-1b", "e-1c", "e-1c", "e-1c"};
+  const std::vector<std::string> named{"e-1a", "e-1a", "e-1a", "e-1b", "e-1b", "e-1b", "e-1c", "e-1c", "e-1c"};
   EXPECT_THAT(misplaced(named), IsEmpty());
   EXPECT_THAT(misplaced({"x", "x", "x", "y", "y", "y", "z", "z", "z"}), IsEmpty());
   // A single letter in common does not make names alike.
-  EXPECT_THAT(misplaced({"gamma", "gamma", "gamma", "alpha", "alpha", "alpha", "z", "z", "z"}),
-              IsEmpty());
+  EXPECT_THAT(misplaced({"gamma", "gamma", "gamma", "alpha", "alpha", "alpha", "z", "z", "z"}), IsEmpty());
 }
 
 TEST_F(TopologyLabelsTest, ANodeOnTheWrongSideIsFoundUnderOtherNames) {
@@ -137,8 +131,7 @@ TEST_F(TopologyLabelsTest, RegionsAreComparedToo) {
   claims[8].where.region = "r1";
   const Status checked = check_topology_labels(cluster_, claims);
   ASSERT_FALSE(checked);
-  EXPECT_THAT(checked.error().message,
-              HasSubstr("swarm says c3 is in region r1, cluster.toml:90:3 says r2"));
+  EXPECT_THAT(checked.error().message, HasSubstr("swarm says c3 is in region r1, cluster.toml:90:3 says r2"));
 }
 
 // Zone names are unique in a cluster file, but in a system only within a region.
@@ -196,34 +189,28 @@ TEST(Members, OfASwarmAreItsNodesWithTheirLabels) {
   nodes.push_back(left);
   adapter->interpret(answer(0, "swarm/nodes", nodes.dump()));
   EXPECT_THAT(described(adapter->members()),
-              ElementsAre("m1 10.98.0.1 master scheduler agent label:r1/a",
-                          "m2 10.98.1.2 master scheduler"));
+              ElementsAre("m1 10.98.0.1 master scheduler agent label:r1/a", "m2 10.98.1.2 master scheduler"));
   EXPECT_EQ(adapter->members()[0].node, 0U);
 }
 
 TEST(Members, OfCoordinatorsAreThoseThatTheyAreConfiguredWith) {
   const auto etcd = adapter_of(coordinator_cluster("etcd", "http://{ip}:2379"));
   etcd->interpret(answer(0, "etcd/members", fixture("etcd-members.json")));
-  EXPECT_THAT(described(etcd->members()),
-              ElementsAre("n2 127.0.0.1 coordinator", "n1 127.0.0.1 coordinator"));
+  EXPECT_THAT(described(etcd->members()), ElementsAre("n2 127.0.0.1 coordinator", "n1 127.0.0.1 coordinator"));
   const auto zookeeper = adapter_of(coordinator_cluster("zookeeper", "{ip}:2181"));
   zookeeper->interpret(answer(0, "zookeeper/conf", fixture("zookeeper-conf.txt")));
-  EXPECT_THAT(described(zookeeper->members()),
-              ElementsAre(" 10.66.1.1 coordinator", " 127.0.0.1 coordinator"));
+  EXPECT_THAT(described(zookeeper->members()), ElementsAre(" 10.66.1.1 coordinator", " 127.0.0.1 coordinator"));
   const auto redis = adapter_of(coordinator_cluster("redis-sentinel", "{ip}:26379"));
   redis->interpret(answer(0, "redis-sentinel/master", fixture("redis-sentinel-master.json"), 0));
-  redis->interpret(
-      answer(0, "redis-sentinel/replicas", fixture("redis-sentinel-replicas.json"), 0));
-  EXPECT_THAT(
-      described(redis->members()),
-      ElementsAre(" 10.66.1.1 coordinator", " 10.66.2.1 coordinator", " 10.66.3.1 coordinator"));
+  redis->interpret(answer(0, "redis-sentinel/replicas", fixture("redis-sentinel-replicas.json"), 0));
+  EXPECT_THAT(described(redis->members()),
+              ElementsAre(" 10.66.1.1 coordinator", " 10.66.2.1 coordinator", " 10.66.3.1 coordinator"));
   const auto patroni = adapter_of(coordinator_cluster("patroni", "http://{ip}:8008"));
   json list = json::parse(fixture("patroni-cluster.json"));
   list["members"][0]["tags"] = {{"zone", "a"}};
   patroni->interpret(answer(0, "patroni/cluster", list.dump()));
   EXPECT_THAT(described(patroni->members()),
-              ElementsAre("p1 10.66.1.1 coordinator label:/a", "p2 10.66.2.1 coordinator",
-                          "p3 10.66.3.1 coordinator"));
+              ElementsAre("p1 10.66.1.1 coordinator label:/a", "p2 10.66.2.1 coordinator", "p3 10.66.3.1 coordinator"));
 }
 
 // Configured with names that are no node's, and "0.0.0.0" for itself: where a member answered, it is.
@@ -253,8 +240,7 @@ TEST(Members, AreTheNodesThatTheyAnswerOnWhateverTheyAreCalled) {
 
   const auto etcd = adapter_of(coordinator_cluster("etcd", "http://{ip}:2379"));
   const auto status = [&](NodeId node) {
-    const json reported = {{"header", {{"member_id", std::to_string(70 + node)}}},
-                           {"version", "3.5.0"}};
+    const json reported = {{"header", {{"member_id", std::to_string(70 + node)}}}, {"version", "3.5.0"}};
     etcd->interpret(answer(node, "etcd/status", reported.dump()));
   };
   status(0);
@@ -278,8 +264,7 @@ TEST(Members, OfClusterManagersAreKnownByName) {
   const auto pacemaker = adapter_of(coordinator_cluster("pacemaker", "exec:"));
   pacemaker->interpret(answer(0, "pacemaker/state", fixture("pacemaker-crm-mon.xml"), 0));
   EXPECT_THAT(described(pacemaker->members()),
-              ElementsAre("p1 master scheduler agent", "p2 master scheduler agent",
-                          "p3 master scheduler agent"));
+              ElementsAre("p1 master scheduler agent", "p2 master scheduler agent", "p3 master scheduler agent"));
   Cluster cluster = swarm_cluster();
   cluster.systems[0].name = cluster.systems[0].kind = "slurm";
   cluster.systems[0].endpoint = "exec:";
@@ -306,8 +291,7 @@ TEST(Members, AreReportedByProbesThatExist) {
     for (const NodeProbe& probe : adapter_of(cluster)->probes()) ids.insert(probe.probe.id());
     for (const auto names : {kind->member_probes, kind->liveness_probes}) {
       for (const std::string_view name : names) {
-        EXPECT_TRUE(ids.contains(fmt::format("{}/{}", kind->name, name)))
-            << kind->name << " " << name;
+        EXPECT_TRUE(ids.contains(fmt::format("{}/{}", kind->name, name))) << kind->name << " " << name;
       }
     }
   }

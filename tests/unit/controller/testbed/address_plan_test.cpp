@@ -55,16 +55,15 @@ TEST(AddressPlan, GivesEachZoneItsGateways) {
 }
 
 TEST(AddressPlan, MovesTheGatewayOutOfTheWay) {
-  const auto plan = plan_addresses(
-      one_zone_cluster({{"10.66.1.254", "fd66:1::fffe"}, {"10.66.1.253", "fd66:1::1"}}));
+  const auto plan = plan_addresses(one_zone_cluster({{"10.66.1.254", "fd66:1::fffe"}, {"10.66.1.253", "fd66:1::1"}}));
   ASSERT_TRUE(plan) << plan.error().message;
   EXPECT_EQ(gateway(plan->front(), 1, true), "10.66.1.252");
   EXPECT_EQ(gateway(plan->front(), 1, false), "fd66:1::fffd");
 }
 
 TEST(AddressPlan, GivesEachNetworkOfAZoneItsSubnet) {
-  const auto plan = plan_addresses(one_zone_cluster(
-      {{"10.66.1.1", "fd66:1::1", "10.67.1.1", "fd67:1::1"}, {"10.66.1.2", "10.67.1.2"}}));
+  const auto plan = plan_addresses(
+      one_zone_cluster({{"10.66.1.1", "fd66:1::1", "10.67.1.1", "fd67:1::1"}, {"10.66.1.2", "10.67.1.2"}}));
   ASSERT_TRUE(plan) << plan.error().message;
   const ZoneAddresses& zone = plan->front();
   EXPECT_EQ(zone.subnets.size(), 4U);
@@ -84,8 +83,7 @@ TEST(AddressPlan, ASecondAddressInOneSubnetNeedsNoOtherGateway) {
 TEST(AddressPlan, RefusesAZoneOfSeveralSubnets) {
   EXPECT_THAT(refused(one_zone_cluster({{"10.66.1.1"}, {"10.66.2.1"}})),
               AllOf(HasSubstr("n2"), HasSubstr("share one /24")));
-  EXPECT_THAT(refused(one_zone_cluster({{"fd66:1::1"}, {"fd66:2::1"}})),
-              HasSubstr("share one /64"));
+  EXPECT_THAT(refused(one_zone_cluster({{"fd66:1::1"}, {"fd66:2::1"}})), HasSubstr("share one /64"));
 }
 
 TEST(AddressPlan, RefusesTwoZonesInOneSubnet) {

@@ -63,8 +63,7 @@ std::vector<std::string> pairs_of(const std::vector<TestbedLink>& links) {
   std::vector<std::string> pairs;
   for (const WanLink& one : (*config)->links) {
     for (const WanLink::Pair& pair : one.pairs) {
-      pairs.push_back(fmt::format("{}-{} {}", (*config)->zones[pair.a].name,
-                                  (*config)->zones[pair.b].name,
+      pairs.push_back(fmt::format("{}-{} {}", (*config)->zones[pair.a].name, (*config)->zones[pair.b].name,
                                   format_duration(one.impairment.delay)));
     }
   }
@@ -91,17 +90,13 @@ TEST(Environment, KnowsTheRoutersDevicesAndTheNodesAddresses) {
   const auto config = plan(two_regions({link("a", "b", 1)}));
   ASSERT_TRUE(config && *config);
   ASSERT_THAT((*config)->zones, SizeIs(4));
-  EXPECT_EQ((*config)->zones[2],
-            (WanZone{"c", "z3", {*IpPrefix::parse("10.66.3.1"), *IpPrefix::parse("fd66:3::1")}}));
+  EXPECT_EQ((*config)->zones[2], (WanZone{"c", "z3", {*IpPrefix::parse("10.66.3.1"), *IpPrefix::parse("fd66:3::1")}}));
 }
 
-TEST(Environment, OfZonesTouchesNoOthers) {
-  EXPECT_THAT(pairs_of({link("c", "b", 5)}), ElementsAre("c-b 5ms"));
-}
+TEST(Environment, OfZonesTouchesNoOthers) { EXPECT_THAT(pairs_of({link("c", "b", 5)}), ElementsAre("c-b 5ms")); }
 
 TEST(Environment, OfRegionsCoversAllTheirPairsOfZonesAtOnce) {
-  EXPECT_THAT(pairs_of({link("r1", "r2", 100)}),
-              ElementsAre("a-c 100ms", "a-d 100ms", "b-c 100ms", "b-d 100ms"));
+  EXPECT_THAT(pairs_of({link("r1", "r2", 100)}), ElementsAre("a-c 100ms", "a-d 100ms", "b-c 100ms", "b-d 100ms"));
   const auto config = plan(two_regions({link("r1", "r2", 100)}));
   ASSERT_TRUE(config && *config);
   EXPECT_THAT((*config)->links, SizeIs(1)) << "one link, whose rate all zone pairs share";
@@ -171,14 +166,10 @@ TEST(WanConfig, SaysWhatIsWrong) {
   };
   EXPECT_THAT(refused_text("{"), HasSubstr("invalid WAN link"));
   EXPECT_THAT(refused_text("[]"), HasSubstr("invalid WAN link"));
-  EXPECT_THAT(refused_text(with(good, "\"version\": 1", "\"version\": 2")),
-              HasSubstr("another version"));
-  EXPECT_THAT(refused_text(with(good, "\"z2\"", "\"a-name-that-is-too-long\"")),
-              HasSubstr("not a valid device name"));
-  EXPECT_THAT(refused_text(with(good, "\"distribution\": 0", "\"distribution\": 9")),
-              HasSubstr("9 is not between"));
-  EXPECT_THAT(refused_text(with(good, "\"delay_ns\": 5000000", "\"delay_ns\": -1")),
-              ::testing::Not(IsEmpty()));
+  EXPECT_THAT(refused_text(with(good, "\"version\": 1", "\"version\": 2")), HasSubstr("another version"));
+  EXPECT_THAT(refused_text(with(good, "\"z2\"", "\"a-name-that-is-too-long\"")), HasSubstr("not a valid device name"));
+  EXPECT_THAT(refused_text(with(good, "\"distribution\": 0", "\"distribution\": 9")), HasSubstr("9 is not between"));
+  EXPECT_THAT(refused_text(with(good, "\"delay_ns\": 5000000", "\"delay_ns\": -1")), ::testing::Not(IsEmpty()));
   config.links[0].pairs = {{0, 2}};
   EXPECT_THAT(refused_text(to_text(config)), HasSubstr("not a pair of zones"));
   config.links[0].pairs = {{0, 1}, {1, 0}};

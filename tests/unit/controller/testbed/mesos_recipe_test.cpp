@@ -61,8 +61,7 @@ class MesosRecipe : public ::testing::TestWithParam<const char*> {
     throw std::runtime_error("no " + name + " on " + node);
   }
   // Returns the arguments that the stand-in was started with, one per line.
-  std::string printed(const std::string& cluster_name, const std::string& node,
-                      const std::string& program) const {
+  std::string printed(const std::string& cluster_name, const std::string& node, const std::string& program) const {
     const Cluster cluster = MesosRecipe::cluster(cluster_name);
     const auto launches = plan_launches(recipe(), context(cluster));
     if (!launches) return launches.error().message;
@@ -109,8 +108,7 @@ TEST_P(MesosRecipe, StartsWhatEachTopologyNeeds) {
   EXPECT_FALSE(cluster.testbed->links.empty());
 }
 
-INSTANTIATE_TEST_SUITE_P(Topologies, MesosRecipe,
-                         ::testing::Values("mesos-t1", "mesos-t2", "mesos-t3", "mesos-t4"),
+INSTANTIATE_TEST_SUITE_P(Topologies, MesosRecipe, ::testing::Values("mesos-t1", "mesos-t2", "mesos-t3", "mesos-t4"),
                          [](const auto& one) { return std::string(one.param + 6); });
 
 class MesosPrograms : public MesosRecipe {};
@@ -121,10 +119,9 @@ TEST_F(MesosPrograms, AreStartedWithTheFlagsThatWork) {
   ASSERT_TRUE(launches) << launches.error().message;
   const auto& master = launch_of(*launches, "m2", "mesos-master").request;
   const std::string zk = "zk://10.66.1.1:2181,10.66.2.1:2181,10.66.3.1:2181/mesos";
-  for (const std::string& flag :
-       {std::string("--ip=10.66.2.1"), "--zk=" + zk, std::string("--quorum=2"),
-        std::string("--registry=replicated_log"), std::string("--agent_ping_timeout=1secs"),
-        std::string("--max_agent_ping_timeouts=5")}) {
+  for (const std::string& flag : {std::string("--ip=10.66.2.1"), "--zk=" + zk, std::string("--quorum=2"),
+                                  std::string("--registry=replicated_log"), std::string("--agent_ping_timeout=1secs"),
+                                  std::string("--max_agent_ping_timeouts=5")}) {
     EXPECT_THAT(master.argv, Contains(flag));
   }
   for (const std::string& variable : master.env) {
@@ -137,8 +134,7 @@ TEST_F(MesosPrograms, AreStartedWithTheFlagsThatWork) {
 
 TEST_F(MesosPrograms, MastersNameOneRegionOrTheirFollowersExit) {
   const auto domain = [](const std::string& region, const std::string& zone) {
-    return R"(--domain={"fault_domain":{"region":{"name":")" + region + R"("},"zone":{"name":")" +
-           zone + "\"}}}\n";
+    return R"(--domain={"fault_domain":{"region":{"name":")" + region + R"("},"zone":{"name":")" + zone + "\"}}}\n";
   };
   EXPECT_THAT(printed("mesos-t2", "m2", "mesos-master"), HasSubstr(domain("local", "b")));
   EXPECT_THAT(printed("mesos-t4", "m1", "mesos-master"), HasSubstr(domain("east", "a")));

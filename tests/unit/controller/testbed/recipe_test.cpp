@@ -117,15 +117,13 @@ TEST_F(RecipeTest, BecomesProcessesOnNodes) {
   EXPECT_EQ(second.node, "m2");
   EXPECT_EQ(second.request.netns, "zq-small-m2");
   EXPECT_EQ(second.request.cgroup, "zonequake/small/nodes/m2/server");
-  EXPECT_THAT(second.request.argv,
-              ElementsAre("/usr/bin/unshare", "--mount", "--propagation", "private", "--uts",
-                          "--pid", "--fork", "--kill-child", "--mount-proc", "/bin/sh", "-c",
-                          "set -e\nhostname m2\nmkdir -p /run/zonequake/testbed/small/m2/x\n"
-                          "exec \"$@\"",
-                          "server", "/bin/server", "--name", "m2", "10.66.1.1,10.66.1.2"));
+  EXPECT_THAT(second.request.argv, ElementsAre("/usr/bin/unshare", "--mount", "--propagation", "private", "--uts",
+                                               "--pid", "--fork", "--kill-child", "--mount-proc", "/bin/sh", "-c",
+                                               "set -e\nhostname m2\nmkdir -p /run/zonequake/testbed/small/m2/x\n"
+                                               "exec \"$@\"",
+                                               "server", "/bin/server", "--name", "m2", "10.66.1.1,10.66.1.2"));
   EXPECT_THAT(second.request.env, ::testing::Contains("WHO=m2"));
-  EXPECT_THAT(second.files,
-              ElementsAre(std::pair("/run/zonequake/testbed/small/m2/conf", "me=10.66.1.2")));
+  EXPECT_THAT(second.files, ElementsAre(std::pair("/run/zonequake/testbed/small/m2/conf", "me=10.66.1.2")));
   ASSERT_TRUE(second.ready);
   EXPECT_EQ(second.ready->target.front(), "http://10.66.1.2:80/ok");
   EXPECT_EQ(second.ready->netns, "zq-small-m2");
@@ -150,9 +148,8 @@ TEST_F(RecipeTest, ChecksTheStepsBeforehand) {
   const auto late = check_steps(parsed(with(kRecipe, "{var:token}", "{var:later}")), context_);
   ASSERT_FALSE(late);
   EXPECT_THAT(late.error().message, AllOf(HasSubstr("r.toml:27:"), HasSubstr("'later'")));
-  const auto no_node = check_steps(
-      parsed(with(kRecipe, "on = \"role:master\"\npick", "on = \"zone:b & zone:a\"\npick")),
-      context_);
+  const auto no_node =
+      check_steps(parsed(with(kRecipe, "on = \"role:master\"\npick", "on = \"zone:b & zone:a\"\npick")), context_);
   ASSERT_FALSE(no_node);
   EXPECT_THAT(no_node.error().message, HasSubstr("selects none"));
 }
@@ -194,8 +191,7 @@ TEST_F(RecipeTest, RefusesWhatCannotBe) {
   EXPECT_THAT(error("timeout = \"5s\"", "timeout = 5"), HasSubstr("duration"));
   EXPECT_THAT(error("\"net.ipv4.tcp_rto_max_ms\"", "\"kernel.pid_max\""), HasSubstr("net."));
   EXPECT_THAT(error("pick = \"rest\"", "pick = \"rest\"\ncapture = \"x\""), HasSubstr("capture"));
-  EXPECT_THAT(error("on = \"role:master\"", "on = \"zone_of(leader(swarm))\""),
-              HasSubstr("running cluster"));
+  EXPECT_THAT(error("on = \"role:master\"", "on = \"zone_of(leader(swarm))\""), HasSubstr("running cluster"));
   EXPECT_THAT(error("on = \"role:master\"", "on = \"role:(\""), HasSubstr("r.toml:7:"));
 }
 
@@ -237,18 +233,15 @@ TEST(RecipeParameters, MustBeDeclaredAndAllowed) {
   EXPECT_FALSE(parse_recipe(kWithParameters, "r.toml", {{"mode", "c"}}));
   EXPECT_FALSE(parse_recipe(kWithParameters, "r.toml", {{"mood", "b"}}));
   EXPECT_FALSE(parse_recipe("choices = { mode = ['a'] }", "r.toml"));
-  EXPECT_FALSE(parse_recipe(
-      "step = [{ name = 's', on = 'all', command = ['/s'], when = { a = 1 } }]", "r.toml"));
+  EXPECT_FALSE(parse_recipe("step = [{ name = 's', on = 'all', command = ['/s'], when = { a = 1 } }]", "r.toml"));
 }
 
 TEST(RecipeInclude, ReadsEachFileOnceWithTheIncludersDefaults) {
-  const auto recipe =
-      parse_recipe("include = ['etcd.toml', './etcd.toml']\nparameters.heartbeat_ms = 77",
-                   ZQ_SOURCE_DIR "/experiments/recipes/mine.toml");
+  const auto recipe = parse_recipe("include = ['etcd.toml', './etcd.toml']\nparameters.heartbeat_ms = 77",
+                                   ZQ_SOURCE_DIR "/experiments/recipes/mine.toml");
   ASSERT_TRUE(recipe) << recipe.error().message;
   ASSERT_EQ(recipe->processes.size(), 1U);
-  EXPECT_THAT(recipe->processes[0].command,
-              ::testing::Contains(::testing::Field(&TemplateText::value, "77")));
+  EXPECT_THAT(recipe->processes[0].command, ::testing::Contains(::testing::Field(&TemplateText::value, "77")));
   EXPECT_FALSE(parse_recipe("include = ['missing.toml']", "r.toml"));
 }
 
@@ -294,8 +287,7 @@ bool recipe_fits(const std::string& path, const std::string& bin_dir) {
 int fitting_clusters(const std::string& folder) {
   const StandIns programs;
   int clusters = 0;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(std::string(ZQ_SOURCE_DIR) + folder)) {
+  for (const auto& entry : std::filesystem::directory_iterator(std::string(ZQ_SOURCE_DIR) + folder)) {
     clusters += recipe_fits(entry.path(), programs.path()) ? 1 : 0;
   }
   return clusters;
@@ -304,9 +296,7 @@ int fitting_clusters(const std::string& folder) {
 // Each shipped recipe must work for every cluster that comes with it.
 TEST(ShippedRecipes, FitTheirClusters) { EXPECT_GE(fitting_clusters("/experiments/clusters"), 6); }
 
-TEST(ShippedRecipes, FitTheCalibrationCluster) {
-  EXPECT_GE(fitting_clusters("/tests/calibration/clusters"), 2);
-}
+TEST(ShippedRecipes, FitTheCalibrationCluster) { EXPECT_GE(fitting_clusters("/tests/calibration/clusters"), 2); }
 
 }  // namespace
 }  // namespace zq::testbed

@@ -41,8 +41,7 @@ class Template : public ::testing::Test {
 
 TEST_F(Template, FillsInTheNode) {
   EXPECT_EQ(ok("{node} {zone} {region} {index} {ip} {ip6}"), "m1 a r 1 10.66.1.1 fd66:1::1");
-  EXPECT_EQ(ok("{dir} {data}"),
-            "/run/zonequake/testbed/small/m1 /var/lib/zonequake/testbed/small/m1");
+  EXPECT_EQ(ok("{dir} {data}"), "/run/zonequake/testbed/small/m1 /var/lib/zonequake/testbed/small/m1");
   EXPECT_EQ(ok("{netns} {cgroup}"), "zq-small-m1 /zonequake/small/nodes/m1");
   EXPECT_EQ(ok("{ip:1} {ip6:1}"), "10.66.1.1 fd66:1::1");
   EXPECT_THAT(error("{ip:2}"), HasSubstr("m1 has no such address"));
@@ -64,10 +63,8 @@ TEST_F(Template, FillsInTheAgentAndTheCluster) {
 }
 
 TEST_F(Template, JoinsOverNodes) {
-  EXPECT_EQ(ok("{each role:master; ,; {node}=http://{ip}:2380}"),
-            "m1=http://10.66.1.1:2380,m2=http://10.66.1.2:2380");
-  EXPECT_EQ(ok("{each all; \n; server.{index}={ip}}"),
-            "server.1=10.66.1.1\nserver.2=10.66.1.2\nserver.3=10.66.2.1");
+  EXPECT_EQ(ok("{each role:master; ,; {node}=http://{ip}:2380}"), "m1=http://10.66.1.1:2380,m2=http://10.66.1.2:2380");
+  EXPECT_EQ(ok("{each all; \n; server.{index}={ip}}"), "server.1=10.66.1.1\nserver.2=10.66.1.2\nserver.3=10.66.2.1");
   EXPECT_EQ(ok("{each role:master | role:agent; ; {node}}"), "m1 m2 w1");
   EXPECT_EQ(ok("{each role:master & role:agent; ,; {node}}x"), "x");
 }

@@ -8,8 +8,8 @@ namespace zq {
 namespace {
 
 // An exchange with a remote clock that is `offset` ahead, with the given one-way delays.
-ClockExchange exchange(std::int64_t sent, std::int64_t offset, std::int64_t there,
-                       std::int64_t inside, std::int64_t back) {
+ClockExchange exchange(std::int64_t sent, std::int64_t offset, std::int64_t there, std::int64_t inside,
+                       std::int64_t back) {
   const std::int64_t received_there = sent + there + offset;
   return {.sent_ns = sent,
           .remote_received_ns = received_there,
@@ -17,9 +17,7 @@ ClockExchange exchange(std::int64_t sent, std::int64_t offset, std::int64_t ther
           .received_ns = sent + there + inside + back};
 }
 
-TEST(ClockFilter, KnowsNothingBeforeTheFirstExchange) {
-  EXPECT_FALSE(ClockFilter().estimate(mono_from_ns(0)));
-}
+TEST(ClockFilter, KnowsNothingBeforeTheFirstExchange) { EXPECT_FALSE(ClockFilter().estimate(mono_from_ns(0))); }
 
 TEST(ClockFilter, TrueOffsetLiesInsideTheUncertaintyWhateverTheDelays) {
   std::mt19937_64 random(7);

@@ -30,8 +30,7 @@ zonequake::DescribeReply reply(const std::string& node, bool netem) {
   auto* other = result.add_capabilities();
   other->set_name("netem");
   other->set_present(netem);
-  other->set_text(netem ? "in this kernel"
-                        : "sch_netem: not in this kernel; delay line will be used");
+  other->set_text(netem ? "in this kernel" : "sch_netem: not in this kernel; delay line will be used");
   return result;
 }
 
@@ -62,8 +61,7 @@ TEST(Diagnosis, OneHaltAndOneSilenceOfAllNodesAreReportedOnce) {
     one.mutable_last_halt()->set_by("bob");
     one.mutable_last_halt()->set_why(name == "b1" ? "flood" : "fire");
     halted.emplace_back(one);
-    silent.emplace_back(
-        fail(ErrorCode::kTimeout, "the agent of {0} at unix:/{0} did not answer", name));
+    silent.emplace_back(fail(ErrorCode::kTimeout, "the agent of {0} at unix:/{0} did not answer", name));
   }
   const std::vector<std::string> addresses{"unix:/a1", "unix:/a2", "unix:/b1"};
   EXPECT_THAT(common_obstacles(diagnose(three_nodes(), addresses, halted)),
@@ -112,12 +110,10 @@ TEST(Diagnosis, TheMissingPieceIsNamedAndASilentAgentToo) {
   blind.set_holder("other-run");
   std::vector<Result<zonequake::DescribeReply>> replies{reply("wrong", true), blind,
                                                         fail(ErrorCode::kTimeout, "b1: no answer")};
-  const auto nodes =
-      diagnose(three_nodes(), {"unix:/a1", "unix:/a2", "10.66.2.1:4270"}, std::move(replies));
+  const auto nodes = diagnose(three_nodes(), {"unix:/a1", "unix:/a2", "10.66.2.1:4270"}, std::move(replies));
   EXPECT_THAT(nodes[0].problems(), ElementsAre(HasSubstr("belongs to node wrong")));
-  EXPECT_THAT(nodes[1].problems(),
-              ElementsAre(HasSubstr("held by run other-run"), HasSubstr("could bypass it"),
-                          "netem: sch_netem: not in this kernel; delay line will be used"));
+  EXPECT_THAT(nodes[1].problems(), ElementsAre(HasSubstr("held by run other-run"), HasSubstr("could bypass it"),
+                                               "netem: sch_netem: not in this kernel; delay line will be used"));
   EXPECT_THAT(nodes[2].problems(), ElementsAre("b1: no answer"));
   const std::string text = render_diagnosis(nodes);
   EXPECT_THAT(text, HasSubstr("MISSING      netem: sch_netem: not in this kernel"));

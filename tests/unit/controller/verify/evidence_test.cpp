@@ -61,9 +61,7 @@ struct Fixture {
     }
   }
 
-  [[nodiscard]] Findings assess() const {
-    return assess_gates(plan, cluster, mono_from_ns(kT), evidence, paths);
-  }
+  [[nodiscard]] Findings assess() const { return assess_gates(plan, cluster, mono_from_ns(kT), evidence, paths); }
 };
 
 TEST(Gates, SoundEvidenceHasNoFindings) {
@@ -115,8 +113,7 @@ TEST(Gates, EveryNodeMustReportEveryWindow) {
   fixture.evidence.erase(fixture.evidence.begin() + 1);  // a1's ingress
   Findings findings = fixture.assess();
   ASSERT_THAT(findings.texts(FindingEffect::kInvalid), SizeIs(1));
-  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0],
-              HasSubstr("a1 did not report packet counters"));
+  EXPECT_THAT(findings.texts(FindingEffect::kInvalid)[0], HasSubstr("a1 did not report packet counters"));
   fixture.evidence.clear();
   EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid),
               SizeIs(4));  // two nodes, two directions that did not bite
@@ -169,8 +166,7 @@ TEST(Gates, APartThatNothingMatchesProvesNothing) {
   treat(fixture, segment, zonequake::DROP);
   EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid), IsEmpty());
   ASSERT_THAT(fixture.assess().texts(FindingEffect::kUnproven), SizeIs(2));
-  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven)[0],
-              HasSubstr("matched the fault 'drop of tcp'"));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven)[0], HasSubstr("matched the fault 'drop of tcp'"));
   for (FaultEvidenceRecord& record : fixture.evidence) record.reported.set_dropped_packets(1);
   EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
 }
@@ -192,8 +188,7 @@ TEST(Gates, BlockedPortsAreProvenByDroppedRequests) {
   for (ScheduleEntry& entry : fixture.plan.schedules[0].entries) {
     if (entry.direction == Direction::kIngress) entry.segments[0].scope.ports = {{80, 80}};
   }
-  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven),
-              ElementsAre(HasSubstr("from {b1} to {a1} matched")));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), ElementsAre(HasSubstr("from {b1} to {a1} matched")));
 }
 
 TEST(Gates, FlappingHasToDropAndToPass) {
@@ -209,8 +204,7 @@ TEST(Gates, FlappingHasToDropAndToPass) {
   EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
   fixture.paths[0].received = 0;
   ASSERT_THAT(fixture.assess().texts(FindingEffect::kInvalid), SizeIs(1));
-  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid)[0],
-              HasSubstr("never let a packet pass"));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kInvalid)[0], HasSubstr("never let a packet pass"));
 }
 
 TEST(Gates, ImpairmentsHaveToMeetPacketsOnEveryBoundaryAndDirection) {
@@ -242,8 +236,7 @@ TEST(Gates, AGrayFailureHasToTakeAConnectionSomewhere) {
   const Findings findings = fixture.assess();
   EXPECT_THAT(findings.texts(FindingEffect::kInvalid), IsEmpty());
   ASSERT_THAT(findings.texts(FindingEffect::kUnproven), SizeIs(1));
-  EXPECT_THAT(findings.texts(FindingEffect::kUnproven)[0],
-              HasSubstr("'gray 20%' hit none of the 12 connections"));
+  EXPECT_THAT(findings.texts(FindingEffect::kUnproven)[0], HasSubstr("'gray 20%' hit none of the 12 connections"));
   fixture.evidence[2].reported.set_gray_connections(1);
   EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), IsEmpty());
 }
@@ -254,8 +247,7 @@ TEST(Queues, OverflowsAndPacketsThatWentPastAQueueMakeTheRunInvalid) {
   queue.reported.set_shaping_device("netem");
   queue.reported.set_dropped_packets(3);
   ASSERT_THAT(assess_queues({queue}).texts(FindingEffect::kInvalid), SizeIs(1));
-  EXPECT_THAT(assess_queues({queue}).texts(FindingEffect::kInvalid)[0],
-              HasSubstr("overflowed and dropped 3 packets"));
+  EXPECT_THAT(assess_queues({queue}).texts(FindingEffect::kInvalid)[0], HasSubstr("overflowed and dropped 3 packets"));
   queue.reported.set_dropped_packets(0);
   EXPECT_THAT(assess_queues({queue}).texts(FindingEffect::kInvalid), IsEmpty());
   zonequake::EvidenceReply reply;
@@ -263,8 +255,7 @@ TEST(Queues, OverflowsAndPacketsThatWentPastAQueueMakeTheRunInvalid) {
   EXPECT_THAT(assess_counters("a1", reply).texts(FindingEffect::kInvalid), IsEmpty());
   reply.mutable_counters(0)->set_unqueued_packets(2);
   ASSERT_THAT(assess_counters("a1", reply).texts(FindingEffect::kInvalid), SizeIs(1));
-  EXPECT_THAT(assess_counters("a1", reply).texts(FindingEffect::kInvalid)[0],
-              HasSubstr("did not delay 2 packets"));
+  EXPECT_THAT(assess_counters("a1", reply).texts(FindingEffect::kInvalid)[0], HasSubstr("did not delay 2 packets"));
 }
 
 TEST(Queues, EveryPacketThatWasGivenToOneIsAccountedFor) {
@@ -282,10 +273,9 @@ TEST(Queues, EveryPacketThatWasGivenToOneIsAccountedFor) {
   const auto balances = balance_queues({first, second, other}, {queue, short_of_one});
   ASSERT_THAT(balances, SizeIs(2));
   EXPECT_TRUE(balances[0].balances());
-  EXPECT_EQ(
-      balances[0].to_string(),
-      "a1 egress to group 0: delay 50ms: 100 enqueued = 90 sent + 6 over the rate + 3 discarded "
-      "at its removal + 1 held");
+  EXPECT_EQ(balances[0].to_string(),
+            "a1 egress to group 0: delay 50ms: 100 enqueued = 90 sent + 6 over the rate + 3 discarded "
+            "at its removal + 1 held");
   EXPECT_FALSE(balances[1].balances());
   EXPECT_EQ(balances[1].to_string(), "b1 egress to group 0: rate 1mbit: 7 enqueued but 6 sent");
 }
@@ -304,9 +294,7 @@ PathRecord path(bool cut, std::uint64_t sent, std::uint64_t received) {
 }
 
 TEST(Paths, BlockedAndOpenPathsAreDistinguished) {
-  EXPECT_THAT(
-      assess_paths({path(true, 100, 0), path(false, 100, 99)}).texts(FindingEffect::kInvalid),
-      IsEmpty());
+  EXPECT_THAT(assess_paths({path(true, 100, 0), path(false, 100, 99)}).texts(FindingEffect::kInvalid), IsEmpty());
   EXPECT_THAT(assess_paths({path(true, 100, 1)}).texts(FindingEffect::kInvalid), SizeIs(1));
   EXPECT_THAT(assess_paths({path(false, 100, 50)}).texts(FindingEffect::kInvalid), SizeIs(1));
   EXPECT_THAT(assess_paths({path(false, 100, 0)}).texts(FindingEffect::kInvalid), SizeIs(1));
@@ -315,9 +303,9 @@ TEST(Paths, BlockedAndOpenPathsAreDistinguished) {
 TEST(Paths, TheProbeKindIsNamedForAnUnansweredPath) {
   PathRecord silent = path(false, 100, 0);
   silent.tried = "pings";
-  EXPECT_THAT(assess_paths({silent}).texts(FindingEffect::kInvalid),
-              ElementsAre(AllOf(HasSubstr("b1 answered none of 100 pings from a1"),
-                                HasSubstr("tcp_probe_port = 5432"))));
+  EXPECT_THAT(
+      assess_paths({silent}).texts(FindingEffect::kInvalid),
+      ElementsAre(AllOf(HasSubstr("b1 answered none of 100 pings from a1"), HasSubstr("tcp_probe_port = 5432"))));
   silent.tried = "connection attempts to port 5432";
   EXPECT_THAT(assess_paths({silent}).texts(FindingEffect::kInvalid),
               ElementsAre(AllOf(HasSubstr("none of 100 connection attempts to port 5432"),
@@ -345,8 +333,7 @@ TEST(Paths, ProbesSentInsideTheWindowThatArriveAreALeak) {
 
 TEST(Gates, ANodeWithoutAnAgentThatGetsNoRequestsNeedNotAnswer) {
   Fixture fixture;
-  fixture.plan.schedules[1] = {
-      .node = 1, .group = 1, .entries = {}, .path_targets = {}, .has_agent = false};
+  fixture.plan.schedules[1] = {.node = 1, .group = 1, .entries = {}, .path_targets = {}, .has_agent = false};
   fixture.evidence.resize(2);
   fixture.paths.resize(1);
   EXPECT_THAT(fixture.assess().codes(), IsEmpty());
@@ -367,8 +354,7 @@ TEST(Gates, AnIdleExternalLeavesOpenOnlyAFaultThatIsAboutNothingElse) {
   entries.back().segments[0].scope = {};
   entries.erase(entries.begin(), entries.end() - 1);
   fixture.plan.schedules[1].entries.clear();
-  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven),
-              ElementsAre(HasSubstr("from outside to {a1}")));
+  EXPECT_THAT(fixture.assess().texts(FindingEffect::kUnproven), ElementsAre(HasSubstr("from outside to {a1}")));
   fixture.evidence.back().reported.set_dropped_packets(1);
   EXPECT_THAT(fixture.assess().codes(), IsEmpty());
 }

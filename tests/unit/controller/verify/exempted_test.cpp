@@ -32,13 +32,11 @@ TEST(ExemptedTraffic, IsReportedByExemptionWithWhoCountedIt) {
     exempted.add(node, reported_of(2, 1));
   }
   exempted.add("b1", reported_of(1, 3));
-  EXPECT_THAT(
-      exempted.lines(cluster),
-      ElementsAre(
-          "exemption for tcp port 22 (the operators' way in): 48 packets passed on a1, b1",
-          "exemption for address 10.9.0.0/16: 3 packets passed on b1",
-          "exemption for the controller's connections to its agents: 8 packets passed on a1, "
-          "a2, a3, b1, b2, b3 and 2 more"));
+  EXPECT_THAT(exempted.lines(cluster),
+              ElementsAre("exemption for tcp port 22 (the operators' way in): 48 packets passed on a1, b1",
+                          "exemption for address 10.9.0.0/16: 3 packets passed on b1",
+                          "exemption for the controller's connections to its agents: 8 packets passed on a1, "
+                          "a2, a3, b1, b2, b3 and 2 more"));
 }
 
 }  // namespace

@@ -12,8 +12,7 @@ namespace {
 class FreshContact : public ::testing::Test {
  protected:
   [[nodiscard]] std::vector<FindingCode> codes(std::initializer_list<int> offsets) const {
-    const auto plan =
-        test::plan_of(cluster_, test::experiment({test::phase("off", "30s", {fault_})}));
+    const auto plan = test::plan_of(cluster_, test::experiment({test::phase("off", "30s", {fault_})}));
     if (!plan) throw std::runtime_error(plan.error().message);
     const MonoTime t = mono_from_ns(1'000'000'000'000);
     std::vector<Contact> contacts;

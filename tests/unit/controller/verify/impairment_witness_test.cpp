@@ -14,8 +14,7 @@ Plan plan_of_loss(double share) {
   Fault lossy = test::fault(FaultKind::kImpair, "zone:a", "zone:b");
   lossy.one_way = true;
   lossy.impairments.emplace_back().loss = {LossModel::Kind::kRandom, {share}};
-  return test::plan_of(test::three_zones(), test::experiment({test::phase("off", "10s", {lossy})}))
-      .value();
+  return test::plan_of(test::three_zones(), test::experiment({test::phase("off", "10s", {lossy})})).value();
 }
 
 TEST(ImpairmentWitness, LossOfOffloadUnitsIsUnprovenWhereItMatters) {
@@ -55,15 +54,12 @@ TEST(ImpairmentWitness, ASharedAddressIsNamedIfItsPacketsShouldHaveBeenImpaired)
   const IpAddress service = IpAddress::parse("10.68.0.1").value();
   const auto texts = [&](const NodeSet& holders, NodeId sender, const char* used) {
     zonequake::EvidenceReply reply;
-    reply.add_unattributed()->add_undeclared_peers()->set_address(
-        to_wire(IpAddress::parse(used).value()));
-    return assess_shared_addresses(plan_of_loss(0.5), test::three_zones(), {{service, holders}},
-                                   {{sender, reply}})
+    reply.add_unattributed()->add_undeclared_peers()->set_address(to_wire(IpAddress::parse(used).value()));
+    return assess_shared_addresses(plan_of_loss(0.5), test::three_zones(), {{service, holders}}, {{sender, reply}})
         .texts(FindingEffect::kUnproven);
   };
   EXPECT_THAT(texts({kB1, kC1}, kA1, "10.68.0.1"),
-              testing::ElementsAre(
-                  testing::HasSubstr("from a1 to 10.68.0.1 were not impaired, because b1, c1")));
+              testing::ElementsAre(testing::HasSubstr("from a1 to 10.68.0.1 were not impaired, because b1, c1")));
   EXPECT_THAT(texts({kB1, kC1}, kA1, "10.68.0.2"), testing::IsEmpty());
   EXPECT_THAT(texts({kA2, kC1}, kA1, "10.68.0.1"), testing::IsEmpty());
   EXPECT_THAT(texts({kA1, kC1}, kB1, "10.68.0.1"), testing::IsEmpty()) << "the other direction";

@@ -23,8 +23,7 @@ struct Reported {
   std::int64_t one_way_us = 0, rtt_us = 0, spread_us = 0;
   std::uint64_t latencies = 400;
   ClockEstimate receiver_clock = {};
-  std::optional<Nanos> offset_at_first =
-      {};  // the clock's offset when the stage began; none = the same
+  std::optional<Nanos> offset_at_first = {};  // the clock's offset when the stage began; none = the same
 };
 
 // a1 and b1, in a group each; what a sends to b is treated as the test says, from T for 10 s.
@@ -46,11 +45,8 @@ node = [{ name = "b1", addresses = ["10.66.2.1"], agent = "unix:/b" }]
     cluster = std::move(*parsed);
     plan.groups = {{0}, {1}};
     for (NodeId node = 0; node < 2; ++node) {
-      plan.schedules.push_back({.node = node,
-                                .group = node,
-                                .entries = {},
-                                .path_targets = {1 - node},
-                                .has_agent = true});
+      plan.schedules.push_back(
+          {.node = node, .group = node, .entries = {}, .path_targets = {1 - node}, .has_agent = true});
     }
     plan.phases = {{.name = "baseline", .from = seconds(-5), .until = Nanos{0}, .down = {}},
                    {.name = "slow", .from = Nanos{0}, .until = seconds(10), .down = {}},
@@ -102,17 +98,16 @@ node = [{ name = "b1", addresses = ["10.66.2.1"], agent = "unix:/b" }]
     received->set_out_of_order(reported.out_of_order);
     received->mutable_stage_one_way()->set_count(reported.latencies);
     received->mutable_stage_one_way()->set_p50_ns(reported.one_way_us * 1000);
-    received->mutable_stage_one_way()->set_p90_ns((reported.one_way_us + reported.spread_us) *
-                                                  1000);
+    received->mutable_stage_one_way()->set_p90_ns((reported.one_way_us + reported.spread_us) * 1000);
     result.add(index, 0, sender, mono_from_ns(0) + late, {});
     result.add(index, 1, receiver, mono_from_ns(0), reported.receiver_clock);
     return result;
   }
 
   // Measures the interval from no probes at all to `told`. The one-way latency before was 1 ms.
-  [[nodiscard]] std::vector<MeasurementRecord> measure(
-      const Reported& reported, const MeasureSettings& settings = {},
-      const Reported& before = {.one_way_us = 1000, .rtt_us = 2000}) const {
+  [[nodiscard]] std::vector<MeasurementRecord> measure(const Reported& reported, const MeasureSettings& settings = {},
+                                                       const Reported& before = {.one_way_us = 1000,
+                                                                                 .rtt_us = 2000}) const {
     const PathStage stage{.name = "during:slow",
                           .window = PathStage::Inside{.from = mono_from_ns(0),
                                                       .until = mono_from_ns(10'000'000'000),
@@ -122,13 +117,11 @@ node = [{ name = "b1", addresses = ["10.66.2.1"], agent = "unix:/b" }]
                           .probe_rate = 50};
     Reported begin{.receiver_clock = reported.receiver_clock};
     begin.receiver_clock.offset = reported.offset_at_first.value_or(reported.receiver_clock.offset);
-    const PathSnapshot reference = snapshot(before), first = snapshot(begin),
-                       last = snapshot(reported);
-    return measure_requested({.stage = stage, .reference = reference, .first = first, .last = last},
-                             cluster, plan, settings);
+    const PathSnapshot reference = snapshot(before), first = snapshot(begin), last = snapshot(reported);
+    return measure_requested({.stage = stage, .reference = reference, .first = first, .last = last}, cluster, plan,
+                             settings);
   }
-  static const MeasurementRecord& row(const std::vector<MeasurementRecord>& rows,
-                                      const std::string& quantity) {
+  static const MeasurementRecord& row(const std::vector<MeasurementRecord>& rows, const std::string& quantity) {
     for (const MeasurementRecord& one : rows) {
       if (one.quantity == quantity) return one;
     }

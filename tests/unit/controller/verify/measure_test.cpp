@@ -30,8 +30,7 @@ TEST_F(Measure, ADelayThatIsNotThereMakesTheRunInvalid) {
   const auto rows = measure({.sent = 500, .received = 500, .one_way_us = 1'300, .rtt_us = 2'500});
   EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInvalid),
               ElementsAre(AllOf(HasSubstr("delay of a1 -> b1 (10.66.2.1) was 0.300 ms"),
-                                HasSubstr("the requested 50.000 ms"),
-                                HasSubstr("42.500 ms to 57.500 ms"))));
+                                HasSubstr("the requested 50.000 ms"), HasSubstr("42.500 ms to 57.500 ms"))));
 }
 
 TEST_F(Measure, ClocksThatDriftAreCorrectedAndUncertainOnesLeaveItToTheRoundTrip) {
@@ -56,8 +55,7 @@ TEST_F(Measure, AClockThatJumpsDuringAStageDoesNotChangeADelay) {
   reported.receiver_clock = {.offset = milliseconds(300), .uncertainty = milliseconds(1)};
   reported.offset_at_first = Nanos{0};
   reported.spread_us = 200'000;
-  const Reported before{
-      .one_way_us = 1'000, .rtt_us = 2'000, .receiver_clock = reported.receiver_clock};
+  const Reported before{.one_way_us = 1'000, .rtt_us = 2'000, .receiver_clock = reported.receiver_clock};
   const MeasurementRecord rtt = row(measure(reported, {}, before), "delay_ms");
   EXPECT_NEAR(*rtt.measured, 50, 1e-9);
   EXPECT_EQ(rtt.within, "yes");
@@ -89,8 +87,7 @@ TEST_F(Measure, ProbesThatWaitForEachOtherMayBeLater) {
 
 TEST_F(Measure, FewSamplesAreInconclusive) {
   delay(milliseconds(50));
-  const auto rows =
-      measure({.sent = 10, .received = 10, .one_way_us = 51'000, .rtt_us = 52'000, .latencies = 8});
+  const auto rows = measure({.sent = 10, .received = 10, .one_way_us = 51'000, .rtt_us = 52'000, .latencies = 8});
   EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInvalid), IsEmpty());
   EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInconclusive), SizeIs(2));
 }
@@ -132,13 +129,11 @@ TEST_F(Measure, ASenderThatCountsLaterThanItsReceiverIsNotTakenForLoss) {
   const PathSnapshot before = snapshot({.one_way_us = 1'000, .rtt_us = 2'000});
   const auto within = [&](Nanos late) {
     const PathSnapshot last = snapshot(reported, late);
-    const auto rows = measure_requested(
-        {.stage = stage, .reference = before, .first = snapshot({}), .last = last}, cluster, plan,
-        {});
+    const auto rows = measure_requested({.stage = stage, .reference = before, .first = snapshot({}), .last = last},
+                                        cluster, plan, {});
     auto paths = measure_paths(stage, cluster, plan, snapshot({}), last);
     std::erase_if(paths.records, [](const PathRecord& path) { return path.from != "a1"; });
-    EXPECT_EQ(assess_paths(paths.records).texts(FindingEffect::kInvalid).empty(),
-              row(rows, "loss").within == "yes");
+    EXPECT_EQ(assess_paths(paths.records).texts(FindingEffect::kInvalid).empty(), row(rows, "loss").within == "yes");
     return row(rows, "loss").within;
   };
   EXPECT_EQ(within(Nanos{0}), "no");
@@ -162,12 +157,9 @@ TEST_F(Measure, JitterIsDerivedFromTheSpread) {
   jittery.jitter = milliseconds(50);
   impair(jittery);
   const auto with = [&](std::int64_t spread_us) {
-    return row(measure({.sent = 5000,
-                        .received = 5000,
-                        .one_way_us = 101'000,
-                        .spread_us = spread_us,
-                        .latencies = 5000}),
-               "jitter_ms");
+    return row(
+        measure({.sent = 5000, .received = 5000, .one_way_us = 101'000, .spread_us = spread_us, .latencies = 5000}),
+        "jitter_ms");
   };
   EXPECT_NEAR(*with(40'000).measured, 50, 1e-9);  // uniform: 0.8 of it at the 90th percentile
   EXPECT_EQ(with(40'000).within, "yes");
@@ -181,11 +173,8 @@ TEST_F(Measure, DuplicatesAndOvertakingAreCounted) {
   odd.duplicate = 0.05;
   odd.reorder = 0.25;
   impair(odd);
-  const auto rows = measure({.sent = 1000,
-                             .received = 1000,
-                             .duplicates = 52,
-                             .out_of_order = 700,
-                             .one_way_us = 201'000});
+  const auto rows =
+      measure({.sent = 1000, .received = 1000, .duplicates = 52, .out_of_order = 700, .one_way_us = 201'000});
   EXPECT_EQ(row(rows, "duplicate").within, "yes");
   EXPECT_EQ(row(rows, "reorder").within, "yes");
   const auto none = measure({.sent = 1000, .received = 1000, .one_way_us = 201'000});
@@ -220,10 +209,8 @@ TEST_F(Measure, CappedBoundariesAreMeasuredOnceOrAllTogether) {
   EXPECT_DOUBLE_EQ(boundaries[0].rate_bps, 10e6);
   EXPECT_FALSE(boundaries[0].held_back);
   plan.impairments[0].delay = milliseconds(200);
-  EXPECT_TRUE(
-      find_capped_boundaries(cluster, plan, kPort, Nanos{0}, seconds(10), false)[0].held_back);
-  EXPECT_THAT(find_capped_boundaries(cluster, plan, kPort, Nanos{0}, seconds(11), false),
-              IsEmpty());
+  EXPECT_TRUE(find_capped_boundaries(cluster, plan, kPort, Nanos{0}, seconds(10), false)[0].held_back);
+  EXPECT_THAT(find_capped_boundaries(cluster, plan, kPort, Nanos{0}, seconds(11), false), IsEmpty());
   EXPECT_EQ(throughput_time(3, seconds(6)), 2 * (kThroughputTime + kThroughputPause));
 }
 
@@ -234,14 +221,12 @@ TEST_F(Measure, EveryOtherImpairmentMayKeepTcpBelowTheCap) {
   impair(capped);
   // A path with a gray failure that may hit its probes is not measured at all.
   const auto may_be_slow = [&] {
-    const auto boundaries =
-        find_capped_boundaries(cluster, plan, kPort, Nanos{0}, seconds(10), false);
+    const auto boundaries = find_capped_boundaries(cluster, plan, kPort, Nanos{0}, seconds(10), false);
     return boundaries.empty() || boundaries[0].held_back;
   };
   for_each_field([&](const auto& field) {
     plan.impairments[0] = capped;
-    plan.impairments[0].*field.member =
-        field.least != decltype(field.least){} ? field.least : field.most / 2;
+    plan.impairments[0].*field.member = field.least != decltype(field.least){} ? field.least : field.most / 2;
     const bool is_harmless = field.key == "rate" || field.key == "delay";
     EXPECT_EQ(may_be_slow(), !is_harmless) << field.key;
   });
@@ -252,8 +237,7 @@ TEST_F(Measure, EveryOtherImpairmentMayKeepTcpBelowTheCap) {
 
 TEST(Throughput, IsFromNineTenthsOfTheCapToAllOfItAndNeverMore) {
   const auto within = [](double mbps, bool held_back = false) {
-    return throughput_record("during:x", "a1", "b1", "10.66.2.1", 10e6, mbps * 1e6, held_back)
-        .within;
+    return throughput_record("during:x", "a1", "b1", "10.66.2.1", 10e6, mbps * 1e6, held_back).within;
   };
   EXPECT_EQ(within(9.5), "yes");
   EXPECT_EQ(within(8.9), "no");
@@ -294,10 +278,9 @@ TEST_F(Measure, AgentlessTargetsAreReportedByEchoesOfBothWays) {
                                                     .until_t = seconds(10)},
                         .port = kPort,
                         .probe_rate = 50};
-  const PathSnapshot before = reported(100, 1'000), first = reported(100, 0),
-                     last = reported(500, 41'000);
-  const auto rows = measure_requested(
-      {.stage = stage, .reference = before, .first = first, .last = last}, cluster, plan, {});
+  const PathSnapshot before = reported(100, 1'000), first = reported(100, 0), last = reported(500, 41'000);
+  const auto rows =
+      measure_requested({.stage = stage, .reference = before, .first = first, .last = last}, cluster, plan, {});
   EXPECT_NEAR(*row(rows, "delay_ms").measured, 40, 1e-9);
   EXPECT_DOUBLE_EQ(row(rows, "delay_ms").requested, 40);
   EXPECT_EQ(row(rows, "delay_ms").within, "yes");

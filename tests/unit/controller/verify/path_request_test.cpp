@@ -121,8 +121,7 @@ TEST_F(Measure, ProbesAreConnectionsThatAGrayFailureMayTake) {
   const PathSnapshot first = snapshot({}), last = snapshot({.sent = 400, .received = 400});
   EXPECT_THAT(measure_paths(stage, cluster, plan, first, last).records, SizeIs(1))
       << "only the way back, of which nothing is asked";
-  const Flow probes{
-      {*cluster.nodes[0].host(true), kPort}, {*cluster.nodes[1].host(true), kPort}, IPPROTO_UDP};
+  const Flow probes{{*cluster.nodes[0].host(true), kPort}, {*cluster.nodes[1].host(true), kPort}, IPPROTO_UDP};
   int cut = 0;
   constexpr int kSeeds = 20;
   for (std::uint32_t seed = 0; seed < kSeeds; ++seed) {
@@ -137,15 +136,12 @@ TEST_F(Measure, ProbesAreConnectionsThatAGrayFailureMayTake) {
 }
 
 TEST_F(Measure, AGrayFailureIsSeededSoThatProbesProveIt) {
-  const auto seed_of = [&](int run) {
-    return choose_flow_seed(cluster, plan, fmt::format("run-{}", run), kPort);
-  };
+  const auto seed_of = [&](int run) { return choose_flow_seed(cluster, plan, fmt::format("run-{}", run), kPort); };
   EXPECT_NE(seed_of(1), seed_of(2));
   Impairment gray;
   gray.gray = 0.02;
   impair(gray);
-  const Flow probes{
-      {*cluster.nodes[0].host(true), kPort}, {*cluster.nodes[1].host(true), kPort}, IPPROTO_UDP};
+  const Flow probes{{*cluster.nodes[0].host(true), kPort}, {*cluster.nodes[1].host(true), kPort}, IPPROTO_UDP};
   for (int run = 0; run < 20; ++run) {
     EXPECT_TRUE(is_gray(flow_number(probes, seed_of(run)), gray.gray)) << run;
   }

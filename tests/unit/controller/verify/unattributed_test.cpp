@@ -19,8 +19,7 @@ zonequake::Unattributed& by_device(zonequake::EvidenceReply& reply, const char* 
   return reported;
 }
 
-void add_undeclared_peer(zonequake::Unattributed& reported, const char* address,
-                         std::uint64_t packets) {
+void add_undeclared_peer(zonequake::Unattributed& reported, const char* address, std::uint64_t packets) {
   zonequake::Unattributed::UndeclaredPeer& undeclared_peer = *reported.add_undeclared_peers();
   undeclared_peer.set_address(to_wire(*IpAddress::parse(address)));
   undeclared_peer.set_packets(packets);
@@ -39,18 +38,16 @@ TEST(UnattributedTraffic, NamesTheUndeclaredPeersOfTheMostPacketsAndWhereTheyPas
   add_undeclared_peer(by_device(b1, "eth0"), "10.80.2.2", 711);
   traffic.add("a1", a1);
   traffic.add("b1", b1);
-  EXPECT_THAT(
-      traffic.lines(),
-      ElementsAre(HasSubstr("5611 packets from or to undeclared addresses passed during "
-                            "the fault: 10.80.2.2 (4711 on eth1 of a1, eth0 of b1, eth0 of a1), "
-                            "10.0.0.53 (900 on eth0 of a1)")));
+  EXPECT_THAT(traffic.lines(),
+              ElementsAre(HasSubstr("5611 packets from or to undeclared addresses passed during "
+                                    "the fault: 10.80.2.2 (4711 on eth1 of a1, eth0 of b1, eth0 of a1), "
+                                    "10.0.0.53 (900 on eth0 of a1)")));
   EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kUnproven), IsEmpty());
 }
 
 // Pods whose networks overlap another's are not in the address map, so a partition does not stop them.
 TEST(UnattributedTraffic, AnAddressOutsideTheAddressMapLeavesTheFaultOpen) {
-  const std::set<IpPrefix> left_out{*IpPrefix::parse("10.244.0.0/16"),
-                                    *IpPrefix::parse("10.244.1.0/24")};
+  const std::set<IpPrefix> left_out{*IpPrefix::parse("10.244.0.0/16"), *IpPrefix::parse("10.244.1.0/24")};
   UnattributedTraffic traffic;
   zonequake::EvidenceReply reply;
   zonequake::Unattributed& reported = by_device(reply, "eth0");
@@ -69,22 +66,19 @@ TEST(UnattributedTraffic, AnAddressOutsideTheAddressMapLeavesTheFaultOpen) {
 TEST(UnattributedTraffic, AMemberMissingFromTheFileLeavesTheFaultOpen) {
   Cluster cluster;
   cluster.path = "prod.toml";
-  const std::map<IpAddress, std::string> unlisted{
-      {*IpAddress::parse("10.2.0.23"), "swarm lists b3"},
-      {*IpAddress::parse("10.2.0.24"), "swarm lists b4"}};
+  const std::map<IpAddress, std::string> unlisted{{*IpAddress::parse("10.2.0.23"), "swarm lists b3"},
+                                                  {*IpAddress::parse("10.2.0.24"), "swarm lists b4"}};
   UnattributedTraffic traffic;
   zonequake::EvidenceReply reply;
   zonequake::Unattributed& reported = by_device(reply, "eth0");
   add_undeclared_peer(reported, "10.0.0.53", 900);
   traffic.add("a1", reply);
-  EXPECT_THAT(traffic.findings({}, cluster, {}, unlisted).texts(FindingEffect::kUnproven),
-              IsEmpty());
+  EXPECT_THAT(traffic.findings({}, cluster, {}, unlisted).texts(FindingEffect::kUnproven), IsEmpty());
   add_undeclared_peer(reported, "10.2.0.23", 7);
   traffic.add("a1", reply);
-  EXPECT_THAT(
-      traffic.findings({}, cluster, {}, unlisted).texts(FindingEffect::kUnproven),
-      ElementsAre(AllOf(HasSubstr("swarm lists b3 at 10.2.0.23, which is missing from prod.toml"),
-                        HasSubstr("7 of its packets"), HasSubstr("eth0 of a1"))));
+  EXPECT_THAT(traffic.findings({}, cluster, {}, unlisted).texts(FindingEffect::kUnproven),
+              ElementsAre(AllOf(HasSubstr("swarm lists b3 at 10.2.0.23, which is missing from prod.toml"),
+                                HasSubstr("7 of its packets"), HasSubstr("eth0 of a1"))));
 }
 
 TEST(UnattributedTraffic, UnfilteredMulticastLeavesTheFaultOpen) {
@@ -100,8 +94,7 @@ TEST(UnattributedTraffic, UnfilteredMulticastLeavesTheFaultOpen) {
   by_device(reported, "eth0").set_group_packets(5);
   by_device(reported, "eth1").set_group_packets(7);
   traffic.add("a1", reported);
-  EXPECT_THAT(traffic.findings(plan, cluster, {}).texts(FindingEffect::kUnproven), IsEmpty())
-      << "all receivers do";
+  EXPECT_THAT(traffic.findings(plan, cluster, {}).texts(FindingEffect::kUnproven), IsEmpty()) << "all receivers do";
   plan.untreated = {{0, 1, "no agent"}, {0, 2, "no netem"}, {1, 2, "no netem"}};
   EXPECT_THAT(traffic.findings(plan, cluster, {}).texts(FindingEffect::kUnproven),
               ElementsAre(AllOf(HasSubstr("12 multicast or broadcast packets from a1"),
@@ -142,9 +135,8 @@ TEST(Ungated, NicsLeaveOpenTheFaultsThatAreAboutTheirNode) {
   plan.schedules.resize(2);
   plan.schedules[1].entries.emplace_back();
   EXPECT_THAT(assess_ungated(plan, {{0, "net1 of a1"}}).texts(FindingEffect::kUnproven), IsEmpty());
-  EXPECT_THAT(
-      assess_ungated(plan, {{0, "net1 of a1"}, {1, "net1 of b1"}}).texts(FindingEffect::kUnproven),
-      ElementsAre(HasSubstr("to containers: net1 of b1; exempt")));
+  EXPECT_THAT(assess_ungated(plan, {{0, "net1 of a1"}, {1, "net1 of b1"}}).texts(FindingEffect::kUnproven),
+              ElementsAre(HasSubstr("to containers: net1 of b1; exempt")));
 }
 
 TEST(UnattributedTraffic, WhatCannotBeReadLeavesTheFaultOpen) {
@@ -158,13 +150,11 @@ TEST(UnattributedTraffic, WhatCannotBeReadLeavesTheFaultOpen) {
   by_eth0.set_hidden_protocol(50);
   traffic.add("b1", reported);
   EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kInvalid), IsEmpty());
-  EXPECT_THAT(
-      traffic.findings({}, {}, {}).texts(FindingEffect::kUnproven),
-      ElementsAre(
-          HasSubstr("14 packets that the packet filter cannot parse (EtherType 0x8847) passed "
-                    "eth0 of a1, eth0 of b1"),
-          HasSubstr("3 packets with unreadable ports (IP protocol 50) passed "
-                    "eth0 of b1")));
+  EXPECT_THAT(traffic.findings({}, {}, {}).texts(FindingEffect::kUnproven),
+              ElementsAre(HasSubstr("14 packets that the packet filter cannot parse (EtherType 0x8847) passed "
+                                    "eth0 of a1, eth0 of b1"),
+                          HasSubstr("3 packets with unreadable ports (IP protocol 50) passed "
+                                    "eth0 of b1")));
 }
 
 }  // namespace

@@ -53,8 +53,7 @@ TEST_F(UndeclaredTrafficTest, ATargetPreventsAPassOnlyIfItTalksToBothSides) {
 TEST_F(UndeclaredTrafficTest, ATargetThatIsAnExternalMayReachTheOtherSideUnseen) {
   plan_.groups = {{0, 1}, {2}};
   plan_.external_ids.first = 2;
-  for (const auto& [name, address] :
-       {std::pair("lb", "10.66.0.99"), std::pair("db", "10.66.0.98")}) {
+  for (const auto& [name, address] : {std::pair("lb", "10.66.0.99"), std::pair("db", "10.66.0.98")}) {
     const IpPrefix prefix = *IpPrefix::parse(address);
     plan_.address_map.push_back({prefix, plan_.group_count()});
     plan_.externals.push_back({name, {prefix}});
@@ -92,8 +91,7 @@ TEST_F(UndeclaredTrafficTest, AMonitoringServerIsOnlyListed) {
   talk(0, {kResponse, kOtherRequest}, {kRequest, kResponse});
   talk(2, {kResponse, kOtherRequest}, {kRequest, kResponse});
   EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress));
-  EXPECT_THAT(assess().texts(FindingEffect::kNote),
-              testing::ElementsAre(testing::HasSubstr("10.66.0.99 (a1 and b1)")));
+  EXPECT_THAT(assess().texts(FindingEffect::kNote), testing::ElementsAre(testing::HasSubstr("10.66.0.99 (a1 and b1)")));
 }
 
 TEST_F(UndeclaredTrafficTest, ARequestThatCrossesShowsARelay) {
@@ -102,8 +100,7 @@ TEST_F(UndeclaredTrafficTest, ARequestThatCrossesShowsARelay) {
   EXPECT_THAT(assess().texts(FindingEffect::kUnproven),
               testing::ElementsAre(testing::HasSubstr("relayed traffic from b1 to a1")));
   plan_.bypassable = {{0, 1}};
-  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress))
-      << "that direction has no fault";
+  EXPECT_THAT(assess().codes(), testing::ElementsAre(FindingCode::kUndeclaredAddress)) << "that direction has no fault";
 }
 
 TEST_F(UndeclaredTrafficTest, ARequestThatLeavesByAnotherAddressShowsARelay) {

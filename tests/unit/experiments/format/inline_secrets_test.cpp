@@ -82,16 +82,14 @@ TEST(InlineSecrets, AreNotReferencesVariablesOrOtherSettings) {
            "# It needs credentials: see the wiki.\n# These must pass:\n# all",
            "password_file = \"/etc/x\"\ntokens = 3\npassword =",
        }) {
-    for (const InlineSecret& found : find_inline_secrets(text))
-      ADD_FAILURE() << found.value << " in " << text;
+    for (const InlineSecret& found : find_inline_secrets(text)) ADD_FAILURE() << found.value << " in " << text;
   }
 }
 
 TEST(InlineSecrets, MakeEachKindOfFileUnreadableWithoutBeingQuoted) {
   const std::string path = testing::TempDir() + "zq-inline-secret.toml";
   std::ofstream(path) << "title = \"x\"\nhttp = \"http://a:hunter2@h\"\n# token = hunter2\n";
-  for (const Error& error :
-       {load_cluster(path).error(), load_experiment(path).error(), read_game_day(path).error()}) {
+  for (const Error& error : {load_cluster(path).error(), load_experiment(path).error(), read_game_day(path).error()}) {
     EXPECT_EQ(error.code, ErrorCode::kInput);
     EXPECT_THAT(error.message, HasSubstr(path + ":2:18: cannot use an inline secret"));
     EXPECT_THAT(error.message, HasSubstr(path + ":3:11: cannot use an inline secret"));
@@ -102,8 +100,7 @@ TEST(InlineSecrets, MakeEachKindOfFileUnreadableWithoutBeingQuoted) {
 
 TEST(InlineSecrets, AreInNoShippedFile) {
   std::size_t files = 0;
-  for (const auto& entry :
-       std::filesystem::recursive_directory_iterator(ZQ_SOURCE_DIR "/experiments")) {
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(ZQ_SOURCE_DIR "/experiments")) {
     // Recipes and system files are not stored with results.
     const auto folder = entry.path().parent_path().filename();
     if (entry.path().extension() != ".toml" || folder == "recipes" || folder == "systems") continue;
@@ -116,8 +113,7 @@ TEST(InlineSecrets, AreInNoShippedFile) {
 
 // Earlier versions stored such texts, and runs are judged again by them.
 TEST(InlineSecrets, DoNotMakeStoredTextsUnreadable) {
-  const auto shipped =
-      read_file_without_secrets(ZQ_SOURCE_DIR "/experiments/clusters/bare-3x2.toml");
+  const auto shipped = read_file_without_secrets(ZQ_SOURCE_DIR "/experiments/clusters/bare-3x2.toml");
   const auto cluster = parse_cluster_offline(shipped.value() + R"(
 [[hook]]
 name = "power"

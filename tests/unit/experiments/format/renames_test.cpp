@@ -32,10 +32,9 @@ TEST(Renames, FormerNamesInAnExperimentWorkWithAWarning) {
   EXPECT_EQ(experiment->expectations.at(0).quote, "Second.");
   EXPECT_TRUE(experiment->disconnects_agents);
   EXPECT_EQ(experiment->text, kFormerExperiment);
-  EXPECT_THAT(warnings_about(*experiment),
-              testing::ElementsAre("x:2:1: 'page' is now called 'quote'",
-                                   "x:3:12: 'severed' is now called 'disconnected'",
-                                   "x:5:1: 'page' is now called 'quote'"));
+  EXPECT_THAT(warnings_about(*experiment), testing::ElementsAre("x:2:1: 'page' is now called 'quote'",
+                                                                "x:3:12: 'severed' is now called 'disconnected'",
+                                                                "x:5:1: 'page' is now called 'quote'"));
 }
 
 TEST(Renames, FormerNamesInAClusterWorkWithAWarning) {
@@ -54,8 +53,7 @@ labels = { answers_on = "free" }
                                      "x");
   ASSERT_TRUE(cluster) << cluster.error().message;
   EXPECT_EQ(cluster->nodes.at(0).tcp_probe_port, 5432);
-  EXPECT_THAT(cluster->warnings,
-              testing::ElementsAre("x:10:1: 'answers_on' is now called 'tcp_probe_port'"));
+  EXPECT_THAT(cluster->warnings, testing::ElementsAre("x:10:1: 'answers_on' is now called 'tcp_probe_port'"));
 }
 
 TEST(Renames, FormerKeyBesideTheCurrentOneIsAnError) {

@@ -65,8 +65,7 @@ TEST_F(ComparedRuns, GoldenLossOnBothSides) {
 }
 
 TEST_F(ComparedRuns, AnInvariantCanRegressWithoutAnExpectation) {
-  record_versions({"3.4", "3.5"}, 5,
-                  [](std::size_t version, double) { return RunAs{.lost = version == 0 ? 7 : 0}; });
+  record_versions({"3.4", "3.5"}, 5, [](std::size_t version, double) { return RunAs{.lost = version == 0 ? 7 : 0}; });
   EXPECT_EQ(compare({"etcd=3.4", "etcd=3.5"}).verdict(true), RunVerdict::kPassed);
   EXPECT_TRUE(compare({"etcd=3.5", "etcd=3.4"}).has(Word::kRegression));
 }
@@ -81,8 +80,7 @@ TEST_F(ComparedRuns, ExcludingARunHidesItsLatenessButNotItsLostWrites) {
 }
 
 TEST_F(ComparedRuns, InconclusiveRunsDoNotPassByBeingAlike) {
-  record_versions({"3.4", "3.5"}, 5,
-                  [](std::size_t, double) { return RunAs{.verdict = RunVerdict::kInconclusive}; });
+  record_versions({"3.4", "3.5"}, 5, [](std::size_t, double) { return RunAs{.verdict = RunVerdict::kInconclusive}; });
   EXPECT_EQ(compare({"etcd=3.4", "etcd=3.5"}).verdict(true), RunVerdict::kInconclusive);
 }
 
@@ -132,8 +130,7 @@ TEST_F(ComparedRuns, TheJsonIsThatOfThePublishedSchema) {
   record({.release = "1", .text = "only here"});
   record({.release = "1", .verdict = RunVerdict::kFailed, .unreachable_after = {}});
   record({.release = "2", .shop_gone = 2});
-  for (const auto& arguments :
-       {std::vector<std::string>{"etcd=3.4", "etcd=3.5", "etcd=3.6"}, {"19..21", "22"}}) {
+  for (const auto& arguments : {std::vector<std::string>{"etcd=3.4", "etcd=3.5", "etcd=3.6"}, {"19..21", "22"}}) {
     const std::string file = path() + ".json";
     std::ofstream(file) << comparison_json(compare(arguments));
     const auto valid = e2e::run_to_end({ZQ_SOURCE_DIR "/tests/unit/results/report/validate_json",
@@ -196,8 +193,7 @@ class Doubts : public ComparedRuns {
       record({.release = "2", .shop_gone = shop_gone_in_2});
     }
   }
-  std::vector<std::string> doubts(const std::vector<std::string>& arguments = {"release=1",
-                                                                               "release=2"}) {
+  std::vector<std::string> doubts(const std::vector<std::string>& arguments = {"release=1", "release=2"}) {
     const Comparison comparison = compare(arguments);
     EXPECT_EQ(comparison.is_conclusive(), comparison.doubts().empty());
     EXPECT_EQ(render_comparison(comparison, 80, false).find("been missed") == std::string::npos,
@@ -242,8 +238,7 @@ TEST_F(Doubts, AreAboutRunsThatALimitEnded) {
   record_alike();
   record({.release = "2", .verdict = RunVerdict::kAborted, .end_cause = FindingCode::kStopped});
   EXPECT_THAT(doubts(), IsEmpty());
-  for (const FindingCode cause :
-       {FindingCode::kAbortLimit, FindingCode::kAbortLimit, FindingCode::kGuardBroken}) {
+  for (const FindingCode cause : {FindingCode::kAbortLimit, FindingCode::kAbortLimit, FindingCode::kGuardBroken}) {
     record({.release = "2", .verdict = RunVerdict::kAborted, .end_cause = cause});
   }
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("ended 3 runs of B")));
@@ -254,22 +249,17 @@ TEST_F(Doubts, AreAboutRunsThatALimitEnded) {
 TEST_F(Doubts, AreAboutVerdictsOfAnotherExpectationUnderTheSameId) {
   for (int i = 0; i < 7; ++i) {
     record({.release = "1", .shop_gone = 2});
-    record({.release = "2",
-            .unreachable_after = {},
-            .shop_gone = 2,
-            .judged_by = "max(master.leads) == 0 within 20s"});
+    record({.release = "2", .unreachable_after = {}, .shop_gone = 2, .judged_by = "max(master.leads) == 0 within 20s"});
   }
   const Comparison comparison = compare({"release=1", "release=2"});
   EXPECT_FALSE(comparison.has(Word::kRegression));
-  EXPECT_THAT(comparison.experiments.at(0).warnings,
-              ElementsAre(HasSubstr("7 runs of B: judged again")));
+  EXPECT_THAT(comparison.experiments.at(0).warnings, ElementsAre(HasSubstr("7 runs of B: judged again")));
   EXPECT_THAT(doubts(), ElementsAre(HasSubstr("\"zone is unreachable\" is not compared")));
 }
 
 TEST_F(Doubts, AreAboutWhatIsNoLongerMeasured) {
   record_alike(2, 0);
-  EXPECT_THAT(doubts(),
-              ElementsAre(testing::ContainsRegex("in no run of another: .*\"shop was unhealthy")));
+  EXPECT_THAT(doubts(), ElementsAre(testing::ContainsRegex("in no run of another: .*\"shop was unhealthy")));
   EXPECT_THAT(doubts({"release=2", "release=1"}), IsEmpty()) << "a new signal";
 }
 
@@ -291,8 +281,7 @@ TEST_F(ComparedRuns, AnotherTextIsAnotherExperiment) {
   EXPECT_THAT(comparison.experiments, IsEmpty());
   ASSERT_THAT(comparison.not_compared, SizeIs(2));
   EXPECT_THAT(comparison.not_compared[0].why, HasSubstr("B has no run of it"));
-  EXPECT_THAT(comparison.not_compared[0].why,
-              HasSubstr("different version of the experiment file"));
+  EXPECT_THAT(comparison.not_compared[0].why, HasSubstr("different version of the experiment file"));
 }
 
 TEST_F(ComparedRuns, SidesOnSeveralClustersAreComparedClusterByCluster) {
@@ -312,10 +301,8 @@ TEST_F(ComparedRuns, OneAfterTheOtherIsSaid) {
   record({.release = "1"});
   record({.release = "2"});
   record({.release = "2"});
-  EXPECT_THAT(compare({"release=1", "release=2"}).experiments.at(0).warnings,
-              ElementsAre(HasSubstr("A ran before B")));
-  EXPECT_THAT(compare({"release=2", "release=1"}).experiments.at(0).warnings,
-              ElementsAre(HasSubstr("B ran before A")));
+  EXPECT_THAT(compare({"release=1", "release=2"}).experiments.at(0).warnings, ElementsAre(HasSubstr("A ran before B")));
+  EXPECT_THAT(compare({"release=2", "release=1"}).experiments.at(0).warnings, ElementsAre(HasSubstr("B ran before A")));
   EXPECT_THAT(compare({"1,4", "2,3"}).experiments.at(0).warnings, IsEmpty());
 }
 
@@ -333,9 +320,8 @@ TEST_F(ComparedRuns, DriftWithinASideIsSaidOfWhatIsNamed) {
     return RunAs{.unreachable_after = version == 0 ? at : at + 9};
   });
   const Comparison comparison = compare({"etcd=3.4", "etcd=3.5"});
-  EXPECT_THAT(
-      comparison.experiments.at(0).warnings,
-      testing::Contains(HasSubstr("Within A, \"zone is unreachable\" rose from run to run")));
+  EXPECT_THAT(comparison.experiments.at(0).warnings,
+              testing::Contains(HasSubstr("Within A, \"zone is unreachable\" rose from run to run")));
 }
 
 TEST_F(ComparedRuns, ARunCannotBeOnBothSides) {
@@ -343,8 +329,7 @@ TEST_F(ComparedRuns, ARunCannotBeOnBothSides) {
   record({.release = "2"});
   const auto refused = compare_runs(store(), std::vector<std::string>{"1..2", "release=2"}, false);
   ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().message,
-            "cannot compare: run 2 is selected by both '1..2' and 'release=2'");
+  EXPECT_EQ(refused.error().message, "cannot compare: run 2 is selected by both '1..2' and 'release=2'");
 }
 
 TEST_F(ComparedRuns, FitsIntoEightyColumns) {
@@ -366,8 +351,7 @@ TEST_F(ComparedRuns, GoldenComparison) {
   record_versions({"3.4", "3.5"}, 7, [](std::size_t version, double noise) {
     return RunAs{.unreachable_after = version == 0 ? 3 + noise : 8 + noise};
   });
-  test::expect_golden("compare.txt",
-                      render_comparison(compare({"etcd=3.4", "etcd=3.5"}), 80, false));
+  test::expect_golden("compare.txt", render_comparison(compare({"etcd=3.4", "etcd=3.5"}), 80, false));
 }
 
 TEST_F(ComparedRuns, ALongSeriesHasALineForEachSide) {
@@ -376,8 +360,7 @@ TEST_F(ComparedRuns, ALongSeriesHasALineForEachSide) {
     if (version == 6 && noise > 0.3) run.unreachable_after.reset();
     return run;
   });
-  const Comparison series =
-      compare({"etcd=1", "etcd=2", "etcd=3", "etcd=4", "etcd=5", "etcd=6", "etcd=7"});
+  const Comparison series = compare({"etcd=1", "etcd=2", "etcd=3", "etcd=4", "etcd=5", "etcd=6", "etcd=7"});
   const std::string text = render_comparison(series, 80, false);
   for (const std::string_view line : lines_of(text)) EXPECT_LE(line.size(), 80U) << text;
   EXPECT_THAT(text, testing::ContainsRegex("\n    E  3[.0-9]* s, [.0-9]+ to [.0-9]+\n    F  8"));

@@ -23,19 +23,13 @@ Values plain(const std::vector<double>& numbers) {
 Values read_values(const json& list, const json& limit) {
   Values values;
   for (const json& one : list) {
-    values.push_back(one.is_null() ? Value{.not_within = limit.get<double>()}
-                                   : Value{.value = one.get<double>()});
+    values.push_back(one.is_null() ? Value{.not_within = limit.get<double>()} : Value{.value = one.get<double>()});
   }
   return values;
 }
 
 Quantity time(double relative = 0.1, double absolute = 0.1) {
-  return {.id = "time",
-          .title = "time",
-          .unit = "s",
-          .definition = "",
-          .relative = relative,
-          .absolute = absolute};
+  return {.id = "time", .title = "time", .unit = "s", .definition = "", .relative = relative, .absolute = absolute};
 }
 
 Difference difference_of(ComparedQuantity compared) {
@@ -48,10 +42,9 @@ TEST(Comparison, TwoSidesCompareAsInR) {
     SCOPED_TRACE(one.at("name"));
     const json limits = one.value("limits", json::array({nullptr, nullptr}));
     const auto& relevance = one.at("relevance");
-    const ComparedQuantity compared =
-        compare_sides({time(relevance[0], relevance[1]),
-                       {read_values(one.at("a"), limits[0]), read_values(one.at("b"), limits[1])}},
-                      false);
+    const ComparedQuantity compared = compare_sides(
+        {time(relevance[0], relevance[1]), {read_values(one.at("a"), limits[0]), read_values(one.at("b"), limits[1])}},
+        false);
     const Difference& difference = compared.differences.at(0);
     const double up = one.at("up"), down = one.at("down"), counts = relevance[2];
     EXPECT_NEAR(difference.probability.above, up, 1e-6 * up);
@@ -63,8 +56,7 @@ TEST(Comparison, TwoSidesCompareAsInR) {
     EXPECT_NEAR(shift.low, expected[1], kTolerance);
     EXPECT_NEAR(shift.high, expected[2], kTolerance);
     EXPECT_NEAR(shift.level, expected[3], kTolerance);
-    const auto at_least =
-        one.value("at_least", json::array({false, false, false})).get<std::vector<bool>>();
+    const auto at_least = one.value("at_least", json::array({false, false, false})).get<std::vector<bool>>();
     EXPECT_EQ(difference.at_least.median, at_least[0]);
     EXPECT_EQ(difference.at_least.low, at_least[1]);
     EXPECT_EQ(difference.at_least.high, at_least[2]);
@@ -91,9 +83,8 @@ TEST(Comparison, WholeReportsGetTheirWords) {
     for (const json& one : report.at("quantities")) {
       Quantity quantity = time(one.at("relative"), one.at("absolute"));
       quantity.more_is_worse = one.at("bad") == "larger";
-      all.push_back(compare_sides(
-          {quantity, {read_values(one.at("a"), nullptr), read_values(one.at("b"), nullptr)}},
-          false));
+      all.push_back(
+          compare_sides({quantity, {read_values(one.at("a"), nullptr), read_values(one.at("b"), nullptr)}}, false));
     }
     std::vector<ComparedQuantity*> pointers;
     for (ComparedQuantity& one : all) pointers.push_back(&one);
@@ -148,27 +139,23 @@ TEST(Comparison, HalvesOfEqualRunsDifferInAtMostFivePercent) {
 
 TEST(Comparison, OneRecordThatEndedEarlyIsLeftOut) {
   const Value ended{.not_within = 9, .record_ended = true};
-  const ComparedQuantity one =
-      compare_sides({time(), {{{.value = 10}, ended}, plain({10, 11})}}, false);
+  const ComparedQuantity one = compare_sides({time(), {{{.value = 10}, ended}, plain({10, 11})}}, false);
   EXPECT_EQ(one.summaries[0].runs, 1U);
   EXPECT_EQ(one.summaries[0].unknown, 1U);
   EXPECT_FALSE(one.limit);
   // The shortest of several early ends is the limit for all.
-  const ComparedQuantity two =
-      compare_sides({time(), {{{.value = 8}, ended}, {{.value = 10}, ended}}}, false);
+  const ComparedQuantity two = compare_sides({time(), {{{.value = 8}, ended}, {{.value = 10}, ended}}}, false);
   EXPECT_EQ(two.limit, 9);
   EXPECT_EQ(two.summaries[0].not_within, 1U);
   EXPECT_EQ(two.summaries[1].not_within, 2U);
 }
 
 TEST(Comparison, ASeriesIsComparedByNeighboursAndAsAWhole) {
-  ComparedQuantity rising = compare_sides(
-      {time(), {plain({1, 2, 3, 4}), {}, plain({5, 6, 7, 8}), plain({9, 10, 11, 12})}}, false);
+  ComparedQuantity rising =
+      compare_sides({time(), {plain({1, 2, 3, 4}), {}, plain({5, 6, 7, 8}), plain({9, 10, 11, 12})}}, false);
   name_differences(std::vector{&rising});
   ASSERT_EQ(rising.differences.size(), 3U);
-  const auto ends = [&](std::size_t i) {
-    return std::pair(rising.differences[i].from, rising.differences[i].to);
-  };
+  const auto ends = [&](std::size_t i) { return std::pair(rising.differences[i].from, rising.differences[i].to); };
   EXPECT_EQ(ends(0), std::pair(std::size_t{0}, std::size_t{2}));  // nothing ran on side 1
   EXPECT_EQ(ends(1), std::pair(std::size_t{2}, std::size_t{3}));
   EXPECT_EQ(ends(2), std::pair(std::size_t{0}, std::size_t{3}));
@@ -187,8 +174,8 @@ TEST(Comparison, TheSameMustBeShown) {
   EXPECT_DOUBLE_EQ(against(usual).within, 0.2);
   EXPECT_EQ(against(plain({3.2})).word, Word::kTooFewRuns);
   EXPECT_EQ(against(plain({1, 2, 3, 4, 5, 6})).word, Word::kNoEvidence);
-  for (const Value& odd : {Value{.value = 30}, Value{.not_within = 3.4}, Value{},
-                           Value{.value = 3, .record_ended = true}}) {
+  for (const Value& odd :
+       {Value{.value = 30}, Value{.not_within = 3.4}, Value{}, Value{.value = 3, .record_ended = true}}) {
     Values other = usual;
     other.push_back(odd);
     EXPECT_EQ(against(other).word, Word::kNoEvidence);
@@ -198,8 +185,7 @@ TEST(Comparison, TheSameMustBeShown) {
 TEST(Comparison, LessThroughputIsWorse) {
   Quantity throughput = time();
   throughput.more_is_worse = false;
-  const QuantityValues values{throughput,
-                              {plain({90, 91, 92, 93, 94}), plain({70, 71, 72, 73, 74})}};
+  const QuantityValues values{throughput, {plain({90, 91, 92, 93, 94}), plain({70, 71, 72, 73, 74})}};
   EXPECT_EQ(difference_of(compare_sides(values, false)).word, Word::kRegression);
 }
 

@@ -29,9 +29,7 @@ Series signal(const std::string& name, Labels labels, const std::vector<Change>&
 // Zone c of three is cut off from second 10 to 70; the record ends at 100.
 class GeneralQuantities : public testing::Test {
  protected:
-  [[nodiscard]] std::optional<double> value(const std::string& id) const {
-    return measured(id).value;
-  }
+  [[nodiscard]] std::optional<double> value(const std::string& id) const { return measured(id).value; }
   [[nodiscard]] Value measured(const std::string& id) const {
     const std::vector<Value> values = measured_run().general;
     const auto quantities = general_quantities();
@@ -42,9 +40,8 @@ class GeneralQuantities : public testing::Test {
   [[nodiscard]] MeasuredRun measured_run() const {
     JudgeContext context;
     context.variables["replicas"] = 2;
-    context.phases = {{"baseline", second(0), second(10)},
-                      {"cut", second(10), second(70)},
-                      {"recovery", second(70), second(100)}};
+    context.phases = {
+        {"baseline", second(0), second(10)}, {"cut", second(10), second(70)}, {"recovery", second(70), second(100)}};
     std::vector<NodeRecord> nodes(2);
     nodes[0].name = "a1";
     nodes[0].zone = "a";
@@ -84,20 +81,19 @@ TEST(EndedEarly, HasNoValueForWhatDependsOnTheLengthOfTheFaults) {
   EXPECT_EQ(of("duplicates"), 7);  // counts from the heal
   EXPECT_EQ(of("apps-missing"), std::nullopt);
   EXPECT_EQ(of("lost-writes"), std::nullopt);
-  EXPECT_EQ(run.own.at("shop"),
-            (std::vector<Value>{{}, {.value = 7}, {.value = 7}, {}, {.value = 7}}));
+  EXPECT_EQ(run.own.at("shop"), (std::vector<Value>{{}, {.value = 7}, {.value = 7}, {}, {.value = 7}}));
 }
 
 TEST_F(GeneralQuantities, TimesCountFromTheFaultAndFromTheHeal) {
-  series_ = {signal("member.state", {{"node", "c1"}, {"zone", "c"}, {"seen_by", "a1"}},
-                    {{0, 1}, {17.5, 0}, {72.25, 1}}),
-             // Reports of the zone about itself do not count.
-             signal("member.state", {{"node", "c1"}, {"zone", "c"}, {"seen_by", "c1"}}, {{0, 1}}),
-             signal("coordinator.leads", {{"node", "c1"}, {"zone", "c"}}, {{0, 1}, {14, 0}}),
-             signal("coordinator.leads", {{"node", "a1"}, {"zone", "a"}}, {{0, 0}, {13, 1}}),
-             signal("app.answers", {{"zone", "a"}, {"instance", "1"}}, {{0, 1}}),
-             signal("app.answers", {{"zone", "c"}, {"instance", "2"}}, {{0, 1}, {75, 0}}),
-             signal("app.answers", {{"zone", "b"}, {"instance", "3"}}, {{30, 1}})};
+  series_ = {
+      signal("member.state", {{"node", "c1"}, {"zone", "c"}, {"seen_by", "a1"}}, {{0, 1}, {17.5, 0}, {72.25, 1}}),
+      // Reports of the zone about itself do not count.
+      signal("member.state", {{"node", "c1"}, {"zone", "c"}, {"seen_by", "c1"}}, {{0, 1}}),
+      signal("coordinator.leads", {{"node", "c1"}, {"zone", "c"}}, {{0, 1}, {14, 0}}),
+      signal("coordinator.leads", {{"node", "a1"}, {"zone", "a"}}, {{0, 0}, {13, 1}}),
+      signal("app.answers", {{"zone", "a"}, {"instance", "1"}}, {{0, 1}}),
+      signal("app.answers", {{"zone", "c"}, {"instance", "2"}}, {{0, 1}, {75, 0}}),
+      signal("app.answers", {{"zone", "b"}, {"instance", "3"}}, {{30, 1}})};
   EXPECT_EQ(value("members-unreachable"), 7.5);
   EXPECT_EQ(value("coordinator-elected"), 3);
   EXPECT_EQ(value("two-coordinators"), 1);
@@ -149,8 +145,7 @@ TEST_F(GeneralQuantities, OwnSignalsAreComparedByHowLongTheyWereUnhealthyAndHowF
              signal("shop.latency_ms", {{"node", "a1"}, {"zone", "a"}},
                     {{0, 900}, {12, 3}, {14, 250}, {16, 3}, {18, 251}, {20, 4}})};
   const MeasuredRun run = measured_run();
-  EXPECT_EQ(run.own.at("shop"),
-            (std::vector<Value>{{.value = 35}, {.value = 4}, {.value = 4}, {}, {}}));
+  EXPECT_EQ(run.own.at("shop"), (std::vector<Value>{{.value = 35}, {.value = 4}, {.value = 4}, {}, {}}));
 
   std::vector<std::string> shown;
   MeasuredRun run_without = run;
@@ -159,24 +154,20 @@ TEST_F(GeneralQuantities, OwnSignalsAreComparedByHowLongTheyWereUnhealthyAndHowF
   for (const QuantityValues& one : quantities_of(sides)) {
     if (!one.quantity.id.starts_with("signal.")) continue;
     EXPECT_EQ(one.sides[1], std::vector<Value>(1)) << "a run without the signal says nothing of it";
-    shown.push_back(
-        fmt::format("{}: {} {}", one.quantity.title, *one.sides[0][0].value, one.quantity.unit));
+    shown.push_back(fmt::format("{}: {} {}", one.quantity.title, *one.sides[0][0].value, one.quantity.unit));
   }
-  EXPECT_THAT(shown, testing::ElementsAre(
-                         "shop was unhealthy outside the isolated zones during the fault: 35 s",
-                         "shop was unhealthy after the heal: 4 s",
-                         "shop latency during the fault, median: 4 ms"));
+  EXPECT_THAT(shown, testing::ElementsAre("shop was unhealthy outside the isolated zones during the fault: 35 s",
+                                          "shop was unhealthy after the heal: 4 s",
+                                          "shop latency during the fault, median: 4 ms"));
 }
 
 TEST_F(GeneralQuantities, TheNumberOfAnOwnSignalIsItsMeanOverTime) {
   series_ = {signal("errors.value", {}, {{0, 900}, {10, 30}, {16, 0}, {70, 2}})};
-  EXPECT_EQ(measured_run().own.at("errors"),
-            (std::vector<Value>{{}, {}, {}, {.value = 3}, {.value = 2}}));
+  EXPECT_EQ(measured_run().own.at("errors"), (std::vector<Value>{{}, {}, {}, {.value = 3}, {.value = 2}}));
 }
 
-VerdictRecord verdict(const std::string& expectation, const std::string& outcome,
-                      std::optional<double> measured, std::optional<double> bound,
-                      std::optional<double> watched = 100) {
+VerdictRecord verdict(const std::string& expectation, const std::string& outcome, std::optional<double> measured,
+                      std::optional<double> bound, std::optional<double> watched = 100) {
   VerdictRecord record;
   record.expectation = record.title = expectation;
   record.verdict = outcome;
@@ -189,23 +180,18 @@ VerdictRecord verdict(const std::string& expectation, const std::string& outcome
 }
 
 MeasuredRun run_with(std::vector<VerdictRecord> verdicts) {
-  return {.verdicts = std::move(verdicts),
-          .general = std::vector<Value>(general_quantities().size()),
-          .own = {}};
+  return {.verdicts = std::move(verdicts), .general = std::vector<Value>(general_quantities().size()), .own = {}};
 }
 
 const QuantityValues* find(const std::vector<QuantityValues>& all, const std::string& id) {
-  const auto found =
-      std::ranges::find(all, id, [](const QuantityValues& one) { return one.quantity.id; });
+  const auto found = std::ranges::find(all, id, [](const QuantityValues& one) { return one.quantity.id; });
   return found == all.end() ? nullptr : &*found;
 }
 
 TEST(Quantities, AnExpectationIsComparedByItsOutcomeAndItsTime) {
   const std::vector<std::vector<MeasuredRun>> sides{
-      {run_with({verdict("up", "confirmed", 3.2504, 10)}),
-       run_with({verdict("up", "refuted", 12, 10)})},
-      {run_with({verdict("up", "refuted", {}, 10)}),
-       run_with({verdict("up", "inconclusive", {}, 10, 7)}),
+      {run_with({verdict("up", "confirmed", 3.2504, 10)}), run_with({verdict("up", "refuted", 12, 10)})},
+      {run_with({verdict("up", "refuted", {}, 10)}), run_with({verdict("up", "inconclusive", {}, 10, 7)}),
        run_with({verdict("up", "inconclusive", {}, 10)}), run_with({})}};
   const auto quantities = quantities_of(sides);
   const auto* const outcome = find(quantities, "expectation.up");
@@ -216,9 +202,7 @@ TEST(Quantities, AnExpectationIsComparedByItsOutcomeAndItsTime) {
   ASSERT_NE(time, nullptr);
   EXPECT_EQ(time->sides[0][0].value, 3.25);  // to the clock's resolution
   EXPECT_EQ(time->sides[0][1].value, 12);
-  EXPECT_EQ(
-      time->sides[1],
-      (std::vector<Value>{{.not_within = 10}, {.not_within = 7, .record_ended = true}, {}, {}}));
+  EXPECT_EQ(time->sides[1], (std::vector<Value>{{.not_within = 10}, {.not_within = 7, .record_ended = true}, {}, {}}));
 }
 
 TEST(Quantities, TimesOfZonequakeItselfAreLeftOut) {
@@ -236,10 +220,9 @@ TEST(Quantities, TimesOfZonequakeItselfAreLeftOut) {
 
 TEST(Failures, IncludeViolationsThatFailNoRunButNoNotes) {
   std::vector runs{run_with({verdict("up", "known-deviation", {}, 10)})};
-  runs[0].invariants.violations = {
-      {.code = Invariant::kWritesLost, .text = "lost", .documented = "w=1"},
-      {.code = Invariant::kNeedlessElection, .text = "deposed"},
-      {.code = Invariant::kTwoLeaders, .text = "two"}};
+  runs[0].invariants.violations = {{.code = Invariant::kWritesLost, .text = "lost", .documented = "w=1"},
+                                   {.code = Invariant::kNeedlessElection, .text = "deposed"},
+                                   {.code = Invariant::kTwoLeaders, .text = "two"}};
   const std::vector<Failure> failures = failures_of(runs);
   ASSERT_EQ(failures.size(), 3U);
   EXPECT_EQ(failures[0].id, "invariant.writes-lost");

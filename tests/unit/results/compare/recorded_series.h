@@ -52,19 +52,16 @@ class RecordedSeries : public ResultsTest {
     ASSERT_TRUE(id) << id.error().message;
     constexpr std::int64_t kSecond = 1'000'000'000;
     ASSERT_TRUE(store().put_phases(
-        *id, std::vector<PhaseRecord>{
-                 {"baseline", -10 * kSecond, 0, 0, 10 * kSecond},
-                 {"cut", 0, 20 * kSecond, 10 * kSecond, 30 * kSecond},
-                 {"recovery", 20 * kSecond, 30 * kSecond, 30 * kSecond, 40 * kSecond}}));
+        *id, std::vector<PhaseRecord>{{"baseline", -10 * kSecond, 0, 0, 10 * kSecond},
+                                      {"cut", 0, 20 * kSecond, 10 * kSecond, 30 * kSecond},
+                                      {"recovery", 20 * kSecond, 30 * kSecond, 30 * kSecond, 40 * kSecond}}));
     for (const double at : {10.0, 40.0}) {
       const Sample waited{std::string(kCpuWait), {}, MonoTime{from_seconds(at)}, at * as.cpu_wait};
       ASSERT_TRUE(add(*id, waited, std::chrono::hours(1)));
     }
     if (as.shop_gone > 0) {
-      for (const auto& [at, ok] :
-           std::map<double, double>{{0, 1}, {10, 0}, {10 + as.shop_gone, 1}}) {
-        ASSERT_TRUE(
-            add(*id, {"shop.ok", {}, MonoTime{from_seconds(at)}, ok}, std::chrono::hours(1)));
+      for (const auto& [at, ok] : std::map<double, double>{{0, 1}, {10, 0}, {10 + as.shop_gone, 1}}) {
+        ASSERT_TRUE(add(*id, {"shop.ok", {}, MonoTime{from_seconds(at)}, ok}, std::chrono::hours(1)));
       }
     }
     if (as.orders) {
@@ -87,8 +84,7 @@ class RecordedSeries : public ResultsTest {
     if (as.judged) verdict.measured = as.unreachable_after;
     verdict.verdict = !as.judged ? "inconclusive" : as.unreachable_after ? "confirmed" : "refuted";
     if (!as.unproven.empty()) {
-      ASSERT_TRUE(store().add_event(
-          *id, finding_event(30 * kSecond, {FindingCode::kFaultNotHit, as.unproven})));
+      ASSERT_TRUE(store().add_event(*id, finding_event(30 * kSecond, {FindingCode::kFaultNotHit, as.unproven})));
     }
     ASSERT_TRUE(store().put_verdicts(*id, std::vector{verdict}));
     run.id = *id;

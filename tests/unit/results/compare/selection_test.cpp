@@ -15,9 +15,8 @@ std::vector<RunRecord> runs() {
     RunRecord run;
     run.id = id;
     run.started_wall_ns = 1'796'126'400'000'000'000 + (id - 1) * 86'400'000'000'000;
-    run.labels = {{"release", id <= 3 ? "6" : "7"},
-                  {"team", id % 2 == 0 ? "x" : "y"},
-                  {"sites", id == 5 ? "b,c" : "b"}};
+    run.labels = {
+        {"release", id <= 3 ? "6" : "7"}, {"team", id % 2 == 0 ? "x" : "y"}, {"sites", id == 5 ? "b,c" : "b"}};
     run.versions = {{"etcd", id <= 2 ? "3.4.23" : "3.5.9"}};
     all.push_back(run);
   }

@@ -22,9 +22,7 @@ void expect_probability(const Probability& probability, const nlohmann::json& ex
 TEST(Statistics, SharesCompareAsInR) {
   for (const auto& one : vectors().at("yes_no")) {
     SCOPED_TRACE(one.at("name"));
-    const auto share = [&](const char* side) {
-      return Share{.some = one.at(side)[0], .all = one.at(side)[1]};
-    };
+    const auto share = [&](const char* side) { return Share{.some = one.at(side)[0], .all = one.at(side)[1]}; };
     const auto values = [&](const char* side) {
       Numbers zeros_and_ones(share(side).all);
       std::fill_n(zeros_and_ones.begin(), share(side).some, 1.0);

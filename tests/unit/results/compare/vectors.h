@@ -7,8 +7,8 @@
 namespace zq::comparison {
 
 inline const nlohmann::json& vectors() {
-  static const nlohmann::json kVectors = nlohmann::json::parse(
-      std::ifstream(ZQ_SOURCE_DIR "/tests/unit/results/compare/vectors.json"));
+  static const nlohmann::json kVectors =
+      nlohmann::json::parse(std::ifstream(ZQ_SOURCE_DIR "/tests/unit/results/compare/vectors.json"));
   return kVectors;
 }
 

@@ -95,8 +95,7 @@ TEST(Registers, TheUncertaintiesOfBothClocksAddUp) {
 }
 
 TEST(Registers, ATimedOutWriteTakesEffectLateOrNeverButOnlyOnce) {
-  const Ops never =
-      wrote_x() + Op("a", kWrite, "y", 20, 30).timed_out() + Op("b", kRead, "x", 40, 50);
+  const Ops never = wrote_x() + Op("a", kWrite, "y", 20, 30).timed_out() + Op("b", kRead, "x", 40, 50);
   const Ops late = never + Op("b", kRead, "y", 60, 70);
   EXPECT_EQ(registers(never), "yes");
   EXPECT_EQ(registers(late), "yes");
@@ -119,10 +118,9 @@ TEST(Registers, OnlyOneCompareAndSetWins) {
 }
 
 TEST(Registers, TheWitnessOfAStaleReadAfterCompareAndSetHasItsWrite) {
-  const Ops all = wrote_x() + Op("a", kCas, "y", 20, 30).old("x") +
-                  Op("a", kCas, "z", 40, 50).old("y") + Op("b", kRead, "x", 60, 70);
-  EXPECT_THAT(witness_of(check_linearizable(all)),
-              ElementsAre("write x at revision 1", "cas x to y", "read x"));
+  const Ops all = wrote_x() + Op("a", kCas, "y", 20, 30).old("x") + Op("a", kCas, "z", 40, 50).old("y") +
+                  Op("b", kRead, "x", 60, 70);
+  EXPECT_THAT(witness_of(check_linearizable(all)), ElementsAre("write x at revision 1", "cas x to y", "read x"));
 }
 
 // Three members of etcd 3.4.23 under faults. An operation is "r" or "w" (upper case if it timed out), the number of its
@@ -134,8 +132,7 @@ Ops recorded_history(const std::string& name) {
   std::string value;
   for (int start = 0, gap = 0, length = 0; file >> kind >> value >> gap >> length;) {
     start += gap;
-    Op one("e", kind == 'r' || kind == 'R' ? kRead : kWrite, value == "0" ? "" : value, start,
-           start + length);
+    Op one("e", kind == 'r' || kind == 'R' ? kRead : kWrite, value == "0" ? "" : value, start, start + length);
     all.push_back(kind == 'R' || kind == 'W' ? one.timed_out() : one);
   }
   EXPECT_TRUE(file.eof());
@@ -152,8 +149,7 @@ TEST(Registers, RecordedHistoriesHaveTheirKnownVerdicts) {
 
 TEST(WhileAllRecorded, IgnoresResultsAfterANodeHasStopped) {
   const std::vector<std::string> two{"a", "b"}, three{"a", "b", "silent"};
-  const Ops all = wrote_x_y() + Op("b", kRead, "x", 11, 12) + Op("b", kRead, "x", 40, 50) +
-                  Op("b", kRead, "", 60, 70);
+  const Ops all = wrote_x_y() + Op("b", kRead, "x", 11, 12) + Op("b", kRead, "x", 40, 50) + Op("b", kRead, "", 60, 70);
   EXPECT_EQ(registers(while_all_recorded(all, two)), "yes");
   EXPECT_EQ(registers(while_all_recorded(all + Op("a", kRead, "y", 55, 56), two)), kStale);
   EXPECT_EQ(registers(while_all_recorded(all, three)), "unknown");
@@ -181,17 +177,15 @@ TEST(SessionOrder, ASessionReadsItsAcknowledgedWrites) {
 }
 
 TEST(SessionOrder, ConcurrentWritesHaveEitherOrderButNotBoth) {
-  const Ops all = wrote_x() + Op("c", kWrite, "y", 20, 30).timed_out() +
-                  Op("a", kWrite, "z", 40, 50) + Op("b", kRead, "z", 60, 61) +
-                  Op("b", kRead, "y", 70, 71);
+  const Ops all = wrote_x() + Op("c", kWrite, "y", 20, 30).timed_out() + Op("a", kWrite, "z", 40, 50) +
+                  Op("b", kRead, "z", 60, 61) + Op("b", kRead, "y", 70, 71);
   EXPECT_EQ(sessions(all + Op("b", kRead, "y", 80, 81)), "yes");
   EXPECT_EQ(sessions(all + Op("b", kRead, "z", 80, 81)), kWentBack);
 }
 
 TEST(SessionOrder, AValueMustHaveBeenWritten) {
   for (const Op& write : {Op("a", kWrite, "x", 0, 10).failed(), Op("a", kWrite, "x", 40, 50)})
-    EXPECT_EQ(sessions({write, Op("b", kRead, "x", 20, 30)}),
-              "b read a value that had not been written");
+    EXPECT_EQ(sessions({write, Op("b", kRead, "x", 20, 30)}), "b read a value that had not been written");
 }
 
 Op event(const char* value, int revision, int at, const char* node = "b") {
@@ -209,15 +203,14 @@ TEST(WatchOrder, RevisionsIncreaseWithinAWatch) {
 TEST(WatchOrder, OnlyACompleteWatchMustReportEachWrite) {
   const Ops all = wrote_x_y_z() + event("x", 1, 60) + event("z", 3, 61);
   EXPECT_EQ(verdict(check_watches(all, false)), "yes");
-  EXPECT_THAT(
-      witness_of(check_watches(all, true)),
-      ElementsAre("write y at revision 2", "event x at revision 1", "event z at revision 3"));
+  EXPECT_THAT(witness_of(check_watches(all, true)),
+              ElementsAre("write y at revision 2", "event x at revision 1", "event z at revision 3"));
   EXPECT_EQ(watches(wrote_x_y_z() + event("y", 2, 60) + event("z", 3, 61)), "yes");
 }
 
 TEST(WatchOrder, AnotherWatchProvesATimedOutWrite) {
-  const Ops all = wrote_x() + Op("a", kWrite, "y", 20, 30).timed_out() +
-                  Op("a", kWrite, "z", 40, 50).timed_out() + event("x", 1, 60) + event("z", 3, 61);
+  const Ops all = wrote_x() + Op("a", kWrite, "y", 20, 30).timed_out() + Op("a", kWrite, "z", 40, 50).timed_out() +
+                  event("x", 1, 60) + event("z", 3, 61);
   EXPECT_EQ(watches(all), "yes");
   EXPECT_EQ(watches(all + event("y", 2, 62, "c")), "A watch on b skipped revision 2");
   EXPECT_EQ(watches(all + event("y", 3, 62, "c")), "A watch on c reported a wrong value");
@@ -230,8 +223,8 @@ TEST(WatchOrder, ValuesAreTheWrittenOnes) {
 
 // The uncertainty changes between reports, so while_all_recorded() can discard an event and keep the next.
 TEST(WatchOrder, ADiscardedEventWasNotSkipped) {
-  const Ops all = wrote_x_y_z() + event("x", 1, 60) + event("y", 2, 61).uncertain(20) +
-                  event("z", 3, 62) + Op("a", kRead, "z", 70, 71) + Op("b", kRead, "z", 70, 71);
+  const Ops all = wrote_x_y_z() + event("x", 1, 60) + event("y", 2, 61).uncertain(20) + event("z", 3, 62) +
+                  Op("a", kRead, "z", 70, 71) + Op("b", kRead, "z", 70, 71);
   EXPECT_EQ(watches(while_all_recorded(all, {})), "unknown");
 }
 
@@ -267,21 +260,18 @@ TEST(Locks, AnyAttemptToUnlockEndsTheClaim) {
 
 TEST(Locks, StayWithTheirHolderForTheLease) {
   for (const OperationKind kind : {kRenew, kUnlock}) {
-    EXPECT_EQ(locks(a_has_lock() + Op("a", kind, "A", 90, 99).failed()),
-              "a lost a lock before its lease had expired");
+    EXPECT_EQ(locks(a_has_lock() + Op("a", kind, "A", 90, 99).failed()), "a lost a lock before its lease had expired");
     EXPECT_EQ(locks(a_has_lock() + Op("a", kind, "A", 90, 100).failed() + b_locks(200)), "yes");
   }
 }
 
 TEST(Locks, FencingTokensIncrease) {
   EXPECT_EQ(locks(a_has_lock() + b_locks(200).revision(6)), "yes");
-  EXPECT_EQ(locks(a_has_lock() + b_locks(200).revision(5)),
-            "b got a lock with an outdated fencing token");
+  EXPECT_EQ(locks(a_has_lock() + b_locks(200).revision(5)), "b got a lock with an outdated fencing token");
 }
 
 TEST(Locks, WithoutLeasesAreSearched) {
-  const Ops all{Op("a", kLock, "A", 0, 10), Op("b", kLock, "B", 20, 30).timed_out(),
-                Op("b", kUnlock, "B", 40, 50)};
+  const Ops all{Op("a", kLock, "A", 0, 10), Op("b", kLock, "B", 20, 30).timed_out(), Op("b", kUnlock, "B", 40, 50)};
   EXPECT_EQ(locks(all), "No order of the operations explains 'unlock B' on b");
   EXPECT_EQ(locks(all + Op("a", kUnlock, "A", 35, 36).timed_out()), "yes");
 }
@@ -289,9 +279,7 @@ TEST(Locks, WithoutLeasesAreSearched) {
 TEST(LostWrites, CountsAcknowledgedWritesThatWereNotReadBack) {
   const Ops all{Op("a", kWrite, "x", 0, 1).own("1"), Op("a", kWrite, "y", 2, 3).own("2"),
                 Op("a", kWrite, "z", 4, 5).own("3").timed_out(), Op("a", kRead, "", 6, 7).own("3")};
-  const auto read = [](const char* key, const char* value) {
-    return Op("a", kRead, value, 8, 9).own(key);
-  };
+  const auto read = [](const char* key, const char* value) { return Op("a", kRead, value, 8, 9).own(key); };
   EXPECT_EQ(writes(all + read("1", "").timed_out() + read("1", "x") + read("2", "y")), "yes");
   EXPECT_EQ(writes(all + read("1", "x") + read("2", "").timed_out()), "unknown");
   EXPECT_EQ(writes(all + read("1", "x") + read("2", "")), "1 acknowledged write was lost");

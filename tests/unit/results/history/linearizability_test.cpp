@@ -51,8 +51,8 @@ Accesses random_accesses(std::mt19937& random, bool unique, bool with_cas) {
 std::string text_of(const Accesses& all) {
   std::ostringstream text;
   for (const RegisterAccess& one : all) {
-    text << to_string(one.kind) << ' ' << one.value << " (old " << one.old << ") from " << one.start
-         << " to " << one.end << '\n';
+    text << to_string(one.kind) << ' ' << one.value << " (old " << one.old << ") from " << one.start << " to "
+         << one.end << '\n';
   }
   return text.str();
 }

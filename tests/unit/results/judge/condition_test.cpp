@@ -28,8 +28,7 @@ std::vector<Series> half_seen() {
   return all;
 }
 
-std::optional<bool> evaluate(std::string_view text, const std::vector<Series>& all,
-                             double seconds = 20) {
+std::optional<bool> evaluate(std::string_view text, const std::vector<Series>& all, double seconds = 20) {
   const auto result = evaluate_condition(condition(text), context(), all, at(seconds));
   EXPECT_TRUE(result) << text << ": " << (result ? "" : result.error().message);
   return result ? *result : kUnknown;
@@ -58,50 +57,38 @@ INSTANTIATE_TEST_SUITE_P(
         Case{"sum(app.answers) != 6", kYes, kYes}, Case{"sum(app.answers) == 6", kNo, kNo},
         Case{"max(app.answers) == 4", kYes, kUnknown}, Case{"max(app.answers) >= 4", kYes, kYes},
         Case{"max(app.answers) < 4", kNo, kNo}, Case{"min(app.answers) == 0", kYes, kYes},
-        Case{"min(app.answers{zone!=b}) <= 1", kYes, kYes},
-        Case{"min(app.answers{zone!=b}) > 0", kYes, kUnknown},
-        Case{"min(app.answers{zone!=b}) > 1", kNo, kNo},
-        Case{"count(app.answers) == 3", kYes, kUnknown},
+        Case{"min(app.answers{zone!=b}) <= 1", kYes, kYes}, Case{"min(app.answers{zone!=b}) > 0", kYes, kUnknown},
+        Case{"min(app.answers{zone!=b}) > 1", kNo, kNo}, Case{"count(app.answers) == 3", kYes, kUnknown},
         Case{"count(app.answers) >= 3", kYes, kYes}, Case{"count(app.answers) <= 4", kYes, kYes},
-        Case{"count(app.answers) > 4", kNo, kNo},
-        Case{"count(app.answers == 0) == 1", kYes, kUnknown},
-        Case{"count(app.answers >= 2) < 4", kYes, kYes},
-        Case{"sum(app.answers > 1) == 6", kYes, kUnknown},
-        Case{"max(app.answers < 2) == 1", kYes, kUnknown},
-        Case{"min(app.answers > 1) == 2", kYes, kUnknown},
+        Case{"count(app.answers) > 4", kNo, kNo}, Case{"count(app.answers == 0) == 1", kYes, kUnknown},
+        Case{"count(app.answers >= 2) < 4", kYes, kYes}, Case{"sum(app.answers > 1) == 6", kYes, kUnknown},
+        Case{"max(app.answers < 2) == 1", kYes, kUnknown}, Case{"min(app.answers > 1) == 2", kYes, kUnknown},
         Case{"min(app.answers > 1) <= 2", kYes, kYes},
         // The least and the greatest of nothing are no numbers; its sum and count are 0.
-        Case{"min(app.answers > 9) > 0", kUnknown, kUnknown},
-        Case{"max(app.answers > 9) < 100", kUnknown, kUnknown},
-        Case{"sum(app.answers > 9) == 0", kYes, kUnknown},
-        Case{"count(app.answers > 9) == 0", kYes, kUnknown}));
+        Case{"min(app.answers > 9) > 0", kUnknown, kUnknown}, Case{"max(app.answers > 9) < 100", kUnknown, kUnknown},
+        Case{"sum(app.answers > 9) == 0", kYes, kUnknown}, Case{"count(app.answers > 9) == 0", kYes, kUnknown}));
 
 INSTANTIATE_TEST_SUITE_P(
     Arithmetic, ConditionTable,
     testing::Values(Case{"sum(app.answers) - replicas * 2 == 1", kYes, kUnknown},
-                    Case{"-sum(app.answers) <= -7", kYes, kYes},
-                    Case{"10 - sum(app.answers) > 3", kNo, kNo},
-                    Case{"sum(app.answers) / 7 >= 1s", kYes, kYes},
-                    Case{"7 / sum(app.answers) <= 1", kYes, kYes},
+                    Case{"-sum(app.answers) <= -7", kYes, kYes}, Case{"10 - sum(app.answers) > 3", kNo, kNo},
+                    Case{"sum(app.answers) / 7 >= 1s", kYes, kYes}, Case{"7 / sum(app.answers) <= 1", kYes, kYes},
                     Case{"1 / sum(app.answers{zone=b} == 0) > 0", kUnknown, kUnknown},
-                    Case{"1 / zero == 1", kUnknown, kUnknown},
-                    Case{"0 * sum(app.answers) == 0", kYes, kYes},
-                    Case{"0 * (1 / zero) == 0", kYes, kYes},
-                    Case{"max(sum(app.answers), 8) == 8", kYes, kUnknown},
+                    Case{"1 / zero == 1", kUnknown, kUnknown}, Case{"0 * sum(app.answers) == 0", kYes, kYes},
+                    Case{"0 * (1 / zero) == 0", kYes, kYes}, Case{"max(sum(app.answers), 8) == 8", kYes, kUnknown},
                     Case{"min(sum(app.answers), 7) == 7", kYes, kYes},
                     Case{"sum(app.answers) == sum(app.answers)", kYes, kUnknown}));
 
-INSTANTIATE_TEST_SUITE_P(
-    Logic, ConditionTable,
-    testing::Values(Case{"sum(app.answers) == 7 and 1 < 2", kYes, kUnknown},
-                    Case{"sum(app.answers) == 7 and 1 > 2", kNo, kNo},
-                    Case{"sum(app.answers) == 7 or 1 < 2", kYes, kYes},
-                    Case{"sum(app.answers) == 7 or 1 > 2", kYes, kUnknown},
-                    Case{"not sum(app.answers) == 7", kNo, kUnknown},
-                    Case{"not sum(app.answers) < 7", kYes, kYes},
-                    Case{"not (sum(app.answers) == 7 and 1 < 2)", kNo, kUnknown},
-                    Case{"not (sum(app.answers) == 8 or 1 > 2)", kYes, kUnknown},
-                    Case{"not (sum(app.answers) == 7 and 1 > 2)", kYes, kYes}));
+INSTANTIATE_TEST_SUITE_P(Logic, ConditionTable,
+                         testing::Values(Case{"sum(app.answers) == 7 and 1 < 2", kYes, kUnknown},
+                                         Case{"sum(app.answers) == 7 and 1 > 2", kNo, kNo},
+                                         Case{"sum(app.answers) == 7 or 1 < 2", kYes, kYes},
+                                         Case{"sum(app.answers) == 7 or 1 > 2", kYes, kUnknown},
+                                         Case{"not sum(app.answers) == 7", kNo, kUnknown},
+                                         Case{"not sum(app.answers) < 7", kYes, kYes},
+                                         Case{"not (sum(app.answers) == 7 and 1 < 2)", kNo, kUnknown},
+                                         Case{"not (sum(app.answers) == 8 or 1 > 2)", kYes, kUnknown},
+                                         Case{"not (sum(app.answers) == 7 and 1 > 2)", kYes, kYes}));
 
 TEST(Matchers, ResolveSelectionsAndExpressions) {
   const std::vector<Series> all = web();
@@ -144,21 +131,16 @@ TEST(Matchers, GoByThePhaseThatAStatementIsAbout) {
 TEST(Matchers, ResolveSelectionsOnBothEndsOfAPath) {
   const auto path = [](const std::string& from, const std::string& to, double value) {
     return series("net.reachable",
-                  {{"from", from},
-                   {"to", to},
-                   {"from_zone", from.substr(0, 1)},
-                   {"to_zone", to.substr(0, 1)}},
+                  {{"from", from}, {"to", to}, {"from_zone", from.substr(0, 1)}, {"to_zone", to.substr(0, 1)}},
                   {{0, value}});
   };
-  const std::vector<Series> all{path("a1", "b1", 1), path("b1", "a1", 2), path("b2", "c1", 4),
-                                path("a1", "c1", 8)};
+  const std::vector<Series> all{path("a1", "b1", 1), path("b1", "a1", 2), path("b2", "c1", 4), path("a1", "c1", 8)};
   EXPECT_EQ(evaluate("sum(net.reachable{from_zone=cut}) == 6", all), kYes);
   EXPECT_EQ(evaluate("sum(net.reachable{to_zone=cut}) == 1", all), kYes);
   EXPECT_EQ(evaluate("sum(net.reachable{from=cut, to=rest}) == 6", all), kYes);
   EXPECT_EQ(evaluate("sum(net.reachable{from=rest, to!=cut}) == 8", all), kYes);
-  const std::vector<Series> seen{
-      series("member.state", {{"node", "a1"}, {"seen_by", "b1"}}, {{0, 1}}),
-      series("member.state", {{"node", "a1"}, {"seen_by", "c1"}}, {{0, 0}})};
+  const std::vector<Series> seen{series("member.state", {{"node", "a1"}, {"seen_by", "b1"}}, {{0, 1}}),
+                                 series("member.state", {{"node", "a1"}, {"seen_by", "c1"}}, {{0, 0}})};
   EXPECT_EQ(evaluate("sum(member.state{seen_by=cut}) == 1", seen), kYes);
   EXPECT_EQ(evaluate("sum(member.state{system=\"\"}) == 1", seen),
             kYes);  // a label that is not there
@@ -181,28 +163,23 @@ TEST(Condition, StaleIsUnknownFromTheNextNanosecond) {
   EXPECT_EQ(value(at(21) + Nanos{1}), kUnknown);
   std::vector<Series> forever = all;
   forever[0].stale_after = Nanos::max();
-  EXPECT_EQ(*evaluate_condition(condition("sum(app.answers) == 1"), context(), forever,
-                                MonoTime::max() - Nanos{1}),
+  EXPECT_EQ(*evaluate_condition(condition("sum(app.answers) == 1"), context(), forever, MonoTime::max() - Nanos{1}),
             kYes);
 }
 
 TEST(Condition, NumbersThatAreNoneAreUnknown) {
-  EXPECT_EQ(evaluate("sum(app.answers) >= 0",
-                     {instance("1", "a1", {{0, std::numeric_limits<double>::quiet_NaN()}})}),
+  EXPECT_EQ(evaluate("sum(app.answers) >= 0", {instance("1", "a1", {{0, std::numeric_limits<double>::quiet_NaN()}})}),
             kYes);  // not negative, whatever it is
-  EXPECT_EQ(evaluate("sum(app.answers) >= 1",
-                     {instance("1", "a1", {{0, std::numeric_limits<double>::quiet_NaN()}})}),
+  EXPECT_EQ(evaluate("sum(app.answers) >= 1", {instance("1", "a1", {{0, std::numeric_limits<double>::quiet_NaN()}})}),
             kUnknown);
-  EXPECT_EQ(
-      evaluate("sum(app.answers) * sum(app.answers) > 1", {instance("1", "a1", {{0, 1e200}})}),
-      kUnknown);  // beyond what can be represented
+  EXPECT_EQ(evaluate("sum(app.answers) * sum(app.answers) > 1", {instance("1", "a1", {{0, 1e200}})}),
+            kUnknown);  // beyond what can be represented
 }
 
 TEST(Condition, ABaselineThatHasNotBeenIsUnknownAndAVariableThatIsNotAnError) {
   JudgeContext early = context();
   early.phases.clear();
-  const auto unknown =
-      evaluate_condition(condition("sum(app.answers) >= baseline"), early, web(), at(5));
+  const auto unknown = evaluate_condition(condition("sum(app.answers) >= baseline"), early, web(), at(5));
   ASSERT_TRUE(unknown);
   EXPECT_EQ(*unknown, kUnknown);
   const auto error = evaluate_condition(condition("sum(app.answers) >= gain"), early, web(), at(5));

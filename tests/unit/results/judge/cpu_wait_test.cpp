@@ -18,8 +18,8 @@ TEST(CpuWait, ExcusesWhatForDoesNotForgive) {
   };
   const Verdict starved = judged(0.8, 8);
   EXPECT_EQ(starved.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(starved.evidence, AllOf(HasSubstr("from +10s to +18.7s (8.7s)"),
-                                      HasSubstr("were short of CPU for 800ms of that time")));
+  EXPECT_THAT(starved.evidence,
+              AllOf(HasSubstr("from +10s to +18.7s (8.7s)"), HasSubstr("were short of CPU for 800ms of that time")));
   EXPECT_EQ(judged(0.6, 8).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judged(9, 0).kind, VerdictKind::kRefuted) << "nothing is forgiven";
 }
@@ -33,8 +33,8 @@ TEST(CpuWait, ExcusesWhatCameNoMoreThanThatLate) {
   };
   const Verdict starved = judged({{0, 5}, {9, 7}, {30, 12}, {60.5, 17}});
   EXPECT_EQ(starved.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(starved.evidence, AllOf(HasSubstr("10s after the bound of 40s"),
-                                      HasSubstr("were short of CPU for 10s of that time")));
+  EXPECT_THAT(starved.evidence,
+              AllOf(HasSubstr("10s after the bound of 40s"), HasSubstr("were short of CPU for 10s of that time")));
   EXPECT_EQ(judged({{0, 0}, {9, 7}, {30, 12}, {60.5, 16.9}}).kind, VerdictKind::kRefuted);
 }
 
@@ -66,9 +66,8 @@ TEST(CpuWait, ExcusesALongViolationFromHalfOfTheTimeOn) {
 // 6 s in two violations, of which 5 are tolerated.
 TEST(CpuWait, ExcusesATotalThatIsOverItsLimitByNoMore) {
   const auto code = [](const Expectation& expectation, double waited) {
-    return judge(tolerating(5, expectation),
-                 {instance("1", "a1", {{0, 1}, {20, 0}, {23, 1}, {30, 0}, {33, 1}}),
-                  series(std::string(kCpuWait), {}, {{0, 0}, {25, 0}, {34, waited}})})
+    return judge(tolerating(5, expectation), {instance("1", "a1", {{0, 1}, {20, 0}, {23, 1}, {30, 0}, {33, 1}}),
+                                              series(std::string(kCpuWait), {}, {{0, 0}, {25, 0}, {34, waited}})})
         .code;
   };
   EXPECT_EQ(code(always("sum(app.answers) == 1"), 1), VerdictCode::kShortOfCpu);
@@ -86,8 +85,7 @@ TEST(CpuWait, HidesNoKnownDeviation) {
   around.known_deviations = {{"late", expectation.id, eventually("sum(app.answers) >= 1", "12s")}};
   EXPECT_EQ(judge(expectation, all, around).kind, VerdictKind::kKnownDeviation);
   // Inconclusive for another reason: there is no data.
-  EXPECT_EQ(judge(expectation, {instance("1", "a1", {{0, std::nullopt}})}, around).kind,
-            VerdictKind::kInconclusive);
+  EXPECT_EQ(judge(expectation, {instance("1", "a1", {{0, std::nullopt}})}, around).kind, VerdictKind::kInconclusive);
 }
 
 }  // namespace

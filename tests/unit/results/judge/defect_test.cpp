@@ -22,8 +22,7 @@ std::string name_for_test(std::string text) {
 
 std::vector<std::string> recorded_experiments() {
   std::vector<std::string> names;
-  for (const auto& file :
-       std::filesystem::directory_iterator(ZQ_SOURCE_DIR "/tests/unit/results/judge/recorded")) {
+  for (const auto& file : std::filesystem::directory_iterator(ZQ_SOURCE_DIR "/tests/unit/results/judge/recorded")) {
     names.push_back(file.path().stem());
   }
   std::ranges::sort(names);
@@ -48,9 +47,7 @@ struct Defect {
   std::vector<Change> changes;
 };
 
-void PrintTo(const Defect& defect, std::ostream* out) {
-  *out << defect.name << " in " << defect.experiment;
-}
+void PrintTo(const Defect& defect, std::ostream* out) { *out << defect.name << " in " << defect.experiment; }
 
 class DefectTable : public testing::TestWithParam<Defect> {};
 
@@ -85,19 +82,15 @@ const std::vector<Defect> kMasters{
     {"stays-leader",
      "t2-c6-launches-by-stale-leader",
      {"old-leader-gives-up", "launches-nothing-afterwards", "all-launch-again"},
-     {becomes("master.leads{zone=cut}", "split", 0, 1),
-      becomes("launch.accepts{zone=cut}", "split", 0, 1)}},
+     {becomes("master.leads{zone=cut}", "split", 0, 1), becomes("launch.accepts{zone=cut}", "split", 0, 1)}},
     {"stays-leader",
      "t2-c6-master-cut-from-zookeeper",
-     {"old-leader-gives-up", "never-two-leaders-once-settled", "old-leader-changes-nothing",
-      "all-serve-again"},
-     {becomes("master.leads{zone=cut}", "split", 0, 1),
-      becomes("master.accepts{zone=cut}", "split", 0, 1)}},
+     {"old-leader-gives-up", "never-two-leaders-once-settled", "old-leader-changes-nothing", "all-serve-again"},
+     {becomes("master.leads{zone=cut}", "split", 0, 1), becomes("master.accepts{zone=cut}", "split", 0, 1)}},
     {"stays-leader",
      "t2-c6-master-paused",
      {"old-leader-gives-up", "it-changes-nothing", "all-serve-again"},
-     {becomes("master.leads{node=paused}", "awake", 0, 1),
-      becomes("master.accepts{node=paused}", "awake", 0, 1)}},
+     {becomes("master.leads{node=paused}", "awake", 0, 1), becomes("master.accepts{node=paused}", "awake", 0, 1)}},
     {"writes-without-quorum",
      "t2-c6-masters-cut-from-each-other",
      {"alone-it-commits-nothing"},
@@ -106,14 +99,8 @@ const std::vector<Defect> kMasters{
      "t2-c6-shutdown-by-stale-leader",
      {"nothing-is-shut-down", "nothing-is-shut-down-at-return", "as-many-as-asked-for"},
      {becomes("app.answers{node=target}", "split", 2.9, 0)}},
-    {"forgets-agents",
-     kLeaderCut,
-     {"zone-is-given-up"},
-     {becomes("member.unreachable{zone=cut}", "split", 0, 0)}},
-    {"forgets-tasks",
-     kLeaderCut,
-     {"as-many-as-asked-for"},
-     {doubles("app.answers", "recovery", 0)}},
+    {"forgets-agents", kLeaderCut, {"zone-is-given-up"}, {becomes("member.unreachable{zone=cut}", "split", 0, 0)}},
+    {"forgets-tasks", kLeaderCut, {"as-many-as-asked-for"}, {doubles("app.answers", "recovery", 0)}},
     {"forgets-tasks",
      "t2-c6-launches-by-stale-leader",
      {"nothing-runs-untracked"},
@@ -121,26 +108,18 @@ const std::vector<Defect> kMasters{
     {"marks-too-early",
      kShortCut,
      {"nobody-is-given-up", "no-copies", "nobody-is-given-up-afterwards", "no-copies-afterwards"},
-     {becomes("member.unreachable{zone=cut}", "short-cut", 1.2, 1),
-      doubles(kCutApps, "short-cut", 1.3)}},
+     {becomes("member.unreachable{zone=cut}", "short-cut", 1.2, 1), doubles(kCutApps, "short-cut", 1.3)}},
     {"never-marks",
      kZoneCut,
      {"zone-is-given-up", "no-longer-listed-as-running", "copies-elsewhere"},
-     {stays("member.unreachable{zone=cut}", "partition", 0),
-      stays(kListedInCutZone, "partition", 0), never_begins(kCopies),
-      stays(kCutApps, "partition", 0)}},
-    {"kills-at-return",
-     kTiedApps,
-     {"nothing-is-restarted-at-return"},
-     {restarts("app.answers", "recovery", 1.5, 1)}},
+     {stays("member.unreachable{zone=cut}", "partition", 0), stays(kListedInCutZone, "partition", 0),
+      never_begins(kCopies), stays(kCutApps, "partition", 0)}},
+    {"kills-at-return", kTiedApps, {"nothing-is-restarted-at-return"}, {restarts("app.answers", "recovery", 1.5, 1)}},
     {"shuts-down-returning",
      kTiedApps,
      {"nothing-is-restarted-at-return"},
      {becomes("app.answers", "recovery", 1.3, 0)}},
-    {"hides-unreachable",
-     kZoneCut,
-     {"no-longer-listed-as-running"},
-     {stays(kListedInCutZone, "partition", 0)}}};
+    {"hides-unreachable", kZoneCut, {"no-longer-listed-as-running"}, {stays(kListedInCutZone, "partition", 0)}}};
 
 const std::vector<Defect> kAgents{
     {"kills-without-master",
@@ -148,10 +127,7 @@ const std::vector<Defect> kAgents{
      {"apps-continue-in-cut-zone", "nodes-keep-them-running"},
      {becomes(kCutApps, "partition", 8, 0),
       becomes("app.instances{zone=cut, state=running, source=node}", "partition", 8, 0)}},
-    {"restarts-at-return",
-     kLeaderCut,
-     {"other-zones-undisturbed"},
-     {restarts(kOtherApps, "split", 4.6, 7.8)}},
+    {"restarts-at-return", kLeaderCut, {"other-zones-undisturbed"}, {restarts(kOtherApps, "split", 4.6, 7.8)}},
     {"never-reregisters",
      kZoneCut,
      {"zone-returns", "duplicates-gone"},
@@ -161,26 +137,22 @@ const std::vector<Defect> kAgents{
      {"nothing-starts-without-a-leader", "as-many-as-asked-for"},
      {doubles(kCutApps, "replacements", 7.5)}}};
 
-const std::vector<Defect> kPlatform{
-    {"dns-ends-with-leader",
-     kComponents,
-     {"dns-names-a-leader-again", "all-go-on", "all-return"},
-     {becomes("component.serves{zone!=failed, component=dns}", "failure", 0, 0)}},
-    {"router-keeps-old-leader",
-     kComponents,
-     {"router-passes-requests-again", "all-go-on", "all-return"},
-     {becomes("component.serves{zone!=failed, component=router}", "failure", 2.2, 0)}},
-    {"health-needs-old-leader",
-     kComponents,
-     {"health-api-answers-again", "all-go-on"},
-     {becomes("component.serves{zone!=failed, component=health}", "failure", 0, 0),
-      becomes("component.serves{zone!=failed, component=health}", "recovery", 0, 1)}}};
+const std::vector<Defect> kPlatform{{"dns-ends-with-leader",
+                                     kComponents,
+                                     {"dns-names-a-leader-again", "all-go-on", "all-return"},
+                                     {becomes("component.serves{zone!=failed, component=dns}", "failure", 0, 0)}},
+                                    {"router-keeps-old-leader",
+                                     kComponents,
+                                     {"router-passes-requests-again", "all-go-on", "all-return"},
+                                     {becomes("component.serves{zone!=failed, component=router}", "failure", 2.2, 0)}},
+                                    {"health-needs-old-leader",
+                                     kComponents,
+                                     {"health-api-answers-again", "all-go-on"},
+                                     {becomes("component.serves{zone!=failed, component=health}", "failure", 0, 0),
+                                      becomes("component.serves{zone!=failed, component=health}", "recovery", 0, 1)}}};
 
 const std::vector<Defect> kSchedulers{
-    {"never-reschedules",
-     kZoneCut,
-     {"copies-elsewhere"},
-     {never_begins(kCopies), stays(kCutApps, "recovery", 0)}},
+    {"never-reschedules", kZoneCut, {"copies-elsewhere"}, {never_begins(kCopies), stays(kCutApps, "recovery", 0)}},
     {"reschedules-late", kZoneCut, {"copies-elsewhere"}, {begins_later(kCopies, 42)}},
     {"reschedules-on-inactive",
      kShortCut,
@@ -189,22 +161,17 @@ const std::vector<Defect> kSchedulers{
     {"ignores-capacity",
      kNoRoom,
      {"exactly-so-many-wait", "all-others-have-a-place", "as-many-as-asked-for"},
-     {becomes("app.waiting", "failure", 0, 0),
-      doubles({"app.answers{zone!=failed}", "failure"}, "failure", 9)}},
+     {becomes("app.waiting", "failure", 0, 0), doubles({"app.answers{zone!=failed}", "failure"}, "failure", 9)}},
     {"keeps-duplicates", kZoneCut, {"duplicates-gone"}, {stays(kCutApps, "recovery", 0)}},
     {"launches-twice",
      kNoFault,
      {"apps-answer", "nodes-agree-with-apps"},
-     {doubles("app.answers", "baseline", 0),
-      becomes("app.instances{state=running, source=node}", "baseline", 0, 4)}},
+     {doubles("app.answers", "baseline", 0), becomes("app.instances{state=running, source=node}", "baseline", 0, 4)}},
     {"kills-returned-and-copies",
      kZoneCut,
      {"duplicates-gone", "never-fewer-than-asked-for", "only-the-surplus-ends"},
      {becomes(kCopies, "recovery", 1, 0)}},
-    {"restarts-all-at-heal",
-     kZoneCut,
-     {"only-the-surplus-ends"},
-     {restarts(kOtherApps, "recovery", 0.8, 1)}},
+    {"restarts-all-at-heal", kZoneCut, {"only-the-surplus-ends"}, {restarts(kOtherApps, "recovery", 0.8, 1)}},
     {"restarts-survivors",
      kZoneCut,
      {"other-zones-undisturbed", "nothing-restarts-elsewhere", "only-the-surplus-ends"},
@@ -228,18 +195,14 @@ const std::vector<Defect> kSchedulers{
     {"standby-leads",
      kNoFault,
      {"apps-answer", "nodes-agree-with-apps", "one-scheduler-leads"},
-     {doubles("app.answers", "baseline", 0),
-      becomes("app.instances{state=running, source=node}", "baseline", 0, 4),
+     {doubles("app.answers", "baseline", 0), becomes("app.instances{state=running, source=node}", "baseline", 0, 4),
       becomes("scheduler.leads", "baseline", 0, 1)}},
     {"stays-leader",
      kSchedulerCut,
      {"cut-off-one-accepts-nothing", "one-leader-again"},
      {becomes("scheduler.leads{zone=cut}", "isolated", 0, 1),
       becomes("scheduler.accepts{zone=cut}", "isolated", 0, 1)}},
-    {"reports-target",
-     kNoRoom,
-     {"exactly-so-many-wait"},
-     {becomes("app.waiting", "failure", 0, 0)}},
+    {"reports-target", kNoRoom, {"exactly-so-many-wait"}, {becomes("app.waiting", "failure", 0, 0)}},
     {"never-reconciles",
      kLeaderCut,
      {"rescheduled-elsewhere"},

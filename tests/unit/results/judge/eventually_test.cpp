@@ -10,30 +10,25 @@ using testing::AllOf;
 using testing::HasSubstr;
 
 TEST(Eventually, MeasuresTheTimeUntilItHeld) {
-  const Verdict verdict =
-      judge(eventually("sum(app.answers) >= 1", "reschedule_max + 5s"), holds_from(22.5));
+  const Verdict verdict = judge(eventually("sum(app.answers) >= 1", "reschedule_max + 5s"), holds_from(22.5));
   EXPECT_EQ(verdict.kind, VerdictKind::kConfirmed);
   EXPECT_EQ(verdict.measured, 12.5);
   EXPECT_EQ(verdict.bound, 25);
   EXPECT_EQ(verdict.margin, 12.5);
   EXPECT_EQ(verdict.unit, "s");
   EXPECT_EQ(verdict.at, at(22.5));
-  EXPECT_EQ(
-      verdict.evidence,
-      "sum(app.answers) = 1 (expected >= 1) from +12.5s in 'partition', 12.5s before the bound of "
-      "25s: app.answers{app=web,instance=1,node=a1,zone=a} went from 0 to 1 at +12.5s");
+  EXPECT_EQ(verdict.evidence,
+            "sum(app.answers) = 1 (expected >= 1) from +12.5s in 'partition', 12.5s before the bound of "
+            "25s: app.answers{app=web,instance=1,node=a1,zone=a} went from 0 to 1 at +12.5s");
 }
 
 TEST(Eventually, MeetsItsBoundExactly) {
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "12.5s"), holds_from(22.5)).kind,
-            VerdictKind::kConfirmed);
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "0s"), holds_from(10)).kind,
-            VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "12.5s"), holds_from(22.5)).kind, VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "0s"), holds_from(10)).kind, VerdictKind::kConfirmed);
 }
 
 TEST(Eventually, IsRefutedWhenItCameTooLate) {
-  const Verdict verdict =
-      judge(through_recovery(eventually("sum(app.answers) >= 1", "20s")), holds_from(60));
+  const Verdict verdict = judge(through_recovery(eventually("sum(app.answers) >= 1", "20s")), holds_from(60));
   EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
   EXPECT_EQ(verdict.measured, 50);
   EXPECT_EQ(verdict.margin, -30);
@@ -46,10 +41,8 @@ TEST(Eventually, IsRefutedWhenItNeverCame) {
   EXPECT_EQ(verdict.measured, std::nullopt);
   EXPECT_EQ(verdict.margin, std::nullopt);
   EXPECT_EQ(verdict.bound, 20);
-  EXPECT_THAT(
-      verdict.evidence,
-      AllOf(HasSubstr("the condition did not hold at the end of 'partition', at +40s"),
-            HasSubstr("the closest value was sum(app.answers) = 1 (expected >= 2) at +30s")));
+  EXPECT_THAT(verdict.evidence, AllOf(HasSubstr("the condition did not hold at the end of 'partition', at +40s"),
+                                      HasSubstr("the closest value was sum(app.answers) = 1 (expected >= 2) at +30s")));
 }
 
 TEST(Eventually, IsInconclusiveWithinUncertainty) {
@@ -99,9 +92,7 @@ TEST(Eventually, NeedsABoundThatIsKnown) {
 TEST(Eventually, BoundsMayBeObserved) {
   std::vector<Series> all = holds_from(20);
   all.push_back(series("net.rtt_ms", {{"from", "a1"}, {"to", "b1"}}, {{0, 2}, {9, 9}, {11, 100}}));
-  EXPECT_EQ(
-      judge(eventually("sum(app.answers) >= 1", "baseline(max(net.rtt_ms)) + 2ms"), all).bound,
-      0.011);
+  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "baseline(max(net.rtt_ms)) + 2ms"), all).bound, 0.011);
 }
 
 TEST(Eventually, MustHoldToTheEndOfItsPhase) {
@@ -151,8 +142,7 @@ TEST(Eventually, MeasuresTheStartOfTheLastHold) {
 }
 
 TEST(Eventually, ToleratesRelapsesUpToTheirTotal) {
-  const std::vector<Series> all{
-      instance("1", "a1", {{0, 0}, {12, 1}, {30, 0}, {32, 1}, {40, 0}, {42, 1}})};
+  const std::vector<Series> all{instance("1", "a1", {{0, 0}, {12, 1}, {30, 0}, {32, 1}, {40, 0}, {42, 1}})};
   const Expectation expectation = eventually("sum(app.answers) >= 1", "15s");
   const Verdict tolerated = judge(tolerating(4, expectation), all);
   EXPECT_EQ(tolerated.kind, VerdictKind::kConfirmed);
@@ -168,8 +158,7 @@ TEST(Eventually, IsNotConfirmedByALaterPhase) {
   const Verdict verdict = judge(expectation, holds_from(51));
   EXPECT_EQ(verdict.code, VerdictCode::kPhaseTooShort);
   EXPECT_THAT(verdict.evidence, HasSubstr("'partition' ended at +40s, before the bound of 1m00s"));
-  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "40s"), holds_from(51)).kind,
-            VerdictKind::kRefuted);
+  EXPECT_EQ(judge(eventually("sum(app.answers) >= 1", "40s"), holds_from(51)).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judge(through_recovery(expectation), holds_from(51)).kind, VerdictKind::kConfirmed);
 }
 
@@ -207,8 +196,8 @@ TEST(Once, NeedsTheConditionToHaveBeenFalse) {
 }
 
 TEST(Once, MayHideInAGapThatIsLongEnough) {
-  const std::vector<Series> all{instance(
-      "1", "a1", {{0, 0}, {15, std::nullopt}, {16, 0}, {20, 1}, {23, std::nullopt}, {24, 0}})};
+  const std::vector<Series> all{
+      instance("1", "a1", {{0, 0}, {15, std::nullopt}, {16, 0}, {20, 1}, {23, std::nullopt}, {24, 0}})};
   EXPECT_EQ(judge(once("sum(app.answers) >= 1", "20s", 5), all).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judge(once("sum(app.answers) >= 1", "20s", 4), all).kind, VerdictKind::kInconclusive);
 }
@@ -219,17 +208,14 @@ TEST(Once, IsNotConfirmedByAMomentThatOnlyTwoClocksMake) {
   const std::vector<Series> all{series("master.leads", {{"node", "a1"}}, {{0, 1}, {20, 0}}),
                                 series("master.leads", {{"node", "b1"}}, {{0, 0}, {20.3, 1}})};
   EXPECT_EQ(judge(once("sum(master.leads) == 0", "20s"), all).kind, VerdictKind::kConfirmed);
-  EXPECT_EQ(judge(once("sum(master.leads) == 0", "20s"), all, around).kind,
-            VerdictKind::kInconclusive);
+  EXPECT_EQ(judge(once("sum(master.leads) == 0", "20s"), all, around).kind, VerdictKind::kInconclusive);
 }
 
 TEST(Eventually, ACoordinatorKeepsItsOwnBoundBesideASlowerSystem) {
   JudgeContext both = context();
-  both.variables = {
-      {"election_max", 30}, {"etcd.election_max", 5}, {"kubernetes.election_max", 30}};
-  const std::vector<Series> after_ten_seconds{
-      series("coordinator.leads", {{"system", "etcd"}}, {{0, 0}, {20, 1}}),
-      series("master.leads", {{"system", "kubernetes"}}, {{0, 0}, {20, 1}})};
+  both.variables = {{"election_max", 30}, {"etcd.election_max", 5}, {"kubernetes.election_max", 30}};
+  const std::vector<Series> after_ten_seconds{series("coordinator.leads", {{"system", "etcd"}}, {{0, 0}, {20, 1}}),
+                                              series("master.leads", {{"system", "kubernetes"}}, {{0, 0}, {20, 1}})};
   const auto verdict_on = [&](const char* text) {
     return judge(eventually(text, "election_max"), after_ten_seconds, both).kind;
   };

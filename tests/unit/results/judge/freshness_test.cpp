@@ -25,8 +25,7 @@ TEST(Freshness, AnAnswerFromBeforeThePhaseConfirmsNothing) {
 
 TEST(Freshness, AnAnswerToAQueryFromBeforeThePhaseDecidesNothing) {
   const auto judged = [](double took) {
-    return std::vector<Series>{
-        check("a1", {answers(0, 9, 1), answers(11, 11, 0, took), answers(12, 60, 1)})};
+    return std::vector<Series>{check("a1", {answers(0, 9, 1), answers(11, 11, 0, took), answers(12, 60, 1)})};
   };
   EXPECT_EQ(judge(always("min(shop.ok) == 1"), judged(1.1)).kind, VerdictKind::kConfirmed);
   EXPECT_EQ(judge(always("min(shop.ok) == 1"), judged(1)).kind, VerdictKind::kRefuted);
@@ -45,9 +44,8 @@ TEST(Freshness, TheWaitForTheFirstAnswerIsNotJudged) {
 }
 
 TEST(Freshness, AFreshAnswerRefutesWhileOthersAreAwaited) {
-  const std::vector<Series> all{
-      check("a1", {answers(0, 9, 1), answers(14, 60, 1)}),
-      check("b1", {answers(0, 9, 1), answers(11, 11, 0), answers(12, 60, 1)})};
+  const std::vector<Series> all{check("a1", {answers(0, 9, 1), answers(14, 60, 1)}),
+                                check("b1", {answers(0, 9, 1), answers(11, 11, 0), answers(12, 60, 1)})};
   EXPECT_EQ(judge(always("min(shop.ok) == 1"), all).at, at(11));
   EXPECT_EQ(judge(always("min(shop.ok) == 1"), all).kind, VerdictKind::kRefuted);
 }
@@ -69,8 +67,7 @@ TEST(Resolution, ABoundBetweenTwoAnswersIsNeitherMetNorMissed) {
 
 // A hang shows only at the probe's timeout. This outage lasted 1 to 4.5 s.
 TEST(Resolution, ATotalCountsTheTimeBetweenAnswersAgainstEitherVerdict) {
-  const std::vector<Series> all{
-      check("a1", {answers(0, 20, 1), answers(22.5, 23.5, 0), answers(24.5, 60, 1)})};
+  const std::vector<Series> all{check("a1", {answers(0, 20, 1), answers(22.5, 23.5, 0), answers(24.5, 60, 1)})};
   const auto kind = [&](double tolerated) {
     return judge(tolerating(tolerated, always("min(shop.ok) == 1")), all).kind;
   };
@@ -78,8 +75,7 @@ TEST(Resolution, ATotalCountsTheTimeBetweenAnswersAgainstEitherVerdict) {
   EXPECT_EQ(kind(1.5), VerdictKind::kInconclusive);
   EXPECT_EQ(kind(4), VerdictKind::kInconclusive);
   EXPECT_EQ(kind(4.5), VerdictKind::kConfirmed);
-  EXPECT_EQ(judge(tolerating(4, eventually("min(shop.ok) == 1", "5s")), all).kind,
-            VerdictKind::kInconclusive);
+  EXPECT_EQ(judge(tolerating(4, eventually("min(shop.ok) == 1", "5s")), all).kind, VerdictKind::kInconclusive);
 }
 
 TEST(Counters, ChangesCountFromTheStartOfThePhase) {
@@ -98,9 +94,8 @@ TEST(Counters, ChangesCountFromTheStartOfThePhase) {
 }
 
 TEST(Counters, IncreaseSurvivesARestartOfTheCounter) {
-  const Verdict verdict =
-      judge(always("sum(increase(write.acknowledged)) <= 0"),
-            {series("write.acknowledged", {}, {{0, 50}, {9, 100}, {20, 130}, {30, 5}, {40, 7}})});
+  const Verdict verdict = judge(always("sum(increase(write.acknowledged)) <= 0"),
+                                {series("write.acknowledged", {}, {{0, 50}, {9, 100}, {20, 130}, {30, 5}, {40, 7}})});
   EXPECT_EQ(verdict.measured, 37);
 }
 
@@ -108,9 +103,9 @@ TEST(HealthChecks, ThatExpectationsUseMustHaveBeenHealthySomewhere) {
   Experiment experiment;
   experiment.expectations = {always("max(shop.latency_ms) < 100"), always("max(leads.value) == 1")};
   const auto never_healthy = [&](const Points& on_a1) {
-    const std::vector<Series> all{
-        series("shop.ok", {{"node", "a1"}}, on_a1), series("shop.ok", {{"node", "b1"}}, {{0, 0}}),
-        series("unused.ok", {}, {{0, 0}}), series("leads.value", {}, {{0, 0}})};
+    const std::vector<Series> all{series("shop.ok", {{"node", "a1"}}, on_a1),
+                                  series("shop.ok", {{"node", "b1"}}, {{0, 0}}), series("unused.ok", {}, {{0, 0}}),
+                                  series("leads.value", {}, {{0, 0}})};
     return checks_never_healthy(experiment, all, at(3), at(10));
   };
   EXPECT_THAT(never_healthy({{0, 0}, {4, 1}, {5, 0}}), testing::IsEmpty());

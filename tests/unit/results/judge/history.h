@@ -12,9 +12,7 @@
 namespace zq::test {
 
 // Seconds after the start of the run.
-inline MonoTime at(double seconds) {
-  return mono_from_ns(1'000'000'000'000) + from_seconds(seconds);
-}
+inline MonoTime at(double seconds) { return mono_from_ns(1'000'000'000'000) + from_seconds(seconds); }
 
 using Points = std::vector<std::pair<double, std::optional<double>>>;
 
@@ -30,10 +28,8 @@ inline Series series(std::string signal, Labels labels, const Points& points, do
   return result;
 }
 
-inline Series instance(const std::string& name, const std::string& node, const Points& points,
-                       double until = 1000) {
-  return series("app.answers",
-                {{"app", "web"}, {"instance", name}, {"node", node}, {"zone", node.substr(0, 1)}},
+inline Series instance(const std::string& name, const std::string& node, const Points& points, double until = 1000) {
+  return series("app.answers", {{"app", "web"}, {"instance", name}, {"node", node}, {"zone", node.substr(0, 1)}},
                 points, until);
 }
 
@@ -91,8 +87,7 @@ inline Expectation through_recovery(Expectation expectation) {
 // baseline [0, 10), partition [10, 50), recovery [50, 100); zones a, b, c; "cut" is zone b.
 inline JudgeContext context() {
   JudgeContext result;
-  result.phases = {
-      {"baseline", at(0), at(10)}, {"partition", at(10), at(50)}, {"recovery", at(50), at(100)}};
+  result.phases = {{"baseline", at(0), at(10)}, {"partition", at(10), at(50)}, {"recovery", at(50), at(100)}};
   result.variables = {{"replicas", 3}, {"reschedule_max", 20}, {"zero", 0}};
   result.selected_zones = {{"cut", {"b"}}, {"rest", {"a", "c"}}};
   result.selected_nodes = {{"cut", {"b1", "b2"}}, {"rest", {"a1", "c1"}}};

@@ -19,8 +19,7 @@ std::vector<Series> until_20(const Points& lost, const Points& other = {{0, 1}})
   return {instance("1", "a1", other), instance("2", "b1", lost, 20)};
 }
 
-VerdictKind kind_of(const Expectation& expectation, const Points& lost,
-                    const Points& other = {{0, 1}}) {
+VerdictKind kind_of(const Expectation& expectation, const Points& lost, const Points& other = {{0, 1}}) {
   return judge(expectation, until_20(lost, other), without_b1()).kind;
 }
 

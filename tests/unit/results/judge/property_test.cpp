@@ -66,20 +66,19 @@ std::string random_number(Random& random, int depth) {
     case 3:
     case 4: {
       const std::string op = random.one_of({"sum", "min", "max", "count"});
-      const std::string labels = random.one_of(
-          {"", "{zone=cut}", "{zone!=cut}", "{node=~\".1\"}", "{node!=rest}", "{zone=rest}"});
-      const std::string filter =
-          random.probability(25) ? random.one_of({" == 1", " >= 2", " != 0"}) : "";
+      const std::string labels =
+          random.one_of({"", "{zone=cut}", "{zone!=cut}", "{node=~\".1\"}", "{node!=rest}", "{zone=rest}"});
+      const std::string filter = random.probability(25) ? random.one_of({" == 1", " >= 2", " != 0"}) : "";
       return fmt::format("{}(app.answers{}{})", op, labels, filter);
     }
     case 5:
       return fmt::format("baseline({} + sum(app.answers))", random_number(random, 0));
     case 6:
-      return fmt::format("{}({}, {})", random.one_of({"min", "max"}),
-                         random_number(random, depth - 1), random_number(random, depth - 1));
+      return fmt::format("{}({}, {})", random.one_of({"min", "max"}), random_number(random, depth - 1),
+                         random_number(random, depth - 1));
     default:
-      return fmt::format("({} {} {})", random_number(random, depth - 1),
-                         random.one_of({"+", "-", "*", "/"}), random_number(random, depth - 1));
+      return fmt::format("({} {} {})", random_number(random, depth - 1), random.one_of({"+", "-", "*", "/"}),
+                         random_number(random, depth - 1));
   }
 }
 
@@ -105,9 +104,7 @@ std::string random_condition(Random& random, int depth) {
 
 JudgeContext milliseconds_context() {
   JudgeContext around = context();
-  around.phases = {{"baseline", ms(0), ms(10)},
-                   {"partition", ms(10), ms(40)},
-                   {"recovery", ms(40), ms(kLength)}};
+  around.phases = {{"baseline", ms(0), ms(10)}, {"partition", ms(10), ms(40)}, {"recovery", ms(40), ms(kLength)}};
   return around;
 }
 
@@ -119,12 +116,10 @@ class World {
 
   bool condition(const ExprNode& node, MonoTime time) {
     if (const auto* both = std::get_if<AndExpr>(&node.value)) {
-      return std::ranges::all_of(both->operands,
-                                 [&](const ExprPtr& part) { return condition(*part, time); });
+      return std::ranges::all_of(both->operands, [&](const ExprPtr& part) { return condition(*part, time); });
     }
     if (const auto* either = std::get_if<OrExpr>(&node.value)) {
-      return std::ranges::any_of(either->operands,
-                                 [&](const ExprPtr& part) { return condition(*part, time); });
+      return std::ranges::any_of(either->operands, [&](const ExprPtr& part) { return condition(*part, time); });
     }
     if (const auto* negation = std::get_if<NotExpr>(&node.value)) {
       return !condition(*negation->operand, time);
@@ -192,8 +187,8 @@ class World {
     if (matcher.op == MatchOp::kMatches) return value.size() == 2 && value[1] == '1';
     std::set<std::string> wanted{matcher.value};
     if (matcher.value == "cut" || matcher.value == "rest") {
-      wanted = matcher.label == "zone" ? around_.selected_zones.at(matcher.value)
-                                       : around_.selected_nodes.at(matcher.value);
+      wanted =
+          matcher.label == "zone" ? around_.selected_zones.at(matcher.value) : around_.selected_nodes.at(matcher.value);
     }
     return wanted.contains(value) == (matcher.op == MatchOp::kEqual);
   }
@@ -204,9 +199,8 @@ class World {
     for (std::size_t i = 0; i < all_.size(); ++i) {
       const Series& one = all_[i];
       if (one.signal != aggregate.signal || one.segments.front().from > time) continue;
-      if (!std::ranges::all_of(aggregate.matchers, [&](const LabelMatcher& matcher) {
-            return matches(matcher, one.labels);
-          })) {
+      if (!std::ranges::all_of(aggregate.matchers,
+                               [&](const LabelMatcher& matcher) { return matches(matcher, one.labels); })) {
         continue;
       }
       any = true;
@@ -214,8 +208,7 @@ class World {
       if (!seen) {
         all_seen_ = false;
         // The same in every place of the expression, another at every instant.
-        Random made_up(seed_ * 1000 + static_cast<unsigned>(i) * 77 +
-                       static_cast<unsigned>(to_ns(time) / 100'000));
+        Random made_up(seed_ * 1000 + static_cast<unsigned>(i) * 77 + static_cast<unsigned>(to_ns(time) / 100'000));
         seen = made_up.probability(70) ? made_up.below(5) : made_up.below(100000) / 7.0;
       }
       if (!aggregate.filter || holds(aggregate.filter->first, *seen, aggregate.filter->second)) {
@@ -234,8 +227,7 @@ class World {
       return aggregate.filter ? static_cast<double>(values.size()) : nonzero;
     }
     if (values.empty()) return anything();
-    return aggregate.op == AggregateOp::kMin ? *std::ranges::min_element(values)
-                                             : *std::ranges::max_element(values);
+    return aggregate.op == AggregateOp::kMin ? *std::ranges::min_element(values) : *std::ranges::max_element(values);
   }
 
   const std::vector<Series>& all_;
@@ -282,8 +274,8 @@ struct Cell {
 };
 
 // The condition's value in every stretch in which no series can change.
-std::vector<Cell> cells_of(const Expression& statement, const JudgeContext& around,
-                           const std::vector<Series>& all, int from, int until) {
+std::vector<Cell> cells_of(const Expression& statement, const JudgeContext& around, const std::vector<Series>& all,
+                           int from, int until) {
   std::vector<Cell> cells;
   for (int i = from; i < until; ++i) {
     const MonoTime middle = ms(i) + Nanos{500'001};
@@ -294,8 +286,7 @@ std::vector<Cell> cells_of(const Expression& statement, const JudgeContext& arou
 }
 
 // Returns whether consecutive cells that all fit last for `hold`.
-bool exists(const std::vector<Cell>& cells, Nanos hold,
-            const std::function<bool(const Cell&)>& fits) {
+bool exists(const std::vector<Cell>& cells, Nanos hold, const std::function<bool(const Cell&)>& fits) {
   for (std::size_t i = 0; i < cells.size(); ++i) {
     for (std::size_t j = i; j < cells.size() && fits(cells[j]); ++j) {
       if (cells[j].until - cells[i].from >= hold) return true;
@@ -310,21 +301,19 @@ TEST(Property, AlwaysAndNeverAgreeWithTheGrid) {
   for (unsigned round = 0; round < 2500; ++round) {
     Random random(round + 100000);
     const std::vector<Series> all = random_history(random);
-    Expectation expectation = random.probability(50) ? always(random_condition(random, 1))
-                                                     : never(random_condition(random, 1));
+    Expectation expectation =
+        random.probability(50) ? always(random_condition(random, 1)) : never(random_condition(random, 1));
     expectation.hold = random.probability(40) ? Nanos{} : milliseconds(1 + random.below(8));
     const bool wanted = expectation.temporal == Temporal::kAlways;
     const auto cells = cells_of(expectation.condition, around, all, 10, 40);
     VerdictKind naive = VerdictKind::kConfirmed;
     if (exists(cells, expectation.hold, [&](const Cell& cell) { return cell.truth == !wanted; })) {
       naive = VerdictKind::kRefuted;
-    } else if (exists(cells, expectation.hold,
-                      [&](const Cell& cell) { return cell.truth != wanted; })) {
+    } else if (exists(cells, expectation.hold, [&](const Cell& cell) { return cell.truth != wanted; })) {
       naive = VerdictKind::kInconclusive;
     }
     const Verdict verdict = judge_expectation(expectation, around, all);
-    ASSERT_EQ(verdict.kind, naive)
-        << expectation.condition.text() << " in round " << round << ": " << verdict.evidence;
+    ASSERT_EQ(verdict.kind, naive) << expectation.condition.text() << " in round " << round << ": " << verdict.evidence;
     if (verdict.margin && naive == VerdictKind::kConfirmed) {
       ASSERT_GE(*verdict.margin, 0);
     }
@@ -364,8 +353,7 @@ TEST(Property, EventuallyAgreesWithTheGrid) {
     VerdictKind naive = possible ? VerdictKind::kInconclusive : VerdictKind::kRefuted;
     if (success && *success <= deadline) naive = VerdictKind::kConfirmed;
     const Verdict verdict = judge_expectation(expectation, around, all);
-    ASSERT_EQ(verdict.kind, naive)
-        << expectation.condition.text() << " in round " << round << ": " << verdict.evidence;
+    ASSERT_EQ(verdict.kind, naive) << expectation.condition.text() << " in round " << round << ": " << verdict.evidence;
     // A hold that is both late and short has a time, too.
     ASSERT_EQ(verdict.measured.has_value(), success || verdict.code == VerdictCode::kLate) << round;
     if (success) {

@@ -23,25 +23,22 @@ T value_or_throw(Result<T> result) {
 
 // Recorded instants are microseconds after the fault.
 MonoTime instant(const json& microseconds) {
-  return mono_from_ns(1'000'000'000'000) +
-         std::chrono::microseconds(microseconds.get<std::int64_t>());
+  return mono_from_ns(1'000'000'000'000) + std::chrono::microseconds(microseconds.get<std::int64_t>());
 }
 
 Series read_series(const json& root) {
-  Series series{
-      root.at(0), root.at(1), std::chrono::microseconds(root.at(2).get<std::int64_t>()), {}};
+  Series series{root.at(0), root.at(1), std::chrono::microseconds(root.at(2).get<std::int64_t>()), {}};
   for (const json& segment : root.at(3)) {
     const json& value = segment.at(2);
-    series.segments.push_back(
-        {instant(segment.at(0)), instant(segment.at(1)),
-         value.is_null() ? std::nullopt : std::optional(value.get<double>())});
+    series.segments.push_back({instant(segment.at(0)), instant(segment.at(1)),
+                               value.is_null() ? std::nullopt : std::optional(value.get<double>())});
   }
   return series;
 }
 
 std::vector<std::size_t> matching(const RecordedRun& run, const Which& which) {
-  const Expression parsed = value_or_throw(
-      Expression::parse_condition("count(" + which.selector + ") >= 0", {"a test", 1, 1}));
+  const Expression parsed =
+      value_or_throw(Expression::parse_condition("count(" + which.selector + ") >= 0", {"a test", 1, 1}));
   const auto& comparison = std::get<CompareExpr>(parsed.root().value);
   const auto& aggregate = std::get<AggregateExpr>(comparison.left->value);
   std::vector<std::size_t> found;
@@ -81,8 +78,7 @@ RecordedRun RecordedRun::load(const std::string& experiment) {
   if (!file) throw std::runtime_error("cannot read " + path);
   const json recorded = json::parse(file);
   RecordedRun run;
-  run.experiment =
-      value_or_throw(load_experiment(root + "/experiments/catalogue/" + experiment + ".toml"));
+  run.experiment = value_or_throw(load_experiment(root + "/experiments/catalogue/" + experiment + ".toml"));
   run.context.variables = recorded.at("variables");
   run.context.selected_nodes = recorded.at("nodes");
   run.context.selected_zones = recorded.at("zones");

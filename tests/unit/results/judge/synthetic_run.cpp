@@ -24,8 +24,7 @@ std::vector<std::string> split_at(const std::string& text, char separator) {
 }
 
 bool is_counter(const std::string& signal) {
-  return signal == "write.attempted" || signal == "write.acknowledged" ||
-         signal == "launch.started";
+  return signal == "write.attempted" || signal == "write.acknowledged" || signal == "launch.started";
 }
 
 std::optional<double> parse_change_value(const std::string& text, const std::string& title) {
@@ -47,11 +46,9 @@ bool fault_continues(const std::vector<Phase>& phases, std::size_t first, std::s
     }
   }
   return !phases[first].faults.empty() &&
-         std::ranges::equal(phases[first].faults, phases[later].faults,
-                            [](const Fault& one, const Fault& other) {
-                              return one.kind == other.kind && one.kind != FaultKind::kImpair &&
-                                     one.a.text() == other.a.text();
-                            });
+         std::ranges::equal(phases[first].faults, phases[later].faults, [](const Fault& one, const Fault& other) {
+           return one.kind == other.kind && one.kind != FaultKind::kImpair && one.a.text() == other.a.text();
+         });
 }
 
 }  // namespace
@@ -143,16 +140,12 @@ void SyntheticRun::add_sources() {
       ++replicas;
     }
     const auto add_count = [&](const char* source, const std::string& by, const std::string& zone) {
-      sources_["app.instances"].push_back({{{"app", app},
-                                            {"zone", zone},
-                                            {"state", "running"},
-                                            {"source", source},
-                                            {"seen_by", by}}});
+      sources_["app.instances"].push_back(
+          {{{"app", app}, {"zone", zone}, {"state", "running"}, {"source", source}, {"seen_by", by}}});
     };
     for (const std::string& agent : groups_["agents"]) {
       // Adapters report the instance "" as 0, so that a node without instances is not unknown.
-      for (const char* id : {"", "copy"})
-        add("app.answers", agent, {{"app", app}, {"instance", id}});
+      for (const char* id : {"", "copy"}) add("app.answers", agent, {{"app", app}, {"instance", id}});
       add_count("node", agent, zone_of_.at(agent));
     }
     for (const char* zone : {"a", "b", "c"}) {
@@ -163,8 +156,7 @@ void SyntheticRun::add_sources() {
       sources_["app.waiting"].push_back({{{"app", app}, {"seen_by", node}}});
     }
   }
-  sources_["net.throughput_mbps"].push_back(
-      {{{"from", "b1"}, {"to", "a1"}, {"from_zone", "b"}, {"to_zone", "a"}}});
+  sources_["net.throughput_mbps"].push_back({{{"from", "b1"}, {"to", "a1"}, {"from_zone", "b"}, {"to_zone", "a"}}});
 }
 
 void SyntheticRun::add_kubernetes_sources() {
@@ -209,15 +201,13 @@ std::set<std::string> SyntheticRun::nodes_named(const std::string& names) const 
 bool SyntheticRun::matches(const Source& source, const std::string& alternative) const {
   const auto group = groups_.find(alternative);
   if (group == groups_.end()) {
-    return std::ranges::any_of(source.labels,
-                               [&](const auto& label) { return label.second == alternative; });
+    return std::ranges::any_of(source.labels, [&](const auto& label) { return label.second == alternative; });
   }
   if (const auto node = source.labels.find("node"); node != source.labels.end()) {
     return group->second.contains(node->second);
   }
-  return std::ranges::any_of(group->second, [&](const std::string& node) {
-    return zone_of_.at(node) == source.labels.at("zone");
-  });
+  return std::ranges::any_of(group->second,
+                             [&](const std::string& node) { return zone_of_.at(node) == source.labels.at("zone"); });
 }
 
 double SyntheticRun::time_of(const std::string& text, std::size_t phase) const {
@@ -229,25 +219,19 @@ double SyntheticRun::time_of(const std::string& text, std::size_t phase) const {
   while (healed < experiment_.phases.size() && fault_continues(experiment_.phases, phase, healed)) {
     ++healed;
   }
-  const std::map<std::string, double> anchors{{"run", 0},
-                                              {"fault", phase_starts_[1]},
-                                              {"start", start},
-                                              {"end", end},
-                                              {"heal", phase_starts_[healed]}};
+  const std::map<std::string, double> anchors{
+      {"run", 0}, {"fault", phase_starts_[1]}, {"start", start}, {"end", end}, {"heal", phase_starts_[healed]}};
   const std::size_t sign = text.find_first_of("+-");
-  return anchors.at(text.substr(0, sign)) +
-         (sign == std::string::npos ? 0 : std::stod(text.substr(sign)));
+  return anchors.at(text.substr(0, sign)) + (sign == std::string::npos ? 0 : std::stod(text.substr(sign)));
 }
 
 void SyntheticRun::apply(const std::string& change, std::size_t phase, const std::string& title) {
   const auto words = split_at(change, ' ');
-  const auto sign =
-      std::ranges::find_if(words, [](const auto& word) { return word.ends_with('='); });
+  const auto sign = std::ranges::find_if(words, [](const auto& word) { return word.ends_with('='); });
   if (sign == words.end() || (words.end() - sign) % 2 != 0) {
     throw std::runtime_error("cannot parse the change '" + change + "'");
   }
-  Override first{phase_starts_[phase], phase_starts_.back(), parse_change_value(sign[1], title),
-                 *sign == "+="};
+  Override first{phase_starts_[phase], phase_starts_.back(), parse_change_value(sign[1], title), *sign == "+="};
   int times = 0;
   for (auto key = sign + 2; key != words.end(); key += 2) {
     if (*key == "from") {
@@ -272,9 +256,8 @@ void SyntheticRun::apply(const std::string& change, std::size_t phase, const std
 
   std::vector<std::vector<std::string>> filters;
   for (auto word = words.begin() + 1; word < sign; ++word) filters.push_back(split_at(*word, ','));
-  const bool has_masters = std::ranges::any_of(experiment_.needs.systems, [](const auto& system) {
-    return system == "master" || system == "mesos";
-  });
+  const bool has_masters = std::ranges::any_of(
+      experiment_.needs.systems, [](const auto& system) { return system == "master" || system == "mesos"; });
   for (std::string signal : split_at(words.front(), ',')) {
     if (signal.starts_with("server.")) signal.replace(0, 6, has_masters ? "master" : "coordinator");
     if (signal == "original" || signal == "copy") {
@@ -293,13 +276,10 @@ void SyntheticRun::apply(const std::string& change, std::size_t phase, const std
   }
 }
 
-std::optional<double> SyntheticRun::value_at(const std::string& signal, const Source& source,
-                                             double time) const {
+std::optional<double> SyntheticRun::value_at(const std::string& signal, const Source& source, double time) const {
   if (const auto observer = source.labels.find("seen_by"); observer != source.labels.end()) {
     const auto of = source.labels.find("source");
-    const std::string role = of != source.labels.end() ? of->second
-                             : signal == "app.waiting" ? "scheduler"
-                                                       : "master";
+    const std::string role = of != source.labels.end() ? of->second : signal == "app.waiting" ? "scheduler" : "master";
     if (role != "node" && !is_set(role + ".leads", observer->second, time)) return std::nullopt;
   }
   for (auto one = source.overrides.rbegin(); one != source.overrides.rend(); ++one) {
@@ -308,8 +288,7 @@ std::optional<double> SyntheticRun::value_at(const std::string& signal, const So
   return healthy_value(signal, source, time);
 }
 
-std::optional<double> SyntheticRun::healthy_value(const std::string& signal, const Source& source,
-                                                  double time) const {
+std::optional<double> SyntheticRun::healthy_value(const std::string& signal, const Source& source, double time) const {
   const Labels& labels = source.labels;
   if (signal == "write.attempted" || signal == "write.acknowledged") return 10;
   if (signal == "app.answers") return labels.at("instance") == "original";

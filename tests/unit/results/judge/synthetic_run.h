@@ -67,10 +67,8 @@ class SyntheticRun {
   [[nodiscard]] double time_of(const std::string& text, std::size_t phase) const;
   void apply(const std::string& change, std::size_t phase, const std::string& title);
 
-  [[nodiscard]] std::optional<double> value_at(const std::string& signal, const Source& source,
-                                               double time) const;
-  [[nodiscard]] std::optional<double> healthy_value(const std::string& signal, const Source& source,
-                                                    double time) const;
+  [[nodiscard]] std::optional<double> value_at(const std::string& signal, const Source& source, double time) const;
+  [[nodiscard]] std::optional<double> healthy_value(const std::string& signal, const Source& source, double time) const;
   [[nodiscard]] bool is_set(const std::string& signal, const std::string& node, double time) const;
   [[nodiscard]] double count_instances(const Labels& labels, double time) const;
   [[nodiscard]] double count_elections(double time) const;

@@ -12,27 +12,24 @@ using testing::HasSubstr;
 // ---- always
 
 TEST(Always, HoldsThroughout) {
-  const Verdict verdict =
-      judge(always("sum(app.answers) >= 2"),
-            {instance("1", "a1", {{0, 1}}), instance("2", "b1", {{0, 1}, {20, 2}, {30, 1}})});
+  const Verdict verdict = judge(always("sum(app.answers) >= 2"),
+                                {instance("1", "a1", {{0, 1}}), instance("2", "b1", {{0, 1}, {20, 2}, {30, 1}})});
   EXPECT_EQ(verdict.kind, VerdictKind::kConfirmed);
   EXPECT_EQ(verdict.expectation, "it");
   EXPECT_EQ(verdict.measured, 2);
   EXPECT_EQ(verdict.bound, 2);
   EXPECT_EQ(verdict.margin, 0);
   EXPECT_EQ(verdict.unit, "");
-  EXPECT_THAT(
-      verdict.evidence,
-      HasSubstr(
-          "sum(app.answers) = 2 (expected >= 2) was the closest to the limit, at +0s; the condition "
-          "held throughout 'partition' (40s)"));
+  EXPECT_THAT(verdict.evidence,
+              HasSubstr("sum(app.answers) = 2 (expected >= 2) was the closest to the limit, at +0s; the condition "
+                        "held throughout 'partition' (40s)"));
 }
 
 TEST(Always, IsRefutedByTheFirstViolation) {
-  const Verdict verdict = judge(
-      always("sum(app.answers) >= 3"),
-      {instance("1", "a1", {{0, 1}}), instance("2", "b1", {{0, 1}, {11.2, 0}, {20, 1}, {30, 0}}),
-       instance("3", "b2", {{0, 1}, {30, 0}})});
+  const Verdict verdict =
+      judge(always("sum(app.answers) >= 3"),
+            {instance("1", "a1", {{0, 1}}), instance("2", "b1", {{0, 1}, {11.2, 0}, {20, 1}, {30, 0}}),
+             instance("3", "b2", {{0, 1}, {30, 0}})});
   EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
   EXPECT_EQ(verdict.at, at(11.2));
   EXPECT_EQ(verdict.measured, 1);
@@ -59,8 +56,7 @@ TEST(Always, ForgivesWhatIsShorterThanFor) {
   const Verdict forgiven = judge(always("sum(app.answers) == 1", 5), all);
   EXPECT_EQ(forgiven.kind, VerdictKind::kConfirmed);
   EXPECT_EQ(forgiven.margin, 0);
-  EXPECT_THAT(forgiven.evidence,
-              HasSubstr("except for 2 violations shorter than 5s each, 6s in total"));
+  EXPECT_THAT(forgiven.evidence, HasSubstr("except for 2 violations shorter than 5s each, 6s in total"));
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 4), all).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 3), all).at, at(20));
 }
@@ -80,10 +76,8 @@ TEST(Always, IsInconclusiveWhenForIsMetWithinUncertainty) {
   const std::vector<Series> all{instance("1", "a1", {{0, 1}, {20, 0}, {24, 1}})};
   JudgeContext around = context();
   around.uncertainty = from_seconds(0.5);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 3.6), all, around).kind,
-            VerdictKind::kInconclusive);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 4.4), all, around).kind,
-            VerdictKind::kInconclusive);
+  EXPECT_EQ(judge(always("sum(app.answers) == 1", 3.6), all, around).kind, VerdictKind::kInconclusive);
+  EXPECT_EQ(judge(always("sum(app.answers) == 1", 4.4), all, around).kind, VerdictKind::kInconclusive);
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 3.5), all, around).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 4.5), all, around).kind, VerdictKind::kConfirmed);
 }
@@ -96,8 +90,7 @@ TEST(Never, OverlapThatTwoClocksReportedIsNoneWithinTheirUncertainty) {
     JudgeContext around = context();
     around.uncertainty = from_seconds(uncertainty);
     return judge(never("sum(master.leads) > 1"),
-                 {leader("a1", {{0, 1}, {30, 0}}), leader("b1", {{0, 0}, {second_from, 1}})},
-                 around);
+                 {leader("a1", {{0, 1}, {30, 0}}), leader("b1", {{0, 0}, {second_from, 1}})}, around);
   };
   EXPECT_EQ(judged(0, 29.7).kind, VerdictKind::kRefuted);
   EXPECT_EQ(judged(0.2, 29.7).kind, VerdictKind::kRefuted);
@@ -142,14 +135,11 @@ TEST(Always, IsInconclusiveWhereItIsBlind) {
   EXPECT_EQ(stale.kind, VerdictKind::kInconclusive);
   EXPECT_EQ(stale.at, at(20) + from_seconds(1) / 3);
   EXPECT_EQ(stale.measured, 1);
-  EXPECT_THAT(
-      stale.evidence,
-      AllOf(HasSubstr("is unknown from +10.333s to the end of 'partition' (29.667s)"),
-            HasSubstr("app.answers{app=web,instance=1,node=a1,zone=a} was 1 until +10.333s and "
-                      "has had no data since")));
+  EXPECT_THAT(stale.evidence, AllOf(HasSubstr("is unknown from +10.333s to the end of 'partition' (29.667s)"),
+                                    HasSubstr("app.answers{app=web,instance=1,node=a1,zone=a} was 1 until +10.333s and "
+                                              "has had no data since")));
 
-  const Verdict reported =
-      judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, std::nullopt}, {20, 1}})});
+  const Verdict reported = judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, std::nullopt}, {20, 1}})});
   EXPECT_EQ(reported.kind, VerdictKind::kInconclusive);
   EXPECT_THAT(reported.evidence, HasSubstr("never had data"));
 
@@ -160,8 +150,7 @@ TEST(Always, IsInconclusiveWhereItIsBlind) {
 }
 
 TEST(Always, IsRefutedInSpiteOfBlindness) {
-  const std::vector<Series> all{
-      instance("1", "a1", {{0, 1}, {12, std::nullopt}, {20, 1}, {40, 0}, {41, 1}})};
+  const std::vector<Series> all{instance("1", "a1", {{0, 1}, {12, std::nullopt}, {20, 1}, {40, 0}, {41, 1}})};
   const Verdict verdict = judge(always("sum(app.answers) == 1"), all);
   EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
   EXPECT_EQ(verdict.at, at(40));
@@ -169,16 +158,14 @@ TEST(Always, IsRefutedInSpiteOfBlindness) {
 
 TEST(Always, AddsUpViolationAndBlindness) {
   // 3 s of violation and 3 s of blindness may have been 6 s of violation.
-  const std::vector<Series> all{
-      instance("1", "a1", {{0, 1}, {20, 0}, {23, std::nullopt}, {26, 1}})};
+  const std::vector<Series> all{instance("1", "a1", {{0, 1}, {20, 0}, {23, std::nullopt}, {26, 1}})};
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 5), all).kind, VerdictKind::kInconclusive);
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 7), all).kind, VerdictKind::kConfirmed);
   EXPECT_EQ(judge(always("sum(app.answers) == 1", 2), all).kind, VerdictKind::kRefuted);
 }
 
 TEST(Always, TakesUnknownMembersForWhatTheyMayBe) {
-  const std::vector<Series> all{instance("1", "a1", {{0, 2}}),
-                                instance("2", "b1", {{0, std::nullopt}})};
+  const std::vector<Series> all{instance("1", "a1", {{0, 2}}), instance("2", "b1", {{0, std::nullopt}})};
   const Verdict enough = judge(always("sum(app.answers) >= 2"), all);
   EXPECT_EQ(enough.kind, VerdictKind::kConfirmed);
   EXPECT_THAT(enough.evidence, HasSubstr("is at least 2 (expected >= 2)"));
@@ -190,17 +177,13 @@ TEST(Always, TakesUnknownMembersForWhatTheyMayBe) {
 
 TEST(Always, ComparesWithTheEndOfTheBaseline) {
   const std::vector<Series> all{instance("1", "b1", {{0, 5}, {9, 2}, {10, 3}, {30, 2}})};
-  EXPECT_EQ(judge(always("sum(app.answers{zone=cut}) >= baseline"), all).kind,
-            VerdictKind::kConfirmed);
-  EXPECT_EQ(judge(always("baseline <= sum(app.answers{zone=cut})"), all).kind,
-            VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(always("sum(app.answers{zone=cut}) >= baseline"), all).kind, VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(always("baseline <= sum(app.answers{zone=cut})"), all).kind, VerdictKind::kConfirmed);
   const Verdict verdict = judge(always("sum(app.answers{zone=cut}) > baseline"), all);
   EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
   EXPECT_EQ(verdict.bound, 2);
-  EXPECT_THAT(verdict.evidence,
-              HasSubstr("sum(app.answers{zone=cut}) = 2 (expected > baseline, which is 2)"));
-  EXPECT_EQ(judge(always("sum(app.answers) < 2 * baseline(max(app.answers))"), all).kind,
-            VerdictKind::kConfirmed);
+  EXPECT_THAT(verdict.evidence, HasSubstr("sum(app.answers{zone=cut}) = 2 (expected > baseline, which is 2)"));
+  EXPECT_EQ(judge(always("sum(app.answers) < 2 * baseline(max(app.answers))"), all).kind, VerdictKind::kConfirmed);
 }
 
 TEST(Always, IsInconclusiveWithoutABaseline) {
@@ -220,13 +203,11 @@ TEST(Always, IsInconclusiveWhenThePhaseNeverRan) {
   EXPECT_EQ(judge(expectation, all).kind, VerdictKind::kInconclusive);
   JudgeContext around = context();
   around.phases[1].until = around.phases[1].from;
-  EXPECT_THAT(judge(always("sum(app.answers) == 1"), all, around).evidence,
-              HasSubstr("phase 'partition' never ran"));
+  EXPECT_THAT(judge(always("sum(app.answers) == 1"), all, around).evidence, HasSubstr("phase 'partition' never ran"));
 }
 
 TEST(Always, NamesAnUnknownVariable) {
-  const Verdict verdict =
-      judge(always("sum(app.answers) >= replica"), {instance("1", "b1", {{0, 1}})});
+  const Verdict verdict = judge(always("sum(app.answers) >= replica"), {instance("1", "b1", {{0, 1}})});
   EXPECT_EQ(verdict.kind, VerdictKind::kInconclusive);
   EXPECT_EQ(verdict.expectation, "it");
   EXPECT_THAT(verdict.evidence, HasSubstr("x.toml:1:21: the cluster's systems provide no bound or "
@@ -234,8 +215,7 @@ TEST(Always, NamesAnUnknownVariable) {
 }
 
 TEST(Tolerate, BoundsTheTotalOfViolations) {
-  const std::vector<Series> all{
-      instance("1", "a1", {{0, 1}, {20, 0}, {22, 1}, {25, 0}, {27, 1}, {30, 0}, {32, 1}})};
+  const std::vector<Series> all{instance("1", "a1", {{0, 1}, {20, 0}, {22, 1}, {25, 0}, {27, 1}, {30, 0}, {32, 1}})};
   Expectation expectation = always("sum(app.answers) == 1");
   const Verdict over = judge(tolerating(5, expectation), all);
   EXPECT_EQ(over.kind, VerdictKind::kRefuted);
@@ -253,14 +233,12 @@ TEST(Tolerate, BoundsTheTotalOfViolations) {
 }
 
 TEST(Tolerate, CountsTimeWithoutDataAgainstAConfirmationOnly) {
-  const std::vector<Series> all{
-      instance("1", "a1", {{0, 1}, {20, 0}, {22, 1}, {30, std::nullopt}, {33, 1}})};
+  const std::vector<Series> all{instance("1", "a1", {{0, 1}, {20, 0}, {22, 1}, {30, std::nullopt}, {33, 1}})};
   const Expectation expectation = always("sum(app.answers) == 1");
   EXPECT_EQ(judge(tolerating(5, expectation), all).kind, VerdictKind::kConfirmed);
   EXPECT_EQ(judge(tolerating(4, expectation), all).code, VerdictCode::kNoData);
   EXPECT_EQ(judge(tolerating(1, expectation), all).kind, VerdictKind::kRefuted);
-  EXPECT_EQ(judge(tolerating(99, expectation), {instance("1", "a1", {{0, std::nullopt}})}).code,
-            VerdictCode::kNoData);
+  EXPECT_EQ(judge(tolerating(99, expectation), {instance("1", "a1", {{0, std::nullopt}})}).code, VerdictCode::kNoData);
 }
 
 TEST(Through, ExtendsAnExpectationOverLaterPhases) {
@@ -286,9 +264,8 @@ TEST(Never, IsTheDualOfAlways) {
   EXPECT_EQ(twice.measured, 2);
   EXPECT_EQ(twice.bound, 1);
   EXPECT_EQ(twice.margin, -1);
-  EXPECT_THAT(twice.evidence,
-              HasSubstr("sum(master.leads) = 2 (expected <= 1) from +17s to +20s (3s): "
-                        "master.leads{node=b1} went from 0 to 1 at +17s"));
+  EXPECT_THAT(twice.evidence, HasSubstr("sum(master.leads) = 2 (expected <= 1) from +17s to +20s (3s): "
+                                        "master.leads{node=b1} went from 0 to 1 at +17s"));
   EXPECT_EQ(judge(never("sum(master.leads) > 1", 4), all).kind, VerdictKind::kConfirmed);
   EXPECT_EQ(judge(never("sum(master.leads) > 2"), all).kind, VerdictKind::kConfirmed);
   const std::vector<Series> blind{series("master.leads", {{"node", "a1"}}, {{0, 1}}),
@@ -298,9 +275,8 @@ TEST(Never, IsTheDualOfAlways) {
 
 // "Everything is read back" only says that the number can be trusted.
 TEST(Never, NamesTheNumberAndNotTheFlagBesideIt) {
-  const std::vector<Series> all{
-      series("write.read_back", {{"node", "a1"}}, {{0, 0}, {30, 1}}),
-      series("write.lost", {{"node", "a1"}}, {{0, std::nullopt}, {30, 118}})};
+  const std::vector<Series> all{series("write.read_back", {{"node", "a1"}}, {{0, 0}, {30, 1}}),
+                                series("write.lost", {{"node", "a1"}}, {{0, std::nullopt}, {30, 118}})};
   const Verdict verdict = judge(never("min(write.read_back) == 1 and sum(write.lost) > 0"), all);
   EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
   EXPECT_EQ(verdict.measured, 118);
@@ -326,8 +302,7 @@ TEST(Among, FindsTheFirstPhaseInWhichItDidNotHoldAndNeverFails) {
   EXPECT_EQ(judge(expectation, leads({{0, 1}})).evidence, "held in baseline, partition, recovery");
   const Verdict blind = judge(expectation, leads({{0, 1}, {20, std::nullopt}, {50, 0}}));
   EXPECT_EQ(blind.kind, VerdictKind::kFound);
-  EXPECT_THAT(blind.evidence,
-              AllOf(HasSubstr("unknown in partition: "), HasSubstr("did not hold in recovery: ")));
+  EXPECT_THAT(blind.evidence, AllOf(HasSubstr("unknown in partition: "), HasSubstr("did not hold in recovery: ")));
 }
 
 // ---- known deviations
@@ -340,17 +315,14 @@ TEST(KnownDeviation, IsWhatFailsExactlyAsRecorded) {
       {"BUG-9", "it", eventually("sum(app.answers) == 0", "30s")},
   };
   around.known_deviations.back().instead.title = "all instances stop";
-  const Verdict known =
-      judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}, {30, 0}})}, around);
+  const Verdict known = judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}, {30, 0}})}, around);
   EXPECT_EQ(known.kind, VerdictKind::kKnownDeviation);
   EXPECT_EQ(known.margin, -1);
   EXPECT_EQ(known.deviation, "BUG-9");
-  EXPECT_THAT(known.evidence,
-              AllOf(HasSubstr("went from 1 to 0 at +20s"),
-                    HasSubstr("all instances stop; this is the known deviation BUG-9: ")));
-  EXPECT_EQ(
-      judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}, {30, 2}})}, around).kind,
-      VerdictKind::kRefuted);
+  EXPECT_THAT(known.evidence, AllOf(HasSubstr("went from 1 to 0 at +20s"),
+                                    HasSubstr("all instances stop; this is the known deviation BUG-9: ")));
+  EXPECT_EQ(judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}, {30, 2}})}, around).kind,
+            VerdictKind::kRefuted);
   EXPECT_EQ(judge(always("sum(app.answers) == 1"), {instance("1", "a1", {{0, 1}})}, around).kind,
             VerdictKind::kConfirmed);
 }

@@ -97,9 +97,8 @@ ClusterLayout read_cluster_layout(const std::string& name, const Experiment& exp
     const auto only = table.strings("for");
     const auto selections = table.scalars("select");
     const auto settings = table.scalars("set");
-    const bool applies = std::ranges::any_of(only, [&](const TomlString& one) {
-      return one.value == name || one.value == experiment.needs.masters_in;
-    });
+    const bool applies = std::ranges::any_of(
+        only, [&](const TomlString& one) { return one.value == name || one.value == experiment.needs.masters_in; });
     if (!only.empty() && !applies) return;
     for (const auto& [key, value] : selections) layout["select " + key] = value;
     for (const auto& [key, value] : settings) layout[key] = value;
@@ -119,8 +118,7 @@ void check_title(SyntheticRun& run, const Expectation& expectation, const TitleC
   for (const auto& [name, changes] : its_case.counterexamples) {
     const Verdict verdict = run.judge_after(expectation, its_case.truth + ";" + changes);
     EXPECT_TRUE(verdict.kind == VerdictKind::kRefuted)
-        << subject << ": " << to_string(verdict.kind) << " by the counterexample " << name << ": "
-        << verdict.evidence;
+        << subject << ": " << to_string(verdict.kind) << " by the counterexample " << name << ": " << verdict.evidence;
   }
 }
 
@@ -134,8 +132,7 @@ TEST(CatalogueTitles, AreConfirmedWhereTrueAndRefutedByEachCounterexample) {
     for (Expectation expectation : experiment.expectations) {
       const auto found = cases.find(title_pattern(expectation.title));
       if (found == cases.end()) {
-        ADD_FAILURE() << "the title \"" << expectation.title
-                      << "\" has no counterexample; write one "
+        ADD_FAILURE() << "the title \"" << expectation.title << "\" has no counterexample; write one "
                       << "from the title alone, as a [[case]] in " << kTitlesFolder;
         continue;
       }

@@ -21,9 +21,7 @@ Nanos ticks(int value) { return tick(value) - tick(0); }
 class Draw {
  public:
   explicit Draw(unsigned seed) : engine_(seed) {}
-  int between(int low, int high) {
-    return low + static_cast<int>(engine_() % static_cast<unsigned>(high - low + 1));
-  }
+  int between(int low, int high) { return low + static_cast<int>(engine_() % static_cast<unsigned>(high - low + 1)); }
   bool probability(int percent) { return between(0, 99) < percent; }
 
  private:
@@ -71,8 +69,7 @@ Case random_case(Draw& draw) {
   for (int i = draw.between(0, 3); i > 0; --i) c.changes.push_back(draw.between(1, length - 1));
   std::ranges::sort(c.changes);
   for (const int change : c.changes) {
-    auto& service =
-        c.up[static_cast<std::size_t>(draw.between(0, static_cast<int>(c.up.size()) - 1))];
+    auto& service = c.up[static_cast<std::size_t>(draw.between(0, static_cast<int>(c.up.size()) - 1))];
     std::fill(service.begin() + change, service.end(), service.back() == 0);
   }
   c.temporal = static_cast<Temporal>(draw.between(0, 3));
@@ -139,8 +136,7 @@ class Oracle {
       violations += !holds(t) && (t + 1 == c_.end || holds(t + 1)) ? 1 : 0;
       // Each violation is measured with an error of its own.
       const int budget = c_.tolerated + c_.percent * (c_.end - t) / 100;
-      const bool tolerable =
-          violated == 0 || (budget > 0 && violated <= budget + slack * violations);
+      const bool tolerable = violated == 0 || (budget > 0 && violated <= budget + slack * violations);
       if (c_.temporal != Temporal::kEventually) {
         met = tolerable;
       } else if (t <= deadline && holds(t) && tolerable && c_.end - t - violated >= hold) {
@@ -194,8 +190,7 @@ Verdict judged(const Case& c, Draw& draw) {
   expectation.hold = ticks(c.hold);
   expectation.tolerate = {ticks(c.tolerated), c.percent / 100.0};
   JudgeContext around;
-  around.phases = {{"fault", tick(kPhaseStart), tick(c.end)},
-                   {"recovery", tick(c.end), tick(c.end + kAfterPhase)}};
+  around.phases = {{"fault", tick(kPhaseStart), tick(c.end)}, {"recovery", tick(c.end), tick(c.end + kAfterPhase)}};
   around.variables = {{"bound", c.within / 10.0}};
   std::vector<Series> all;
   for (std::size_t i = 0; i < c.up.size(); ++i) all.push_back(observe(c, i, draw));
@@ -219,12 +214,11 @@ TEST(Truth, TheVerdictNeverContradictsATimelineThatProbesCanResolve) {
     if (verdict.kind == VerdictKind::kInconclusive) {
       undecided += c.has_gaps ? 0 : 1;
     } else {
-      ASSERT_EQ(to_string(verdict.kind), to_string(expected))
-          << "seed " << seed << ": " << verdict.evidence;
+      ASSERT_EQ(to_string(verdict.kind), to_string(expected)) << "seed " << seed << ": " << verdict.evidence;
     }
   }
-  std::printf("%u of %u timelines are resolvable; %u of the %u without gaps are inconclusive\n",
-              resolvable, kCases, undecided, without_gaps);
+  std::printf("%u of %u timelines are resolvable; %u of the %u without gaps are inconclusive\n", resolvable, kCases,
+              undecided, without_gaps);
   EXPECT_GE(resolvable, kCases / 2);
   EXPECT_LE(undecided * 20, without_gaps);
   for (auto& [temporal, kinds] : truths) {

@@ -12,8 +12,7 @@ using testing::IsEmpty;
 TEST(DumpDifference, CountsLinesAndIgnoresTheirOrder) {
   EXPECT_THAT(dump_difference("a\nb\n", "b\na"), IsEmpty());
   EXPECT_THAT(dump_difference("", ""), IsEmpty());
-  EXPECT_THAT(dump_difference("b\na\nsame\n", "same\nd\nc\n"),
-              ElementsAre("- a", "- b", "+ c", "+ d"));
+  EXPECT_THAT(dump_difference("b\na\nsame\n", "same\nd\nc\n"), ElementsAre("- a", "- b", "+ c", "+ d"));
   // The same filter twice is one too many.
   EXPECT_THAT(dump_difference("filter\n", "filter\nfilter\n"), ElementsAre("+ filter"));
   EXPECT_THAT(dump_difference("filter\nfilter", "filter"), ElementsAre("- filter"));

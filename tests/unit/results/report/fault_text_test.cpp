@@ -55,19 +55,15 @@ class ProofTest : public SummaryTest {
 
 TEST_F(ProofTest, NamesASideWithoutNodesByItsExternalGroups) {
   run_.group_names[3] = "outside";
-  run_.evidence = {evidence("a1", zonequake::EGRESS, 3, 10, -1, 1),
-                   evidence("a1", zonequake::INGRESS, 3, 10, -1, 1)};
-  EXPECT_THAT(fault_summary_of(run_),
-              StartsWith("The partition between a and outside was in force"));
+  run_.evidence = {evidence("a1", zonequake::EGRESS, 3, 10, -1, 1), evidence("a1", zonequake::INGRESS, 3, 10, -1, 1)};
+  EXPECT_THAT(fault_summary_of(run_), StartsWith("The partition between a and outside was in force"));
 }
 
 TEST_F(ProofTest, NamesTheSidesThatWereCutFromEachOther) {
-  EXPECT_THAT(
-      proof(both_ways({{0, 2}, {1, 2}})),
-      StartsWith("The partition between a+b and c was in force on all 3 nodes for 1m00s: 40 "
-                 "packets dropped, none passed."));
-  EXPECT_THAT(proof(both_ways({{0, 1}, {0, 2}, {1, 2}})),
-              StartsWith("The partition between a, b and c "));
+  EXPECT_THAT(proof(both_ways({{0, 2}, {1, 2}})),
+              StartsWith("The partition between a+b and c was in force on all 3 nodes for 1m00s: 40 "
+                         "packets dropped, none passed."));
+  EXPECT_THAT(proof(both_ways({{0, 1}, {0, 2}, {1, 2}})), StartsWith("The partition between a, b and c "));
   run_.nodes[1].zone = "a";  // as if faults of processes had split the zone
   EXPECT_THAT(proof(both_ways({{0, 2}, {1, 2}})), StartsWith("The partition between a and c "));
   EXPECT_THAT(proof(both_ways({{1, 2}})), StartsWith("The partition between group 1 (a) and c "));
@@ -79,11 +75,9 @@ TEST_F(ProofTest, OfOneWayReceiversNeedNothingToDrop) {
   run_.evidence[2].reported.set_dropped_packets(0);  // b1 sends nothing
   EXPECT_THAT(fault_summary_of(run_), HasSubstr(" was in force on all 3 nodes (proven on 2) "));
   run_.evidence[0].reported.set_dropped_packets(0);
-  EXPECT_THAT(
-      fault_summary_of(run_),
-      StartsWith(
-          "The partition from a+b to c was injected on all 3 nodes for 1m00s, but no packet matched it, "
-          "so it is not proven."));
+  EXPECT_THAT(fault_summary_of(run_),
+              StartsWith("The partition from a+b to c was injected on all 3 nodes for 1m00s, but no packet matched it, "
+                         "so it is not proven."));
 }
 
 TEST_F(ProofTest, SaysThatExemptTrafficPassed) {
@@ -94,12 +88,9 @@ TEST_F(ProofTest, SaysThatExemptTrafficPassed) {
 
 TEST_F(ProofTest, ReceiversDropWhatNodesWithoutAnAgentSend) {
   run_.nodes[0].agent_version = "none";
-  run_.evidence = {evidence("b1", zonequake::INGRESS, 0, 7, -1, 1),
-                   evidence("c1", zonequake::INGRESS, 0, 0, 0, 0)};
-  EXPECT_THAT(
-      fault_summary_of(run_),
-      StartsWith(
-          "The partition from a to b+c was in force on all 2 nodes (proven on 1) for 1m00s: 7 "));
+  run_.evidence = {evidence("b1", zonequake::INGRESS, 0, 7, -1, 1), evidence("c1", zonequake::INGRESS, 0, 0, 0, 0)};
+  EXPECT_THAT(fault_summary_of(run_),
+              StartsWith("The partition from a to b+c was in force on all 2 nodes (proven on 1) for 1m00s: 7 "));
 }
 
 TEST_F(ProofTest, NamesTheSidesOfAnImpairment) {
@@ -116,8 +107,7 @@ TEST_F(ProofTest, NamesTheSidesOfAnImpairment) {
   run_.evidence.push_back(to_many);
   EXPECT_THAT(fault_summary_of(run_), StartsWith("Delay 50ms from a+b to c was in force "));
   run_.evidence[0].requested = "loss 1%";
-  EXPECT_THAT(fault_summary_of(run_),
-              StartsWith("The impairment from a+b to c (2 settings) was in force "));
+  EXPECT_THAT(fault_summary_of(run_), StartsWith("The impairment from a+b to c (2 settings) was in force "));
 }
 
 TEST_F(ProofTest, SaysHowLongEachBoundaryWasCutWhereTheyDiffer) {
@@ -126,9 +116,8 @@ TEST_F(ProofTest, SaysHowLongEachBoundaryWasCutWhereTheyDiffer) {
     if (one.node != "c1" && one.reported.group() != 2) continue;
     one.reported.set_from_mono_ns(kFault + 40 * kSecond);
   }
-  EXPECT_THAT(fault_summary_of(run_),
-              StartsWith("The partition between a, b and c was in force on all 3 "
-                         "nodes for 20 s to 1m00s, depending on the zones: "));
+  EXPECT_THAT(fault_summary_of(run_), StartsWith("The partition between a, b and c was in force on all 3 "
+                                                 "nodes for 20 s to 1m00s, depending on the zones: "));
 }
 
 TEST_F(ProofTest, SaysWhichPacketsWereCutWhereNotAllWere) {
@@ -136,9 +125,8 @@ TEST_F(ProofTest, SaysWhichPacketsWereCutWhereNotAllWere) {
   for (FaultEvidenceRecord& one : run_.evidence) {
     one.requested = one.egress() ? "drop of tcp to 2181" : "drop of tcp from 2181";
   }
-  EXPECT_THAT(
-      fault_summary_of(run_),
-      StartsWith("The partition between a and b (drop of tcp from 2181, drop of tcp to 2181) "));
+  EXPECT_THAT(fault_summary_of(run_),
+              StartsWith("The partition between a and b (drop of tcp from 2181, drop of tcp to 2181) "));
 }
 
 TEST_F(ProofTest, LeavesOutFaultsThatTheEndOfTheRunForestalled) {
@@ -149,20 +137,16 @@ TEST_F(ProofTest, LeavesOutFaultsThatTheEndOfTheRunForestalled) {
     }
   }
   run_.recorded_until_mono_ns = kFault + 18 * kSecond;
-  EXPECT_THAT(fault_summary_of(run_),
-              StartsWith("The partition between a and b was in force on 2 nodes for 18 s: "));
+  EXPECT_THAT(fault_summary_of(run_), StartsWith("The partition between a and b was in force on 2 nodes for 18 s: "));
 }
 
 TEST_F(ProofTest, NamesUnrelatedBoundariesEachOrNone) {
   set_zones("abcd");
-  EXPECT_THAT(
-      proof(both_ways({{0, 1}, {2, 3}})),
-      StartsWith("The partition between a and b and between c and d was in force on all 4 "));
-  EXPECT_THAT(
-      proof({{0, 1}, {1, 0}, {2, 3}}),
-      StartsWith("The partition between a and b and from c to d was in force on all 4 nodes "));
-  EXPECT_THAT(proof(both_ways({{0, 1}, {1, 2}, {2, 3}})),
-              StartsWith("The partition was in force on all 4 nodes "));
+  EXPECT_THAT(proof(both_ways({{0, 1}, {2, 3}})),
+              StartsWith("The partition between a and b and between c and d was in force on all 4 "));
+  EXPECT_THAT(proof({{0, 1}, {1, 0}, {2, 3}}),
+              StartsWith("The partition between a and b and from c to d was in force on all 4 nodes "));
+  EXPECT_THAT(proof(both_ways({{0, 1}, {1, 2}, {2, 3}})), StartsWith("The partition was in force on all 4 nodes "));
 }
 
 TEST_F(SummaryTest, OnlyWhatWasMeasuredDuringAnImpairmentCounts) {
@@ -176,14 +160,12 @@ TEST_F(SummaryTest, OnlyWhatWasMeasuredDuringAnImpairmentCounts) {
       "until_ns": 60000000000, "requests": ["delay", "loss", "rate"]}]})";
   run.measurements = {measured("before", "delay_ms", "yes"), measured("after", "loss", "yes"),
                       measured("during:partition", "loss", "unknown")};
-  EXPECT_THAT(
-      fault_summary_of(run),
-      HasSubstr(": 12 packets matched. Not measured during the fault: delay, loss and rate. "));
+  EXPECT_THAT(fault_summary_of(run),
+              HasSubstr(": 12 packets matched. Not measured during the fault: delay, loss and rate. "));
   run.measurements.push_back(measured("during:partition", "delay_ms", "yes"));
-  EXPECT_THAT(
-      fault_summary_of(run),
-      HasSubstr("matched, and the measurement is within tolerance. Not measured during the fault: "
-                "loss and rate. "));
+  EXPECT_THAT(fault_summary_of(run),
+              HasSubstr("matched, and the measurement is within tolerance. Not measured during the fault: "
+                        "loss and rate. "));
   run.evidence[0].reported.set_impaired_packets(0);
   EXPECT_THAT(fault_summary_of(run), HasSubstr("but no packet matched it, so it is not proven. "));
 }
@@ -195,8 +177,7 @@ TEST_F(SummaryTest, RepeatingARunIsAdvisedOnlyIfThatCanDecideIt) {
   EXPECT_THAT(render_summary(run, {}), HasSubstr(kAgain));
   run.run.reason = "no gate is on the interfaces that containers have of their own";
   run.events.push_back(finding_event(kFault, {FindingCode::kInterfaceWithoutGate, run.run.reason}));
-  EXPECT_THAT(render_summary(run, {}),
-              AllOf(HasSubstr("Remove the cause"), Not(HasSubstr(kAgain))));
+  EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Remove the cause"), Not(HasSubstr(kAgain))));
   for (FaultEvidenceRecord& one : run.evidence) one.reported.set_dropped_packets(0);
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Add a workload"), Not(HasSubstr(kAgain))));
 }
@@ -207,15 +188,13 @@ TEST_F(SummaryTest, ProofOfOtherFaults) {
   run.evidence[0].requested = "delay 50ms";
   run.evidence[0].reported.set_treatment(zonequake::IMPAIR);
   run.evidence[0].reported.set_impaired_packets(1234567);
-  run.measurements = {measured("during:partition", "delay_ms", "yes"),
-                      measured("during:partition", "delay_ms", "no")};
+  run.measurements = {measured("during:partition", "delay_ms", "yes"), measured("during:partition", "delay_ms", "no")};
   run.nodes[2].dump_after += "qdisc eth0 clsact handle ffff:0 parent ffff:fff1\n";
   run.nodes[1].dump_after.clear();
-  EXPECT_EQ(
-      fault_summary_of(run),
-      "Delay 50ms from a to b was in force on 1 node for 1m00s: 1,234,567 packets matched, and "
-      "1 of 2 measurements are within tolerance. zonequake left network changes on b1. "
-      "Network cleanup was not verified on a2.");
+  EXPECT_EQ(fault_summary_of(run),
+            "Delay 50ms from a to b was in force on 1 node for 1m00s: 1,234,567 packets matched, and "
+            "1 of 2 measurements are within tolerance. zonequake left network changes on b1. "
+            "Network cleanup was not verified on a2.");
   run.evidence.clear();
   run.processes = {{.node = "b1", .step = "kill", .target = "a.service", .done_mono_ns = 1},
                    {.node = "a1", .step = "kill", .target = "a.service", .done_mono_ns = 1},

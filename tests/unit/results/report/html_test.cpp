@@ -30,12 +30,11 @@ class HtmlTest : public test::ResultsTest {
     run.plan_json = plan(name);
     EXPECT_TRUE(store().update_run(run));
     EXPECT_TRUE(store().put_phases(
-        id, std::vector<PhaseRecord>{{"baseline", -10 * kSecond, 0, 100 * kSecond, kFault},
-                                     {"partition", 0, 30 * kSecond, kFault, kFault + 30 * kSecond},
-                                     {"recovery", 30 * kSecond, 60 * kSecond, kFault + 30 * kSecond,
-                                      kFault + 60 * kSecond}}));
-    EXPECT_TRUE(
-        store().put_nodes(id, std::vector<NodeRecord>{node("a1", "a", 0), node(name, "b", 1)}));
+        id, std::vector<PhaseRecord>{
+                {"baseline", -10 * kSecond, 0, 100 * kSecond, kFault},
+                {"partition", 0, 30 * kSecond, kFault, kFault + 30 * kSecond},
+                {"recovery", 30 * kSecond, 60 * kSecond, kFault + 30 * kSecond, kFault + 60 * kSecond}}));
+    EXPECT_TRUE(store().put_nodes(id, std::vector<NodeRecord>{node("a1", "a", 0), node(name, "b", 1)}));
     EXPECT_TRUE(store().put_verdicts(id, std::vector<VerdictRecord>{verdict()}));
     FaultEvidenceRecord evidence;
     evidence.node = "a1";
@@ -43,12 +42,10 @@ class HtmlTest : public test::ResultsTest {
     evidence.reported.set_until_mono_ns(kFault + 30 * kSecond);
     evidence.reported.set_dropped_packets(500);
     EXPECT_TRUE(store().put_evidence(id, std::vector{evidence}));
-    EXPECT_TRUE(
-        store().add_paths(id, std::vector<PathRecord>{{"during:partition", "a1", name, "10.66.0.1",
-                                                       true, 600, 0, 600, 0, 0, 0}}));
+    EXPECT_TRUE(store().add_paths(
+        id, std::vector<PathRecord>{{"during:partition", "a1", name, "10.66.0.1", true, 600, 0, 600, 0, 0, 0}}));
     EXPECT_TRUE(store().add_event(id, {kFault, EventKind::kPhase, "", "partition"}));
-    for (const auto& [at, value] :
-         std::map<double, double>{{100, 1}, {101.5, 1}, {102, 1}, {140.25, 0}}) {
+    for (const auto& [at, value] : std::map<double, double>{{100, 1}, {101.5, 1}, {102, 1}, {140.25, 0}}) {
       EXPECT_TRUE(add(id, answer(name, "b", at, value), std::chrono::seconds(60)));
     }
     EXPECT_TRUE(add(id, answer("a1", "a", 100, 1), std::chrono::seconds(60)));
@@ -58,14 +55,11 @@ class HtmlTest : public test::ResultsTest {
 
   static std::string plan(const std::string& name) {
     const auto group = [](int number, const std::string& node) {
-      const json segment = {{"from_ns", 0},
-                            {"until_ns", 30 * kSecond},
-                            {"scope", json::object()},
-                            {"treatment", "drop"}};
-      return json{
-          {"group", number},
-          {"nodes", {node}},
-          {"schedule", {{{"direction", "egress"}, {"peer", 1 - number}, {"segments", {segment}}}}}};
+      const json segment = {
+          {"from_ns", 0}, {"until_ns", 30 * kSecond}, {"scope", json::object()}, {"treatment", "drop"}};
+      return json{{"group", number},
+                  {"nodes", {node}},
+                  {"schedule", {{{"direction", "egress"}, {"peer", 1 - number}, {"segments", {segment}}}}}};
     };
     return json{{"groups", {group(0, "a1"), group(1, name)}},
                 {"faults",
@@ -153,19 +147,13 @@ TEST_F(HtmlTest, LeavesOutWhatIsNotDrawn) {
   EXPECT_EQ(json::parse(data_text(page(run)))["series"].size(), 2);
 }
 
-TEST_F(HtmlTest, ThereIsNoPageOfNoRun) {
-  EXPECT_EQ(render_html(store(), 99).error().code, ErrorCode::kNotFound);
-}
+TEST_F(HtmlTest, ThereIsNoPageOfNoRun) { EXPECT_EQ(render_html(store(), 99).error().code, ErrorCode::kNotFound); }
 
 TEST(WithoutMachinePaths, KeepsWhatOthersCanUse) {
-  EXPECT_EQ(without_machine_paths("/srv/zq/experiments/catalogue/x.toml"),
-            "experiments/catalogue/x.toml");
-  EXPECT_EQ(without_machine_paths("judged under /tmp/y.toml (sha256 0)"),
-            "judged under y.toml (sha256 0)");
-  EXPECT_EQ(without_machine_paths("ca = \"/home/ann/pki/ca.pem\"\nkey=/root/key"),
-            "ca = \"~/pki/ca.pem\"\nkey=~/key");
-  for (const char* const same :
-       {"", "GET /state", "http://m1/root/x.toml", "experiments/x.toml", " a  b\n"}) {
+  EXPECT_EQ(without_machine_paths("/srv/zq/experiments/catalogue/x.toml"), "experiments/catalogue/x.toml");
+  EXPECT_EQ(without_machine_paths("judged under /tmp/y.toml (sha256 0)"), "judged under y.toml (sha256 0)");
+  EXPECT_EQ(without_machine_paths("ca = \"/home/ann/pki/ca.pem\"\nkey=/root/key"), "ca = \"~/pki/ca.pem\"\nkey=~/key");
+  for (const char* const same : {"", "GET /state", "http://m1/root/x.toml", "experiments/x.toml", " a  b\n"}) {
     EXPECT_EQ(without_machine_paths(same), same);
   }
 }

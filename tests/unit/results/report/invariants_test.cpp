@@ -18,8 +18,7 @@ class InvariantsTest : public testing::Test {
 
   static std::int64_t ns(double second) { return from_seconds(1000 + second).count(); }
 
-  void fault(const char* kind, const std::vector<Names>& sides, double from = 0,
-             double until = 30) {
+  void fault(const char* kind, const std::vector<Names>& sides, double from = 0, double until = 30) {
     FaultProof one{.kind = kind,
                    .phase = "",
                    .processes = sides.size() == 1,
@@ -35,12 +34,11 @@ class InvariantsTest : public testing::Test {
   void set(const std::string& signal, const std::string& nodes, double first, Values values = {}) {
     values.insert(values.begin(), {-10, first});
     for (const char node : nodes) {
-      Series& series = series_[signal + node] = {
-          signal, {{"system", "s"}, {"node", {node}}}, std::chrono::seconds(1), {}};
+      Series& series =
+          series_[signal + node] = {signal, {{"system", "s"}, {"node", {node}}}, std::chrono::seconds(1), {}};
       for (std::size_t i = 0; i < values.size(); ++i) {
         const double next = i + 1 < values.size() ? values[i + 1].first : 101;
-        series.segments.push_back(
-            {mono_from_ns(ns(values[i].first)), mono_from_ns(ns(next - 0.1)), values[i].second});
+        series.segments.push_back({mono_from_ns(ns(values[i].first)), mono_from_ns(ns(next - 0.1)), values[i].second});
       }
     }
   }
@@ -56,8 +54,7 @@ class InvariantsTest : public testing::Test {
     report.operations = operations_;
     for (const auto& [name, series] : series_) report.series.push_back(series);
     const Invariants found = check_invariants(report, faults_);
-    if (const auto* one = found.find(code))
-      return one->documented.empty() ? "violated" : "documented";
+    if (const auto* one = found.find(code)) return one->documented.empty() ? "violated" : "documented";
     return found.held.contains(code) ? "held" : "undecided";
   }
 

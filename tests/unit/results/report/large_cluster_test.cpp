@@ -20,8 +20,7 @@ class LargeClusterTest : public ReportTest {
   // The nodes n0, n1, ... alternate between the zones a and b.
   static std::vector<NodeRecord> nodes(std::uint32_t count) {
     std::vector<NodeRecord> all;
-    for (std::uint32_t i = 0; i < count; ++i)
-      all.push_back(node(fmt::format("n{}", i), i % 2 == 0 ? "a" : "b", i % 2));
+    for (std::uint32_t i = 0; i < count; ++i) all.push_back(node(fmt::format("n{}", i), i % 2 == 0 ? "a" : "b", i % 2));
     return all;
   }
 
@@ -34,11 +33,10 @@ class LargeClusterTest : public ReportTest {
       const std::string& name = one.name;
       one.capabilities = R"([{"name": "gate", "present": true}])";
       one.dump_after += name == "n21" ? "odd\n" : fmt::format("link veth{}\n", name);
-      paths.push_back(path("during:partition", name, one.group == 0 ? "b1" : "a1", true, 9,
-                           name == "n23" ? 1 : 0));
+      paths.push_back(path("during:partition", name, one.group == 0 ? "b1" : "a1", true, 9, name == "n23" ? 1 : 0));
       EXPECT_TRUE(store().add_event(id, {kFault, EventKind::kViolation, "", "lost " + name}));
-      EXPECT_TRUE(store().add_event(
-          id, finding_event(kFault, {FindingCode::kExemptContact, name + " had contact", name})));
+      EXPECT_TRUE(
+          store().add_event(id, finding_event(kFault, {FindingCode::kExemptContact, name + " had contact", name})));
       EXPECT_TRUE(store().put_process(id, {.node = name,
                                            .step = "kill",
                                            .target = "web",
@@ -57,16 +55,14 @@ TEST_F(LargeClusterTest, RepeatsAreSaidOnceAndHideNoOtherCauseOrCode) {
   Findings findings;
   for (int i = 1; i < 100; i += 2) {
     const std::string name = fmt::format("n{}", i);
-    findings.add(
-        {FindingCode::kHealFailed, fmt::format("{} (10.66.0.{}): timeout", name, i), name});
+    findings.add({FindingCode::kHealFailed, fmt::format("{} (10.66.0.{}): timeout", name, i), name});
   }
   findings.add({FindingCode::kHealFailed, "n2 (10.66.0.2): timeout", "n2"});
   findings.add({FindingCode::kHealFailed, "n4 (10.66.0.4): denied", "n4"});
   findings.add({FindingCode::kNotRestored, "n6 (10.66.0.6): timeout", "n6"});
-  EXPECT_THAT(
-      Digest(nodes(100)).texts(findings, FindingEffect::kInvalid),
-      ElementsAre("n1 (10.66.0.1): timeout (likewise on 51 nodes: n2 in zone a; all 50 in zone b)",
-                  "n4 (10.66.0.4): denied", "n6 (10.66.0.6): timeout"));
+  EXPECT_THAT(Digest(nodes(100)).texts(findings, FindingEffect::kInvalid),
+              ElementsAre("n1 (10.66.0.1): timeout (likewise on 51 nodes: n2 in zone a; all 50 in zone b)",
+                          "n4 (10.66.0.4): denied", "n6 (10.66.0.6): timeout"));
   EXPECT_THAT(Digest(nodes(24)).merge(findings), SizeIs(findings.all().size()));
 }
 

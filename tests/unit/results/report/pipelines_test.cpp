@@ -33,12 +33,8 @@ class PipelinesTest : public test::ReportTest {
     QueueRecord queue{.node = "a1", .requested = "delay 50ms"};
     queue.reported.set_shaping_device("netem");
     EXPECT_TRUE(store().put_queues(run, {&queue, 1}));
-    const MeasurementRecord measurement{.stage = "before",
-                                        .from = "a1",
-                                        .to = "b1",
-                                        .address = "10.66.2.1",
-                                        .quantity = "delay_ms",
-                                        .requested = 50};
+    const MeasurementRecord measurement{
+        .stage = "before", .from = "a1", .to = "b1", .address = "10.66.2.1", .quantity = "delay_ms", .requested = 50};
     EXPECT_TRUE(store().add_measurements(run, {&measurement, 1}));
     EXPECT_TRUE(store().put_process(run, {.node = "b1", .step = "kill", .target = "a.service"}));
     RunRecord planned = store().run(run).value();
@@ -46,8 +42,7 @@ class PipelinesTest : public test::ReportTest {
         "packets": true, "processes": false, "nodes": ["b1"], "hit": ["b1"], "from_ns": 0,
         "until_ns": 60000000000, "requests": []}]})";
     EXPECT_TRUE(store().update_run(planned));
-    EXPECT_TRUE(store().add_event(
-        run, finding_event(test::kFault, {FindingCode::kTooFewSamples, "3 samples"})));
+    EXPECT_TRUE(store().add_event(run, finding_event(test::kFault, {FindingCode::kTooFewSamples, "3 samples"})));
     EXPECT_TRUE(add(run, {"write.lost", {}, MonoTime{}, 3}));
     EXPECT_TRUE(add(run, sample(1, 2)));
     EXPECT_TRUE(add(run, sample(2, std::nullopt)));
@@ -77,10 +72,9 @@ TEST_F(PipelinesTest, TheJsonIsThatOfThePublishedSchema) {
   const RunId run = complete();
   for (const auto& text : {run_json(store(), run), export_json(store(), run)}) {
     ASSERT_TRUE(text) << text.error().message;
-    const auto valid =
-        run_to_end({std::string(kHere) + "validate_json", ZQ_SOURCE_DIR "/results/run.schema.json",
-                    written("run.json", *text)},
-                   std::chrono::seconds(60));
+    const auto valid = run_to_end(
+        {std::string(kHere) + "validate_json", ZQ_SOURCE_DIR "/results/run.schema.json", written("run.json", *text)},
+        std::chrono::seconds(60));
     EXPECT_EQ(valid.exit_code, 0) << valid.err;
   }
 }
@@ -95,8 +89,8 @@ TEST(PublishedSchema, DescribesInWholeSentences) {
     }
     for (const nlohmann::json& inner : part) check(inner);
   };
-  for (const char* const file : {ZQ_SOURCE_DIR "/results/run.schema.json",
-                                 ZQ_SOURCE_DIR "/results/comparison.schema.json"}) {
+  for (const char* const file :
+       {ZQ_SOURCE_DIR "/results/run.schema.json", ZQ_SOURCE_DIR "/results/comparison.schema.json"}) {
     check(nlohmann::json::parse(std::ifstream(file)));
   }
 }
@@ -116,21 +110,17 @@ TEST_F(PipelinesTest, TheXmlIsThatOfJUnit) {
   const std::vector suites{junit_suite(loaded(judged)), junit_suite(loaded(invalid)),
                            junit_suite(Error{ErrorCode::kInput, "there is no file \"x\""})};
 
-  const auto valid =
-      run_to_end({"/usr/bin/xmllint", "--noout", "--relaxng", std::string(kHere) + "junit.rng",
-                  written("junit.xml", junit_document(suites))},
-                 std::chrono::seconds(60));
+  const auto valid = run_to_end({"/usr/bin/xmllint", "--noout", "--relaxng", std::string(kHere) + "junit.rng",
+                                 written("junit.xml", junit_document(suites))},
+                                std::chrono::seconds(60));
   EXPECT_EQ(valid.exit_code, 0) << valid.err;
-  EXPECT_THAT(
-      suites[0],
-      AllOf(HasSubstr(R"(tests="4" failures="1" errors="0" skipped="1")"),
-            HasSubstr(R"(classname="swarm-3.t1-c2" name="apps kept running")"),
-            HasSubstr(R"(<failure type="violated" message="down to 2, at least 3">it was 2<)")));
+  EXPECT_THAT(suites[0], AllOf(HasSubstr(R"(tests="4" failures="1" errors="0" skipped="1")"),
+                               HasSubstr(R"(classname="swarm-3.t1-c2" name="apps kept running")"),
+                               HasSubstr(R"(<failure type="violated" message="down to 2, at least 3">it was 2<)")));
   EXPECT_THAT(suites[1], AllOf(HasSubstr(R"(tests="1" failures="0" errors="1" skipped="0")"),
-                               HasSubstr(R"(message="the lease of b1 lapsed")"),
-                               Not(HasSubstr("apps kept running"))));
-  EXPECT_THAT(suites[2], AllOf(HasSubstr(R"(tests="1" failures="0" errors="1" skipped="0")"),
-                               HasSubstr("there is no file ")));
+                               HasSubstr(R"(message="the lease of b1 lapsed")"), Not(HasSubstr("apps kept running"))));
+  EXPECT_THAT(suites[2],
+              AllOf(HasSubstr(R"(tests="1" failures="0" errors="1" skipped="0")"), HasSubstr("there is no file ")));
 }
 
 // CI servers keep one test case of each class and name, so a repeat would hide a failure.
@@ -145,8 +135,7 @@ TEST_F(PipelinesTest, NoTwoTestCasesHaveTheSameClassAndName) {
   std::set<std::string> classes, cases;
   std::string all;
   for (int repeat = 0; repeat < 3; ++repeat) {
-    all +=
-        junit_suite(loaded(run), &classes) + junit_suite(Error{ErrorCode::kInput, "x"}, &classes);
+    all += junit_suite(loaded(run), &classes) + junit_suite(Error{ErrorCode::kInput, "x"}, &classes);
   }
   for (const std::string_view line : lines_of(all)) {
     if (line.starts_with("    <testcase")) cases.emplace(line);
@@ -163,9 +152,8 @@ TEST_F(PipelinesTest, WhatFailedBeforeARunWasEndedIsReportedEverywhere) {
   };
   for (const RunVerdict ended : {RunVerdict::kAborted, RunVerdict::kInterrupted}) {
     finish(run, ended, "stopped by the user");
-    EXPECT_THAT(all(), testing::Each(AllOf(HasSubstr("stopped by the user"),
-                                           HasSubstr("apps kept running"), HasSubstr("it was 2"),
-                                           Not(HasSubstr("copies ran in the other zones")))));
+    EXPECT_THAT(all(), testing::Each(AllOf(HasSubstr("stopped by the user"), HasSubstr("apps kept running"),
+                                           HasSubstr("it was 2"), Not(HasSubstr("copies ran in the other zones")))));
   }
   EXPECT_THAT(all().front(), HasSubstr(R"(tests="2" failures="1" errors="1" skipped="0")"));
   EXPECT_THAT(all().back(), HasSubstr("Before the run ended, 1 of 2 expectations did not hold:\n"));
@@ -183,34 +171,30 @@ TEST_F(PipelinesTest, ARunWhoseFaultIsNotProvenIsNotGreen) {
   EXPECT_THAT(junit_suite(loaded(run)),
               testing::AllOf(testing::HasSubstr("errors=\"1\""),
                              testing::HasSubstr("message=\"14 packets that no gate can read\"")));
-  EXPECT_THAT(render_markdown(loaded(run)),
-              testing::HasSubstr("14 packets that no gate can read\n"));
+  EXPECT_THAT(render_markdown(loaded(run)), testing::HasSubstr("14 packets that no gate can read\n"));
 }
 
 TEST_F(PipelinesTest, TheXmlIsGreenOnlyWhereTheExitCodeIs) {
   VerdictRecord open = verdicts().front();
   open.verdict = "inconclusive";
-  for (const RunVerdict verdict : {RunVerdict::kInconclusive, RunVerdict::kInvalid,
-                                   RunVerdict::kAborted, RunVerdict::kInterrupted}) {
+  for (const RunVerdict verdict :
+       {RunVerdict::kInconclusive, RunVerdict::kInvalid, RunVerdict::kAborted, RunVerdict::kInterrupted}) {
     const RunId run = recorded();
     ASSERT_TRUE(store().put_verdicts(run, std::vector{open}));
     finish(run, verdict, "inconclusive: " + open.expectation);
-    EXPECT_THAT(junit_suite(loaded(run)),
-                AllOf(HasSubstr(R"(errors="1" skipped="0")"), HasSubstr("<error ")))
+    EXPECT_THAT(junit_suite(loaded(run)), AllOf(HasSubstr(R"(errors="1" skipped="0")"), HasSubstr("<error ")))
         << to_string(verdict);
   }
 }
 
 TEST_F(PipelinesTest, AVerdictThatWasReplacedSaysSo) {
   const RunId run = recorded();
-  ASSERT_TRUE(
-      store().add_event(run, {test::kFault + test::kSecond, EventKind::kJudged, "",
-                              "judged again under mine.toml: failed -> passed", "sha256 12ab"}));
+  ASSERT_TRUE(store().add_event(run, {test::kFault + test::kSecond, EventKind::kJudged, "",
+                                      "judged again under mine.toml: failed -> passed", "sha256 12ab"}));
   finish(run, RunVerdict::kPassed, "");
   constexpr const char* kSaid = "judged again under mine.toml: failed -&gt; passed";
   EXPECT_THAT(junit_suite(loaded(run)), HasSubstr(kSaid));
-  EXPECT_THAT(render_markdown(loaded(run)),
-              HasSubstr("Was judged again under mine.toml: failed -\\> passed"));
+  EXPECT_THAT(render_markdown(loaded(run)), HasSubstr("Was judged again under mine.toml: failed -\\> passed"));
 }
 
 TEST_F(PipelinesTest, GoldenMarkdownShowsWhatDidNotHoldAndFoldsTheRest) {
@@ -219,8 +203,7 @@ TEST_F(PipelinesTest, GoldenMarkdownShowsWhatDidNotHoldAndFoldsTheRest) {
   test::expect_golden("run-failed-markdown.txt", render_markdown(loaded(run)));
   const RunId aborted = recorded();
   finish(aborted, RunVerdict::kAborted, "stopped by the user");
-  EXPECT_THAT(render_markdown(loaded(aborted)),
-              AllOf(HasSubstr("aborted"), HasSubstr("\n\nstopped by the user\n\n")));
+  EXPECT_THAT(render_markdown(loaded(aborted)), AllOf(HasSubstr("aborted"), HasSubstr("\n\nstopped by the user\n\n")));
 }
 
 }  // namespace

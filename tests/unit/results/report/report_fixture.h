@@ -22,27 +22,23 @@ class ReportTest : public ResultsTest {
     run.fault_mono_ns = kFault;
     EXPECT_TRUE(store().update_run(run));
     EXPECT_TRUE(store().put_phases(
-        id, std::vector<PhaseRecord>{
-                {"baseline", -10 * kSecond, 0, 100 * kSecond, kFault},
-                {"partition", 0, 60 * kSecond, kFault, kFault + 60 * kSecond + 2'000'000},
-                {"recovery", 60 * kSecond, 90 * kSecond, {}, {}}}));
-    EXPECT_TRUE(store().put_nodes(
-        id, std::vector<NodeRecord>{node("a1", "a", 0), node("a2", "a", 0), node("b1", "b", 1)}));
+        id, std::vector<PhaseRecord>{{"baseline", -10 * kSecond, 0, 100 * kSecond, kFault},
+                                     {"partition", 0, 60 * kSecond, kFault, kFault + 60 * kSecond + 2'000'000},
+                                     {"recovery", 60 * kSecond, 90 * kSecond, {}, {}}}));
+    EXPECT_TRUE(
+        store().put_nodes(id, std::vector<NodeRecord>{node("a1", "a", 0), node("a2", "a", 0), node("b1", "b", 1)}));
     EXPECT_TRUE(store().put_verdicts(id, verdicts()));
     EXPECT_TRUE(store().put_evidence(
-        id, std::vector<FaultEvidenceRecord>{evidence("a1", zonequake::EGRESS, 1, 500, -2, 1),
-                                             evidence("a2", zonequake::EGRESS, 1, 400, -3, 4),
-                                             evidence("a1", zonequake::INGRESS, 1, 300, -1, 2),
-                                             evidence("a2", zonequake::INGRESS, 1, 0, 0, 0),
-                                             evidence("b1", zonequake::EGRESS, 0, 800, -1, 1)}));
-    EXPECT_TRUE(store().add_paths(
-        id, std::vector<PathRecord>{path("before", "a1", "b1", false, 50, 50),
-                                    path("during:partition", "a1", "b1", true, 600, 0),
-                                    path("after", "a1", "b1", false, 50, 49),
-                                    path("before", "a1", "a2", false, 50, 50)}));
+        id, std::vector<FaultEvidenceRecord>{
+                evidence("a1", zonequake::EGRESS, 1, 500, -2, 1), evidence("a2", zonequake::EGRESS, 1, 400, -3, 4),
+                evidence("a1", zonequake::INGRESS, 1, 300, -1, 2), evidence("a2", zonequake::INGRESS, 1, 0, 0, 0),
+                evidence("b1", zonequake::EGRESS, 0, 800, -1, 1)}));
+    EXPECT_TRUE(store().add_paths(id, std::vector<PathRecord>{path("before", "a1", "b1", false, 50, 50),
+                                                              path("during:partition", "a1", "b1", true, 600, 0),
+                                                              path("after", "a1", "b1", false, 50, 49),
+                                                              path("before", "a1", "a2", false, 50, 50)}));
     EXPECT_TRUE(store().add_event(id, {kFault - 5 * kSecond, EventKind::kNote, "", "steady"}));
-    EXPECT_TRUE(
-        store().add_event(id, {kFault + kSecond, EventKind::kViolation, "b1", "lease lapsed"}));
+    EXPECT_TRUE(store().add_event(id, {kFault + kSecond, EventKind::kViolation, "b1", "lease lapsed"}));
     return id;
   }
 
@@ -89,9 +85,9 @@ class ReportTest : public ResultsTest {
   }
 
   // Times in milliseconds from T; 0 = never.
-  static FaultEvidenceRecord evidence(const std::string& node, zonequake::FlowDirection direction,
-                                      std::uint32_t group, std::uint64_t dropped,
-                                      std::int64_t last_passed_ms, std::int64_t first_dropped_ms) {
+  static FaultEvidenceRecord evidence(const std::string& node, zonequake::FlowDirection direction, std::uint32_t group,
+                                      std::uint64_t dropped, std::int64_t last_passed_ms,
+                                      std::int64_t first_dropped_ms) {
     FaultEvidenceRecord one;
     one.node = node;
     one.reported.set_direction(direction);
@@ -108,8 +104,8 @@ class ReportTest : public ResultsTest {
     return one;
   }
 
-  static PathRecord path(const std::string& stage, const std::string& from, const std::string& to,
-                         bool cut, std::uint64_t sent, std::uint64_t received) {
+  static PathRecord path(const std::string& stage, const std::string& from, const std::string& to, bool cut,
+                         std::uint64_t sent, std::uint64_t received) {
     PathRecord result{stage, from, to, "10.66.0.1", cut, sent, received, 0, 0, 0};
     if (cut) {
       result.sent_in_window = sent;
@@ -118,9 +114,7 @@ class ReportTest : public ResultsTest {
     return result;
   }
 
-  std::string rendered(RunId run, std::size_t width = 110) {
-    return test::whole_report(store(), run, width);
-  }
+  std::string rendered(RunId run, std::size_t width = 110) { return test::whole_report(store(), run, width); }
 };
 
 }  // namespace zq::test

@@ -51,11 +51,8 @@ class ModelTest : public test::SummaryTest {
                        {"until_ns", 60 * kSecond}});
     run_.run.plan_json = nlohmann::json{{"faults", faults_}}.dump();
     if (kind == "partition") return;
-    run_.processes.push_back({.node = hit,
-                              .step = kind,
-                              .target = "x",
-                              .planned_mono_ns = kFault + from * kSecond,
-                              .done_mono_ns = kFault});
+    run_.processes.push_back(
+        {.node = hit, .step = kind, .target = "x", .planned_mono_ns = kFault + from * kSecond, .done_mono_ns = kFault});
   }
 
   // Returns the status of each fault, with this finding beside those of the run.
@@ -72,8 +69,7 @@ class ModelTest : public test::SummaryTest {
   // Each value lasts from its second after T to the next.
   void observe(const std::string& signal, const Labels& labels,
                const std::vector<std::pair<double, std::optional<double>>>& values) {
-    Series series{
-        .signal = signal, .labels = labels, .stale_after = std::chrono::seconds(1), .segments = {}};
+    Series series{.signal = signal, .labels = labels, .stale_after = std::chrono::seconds(1), .segments = {}};
     const auto at = [](double second) { return mono_from_ns(kFault) + from_seconds(second); };
     for (std::size_t i = 0; i < values.size(); ++i) {
       const double next = i + 1 < values.size() ? values[i + 1].first : 91;
@@ -121,8 +117,7 @@ TEST_F(ModelTest, AFaultThatContinuesAnotherSharesItsStepAndItsFindings) {
   run_.processes.pop_back();
   EXPECT_EQ(statuses(), "proven proven proven");
   EXPECT_EQ(statuses({{FindingCode::kSlowStop, "", "a2", "baseline"}}), "proven unproven unproven");
-  run_.processes.push_back(
-      {.node = "a2", .step = "start", .target = "x", .planned_mono_ns = kFault});
+  run_.processes.push_back({.node = "a2", .step = "start", .target = "x", .planned_mono_ns = kFault});
   EXPECT_EQ(statuses(), "proven proven unproven");
 }
 
@@ -153,9 +148,8 @@ TEST_F(ModelTest, EveryFormatHasTheCodesAndWhatQualifiesAPass) {
   run_.verdicts[0].deviation = "etcd-no-prevote";
   observe(std::string(kCpuWait), {}, {{0, 0}, {90, 80}});
   observe("write.lost", {}, {{70, 451}});
-  EXPECT_THAT(all_formats(),
-              Each(AllOf(HasSubstr("KNOWN DEVIATION etcd-no-prevote"), HasSubstr("short of CPU"),
-                         HasSubstr("451 acknowledged writes were lost"))));
+  EXPECT_THAT(all_formats(), Each(AllOf(HasSubstr("KNOWN DEVIATION etcd-no-prevote"), HasSubstr("short of CPU"),
+                                        HasSubstr("451 acknowledged writes were lost"))));
   plan("stop", "a1", 0);
   run_.run.verdict = RunVerdict::kInconclusive;
   run_.run.reason = "it took 25s";
@@ -171,9 +165,8 @@ TEST_F(ModelTest, TheScoreCountsOnlyWhatWasConfirmedAsHeld) {
   };
   EXPECT_EQ(score({"confirmed"}), "the expectation held");
   EXPECT_EQ(score({"confirmed", "found", "confirmed"}), "all 2 expectations held");
-  EXPECT_EQ(
-      score({"confirmed", "known-deviation"}),
-      "1 of 2 expectations held; 1 of 2 expectations did not hold, which is a known deviation");
+  EXPECT_EQ(score({"confirmed", "known-deviation"}),
+            "1 of 2 expectations held; 1 of 2 expectations did not hold, which is a known deviation");
   EXPECT_EQ(score({"refuted", "inconclusive", "confirmed"}),
             "1 of 3 expectations did not hold; 1 of 3 expectations could not be decided");
 }
@@ -184,57 +177,46 @@ TEST_F(ModelTest, EveryNodeThatIsUnhealthyAfterTheHealIsNamedTheLongestFirst) {
   // This answer may be to a query from before the heal.
   observe("nats.ok", {{"node", "a2"}}, {{-10, 1}, {2, 0}, {60.5, 1}});
   observe("leads.value", {{"node", "a2"}}, {{-10, 0}});
-  EXPECT_THAT(violations(),
-              ElementsAre("Unhealthy while no fault was in force, first from the heal on: "
-                          "nats on b1 for 11 s; nats on a1 for 9 s"));
+  EXPECT_THAT(violations(), ElementsAre("Unhealthy while no fault was in force, first from the heal on: "
+                                        "nats on b1 for 11 s; nats on a1 for 9 s"));
   observe("shop.ok", {}, {{-10, 1}, {5, std::nullopt}, {12, 0}});
   run_.events.push_back({kFault, EventKind::kUnhealthyAtEnd, "", "shop: status 500"});
-  EXPECT_THAT(
-      violations(),
-      ElementsAre(
-          "Health checks had no data, first 5 s into the fault: shop for 7 s",
-          "Still unhealthy at the end, first 12 s into the fault: shop for 1m18s (shop: status 500)"));
+  EXPECT_THAT(violations(),
+              ElementsAre("Health checks had no data, first 5 s into the fault: shop for 7 s",
+                          "Still unhealthy at the end, first 12 s into the fault: shop for 1m18s (shop: status 500)"));
   run_.events.push_back({kFault, EventKind::kSilent, "", "errors: refused"});
   EXPECT_THAT(violations(), ElementsAre("Signals had no data at the end: errors: refused"));
 }
 
 TEST_F(ModelTest, LeadersAndMembersAreCheckedWithoutAnExpectation) {
   const auto leads = [&](const char* name, double first, double change) {
-    observe("master.leads", {{"node", name}, {"system", "etcd"}},
-            {{-10, first}, {change, 1 - first}});
+    observe("master.leads", {{"node", name}, {"system", "etcd"}}, {{-10, first}, {change, 1 - first}});
   };
   leads("b1", 1, 15.4);
   leads("a1", 0, 15);
-  EXPECT_THAT(violations(),
-              ElementsAre("b1 and a1 both led etcd for 0.4 s, 15 s into the fault",
-                          HasSubstr("No unaffected node of etcd was the leader for 15 s")));
+  EXPECT_THAT(violations(), ElementsAre("b1 and a1 both led etcd for 0.4 s, 15 s into the fault",
+                                        HasSubstr("No unaffected node of etcd was the leader for 15 s")));
   leads("b1", 1, 15.05);  // last seen leading before a1 was first seen leading
   leads("a1", 0, 15);
-  EXPECT_THAT(make_report_model(run_).invariants.held,
-              testing::Not(testing::Contains(Invariant::kTwoLeaders)));
+  EXPECT_THAT(make_report_model(run_).invariants.held, testing::Not(testing::Contains(Invariant::kTwoLeaders)));
   EXPECT_THAT(violations(), ElementsAre(HasSubstr("No unaffected node of etcd was the leader")));
   const auto member = [&](const char* name, double from) {
-    observe("member.state", {{"node", name}, {"seen_by", "a1"}},
-            {{-10, 1}, {3, 0}, {61, 1}, {from, 0}, {from + 2, 1}});
+    observe("member.state", {{"node", name}, {"seen_by", "a1"}}, {{-10, 1}, {3, 0}, {61, 1}, {from, 0}, {from + 2, 1}});
   };
   member("b1", 65);
   EXPECT_THAT(violations(), IsEmpty()) << "it had not been seen for long after its partition";
   member("b1", 80);
   member("a2", 65);
-  EXPECT_THAT(
-      violations(),
-      ElementsAre(
-          "Marked unreachable without a fault, first 3 s into the fault: a2 for 1m00s; b1 for 2 s"));
+  EXPECT_THAT(violations(),
+              ElementsAre("Marked unreachable without a fault, first 3 s into the fault: a2 for 1m00s; b1 for 2 s"));
 }
 
 TEST_F(ModelTest, InstancesAreCountedOnlyWhereTheyWereObserved) {
   run_.run.variables["replicas"] = 2;
   observe("app.answers", {{"node", "a1"}}, {{-10, 1}, {12, 0}, {15, 1}});
   observe("app.answers", {{"node", "b1"}}, {{-10, 1}, {20, 0}, {25, std::nullopt}});
-  EXPECT_THAT(
-      violations(),
-      ElementsAre("No instance answered on the unaffected nodes for 3 s, 12 s into the fault",
-                  "At the end 1 of 2 requested instances answered"));
+  EXPECT_THAT(violations(), ElementsAre("No instance answered on the unaffected nodes for 3 s, 12 s into the fault",
+                                        "At the end 1 of 2 requested instances answered"));
   observe("app.answers", {{"node", "a1"}}, {{-10, 1}, {12, std::nullopt}});
   observe("master.leads", {{"node", "a1"}}, {{-10, std::nullopt}});
   observe("write.lost", {}, {{-10, std::nullopt}});

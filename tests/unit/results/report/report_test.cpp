@@ -26,16 +26,15 @@ TEST_F(ReportTest, GoldenWholeRun) {
 TEST_F(ReportTest, SaysWhyARunIsInvalid) {
   const RunId run = recorded();
   ASSERT_TRUE(store().finish_run(run, RunVerdict::kInvalid, "the lease of b1 lapsed"));
-  EXPECT_THAT(rendered(run),
-              HasSubstr("verdict     invalid\n  because     the lease of b1 lapsed\n"));
+  EXPECT_THAT(rendered(run), HasSubstr("verdict     invalid\n  because     the lease of b1 lapsed\n"));
 }
 
 TEST_F(ReportTest, TheNewestJudgingIsInTheHeader) {
   const RunId run = recorded();
-  ASSERT_TRUE(store().add_event(run, {kFault + 200 * kSecond, EventKind::kJudged, "",
-                                      "judged again under a.toml: passed -> failed"}));
-  ASSERT_TRUE(store().add_event(run, {kFault + 300 * kSecond, EventKind::kJudged, "",
-                                      "judged again under b.toml: failed -> passed"}));
+  ASSERT_TRUE(store().add_event(
+      run, {kFault + 200 * kSecond, EventKind::kJudged, "", "judged again under a.toml: passed -> failed"}));
+  ASSERT_TRUE(store().add_event(
+      run, {kFault + 300 * kSecond, EventKind::kJudged, "", "judged again under b.toml: failed -> passed"}));
   ASSERT_TRUE(store().finish_run(run, RunVerdict::kPassed, ""));
   EXPECT_THAT(rendered(run), HasSubstr("verdict     passed\n"
                                        "  judged by   rules 2\n"
@@ -47,8 +46,7 @@ TEST_F(ReportTest, LeaksDeadPathsAndUntestedOnesAreNamed) {
   const RunId run = recorded();
   ASSERT_TRUE(store().add_paths(
       run, std::vector<PathRecord>{path("during:partition", "a2", "b1", true, 600, 2),
-                                   path("after", "a2", "b1", false, 50, 7),
-                                   path("before", "b1", "a1", false, 0, 0)}));
+                                   path("after", "a2", "b1", false, 50, 7), path("before", "b1", "a1", false, 0, 0)}));
   const std::string text = rendered(run);
   EXPECT_THAT(text, HasSubstr("LEAK on 1 of 2 paths, 2/1200"));
   EXPECT_THAT(text, HasSubstr("LOST on 1 of 2 paths, 56/100"));
@@ -114,9 +112,8 @@ TEST_F(ReportTest, ListOfRuns) {
   recorded();
   const auto runs = store().runs({});
   ASSERT_TRUE(runs);
-  EXPECT_EQ(
-      render_runs(*runs, false, 140),
-      R"(  Run  Started               Took  Verdict  Caveat  Title                              Cluster  Labels
+  EXPECT_EQ(render_runs(*runs, false, 140),
+            R"(  Run  Started               Took  Verdict  Caveat  Title                              Cluster  Labels
   ---  --------------------  ----  -------  ------  ---------------------------------  -------  ------------------------
     1  2026-11-24T22:30:31Z        running  T1-C2   An agent-only zone is partitioned  swarm-3  release=7, team=platform
 )");

@@ -22,8 +22,7 @@ using testing::Not;
 using testing::StartsWith;
 
 TEST_F(SummaryTest, GoldenFailedRun) {
-  test::expect_golden("run-failed.txt",
-                      render_summary(report(RunVerdict::kFailed, "refuted: apps-continue"), {}));
+  test::expect_golden("run-failed.txt", render_summary(report(RunVerdict::kFailed, "refuted: apps-continue"), {}));
 }
 
 TEST_F(SummaryTest, GoldenPassedRun) {
@@ -33,8 +32,7 @@ TEST_F(SummaryTest, GoldenPassedRun) {
 }
 
 TEST_F(SummaryTest, GoldenInvalidRun) {
-  test::expect_golden("run-invalid.txt",
-                      render_summary(report(RunVerdict::kInvalid, "the lease of b1 expired"), {}));
+  test::expect_golden("run-invalid.txt", render_summary(report(RunVerdict::kInvalid, "the lease of b1 expired"), {}));
 }
 
 TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
@@ -46,17 +44,15 @@ TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
   expect_fits(render_summary(early, {}), kSummaryLines, 80);
   early.width = kWholeLines;
   // Every other report of the run says so too.
-  for (const std::string& text :
-       {render_summary(early, {}), render_markdown(early), junit_suite(early)}) {
+  for (const std::string& text : {render_summary(early, {}), render_markdown(early), junit_suite(early)}) {
     EXPECT_THAT(text, HasSubstr("Ended early: phase "));
     EXPECT_THAT(text, HasSubstr(" lasted 2m5s less than planned. "));
   }
 }
 
 TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
-  const std::string soon = "sum(app.answers) == 3 within 10s",
-                    least = "always sum(app.answers) >= 3", one = "always min(master.serves) == 1",
-                    most = "never max(net.rtt_ms) > 20";
+  const std::string soon = "sum(app.answers) == 3 within 10s", least = "always sum(app.answers) >= 3",
+                    one = "always min(master.serves) == 1", most = "never max(net.rtt_ms) > 20";
   EXPECT_EQ(display(verdict("confirmed", soon, 3.456, 7.5)), "ok: after 3.5 s, at most 7.5 s");
   EXPECT_EQ(display(verdict("confirmed", soon, 0, 90)), "ok: at once, at most 1m30s");
   EXPECT_EQ(display(verdict("refuted", soon, 7.512, 7.5)), "FAIL: after 7.512s, at most 7.5s");
@@ -65,17 +61,14 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   EXPECT_EQ(display(never), "FAIL: not within 1m09s, at most 40 s");
   EXPECT_EQ(display(verdict("confirmed", one, 1, 1)), "ok: held for 1m00s");
   EXPECT_EQ(display(verdict("refuted", one, 0, 1)), "FAIL: was 0, must stay 1");
-  EXPECT_EQ(display(verdict("refuted", "always min(shop.ok) == 1", 0, 1)),
-            "FAIL: was unhealthy, must stay healthy");
+  EXPECT_EQ(display(verdict("refuted", "always min(shop.ok) == 1", 0, 1)), "FAIL: was unhealthy, must stay healthy");
   EXPECT_EQ(display(verdict("confirmed", least, 4, 3)), "ok: never below 4, at least 3");
   EXPECT_EQ(display(verdict("refuted", least, 2, 3)), "FAIL: down to 2, at least 3");
-  EXPECT_EQ(display(verdict("confirmed", most, 12.5, 20)),
-            "ok: never above 12.5 ms, at most 20 ms");
+  EXPECT_EQ(display(verdict("confirmed", most, 12.5, 20)), "ok: never above 12.5 ms, at most 20 ms");
   EXPECT_EQ(display(verdict("refuted", most, 21, 20)), "FAIL: up to 21 ms, at most 20 ms");
   // "The minority acknowledged no writes: never above 133" would contradict itself.
-  EXPECT_EQ(
-      display(verdict("confirmed", "always max(write.acknowledged) <= baseline + 10", 133, 140)),
-      "ok: held for 1m00s");
+  EXPECT_EQ(display(verdict("confirmed", "always max(write.acknowledged) <= baseline + 10", 133, 140)),
+            "ok: held for 1m00s");
   EXPECT_EQ(display(verdict("inconclusive", least, 3, 3)), "?: ");
   VerdictRecord forgiven = verdict("confirmed", least, 3, 3);
   forgiven.violations = 2;
@@ -83,13 +76,10 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   forgiven.condition = "min(master.serves) == 1";
   EXPECT_EQ(display(forgiven), "ok: held with brief gaps");
   // The numbers could belong to either of the two comparisons.
-  EXPECT_EQ(display(verdict("refuted", least + " and sum(master.leads) == 1", 0, 1)),
-            "FAIL: was 0, limit 1");
-  EXPECT_EQ(display(verdict("refuted", "always sum(write.lost) <= 0", 451, 0)),
-            "FAIL: up to 451, at most 0");
-  EXPECT_EQ(
-      display(verdict("refuted", "always max(write.acknowledged) <= baseline + 10", 421, 151)),
-      "FAIL: 270 too many");
+  EXPECT_EQ(display(verdict("refuted", least + " and sum(master.leads) == 1", 0, 1)), "FAIL: was 0, limit 1");
+  EXPECT_EQ(display(verdict("refuted", "always sum(write.lost) <= 0", 451, 0)), "FAIL: up to 451, at most 0");
+  EXPECT_EQ(display(verdict("refuted", "always max(write.acknowledged) <= baseline + 10", 421, 151)),
+            "FAIL: 270 too many");
   VerdictRecord often = verdict("refuted", one, 0, 1);
   often.code = "over-tolerance";
   often.violations = 5;
@@ -105,8 +95,7 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   found.failed_in = "at-40";
   EXPECT_EQ(display(found), "->: in no phase");
   // The number may stand on either side.
-  EXPECT_EQ(display(verdict("confirmed", "always 3 <= sum(app.answers)", 4, 3)),
-            "ok: never below 4, at least 3");
+  EXPECT_EQ(display(verdict("confirmed", "always 3 <= sum(app.answers)", 4, 3)), "ok: never below 4, at least 3");
 }
 
 TEST_F(SummaryTest, TimesAfterAFaultCountFromItsHeal) {
@@ -118,9 +107,8 @@ TEST_F(SummaryTest, TimesAfterAFaultCountFromItsHeal) {
   EXPECT_EQ(describe_verdict(run, back).measured, "4.3 s after the heal");
   // That processes run again is one too.
   run.evidence.clear();
-  run.processes = {
-      {.node = "b1", .step = "kill", .target = "x", .planned_mono_ns = kFault},
-      {.node = "b1", .step = "start", .target = "x", .planned_mono_ns = kFault + 60 * kSecond}};
+  run.processes = {{.node = "b1", .step = "kill", .target = "x", .planned_mono_ns = kFault},
+                   {.node = "b1", .step = "start", .target = "x", .planned_mono_ns = kFault + 60 * kSecond}};
   EXPECT_EQ(describe_verdict(run, back).measured, "4.3 s after the heal");
   EXPECT_EQ(describe_verdict(run, back).bound, "at most 31 s");
 }
@@ -139,8 +127,7 @@ TEST_F(SummaryTest, TimesCountFromTheNewestOfSeveralFaults) {
 TEST_F(SummaryTest, WhatHadToBeBeforeALateFaultCountsFromItsPhase) {
   RunReport run = report(RunVerdict::kPassed);
   for (FaultEvidenceRecord& one : run.evidence) one.reported.set_from_mono_ns(kFault + 5 * kSecond);
-  const auto display =
-      describe_verdict(run, verdict("confirmed", "min(net.reachable) == 1 within 4s", 0, 4));
+  const auto display = describe_verdict(run, verdict("confirmed", "min(net.reachable) == 1 within 4s", 0, 4));
   EXPECT_EQ(display.measured, "at once");
   EXPECT_EQ(display.bound, "at most 4 s");
 }
@@ -152,8 +139,7 @@ TEST_F(SummaryTest, TimesCountFromTheFaultWhereverTheirPhaseBegins) {
       describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", 4.26, 31));
   EXPECT_EQ(display.measured, "after 24 s");
   EXPECT_EQ(display.bound, "at most 51 s");
-  const auto before =
-      describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", 0, 31));
+  const auto before = describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", 0, 31));
   EXPECT_EQ(before.measured, "within 20 s") << "it was so when its phase began";
   VerdictRecord never = verdict("refuted", "sum(app.answers) == 3 within 10s", std::nullopt, 31);
   never.watched = 40;
@@ -164,8 +150,7 @@ TEST_F(SummaryTest, TimesCountFromTheFaultHoweverLateInItsPhaseItComes) {
   RunReport run = report(RunVerdict::kPassed);
   for (FaultEvidenceRecord& one : run.evidence) one.reported.set_from_mono_ns(kFault + kSecond);
   const auto display = [&run](double measured) {
-    return describe_verdict(run,
-                            verdict("confirmed", "sum(app.answers) == 3 within 10s", measured, 10));
+    return describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", measured, 10));
   };
   EXPECT_EQ(display(2.2).measured, "after 1.2 s");
   EXPECT_EQ(display(2.2).bound, "at most 9 s");
@@ -183,9 +168,8 @@ TEST_F(SummaryTest, OlderRunsDeriveAnExpectationsPhaseFromTheDecidingInstant) {
   ASSERT_TRUE(store().update_run(header));
   const std::int64_t settled = kFault + 30 * kSecond;
   ASSERT_TRUE(store().put_phases(
-      run, std::vector<PhaseRecord>{
-               {"split", 0, 30 * kSecond, kFault, settled},
-               {"settled", 30 * kSecond, 60 * kSecond, settled, settled + 30 * kSecond}}));
+      run, std::vector<PhaseRecord>{{"split", 0, 30 * kSecond, kFault, settled},
+                                    {"settled", 30 * kSecond, 60 * kSecond, settled, settled + 30 * kSecond}}));
   VerdictRecord timed = verdict("confirmed", "sum(app.answers) == 3 within 20s", 10, 20);
   timed.during.clear();
   timed.at_mono_ns = settled + 10 * kSecond;
@@ -204,8 +188,7 @@ TEST_F(SummaryTest, OlderRunsDeriveAnExpectationsPhaseFromTheDecidingInstant) {
 // The summary fits whatever it has to say.
 TEST_F(SummaryTest, FitsAScreen) {
   RunReport run = report(RunVerdict::kFailed, "refuted: many");
-  run.run.title =
-      "The leading coordinator stands still and goes on as if nothing had been, under writes";
+  run.run.title = "The leading coordinator stands still and goes on as if nothing had been, under writes";
   run.verdicts.clear();
   for (const char* kind : {"confirmed", "inconclusive", "refuted"}) {
     for (int i = 0; i < 12; ++i) {
@@ -238,8 +221,7 @@ TEST_F(SummaryTest, WhatDecidedKeepsItsTimeHoweverLittleRoomThereIs) {
         "went from 1 to 0 at +3.102s; at worst, sum(app.answers{node=others}) = 5, at +7.607s"}) {
     run.verdicts = {verdict("refuted", "always sum(app.answers) >= 3", 2, 3)};
     run.verdicts.front().evidence = statement + decided;
-    run.verdicts.front().deciding_series =
-        "app.instances{app=web,source=node,state=running,zone=b}";
+    run.verdicts.front().deciding_series = "app.instances{app=web,source=node,state=running,zone=b}";
     run.verdicts.front().at_mono_ns = kFault + 3'102'000'000;
     for (run.width = 60; run.width < 130; ++run.width) {
       const std::string text = render_summary(run, {});
@@ -258,19 +240,16 @@ TEST_F(SummaryTest, OfEachKindOfEndItSaysWhatIsUseful) {
     EXPECT_THAT(text, HasSubstr("sudo bin/zonequake show "));
     return text;
   };
-  EXPECT_THAT(
-      summary(RunVerdict::kInvalid, "the lease of b1 lapsed"),
-      AllOf(StartsWith("INVALID  An agent-only"), HasSubstr("Because: the lease of b1 lapsed\n"),
-            HasSubstr("Node capabilities: sudo bin/zonequake show 1 --nodes --db x.db\n"),
-            Not(HasSubstr("apps kept running"))));
+  EXPECT_THAT(summary(RunVerdict::kInvalid, "the lease of b1 lapsed"),
+              AllOf(StartsWith("INVALID  An agent-only"), HasSubstr("Because: the lease of b1 lapsed\n"),
+                    HasSubstr("Node capabilities: sudo bin/zonequake show 1 --nodes --db x.db\n"),
+                    Not(HasSubstr("apps kept running"))));
   EXPECT_THAT(summary(RunVerdict::kAborted, "stopped by the user"),
               AllOf(StartsWith("ABORTED"), HasSubstr("Because: stopped by the user\n")));
-  EXPECT_THAT(
-      summary(RunVerdict::kInterrupted, "the controller is gone"),
-      AllOf(
-          HasSubstr("Nodes heal automatically"),
-          HasSubstr("was in force on all 3 nodes for at least 1 s"),  // and not as long as planned
-          HasSubstr("The record ends at T+1s.")));
+  EXPECT_THAT(summary(RunVerdict::kInterrupted, "the controller is gone"),
+              AllOf(HasSubstr("Nodes heal automatically"),
+                    HasSubstr("was in force on all 3 nodes for at least 1 s"),  // and not as long as planned
+                    HasSubstr("The record ends at T+1s.")));
   EXPECT_THAT(summary(RunVerdict::kInconclusive, "3 observations were lost"),
               HasSubstr("Because: 3 observations were lost\n"));
 }
@@ -287,24 +266,22 @@ TEST_F(SummaryTest, ARunThatWasCopiedWhileItWentOnHasNoEnd) {
   RunReport run = report(RunVerdict::kInterrupted);
   run.run.verdict = RunVerdict::kRunning;
   run.run.reason = "it was still running when this copy was made";
-  EXPECT_THAT(render_summary(run, {}),
-              AllOf(StartsWith("UNFINISHED  An agent-only"),
-                    HasSubstr("Because: it was still running when this copy was made\n"),
-                    HasSubstr("The record ends at T+1s."), Not(HasSubstr("controller"))));
+  EXPECT_THAT(render_summary(run, {}), AllOf(StartsWith("UNFINISHED  An agent-only"),
+                                             HasSubstr("Because: it was still running when this copy was made\n"),
+                                             HasSubstr("The record ends at T+1s."), Not(HasSubstr("controller"))));
 }
 
 TEST_F(SummaryTest, WithoutItsControllerARunDoesNotClaimThatThereWasNoFault) {
   RunReport run = report(RunVerdict::kInterrupted);
   run.evidence.clear();
-  EXPECT_THAT(fault_summary_of(run), AllOf(HasSubstr("had not reported their packet counters yet"),
-                                           Not(HasSubstr("No fault"))));
+  EXPECT_THAT(fault_summary_of(run),
+              AllOf(HasSubstr("had not reported their packet counters yet"), Not(HasSubstr("No fault"))));
 }
 
 TEST_F(SummaryTest, WithoutItsAgentsARunDoesNotClaimThatThereWasNoFault) {
   RunReport run = report(RunVerdict::kInvalid, "the agent of b1 is gone");
   run.evidence.clear();
-  EXPECT_THAT(fault_summary_of(run),
-              AllOf(HasSubstr("No node reported"), Not(HasSubstr("No fault"))));
+  EXPECT_THAT(fault_summary_of(run), AllOf(HasSubstr("No node reported"), Not(HasSubstr("No fault"))));
 }
 
 TEST_F(SummaryTest, ARunThatArmedNoNodeHasNothingToSayOfNetworks) {

@@ -14,9 +14,7 @@
 
 namespace zq::test {
 
-inline std::string fault_summary_of(const RunReport& report) {
-  return make_report_model(report).fault_summary();
-}
+inline std::string fault_summary_of(const RunReport& report) { return make_report_model(report).fault_summary(); }
 
 class SummaryTest : public ReportTest {
  protected:
@@ -29,8 +27,8 @@ class SummaryTest : public ReportTest {
     return loaded;
   }
 
-  static VerdictRecord verdict(const std::string& kind, const std::string& definition,
-                               std::optional<double> measured, std::optional<double> bound) {
+  static VerdictRecord verdict(const std::string& kind, const std::string& definition, std::optional<double> measured,
+                               std::optional<double> bound) {
     VerdictRecord one;
     one.expectation = "x";
     one.title = "it was so";
@@ -46,8 +44,7 @@ class SummaryTest : public ReportTest {
     return one;
   }
 
-  static MeasurementRecord measured(const std::string& stage, const std::string& quantity,
-                                    const std::string& within) {
+  static MeasurementRecord measured(const std::string& stage, const std::string& quantity, const std::string& within) {
     return {.stage = stage,
             .from = "a1",
             .to = "b1",

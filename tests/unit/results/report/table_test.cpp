@@ -18,8 +18,7 @@ TEST(Wrap, BreaksAtBlanksAndInsideWordsOnlyWhenItMust) {
   EXPECT_THAT(wrap("äöü äöü", 3), ElementsAre("äöü", "äöü"));
   EXPECT_THAT(wrap("ééééé", 2), ElementsAre("éé", "éé", "é"));
   EXPECT_THAT(wrap("x", 0), ElementsAre("x"));
-  EXPECT_THAT(wrap("app.answers{app=web,node=b1,zone=b}", 30),
-              ElementsAre("app.answers{app=web,node=b1,", "zone=b}"));
+  EXPECT_THAT(wrap("app.answers{app=web,node=b1,zone=b}", 30), ElementsAre("app.answers{app=web,node=b1,", "zone=b}"));
 }
 
 TEST(Hanging, KeepsFurtherLinesBelowTheFirst) {
@@ -29,9 +28,8 @@ TEST(Hanging, KeepsFurtherLinesBelowTheFirst) {
 
 TEST(Fold, LeavesShortLinesAndLetsLongOnesGoOnBelowTheirText) {
   EXPECT_EQ(
-      fold(
-          "n1 n2\n  ok    gate: loaded\n  lost  netem: not in this kernel\n\n      ! two words\nnote: all of it\n",
-          20),
+      fold("n1 n2\n  ok    gate: loaded\n  lost  netem: not in this kernel\n\n      ! two words\nnote: all of it\n",
+           20),
       "n1 n2\n"
       "  ok    gate: loaded\n"
       "  lost  netem: not\n"
@@ -74,9 +72,7 @@ TEST(TableText, WrapsTheWidestColumnsToFit) {
 // People copy and search names and numbers.
 TEST(TableText, BreaksNoNameOrNumberToFit) {
   Table table;
-  table.add({{"Name", "t1-c2-agent-zone-partitioned"},
-             {"N", 12345678901234567890U},
-             {"Text", "it is cut off"}});
+  table.add({{"Name", "t1-c2-agent-zone-partitioned"}, {"N", 12345678901234567890U}, {"Text", "it is cut off"}});
   EXPECT_EQ(table.render(62, false),
             "  Name                                             N  Text\n"
             "  ----------------------------  --------------------  --------\n"
@@ -87,15 +83,13 @@ TEST(TableText, BreaksNoNameOrNumberToFit) {
 TEST(TableText, BreaksWhatIsLongerThanAnyNameWhenNothingElseHelps) {
   Table table;
   table.add({{"A", std::string(50, 'a')}, {"B", "one two three four"}});
-  EXPECT_EQ(table.render(62, false), "  A" + std::string(51, ' ') + "B\n  " + std::string(50, '-') +
-                                         "  --------\n  " + std::string(50, 'a') + "  one two\n" +
-                                         std::string(54, ' ') + "three\n" + std::string(54, ' ') +
-                                         "four\n");
+  EXPECT_EQ(table.render(62, false), "  A" + std::string(51, ' ') + "B\n  " + std::string(50, '-') + "  --------\n  " +
+                                         std::string(50, 'a') + "  one two\n" + std::string(54, ' ') + "three\n" +
+                                         std::string(54, ' ') + "four\n");
   Table alone;
   alone.add({{"A", std::string(50, 'a')}});
-  EXPECT_EQ(alone.render(42, false), "  A\n  " + std::string(40, '-') + "\n  " +
-                                         std::string(40, 'a') + "\n  " + std::string(10, 'a') +
-                                         "\n");
+  EXPECT_EQ(alone.render(42, false),
+            "  A\n  " + std::string(40, '-') + "\n  " + std::string(40, 'a') + "\n  " + std::string(10, 'a') + "\n");
 }
 
 TEST(TableText, TitlesOfNumbersAreWrappedNumbersAreNot) {
@@ -110,8 +104,7 @@ TEST(TableText, TitlesOfNumbersAreWrappedNumbersAreNot) {
 
 TEST(TableText, RowsThatFitInNoWayArePartedIntoLinesNotWords) {
   Table table;
-  table.add(
-      {{"Name", "t1-c2-agent-zone-partitioned"}, {"Count", 12345678901234567890U}, {"Note", ""}});
+  table.add({{"Name", "t1-c2-agent-zone-partitioned"}, {"Count", 12345678901234567890U}, {"Note", ""}});
   table.add({{"Name", "b"}, {"Count", 7}, {"Note", "one two three four five six seven eight"}});
   EXPECT_EQ(table.render(40, false),
             "  Name t1-c2-agent-zone-partitioned\n"
@@ -146,9 +139,8 @@ TEST(TerminalWidth, AFileHasNone) {
   std::fclose(file);
   Table table;
   table.add({{"A", std::string(500, 'a') + " b"}, {"B", "c"}});
-  EXPECT_EQ(table.render(kWholeLines, false), "  A" + std::string(503, ' ') + "B\n  " +
-                                                  std::string(80, '-') + std::string(424, ' ') +
-                                                  "-\n  " + std::string(500, 'a') + " b  c\n");
+  EXPECT_EQ(table.render(kWholeLines, false), "  A" + std::string(503, ' ') + "B\n  " + std::string(80, '-') +
+                                                  std::string(424, ' ') + "-\n  " + std::string(500, 'a') + " b  c\n");
 }
 
 }  // namespace

@@ -24,8 +24,7 @@ TEST(StoreFile, OtherFilesAreLeftAlone) {
   ASSERT_FALSE(text);
   EXPECT_EQ(text.error().code, ErrorCode::kInput);
   {
-    SQLite::Database other(directory.file("other.db"),
-                           SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
+    SQLite::Database other(directory.file("other.db"), SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
     other.exec("CREATE TABLE songs (name TEXT)");
   }
   const auto songs = Store::open(directory.file("other.db"));
@@ -85,8 +84,7 @@ TEST(StoreFile, OpensWithTheSettingsItReliesOn) {
   ASSERT_TRUE(database) << database.error().message;
   EXPECT_EQ((*database)->execAndGet("PRAGMA journal_mode").getString(), "wal");
   EXPECT_EQ((*database)->execAndGet("PRAGMA foreign_keys").getInt(), 1);
-  EXPECT_EQ((*database)->execAndGet("PRAGMA user_version").getInt(),
-            static_cast<int>(migrations().size()));
+  EXPECT_EQ((*database)->execAndGet("PRAGMA user_version").getInt(), static_cast<int>(migrations().size()));
   EXPECT_EQ((*database)
                 ->execAndGet("SELECT count(*) FROM pragma_table_list WHERE schema = 'main' "
                              "AND strict = 0 AND name NOT LIKE 'sqlite_%'")

@@ -20,8 +20,7 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::SizeIs;
 
-MeasurementRecord delay(const std::string& from, const std::string& to, double measured,
-                        const std::string& within) {
+MeasurementRecord delay(const std::string& from, const std::string& to, double measured, const std::string& within) {
   return {.stage = "during:slow",
           .from = from,
           .to = to,

@@ -32,8 +32,7 @@ std::string seen_by(const std::function<void()>& prepare, const std::string& pat
     prepare();
     const auto store = Store::open_to_read(path);
     const auto runs = store ? store->runs({}) : tl::unexpected<Error>(store.error());
-    const std::string text =
-        runs ? fmt::format("{} runs", runs->size()) : "failed: " + runs.error().message;
+    const std::string text = runs ? fmt::format("{} runs", runs->size()) : "failed: " + runs.error().message;
     _exit(write(ends[1], text.data(), text.size()) < 0 ? 1 : 0);
   }
   close(ends[1]);

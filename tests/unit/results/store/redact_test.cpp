@@ -17,8 +17,8 @@ TEST(Redact, PasswordsInUrls) {
   EXPECT_EQ(redact_urls(R"({"token":"a","url":"zk://u:p@h/?token=x"})"),
             R"({"token":"a","url":"zk://u:[redacted]@h/?token=[redacted]"})");
   EXPECT_EQ(redact_urls("password: http://u:p@h/"), "password: [redacted]");
-  for (const char* plain : {"http://h:80/x@y", "http://[::1]/x@y", "postgresql://u@h/",
-                            "http://h/a:b@c", "a:b@c", "://", "", "http://u:[redacted]@h/"}) {
+  for (const char* plain : {"http://h:80/x@y", "http://[::1]/x@y", "postgresql://u@h/", "http://h/a:b@c", "a:b@c",
+                            "://", "", "http://u:[redacted]@h/"}) {
     EXPECT_EQ(redact_urls(plain), plain);
   }
 }

@@ -64,12 +64,11 @@ TEST_F(RunCopy, MergingReplacesWhatWasJudgedAgain) {
   merge(store(), other_);
   ASSERT_TRUE(store().add_event(changed, {1, EventKind::kJudged, "", "passed -> failed"}));
   ASSERT_TRUE(store().finish_run(changed, RunVerdict::kFailed, "refuted"));
-  EXPECT_THAT(merge(store(), other_), ElementsAre(std::pair(MergeOutcome::kKnown, 1),
-                                                  std::pair(MergeOutcome::kUpdated, 2)));
+  EXPECT_THAT(merge(store(), other_),
+              ElementsAre(std::pair(MergeOutcome::kKnown, 1), std::pair(MergeOutcome::kUpdated, 2)));
   EXPECT_EQ(other_.run(2)->verdict, RunVerdict::kFailed);
   // The older record does not come back.
-  EXPECT_THAT(merge(other_, store()),
-              Each(Field(&std::pair<MergeOutcome, RunId>::first, MergeOutcome::kKnown)));
+  EXPECT_THAT(merge(other_, store()), Each(Field(&std::pair<MergeOutcome, RunId>::first, MergeOutcome::kKnown)));
 }
 
 TEST_F(RunCopy, MergingSaysWhereCopiesWereJudgedDifferently) {
@@ -119,8 +118,7 @@ TEST_F(RunCopy, StoresBecomeBytesAndBack) {
   const auto back = Store::of_bytes("the copy", *bytes);
   ASSERT_TRUE(back) << back.error().message;
   EXPECT_EQ(*export_json(*back, run), *export_json(store(), run));
-  EXPECT_THAT(Store::of_bytes("the copy", "no database, but some other text").error().message,
-              HasSubstr("the copy"));
+  EXPECT_THAT(Store::of_bytes("the copy", "no database, but some other text").error().message, HasSubstr("the copy"));
 }
 
 }  // namespace

@@ -27,8 +27,7 @@ class SeriesTest : public ResultsTest {
     }
     std::vector<std::string> result;
     for (const Segment& segment : series->front().segments) {
-      result.push_back(fmt::format("{}..{}={}", to_ns(segment.from) / 1'000'000,
-                                   to_ns(segment.last) / 1'000'000,
+      result.push_back(fmt::format("{}..{}={}", to_ns(segment.from) / 1'000'000, to_ns(segment.last) / 1'000'000,
                                    segment.value ? fmt::format("{}", *segment.value) : "?"));
     }
     return result;
@@ -39,8 +38,7 @@ class TimedSeries : public SeriesTest {};
 TEST_F(SeriesTest, ASegmentKeepsTheDurationOfItsLastQuery) {
   const RunId run = begin();
   for (const int second : {1, 2}) {
-    const Sample sample{
-        "shop.ok", {}, mono_from_ns(0) + std::chrono::seconds(second), 1, Nanos{second}};
+    const Sample sample{"shop.ok", {}, mono_from_ns(0) + std::chrono::seconds(second), 1, Nanos{second}};
     const Store::SeriesSample one{&sample, std::chrono::seconds(5)};
     ASSERT_TRUE(store().add_samples(run, {&one, 1}));
     ASSERT_TRUE(store().series(run));  // Reading writes what waits in memory.
@@ -50,19 +48,11 @@ TEST_F(SeriesTest, ASegmentKeepsTheDurationOfItsLastQuery) {
 
 TEST_F(SeriesTest, EqualValuesExtendAndOthersBegin) {
   const RunId run = begin();
-  for (const auto& [at, value] :
-       std::vector<std::pair<double, std::optional<double>>>{{1, 1},
-                                                             {1.5, 1},
-                                                             {2, 1},
-                                                             {2.5, 0},
-                                                             {3, 0},
-                                                             {3.5, std::nullopt},
-                                                             {4, std::nullopt},
-                                                             {4.5, 0}}) {
+  for (const auto& [at, value] : std::vector<std::pair<double, std::optional<double>>>{
+           {1, 1}, {1.5, 1}, {2, 1}, {2.5, 0}, {3, 0}, {3.5, std::nullopt}, {4, std::nullopt}, {4.5, 0}}) {
     ASSERT_TRUE(add(run, sample(at, value)));
   }
-  EXPECT_THAT(segments(run),
-              ElementsAre("1000..2000=1", "2500..3000=0", "3500..4000=?", "4500..4500=0"));
+  EXPECT_THAT(segments(run), ElementsAre("1000..2000=1", "2500..3000=0", "3500..4000=?", "4500..4500=0"));
 }
 
 TEST_F(SeriesTest, SilenceLongerThanStaleIsNotBridged) {
@@ -125,8 +115,7 @@ TEST_F(SeriesTest, AFailedWriteIsMadeGoodByTheNextOne) {
   ASSERT_TRUE(add(run, sample(1, 1)));
   SQLite::Database other(path(), SQLite::OPEN_READWRITE);
   // A trigger makes the write fail inside the transaction.
-  other.exec(
-      "CREATE TRIGGER refuse BEFORE INSERT ON segments BEGIN SELECT RAISE(ABORT, 'no'); END");
+  other.exec("CREATE TRIGGER refuse BEFORE INSERT ON segments BEGIN SELECT RAISE(ABORT, 'no'); END");
   EXPECT_FALSE(add(run, sample(2, 2)));
   EXPECT_FALSE(add(run, sample(2, 5, "b")));
   other.exec("DROP TRIGGER refuse");

@@ -187,8 +187,7 @@ TEST_F(ResultsTest, WhatIsWrittenAtOnceIsThereAsAWholeOrNotAtAll) {
       return end;
     });
   };
-  EXPECT_EQ(judge(fail(ErrorCode::kUnavailable, "the disk is full")).error().message,
-            "the disk is full");
+  EXPECT_EQ(judge(fail(ErrorCode::kUnavailable, "the disk is full")).error().message, "the disk is full");
   EXPECT_THAT(*store().events(run), testing::IsEmpty());
   EXPECT_EQ(store().run(run)->verdict, RunVerdict::kRunning);
   EXPECT_TRUE(judge({}));
@@ -216,8 +215,7 @@ TEST_F(ResultsTest, RunsAreFilteredNewestFirst) {
   EXPECT_THAT(ids({}), ElementsAre(*second, first));
   EXPECT_THAT(ids({.labels = {}, .caveat = {}, .limit = 1}), ElementsAre(*second));
   EXPECT_THAT(ids({.labels = {}, .caveat = "T1-C2"}), ElementsAre(first));
-  EXPECT_THAT(ids({.labels = {{"release", "7"}, {"team", "platform"}}, .caveat = {}}),
-              ElementsAre(first));
+  EXPECT_THAT(ids({.labels = {{"release", "7"}, {"team", "platform"}}, .caveat = {}}), ElementsAre(first));
   EXPECT_THAT(ids({.labels = {{"release", "8"}, {"team", "platform"}}, .caveat = {}}), IsEmpty());
 }
 
@@ -269,15 +267,11 @@ TEST_F(ResultsTest, AnInterruptedRunSaysWhatIsLeftToBeDoneByHand) {
   other_boot.boot_id = "another";
   const auto run = store().begin_run(other_boot);
   ASSERT_TRUE(run);
-  ASSERT_TRUE(store().put_process(*run, {.node = "m1",
-                                         .step = "hook power",
-                                         .target = "power off",
-                                         .began_mono_ns = 1,
-                                         .undo = "power on m1"}));
+  ASSERT_TRUE(store().put_process(
+      *run, {.node = "m1", .step = "hook power", .target = "power off", .began_mono_ns = 1, .undo = "power on m1"}));
   ASSERT_TRUE(store().mark_interrupted());
-  EXPECT_THAT(
-      store().run(*run)->reason,
-      HasSubstr("'hook power' on m1 was started and not undone; run this now: power on m1"));
+  EXPECT_THAT(store().run(*run)->reason,
+              HasSubstr("'hook power' on m1 was started and not undone; run this now: power on m1"));
 }
 
 // The run goes on in a container, and a user reads its results from outside.
@@ -293,8 +287,7 @@ TEST_F(ResultsTest, ARunWhoseControllerIsInvisibleGoesOnAsLongAsItRecords) {
   const auto silent = store().begin_run(elsewhere);
   const auto recording = store().begin_run(elsewhere);
   ASSERT_TRUE(fresh && silent && recording);
-  ASSERT_TRUE(
-      store().add_event(*recording, {to_ns(mono_now()), EventKind::kNote, "", "still here"}));
+  ASSERT_TRUE(store().add_event(*recording, {to_ns(mono_now()), EventKind::kNote, "", "still here"}));
   const auto marked = store().mark_interrupted();
   ASSERT_TRUE(marked) << marked.error().message;
   ASSERT_THAT(*marked, SizeIs(1));
@@ -329,8 +322,7 @@ TEST_F(ResultsTest, ARunInAContainerIsNotEndedFromOutside) {
   std::string reported(200, '\0');
   EXPECT_GT(read(ends[0], reported.data(), reported.size() - 1), 0) << "no container can be made";
   RunRecord inside = record();
-  std::istringstream(reported.c_str()) >> inside.controller_pid >> inside.controller_start_ticks >>
-      inside.boot_id;
+  std::istringstream(reported.c_str()) >> inside.controller_pid >> inside.controller_start_ticks >> inside.boot_id;
   inside.started_wall_ns = wall_now_ns();
   inside.started_mono_ns = to_ns(mono_now());
   EXPECT_TRUE(store().begin_run(inside));
@@ -378,15 +370,14 @@ TEST_F(ResultsTest, ExportHoldsEverything) {
   ASSERT_EQ(document["series"].size(), 1U);
   EXPECT_EQ(document["series"][0]["labels"]["zone"], "a");
   EXPECT_EQ(document["series"][0]["stale_after_ns"], 3'000'000'000);
-  EXPECT_EQ(
-      document["series"][0]["segments"],
-      nlohmann::json::parse("[[1000000000, 1000000000, 1.0], [2000000000, 2000000000, null]]"));
+  EXPECT_EQ(document["series"][0]["segments"],
+            nlohmann::json::parse("[[1000000000, 1000000000, 1.0], [2000000000, 2000000000, null]]"));
 }
 
 TEST(RunVerdictText, GoesBothWays) {
   for (const RunVerdict verdict :
-       {RunVerdict::kRunning, RunVerdict::kPassed, RunVerdict::kFailed, RunVerdict::kInconclusive,
-        RunVerdict::kInvalid, RunVerdict::kAborted, RunVerdict::kInterrupted}) {
+       {RunVerdict::kRunning, RunVerdict::kPassed, RunVerdict::kFailed, RunVerdict::kInconclusive, RunVerdict::kInvalid,
+        RunVerdict::kAborted, RunVerdict::kInterrupted}) {
     EXPECT_EQ(parse_run_verdict(to_string(verdict)), verdict);
   }
   EXPECT_FALSE(parse_run_verdict("green"));

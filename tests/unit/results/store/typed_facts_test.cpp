@@ -58,22 +58,21 @@ TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
   EXPECT_EQ(faults[1].at("kind").dump() + faults[1].at("phase").dump(), R"("kill""slow")");
 
   const std::vector<EventRecord> events = store->events(1).value();
-  EXPECT_THAT(findings_in(events).codes(),
-              ElementsAre(FindingCode::kFaultNotHit, FindingCode::kOtherUnproven,
-                          FindingCode::kOtherInconclusive, FindingCode::kProbeLeak));
+  EXPECT_THAT(findings_in(events).codes(), ElementsAre(FindingCode::kFaultNotHit, FindingCode::kOtherUnproven,
+                                                       FindingCode::kOtherInconclusive, FindingCode::kProbeLeak));
   EXPECT_EQ(events.back().text, "judged again under a.toml: a -> b");
   EXPECT_EQ(events.back().detail, "sha256 " + std::string(64, '0'));
 
   std::vector<std::string> verdicts;
   for (const VerdictRecord& one : store->verdicts(1).value_or(std::vector<VerdictRecord>{})) {
-    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", one.rules, one.verdict, one.code,
-                                   one.temporal, one.condition, one.violations, one.among.size(),
-                                   fmt::join(one.held_in, "+"), one.failed_in));
+    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", one.rules, one.verdict, one.code, one.temporal,
+                                   one.condition, one.violations, one.among.size(), fmt::join(one.held_in, "+"),
+                                   one.failed_in));
   }
-  EXPECT_THAT(verdicts, ElementsAre("1 confirmed held|never|sum(a.ok) < 1|2 0  ",
-                                    "1 refuted never-held|eventually|sum(a.ok) == 1|0 0  ",
-                                    "1 found searched|always|sum(a.ok) == 1|0 4 q+r s",
-                                    "1 found searched|always|sum(a.ok) == 1|0 1  "));
+  EXPECT_THAT(
+      verdicts,
+      ElementsAre("1 confirmed held|never|sum(a.ok) < 1|2 0  ", "1 refuted never-held|eventually|sum(a.ok) == 1|0 0  ",
+                  "1 found searched|always|sum(a.ok) == 1|0 4 q+r s", "1 found searched|always|sum(a.ok) == 1|0 1  "));
 }
 
 TEST(Migration, OldNamesBecomeStandardTerms) {
@@ -110,8 +109,8 @@ TEST(Migration, OldNamesBecomeStandardTerms) {
   const std::vector<EventRecord> events = store->events(1).value();
   std::vector<EventKind> kinds;
   for (const EventRecord& event : events) kinds.push_back(event.kind);
-  EXPECT_THAT(kinds, ElementsAre(EventKind::kBound, EventKind::kExternalTraffic,
-                                 EventKind::kUnhealthyBefore, EventKind::kUnhealthyAtEnd));
+  EXPECT_THAT(kinds, ElementsAre(EventKind::kBound, EventKind::kExternalTraffic, EventKind::kUnhealthyBefore,
+                                 EventKind::kUnhealthyAtEnd));
 }
 
 }  // namespace

@@ -23,8 +23,7 @@ struct BulkResult {
 
 class BulkTransfer {
  public:
-  BulkTransfer(const TestNetns& from, const TestNetns& to, const std::string& address)
-      : target_(address, kPort) {
+  BulkTransfer(const TestNetns& from, const TestNetns& to, const std::string& address) : target_(address, kPort) {
     listener_ = to.run([&] {
       UniqueFd fd(::socket(target_.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
       const int on = 1;
@@ -35,9 +34,7 @@ class BulkTransfer {
       }
       return fd;
     });
-    sender_ = from.run([&] {
-      return UniqueFd(::socket(target_.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    });
+    sender_ = from.run([&] { return UniqueFd(::socket(target_.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0)); });
   }
 
   // Sends for `warm_up`, uncounted, and then for `length`.
@@ -73,8 +70,7 @@ class BulkTransfer {
     }
     if (::connect(sender_.get(), target_.get(), target_.size) != 0) return;
     for (std::uint64_t at = 0; !stop;) {
-      const ssize_t sent =
-          ::send(sender_.get(), pattern.data() + at % kPeriod, kBlock, MSG_NOSIGNAL);
+      const ssize_t sent = ::send(sender_.get(), pattern.data() + at % kPeriod, kBlock, MSG_NOSIGNAL);
       if (sent < 0) return;
       at += static_cast<std::uint64_t>(sent);
     }

@@ -38,19 +38,17 @@ TEST_P(TimedDelayLineCapacity, StaysExactWhileSixProcessesCompete) {
 TEST_P(DelayLineCapacity, LosesNoneOfManySmallPacketsUncounted) {
   // On a new link the kernel looks for neighbours and routers, and joins groups. With the line's mark those packets
   // go past it, and so cannot be among those that overflow.
-  shell(fmt::format(
-      "ip netns exec {} nft 'table ip6 own {{ chain out {{ type filter hook output priority 0; "
-      "meta l4proto ipv6-icmp meta mark set {}; }}; }}'",
-      nodes.a.name(), ZQ_LINE_MARK));
+  shell(
+      fmt::format("ip netns exec {} nft 'table ip6 own {{ chain out {{ type filter hook output priority 0; "
+                  "meta l4proto ipv6-icmp meta mark set {}; }}; }}'",
+                  nodes.a.name(), ZQ_LINE_MARK));
   nodes.start({line_class(1, delayed(10ms))});
   const SmallPackets got = send_small_packets(nodes.a, from(), nodes.b, to());
   EXPECT_EQ(got.sent, 150'000U);
   EXPECT_EQ(got.received + nodes.line->stats().overflowed, got.sent);
 }
 
-std::string family_name(const ::testing::TestParamInfo<bool>& v6) {
-  return v6.param ? "IPv6" : "IPv4";
-}
+std::string family_name(const ::testing::TestParamInfo<bool>& v6) { return v6.param ? "IPv6" : "IPv4"; }
 INSTANTIATE_TEST_SUITE_P(Families, DelayLineCapacity, ::testing::Bool(), family_name);
 INSTANTIATE_TEST_SUITE_P(Families, TimedDelayLineCapacity, ::testing::Bool(), family_name);
 

@@ -70,8 +70,7 @@ TEST(TimedDelayLineClasses, EachHasItsOwnDelayAndCounts) {
   nodes.start({line_class(5, delayed(5ms)), line_class(1000, delayed(50ms))});
   OneWayPlan plan;
   plan.packets = 50;
-  for (const auto& [id, requested] :
-       {std::pair(5, 5.0), std::pair(1000, 50.0), std::pair(33, 0.0)}) {
+  for (const auto& [id, requested] : {std::pair(5, 5.0), std::pair(1000, 50.0), std::pair(33, 0.0)}) {
     plan.priority = id;
     const OneWay got = measure_one_way(nodes.a, LineNodes::kA4, nodes.b, LineNodes::kB4, plan);
     EXPECT_EQ(got.lost(), 0U);
@@ -177,8 +176,7 @@ TEST(TimedDelayLineStamp, LapsesWhenTheProcessIsKilledAndTrafficGoesOnUndelayed)
   nodes.steer(index);
   OneWayPlan plan;
   plan.packets = 50;
-  EXPECT_NEAR(measure_one_way(nodes.a, LineNodes::kA4, nodes.b, LineNodes::kB4, plan).median(), 50,
-              1.0);
+  EXPECT_NEAR(measure_one_way(nodes.a, LineNodes::kA4, nodes.b, LineNodes::kB4, plan).median(), 50, 1.0);
   child.kill();
   EXPECT_TRUE(wait_until([&] { return nodes.liveness.alive_until() < mono_now(); }, 1s));
   const OneWay after = measure_one_way(nodes.a, LineNodes::kA4, nodes.b, LineNodes::kB4, plan);

@@ -110,9 +110,7 @@ TEST(LineFrame, FlowsAreReportedByAddressesProtocolAndPorts) {
 
 TEST(LineFrame, FragmentsAreOfTheFlowOfWholeDatagrams) {
   FragmentFlows flows;
-  const auto of = [&](unsigned type, const Bytes& packet) {
-    return flows.flow_of(take(frame(type, packet)));
-  };
+  const auto of = [&](unsigned type, const Bytes& packet) { return flows.flow_of(take(frame(type, packet))); };
   const unsigned more = 0x2000;
   const auto of_v4 = of(ETH_P_IP, ipv4(IPPROTO_UDP, tcp(1000, 2000)));
   EXPECT_EQ(of(ETH_P_IP, ipv4(IPPROTO_UDP, tcp(1000, 2000), more)), of_v4);
@@ -148,10 +146,9 @@ TEST(LineFrame, AnyPrefixOfAFrameIsReadWithinItsBounds) {
   Bytes options{IPPROTO_ROUTING, 0};
   put(options, Bytes(6, 0));
   put(options, {IPPROTO_FRAGMENT, 255});
-  for (const Bytes& whole : {frame(ETH_P_IP, ipv4(IPPROTO_TCP, tcp(1, 2))),
-                             frame(ETH_P_IPV6, ipv6(IPPROTO_TCP, tcp(1, 2))),
-                             frame(ETH_P_IPV6, ipv6(IPPROTO_HOPOPTS, options)),
-                             frame(ETH_P_8021AD, {0, 1, 0x81, 0, 0, 2, 0x08, 0})}) {
+  for (const Bytes& whole :
+       {frame(ETH_P_IP, ipv4(IPPROTO_TCP, tcp(1, 2))), frame(ETH_P_IPV6, ipv6(IPPROTO_TCP, tcp(1, 2))),
+        frame(ETH_P_IPV6, ipv6(IPPROTO_HOPOPTS, options)), frame(ETH_P_8021AD, {0, 1, 0x81, 0, 0, 2, 0x08, 0})}) {
     for (std::size_t size = 0; size <= whole.size(); ++size) {
       Bytes cut(whole.begin(), whole.begin() + static_cast<std::ptrdiff_t>(size));
       cut.shrink_to_fit();

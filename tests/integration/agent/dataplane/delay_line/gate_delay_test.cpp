@@ -17,8 +17,7 @@ namespace {
 constexpr double kOneWayError = 0.3;  // ms by which the median may exceed the floor
 constexpr auto kLease = 3s;
 
-Impairment delayed(Nanos delay, Nanos jitter = {},
-                   Distribution distribution = Distribution::kUniform) {
+Impairment delayed(Nanos delay, Nanos jitter = {}, Distribution distribution = Distribution::kUniform) {
   Impairment impairment;
   impairment.delay = delay;
   impairment.jitter = jitter;
@@ -27,8 +26,7 @@ Impairment delayed(Nanos delay, Nanos jitter = {},
 }
 
 // Impairs everything that goes out to the group or comes from it, for long enough.
-FaultSchedule impair(std::uint32_t group, const Impairment& impairment,
-                     Direction direction = Direction::kEgress) {
+FaultSchedule impair(std::uint32_t group, const Impairment& impairment, Direction direction = Direction::kEgress) {
   FaultSchedule schedule;
   ScheduleEntry rule{direction, group, {}};
   FaultSegment segment;
@@ -43,8 +41,7 @@ FaultSchedule impair(std::uint32_t group, const Impairment& impairment,
 
 // Returns round trips in ms, as ping(8) prints them. It runs at real-time priority to measure well.
 std::vector<double> ping(const TestNetns& from, const std::string& address, int count) {
-  const std::string command =
-      fmt::format("chrt --fifo 20 ping -n -c {} -i 0.01 -W 3 {}", count, address);
+  const std::string command = fmt::format("chrt --fifo 20 ping -n -c {} -i 0.01 -W 3 {}", count, address);
   return from.run([&] {
     std::vector<double> times;
     FILE* output = ::popen(command.c_str(), "r");
@@ -89,9 +86,9 @@ struct GatesAtBothEnds {
     std::string text;
     for (const Gate* gate : {&at_a, &at_b}) {
       for (const QueueState& queue : value_of(gate->queues())) {
-        text += fmt::format("{} in group {}'s queue {}: sent {}, inside {}, dropped {}\n",
-                            queue.shaping_device, queue.queue.group, queue.queue.id,
-                            queue.sent_packets, queue.backlog_packets, queue.dropped_packets);
+        text += fmt::format("{} in group {}'s queue {}: sent {}, inside {}, dropped {}\n", queue.shaping_device,
+                            queue.queue.group, queue.queue.id, queue.sent_packets, queue.backlog_packets,
+                            queue.dropped_packets);
       }
       for (const std::string& violation : value_of(gate->violations())) text += violation + "\n";
     }
@@ -130,8 +127,7 @@ TEST_P(TimedGateDelay, IsWhatWasRequestedInBothDirections) {
       EXPECT_GE(got.quantile(0), requested) << "released before its time";
     }
     const double rounding = 2 * requested < 100 ? 0.05 : 0.5;  // of what ping prints
-    EXPECT_NEAR(ping_median() - floor_of_ping, 2 * requested, 2 * kOneWayError + rounding)
-        << ends.queues();
+    EXPECT_NEAR(ping_median() - floor_of_ping, 2 * requested, 2 * kOneWayError + rounding) << ends.queues();
   }
   for (const Gate* gate : {&ends.at_a, &ends.at_b}) {
     EXPECT_THAT(value_of(gate->violations()), ::testing::IsEmpty());
@@ -191,16 +187,12 @@ std::uint64_t segments_out_of_order(const TestNetns& netns) {
 // A connection between two namespaces.
 class TcpPair {
  public:
-  TcpPair(const TestNetns& from, const TestNetns& to, const std::string& address,
-          std::uint16_t port) {
+  TcpPair(const TestNetns& from, const TestNetns& to, const std::string& address, std::uint16_t port) {
     const SocketAddress target(address, port);
-    const auto open = [&] {
-      return UniqueFd(::socket(target.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    };
+    const auto open = [&] { return UniqueFd(::socket(target.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0)); };
     const UniqueFd listener = to.run(open);
     sender_ = from.run(open);
-    if (::bind(listener.get(), target.get(), target.size) != 0 ||
-        ::listen(listener.get(), 1) != 0 ||
+    if (::bind(listener.get(), target.get(), target.size) != 0 || ::listen(listener.get(), 1) != 0 ||
         ::connect(sender_.get(), target.get(), target.size) != 0) {
       throw std::runtime_error("connecting to " + address + ": " + std::strerror(errno));
     }
@@ -216,8 +208,7 @@ class TcpPair {
   [[nodiscard]] std::size_t receive() const {
     std::array<char, 65536> buffer{};
     std::size_t sum = 0;
-    for (ssize_t got = 0;
-         (got = ::recv(receiver_.get(), buffer.data(), buffer.size(), MSG_DONTWAIT)) > 0;) {
+    for (ssize_t got = 0; (got = ::recv(receiver_.get(), buffer.data(), buffer.size(), MSG_DONTWAIT)) > 0;) {
       sum += static_cast<std::size_t>(got);
     }
     return sum;
@@ -346,11 +337,8 @@ TEST_P(TimedGateDelayOrder, ChangesWhereThatIsRequested) {
   EXPECT_GT(overtakings(got, 1), 20U);
 }
 
-INSTANTIATE_TEST_SUITE_P(Ways, TimedGateDelayOrder,
-                         ::testing::Values(Direction::kEgress, Direction::kIngress),
-                         [](const auto& way) {
-                           return way.param == Direction::kEgress ? "Sender" : "Receiver";
-                         });
+INSTANTIATE_TEST_SUITE_P(Ways, TimedGateDelayOrder, ::testing::Values(Direction::kEgress, Direction::kIngress),
+                         [](const auto& way) { return way.param == Direction::kEgress ? "Sender" : "Receiver"; });
 
 // The process is gone, its filters stay, and packets go on without delay within the lease.
 TEST(TimedGateDelayKilled, TrafficGoesOnUndelayedWithinTheLease) {
@@ -374,8 +362,7 @@ TEST(TimedGateDelayKilled, TrafficGoesOnUndelayedWithinTheLease) {
   ::close(ready[1]);
   OneWayPlan plan;
   plan.packets = 50;
-  EXPECT_NEAR(measure_one_way(nodes.a, TwoNodes::kA4, nodes.b, TwoNodes::kB4, plan).median(), 50,
-              1.0);
+  EXPECT_NEAR(measure_one_way(nodes.a, TwoNodes::kA4, nodes.b, TwoNodes::kB4, plan).median(), 50, 1.0);
   const MonoTime killed = mono_now();
   child.kill();
   // Whole measurements, so that nothing that is lost or late goes unseen; each takes some 150 ms.
@@ -388,8 +375,7 @@ TEST(TimedGateDelayKilled, TrafficGoesOnUndelayedWithinTheLease) {
       4500ms));
   EXPECT_LT(mono_now() - killed, kLease + 1500ms);
   nodes.a.run([&] {
-    EXPECT_THAT(value_of(clean_leftovers(nodes.state.path())),
-                ::testing::Not(::testing::IsEmpty()));
+    EXPECT_THAT(value_of(clean_leftovers(nodes.state.path())), ::testing::Not(::testing::IsEmpty()));
     EXPECT_EQ(::if_nametoindex("zq-egress"), 0U);
   });
   EXPECT_LT(measure_one_way(nodes.a, TwoNodes::kA4, nodes.b, TwoNodes::kB4, plan).median(), 1.0);

@@ -19,8 +19,7 @@ inline QueueClass line_class(std::uint16_t id, const Impairment& impairment) {
   queue.impairment = impairment;
   return queue;
 }
-inline Impairment delayed(Nanos delay, Nanos jitter = {},
-                          Distribution distribution = Distribution::kUniform) {
+inline Impairment delayed(Nanos delay, Nanos jitter = {}, Distribution distribution = Distribution::kUniform) {
   Impairment impairment;
   impairment.delay = delay;
   impairment.jitter = jitter;
@@ -59,8 +58,7 @@ struct LineNodes {
     return options;
   }
   // `up`: brings the device up, as the shaper does.
-  [[nodiscard]] Result<std::unique_ptr<DelayLine>> try_start(const DelayLine::Options& with,
-                                                             bool up = true) const {
+  [[nodiscard]] Result<std::unique_ptr<DelayLine>> try_start(const DelayLine::Options& with, bool up = true) const {
     return a.run([&]() -> Result<std::unique_ptr<DelayLine>> {
       ZQ_TRY(auto started, DelayLine::start(with));
       if (up) {
@@ -72,8 +70,7 @@ struct LineNodes {
   }
   // Starts the line; all packets from `a` are steered into it from now on.
   void start(const std::vector<QueueClass>& classes) { start(classes, options()); }
-  void start(const std::vector<QueueClass>& classes, const DelayLine::Options& with,
-             bool up = true) {
+  void start(const std::vector<QueueClass>& classes, const DelayLine::Options& with, bool up = true) {
     line = value_of(try_start(with, up));
     line->set_classes(classes);
     steer(line->device_index());

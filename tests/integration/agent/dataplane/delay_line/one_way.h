@@ -118,8 +118,7 @@ inline OneWay measure_one_way(const TestNetns& from, const std::string& source, 
   std::vector<UdpSocket> sockets;
   for (std::size_t i = 0; i < plan.flows; ++i) {
     sockets.emplace_back(from, source, static_cast<std::uint16_t>(kFirstSource + i));
-    (void)::setsockopt(sockets.back().fd(), SOL_SOCKET, SO_PRIORITY, &plan.priority,
-                       sizeof plan.priority);
+    (void)::setsockopt(sockets.back().fd(), SOL_SOCKET, SO_PRIORITY, &plan.priority, sizeof plan.priority);
   }
   const SocketAddress target(address, kPort);
   sockets.front().send(target, "", 0);  // resolves the neighbour; too short to be counted

@@ -150,8 +150,7 @@ TEST(TimedDelayLinePath, EachUplinkIsServedByItsSlot) {
   plan.priority = 1 << 10 | 1;
   EXPECT_NEAR(measure_one_way(nodes.a, "10.67.0.1", nodes.b, "10.67.0.2", plan).median(), 5, 1.0);
   plan.priority = 1;
-  EXPECT_NEAR(measure_one_way(nodes.a, LineNodes::kA4, nodes.b, LineNodes::kB4, plan).median(), 5,
-              1.0);
+  EXPECT_NEAR(measure_one_way(nodes.a, LineNodes::kA4, nodes.b, LineNodes::kB4, plan).median(), 5, 1.0);
   // Packets for an unknown uplink are lost, and counted.
   const std::uint64_t before = nodes.line->stats().send_errors;
   const UdpSocket source(nodes.a, LineNodes::kA4, 7001);

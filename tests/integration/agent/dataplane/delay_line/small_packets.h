@@ -18,8 +18,8 @@ struct SmallPackets {
 };
 
 // Sends 50 datagrams each millisecond, 150,000 in all, and waits up to 3 s for the last to arrive.
-inline SmallPackets send_small_packets(const TestNetns& from, const std::string& source,
-                                       const TestNetns& to, const std::string& address) {
+inline SmallPackets send_small_packets(const TestNetns& from, const std::string& source, const TestNetns& to,
+                                       const std::string& address) {
   using namespace std::chrono_literals;
   constexpr int kBurst = 50, kBursts = 3000;
   const UdpSocket socket(from, source, 7001), sink(to, address, 7000);

@@ -23,8 +23,8 @@ namespace zq::test {
 class LivenessMap {
  public:
   LivenessMap()
-      : fd_(value_of(create_map(BPF_MAP_TYPE_ARRAY, "zq_test_line", sizeof(std::uint32_t),
-                                sizeof(std::uint64_t), 1))) {}
+      : fd_(value_of(create_map(BPF_MAP_TYPE_ARRAY, "zq_test_line", sizeof(std::uint32_t), sizeof(std::uint64_t), 1))) {
+  }
   [[nodiscard]] int fd() const { return fd_.get(); }
   [[nodiscard]] MonoTime alive_until() const {
     const std::uint32_t key = 0;
@@ -83,8 +83,7 @@ class SteeringProgram {
     }
     move(kR0, 0);
     emit(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
-    fd_.reset(::bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "zq_test_steer", "GPL", code_.data(),
-                              code_.size(), nullptr));
+    fd_.reset(::bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "zq_test_steer", "GPL", code_.data(), code_.size(), nullptr));
     if (!fd_) throw std::runtime_error("the steering program does not load");
   }
   [[nodiscard]] int fd() const { return fd_.get(); }
@@ -101,26 +100,22 @@ class SteeringProgram {
     mirred.eaction = TCA_EGRESS_REDIR;
     mirred.ifindex = line_index;
     NetlinkMessage message(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL);
-    message.header(header)
-        .put_string(TCA_KIND, "bpf")
-        .nest(TCA_OPTIONS, [&](NetlinkMessage& options) {
-          options.put(TCA_BPF_FD, static_cast<std::uint32_t>(fd()));
-          options.nest(TCA_BPF_ACT, [&](NetlinkMessage& actions) {
-            actions.nest(1, [&](NetlinkMessage& action) {
-              action.put_string(TCA_ACT_KIND, "mirred")
-                  .nest(TCA_ACT_OPTIONS, [&](NetlinkMessage& parameters) {
-                    parameters.put(TCA_MIRRED_PARMS, mirred);
-                  });
-            });
+    message.header(header).put_string(TCA_KIND, "bpf").nest(TCA_OPTIONS, [&](NetlinkMessage& options) {
+      options.put(TCA_BPF_FD, static_cast<std::uint32_t>(fd()));
+      options.nest(TCA_BPF_ACT, [&](NetlinkMessage& actions) {
+        actions.nest(1, [&](NetlinkMessage& action) {
+          action.put_string(TCA_ACT_KIND, "mirred").nest(TCA_ACT_OPTIONS, [&](NetlinkMessage& parameters) {
+            parameters.put(TCA_MIRRED_PARMS, mirred);
           });
         });
+      });
+    });
     const NetlinkAnswer answer = socket.request(message);
     if (!answer.ok()) throw std::runtime_error("adding the steering filter: " + answer.text);
   }
 
  private:
-  void emit(int code, std::uint8_t to, std::uint8_t from, std::int16_t offset,
-            std::int32_t immediate) {
+  void emit(int code, std::uint8_t to, std::uint8_t from, std::int16_t offset, std::int32_t immediate) {
     bpf_insn instruction{};
     instruction.code = static_cast<std::uint8_t>(code);
     instruction.dst_reg = to & 0xfU;

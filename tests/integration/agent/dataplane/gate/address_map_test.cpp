@@ -11,8 +11,7 @@ TEST(AddressMap, HostsComeAndGoWhileACutIsInForce) {
   Gate gate = nodes.attach();
   ASSERT_TRUE(value_of(gate.renew_lease(30s)));
   check(gate.load(cut(1)));
-  for (const auto& [from, to] :
-       {std::pair(TwoNodes::kA4, "10.66.0.9"), std::pair(TwoNodes::kA6, "fd66::9")}) {
+  for (const auto& [from, to] : {std::pair(TwoNodes::kA4, "10.66.0.9"), std::pair(TwoNodes::kA6, "fd66::9")}) {
     SCOPED_TRACE(to);
     const UdpSocket a(nodes.a, from, 7100);
     const UdpSocket b(nodes.b, to, 7100);
@@ -58,10 +57,8 @@ TEST(AddressMap, ChangesHostsOnly) {
   const TwoNodes nodes;
   Gate gate = nodes.attach();
   const auto refused = testing::HasSubstr("10.67.0.0/16 is not a host address");
-  EXPECT_THAT(error_of(gate.change_address_map({.put = {{prefix("10.67.0.0/16"), 1}}, .gone = {}})),
-              refused);
-  EXPECT_THAT(error_of(gate.change_address_map({.put = {}, .gone = {prefix("10.67.0.0/16")}})),
-              refused);
+  EXPECT_THAT(error_of(gate.change_address_map({.put = {{prefix("10.67.0.0/16"), 1}}, .gone = {}})), refused);
+  EXPECT_THAT(error_of(gate.change_address_map({.put = {}, .gone = {prefix("10.67.0.0/16")}})), refused);
   EXPECT_THAT(error_of(gate.change_address_map({.put = {{prefix("10.67.0.1"), 2}}, .gone = {}})),
               testing::HasSubstr("10.67.0.1 is in group 2"));
 }

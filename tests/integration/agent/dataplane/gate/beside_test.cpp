@@ -32,8 +32,8 @@ constexpr Other kOthers[] = {
 class Beside : public testing::TestWithParam<Other> {
  protected:
   Beside()
-      : counter_(GetParam().way == Way::kXdp ? BPF_PROG_TYPE_XDP : BPF_PROG_TYPE_SCHED_CLS,
-                 "theirs", GetParam().verdict) {}
+      : counter_(GetParam().way == Way::kXdp ? BPF_PROG_TYPE_XDP : BPF_PROG_TYPE_SCHED_CLS, "theirs",
+                 GetParam().verdict) {}
   void put_theirs() {
     switch (GetParam().way) {
       case Way::kTcx:
@@ -159,8 +159,8 @@ TEST(Overtaking, AProgramAttachedInFrontIsOvertakenWithoutAGap) {
     const UniqueFd link = put_ahead(nodes.a, kEgress, blinding.program());
     found = value_of(gate.stay_ahead());
   }
-  EXPECT_THAT(found, testing::ElementsAre(testing::ContainsRegex(
-                         "up0 egress: tcx program [0-9]+ 'blinding' repeatedly moves")));
+  EXPECT_THAT(found, testing::ElementsAre(
+                         testing::ContainsRegex("up0 egress: tcx program [0-9]+ 'blinding' repeatedly moves")));
 }
 
 TEST(Overtaking, AGateThatIsTakenOffIsAViolation) {
@@ -168,9 +168,8 @@ TEST(Overtaking, AGateThatIsTakenOffIsAViolation) {
   if (!has_tcx()) return;  // see Ownership.RemovedFiltersAreViolations
   Gate gate = nodes.attach();
   take_gate_off(nodes.a, "up0");
-  EXPECT_THAT(value_of(gate.violations()),
-              testing::ElementsAre("up0 egress: the gate's program is gone",
-                                   "up0 ingress: the gate's program is gone"));
+  EXPECT_THAT(value_of(gate.violations()), testing::ElementsAre("up0 egress: the gate's program is gone",
+                                                                "up0 ingress: the gate's program is gone"));
   EXPECT_EQ(error_of(gate.detach()), "");
 }
 
@@ -178,7 +177,7 @@ TEST(Overtaking, AGateThatIsTakenOffIsAViolation) {
 // loss. The sending end of the veth counts the packets that the kernel had no room for.
 TEST(Arming, LosesNothingOfUndeclaredPeers) {
   const TwoNodes nodes;
-  if (!has_tcx()) return;  // clsact costs a little of what the device sends
+  if (!has_tcx()) return;                           // clsact costs a little of what the device sends
   const char* const kUndeclaredPeer = "10.66.0.9";  // not in the address map
   add_address(nodes.b, "up0", std::string(kUndeclaredPeer) + "/24");
   constexpr std::uint64_t kPackets = 50'000;
@@ -220,8 +219,8 @@ TEST(Arming, LosesNothingOfUndeclaredPeers) {
     EXPECT_TRUE(wait_until([&] { return arriving.count() + lost_between == flood.sent(); }))
         << arriving.count() << " and " << lost_between << " of " << flood.sent();
     EXPECT_LT(lost_between, flood.sent() / 100);
-    std::cout << fmt::format("{}: {} packets, {} gates, {} without room in the kernel\n",
-                             to_string(direction), flood.sent(), lives, lost_between);
+    std::cout << fmt::format("{}: {} packets, {} gates, {} without room in the kernel\n", to_string(direction),
+                             flood.sent(), lives, lost_between);
   }
 }
 

@@ -36,25 +36,20 @@ class Claims : public testing::TestWithParam<Shared> {
     config.address_map.push_back({IpPrefix::host(address_by_hardware({2, 0, 0, 0, 0, 2})), 1});
     for (const char* address : own) {
       const MappedPrefix entry{prefix(address), 1};
-      if (std::ranges::find(config.address_map, entry) == config.address_map.end())
-        config.address_map.push_back(entry);
+      if (std::ranges::find(config.address_map, entry) == config.address_map.end()) config.address_map.push_back(entry);
     }
     gate_.emplace(nodes_.attach(config));
     ASSERT_TRUE(value_of(gate_->renew_lease(60s)));
   }
 
   // Makes b announce its IP addresses and its MAC address to the whole link.
-  void announce(const char* hardware) const {
-    nodes_.b.ip(fmt::format("link set up0 address {}", hardware));
-  }
+  void announce(const char* hardware) const { nodes_.b.ip(fmt::format("link set up0 address {}", hardware)); }
   [[nodiscard]] bool finds(const char* address, const char* hardware) const {
-    return std::system(fmt::format("ip -n {} neigh show {} dev up0 | grep -q {}", nodes_.a.name(),
-                                   address, hardware)
+    return std::system(fmt::format("ip -n {} neigh show {} dev up0 | grep -q {}", nodes_.a.name(), address, hardware)
                            .c_str()) == 0;
   }
   [[nodiscard]] bool finds_own(const char* hardware) const {
-    return wait_until(
-        [&] { return finds(GetParam().own[0], hardware) && finds(GetParam().own[1], hardware); });
+    return wait_until([&] { return finds(GetParam().own[0], hardware) && finds(GetParam().own[1], hardware); });
   }
 
   TwoNodes nodes_;
@@ -82,11 +77,10 @@ TEST_P(Claims, AreHeardThroughAnyOtherFault) {
   EXPECT_TRUE(wait_until([&] { return finds(GetParam().virtual_, kTheirHolder); }));
 }
 
-INSTANTIATE_TEST_SUITE_P(
-    Families, Claims,
-    testing::Values(Shared{"IPv4", {TwoNodes::kB4, "10.66.0.10"}, "10.66.0.9", "/32"},
-                    Shared{"IPv6", {TwoNodes::kB6, "fd66::10"}, "fd66::9", "/128"}),
-    [](const auto& test) { return test.param.name; });
+INSTANTIATE_TEST_SUITE_P(Families, Claims,
+                         testing::Values(Shared{"IPv4", {TwoNodes::kB4, "10.66.0.10"}, "10.66.0.9", "/32"},
+                                         Shared{"IPv6", {TwoNodes::kB6, "fd66::10"}, "fd66::9", "/128"}),
+                         [](const auto& test) { return test.param.name; });
 
 }  // namespace
 }  // namespace zq::test

@@ -36,8 +36,7 @@ struct Machine {
                                        value_of(IpAddress::parse(kContainerNode)),
                                        value_of(IpAddress::parse("192.0.2.1"))};
     std::vector<std::string> names;
-    for (const Uplink& container_port :
-         nodes.a.run([&] { return value_of(find_container_ports(uplinks, peers)); })) {
+    for (const Uplink& container_port : nodes.a.run([&] { return value_of(find_container_ports(uplinks, peers)); })) {
       EXPECT_TRUE(container_port.is_container_port);
       EXPECT_EQ(container_port.index, nodes.a.device_index(container_port.device));
       names.push_back(container_port.device);

@@ -81,8 +81,8 @@ TEST(Drop, TcpConnectHangsInsteadOfFailing) {
     }
     return fd;
   });
-  const UniqueFd client = nodes.a.run(
-      [] { return UniqueFd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)); });
+  const UniqueFd client =
+      nodes.a.run([] { return UniqueFd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)); });
   ASSERT_EQ(::connect(client.get(), target.get(), target.size), -1);
   ASSERT_EQ(errno, EINPROGRESS);
   pollfd waits{client.get(), POLLOUT, 0};

@@ -36,9 +36,7 @@ class Service {
     if (::listen(listener_.get(), 8) != 0) throw std::runtime_error("listen");
   }
   [[nodiscard]] const SocketAddress& address() const { return address_; }
-  [[nodiscard]] UniqueFd accept() const {
-    return UniqueFd(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC));
-  }
+  [[nodiscard]] UniqueFd accept() const { return UniqueFd(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC)); }
 
  private:
   SocketAddress address_;
@@ -148,8 +146,7 @@ TEST(ExemptionsOfContainers, AreReportedByTheKindOfPort) {
 TEST_P(Exemptions, ADatagramIsExemptWhenItAsksOrAnswers) {
   Gate gate = attach({exempt(IPPROTO_UDP, 5405), exempt(IPPROTO_UDP, kService)});
   check(gate.load(cut(1)));
-  const auto crosses = [](const UdpSocket& from, const UdpSocket& to, const char* address,
-                          std::uint16_t port) {
+  const auto crosses = [](const UdpSocket& from, const UdpSocket& to, const char* address, std::uint16_t port) {
     EXPECT_EQ(from.send(address, port), 0);
     return to.receive(100ms);
   };

@@ -38,24 +38,20 @@ class ExternalGate : public ::testing::Test {
     return packets;
   }
   // Sends a datagram, and waits until it has arrived or the gate has dropped it.
-  [[nodiscard]] bool arrives(const TestNetns& from, const char* source, const TestNetns& to,
-                             const char* destination, const std::string& payload = "x") const {
+  [[nodiscard]] bool arrives(const TestNetns& from, const char* source, const TestNetns& to, const char* destination,
+                             const std::string& payload = "x") const {
     const UdpSocket sender(from, source, 7000), receiver(to, destination, 7001);
     const std::uint64_t before = dropped();
     EXPECT_EQ(sender.send(destination, 7001, payload), 0);
     std::size_t arrived = 0;
-    EXPECT_TRUE(
-        wait_until([&] { return (arrived += receiver.drain()) > 0 || dropped() > before; }));
+    EXPECT_TRUE(wait_until([&] { return (arrived += receiver.drain()) > 0 || dropped() > before; }));
     return arrived > 0;
   }
   // Returns in how many of the two directions node a and the address reach each other.
   [[nodiscard]] int directions(const char* address, const char* own = TwoNodes::kA4) const {
-    return (arrives(nodes_.a, own, nodes_.b, address) ? 1 : 0) +
-           (arrives(nodes_.b, address, nodes_.a, own) ? 1 : 0);
+    return (arrives(nodes_.a, own, nodes_.b, address) ? 1 : 0) + (arrives(nodes_.b, address, nodes_.a, own) ? 1 : 0);
   }
-  [[nodiscard]] UnattributedPackets counted() const {
-    return value_of(gate_->unattributed()).front();
-  }
+  [[nodiscard]] UnattributedPackets counted() const { return value_of(gate_->unattributed()).front(); }
 
   TwoNodes nodes_;
   GateConfig config_ = nodes_.config();

@@ -69,8 +69,7 @@ class ForeignCounter {
 // Puts it ahead of all on a node's uplink, until the descriptor is closed.
 inline UniqueFd put_ahead(const TestNetns& node, Direction direction, const UniqueFd& program) {
   return node.run([&] {
-    auto link =
-        value_of(attach_by_tcx({{"up0", ::if_nametoindex("up0")}, direction}, program.get()));
+    auto link = value_of(attach_by_tcx({{"up0", ::if_nametoindex("up0")}, direction}, program.get()));
     if (!link) throw std::runtime_error("no tcx");
     return std::move(*link);
   });
@@ -88,8 +87,8 @@ inline void put_xdp(const TestNetns& node, const UniqueFd& program) {
 }
 
 // Attaches a direct-action BPF filter to a node's uplink.
-inline void add_filter(const TestNetns& node, Direction direction, unsigned priority,
-                       const char* name, const UniqueFd& program) {
+inline void add_filter(const TestNetns& node, Direction direction, unsigned priority, const char* name,
+                       const UniqueFd& program) {
   node.run([&] {
     auto socket = value_of(NetlinkSocket::open());
     tcmsg header{};
@@ -97,23 +96,19 @@ inline void add_filter(const TestNetns& node, Direction direction, unsigned prio
     header.tcm_parent = hook_parent(direction);
     header.tcm_info = priority << 16 | htons(ETH_P_ALL);
     NetlinkMessage message(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL);
-    message.header(header)
-        .put_string(TCA_KIND, "bpf")
-        .nest(TCA_OPTIONS, [&](NetlinkMessage& options) {
-          options.put(TCA_BPF_FD, static_cast<std::uint32_t>(program.get()))
-              .put_string(TCA_BPF_NAME, name)
-              .put(TCA_BPF_FLAGS, std::uint32_t{TCA_BPF_FLAG_ACT_DIRECT});
-        });
+    message.header(header).put_string(TCA_KIND, "bpf").nest(TCA_OPTIONS, [&](NetlinkMessage& options) {
+      options.put(TCA_BPF_FD, static_cast<std::uint32_t>(program.get()))
+          .put_string(TCA_BPF_NAME, name)
+          .put(TCA_BPF_FLAGS, std::uint32_t{TCA_BPF_FLAG_ACT_DIRECT});
+    });
     const NetlinkAnswer answer = socket.request(message);
     if (!answer.ok()) throw std::runtime_error(answer.text);
   });
 }
 
 // Attaches a foreign BPF filter.
-inline void add_foreign_filter(const TwoNodes& nodes, Direction direction, unsigned priority,
-                               const char* name) {
-  add_filter(nodes.a, direction, priority, name,
-             foreign_program(BPF_PROG_TYPE_SCHED_CLS, "other", -1));
+inline void add_foreign_filter(const TwoNodes& nodes, Direction direction, unsigned priority, const char* name) {
+  add_filter(nodes.a, direction, priority, name, foreign_program(BPF_PROG_TYPE_SCHED_CLS, "other", -1));
 }
 
 }  // namespace zq::test

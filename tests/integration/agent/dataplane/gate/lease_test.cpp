@@ -163,8 +163,8 @@ TEST(Lease, AKilledProcessLeavesNothing) {
   const UdpSocket b(nodes.b, TwoNodes::kB4, 7000);
   RenewingChild child(nodes, nodes.config());
   ASSERT_TRUE(wait_until([&] { return !passes(a, b); }, 30s)) << "the partition never started";
-  EXPECT_THAT(network_of(nodes), testing::AllOf(testing::HasSubstr("link zq-ingress"),
-                                                testing::HasSubstr("tcx program")));
+  EXPECT_THAT(network_of(nodes),
+              testing::AllOf(testing::HasSubstr("link zq-ingress"), testing::HasSubstr("tcx program")));
   child.signal(SIGKILL);
   child.wait();
   EXPECT_TRUE(passes(a, b, 100ms)) << "without waiting for the lease";
@@ -185,14 +185,13 @@ TEST(Lease, AKilledProcessWithoutTcxHealsAndTheNextLifeCleansUp) {
   }
   std::this_thread::sleep_for(RenewingChild::kLength);
   ASSERT_TRUE(passes(a, b, 5s)) << "the first packet after the last lease must pass";
-  EXPECT_THAT(network_of(nodes), testing::Not(testing::HasSubstr("link zq-")))
-      << "the queues are gone";
+  EXPECT_THAT(network_of(nodes), testing::Not(testing::HasSubstr("link zq-"))) << "the queues are gone";
   EXPECT_NE(network_of(nodes), before) << "the filters are still there";
   EXPECT_THAT(error_of(nodes.try_attach(nodes.config())), testing::HasSubstr("journal"));
 
   const auto removed = nodes.a.run([&] { return value_of(clean_leftovers(nodes.state.path())); });
-  EXPECT_THAT(removed, testing::IsSupersetOf({"up0 egress: the gate's filter",
-                                              "up0 ingress: the gate's filter", "up0: clsact"}));
+  EXPECT_THAT(removed, testing::IsSupersetOf(
+                           {"up0 egress: the gate's filter", "up0 ingress: the gate's filter", "up0: clsact"}));
   EXPECT_EQ(network_of(nodes), before);
   EXPECT_TRUE(nodes.a.run([&] { return value_of(clean_leftovers(nodes.state.path())); }).empty());
   EXPECT_EQ(error_of(nodes.try_attach(nodes.config())), "");
@@ -214,8 +213,8 @@ TEST(Lease, TheGateOfADeadProcessIsFoundWithoutItsJournal) {
     child.wait();
   }
   ASSERT_TRUE(std::filesystem::remove(nodes.state.path() + "/gate.journal"));
-  EXPECT_THAT(clean(), testing::ElementsAre("up0 egress: the gate's filter",
-                                            "up0 ingress: the gate's filter", "up0: clsact"));
+  EXPECT_THAT(clean(),
+              testing::ElementsAre("up0 egress: the gate's filter", "up0 ingress: the gate's filter", "up0: clsact"));
   EXPECT_EQ(network_of(nodes), before);
 }
 

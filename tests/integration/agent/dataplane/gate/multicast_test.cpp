@@ -29,8 +29,7 @@ class ToMany : public testing::TestWithParam<Many> {
     } else if (std::string_view(GetParam().target).starts_with("239.")) {
       ip_mreq join{};
       join.imr_multiaddr = reinterpret_cast<const sockaddr_in*>(group.get())->sin_addr;
-      join.imr_interface =
-          reinterpret_cast<const sockaddr_in*>(SocketAddress(v4, 0).get())->sin_addr;
+      join.imr_interface = reinterpret_cast<const sockaddr_in*>(SocketAddress(v4, 0).get())->sin_addr;
       set(socket, IPPROTO_IP, IP_ADD_MEMBERSHIP, join);
     }
     return socket;
@@ -52,11 +51,8 @@ class ToMany : public testing::TestWithParam<Many> {
   // Impairs multicast and broadcast packets from b, and no others.
   void impair(const Impairment& impairment) {
     const Nanos now = since_boot();
-    check(gate_.load(
-        {{{kIngress,
-           1,
-           {{.window = {now, now + 60s}, .treatment = Treatment::kImpair, .to_many = true}}}},
-         {impairment}}));
+    check(gate_.load({{{kIngress, 1, {{.window = {now, now + 60s}, .treatment = Treatment::kImpair, .to_many = true}}}},
+                      {impairment}}));
   }
   [[nodiscard]] std::uint64_t met() const { return evidence(gate_, kIngress, 1).impaired_packets; }
   // The count may include multicast packets of the kernel's own.

@@ -17,22 +17,20 @@ std::string ports(unsigned source, unsigned destination) {
 }
 
 // Returns a packet from b to a. `fragment`: flags and offset.
-std::string ipv4(int protocol, const std::string& payload, unsigned fragment = 0,
-                 const std::string& options = "") {
+std::string ipv4(int protocol, const std::string& payload, unsigned fragment = 0, const std::string& options = "") {
   const auto words = static_cast<char>(0x45 + options.size() / 4);
-  return std::string{words, '\0'} + word(20 + options.size() + payload.size()) + word(77) +
-         word(fragment) + std::string{'\x40', static_cast<char>(protocol)} + word(0) +
-         address(TwoNodes::kB4, 4) + address(TwoNodes::kA4, 4) + options + payload;
+  return std::string{words, '\0'} + word(20 + options.size() + payload.size()) + word(77) + word(fragment) +
+         std::string{'\x40', static_cast<char>(protocol)} + word(0) + address(TwoNodes::kB4, 4) +
+         address(TwoNodes::kA4, 4) + options + payload;
 }
 std::string ipv6(int protocol, const std::string& payload) {
-  return std::string("\x60\0\0\0", 4) + word(payload.size()) +
-         std::string{static_cast<char>(protocol), '\x40'} + address(TwoNodes::kB6, 16) +
-         address(TwoNodes::kA6, 16) + payload;
+  return std::string("\x60\0\0\0", 4) + word(payload.size()) + std::string{static_cast<char>(protocol), '\x40'} +
+         address(TwoNodes::kB6, 16) + address(TwoNodes::kA6, 16) + payload;
 }
 // Prepends an extension header of 8 bytes, or 12 if its length counts words of 4 bytes.
 std::string before(int next, const std::string& rest, unsigned length = 0) {
-  return std::string{static_cast<char>(next), static_cast<char>(length)} +
-         std::string(length == 0 ? 6 : 10, '\0') + rest;
+  return std::string{static_cast<char>(next), static_cast<char>(length)} + std::string(length == 0 ? 6 : 10, '\0') +
+         rest;
 }
 
 class OddPackets : public testing::Test {
@@ -63,8 +61,7 @@ class OddPackets : public testing::Test {
   [[nodiscard]] Counts counts() const {
     const UnattributedPackets reported = value_of(gate_.unattributed()).front();
     const GateCounter counted = counter(gate_, kIngress, 1);
-    return {reported.hidden_packets, reported.unreadable_packets, counted.dropped_packets,
-            counted.passed_packets};
+    return {reported.hidden_packets, reported.unreadable_packets, counted.dropped_packets, counted.passed_packets};
   }
 
   // The frames come from b's hardware address, which the address map has as a link-local address.
@@ -128,22 +125,19 @@ TEST_F(OddPackets, PortsAreFoundInTunnels) {
   scope.protocol = IPPROTO_TCP;
   scope.ports = {{7000, 7000}};
   cut(scope);
-  const std::string vxlan("\x08\0\0\0\0\0\x01\0", 8),
-      options("\x02\0\x65\x58\0\0\0\0\0\0\0\0\0\0\0\0", 16);
+  const std::string vxlan("\x08\0\0\0\0\0\x01\0", 8), options("\x02\0\x65\x58\0\0\0\0\0\0\0\0\0\0\0\0", 16);
   const auto udp = [](unsigned port, const std::string& payload) {
-    return ipv4(IPPROTO_UDP,
-                word(40000) + word(port) + word(8 + payload.size()) + word(0) + payload);
+    return ipv4(IPPROTO_UDP, word(40000) + word(port) + word(8 + payload.size()) + word(0) + payload);
   };
   for (const auto& [fate, port] : {std::pair("dropped", 7000U), std::pair("passed", 7001U)}) {
     SCOPED_TRACE(port);
-    const std::string v4 = ipv4(IPPROTO_TCP, ports(40000, port)),
-                      v6 = ipv6(IPPROTO_TCP, ports(port, 40000)), of_link = frame(ETH_P_IP, v4);
+    const std::string v4 = ipv4(IPPROTO_TCP, ports(40000, port)), v6 = ipv6(IPPROTO_TCP, ports(port, 40000)),
+                      of_link = frame(ETH_P_IP, v4);
     const std::vector<std::pair<const char*, std::string>> tunnels{
         {"IPv4 in IPv4", ipv4(IPPROTO_IPIP, v4)},
         {"IPv6 in IPv4", ipv4(IPPROTO_IPV6, v6)},
         {"GRE", ipv4(IPPROTO_GRE, word(0) + word(ETH_P_IP) + v4)},
-        {"GRE with a key",
-         ipv4(IPPROTO_GRE, word(0x2000) + word(ETH_P_IPV6) + word(0) + word(9) + v6)},
+        {"GRE with a key", ipv4(IPPROTO_GRE, word(0x2000) + word(ETH_P_IPV6) + word(0) + word(9) + v6)},
         {"VXLAN", udp(4789, vxlan + of_link)},
         {"VXLAN on any port", udp(7777, vxlan + of_link)},
         {"VXLAN in VXLAN", udp(4789, vxlan + frame(ETH_P_IP, udp(8472, vxlan + of_link)))},
@@ -162,22 +156,19 @@ TEST_F(OddPackets, PortsAreFoundInTunnels) {
   const std::string sealed = std::string("\x04\0\0\0", 4) + std::string(44, 'x');
   EXPECT_EQ(send(frame(ETH_P_IP, udp(51820, sealed))), "hidden") << "WireGuard";
   EXPECT_EQ(send(frame(ETH_P_IP, udp(51820, sealed + "x"))), "passed");
-  EXPECT_EQ(send(frame(ETH_P_IP, udp(51820, sealed.substr(0, 32)))), "passed")
-      << "with nothing in it";
+  EXPECT_EQ(send(frame(ETH_P_IP, udp(51820, sealed.substr(0, 32)))), "passed") << "with nothing in it";
 }
 
 TEST_F(OddPackets, HiddenPortsAreCountedWhereTheyMatter) {
   Scope scope;
   scope.protocol = IPPROTO_UDP;
   scope.ports = {{7000, 7000}};
-  const std::string many =
-      before(kOptions, before(kOptions, before(kOptions, before(kOptions, before(kOptions, "")))));
+  const std::string many = before(kOptions, before(kOptions, before(kOptions, before(kOptions, before(kOptions, "")))));
   const std::vector<std::pair<const char*, std::string>> hidden{
       {"IPsec", frame(ETH_P_IP, ipv4(IPPROTO_ESP, "secret"))},
       {"IPsec of IPv6", frame(ETH_P_IPV6, ipv6(IPPROTO_ESP, "secret"))},
       {"IPsec in UDP", frame(ETH_P_IP, ipv4(IPPROTO_UDP, ports(4500, 4500)))},
-      {"seven headers",
-       frame(ETH_P_IPV6, ipv6(kHopByHop, before(kOptions, many + before(IPPROTO_UDP, ""))))},
+      {"seven headers", frame(ETH_P_IPV6, ipv6(kHopByHop, before(kOptions, many + before(IPPROTO_UDP, ""))))},
       {"a fragment before its first", frame(ETH_P_IP, ipv4(IPPROTO_UDP, "the rest", 100))},
   };
   const std::string of_tcp = frame(ETH_P_IP, ipv4(IPPROTO_TCP, "the rest", 100));

@@ -19,16 +19,13 @@ std::string dump(const TwoNodes& nodes) {
   return nodes.a.run([&] { return value_of(dump_network(nodes.config().uplinks)); });
 }
 std::vector<std::string> violations(const Gate& gate) { return value_of(gate.violations()); }
-bool journal_exists(const TwoNodes& nodes) {
-  return std::ifstream(nodes.state.path() + "/gate.journal").good();
-}
+bool journal_exists(const TwoNodes& nodes) { return std::ifstream(nodes.state.path() + "/gate.journal").good(); }
 
 TEST(Ownership, DumpsBeforeAndAfterAreTheSame) {
   const TwoNodes nodes;
   nodes.a.tc("qdisc add dev up0 root handle 1: htb default 10");
   nodes.a.tc("class add dev up0 parent 1: classid 1:10 htb rate 1gbit");
-  nodes.a.tc(
-      "filter add dev up0 parent 1: protocol ip prio 5 u32 match ip dport 9 0xffff flowid 1:10");
+  nodes.a.tc("filter add dev up0 parent 1: protocol ip prio 5 u32 match ip dport 9 0xffff flowid 1:10");
   const std::string before = dump(nodes);
   for (const char* expected : {"link up0", "qdisc up0 htb", "class up0 htb", "u32 handle"}) {
     EXPECT_THAT(before, testing::HasSubstr(expected));
@@ -53,8 +50,7 @@ TEST(Ownership, DumpsBeforeAndAfterAreTheSame) {
   { const Gate gate = nodes.attach(); }
   EXPECT_EQ(dump(nodes), before) << "the destructor detaches, too";
   EXPECT_FALSE(journal_exists(nodes));
-  EXPECT_THAT(nodes.a.run([] { return value_of(dump_everything()); }),
-              testing::HasSubstr("link lo"));
+  EXPECT_THAT(nodes.a.run([] { return value_of(dump_everything()); }), testing::HasSubstr("link lo"));
 }
 
 // Devices that a dead agent has left must not look like another program's changes.
@@ -86,10 +82,8 @@ TEST(Ownership, AContainerPortMayGoAwayWithTheContainerBehindIt) {
     connect_veth(nodes.a, "port0", container, "eth0");
     GateConfig config = nodes.config();
     config.avoid_tcx = avoid_tcx;
-    config.uplinks.push_back({.device = "port0",
-                              .index = nodes.a.device_index("port0"),
-                              .is_container_port = true,
-                              .may_go = true});
+    config.uplinks.push_back(
+        {.device = "port0", .index = nodes.a.device_index("port0"), .is_container_port = true, .may_go = true});
     Gate gate = nodes.attach(config);
     nodes.a.ip("link del port0");
     EXPECT_THAT(violations(gate), testing::IsEmpty());
@@ -167,8 +161,7 @@ TEST(Ownership, RefusesByNameWhatStandsAhead) {
   EXPECT_EQ(refused.error().code, ErrorCode::kRefused);
   EXPECT_THAT(refused.error().message,
               testing::AllOf(testing::HasSubstr("up0 ingress: filter pref 1 bpf handle 0x1"),
-                             testing::HasSubstr("'their_firewall'"),
-                             testing::HasSubstr("priority number is above 1")));
+                             testing::HasSubstr("'their_firewall'"), testing::HasSubstr("priority number is above 1")));
   EXPECT_EQ(dump(nodes), before);
   EXPECT_FALSE(journal_exists(nodes));
   const auto ahead = nodes.a.run([&] {
@@ -214,8 +207,7 @@ TEST(Ownership, ANewcomerAtOurPriorityIsAViolation) {
   EXPECT_THAT(violations(gate), testing::IsEmpty());
   add_foreign_filter(nodes, kEgress, kGateFilter.priority, "intruder");
   EXPECT_THAT(violations(gate),
-              testing::ElementsAre(testing::AllOf(testing::HasSubstr("up0 egress"),
-                                                  testing::HasSubstr("'intruder'"),
+              testing::ElementsAre(testing::AllOf(testing::HasSubstr("up0 egress"), testing::HasSubstr("'intruder'"),
                                                   testing::HasSubstr("runs before the gate"))));
 }
 
@@ -240,8 +232,7 @@ TEST(Ownership, AReplacedProgramIsAViolation) {
     const UniqueFd impostor = foreign_program(BPF_PROG_TYPE_SCHED_CLS, "impostor", -1);
     check(add_gate_filter(socket, {uplink, kEgress}, impostor.get()));
   });
-  EXPECT_THAT(violations(gate),
-              testing::ElementsAre("up0 egress: zonequake's tc filter runs another program"));
+  EXPECT_THAT(violations(gate), testing::ElementsAre("up0 egress: zonequake's tc filter runs another program"));
 }
 
 TEST(Ownership, ADeviceThatGoesAwayIsAViolation) {
@@ -267,24 +258,23 @@ TEST(Ownership, ADamagedJournalIsReported) {
   const TwoNodes nodes;
   std::ofstream(nodes.state.path() + "/gate.journal") << "{\"version\": 1";
   const auto cleaned = nodes.a.run([&] { return clean_leftovers(nodes.state.path()); });
-  EXPECT_THAT(error_of(cleaned), testing::AllOf(testing::HasSubstr("gate.journal is damaged"),
-                                                testing::HasSubstr("zonequake_gate")));
+  EXPECT_THAT(error_of(cleaned),
+              testing::AllOf(testing::HasSubstr("gate.journal is damaged"), testing::HasSubstr("zonequake_gate")));
 }
 
 TEST(Ownership, AJournalOfAnotherNamespaceIsNotActedUpon) {
   const TwoNodes nodes;
   const Gate gate = nodes.attach(nodes.config_of_filter());
   const auto in_b = nodes.b.run([&] { return clean_leftovers(nodes.state.path()); });
-  EXPECT_THAT(error_of(in_b),
-              testing::HasSubstr("another network namespace (/run/netns/" + nodes.a.name() + ")"));
+  EXPECT_THAT(error_of(in_b), testing::HasSubstr("another network namespace (/run/netns/" + nodes.a.name() + ")"));
   EXPECT_THAT(violations(gate), testing::IsEmpty());
 }
 
 TEST(Ownership, NothingIsChangedWithoutAJournal) {
   const TwoNodes nodes;
   const std::string before = dump(nodes);
-  const auto attached = nodes.a.run(
-      [&] { return Gate::attach(nodes.config_of_filter(), nodes.state.path() + "/missing"); });
+  const auto attached =
+      nodes.a.run([&] { return Gate::attach(nodes.config_of_filter(), nodes.state.path() + "/missing"); });
   EXPECT_THAT(error_of(attached), testing::HasSubstr("does its directory exist?"));
   EXPECT_EQ(dump(nodes), before);
 }

@@ -10,8 +10,7 @@ using testing::ElementsAre;
 constexpr Passed kOnceEach{5, 5};
 
 // Gives an address to a container, which has a device and a namespace of its own.
-void give_address(const TestNetns& container, const std::string& device,
-                  const std::string& address) {
+void give_address(const TestNetns& container, const std::string& device, const std::string& address) {
   container.ip("link set " + device + " up");
   add_address(container, device, address);
 }
@@ -30,8 +29,7 @@ TEST(PlacedGate, ContainersOnABridgeWithTheUplink) {
   const PlacedGate gate(nodes.a, {TwoNodes::kA4, "10.66.0.11"}, {TwoNodes::kB4});
   EXPECT_EQ(gate.exchange(nodes.a, TwoNodes::kA4, nodes.b, TwoNodes::kB4), kOnceEach);
   EXPECT_EQ(gate.exchange(container, "10.66.0.11", nodes.b, TwoNodes::kB4), kOnceEach);
-  EXPECT_EQ(gate.exchange(container, "10.66.0.11", nodes.a, TwoNodes::kA4), Passed())
-      << "never left the node";
+  EXPECT_EQ(gate.exchange(container, "10.66.0.11", nodes.a, TwoNodes::kA4), Passed()) << "never left the node";
 }
 
 TEST(PlacedGate, AContainerWithAMacvlan) {
@@ -51,11 +49,9 @@ TEST(PlacedGate, AContainerWithAMacvlan) {
 
 TEST(PlacedGate, ATunnelBetweenNodesThatAreKnownByBothAddresses) {
   const TwoNodes nodes;
-  for (const auto& [node, own, other] :
-       {std::tuple(&nodes.a, "1", "2"), std::tuple(&nodes.b, "2", "1")}) {
+  for (const auto& [node, own, other] : {std::tuple(&nodes.a, "1", "2"), std::tuple(&nodes.b, "2", "1")}) {
     // Static neighbours need no discovery packets, which the NIC would count too.
-    shell(fmt::format("ip netns exec {} sysctl -qw net.ipv6.conf.default.disable_ipv6=1",
-                      node->name()));
+    shell(fmt::format("ip netns exec {} sysctl -qw net.ipv6.conf.default.disable_ipv6=1", node->name()));
     node->ip(
         fmt::format("link add vx0 address 02:00:00:00:00:0{} type vxlan id 42 dev up0 remote "
                     "10.66.0.{} dstport 4789",
@@ -72,10 +68,8 @@ TEST(PlacedGate, ATunnelBetweenNodesThatAreKnownByBothAddresses) {
 
 TEST(PlacedGate, ATunnelWhoseOuterAddressesAreUnknown) {
   const TwoNodes nodes;
-  for (const auto& [node, own, other] :
-       {std::tuple(&nodes.a, "1", "2"), std::tuple(&nodes.b, "2", "1")}) {
-    node->ip(
-        fmt::format("link add vx0 type vxlan id 42 dev up0 remote 10.66.0.{} dstport 4789", other));
+  for (const auto& [node, own, other] : {std::tuple(&nodes.a, "1", "2"), std::tuple(&nodes.b, "2", "1")}) {
+    node->ip(fmt::format("link add vx0 type vxlan id 42 dev up0 remote 10.66.0.{} dstport 4789", other));
     node->ip("link set vx0 up");
     add_address(*node, "vx0", fmt::format("10.67.0.{}/24", own));
   }
@@ -108,9 +102,7 @@ TEST(PlacedGate, ASecondNicThatTheSourceAddressChooses) {
 TEST(PlacedGate, PathProbesAreCountedByDevice) {
   const TwoNics nodes;
   PlacedGate gate(nodes.a, {TwoNodes::kA4, "10.67.0.1"}, {TwoNodes::kB4, "10.67.0.2"});
-  const auto exchange = [&](const char* near, const char* far) {
-    (void)gate.exchange(nodes.a, near, nodes.b, far);
-  };
+  const auto exchange = [&](const char* near, const char* far) { (void)gate.exchange(nodes.a, near, nodes.b, far); };
   exchange(TwoNodes::kA4, TwoNodes::kB4);
   EXPECT_THAT(value_of((*gate).probe_counts()), testing::IsEmpty());
   (*gate).count_probes(PlacedGate::kPort);
@@ -124,10 +116,10 @@ TEST(PlacedGate, PathProbesAreCountedByDevice) {
                           testing::Field(&ProbeCount::peer, prefix(peer).address()),
                           testing::Field(&ProbeCount::seen, 5U));
   };
-  EXPECT_THAT(value_of((*gate).probe_counts()),
-              testing::UnorderedElementsAre(
-                  counted("up0", kEgress, TwoNodes::kB4), counted("up0", kIngress, TwoNodes::kB4),
-                  counted("up1", kEgress, "10.67.0.2"), counted("up1", kIngress, "10.67.0.2")));
+  EXPECT_THAT(
+      value_of((*gate).probe_counts()),
+      testing::UnorderedElementsAre(counted("up0", kEgress, TwoNodes::kB4), counted("up0", kIngress, TwoNodes::kB4),
+                                    counted("up1", kEgress, "10.67.0.2"), counted("up1", kIngress, "10.67.0.2")));
 }
 
 TEST(PlacedGate, ARouteThatMovesDuringACutLeadsToTheSameCut) {

@@ -91,8 +91,7 @@ double deviation(const std::vector<double>& values) {
 
 void expect_binomial(double share, double expected, double count, const char* what) {
   const double margin = kQuantile * std::sqrt(expected * (1 - expected) / count);
-  std::cout << fmt::format("{}: {:.4f}, expected {:.4f} +- {:.4f}\n", what, share, expected,
-                           margin);
+  std::cout << fmt::format("{}: {:.4f}, expected {:.4f} +- {:.4f}\n", what, share, expected, margin);
   EXPECT_NEAR(share, expected, margin) << what;
 }
 
@@ -161,13 +160,11 @@ TEST(Probability, CorrelatedLossComesInBunches) {
   const std::vector<double> expected = model.bursts();
   const double count = static_cast<double>(bursts.size());
   const double margin = kQuantile * deviation(expected) / std::sqrt(count);
-  std::cout << fmt::format("share {:.4f}, model {:.4f}; burst {:.3f}, model {:.3f} +- {:.3f}\n",
-                           outcome.share_lost(), model.share_lost(), mean(bursts), mean(expected),
-                           margin);
+  std::cout << fmt::format("share {:.4f}, model {:.4f}; burst {:.3f}, model {:.3f} +- {:.3f}\n", outcome.share_lost(),
+                           model.share_lost(), mean(bursts), mean(expected), margin);
   EXPECT_NEAR(mean(bursts), mean(expected), margin);
   // Packets are not independent: the share varies more than a binomial does, by the bursts.
-  const double share_margin =
-      kQuantile * std::sqrt(model.share_lost() * (2 * mean(expected)) / kPackets);
+  const double share_margin = kQuantile * std::sqrt(model.share_lost() * (2 * mean(expected)) / kPackets);
   EXPECT_NEAR(outcome.share_lost(), model.share_lost(), share_margin);
 }
 
@@ -182,18 +179,16 @@ TEST(Probability, GilbertElliottBursts) {
   const Outcome outcome = measure(nodes);
   const std::vector<double> bursts = outcome.bursts();
   // Bad periods are geometric with mean 1/r, and so are the bursts.
-  const double margin =
-      kQuantile * std::sqrt(1 - r) / r / std::sqrt(static_cast<double>(bursts.size()));
-  std::cout << fmt::format("{} bursts, mean {:.3f}, expected {:.3f} +- {:.3f}\n", bursts.size(),
-                           mean(bursts), 1 / r, margin);
+  const double margin = kQuantile * std::sqrt(1 - r) / r / std::sqrt(static_cast<double>(bursts.size()));
+  std::cout << fmt::format("{} bursts, mean {:.3f}, expected {:.3f} +- {:.3f}\n", bursts.size(), mean(bursts), 1 / r,
+                           margin);
   EXPECT_NEAR(mean(bursts), 1 / r, margin);
   // Share of a two-state chain: variance of the mean is that of independent packets times
   // (1 + l) / (1 - l), l = 1 - p - r.
   const double share = p / (p + r);
   EXPECT_NEAR(share, impairment.loss.expected(), 1e-9);
   const double inflation = (2 - p - r) / (p + r);
-  EXPECT_NEAR(outcome.share_lost(), share,
-              kQuantile * std::sqrt(share * (1 - share) * inflation / kPackets));
+  EXPECT_NEAR(outcome.share_lost(), share, kQuantile * std::sqrt(share * (1 - share) * inflation / kPackets));
 }
 
 TEST(Probability, FourStateLosesSinglePacketsAndBursts) {
@@ -211,9 +206,8 @@ TEST(Probability, FourStateLosesSinglePacketsAndBursts) {
   const double square = (0.02 * 1 + 0.01 * (16 + 12)) / 0.03;  // of a geometric: mean^2 + variance
   const double spread = std::sqrt(square - expected * expected);
   const double count = static_cast<double>(bursts.size());
-  std::cout << fmt::format(
-      "share {:.4f}, expected {:.4f}; runs {:.3f}, expected {:.3f} +- {:.3f}\n",
-      outcome.share_lost(), share, mean(bursts), expected, kQuantile * spread / std::sqrt(count));
+  std::cout << fmt::format("share {:.4f}, expected {:.4f}; runs {:.3f}, expected {:.3f} +- {:.3f}\n",
+                           outcome.share_lost(), share, mean(bursts), expected, kQuantile * spread / std::sqrt(count));
   EXPECT_NEAR(mean(bursts), expected, kQuantile * spread / std::sqrt(count));
   EXPECT_NEAR(outcome.share_lost(), share, kQuantile * std::sqrt(share * 2 * square / kPackets));
   const auto alone = static_cast<double>(std::ranges::count(bursts, 1.0));
@@ -232,8 +226,7 @@ TEST(Probability, DuplicatesArriveTwiceAndAreCountedOnce) {
     const std::uint64_t passed = counter(gate, direction, 1).passed_packets;
     const Outcome outcome = measure(nodes, direction == kEgress);
     const auto doubled = static_cast<std::uint64_t>(std::ranges::count(outcome.copies, 2U));
-    EXPECT_EQ(doubled + static_cast<std::uint64_t>(std::ranges::count(outcome.copies, 1U)),
-              kPackets)
+    EXPECT_EQ(doubled + static_cast<std::uint64_t>(std::ranges::count(outcome.copies, 1U)), kPackets)
         << "none is lost, none comes thrice";
     expect_binomial(static_cast<double>(doubled) / kPackets, 0.2, kPackets, "duplicates");
     const WindowEvidence proof = evidence(gate, direction, 1);
@@ -259,8 +252,7 @@ TEST(Probability, LossAndDuplicationAreDrawnApart) {
   expect_binomial(share(2), 0.7 * 0.4, kPackets, "two");
   const WindowEvidence proof = evidence(gate, kEgress, 1);
   expect_binomial(static_cast<double>(proof.lost_packets) / kPackets, 0.3, kPackets, "drawn lost");
-  expect_binomial(static_cast<double>(proof.duplicated_packets) / kPackets, 0.4, kPackets,
-                  "drawn doubled");
+  expect_binomial(static_cast<double>(proof.duplicated_packets) / kPackets, 0.4, kPackets, "drawn doubled");
 }
 
 TEST(Probability, FlapsByTheDutyCycle) {
@@ -293,8 +285,7 @@ TEST(Probability, FlapsByTheDutyCycle) {
   }
   received += b.drain();
   const WindowEvidence proof = evidence(gate, kEgress, 1);
-  std::cout << fmt::format("{} on, {} off, {} doubtful; {} dropped\n", on, off, doubtful,
-                           proof.dropped_packets);
+  std::cout << fmt::format("{} on, {} off, {} doubtful; {} dropped\n", on, off, doubtful, proof.dropped_packets);
   EXPECT_GT(on, 1000U);
   EXPECT_EQ(proof.dropped_packets + received, on + off + doubtful);
   EXPECT_GE(proof.dropped_packets, on);

@@ -202,8 +202,7 @@ TEST_F(Queued, NoStampReachesTheNeighbour) {
     send_burst(a_, TwoNodes::kB4, 15);
     const WindowEvidence proof = evidence(gate_, kEgress, 1);
     // Lost and doubled is one that goes through.
-    const std::uint64_t expected =
-        15 + proof.duplicated_packets - std::min<std::uint64_t>(proof.lost_packets, 15);
+    const std::uint64_t expected = 15 + proof.duplicated_packets - std::min<std::uint64_t>(proof.lost_packets, 15);
     EXPECT_GE(receive(b_, expected), expected);
   }
 }

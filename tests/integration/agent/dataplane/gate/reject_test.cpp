@@ -20,9 +20,8 @@ FaultSchedule rejecting(Direction direction, const Scope& scope = {}) {
 }
 
 UniqueFd tcp_socket(const TestNetns& netns, const SocketAddress& like) {
-  return netns.run([&] {
-    return UniqueFd(::socket(like.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  });
+  return netns.run(
+      [&] { return UniqueFd(::socket(like.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)); });
 }
 
 // Returns the outcome of a connection: 0, an errno, or ETIMEDOUT when nothing happens.
@@ -74,8 +73,8 @@ class Reject : public testing::Test {
  protected:
   void SetUp() override { ASSERT_TRUE(value_of(gate_.renew_lease(60s))); }
   // Connects from `a`, rejected at its egress, and from its peer, rejected at the ingress of `a`.
-  void in_every_way(const std::function<void(const TestNetns& from, const char* to,
-                                             const TestNetns& peer, Direction direction)>& work) {
+  void in_every_way(const std::function<void(const TestNetns& from, const char* to, const TestNetns& peer,
+                                             Direction direction)>& work) {
     for (const Family& family : kFamilies) {
       for (const Direction direction : {kEgress, kIngress}) {
         SCOPED_TRACE(fmt::format("{} {}", family.name, hook(direction)));
@@ -88,51 +87,45 @@ class Reject : public testing::Test {
       }
     }
   }
-  static const char* hook(Direction direction) {
-    return direction == kEgress ? "egress" : "ingress";
-  }
+  static const char* hook(Direction direction) { return direction == kEgress ? "egress" : "ingress"; }
 
   TwoNodes nodes_;
   Gate gate_ = nodes_.attach();
 };
 
 TEST_F(Reject, ConnectIsRefused) {
-  in_every_way(
-      [&](const TestNetns& from, const char* to, const TestNetns& peer, Direction direction) {
-        const Listener listener(peer, to, 7001);
-        check(gate_.load(rejecting(direction)));
-        const UniqueFd client = connect_from(from, listener.at);
-        EXPECT_EQ(outcome_of(client, POLLOUT), ECONNREFUSED);
-        const WindowEvidence proof = evidence(gate_, direction, 1);
-        EXPECT_GE(proof.dropped_packets, 1U);
-        EXPECT_EQ(counter(gate_, direction, 1).rejected_packets,
-                  counter(gate_, direction, 1).dropped_packets);
-      });
+  in_every_way([&](const TestNetns& from, const char* to, const TestNetns& peer, Direction direction) {
+    const Listener listener(peer, to, 7001);
+    check(gate_.load(rejecting(direction)));
+    const UniqueFd client = connect_from(from, listener.at);
+    EXPECT_EQ(outcome_of(client, POLLOUT), ECONNREFUSED);
+    const WindowEvidence proof = evidence(gate_, direction, 1);
+    EXPECT_GE(proof.dropped_packets, 1U);
+    EXPECT_EQ(counter(gate_, direction, 1).rejected_packets, counter(gate_, direction, 1).dropped_packets);
+  });
 }
 
 TEST_F(Reject, AnEstablishedConnectionIsReset) {
-  in_every_way(
-      [&](const TestNetns& from, const char* to, const TestNetns& peer, Direction direction) {
-        const Listener listener(peer, to, 7001);
-        const UniqueFd client = connect_from(from, listener.at);
-        const UniqueFd server = listener.accept();
-        ASSERT_EQ(outcome_of(client, POLLOUT), 0);
-        check(gate_.load(rejecting(direction)));
-        ASSERT_EQ(::send(client.get(), "hello", 5, MSG_NOSIGNAL), 5);
-        EXPECT_EQ(outcome_of(client, POLLIN), ECONNRESET);
-      });
+  in_every_way([&](const TestNetns& from, const char* to, const TestNetns& peer, Direction direction) {
+    const Listener listener(peer, to, 7001);
+    const UniqueFd client = connect_from(from, listener.at);
+    const UniqueFd server = listener.accept();
+    ASSERT_EQ(outcome_of(client, POLLOUT), 0);
+    check(gate_.load(rejecting(direction)));
+    ASSERT_EQ(::send(client.get(), "hello", 5, MSG_NOSIGNAL), 5);
+    EXPECT_EQ(outcome_of(client, POLLIN), ECONNRESET);
+  });
 }
 
 TEST_F(Reject, UdpHearsOfAnUnreachablePort) {
-  in_every_way(
-      [&](const TestNetns& from, const char* to, const TestNetns& peer, Direction direction) {
-        const UdpSocket service(peer, to, 7001);
-        check(gate_.load(rejecting(direction)));
-        const UniqueFd client = connected_udp(from, SocketAddress(to, 7001));
-        ASSERT_EQ(::send(client.get(), "hello", 5, 0), 5);
-        EXPECT_EQ(outcome_of(client, POLLIN), ECONNREFUSED);
-        EXPECT_EQ(service.drain(), 0U);
-      });
+  in_every_way([&](const TestNetns& from, const char* to, const TestNetns& peer, Direction direction) {
+    const UdpSocket service(peer, to, 7001);
+    check(gate_.load(rejecting(direction)));
+    const UniqueFd client = connected_udp(from, SocketAddress(to, 7001));
+    ASSERT_EQ(::send(client.get(), "hello", 5, 0), 5);
+    EXPECT_EQ(outcome_of(client, POLLIN), ECONNREFUSED);
+    EXPECT_EQ(service.drain(), 0U);
+  });
 }
 
 TEST_F(Reject, PingIsReportedThatItIsProhibited) {
@@ -140,9 +133,8 @@ TEST_F(Reject, PingIsReportedThatItIsProhibited) {
     check(gate_.load(rejecting(direction)));
     const TempDir directory;
     const std::string file = directory.path() + "/ping";
-    const int status = std::system(
-        fmt::format("nsenter --net=/run/netns/{} ping -n -c1 -W2 {} >{}", from.name(), to, file)
-            .c_str());
+    const int status =
+        std::system(fmt::format("nsenter --net=/run/netns/{} ping -n -c1 -W2 {} >{}", from.name(), to, file).c_str());
     EXPECT_NE(status, 0);
     EXPECT_EQ(std::system(fmt::format("grep -qiE 'filtered|prohibited' {}", file).c_str()), 0);
   });
@@ -180,11 +172,9 @@ TEST_F(Reject, AnswersPassTheGate) {
 
 // An IPv4 packet from 10.66.0.1 to 10.66.0.2.
 std::vector<std::uint8_t> packet(std::uint8_t protocol, std::vector<std::uint8_t> carried) {
-  std::vector<std::uint8_t> bytes{0x45, 0,        0, static_cast<std::uint8_t>(20 + carried.size()),
-                                  0,    0,        0, 0,
-                                  64,   protocol, 0, 0,
-                                  10,   66,       0, 1,
-                                  10,   66,       0, 2};
+  std::vector<std::uint8_t> bytes{
+      0x45, 0, 0, static_cast<std::uint8_t>(20 + carried.size()), 0, 0, 0, 0, 64, protocol, 0, 0, 10, 66, 0, 1, 10,
+      66,   0, 2};
   bytes.insert(bytes.end(), carried.begin(), carried.end());
   return bytes;
 }

@@ -18,8 +18,8 @@ FaultSegment drop(const Scope& scope) {
 
 // Returns whether a datagram from `from` arrives at `to`, which nothing else uses. Waits until it has,
 // or something was dropped.
-bool crosses(const Gate& gate, const UdpSocket& from, const UdpSocket& to,
-             const std::string& address, std::uint16_t port) {
+bool crosses(const Gate& gate, const UdpSocket& from, const UdpSocket& to, const std::string& address,
+             std::uint16_t port) {
   const auto dropped = [&] {
     return counter(gate, kEgress, 1).dropped_packets + counter(gate, kIngress, 1).dropped_packets;
   };
@@ -31,18 +31,16 @@ bool crosses(const Gate& gate, const UdpSocket& from, const UdpSocket& to,
 }
 
 bool pings(const TestNetns& from, const char* address) {
-  return std::system(fmt::format("nsenter --net=/run/netns/{} ping -c1 -W1 {} >/dev/null",
-                                 from.name(), address)
-                         .c_str()) == 0;
+  return std::system(
+             fmt::format("nsenter --net=/run/netns/{} ping -c1 -W1 {} >/dev/null", from.name(), address).c_str()) == 0;
 }
 
 // Returns whether a TCP connection to a listener on the port is established in time.
 bool connects(const TwoNodes& nodes, const char* address, std::uint16_t port) {
   const SocketAddress target(address, port);
   const auto open = [&](const TestNetns& netns, int flags) {
-    return netns.run([&] {
-      return UniqueFd(::socket(target.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC | flags, 0));
-    });
+    return netns.run(
+        [&] { return UniqueFd(::socket(target.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC | flags, 0)); });
   };
   const UniqueFd listener = open(nodes.b, 0);
   const int one = 1;
@@ -90,8 +88,7 @@ TEST_F(Scoped, AProtocolOfBothFamilies) {
   EXPECT_FALSE(connects(nodes_, TwoNodes::kB4, 7003));
   EXPECT_FALSE(connects(nodes_, TwoNodes::kB6, 7003));
 
-  load(
-      {drop({.protocol = IPPROTO_ICMP, .ports = {}, .source_ports = {}, .destination_ports = {}})});
+  load({drop({.protocol = IPPROTO_ICMP, .ports = {}, .source_ports = {}, .destination_ports = {}})});
   EXPECT_TRUE(udp(7000, 7001));
   EXPECT_FALSE(pings(nodes_.a, TwoNodes::kB4));
   EXPECT_FALSE(pings(nodes_.a, TwoNodes::kB6)) << "ICMP stands for ICMPv6 too";
@@ -142,9 +139,8 @@ TEST_F(Scoped, LaterFragmentsHaveThePortsOfTheFirst) {
       const bool out = direction == kEgress;
       ASSERT_EQ(out ? a.send(family.b, 7000, large) : b.send(family.a, 7000, large), 0);
       dropped += 3;
-      EXPECT_TRUE(wait_until([&] {
-        return evidence(gate_, direction, 1).dropped_packets == dropped;
-      })) << evidence(gate_, direction, 1).dropped_packets;
+      EXPECT_TRUE(wait_until([&] { return evidence(gate_, direction, 1).dropped_packets == dropped; }))
+          << evidence(gate_, direction, 1).dropped_packets;
       ASSERT_EQ(out ? a.send(family.b, 7501, large) : b.send(family.a, 7500, large), 0);
       EXPECT_TRUE((out ? b : a).receive());
     }
@@ -187,8 +183,8 @@ TEST(ScopedToANetwork, ReachesItsAddressesOnEitherEndAndNoOthers) {
   GateConfig config = nodes.config();
   for (MappedPrefix& first : config.address_map) first.network = 1;
   for (const auto& [node, address, length, group] :
-       {std::tuple(&nodes.a, kA, "/24", 0U), std::tuple(&nodes.b, kB, "/24", 1U),
-        std::tuple(&nodes.a, kA6, "/64", 0U), std::tuple(&nodes.b, kB6, "/64", 1U)}) {
+       {std::tuple(&nodes.a, kA, "/24", 0U), std::tuple(&nodes.b, kB, "/24", 1U), std::tuple(&nodes.a, kA6, "/64", 0U),
+        std::tuple(&nodes.b, kB6, "/64", 1U)}) {
     add_address(*node, "up0", std::string(address) + length);
     config.address_map.push_back({prefix(address), group, 2});
   }
@@ -292,8 +288,7 @@ std::vector<std::uint8_t> tagged_datagram(std::uint16_t source, std::uint16_t de
     frame.push_back(static_cast<std::uint8_t>(value));
   };
   for (const std::uint32_t word : {0x8100U, 0x0007U, 0x0800U}) put16(word);
-  for (const std::uint32_t word : {0x4500U, 30U, 0U, 0U, 0x4011U, 0U, 0x0a42U, 2U, 0x0a42U, 1U})
-    put16(word);
+  for (const std::uint32_t word : {0x4500U, 30U, 0U, 0U, 0x4011U, 0U, 0x0a42U, 2U, 0x0a42U, 1U}) put16(word);
   for (const std::uint32_t word : {std::uint32_t{source}, std::uint32_t{destination}, 10U, 0U}) {
     put16(word);
   }
@@ -305,16 +300,15 @@ TEST_F(Scoped, InsideAVlanTag) {
   Scope scope;
   scope.destination_ports = {{7000, 7000}};
   load({drop(scope)}, kIngress);
-  const UniqueFd raw = nodes_.b.run(
-      [] { return UniqueFd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL))); });
+  const UniqueFd raw =
+      nodes_.b.run([] { return UniqueFd(::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL))); });
   sockaddr_ll to{};
   to.sll_family = AF_PACKET;
   to.sll_ifindex = static_cast<int>(nodes_.b.device_index("up0"));
   to.sll_halen = ETH_ALEN;
   const auto send = [&](std::uint16_t port) {
     const auto frame = tagged_datagram(7500, port);
-    ASSERT_EQ(::sendto(raw.get(), frame.data(), frame.size(), 0,
-                       reinterpret_cast<const sockaddr*>(&to), sizeof to),
+    ASSERT_EQ(::sendto(raw.get(), frame.data(), frame.size(), 0, reinterpret_cast<const sockaddr*>(&to), sizeof to),
               static_cast<ssize_t>(frame.size()));
   };
   send(7000);

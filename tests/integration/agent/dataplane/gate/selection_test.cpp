@@ -8,8 +8,8 @@ namespace zq::test {
 namespace {
 
 // Returns whether a datagram from a's socket arrives at b's.
-bool crosses(const UdpSocket& from, const UdpSocket& to, const std::string& address,
-             std::uint16_t port, std::chrono::milliseconds wait = 50ms) {
+bool crosses(const UdpSocket& from, const UdpSocket& to, const std::string& address, std::uint16_t port,
+             std::chrono::milliseconds wait = 50ms) {
   EXPECT_EQ(from.send(address, port), 0);
   return to.receive(wait);
 }
@@ -64,9 +64,8 @@ TEST(Selection, NeighbourDiscoveryWorksInsideACut) {
   // go to a multicast group, which is not in the address map, but the replies pass between the peers.
   const auto look_for = [](const TestNetns& from, const char* address) {
     from.ip("-6 neigh flush dev up0");
-    (void)std::system(fmt::format("nsenter --net=/run/netns/{} ping -6 -c1 -W1 {} >/dev/null",
-                                  from.name(), address)
-                          .c_str());
+    (void)std::system(
+        fmt::format("nsenter --net=/run/netns/{} ping -6 -c1 -W1 {} >/dev/null", from.name(), address).c_str());
   };
   EXPECT_TRUE(wait_until([&] {
     look_for(nodes.a, TwoNodes::kB6);
@@ -77,9 +76,8 @@ TEST(Selection, NeighbourDiscoveryWorksInsideACut) {
     return counter(gate, kEgress, 1).exempt_packets >= 1;
   }));
   EXPECT_GE(counter(gate, kEgress, 1).dropped_packets, 1U) << "the echo request itself is cut";
-  const std::string state =
-      fmt::format("ip -n {} -6 neigh show {} dev up0 | grep -qE 'REACHABLE|DELAY|PROBE|STALE'",
-                  nodes.a.name(), TwoNodes::kB6);
+  const std::string state = fmt::format("ip -n {} -6 neigh show {} dev up0 | grep -qE 'REACHABLE|DELAY|PROBE|STALE'",
+                                        nodes.a.name(), TwoNodes::kB6);
   EXPECT_EQ(std::system(state.c_str()), 0);
 }
 
@@ -122,10 +120,9 @@ TEST(Selection, TheMostSpecificPrefixWins) {
 
   GateConfig config = nodes.config();
   config.groups = 5;
-  config.address_map = {{prefix("10.66.0.1"), 0},    {prefix("10.66.8.0/23"), 1},
-                        {prefix("10.66.9.0/24"), 2}, {prefix("10.66.9.2"), 3},
-                        {prefix("fd66::1"), 0},      {prefix("fd66:8::/31"), 1},
-                        {prefix("fd66:9::/32"), 2},  {prefix("::/0"), 4}};
+  config.address_map = {{prefix("10.66.0.1"), 0},   {prefix("10.66.8.0/23"), 1}, {prefix("10.66.9.0/24"), 2},
+                        {prefix("10.66.9.2"), 3},   {prefix("fd66::1"), 0},      {prefix("fd66:8::/31"), 1},
+                        {prefix("fd66:9::/32"), 2}, {prefix("::/0"), 4}};
   Gate gate = nodes.attach(config);
   ASSERT_TRUE(value_of(gate.renew_lease(30s)));
   check(gate.load(cut(2)));
@@ -205,8 +202,7 @@ TEST(Selection, SeesThroughTagsInThePayload) {
       to.sll_family = AF_PACKET;
       to.sll_ifindex = static_cast<int>(::if_nametoindex("up0"));
       to.sll_halen = 6;
-      if (::sendto(fd.get(), frame.data(), frame.size(), 0, reinterpret_cast<sockaddr*>(&to),
-                   sizeof to) < 0) {
+      if (::sendto(fd.get(), frame.data(), frame.size(), 0, reinterpret_cast<sockaddr*>(&to), sizeof to) < 0) {
         throw std::runtime_error("sending a frame");
       }
     });
@@ -239,8 +235,7 @@ TEST(Selection, RefusesContradictions) {
   EXPECT_THAT(error_of(gate.load({{backwards}, {}})), testing::HasSubstr("segment 0 of egress"));
   const ScheduleEntry one = rule(kEgress, 1, now, now + 1s);
   EXPECT_THAT(error_of(gate.load({{one, one}, {}})), testing::HasSubstr("two entries"));
-  EXPECT_THAT(error_of(gate.load({{rule(kEgress, 5, now, now + 1s)}, {}})),
-              testing::HasSubstr("group 5"));
+  EXPECT_THAT(error_of(gate.load({{rule(kEgress, 5, now, now + 1s)}, {}})), testing::HasSubstr("group 5"));
   ScheduleEntry many{kIngress, 1, {}};
   for (std::size_t i = 0; i <= kMaxSegments; ++i) {
     many.segments.push_back({.window = {now + i * 2s, now + i * 2s + 1s}});

@@ -38,8 +38,7 @@ struct Container {
 TEST(Sighting, RecordsSourcesOutsideTheNodesGroup) {
   Container container;
   {
-    const UdpSocket a(container.nodes.a, TwoNodes::kA4, 7000),
-        b(container.nodes.b, TwoNodes::kB4, 7001);
+    const UdpSocket a(container.nodes.a, TwoNodes::kA4, 7000), b(container.nodes.b, TwoNodes::kB4, 7001);
     ASSERT_EQ(a.send(TwoNodes::kB4, 7001), 0);
     ASSERT_TRUE(b.receive());
     ASSERT_EQ(a.send(kUndeclared, 7001), 0);

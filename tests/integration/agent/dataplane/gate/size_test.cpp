@@ -25,11 +25,9 @@ class PacketSize : public testing::TestWithParam<Family> {
 
   // Sends that much as one unit of datagrams of `each` bytes, or as one datagram if `each` is 0.
   // Returns how many arrive ahead of a small one that follows.
-  static int count_arrivals(const UdpSocket& from, const UdpSocket& to, const char* address,
-                            int bytes, int each = 0) {
+  static int count_arrivals(const UdpSocket& from, const UdpSocket& to, const char* address, int bytes, int each = 0) {
     EXPECT_EQ(::setsockopt(from.fd(), SOL_UDP, UDP_SEGMENT, &each, sizeof each), 0);
-    EXPECT_EQ(from.send(address, kServerPort, std::string(static_cast<std::size_t>(bytes), 'x')),
-              0);
+    EXPECT_EQ(from.send(address, kServerPort, std::string(static_cast<std::size_t>(bytes), 'x')), 0);
     EXPECT_EQ(from.send(address, kServerPort, "end"), 0);
     int arrived = 0;
     bool ended = false;
@@ -48,9 +46,7 @@ class PacketSize : public testing::TestWithParam<Family> {
   bool streams(const char* address, int headers, int packet_size) {
     const SocketAddress server(address, next_port_++);
     const auto open_on = [&](const TestNetns& node) {
-      return node.run([&] {
-        return UniqueFd(::socket(server.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-      });
+      return node.run([&] { return UniqueFd(::socket(server.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0)); });
     };
     const UniqueFd listener = open_on(nodes_.b), client = open_on(nodes_.a);
     const int segment = packet_size - headers - 20;  // TCP's options take their room from it
@@ -63,8 +59,7 @@ class PacketSize : public testing::TestWithParam<Family> {
     EXPECT_EQ(::send(client.get(), data.data(), data.size(), 0), 8000);
     ssize_t received = 0;
     EXPECT_TRUE(wait_until([&] {
-      received +=
-          std::max<ssize_t>(0, ::recv(accepted.get(), data.data(), data.size(), MSG_DONTWAIT));
+      received += std::max<ssize_t>(0, ::recv(accepted.get(), data.data(), data.size(), MSG_DONTWAIT));
       return received == 8000 || evidence(gate_, kEgress, 1).dropped_packets > 0;
     }));
     return received == 8000;
@@ -110,8 +105,8 @@ TEST_P(PacketSize, TcpUnitsHaveTheSizeOfTheirSegments) {
 }
 
 TEST_P(PacketSize, TheHeadersOfATunnelCount) {
-  for (const auto& [node, own, other] : {std::tuple(&nodes_.a, "10.67.0.1/24", GetParam().b),
-                                         std::tuple(&nodes_.b, "10.67.0.2/24", GetParam().a)}) {
+  for (const auto& [node, own, other] :
+       {std::tuple(&nodes_.a, "10.67.0.1/24", GetParam().b), std::tuple(&nodes_.b, "10.67.0.2/24", GetParam().a)}) {
     node->ip(fmt::format("link add vx0 up type vxlan id 42 remote {} dstport 4789", other));
     add_address(*node, "vx0", own);
   }

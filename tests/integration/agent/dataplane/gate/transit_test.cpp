@@ -61,8 +61,7 @@ struct ThreeZones {
     EXPECT_EQ(got4, reaches(from, to, v6(from), v6(to))) << from << " to " << to;
     return got4;
   }
-  [[nodiscard]] bool reaches(int from, int to, const std::string& source,
-                             const std::string& destination) const {
+  [[nodiscard]] bool reaches(int from, int to, const std::string& source, const std::string& destination) const {
     const UdpSocket sender(node[from], source, 7000);
     const UdpSocket receiver(node[to], destination, 7001);
     EXPECT_EQ(sender.send(destination, 7001), 0);

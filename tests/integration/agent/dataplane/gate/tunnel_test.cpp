@@ -13,11 +13,9 @@ constexpr const char* kInnerA = "10.67.0.1";
 constexpr const char* kInnerB = "10.67.0.2";
 
 // Impairs what is sent to the group from now on.
-FaultSchedule impair_sent(std::uint32_t group, const Impairment& impairment,
-                          const Scope& scope = {}) {
+FaultSchedule impair_sent(std::uint32_t group, const Impairment& impairment, const Scope& scope = {}) {
   const Nanos now = since_boot();
-  const FaultSegment segment{
-      .window = {now, now + 60s}, .scope = scope, .treatment = Treatment::kImpair};
+  const FaultSegment segment{.window = {now, now + 60s}, .scope = scope, .treatment = Treatment::kImpair};
   return {{{kEgress, group, {segment}}}, {impairment}};
 }
 // Loses nothing, but is counted.
@@ -30,10 +28,8 @@ Impairment harmless() {
 // Two nodes with a VXLAN on a port of its own.
 struct Overlay : TwoNodes {
   Overlay() {
-    for (const auto& [node, own, other] :
-         {std::tuple(&a, kInnerA, kB4), std::tuple(&b, kInnerB, kA4)}) {
-      shell(fmt::format("ip netns exec {} sysctl -qw net.ipv6.conf.default.disable_ipv6=1",
-                        node->name()));
+    for (const auto& [node, own, other] : {std::tuple(&a, kInnerA, kB4), std::tuple(&b, kInnerB, kA4)}) {
+      shell(fmt::format("ip netns exec {} sysctl -qw net.ipv6.conf.default.disable_ipv6=1", node->name()));
       node->ip(fmt::format("link add vx0 type vxlan id 42 remote {} dstport 7777", other));
       node->ip("link set vx0 up mtu 4000");  // envelopes may come in fragments
       add_address(*node, "vx0", fmt::format("{}/24", own));
@@ -53,11 +49,9 @@ TEST(Tunnels, AGrayFailureTakesTheConnectionsInside) {
   const UdpSocket server(nodes.b, kInnerB, kServerPort);
   for (const std::size_t size : {1U, 3000U}) {
     for (std::uint16_t port = 20'000; port < 20'040; ++port) {
-      const Flow flow{
-          {prefix(kInnerA).address(), port}, {prefix(kInnerB).address(), kServerPort}, IPPROTO_UDP};
+      const Flow flow{{prefix(kInnerA).address(), port}, {prefix(kInnerB).address(), kServerPort}, IPPROTO_UDP};
       const bool is_taken = is_gray(flow_number(flow, 0), kShare);
-      ASSERT_EQ(
-          UdpSocket(nodes.a, kInnerA, port).send(kInnerB, kServerPort, std::string(size, 'x')), 0);
+      ASSERT_EQ(UdpSocket(nodes.a, kInnerA, port).send(kInnerB, kServerPort, std::string(size, 'x')), 0);
       if (!is_taken) {
         EXPECT_TRUE(server.receive()) << size << " bytes from " << port;
       }
@@ -105,9 +99,7 @@ struct Hidden : TwoNodes {
     EXPECT_EQ(UdpSocket(a, kInnerA, 20'000).send(kInnerB, port), 0);
     return there.receive(within);
   }
-  [[nodiscard]] std::uint64_t in_doubt() const {
-    return value_of(gate.unattributed()).back().tunnelled_packets;
-  }
+  [[nodiscard]] std::uint64_t in_doubt() const { return value_of(gate.unattributed()).back().tunnelled_packets; }
 };
 
 TEST(Backstops, DropByPortsAndOnlyUnderTheLease) {
@@ -166,8 +158,7 @@ struct WithNeighbour : TwoNodes {
   [[nodiscard]] Gate attach_at_both(bool from_outside) const {
     GateConfig all = config();
     all.address_map.push_back({prefix(kNeighbour), 0});
-    all.uplinks.push_back(
-        {.device = "up1", .index = a.device_index("up1"), .from_outside = from_outside});
+    all.uplinks.push_back({.device = "up1", .index = a.device_index("up1"), .from_outside = from_outside});
     return attach(all);
   }
 };
@@ -178,8 +169,7 @@ TEST(Gateway, ImpairsWhatItsContainersSendButNotAgainWhatItsNeighboursDo) {
     Gate gate = nodes.attach_at_both(is_node);
     ASSERT_TRUE(value_of(gate.renew_lease(60s)));
     check(gate.load(impair_sent(1, harmless())));
-    const UdpSocket from(nodes.neighbour, WithNeighbour::kNeighbour, 7001),
-        to(nodes.b, TwoNodes::kB4, 7001);
+    const UdpSocket from(nodes.neighbour, WithNeighbour::kNeighbour, 7001), to(nodes.b, TwoNodes::kB4, 7001);
     EXPECT_EQ(from.send(TwoNodes::kB4, 7001), 0);
     EXPECT_TRUE(to.receive());
     EXPECT_EQ(evidence(gate, kEgress, 1).impaired_packets, is_node ? 0 : 1);
@@ -192,9 +182,7 @@ TEST(Gateway, ImpairsWhatItsContainersSendButNotAgainWhatItsNeighboursDo) {
 TEST(Gateway, TakesForNeighboursOnlyWhoCannotBeItsContainer) {
   const TwoNodes nodes;
   const auto from_outside = [&] {
-    return nodes.a.run([&] {
-      return value_of(resolve_uplinks({prefix(TwoNodes::kB4).address()})).at(0).from_outside;
-    });
+    return nodes.a.run([&] { return value_of(resolve_uplinks({prefix(TwoNodes::kB4).address()})).at(0).from_outside; });
   };
   EXPECT_TRUE(from_outside());
   nodes.a.ip("link add shim link up0 type macvlan mode bridge");
@@ -219,8 +207,7 @@ TEST(Gateway, TakesNoContainerPortOfAContainerForAWayOut) {
   });
   std::map<std::string, bool> from_outside;
   for (const Uplink& uplink : uplinks) from_outside[uplink.device] = uplink.from_outside;
-  EXPECT_THAT(from_outside,
-              testing::ElementsAre(testing::Pair("pod0", false), testing::Pair("up0", true)));
+  EXPECT_THAT(from_outside, testing::ElementsAre(testing::Pair("pod0", false), testing::Pair("up0", true)));
 }
 
 FaultSchedule cut_pods(std::uint8_t set) {
@@ -230,8 +217,7 @@ FaultSchedule cut_pods(std::uint8_t set) {
 }
 
 void put_pod(Gate& gate, const char* address, std::uint8_t set) {
-  check(gate.change_address_map(
-      {.put = {}, .gone = {}, .pods = {{prefix(address).address(), pod_set_bit(set)}}}));
+  check(gate.change_address_map({.put = {}, .gone = {}, .pods = {{prefix(address).address(), pod_set_bit(set)}}}));
 }
 
 TEST(PodSets, AFaultFollowsTheAddressesOfItsSetAtEitherEnd) {
@@ -243,11 +229,10 @@ TEST(PodSets, AFaultFollowsTheAddressesOfItsSetAtEitherEnd) {
                                   {TwoNodes::kA4, TwoNodes::kB4},
                                   {TwoNodes::kA6, TwoNodes::kB6}}) {
     const UdpSocket here(nodes.a, own, 7000), there(nodes.b, peer, 7000);
-    for (const auto& [pod, set, passes] :
-         {std::tuple<const char*, std::uint8_t, bool>(own, 1, true),
-          {own, 2, false},
-          {peer, 2, false},
-          {"10.67.0.9", 2, true}}) {
+    for (const auto& [pod, set, passes] : {std::tuple<const char*, std::uint8_t, bool>(own, 1, true),
+                                           {own, 2, false},
+                                           {peer, 2, false},
+                                           {"10.67.0.9", 2, true}}) {
       put_pod(gate, pod, set);
       ASSERT_EQ(here.send(peer, 7000), 0);
       ASSERT_EQ(there.send(own, 7000), 0);

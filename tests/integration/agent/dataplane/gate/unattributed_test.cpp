@@ -28,9 +28,7 @@ struct UndeclaredPeers {
     config.exempt = {named};
     return config;
   }
-  [[nodiscard]] UnattributedPackets counted() const {
-    return value_of(gate.unattributed()).front();
-  }
+  [[nodiscard]] UnattributedPackets counted() const { return value_of(gate.unattributed()).front(); }
   // Exchanges so many packets in each direction.
   void talk_to(const char* address, int packets) const {
     const UdpSocket a(nodes.a, TwoNodes::kA4, 7000), b(nodes.b, address, 7001);
@@ -65,8 +63,7 @@ TEST(Unattributed, NeighbourDiscoveryIsNotUndeclaredTraffic) {
   UndeclaredPeers it;
   add_address(it.nodes.b, "up0", "fd66::9/64");
   check(it.gate.load(cut(1)));
-  shell(fmt::format("ip netns exec {} ping -q -c2 -i0.1 -I fd66::9 {} >/dev/null",
-                    it.nodes.b.name(), TwoNodes::kA6));
+  shell(fmt::format("ip netns exec {} ping -q -c2 -i0.1 -I fd66::9 {} >/dev/null", it.nodes.b.name(), TwoNodes::kA6));
   ASSERT_EQ(it.counted().undeclared_peers.size(), 1U);
   EXPECT_EQ(it.counted().undeclared_peers[0].address.to_string(), "fd66::9");
   EXPECT_EQ(it.counted().undeclared_peers[0].packets, 4U) << "two pings and their echoes";

@@ -38,8 +38,7 @@ TEST(Uplinks, EveryNicOnceAPeerCanBeReached) {
   nodes.a.ip("route add prohibit 10.74.0.0/16");
   nodes.a.ip("-6 route add unreachable fd66:72::/32");
   nodes.a.ip("-6 route add blackhole fd66:73::/32");
-  EXPECT_THAT(resolve(nodes.a, {"10.72.0.1", "10.73.0.1", "10.74.0.1", "fd66:72::1", "fd66:73::1"}),
-              IsEmpty());
+  EXPECT_THAT(resolve(nodes.a, {"10.72.0.1", "10.73.0.1", "10.74.0.1", "fd66:72::1", "fd66:73::1"}), IsEmpty());
 }
 
 TEST(Uplinks, NeverADeviceAndItsLowerDevice) {
@@ -73,10 +72,9 @@ TEST(Routes, NameEveryDeviceThatTheyUse) {
   for (const Route& route : value_of(list_routes(socket))) {
     listed.emplace_back(route.device, route.gateway, route.one_host);
   }
-  EXPECT_THAT(listed, UnorderedElementsAre(
-                          std::tuple(up, false, false), std::tuple(up, false, false),  // subnets
-                          std::tuple(side, false, false), std::tuple(side, true, true),
-                          std::tuple(up, true, false), std::tuple(side, false, false)));
+  EXPECT_THAT(listed, UnorderedElementsAre(std::tuple(up, false, false), std::tuple(up, false, false),  // subnets
+                                           std::tuple(side, false, false), std::tuple(side, true, true),
+                                           std::tuple(up, true, false), std::tuple(side, false, false)));
 }
 
 TEST(TimedUplinks, ManyPeersTakeNoTime) {
@@ -106,8 +104,7 @@ TEST(Monitor, NoticesChangesOfItsDevicesOnly) {
   const TestNetns c;
   connect_veth(nodes.a, "side0", c, "up0");
   const Gate gate = nodes.attach(nodes.config_of_filter());
-  auto monitor =
-      nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
+  auto monitor = nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
   // The kernel may still be telling about the devices' coming up.
   (void)change_within(monitor, 200ms);
   nodes.a.tc("qdisc add dev side0 clsact");
@@ -132,8 +129,7 @@ std::vector<std::string> seen(FilterMonitor& monitor) {
 TEST(Monitor, RemembersAFilterThatCameAheadAndWentAgain) {
   const TwoNodes nodes;
   const Gate gate = nodes.attach(nodes.config_of_filter());
-  auto monitor =
-      nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
+  auto monitor = nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
   add_foreign_filter(nodes, Direction::kEgress, 7, "behind");
   nodes.a.tc("filter add dev up0 ingress chain 5 protocol ip prio 1 u32 match ip dport 9 0xffff");
   nodes.a.tc("filter del dev up0 ingress chain 5");
@@ -143,9 +139,9 @@ TEST(Monitor, RemembersAFilterThatCameAheadAndWentAgain) {
   nodes.a.tc("filter del dev up0 ingress protocol all pref 1 handle 0x1 bpf");
   EXPECT_THAT(value_of(gate.violations()), testing::IsEmpty()) << "a poll comes too late";
   using testing::HasSubstr;
-  const auto both = testing::ElementsAre(
-      testing::AllOf(HasSubstr("up0 ingress: filter pref 1"), HasSubstr("'flash' runs before")),
-      testing::AllOf(HasSubstr("up0 ingress: filter pref 1"), HasSubstr("'flash' ran before")));
+  const auto both =
+      testing::ElementsAre(testing::AllOf(HasSubstr("up0 ingress: filter pref 1"), HasSubstr("'flash' runs before")),
+                           testing::AllOf(HasSubstr("up0 ingress: filter pref 1"), HasSubstr("'flash' ran before")));
   EXPECT_THAT(seen(monitor), both);
   EXPECT_THAT(seen(monitor), both) << "not forgotten";
 }
@@ -153,8 +149,7 @@ TEST(Monitor, RemembersAFilterThatCameAheadAndWentAgain) {
 TEST(Monitor, RemembersThatAFilterOfTheGateWent) {
   const TwoNodes nodes;
   const Gate gate = nodes.attach(nodes.config_of_filter());
-  auto monitor =
-      nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
+  auto monitor = nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
   nodes.a.run([&] {
     auto socket = value_of(NetlinkSocket::open());
     const Uplink uplink = nodes.config().uplinks.front();
@@ -173,8 +168,7 @@ TEST(Monitor, TheGateItselfIsNoViolation) {
   const TwoNodes nodes;
   for (int i = 0; i < 3; ++i) {
     Gate gate = nodes.attach(nodes.config_of_filter());
-    auto monitor =
-        nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
+    auto monitor = nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
     ASSERT_TRUE(value_of(gate.renew_lease(30s)));
     check(gate.load(cut(1)));
     check(gate.load({}));
@@ -187,8 +181,7 @@ TEST(Monitor, LostNoticesCountAsAChange) {
   const TwoNodes nodes;
   const TestNetns c;
   connect_veth(nodes.a, "side0", c, "up0");
-  auto monitor =
-      nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
+  auto monitor = nodes.a.run([&] { return value_of(FilterMonitor::open(nodes.config().uplinks, true)); });
   (void)change_within(monitor, 200ms);
   const int little = 1;
   ASSERT_EQ(::setsockopt(monitor.fd(), SOL_SOCKET, SO_RCVBUF, &little, sizeof little), 0);

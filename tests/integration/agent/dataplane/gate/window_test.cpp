@@ -37,9 +37,9 @@ TEST(TimedWindow, OpensAndClosesByTheClockUnderAFlood) {
     EXPECT_GE(proof.dropped_packets, 1000U);
     const auto opening_gap = proof.first_dropped_mono_ns - proof.last_passed_mono_ns;
     const auto closing_gap = proof.first_passed_mono_ns - proof.last_dropped_mono_ns;
-    std::cout << fmt::format(
-        "direction {}: {} dropped, gaps {} us at the opening, {} us at the end\n",
-        static_cast<int>(direction), proof.dropped_packets, opening_gap / 1000, closing_gap / 1000);
+    std::cout << fmt::format("direction {}: {} dropped, gaps {} us at the opening, {} us at the end\n",
+                             static_cast<int>(direction), proof.dropped_packets, opening_gap / 1000,
+                             closing_gap / 1000);
     const GateCounter counted = counter(gate, direction, 1);
     EXPECT_EQ(counted.dropped_packets, proof.dropped_packets);
   }
@@ -66,8 +66,7 @@ TEST(TimedWindow, SeveralWindowsAreKeptApart) {
   }
   Flood out(a, TwoNodes::kB4, 7000, kRate);
   check(gate.load({{flapping}, {}}));
-  ASSERT_TRUE(
-      wait_until([&] { return since_boot() > flapping.segments.back().window.until + 50ms; }));
+  ASSERT_TRUE(wait_until([&] { return since_boot() > flapping.segments.back().window.until + 50ms; }));
   out.stop();
   const auto proofs = value_of(gate.evidence());
   ASSERT_EQ(proofs.size(), 4U);
@@ -79,8 +78,7 @@ TEST(TimedWindow, SeveralWindowsAreKeptApart) {
     EXPECT_GE(proofs[i].first_dropped_mono_ns, from);
     EXPECT_LT(proofs[i].last_dropped_mono_ns, until);
     EXPECT_LT(proofs[i].last_passed_mono_ns, from);
-    EXPECT_GT(proofs[i].last_passed_mono_ns,
-              i == 0 ? 0 : flapping.segments[i - 1].window.until.count());
+    EXPECT_GT(proofs[i].last_passed_mono_ns, i == 0 ? 0 : flapping.segments[i - 1].window.until.count());
     EXPECT_GE(proofs[i].first_passed_mono_ns, until);
   }
 }
@@ -91,8 +89,7 @@ TEST(TimedWindow, ALongSilenceIsBridgedInTheEvidence) {
   ASSERT_TRUE(value_of(gate.renew_lease(60s)));
   const UdpSocket a(nodes.a, TwoNodes::kA4, 7000);
   const Nanos start = since_boot() + 400ms;
-  const ScheduleEntry two{
-      kEgress, 1, {{.window = {start, start + 20ms}}, {.window = {start + 40ms, start + 60ms}}}};
+  const ScheduleEntry two{kEgress, 1, {{.window = {start, start + 20ms}}, {.window = {start + 40ms, start + 60ms}}}};
   check(gate.load({{two}, {}}));
   ASSERT_EQ(a.send(TwoNodes::kB4, 7000), 0);
   ASSERT_LT(since_boot(), start) << "sent before the windows";
@@ -112,8 +109,7 @@ TEST(Window, HealingEndsWindowsAndKeepsTheirEvidence) {
   const UdpSocket a(nodes.a, TwoNodes::kA4, 7000);
   const UdpSocket b(nodes.b, TwoNodes::kB4, 7000);
   const Nanos now = since_boot();
-  check(gate.load(
-      {{{kEgress, 1, {{.window = {now, now + 60s}}, {.window = {now + 61s, now + 70s}}}}}, {}}));
+  check(gate.load({{{kEgress, 1, {{.window = {now, now + 60s}}, {.window = {now + 61s, now + 70s}}}}}, {}}));
   ASSERT_EQ(a.send(TwoNodes::kB4, 7000), 0);
   check(gate.load({}));
   const MonoTime healed = mono_now();
@@ -139,8 +135,7 @@ TEST(Window, ARevisedScheduleGoesOnWithTheEvidence) {
   const UdpSocket a(nodes.a, TwoNodes::kA4, 7000);
   const MonoTime start = mono_now();
   const auto schedule = [&](std::vector<FaultSegment> segments) {
-    return FaultSchedule{
-        .entries = {{kEgress, 1, std::move(segments)}}, .impairments = {}, .start = start};
+    return FaultSchedule{.entries = {{kEgress, 1, std::move(segments)}}, .impairments = {}, .start = start};
   };
   const FaultSegment now{.window = {0s, 60s}};
   const FaultSegment later{.window = {100s, 160s}};
@@ -213,8 +208,7 @@ TEST(Window, JoiningAClsactLosesNothing) {
   out.stop();
   EXPECT_GT(out.sent(), 0U);
   std::size_t received = 0;
-  EXPECT_TRUE(wait_until([&] { return (received += b.drain()) == out.sent(); }))
-      << received << " of " << out.sent();
+  EXPECT_TRUE(wait_until([&] { return (received += b.drain()) == out.sent(); })) << received << " of " << out.sent();
 }
 
 }  // namespace

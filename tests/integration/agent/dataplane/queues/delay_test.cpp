@@ -144,8 +144,7 @@ TEST(Delay, AtIngress) {
   if (!has_netem()) {
     EXPECT_THAT(error_of(prepared),
                 AllOf(HasSubstr("this node cannot inject delay 30ms from group 4"),
-                      HasSubstr("sch_netem is not in this kernel"),
-                      HasSubstr("delays only outgoing packets")));
+                      HasSubstr("sch_netem is not in this kernel"), HasSubstr("delays only outgoing packets")));
     EXPECT_EQ(prepared.error().code, ErrorCode::kRefused);
     return;
   }
@@ -171,9 +170,8 @@ TEST(Delay, CorruptionAndReorderingNeedNetem) {
                   HasSubstr(impairment.corrupt > 0 ? "corrupt 25%" : "reorder 25%"));
       continue;
     }
-    EXPECT_THAT(error_of(prepared),
-                AllOf(HasSubstr("sch_netem is not in this kernel"),
-                      HasSubstr(impairment.corrupt > 0 ? "'corrupt' needs" : "'reorder' needs")));
+    EXPECT_THAT(error_of(prepared), AllOf(HasSubstr("sch_netem is not in this kernel"),
+                                          HasSubstr(impairment.corrupt > 0 ? "'corrupt' needs" : "'reorder' needs")));
     EXPECT_EQ(nodes.dump(), before) << "refused before anything was made";
   }
 }
@@ -203,11 +201,10 @@ TEST(Delay, TheKernelGetsWhatWasRequestedFor) {
   }
   check(prepared);
   const std::string qdiscs = nodes.tc("-d qdisc show dev zq-egress");
-  EXPECT_THAT(qdiscs,
-              AllOf(HasSubstr("qdisc netem 2001: parent 7a71:1 limit"),
-                    HasSubstr("delay 50.1ms  7.65ms 25%"), HasSubstr("corrupt 12.5%"),
-                    HasSubstr("reorder 50%"), HasSubstr("qdisc bfifo 3001: parent 2001:1 limit"),
-                    HasSubstr("qdisc fq 43e8: parent 7a71:7e8 limit")));
+  EXPECT_THAT(qdiscs, AllOf(HasSubstr("qdisc netem 2001: parent 7a71:1 limit"), HasSubstr("delay 50.1ms  7.65ms 25%"),
+                            HasSubstr("corrupt 12.5%"), HasSubstr("reorder 50%"),
+                            HasSubstr("qdisc bfifo 3001: parent 2001:1 limit"),
+                            HasSubstr("qdisc fq 43e8: parent 7a71:7e8 limit")));
   EXPECT_THAT(qdiscs, AllOf(testing::Not(HasSubstr("loss")), testing::Not(HasSubstr("duplicate"))));
   for (const QueueState& state : value_of(shaper.state())) EXPECT_GT(state.limit_packets, 10'000U);
   Impairment wide = delay(10s);

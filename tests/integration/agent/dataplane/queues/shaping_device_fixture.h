@@ -34,8 +34,7 @@ namespace bpf {
 inline constexpr std::int16_t kMark = 8;  // offsets in __sk_buff
 inline constexpr std::int16_t kTcIndex = 44;
 
-inline bpf_insn instruction(int code, unsigned to, unsigned from, std::int16_t offset,
-                            std::int32_t value) {
+inline bpf_insn instruction(int code, unsigned to, unsigned from, std::int16_t offset, std::int32_t value) {
   bpf_insn result{};
   result.code = static_cast<std::uint8_t>(code);
   result.dst_reg = to & 0xfU;
@@ -53,9 +52,7 @@ inline bpf_insn store(unsigned from, std::int16_t field) {
 inline bpf_insn set(unsigned to, std::int32_t value) {
   return instruction(BPF_ALU64 | BPF_MOV | BPF_K, to, 0, 0, value);
 }
-inline bpf_insn copy(unsigned to, unsigned from) {
-  return instruction(BPF_ALU64 | BPF_MOV | BPF_X, to, from, 0, 0);
-}
+inline bpf_insn copy(unsigned to, unsigned from) { return instruction(BPF_ALU64 | BPF_MOV | BPF_X, to, from, 0, 0); }
 inline bpf_insn bits(int operation, unsigned of, std::int32_t value) {
   return instruction(BPF_ALU64 | operation | BPF_K, of, 0, 0, value);
 }
@@ -65,15 +62,13 @@ inline bpf_insn skip_unless_equal(unsigned what, std::int32_t value, std::int16_
 inline bpf_insn leave() { return instruction(BPF_JMP | BPF_EXIT, 0, 0, 0, 0); }
 
 inline UniqueFd load_program(const char* name, const std::vector<bpf_insn>& code) {
-  UniqueFd fd(
-      bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, name, "GPL", code.data(), code.size(), nullptr));
+  UniqueFd fd(bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, name, "GPL", code.data(), code.size(), nullptr));
   if (!fd) throw std::runtime_error(std::string("loading a program: ") + strerror(errno));
   return fd;
 }
 
 // Replaces the gate: sends packets into a queue, all or marked ones, and passes those that return.
-inline UniqueFd stamp(const GateObject& object, Direction direction, std::uint16_t id,
-                      std::int32_t mark = 0) {
+inline UniqueFd stamp(const GateObject& object, Direction direction, std::uint16_t id, std::int32_t mark = 0) {
   constexpr int kClassBits = 10;
   const std::int32_t kind = direction == kEgress ? ZQ_STAMP_HELD : ZQ_STAMP_QUEUE;
   return load_program("test_stamp",
@@ -96,8 +91,7 @@ inline UniqueFd stamp(const GateObject& object, Direction direction, std::uint16
                           skip_unless_equal(BPF_REG_2, mark, 6),
                           set(BPF_REG_3, kind | id),
                           store(BPF_REG_3, kTcIndex),
-                          instruction(BPF_LD | BPF_DW | BPF_IMM, BPF_REG_2, BPF_PSEUDO_MAP_FD, 0,
-                                      object.tails_fd()),
+                          instruction(BPF_LD | BPF_DW | BPF_IMM, BPF_REG_2, BPF_PSEUDO_MAP_FD, 0, object.tails_fd()),
                           instruction(0, 0, 0, 0, 0),
                           set(BPF_REG_3, ZQ_ENTER_SHAPER),
                           instruction(BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_tail_call),
@@ -170,8 +164,8 @@ struct ShapingNodes {
   }
 };
 
-inline QueueClass queue(std::uint16_t id, const Impairment& impairment,
-                        Direction direction = kEgress, std::uint32_t group = 1) {
+inline QueueClass queue(std::uint16_t id, const Impairment& impairment, Direction direction = kEgress,
+                        std::uint32_t group = 1) {
   return {id, direction, group, id, impairment};
 }
 

@@ -15,9 +15,7 @@ namespace {
 using testing::HasSubstr;
 
 // The device's qdiscs without clsact, as tc(8) shows them.
-std::string roots(const ShapingNodes& nodes) {
-  return nodes.tc("qdisc show dev up0 | grep -v clsact");
-}
+std::string roots(const ShapingNodes& nodes) { return nodes.tc("qdisc show dev up0 | grep -v clsact"); }
 
 constexpr const char* kRootQdiscs[] = {
     "",  // what the device came with
@@ -35,8 +33,7 @@ constexpr const char* kRootQdiscs[] = {
 
 // Returns false where this kernel has no such qdisc.
 bool add_root_qdisc(const ShapingNodes& nodes, const std::string& root) {
-  const std::string add =
-      fmt::format("tc -n {} qdisc add dev up0 {} 2>/dev/null", nodes.a.name(), root);
+  const std::string add = fmt::format("tc -n {} qdisc add dev up0 {} 2>/dev/null", nodes.a.name(), root);
   if (!root.empty() && std::system(add.c_str()) != 0) return false;
   if (root.find("htb") != std::string::npos) {
     nodes.a.tc("class add dev up0 parent 1: classid 1:10 htb rate 2gbit quantum 60000");
@@ -62,9 +59,8 @@ TEST(ShapingDevices, EveryRootQdiscIsLeftAlone) {
     EXPECT_GE(state_of(shaper, 9).sent_packets, 21U);
     EXPECT_GE(state_of(shaper, 10).sent_packets, 21U);
     EXPECT_EQ(roots(nodes), roots_before);
-    EXPECT_THAT(nodes.dump(),
-                testing::AllOf(HasSubstr("link zq-egress"), HasSubstr("link zq-ingress"),
-                               HasSubstr("qdisc zq-egress htb handle 7a71:0")));
+    EXPECT_THAT(nodes.dump(), testing::AllOf(HasSubstr("link zq-egress"), HasSubstr("link zq-ingress"),
+                                             HasSubstr("qdisc zq-egress htb handle 7a71:0")));
     EXPECT_THAT(value_of(shaper.violations()), testing::IsEmpty());
     check(shaper.remove(1s));
     nodes.take_stamp(kEgress);
@@ -172,17 +168,15 @@ TEST(ShapingDevices, ThatFillTheMachinesMemoryAreAViolation) {
   const ShapingNodes nodes;
   nodes.put_stamp(kEgress, 4, kMarked);
   constexpr std::uint64_t kMost = 10'000;  // four packets
-  Shaper shaper = nodes.a.run([&] {
-    return value_of(Shaper::make({nodes.uplink}, nodes.object->shaper_programs(), kMost));
-  });
+  Shaper shaper =
+      nodes.a.run([&] { return value_of(Shaper::make({nodes.uplink}, nodes.object->shaper_programs(), kMost)); });
   check(shaper.prepare({queue(4, rate(100'000))}));
   EXPECT_THAT(value_of(shaper.violations()), testing::IsEmpty());
   const UdpSocket a(nodes.a, ShapingNodes::kA4, 7001);
   set_mark(a.fd(), kMarked);
   const std::string text(1000, 'x');  // 83 ms each
   for (int i = 0; i < 14; ++i) ASSERT_EQ(a.send(ShapingNodes::kB4, 7001, text), 0);
-  EXPECT_THAT(value_of(shaper.violations()),
-              testing::ElementsAre(HasSubstr("of this node's memory")));
+  EXPECT_THAT(value_of(shaper.violations()), testing::ElementsAre(HasSubstr("of this node's memory")));
 }
 
 TEST(ShapingDevices, WhatOthersDoToThemIsAViolation) {
@@ -195,15 +189,13 @@ TEST(ShapingDevices, WhatOthersDoToThemIsAViolation) {
   nodes.a.tc("class change dev zq-egress classid 7a71:5 htb rate 2mbit");
   EXPECT_THAT(violations(), testing::Contains(HasSubstr("zq-egress: removed or changed: class")));
   nodes.a.tc("qdisc del dev zq-egress root");
-  EXPECT_THAT(violations(),
-              testing::Contains(HasSubstr("removed or changed: qdisc zq-egress htb")));
+  EXPECT_THAT(violations(), testing::Contains(HasSubstr("removed or changed: qdisc zq-egress htb")));
   nodes.a.ip("link set zq-egress down");
   EXPECT_THAT(violations(), testing::Contains("device zq-egress is down"));
   nodes.a.ip("link set zq-exit down");
   EXPECT_THAT(violations(), testing::Contains("device zq-exit is down"));
   nodes.a.ip("link del zq-exit");
-  EXPECT_THAT(violations(),
-              testing::IsSupersetOf({"device zq-egress went away", "device zq-exit went away"}));
+  EXPECT_THAT(violations(), testing::IsSupersetOf({"device zq-egress went away", "device zq-exit went away"}));
   EXPECT_EQ(error_of(shaper.remove(0ms)), "") << "what is gone need not be removed";
 }
 
@@ -238,8 +230,7 @@ TEST(ShapingDevices, OthersLoseNothingWhileQueuesComeAndGo) {
 
 TEST(ShapingDevices, AreWatchedByTheMonitor) {
   const ShapingNodes nodes;
-  FilterMonitor monitor =
-      nodes.a.run([&] { return value_of(FilterMonitor::open({nodes.uplink}, true)); });
+  FilterMonitor monitor = nodes.a.run([&] { return value_of(FilterMonitor::open({nodes.uplink}, true)); });
   Shaper shaper = nodes.shaper();
   check(shaper.prepare({queue(5, rate(1'000'000))}));
   (void)value_of(monitor.relevant_change());
@@ -258,8 +249,7 @@ TEST(ShapingDevices, CapabilitiesSayWhatIsThere) {
   EXPECT_EQ(capabilities[2].name, "netem");
   // The same question asked with tc(8).
   const ShapingNodes nodes;
-  const std::string command =
-      fmt::format("tc -n {} qdisc add dev lo root netem delay 1ms 2>/dev/null", nodes.a.name());
+  const std::string command = fmt::format("tc -n {} qdisc add dev lo root netem delay 1ms 2>/dev/null", nodes.a.name());
   EXPECT_EQ(capabilities[2].present, std::system(command.c_str()) == 0) << capabilities[2].text;
 }
 

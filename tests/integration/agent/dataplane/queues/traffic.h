@@ -55,9 +55,8 @@ class Echo {
 };
 
 // Median round trip of some datagrams, one after the other; those that are lost do not count.
-inline Nanos median_round_trip(const TestNetns& from, const std::string& own,
-                               const std::string& peer, std::uint16_t port, int count = 21,
-                               std::int32_t mark = 0) {
+inline Nanos median_round_trip(const TestNetns& from, const std::string& own, const std::string& peer,
+                               std::uint16_t port, int count = 21, std::int32_t mark = 0) {
   const UdpSocket socket(from, own, 0);
   set_mark(socket.fd(), mark);
   std::vector<Nanos> times;

@@ -24,8 +24,7 @@ TEST(TimedWanEnvironment, RatesAreOfALinksZonesTogether) {
   both[0] = transfer("a1", "c1", true);
   other.join();
   const double together = both[0].mbit_per_s + both[1].mbit_per_s;
-  EXPECT_THAT(together, AllOf(Ge(17.5), Le(22)))
-      << both[0].mbit_per_s << " and " << both[1].mbit_per_s;
+  EXPECT_THAT(together, AllOf(Ge(17.5), Le(22))) << both[0].mbit_per_s << " and " << both[1].mbit_per_s;
 }
 
 TEST(TimedWanEnvironment, LosesItsShareInEachDirection) {

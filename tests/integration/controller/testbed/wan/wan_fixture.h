@@ -23,8 +23,7 @@ struct WanTestbed {
 
   // Regions east (zones a, b) and west (c, d): bare-2-regions.toml, with these links if there are
   // any.
-  explicit WanTestbed(std::vector<TestbedLink> links = {})
-      : cluster(shipped_cluster("bare-2-regions.toml", name)) {
+  explicit WanTestbed(std::vector<TestbedLink> links = {}) : cluster(shipped_cluster("bare-2-regions.toml", name)) {
     if (!links.empty()) cluster.testbed->links = std::move(links);
   }
   // The error message; empty if the testbed is up.
@@ -35,9 +34,7 @@ struct WanTestbed {
     return {};
   }
 
-  [[nodiscard]] TestNetns netns(const std::string& node) const {
-    return TestNetns(testbed->netns(node));
-  }
+  [[nodiscard]] TestNetns netns(const std::string& node) const { return TestNetns(testbed->netns(node)); }
   [[nodiscard]] TestNetns core() const { return TestNetns("zq-" + name + "-core"); }
   [[nodiscard]] std::string address(const std::string& node, bool v4 = true) const {
     return cluster.find_node(node)->host(v4)->to_string();

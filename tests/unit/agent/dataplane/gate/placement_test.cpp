@@ -72,9 +72,7 @@ class Network {
   [[nodiscard]] std::vector<std::string> backstops() const {
     return names_of(place_backstops(around_, place_gates(around_)));
   }
-  [[nodiscard]] std::vector<std::string> ways_out() const {
-    return names_of(find_ways_out(around_));
-  }
+  [[nodiscard]] std::vector<std::string> ways_out() const { return names_of(find_ways_out(around_)); }
 
  private:
   [[nodiscard]] std::vector<std::string> names_of(const std::set<unsigned>& devices) const {
@@ -114,12 +112,9 @@ TEST(Placement, EveryNicWhateverRoutesSay) {
   EXPECT_THAT(machine().gates(), ElementsAre("eth0"));
   EXPECT_THAT(machine().add({.name = "eth1"}).gates(), ElementsAre("eth0", "eth1"))
       << "routed by source address, or only containers use it";
-  EXPECT_THAT(machine()
-                  .add({.name = "blue", .kind = "vrf"})
-                  .add({.name = "eth1", .port_of = "blue"})
-                  .subnet("eth1")
-                  .gates(),
-              ElementsAre("eth0", "eth1"));
+  EXPECT_THAT(
+      machine().add({.name = "blue", .kind = "vrf"}).add({.name = "eth1", .port_of = "blue"}).subnet("eth1").gates(),
+      ElementsAre("eth0", "eth1"));
 }
 
 TEST(Placement, NeverAlsoWhatStandsOnANic) {
@@ -145,8 +140,7 @@ TEST(Placement, NeverAlsoWhatStandsOnANic) {
 }
 
 TEST(Placement, UnlessTheNicCannotReadIt) {
-  EXPECT_THAT(machine().add({.name = "sec0", .kind = "macsec", .on = "eth0"}).gates(),
-              ElementsAre("eth0", "sec0"));
+  EXPECT_THAT(machine().add({.name = "sec0", .kind = "macsec", .on = "eth0"}).gates(), ElementsAre("eth0", "sec0"));
   EXPECT_THAT(machine().add({.name = "ib0.8001", .kind = "ipoib", .on = "eth0"}).gates(),
               ElementsAre("eth0", "ib0.8001"));
 }
@@ -241,14 +235,14 @@ TEST(Placement, ContainersInAContainer) {
 }
 
 TEST(Placement, PairsInsideTheNodeLeadNowhere) {
-  EXPECT_THAT(machine()
-                  .add({.name = "br0", .kind = "bridge"})
-                  .add({.name = "br1", .kind = "bridge"})
-                  .pair({.name = "in", .kind = "veth", .port_of = "br0"},
-                        {.name = "out", .kind = "veth", .port_of = "br1"})
-                  .way("br0")
-                  .gates(),
-              ElementsAre("eth0"));
+  EXPECT_THAT(
+      machine()
+          .add({.name = "br0", .kind = "bridge"})
+          .add({.name = "br1", .kind = "bridge"})
+          .pair({.name = "in", .kind = "veth", .port_of = "br0"}, {.name = "out", .kind = "veth", .port_of = "br1"})
+          .way("br0")
+          .gates(),
+      ElementsAre("eth0"));
   EXPECT_THAT(machine()
                   .pair({.name = "host", .kind = "veth"}, {.name = "net", .kind = "veth"})
                   .gateway("host")
@@ -259,8 +253,7 @@ TEST(Placement, PairsInsideTheNodeLeadNowhere) {
 
 TEST(Placement, TheNicSeesTheNodesAroundATunnel) {
   for (const char* kind : {"vxlan", "geneve", "gre", "gretap", "ipip", "sit", "ip6tnl"}) {
-    EXPECT_THAT(machine().add({.name = "t0", .kind = kind, .leads_to = {kNode}}).way("t0").gates(),
-                ElementsAre("eth0"))
+    EXPECT_THAT(machine().add({.name = "t0", .kind = kind, .leads_to = {kNode}}).way("t0").gates(), ElementsAre("eth0"))
         << kind;
   }
   for (const char* kind : {"wireguard", "tun", "vxlan"}) {
@@ -274,12 +267,10 @@ TEST(Placement, TheNicSeesTheNodesAroundATunnel) {
 }
 
 TEST(Placement, ATunnelThatTheNicCannotAttribute) {
-  EXPECT_THAT(machine().add({.name = "gre1", .kind = "gre", .leads_to = {kHub}}).gates(),
-              ElementsAre("eth0"))
+  EXPECT_THAT(machine().add({.name = "gre1", .kind = "gre", .leads_to = {kHub}}).gates(), ElementsAre("eth0"))
       << "the NIC parses the inner packet";
-  EXPECT_THAT(
-      machine().add({.name = "wg0", .kind = "wireguard", .leads_to = {kHub}}).way("wg0").gates(),
-      ElementsAre("eth0", "wg0"))
+  EXPECT_THAT(machine().add({.name = "wg0", .kind = "wireguard", .leads_to = {kHub}}).way("wg0").gates(),
+              ElementsAre("eth0", "wg0"))
       << "through a hub";
   Network inside;  // the cluster is known by its addresses in the tunnel alone
   inside.add({.name = "eth0"}).gateway("eth0").add({.name = "wg0", .kind = "wireguard"});
@@ -293,18 +284,13 @@ TEST(Placement, ATunnelThatTheNicCannotAttribute) {
 }
 
 TEST(Placement, BackstopsWhereTheNicMayMissPackets) {
-  const auto beside = [](const Device& tunnel) {
-    return machine().add(tunnel).subnet(tunnel.name);
-  };
+  const auto beside = [](const Device& tunnel) { return machine().add(tunnel).subnet(tunnel.name); };
   EXPECT_THAT(beside({.name = "tun0", .kind = "tun"}).backstops(), ElementsAre("tun0"));
   EXPECT_THAT(beside({.name = "tap0", .kind = "tun"}).way("tap0").backstops(), ElementsAre("tap0"));
-  EXPECT_THAT(beside({.name = "tap0", .kind = "tun"}).backstops(), IsEmpty())
-      << "a virtual machine";
+  EXPECT_THAT(beside({.name = "tap0", .kind = "tun"}).backstops(), IsEmpty()) << "a virtual machine";
   EXPECT_THAT(beside({.name = "vx0", .kind = "vxlan"}).way("vx0").backstops(), IsEmpty());
   for (const char* end : {kNode, kHub}) {
-    EXPECT_THAT(
-        beside({.name = "wg0", .kind = "wireguard", .leads_to = {end}}).way("wg0").backstops(),
-        IsEmpty())
+    EXPECT_THAT(beside({.name = "wg0", .kind = "wireguard", .leads_to = {end}}).way("wg0").backstops(), IsEmpty())
         << end;
   }
 }
@@ -317,8 +303,7 @@ TEST(Placement, WaysOutAreNoContainerPortsOfContainers) {
   };
   EXPECT_THAT(with_container_ports(container()).ways_out(), ElementsAre("eth0", "eth1"));
   EXPECT_THAT(with_container_ports(machine()).ways_out(), ElementsAre("eth0"));
-  EXPECT_THAT(with_container_ports(machine()).gateway("eth1").ways_out(),
-              ElementsAre("eth0", "eth1"));
+  EXPECT_THAT(with_container_ports(machine()).gateway("eth1").ways_out(), ElementsAre("eth0", "eth1"));
 }
 
 TEST(Placement, NothingWhereNothingLeavesTheNode) {

@@ -46,9 +46,8 @@ TEST(ProbeBalance, NeverMeansThatTheyGoAnotherWay) {
 }
 
 TEST(ProbeBalance, SaysNothingWithoutProbesBothWays) {
-  for (const ProbeTraffic& traffic :
-       {ProbeTraffic{.sent = 9, .received = 9}, ProbeTraffic{.sent = 900, .received = 0},
-        ProbeTraffic{.sent = 0, .received = 900}}) {
+  for (const ProbeTraffic& traffic : {ProbeTraffic{.sent = 9, .received = 9}, ProbeTraffic{.sent = 900, .received = 0},
+                                      ProbeTraffic{.sent = 0, .received = 900}}) {
     EXPECT_THAT(find_imbalances({{kPeer, traffic}}, {}), IsEmpty());
   }
 }

@@ -27,8 +27,7 @@ void for_each_size(Check check) {
   for (const std::uint64_t rate : kRates) {
     for (const Nanos delay : kDelays) {
       for (const bool split : {true, false}) {
-        SCOPED_TRACE(testing::Message()
-                     << rate << " bit/s, " << delay.count() << " ns, split " << split);
+        SCOPED_TRACE(testing::Message() << rate << " bit/s, " << delay.count() << " ns, split " << split);
         check(rate, delay, shaper_numbers(of(rate, delay), split));
       }
     }
@@ -78,8 +77,7 @@ TEST(ShaperNumbers, WithoutARateTheLimitHoldsAMillionPacketsASecond) {
 TEST(ShaperNumbers, BurstsKeepShortMeasurementsBelowTheRate) {
   for_each_size([](std::uint64_t rate, Nanos /*delay*/, const ShaperNumbers& numbers) {
     const double bytes_per_second = static_cast<double>(rate) / 8;
-    EXPECT_DOUBLE_EQ(static_cast<double>(numbers.rate_bytes_per_second),
-                     std::floor(bytes_per_second));
+    EXPECT_DOUBLE_EQ(static_cast<double>(numbers.rate_bytes_per_second), std::floor(bytes_per_second));
     EXPECT_GE(numbers.burst_bytes, 1514U) << "less than a frame would hold up every frame";
     EXPECT_GE(numbers.burst_bytes, std::floor(bytes_per_second / 250)) << "a tick of HZ 250";
     EXPECT_LE(numbers.burst_bytes, std::max(1600.0, bytes_per_second * 0.011));

@@ -44,11 +44,10 @@ TEST_F(GameDayCommand, PlansWhatComesWithIt) {
   const Called plan = call({"plan", "first"});
   ::unsetenv("COLUMNS");
   ASSERT_EQ(plan.exit_code, kExitPassed) << plan.err;
-  EXPECT_THAT(plan.out,
-              AllOf(HasSubstr("A first game day on cluster bare-3x2: 2 experiments"),
-                    HasSubstr("\nBlast radius of all experiments"), HasSubstr("  zones cut off: "),
-                    HasSubstr("nodes impaired: 6 of 6"), HasSubstr("\nGuards"),
-                    HasSubstr("\nInside an allowed window now\n")));
+  EXPECT_THAT(plan.out, AllOf(HasSubstr("A first game day on cluster bare-3x2: 2 experiments"),
+                              HasSubstr("\nBlast radius of all experiments"), HasSubstr("  zones cut off: "),
+                              HasSubstr("nodes impaired: 6 of 6"), HasSubstr("\nGuards"),
+                              HasSubstr("\nInside an allowed window now\n")));
   for (const std::string_view line : lines_of(plan.out)) EXPECT_LE(length(line), 80U) << line;
 }
 
@@ -62,8 +61,7 @@ TEST_F(GameDayCommand, PlansForPrograms) {
 }
 
 TEST_F(GameDayCommand, FindsFilesBesideItsOwn) {
-  std::filesystem::copy(ZQ_SOURCE_DIR "/experiments/examples/reject.toml",
-                        folder_.file("cut.toml"));
+  std::filesystem::copy(ZQ_SOURCE_DIR "/experiments/examples/reject.toml", folder_.file("cut.toml"));
   const auto planned =
       plan_game_day(file_with("[[experiment]]\nrun = \"cut.toml\"\npause = \"5m\"\n"
                               "[[experiment]]\nrun = \"cut.toml\"\npause = \"9h\"\n"));
@@ -75,16 +73,13 @@ TEST_F(GameDayCommand, FindsFilesBesideItsOwn) {
 
 TEST_F(GameDayCommand, WarnsOfAGuardThatItsOwnCutsBreak) {
   const std::string guard = "[[guard]]\ntitle = \"all reach each other\"\n";
-  const std::string cut =
-      "[[experiment]]\nrun = \"" ZQ_SOURCE_DIR "/experiments/examples/three-way.toml\"\n";
+  const std::string cut = "[[experiment]]\nrun = \"" ZQ_SOURCE_DIR "/experiments/examples/three-way.toml\"\n";
   const std::string warning = "the guard 'all reach each other' will end the game day";
   const std::string broken = file_with(guard + "holds = \"min(net.reachable) == 1\"\n" + cut);
   EXPECT_THAT(call({"plan", broken}).out, HasSubstr(warning));
   EXPECT_EQ(parse_json(call({"plan", broken, "--json"}).out)["self_defeating"].size(), 1U);
-  const std::string whole =
-      file_with(guard + "holds = \"min(net.reachable{from_zone=a, to_zone=a}) == 1\"\n" + cut);
-  EXPECT_THAT(call({"plan", whole}).out,
-              AllOf(HasSubstr("all reach each other"), testing::Not(HasSubstr(warning))));
+  const std::string whole = file_with(guard + "holds = \"min(net.reachable{from_zone=a, to_zone=a}) == 1\"\n" + cut);
+  EXPECT_THAT(call({"plan", whole}).out, AllOf(HasSubstr("all reach each other"), testing::Not(HasSubstr(warning))));
 }
 
 TEST_F(GameDayCommand, WarnsWhicheverZoneLeads) {
@@ -119,8 +114,7 @@ TEST_F(GameDayCommand, SaysWhereAFileIsWrong) {
 }
 
 TEST_F(GameDayCommand, RefusesWindowsThatAreTooShort) {
-  std::string experiment =
-      read_file(ZQ_SOURCE_DIR "/experiments/examples/reject.toml").value_or("");
+  std::string experiment = read_file(ZQ_SOURCE_DIR "/experiments/examples/reject.toml").value_or("");
   replace_all(experiment, "\"15s\"", "\"2m\"");
   std::ofstream(folder_.file("cut.toml")) << experiment;
   const auto plan = [&](const std::string& until) {
@@ -143,8 +137,7 @@ TEST_F(GameDayCommand, ResultsThatAreLockedAreNoVerdict) {
          "node = [{ name = \"b1\", addresses = [\"10.66.2.1\"], agent = \"unix:/b1\" }]\n";
   const std::string day = folder_.file("day.toml"), db = folder_.file("results.db");
   std::ofstream(day) << "title = \"Day\"\ncluster = \"production.toml\"\n"
-                        "[[experiment]]\nrun = \"" ZQ_SOURCE_DIR
-                        "/experiments/examples/reject.toml\"\n";
+                        "[[experiment]]\nrun = \"" ZQ_SOURCE_DIR "/experiments/examples/reject.toml\"\n";
   SQLite::Database other(db, SQLite::OPEN_READWRITE | SQLite::OPEN_CREATE);
   other.exec("BEGIN EXCLUSIVE");
   const Called run = call({"run", day, "--yes", "--db", db});
@@ -162,14 +155,13 @@ TEST_F(GameDayCommand, MakesNoFolderForAPage) {
 
 TEST_F(GameDayCommand, SaysWhenItStartsByItself) {
   const auto plan = [&](const std::string& schedule) {
-    return call({"plan", file_with("owners = [\"ann\"]\nschedule = \"" + schedule +
-                                   "\"\n[[experiment]]\nrun = \"" ZQ_SOURCE_DIR
-                                   "/experiments/examples/reject.toml\"\n")});
+    return call(
+        {"plan", file_with("owners = [\"ann\"]\nschedule = \"" + schedule +
+                           "\"\n[[experiment]]\nrun = \"" ZQ_SOURCE_DIR "/experiments/examples/reject.toml\"\n")});
   };
   const Called planned = plan("Tue 10:00");
   EXPECT_EQ(planned.exit_code, kExitPassed) << planned.err;
-  EXPECT_THAT(planned.out, AllOf(HasSubstr("\nOwners: ann\n"), HasSubstr("\nNext starts, in"),
-                                 HasSubstr("  Tue ")));
+  EXPECT_THAT(planned.out, AllOf(HasSubstr("\nOwners: ann\n"), HasSubstr("\nNext starts, in"), HasSubstr("  Tue ")));
   const Called over = plan("2026-01-05 10:00");
   EXPECT_EQ(over.exit_code, kExitPassed) << over.err;
   EXPECT_THAT(over.out, HasSubstr("The schedule has no future start"));

@@ -40,8 +40,7 @@ class TimerCalls : public testing::Test {
     program("systemctl", "echo active");
     program("notify", "cat >" + folder_.path().string() + "/notified");
     std::filesystem::create_directories(folder_.path() / "units");
-    std::string experiment =
-        read_file(ZQ_SOURCE_DIR "/experiments/examples/reject.toml").value_or("");
+    std::string experiment = read_file(ZQ_SOURCE_DIR "/experiments/examples/reject.toml").value_or("");
     replace_all(experiment, "\"15s\"", "\"2m\"");
     std::ofstream(folder_.path() / "cut.toml") << experiment;
     set("PATH", folder_.path().string() + ":" + std::getenv("PATH"));
@@ -84,20 +83,16 @@ class TimerCalls : public testing::Test {
     const std::string path = game_day("", from);
     const test::Called set = schedule(path);
     EXPECT_EQ(set.exit_code, 0) << set.err;
-    EXPECT_TRUE(record_start(default_db(),
-                             {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
+    EXPECT_TRUE(record_start(default_db(), {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
     return game_day("missed = \"run\"", to);
   }
   static std::chrono::sys_seconds hours_ago() {
-    return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()) -
-           std::chrono::hours(3);
+    return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now()) - std::chrono::hours(3);
   }
   static std::string in_a_month() {
     return format_wall(wall_now_ns() + 30 * 24 * 3600 * std::int64_t{1'000'000'000}).substr(0, 10);
   }
-  nlohmann::json reported() const {
-    return parse_json(read_file(folder_.path() / "notified").value_or("null"));
-  }
+  nlohmann::json reported() const { return parse_json(read_file(folder_.path() / "notified").value_or("null")); }
   // Returns the reasons of the history's starts that began nothing.
   static std::vector<std::string> history(const std::string& path) {
     std::vector<std::string> reasons;
@@ -154,10 +149,8 @@ TEST_F(TimerCalls, AStartThatWindowsForbidGetsATimeOfItsOwn) {
   ASSERT_EQ(after.size(), 1U);
   EXPECT_EQ(after[0].event, StartEvent::kPutOff);
   ASSERT_TRUE(after[0].until);
-  EXPECT_THAT(
-      read_file(folder_.path() / "units" / (timer_name(path) + ".timer.d/put-off.conf"))
-          .value_or(""),
-      HasSubstr(fmt::format("OnCalendar=@{}\n", after[0].until->time_since_epoch().count())));
+  EXPECT_THAT(read_file(folder_.path() / "units" / (timer_name(path) + ".timer.d/put-off.conf")).value_or(""),
+              HasSubstr(fmt::format("OnCalendar=@{}\n", after[0].until->time_since_epoch().count())));
   ASSERT_TRUE(reported().is_object());
   EXPECT_EQ(reported().at("headline"), "Quarterly was put off");
 }
@@ -165,9 +158,9 @@ TEST_F(TimerCalls, AStartThatWindowsForbidGetsATimeOfItsOwn) {
 // The experiment takes two minutes, and the window less than one.
 TEST_F(TimerCalls, AStartThatHasTooLittleTimeIsPutOff) {
   const std::int64_t now = wall_now_ns(), minute = 60 * std::int64_t{1'000'000'000};
-  const std::string path = game_day(fmt::format(
-      "missed = \"run\"\n[[allowed]]\nfrom = \"{}\"\nto = \"{}\"\n[[allowed]]\nfirst = {}",
-      format_wall(now).substr(11, 5), format_wall(now + minute).substr(11, 5), in_a_month()));
+  const std::string path =
+      game_day(fmt::format("missed = \"run\"\n[[allowed]]\nfrom = \"{}\"\nto = \"{}\"\n[[allowed]]\nfirst = {}",
+                           format_wall(now).substr(11, 5), format_wall(now + minute).substr(11, 5), in_a_month()));
   EXPECT_EQ(begin_scheduled(path), 100);
   ASSERT_THAT(records(path), SizeIs(1));
   EXPECT_EQ(records(path).front().event, StartEvent::kPutOff);
@@ -176,8 +169,7 @@ TEST_F(TimerCalls, AStartThatHasTooLittleTimeIsPutOff) {
 TEST_F(TimerCalls, AStartThatWasPutOffStaysSoWhenItIsScheduledAgain) {
   const std::string path = game_day("missed = \"run\"\n[[allowed]]\nfirst = " + in_a_month());
   ASSERT_EQ(schedule(path).exit_code, 0);
-  ASSERT_TRUE(record_start(default_db(),
-                           {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
+  ASSERT_TRUE(record_start(default_db(), {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
   EXPECT_EQ(begin_scheduled(path), 100);
   const auto until = records(path).back().until;
   ASSERT_TRUE(until);
@@ -185,8 +177,7 @@ TEST_F(TimerCalls, AStartThatWasPutOffStaysSoWhenItIsScheduledAgain) {
   EXPECT_EQ(again.exit_code, 0) << again.err;
   EXPECT_THAT(again.out, HasSubstr("The postponed start takes place on"));
   EXPECT_EQ(records(path).back().until, until);
-  EXPECT_TRUE(std::filesystem::exists(folder_.path() / "units" /
-                                      (timer_name(path) + ".timer.d/put-off.conf")));
+  EXPECT_TRUE(std::filesystem::exists(folder_.path() / "units" / (timer_name(path) + ".timer.d/put-off.conf")));
   ASSERT_EQ(schedule(path, {"--remove"}).exit_code, 0);
   ASSERT_EQ(schedule(path).exit_code, 0);
   EXPECT_FALSE(records(path).back().until) << "that was taken off";
@@ -199,8 +190,7 @@ TEST_F(TimerCalls, AStartWhileItIsRunningIsSkippedOrPostponed) {
   EXPECT_EQ(begin_scheduled(path), 100);
   EXPECT_EQ(records(path).back().event, StartEvent::kSkipped);
   EXPECT_EQ(reported().at("details").at("why"), "the game day is already running");
-  ASSERT_TRUE(record_start(default_db(),
-                           {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
+  ASSERT_TRUE(record_start(default_db(), {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
   path = game_day("missed = \"run\"");
   EXPECT_EQ(begin_scheduled(path), 100);
   const StartRecord later = records(path).back();
@@ -262,8 +252,7 @@ TEST_F(TimerCalls, AMachineThatDiedIsReportedOnceAfterItsBoot) {
 // The timer was removed during the game day, so the end of the start was not recorded.
 TEST_F(TimerCalls, AGameDayWhoseHistoryHasItsEndDidNotDie) {
   const std::string path = game_day("", kMuchLater);
-  ASSERT_TRUE(
-      record_start(default_db(), {.path = path, .event = StartEvent::kStarted, .at = hours_ago()}));
+  ASSERT_TRUE(record_start(default_db(), {.path = path, .event = StartEvent::kStarted, .at = hours_ago()}));
   auto store = Store::open(std::getenv("ZONEQUAKE_DB"));
   ASSERT_TRUE(store) << store.error().message;
   GameDayRecord day;
@@ -301,11 +290,8 @@ TEST_F(TimerCalls, WhatADeadControllerLeftToBeDoneByHandIsReported) {
     run.started_wall_ns = wall_now_ns() - 3600 * std::int64_t{1'000'000'000};
     const auto id = store->begin_run(run);
     ASSERT_TRUE(id) << id.error().message;
-    ASSERT_TRUE(store->put_process(*id, {.node = "m1",
-                                         .step = "hook power",
-                                         .target = "power off",
-                                         .began_mono_ns = 1,
-                                         .undo = "power on m1"}));
+    ASSERT_TRUE(store->put_process(
+        *id, {.node = "m1", .step = "hook power", .target = "power off", .began_mono_ns = 1, .undo = "power on m1"}));
     GameDayRecord day;
     day.started_wall_ns = run.started_wall_ns;
     day.path = path;
@@ -336,8 +322,7 @@ TEST_F(TimerCalls, StartsThatBeginNothingAreInTheHistory) {
   std::string due = format_wall(wall_now_ns() - kHour).substr(0, 19);
   due.replace(10, 1, " ");
   game_day("", due);
-  ASSERT_TRUE(record_start(default_db(),
-                           {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
+  ASSERT_TRUE(record_start(default_db(), {.path = path, .event = StartEvent::kScheduled, .at = hours_ago()}));
   EXPECT_EQ(begin_scheduled(path), 100);
   EXPECT_THAT(history(path), ElementsAre(HasSubstr("was skipped: this machine was off"), _, _));
 }
@@ -362,8 +347,7 @@ TEST_F(TimerCalls, AFileThatCannotBeReadFailsTheService) {
 TEST_F(TimerCalls, AreListedFromTheResultsFileOfTheirTimer) {
   const std::string path = game_day(""), db = folder_.path() / "other.db";
   ASSERT_EQ(schedule(path, {"--db", db}).exit_code, 0);
-  ASSERT_TRUE(record_start(
-      db, {.path = path, .event = StartEvent::kSkipped, .at = hours_ago(), .why = "holidays"}));
+  ASSERT_TRUE(record_start(db, {.path = path, .event = StartEvent::kSkipped, .at = hours_ago(), .why = "holidays"}));
   EXPECT_THAT(schedule(path, {"--list", "--json"}).out, HasSubstr("skipped, holidays"));
   EXPECT_THAT(records(path), IsEmpty());
 }

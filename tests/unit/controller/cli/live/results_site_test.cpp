@@ -38,9 +38,8 @@ TEST_F(ResultsSiteTest, ListsEachRunWithItsOwnVerdictAndLabels) {
   const auto index = site().page("index.html").value();
   EXPECT_EQ(index["runs"].at(2).dump(), R"([3,1,"invalid",1])");
   ASSERT_EQ(index["descriptions"].size(), 2U);
-  EXPECT_EQ(
-      index["descriptions"][1].dump(),
-      R"(["An agent-only zone is partitioned","T1-C2","swarm-3",{"release":"8"},{"swarm":"20.10.24"}])");
+  EXPECT_EQ(index["descriptions"][1].dump(),
+            R"(["An agent-only zone is partitioned","T1-C2","swarm-3",{"release":"8"},{"swarm":"20.10.24"}])");
 }
 
 TEST_F(ResultsSiteTest, LinksAGameDayAndItsRuns) {
@@ -66,14 +65,11 @@ TEST_F(ResultsSiteTest, WritesOnlyTheSelectedRunsAndTheirComparison) {
   recorded();
   recorded();
   const std::string folder = path() + ".site";
-  const auto called = test::call_command(add_report_command,
-                                         {"report", "2", "3", "--site", folder, "--db", path()});
+  const auto called = test::call_command(add_report_command, {"report", "2", "3", "--site", folder, "--db", path()});
   ASSERT_EQ(called.exit_code, 0) << called.err;
   std::set<std::string> names;
-  for (const auto& file : std::filesystem::directory_iterator(folder))
-    names.insert(file.path().filename());
-  EXPECT_THAT(names,
-              testing::ElementsAre("compare.html", "index.html", "run-2.html", "run-3.html"));
+  for (const auto& file : std::filesystem::directory_iterator(folder)) names.insert(file.path().filename());
+  EXPECT_THAT(names, testing::ElementsAre("compare.html", "index.html", "run-2.html", "run-3.html"));
 }
 
 TEST_F(ResultsSiteTest, NoPageHasMarkupFromTheStore) {

@@ -22,8 +22,7 @@ using testing::ElementsAre;
 class LiveLines : public ::testing::Test {
  protected:
   LiveLines() {
-    for (const char* const title :
-         {"a leader again", "apps run on", "never two leaders", "all is back"}) {
+    for (const char* const title : {"a leader again", "apps run on", "never two leaders", "all is back"}) {
       Expectation expectation;
       expectation.title = title;
       experiment_.expectations.push_back(expectation);
@@ -33,15 +32,12 @@ class LiveLines : public ::testing::Test {
   }
 
   void add(const std::string& signal, Labels labels, double value) {
-    moment_.series.push_back({.signal = signal,
-                              .labels = std::move(labels),
-                              .stale_after = 1h,
-                              .segments = {{now_, now_, value}}});
+    moment_.series.push_back(
+        {.signal = signal, .labels = std::move(labels), .stale_after = 1h, .segments = {{now_, now_, value}}});
   }
 
   std::vector<std::string> lines(std::vector<Standing> standings = {}) {
-    const LiveView view{.moment = std::make_shared<const LiveMoment>(moment_),
-                        .standings = std::move(standings)};
+    const LiveView view{.moment = std::make_shared<const LiveMoment>(moment_), .standings = std::move(standings)};
     return live_lines(view, now_, /*color=*/false);
   }
 
@@ -67,10 +63,9 @@ TEST_F(LiveLines, SayWhatIsInForceForWhomAndHowItStands) {
   add("shop.ok", {{"node", "b1"}, {"zone", "b"}}, 0);
   EXPECT_THAT(
       lines({Standing::kCameTrue, Standing::kFailed, Standing::kHolds, Standing::kLater}),
-      ElementsAre("  cut: 1m10s left of 1m30s", "  fault     partition: zone:b | !zone:b",
-                  "  leaders   etcd a1 in a", "  instances a 1, b 0", "  signals   shop.ok 1 of 2",
-                  "  FAIL  apps run on", "    ok  never two leaders", "    ok  a leader again",
-                  "        all is back"));
+      ElementsAre("  cut: 1m10s left of 1m30s", "  fault     partition: zone:b | !zone:b", "  leaders   etcd a1 in a",
+                  "  instances a 1, b 0", "  signals   shop.ok 1 of 2", "  FAIL  apps run on",
+                  "    ok  never two leaders", "    ok  a leader again", "        all is back"));
 }
 
 TEST_F(LiveLines, HaveTheNewestProblemAndFewExpectations) {

@@ -65,9 +65,8 @@ class WebServerTest : public test::ResultsTest {
     header.experiment_text = kExperiment;
     run_ = store().begin_run(header).value();
     ASSERT_TRUE(store().put_phases(
-        run_, std::vector<PhaseRecord>{
-                  {"baseline", -10 * second, 0, now - 40 * second, now - 30 * second},
-                  {"cut", 0, 60 * second, now - 30 * second, now + 30 * second}}));
+        run_, std::vector<PhaseRecord>{{"baseline", -10 * second, 0, now - 40 * second, now - 30 * second},
+                                       {"cut", 0, 60 * second, now - 30 * second, now + 30 * second}}));
     Sample seen = sample(0, 1);
     for (const auto& [ago, value] : {std::pair{40, 1.0}, {29, 0.0}}) {
       seen.at = mono_from_ns(now - ago * second);
@@ -142,22 +141,19 @@ TEST_F(WebServerTest, ServesTheProgressOfTheRun) {
 
 TEST_F(WebServerTest, MetricsAreWhatPrometheusReads) {
   const std::string text = get("metrics");
-  EXPECT_THAT(text, AllOf(HasSubstr(R"(cluster="three \"zones\"")"),
-                          HasSubstr(R"(signal="app.answers",zone="a"} 2)")));
-  const auto [complaints, code] =
-      shell("curl -s " + page_->url() + "metrics | promtool check metrics");
+  EXPECT_THAT(text, AllOf(HasSubstr(R"(cluster="three \"zones\"")"), HasSubstr(R"(signal="app.answers",zone="a"} 2)")));
+  const auto [complaints, code] = shell("curl -s " + page_->url() + "metrics | promtool check metrics");
   EXPECT_EQ(code, 0) << complaints << text;
   EXPECT_EQ(complaints, "");
   listener_->over({.id = run_, .verdict = RunVerdict::kPassed, .reason = ""});
-  EXPECT_THAT(get("metrics"), AllOf(HasSubstr("zonequake_runs_ended_total{verdict=\"passed\"} 1\n"),
-                                    Not(HasSubstr("app.answers"))));
+  EXPECT_THAT(get("metrics"),
+              AllOf(HasSubstr("zonequake_runs_ended_total{verdict=\"passed\"} 1\n"), Not(HasSubstr("app.answers"))));
 }
 
 TEST_F(WebServerTest, RefusesForeignNamesAndChanges) {
   EXPECT_EQ(status("", "-H 'Host: attacker.example'"), "421");
   EXPECT_EQ(status("", "-H 'Host: localhost:80'"), "200");
-  for (const std::string method : {"POST", "PUT", "DELETE"})
-    EXPECT_EQ(status("run-1.html", "-X " + method), "405");
+  for (const std::string method : {"POST", "PUT", "DELETE"}) EXPECT_EQ(status("run-1.html", "-X " + method), "405");
 }
 
 TEST_F(WebServerTest, NoRequestChangesTheStoreOrNamesAFile) {
@@ -166,10 +162,9 @@ TEST_F(WebServerTest, NoRequestChangesTheStoreOrNamesAFile) {
   ASSERT_TRUE(store().begin_run(dead));
   const std::string checksum = fmt::format("cat {0} {0}-wal | sha256sum", path());
   const auto before = shell(checksum);
-  for (const char* page : {"", "run-1.html", "run-2.html", "live.html"})
-    EXPECT_EQ(status(page), "200") << page;
-  for (const char* page : {"../../../etc/passwd", "/etc/passwd", "%2e%2e/results.db", "results.db",
-                           "run-3.html", "run-1.html/../results.db"})
+  for (const char* page : {"", "run-1.html", "run-2.html", "live.html"}) EXPECT_EQ(status(page), "200") << page;
+  for (const char* page : {"../../../etc/passwd", "/etc/passwd", "%2e%2e/results.db", "results.db", "run-3.html",
+                           "run-1.html/../results.db"})
     EXPECT_EQ(status(page), "404") << page;
   for (const std::string side : {"", "/etc/passwd", "a%3D%27%3BDROP+TABLE+runs", "%", "%00%ff"})
     EXPECT_EQ(status("compare.html?b=1\\&a=" + side), "400") << side;
@@ -197,8 +192,7 @@ TEST_F(WebServerTest, NeedsATokenBeyondLoopbackAndThenDemandsItEverywhere) {
 // A client that has connected and sends no request.
 class IdleClient {
  public:
-  explicit IdleClient(const std::string& url)
-      : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+  explicit IdleClient(const std::string& url) : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     sockaddr_in to{};
     to.sin_family = AF_INET;
     to.sin_port = htons(static_cast<std::uint16_t>(std::stoi(url.substr(url.rfind(':') + 1))));
@@ -229,8 +223,7 @@ TEST_F(WebServerTest, EndsWithTheCommandDespiteOpenConnections) {
 // They would keep the port, and its clients waiting.
 TEST_F(WebServerTest, KeepsItsSocketsFromProgramsThatTheCommandStarts) {
   const IdleClient idle(page_->url());
-  EXPECT_THAT(shell("ls -l /proc/self/fd").first,
-              AllOf(HasSubstr("-> "), Not(HasSubstr("socket:"))));
+  EXPECT_THAT(shell("ls -l /proc/self/fd").first, AllOf(HasSubstr("-> "), Not(HasSubstr("socket:"))));
 }
 
 TEST(Listen, TakesAddressAndPort) {
@@ -254,8 +247,7 @@ TEST(Listen, AcceptsOnlyHostsThatAreSafeFromDnsRebinding) {
   for (const char* const own : {"localhost", "localhost:1", "127.0.0.1:1", "[::1]:1", "10.0.0.1"}) {
     EXPECT_TRUE(is_own_host(own)) << own;
   }
-  for (const char* const foreign :
-       {"", "evil.example", "localhost.evil.example:1", "127.0.0.1.x"}) {
+  for (const char* const foreign : {"", "evil.example", "localhost.evil.example:1", "127.0.0.1.x"}) {
     EXPECT_FALSE(is_own_host(foreign)) << foreign;
   }
 }

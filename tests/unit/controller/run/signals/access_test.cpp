@@ -48,9 +48,7 @@ class AccessTest : public ::testing::Test {
   }
 
   SystemSpec system_;
-  Login login_ = [](const auto&) -> Result<ProbeResult> {
-    return fail(ErrorCode::kInternal, "unexpected login");
-  };
+  Login login_ = [](const auto&) -> Result<ProbeResult> { return fail(ErrorCode::kInternal, "unexpected login"); };
   std::string dir_;
 };
 
@@ -74,16 +72,14 @@ TEST_F(AccessTest, TheFormCanBeSaid) {
   EXPECT_EQ(authorization(), "token=a:b");
   system_.access.auth = "basic";
   system_.access.credentials = file(kSecret);
-  EXPECT_THAT(authorization(),
-              AllOf(HasSubstr("is not in the form USER:PASSWORD"), Not(HasSubstr(kSecret))));
+  EXPECT_THAT(authorization(), AllOf(HasSubstr("is not in the form USER:PASSWORD"), Not(HasSubstr(kSecret))));
 }
 
 TEST_F(AccessTest, AVariableOfTheEnvironment) {
   system_.access.credentials = "env:ZQ_ACCESS_TEST";
   ::unsetenv("ZQ_ACCESS_TEST");
-  EXPECT_THAT(authorization(),
-              HasSubstr("cluster.toml:7:1: credentials of system 'mesos': the environment variable "
-                        "ZQ_ACCESS_TEST"));
+  EXPECT_THAT(authorization(), HasSubstr("cluster.toml:7:1: credentials of system 'mesos': the environment variable "
+                                         "ZQ_ACCESS_TEST"));
   ::setenv("ZQ_ACCESS_TEST", "token", 1);
   EXPECT_EQ(authorization(), "token=token");
   ::unsetenv("ZQ_ACCESS_TEST");
@@ -102,21 +98,17 @@ TEST_F(AccessTest, ACommandGetsItsSecretsAndItsErrorsAreRedacted) {
   EXPECT_EQ(probe.exec().argv(1), std::string("--token=") + kSecret);
   EXPECT_EQ(redact_line(std::string("not ") + kSecret), "not [redacted]");
   signal.command.emplace_back("env:ZQ_NO_SUCH_VARIABLE");
-  EXPECT_THAT(
-      resolve_access(signal).error().message,
-      HasSubstr("cluster.toml:9:1: command of signal 'orders': the environment variable ZQ"));
+  EXPECT_THAT(resolve_access(signal).error().message,
+              HasSubstr("cluster.toml:9:1: command of signal 'orders': the environment variable ZQ"));
 }
 
 TEST_F(AccessTest, SaysWhatIsWrongWithAFileButNotWhatIsInIt) {
   system_.access.credentials = "file:" + dir_ + "/none";
-  EXPECT_THAT(authorization(),
-              AllOf(HasSubstr("cluster.toml:7:1"), HasSubstr("/none: No such file or directory")));
-  for (const std::string text :
-       {"", "\n", "two\nlines-hunter2-of-the-test",
-        "{\"uid\": \"x\", \"password\": \"hunter2-of-the-test\"}", "{hunter2-of-the-test"}) {
+  EXPECT_THAT(authorization(), AllOf(HasSubstr("cluster.toml:7:1"), HasSubstr("/none: No such file or directory")));
+  for (const std::string text : {"", "\n", "two\nlines-hunter2-of-the-test",
+                                 "{\"uid\": \"x\", \"password\": \"hunter2-of-the-test\"}", "{hunter2-of-the-test"}) {
     system_.access.credentials = file(text);
-    EXPECT_THAT(authorization(),
-                AllOf(HasSubstr("credentials of system 'mesos'"), Not(HasSubstr(kSecret))));
+    EXPECT_THAT(authorization(), AllOf(HasSubstr("credentials of system 'mesos'"), Not(HasSubstr(kSecret))));
   }
 }
 
@@ -205,8 +197,7 @@ endpoint = "http://{ip}:2379"
   ASSERT_GT(sets[1].probes_size(), 0);
   for (const auto& probe : sets[0].probes())
     EXPECT_THAT(probe.http().headers().at("Authorization"), testing::StartsWith("Basic "));
-  for (const auto& probe : sets[1].probes())
-    EXPECT_FALSE(probe.http().headers().contains("Authorization"));
+  for (const auto& probe : sets[1].probes()) EXPECT_FALSE(probe.http().headers().contains("Authorization"));
 }
 
 TEST_F(AccessTest, AClientCertificateIsReadAndAWrongKeyIsNotQuoted) {

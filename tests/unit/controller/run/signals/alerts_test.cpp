@@ -18,22 +18,18 @@ constexpr MonoTime kFault{2500ms}, kEnd{12s};
 
 // Each letter is a second: inactive (.), pending, firing, error in the rule, no rule (-), no response (?), no poll ( ).
 std::vector<Series> record(std::string_view polls) {
-  const std::map<char, const char*> states{
-      {'.', "inactive"}, {'p', "pending"}, {'f', "firing"}, {'e', "firing"}};
+  const std::map<char, const char*> states{{'.', "inactive"}, {'p', "pending"}, {'f', "firing"}, {'e', "firing"}};
   AlertRules rules;
   rules.expect_fault(kFault);
   std::vector<Series> series;
   Answer answer;
   for (const char poll : polls) {
-    const std::string rule =
-        !states.contains(poll)
-            ? ""
-            : fmt::format(R"({{"type":"alerting","name":"Down","state":"{}","health":"{}"}})",
-                          states.at(poll), poll == 'e' ? "err" : "ok");
-    answer.observation.set_outcome(poll == '?' ? zonequake::Observation::FAILED
-                                               : zonequake::Observation::ANSWER);
-    answer.observation.set_body(R"({"status":"success","data":{"groups":[{"rules":[)" + rule +
-                                "]}]}}");
+    const std::string rule = !states.contains(poll)
+                                 ? ""
+                                 : fmt::format(R"({{"type":"alerting","name":"Down","state":"{}","health":"{}"}})",
+                                               states.at(poll), poll == 'e' ? "err" : "ok");
+    answer.observation.set_outcome(poll == '?' ? zonequake::Observation::FAILED : zonequake::Observation::ANSWER);
+    answer.observation.set_body(R"({"status":"success","data":{"groups":[{"rules":[)" + rule + "]}]}}");
     const auto samples = poll == ' ' ? std::vector<Sample>{} : rules.interpret("alerts", answer);
     for (std::size_t i = 0; i < samples.size(); ++i) {
       if (i == series.size()) series.push_back({samples[i].signal, samples[i].labels, 3s, {}});
@@ -48,8 +44,7 @@ VerdictKind verdict_of(Temporal temporal, const std::vector<Series>& series) {
   Expectation expectation;
   expectation.during = "fault";
   expectation.temporal = temporal;
-  expectation.condition =
-      Expression::parse_condition("max(alerts.firing{alertname=Down}) == 1", {}).value();
+  expectation.condition = Expression::parse_condition("max(alerts.firing{alertname=Down}) == 1", {}).value();
   if (temporal != Temporal::kNever) expectation.within = Expression::parse_number("6s", {}).value();
   JudgeContext context;
   context.phases = {{"baseline", {}, kFault}, {"fault", kFault, kEnd}};

@@ -100,8 +100,7 @@ TEST_F(OwnSignals, OfTheControllersMachineAreQueriedThere) {
 
 TEST_F(OwnSignals, ExplainWhyTheyAreUnhealthyToConditionsThatUseThem) {
   const auto troubles = [&](const char* text) {
-    return hub_->own_troubles(*Expression::parse_condition(text, {}), {},
-                              hub_->series().at(mono_now()));
+    return hub_->own_troubles(*Expression::parse_condition(text, {}), {}, hub_->series().at(mono_now()));
   };
   zonequake::ObservationBatch batch;
   zonequake::Observation& seen = *batch.add_observations();
@@ -111,8 +110,7 @@ TEST_F(OwnSignals, ExplainWhyTheyAreUnhealthyToConditionsThatUseThem) {
   hub_->on_batch(1, batch, Nanos{0});
   for (const char* const text : {"min(shop.ok) == 1", "min(shop.ok{zone!=a}) == 1"})
     EXPECT_EQ(troubles(text), " (shop from b1: status 503)") << text;
-  for (const char* const text :
-       {"min(shop.ok{zone!=b}) == 1", "min(orders.ok) == 1", "min(net.reachable) == 1"})
+  for (const char* const text : {"min(shop.ok{zone!=b}) == 1", "min(orders.ok) == 1", "min(net.reachable) == 1"})
     EXPECT_THAT(troubles(text), IsEmpty()) << text;
   // A bad answer is an answer; a1 and the controller's machine have given none.
   EXPECT_THAT(hub_->own_signals(&OwnSignal::silent),

@@ -63,8 +63,7 @@ TEST_F(RecorderTest, SamplesOfALockedDatabaseAreStoredOnce) {
   SQLite::Database other(path(), SQLite::OPEN_READWRITE);
   other.exec("BEGIN IMMEDIATE");
   const MonoTime first = mono_now();
-  recorder.add_samples(
-      batch_of({{"master.leads", {}, first, 1.0}, {"master.leads", {}, first + seconds(1), 0.0}}));
+  recorder.add_samples(batch_of({{"master.leads", {}, first, 1.0}, {"master.leads", {}, first + seconds(1), 0.0}}));
   // SQLite waits for a lock for less time, so that the first attempt fails.
   EXPECT_FALSE(recorder.wait_written(std::chrono::milliseconds(5500)));
   other.exec("COMMIT");
@@ -84,8 +83,7 @@ TEST_F(RecorderTest, ResultsThatCannotBeWrittenAreAProblemWhileTheyWait) {
   EXPECT_THAT(recorder.take_problems(), IsEmpty());
   recorder.add_event({.at_mono_ns = 1, .kind = EventKind::kNote, .node = "", .text = "before"});
   EXPECT_FALSE(recorder.wait_written(std::chrono::milliseconds(200)));
-  EXPECT_THAT(recorder.take_problems(),
-              ElementsAre(HasSubstr("the results could not be written for 100ms")));
+  EXPECT_THAT(recorder.take_problems(), ElementsAre(HasSubstr("the results could not be written for 100ms")));
   EXPECT_THAT(recorder.take_problems(), IsEmpty()) << "once is enough";
   recorder.add_samples(batch_of({{"net.loss", {}, mono_now(), 0.0}}));
   recorder.add_event({.at_mono_ns = 2, .kind = EventKind::kFault, .node = "", .text = "healed"});

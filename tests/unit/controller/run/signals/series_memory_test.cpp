@@ -24,8 +24,7 @@ void add_second(double second, std::mt19937& random, const std::function<void(Sa
 
 void add_to(SeriesMemory& memory, const Sample& sample) {
   // The two signals of add_second() alternate, and other tests have no labels.
-  std::size_t index =
-      sample.labels.empty() ? 0 : 2 * std::stoul(sample.labels.at("from").substr(1));
+  std::size_t index = sample.labels.empty() ? 0 : 2 * std::stoul(sample.labels.at("from").substr(1));
   while (index < memory.all().size() && memory.all()[index].signal != sample.signal) ++index;
   if (index == memory.all().size()) memory.add_series(sample, from_seconds(3));
   memory.add(index, sample.at, sample.value);
@@ -56,8 +55,7 @@ TEST(SeriesMemory, TheLastMinuteOfTwoHoursCostsWhatTheFirstDid) {
 }
 
 TEST(SeriesMemory, ConditionsHaveTheValuesThatTheWholeHistoryGivesThem) {
-  const Expression conditions[] = {condition("min(net.reachable) == 1"),
-                                   condition("sum(net.reachable) < baseline"),
+  const Expression conditions[] = {condition("min(net.reachable) == 1"), condition("sum(net.reachable) < baseline"),
                                    condition("max(net.rtt_ms) > 2 * baseline(max(net.rtt_ms))"),
                                    condition("count(known net.reachable == 0) >= 5")};
   SeriesMemory memory;

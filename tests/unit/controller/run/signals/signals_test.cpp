@@ -19,8 +19,7 @@ TEST(AppendSample, EqualValuesExtendAndOthersBegin) {
   append_sample(series, at(500), 1);
   append_sample(series, at(900), 0);
   append_sample(series, at(1000), std::nullopt);
-  const std::vector<Segment> expected{
-      {at(0), at(500), 1}, {at(900), at(900), 0}, {at(1000), at(1000), std::nullopt}};
+  const std::vector<Segment> expected{{at(0), at(500), 1}, {at(900), at(900), 0}, {at(1000), at(1000), std::nullopt}};
   EXPECT_EQ(series.segments, expected);
 }
 
@@ -69,8 +68,7 @@ class Matrix : public ::testing::Test {
     PathSnapshot result;
     for (NodeId node = 0; node < 2; ++node) {
       if (silent.contains(node)) continue;
-      const std::string address =
-          std::string(10, '\0') + "\xff\xff" + std::string("\x0a\x42\x01") + "\x01";
+      const std::string address = std::string(10, '\0') + "\xff\xff" + std::string("\x0a\x42\x01") + "\x01";
       zonequake::PathsReply reply;
       auto* out = reply.add_sent();
       out->set_node(cluster.nodes[1 - node].name);
@@ -92,8 +90,7 @@ class Matrix : public ::testing::Test {
 
   static PathStage during(int from_ms, int until_ms) {
     return {.name = "during:x",
-            .window = PathStage::Inside{at(from_ms), at(until_ms), milliseconds(from_ms),
-                                        milliseconds(until_ms)}};
+            .window = PathStage::Inside{at(from_ms), at(until_ms), milliseconds(from_ms), milliseconds(until_ms)}};
   }
 
   Cluster cluster;
@@ -101,22 +98,21 @@ class Matrix : public ::testing::Test {
 };
 
 TEST_F(Matrix, RecordsAreDifferencesAndKnowWhatThePlanCuts) {
-  const auto cut = measure_paths(during(1000, 2000), cluster, plan, snapshot(10, 10, at(1100)),
-                                 snapshot(60, 10, at(1900)));
+  const auto cut =
+      measure_paths(during(1000, 2000), cluster, plan, snapshot(10, 10, at(1100)), snapshot(60, 10, at(1900)));
   ASSERT_EQ(cut.records.size(), 2U);
   EXPECT_TRUE(cut.unmeasured.empty());
   EXPECT_EQ(cut.records[0].sent, 50U);
   EXPECT_EQ(cut.records[0].received, 0U);
   EXPECT_TRUE(cut.records[0].expected_cut);
   EXPECT_EQ(cut.records[0].rtt_p50_ns, 3'000'000);  // of the whole stage
-  const auto after = measure_paths(during(10'000, 20'000), cluster, plan,
-                                   snapshot(0, 0, at(11'000)), snapshot(5, 5, at(12'000)));
+  const auto after =
+      measure_paths(during(10'000, 20'000), cluster, plan, snapshot(0, 0, at(11'000)), snapshot(5, 5, at(12'000)));
   EXPECT_FALSE(after.records[0].expected_cut);
 }
 
 TEST_F(Matrix, PathsThatNeverDeliveredAreMeasuredAllTheSame) {
-  const auto measured = measure_paths({.name = "before", .window = {}}, cluster, plan,
-                                      snapshot(0, 0), snapshot(50, 0));
+  const auto measured = measure_paths({.name = "before", .window = {}}, cluster, plan, snapshot(0, 0), snapshot(50, 0));
   ASSERT_EQ(measured.records.size(), 2U);
   for (const PathRecord& record : measured.records) {
     EXPECT_EQ(record.sent, 50U);
@@ -125,11 +121,10 @@ TEST_F(Matrix, PathsThatNeverDeliveredAreMeasuredAllTheSame) {
 }
 
 TEST_F(Matrix, SilentAndLateAgentsLeavePathsOpen) {
-  for (const auto& [before, after] :
-       {std::pair(snapshot(10, 10, at(1100), {1}), snapshot(60, 10, at(1900))),
-        std::pair(snapshot(10, 10, at(1100)), snapshot(60, 10, at(1900), {0})),
-        std::pair(snapshot(10, 10, at(900)), snapshot(60, 10, at(1900))),
-        std::pair(snapshot(10, 10, at(1100)), snapshot(60, 10, at(2000)))}) {
+  for (const auto& [before, after] : {std::pair(snapshot(10, 10, at(1100), {1}), snapshot(60, 10, at(1900))),
+                                      std::pair(snapshot(10, 10, at(1100)), snapshot(60, 10, at(1900), {0})),
+                                      std::pair(snapshot(10, 10, at(900)), snapshot(60, 10, at(1900))),
+                                      std::pair(snapshot(10, 10, at(1100)), snapshot(60, 10, at(2000)))}) {
     const auto measured = measure_paths(during(1000, 2000), cluster, plan, before, after);
     EXPECT_TRUE(measured.records.empty());
     EXPECT_EQ(measured.unmeasured.size(), 2U);
@@ -138,8 +133,7 @@ TEST_F(Matrix, SilentAndLateAgentsLeavePathsOpen) {
 
 TEST_F(Matrix, ProbesSentInsideAWindowThatArriveAreLeaksWheneverTheyDo) {
   EXPECT_TRUE(leaks(cluster, snapshot(60, 10)).all().empty());
-  EXPECT_EQ(leaks(cluster, snapshot(60, 10, at(1), {}, 3)).codes(),
-            std::vector(2, FindingCode::kProbeLeak));
+  EXPECT_EQ(leaks(cluster, snapshot(60, 10, at(1), {}, 3)).codes(), std::vector(2, FindingCode::kProbeLeak));
 }
 
 TEST_F(Matrix, SignalsSayReachableUnreachableAndUnknown) {
@@ -154,8 +148,7 @@ TEST_F(Matrix, SignalsSayReachableUnreachableAndUnknown) {
 // b1 is out of reach: its own counters come later, and tell what reached it.
 TEST_F(Matrix, APathIsReportedWhereItsReceiverCounts) {
   const auto reported = [&](NodeId silent, std::uint64_t received) {
-    return path_values(snapshot(10, 10, at(0), {silent}),
-                       snapshot(20, received, at(1000), {silent}), {silent});
+    return path_values(snapshot(10, 10, at(0), {silent}), snapshot(20, received, at(1000), {silent}), {silent});
   };
   for (const NodeId silent : {0U, 1U}) {
     const std::vector<PathValue> open = reported(silent, 20), cut = reported(silent, 10);
@@ -209,8 +202,7 @@ TEST(Hub, KeepsSecretsOutOfLongErrors) {
   while (error.size() < 700) error += "word ";
   error += "--password s3cret";
   for (int i = 0; i < 98; ++i) error += " word";
-  EXPECT_THAT(not_ready_after(error),
-              testing::ElementsAre(testing::Not(testing::HasSubstr("s3cret"))));
+  EXPECT_THAT(not_ready_after(error), testing::ElementsAre(testing::Not(testing::HasSubstr("s3cret"))));
 }
 
 }  // namespace

@@ -27,9 +27,7 @@ class SlowProbesTest : public ::testing::Test {
     EXPECT_TRUE(plan) << plan.error().message;
     return slow_.findings(cluster_, *plan, second(100)).texts(FindingEffect::kUnproven);
   }
-  std::vector<std::string> found() const {
-    return found_with(fault(FaultKind::kPartition, "zone:a", "!zone:a"));
-  }
+  std::vector<std::string> found() const { return found_with(fault(FaultKind::kPartition, "zone:a", "!zone:a")); }
 
   const Cluster cluster_ = three_zones();
   SlowProbes slow_;
@@ -40,9 +38,8 @@ TEST_F(SlowProbesTest, MayHaveCausedTheFailureOfAnUnaffectedNode) {
   probe_took("c2", 119, 3);
   marks("b1", "c2", 120);
   marks("c1", "c2", 121);
-  EXPECT_THAT(found(), testing::ElementsAre(
-                           testing::AllOf(testing::HasSubstr("mesos marked c2 unreachable"),
-                                          testing::HasSubstr("'state' took up to 2500 ms"))));
+  EXPECT_THAT(found(), testing::ElementsAre(testing::AllOf(testing::HasSubstr("mesos marked c2 unreachable"),
+                                                           testing::HasSubstr("'state' took up to 2500 ms"))));
   EXPECT_THAT(found_with(fault(ProcessVerb::kPause, "node:c2")), testing::IsEmpty());
   Fault delay = fault(FaultKind::kImpair, "zone:b", "zone:c");
   delay.impairments.emplace_back().delay = std::chrono::seconds(1);

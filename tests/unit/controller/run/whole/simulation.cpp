@@ -27,8 +27,7 @@ SimulatedFleet::SimulatedFleet(const Cluster& cluster, FakeClock& time, Misbehav
     : cluster_(cluster), index_(cluster), time_(time), does_(does) {
   run_.set_run("simulated");
   for (std::size_t i = 0; i < cluster.nodes.size(); ++i) {
-    nodes_.push_back(
-        {.offset = std::chrono::hours(1) * static_cast<int>(i + 1), .last_reply = time.now()});
+    nodes_.push_back({.offset = std::chrono::hours(1) * static_cast<int>(i + 1), .last_reply = time.now()});
   }
   time.on_step = [this] { step(); };
 }
@@ -52,8 +51,7 @@ PerAgent<Reply> SimulatedFleet::call(const std::string& command, Nanos timeout,
     std::optional<ErrorCode> error;
     if (!answers(i)) {
       const auto agent = does_.lost.contains(i) ? does_.lost.at(i) : does_.agent;
-      const bool hangs =
-          !nodes_[i].is_away && !nodes_[i].is_dropped && agent == Misbehaviour::Agent::kSilent;
+      const bool hangs = !nodes_[i].is_away && !nodes_[i].is_dropped && agent == Misbehaviour::Agent::kSilent;
       error = hangs ? ErrorCode::kTimeout : ErrorCode::kUnavailable;
     } else if (i == Misbehaviour::kVictim && does_.fails.contains(command)) {
       error = does_.fails.at(command);
@@ -110,8 +108,7 @@ void SimulatedFleet::send_probe(std::size_t from, std::size_t to) {
   const bool is_cut = filter(from, Direction::kEgress, to) || filter(to, Direction::kIngress, from);
   sent.set_sent(sent.sent() + 1);
   if (is_cut && !does_.gates_never_open) sent.set_sent_in_window(sent.sent_in_window() + 1);
-  const bool arrives =
-      (!is_cut || does_.gates_leak) && !(does_.is_unplugged && to == Misbehaviour::kVictim);
+  const bool arrives = (!is_cut || does_.gates_leak) && !(does_.is_unplugged && to == Misbehaviour::kVictim);
   if (from == does_.leader && (arrives || does_.etcd_has_relay)) ++nodes_[to].raft_index;
   if (!arrives) return;
   sent.set_echoed(sent.echoed() + 1);
@@ -162,8 +159,7 @@ void SimulatedFleet::observe(std::size_t node) {
               ? R"({"health": "true"})"
               : fmt::format(
                     R"({{"header": {{"member_id": "{}"}}, "leader": "{}", "raftTerm": "2", "raftIndex": "{}", "version": "3.4.23{}"}})",
-                    node + 1, does_.leader + 1, here.raft_index,
-                    std::string(std::exchange(does_.padding, 0), 'x')));
+                    node + 1, does_.leader + 1, here.raft_index, std::string(std::exchange(does_.padding, 0), 'x')));
     }
   }
   // A disconnected agent keeps its path counters of each second, and of the instants that it was sent.
@@ -173,8 +169,7 @@ void SimulatedFleet::observe(std::size_t node) {
     (*here.unsent.add_paths() = paths_of(node)).set_due_ns(due.count());
   };
   keep_paths(std::chrono::floor<std::chrono::seconds>(since_start));
-  for (const zonequake::PathCount& count : here.loaded.disconnection().counts())
-    keep_paths(Nanos{count.at_ns()});
+  for (const zonequake::PathCount& count : here.loaded.disconnection().counts()) keep_paths(Nanos{count.at_ns()});
   if (!answers(node) || here.unsent.observations().empty()) return;
   here.unsent.set_dropped(std::exchange(does_.dropped_observations, 0));
   sink_(node, std::exchange(here.unsent, {}));
@@ -196,10 +191,8 @@ Status SimulatedFleet::set_servers(const std::vector<std::string>& names, bool u
 Result<std::vector<Site::ProcessInfo>> SimulatedFleet::status() const {
   std::vector<ProcessInfo> processes;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    processes.push_back({.node = cluster_.nodes[i].name,
-                         .name = "etcd",
-                         .system = "etcd",
-                         .alive = nodes_[i].server_is_up});
+    processes.push_back(
+        {.node = cluster_.nodes[i].name, .name = "etcd", .system = "etcd", .alive = nodes_[i].server_is_up});
   }
   return processes;
 }
@@ -219,8 +212,7 @@ std::vector<NodeDiagnosis> SimulatedFleet::describe(Nanos timeout, std::chrono::
                   call<zonequake::DescribeReply>("describe", timeout, answer));
 }
 
-PerAgent<zonequake::LookUpReply> SimulatedFleet::look_up(
-    const std::vector<std::vector<std::string>>&, Nanos timeout) {
+PerAgent<zonequake::LookUpReply> SimulatedFleet::look_up(const std::vector<std::vector<std::string>>&, Nanos timeout) {
   return call<zonequake::LookUpReply>("look_up", timeout, [](std::size_t, auto&) {});
 }
 
@@ -231,13 +223,11 @@ std::vector<AgentHealth> SimulatedFleet::health() const {
     if (!nodes_[i].is_away) all[i].last_reply = nodes_[i].last_reply;
   }
   for (const auto& [node, agent] : does_.lost) {
-    if (agent == Misbehaviour::Agent::kDead)
-      all[node].error = Error{ErrorCode::kUnavailable, "connection reset"};
+    if (agent == Misbehaviour::Agent::kDead) all[node].error = Error{ErrorCode::kUnavailable, "connection reset"};
   }
   AgentHealth& victim = all[Misbehaviour::kVictim];
   victim.jumped = does_.clock_moved;
-  if (does_.agent == Misbehaviour::Agent::kDead)
-    victim.error = Error{ErrorCode::kUnavailable, "connection reset"};
+  if (does_.agent == Misbehaviour::Agent::kDead) victim.error = Error{ErrorCode::kUnavailable, "connection reset"};
   does_.edit_health(victim);
   does_.edit_all_health(all);
   return all;
@@ -248,8 +238,7 @@ std::optional<ClockEstimate> SimulatedFleet::clock(std::size_t node) const {
   return ClockEstimate{.offset = offset_of(node), .uncertainty = kOneWay, .instant = time_.now()};
 }
 
-void SimulatedFleet::start_observing(std::vector<zonequake::ProbeSet> probes,
-                                     const ObservationSink& sink) {
+void SimulatedFleet::start_observing(std::vector<zonequake::ProbeSet> probes, const ObservationSink& sink) {
   for (std::size_t i = 0; i < nodes_.size(); ++i) update_probes(i, probes[i]);
   sink_ = sink;
 }
@@ -265,8 +254,7 @@ PerAgent<zonequake::HealReply> SimulatedFleet::call_back(Nanos timeout) {
     SimulatedNode& node = nodes_[i];
     const bool is_cut_off = to_ns(time_on(i)) < node.loaded.disconnection().until_mono_ns();
     if (!node.is_away || is_cut_off) {
-      replies.emplace_back(
-          fail(node.is_away ? ErrorCode::kTimeout : ErrorCode::kNotFound, "no reply"));
+      replies.emplace_back(fail(node.is_away ? ErrorCode::kTimeout : ErrorCode::kNotFound, "no reply"));
       waits = waits || node.is_away;
       continue;
     }
@@ -279,8 +267,7 @@ PerAgent<zonequake::HealReply> SimulatedFleet::call_back(Nanos timeout) {
   return replies;
 }
 
-PerAgent<zonequake::ArmReply> SimulatedFleet::arm(const ArmRequests& requests, bool,
-                                                  const std::stop_token&) {
+PerAgent<zonequake::ArmReply> SimulatedFleet::arm(const ArmRequests& requests, bool, const std::stop_token&) {
   may_be_armed_ = true;
   return call<zonequake::ArmReply>("arm", std::chrono::minutes(1), [&](std::size_t i, auto& reply) {
     nodes_[i].is_armed = true;
@@ -296,14 +283,13 @@ PerAgent<zonequake::ArmReply> SimulatedFleet::arm(const ArmRequests& requests, b
   });
 }
 
-PerAgent<zonequake::AddressMapReply> SimulatedFleet::change_address_map(const AddressMapChange&,
-                                                                        const std::string&,
+PerAgent<zonequake::AddressMapReply> SimulatedFleet::change_address_map(const AddressMapChange&, const std::string&,
                                                                         Nanos timeout) {
   return call<zonequake::AddressMapReply>("change_address_map", timeout, [](std::size_t, auto&) {});
 }
 
-PerAgent<zonequake::LoadReply> SimulatedFleet::load(
-    const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) {
+PerAgent<zonequake::LoadReply> SimulatedFleet::load(const std::vector<zonequake::LoadRequest>& requests,
+                                                    Nanos timeout) {
   for (SimulatedNode& node : nodes_) node.may_be_faulty = !node.is_dropped;
   return call<zonequake::LoadReply>("load", timeout, [&](std::size_t i, auto& reply) {
     SimulatedNode& node = nodes_[i];
@@ -353,12 +339,9 @@ PerAgent<zonequake::DisarmReply> SimulatedFleet::disarm(Nanos timeout) {
   });
 }
 
-bool SimulatedFleet::may_be_faulty() const {
-  return std::ranges::any_of(nodes_, &SimulatedNode::may_be_faulty);
-}
+bool SimulatedFleet::may_be_faulty() const { return std::ranges::any_of(nodes_, &SimulatedNode::may_be_faulty); }
 
-PathSnapshot SimulatedFleet::measure_paths(Nanos timeout, std::optional<std::uint32_t>,
-                                           const std::stop_token&) {
+PathSnapshot SimulatedFleet::measure_paths(Nanos timeout, std::optional<std::uint32_t>, const std::stop_token&) {
   PathSnapshot snapshot;
   (void)call<zonequake::PathsReply>("measure_paths", timeout, [&](std::size_t i, auto&) {
     snapshot.add(index_, static_cast<NodeId>(i), paths_of(i), time_.now(), *clock(i));
@@ -369,26 +352,20 @@ PathSnapshot SimulatedFleet::measure_paths(Nanos timeout, std::optional<std::uin
 // A run calls this on another thread, which the fake clock cannot keep in step.
 PerAgent<double> SimulatedFleet::measure_throughput(const std::map<std::size_t, IpAddress>&, Nanos,
                                                     const std::stop_token&) {
-  return PerAgent<double>(nodes_.size(),
-                          fail(ErrorCode::kUnavailable, "throughput is not simulated"));
+  return PerAgent<double>(nodes_.size(), fail(ErrorCode::kUnavailable, "throughput is not simulated"));
 }
 
-PerAgent<zonequake::EvidenceReply> SimulatedFleet::read_evidence(Nanos timeout,
-                                                                 const std::stop_token&) {
-  return call<zonequake::EvidenceReply>("read_evidence", timeout,
-                                        [this](std::size_t i, auto& reply) {
-                                          for (const auto& [place, window] : nodes_[i].windows)
-                                            *reply.add_windows() = window;
-                                          does_.edit_evidence(reply);
-                                        });
+PerAgent<zonequake::EvidenceReply> SimulatedFleet::read_evidence(Nanos timeout, const std::stop_token&) {
+  return call<zonequake::EvidenceReply>("read_evidence", timeout, [this](std::size_t i, auto& reply) {
+    for (const auto& [place, window] : nodes_[i].windows) *reply.add_windows() = window;
+    does_.edit_evidence(reply);
+  });
 }
 
 PerAgent<zonequake::ProcessReply> SimulatedFleet::read_process_results(Nanos timeout) {
-  return call<zonequake::ProcessReply>(
-      "read_process_results", timeout, [this](std::size_t i, auto& reply) {
-        for (const zonequake::ProcessResult& result : nodes_[i].steps)
-          does_.edit_step(*reply.add_results() = result);
-      });
+  return call<zonequake::ProcessReply>("read_process_results", timeout, [this](std::size_t i, auto& reply) {
+    for (const zonequake::ProcessResult& result : nodes_[i].steps) does_.edit_step(*reply.add_results() = result);
+  });
 }
 
 }  // namespace zq::test

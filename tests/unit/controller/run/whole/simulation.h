@@ -18,8 +18,7 @@ namespace zq::test {
 // Time passes only in sleep_for(), which calls `on_step` once for every kStep.
 class FakeClock final : public Clock {
  public:
-  static constexpr Nanos kStep =
-      std::chrono::milliseconds(20);  // the path probes' default interval
+  static constexpr Nanos kStep = std::chrono::milliseconds(20);  // the path probes' default interval
 
   [[nodiscard]] MonoTime now() const override { return now_; }
   [[nodiscard]] ClockReading offsets() const override { return reading; }
@@ -39,12 +38,11 @@ struct Misbehaviour {
   static constexpr std::size_t kVictim = 1;  // the node in zone b
 
   enum class Agent { kAnswers, kDead, kSilent };
-  Agent agent = Agent::kAnswers;  // the victim's agent
-  std::map<std::string, ErrorCode> fails =
-      {};                      // the commands that fail on the victim, such as "heal"
-  Nanos clock_moved{};         // how far the victim's clock has jumped
-  bool is_unplugged = false;   // no packet reaches the victim
-  Nanos clocks_unknown_for{};  // from the first observation
+  Agent agent = Agent::kAnswers;                // the victim's agent
+  std::map<std::string, ErrorCode> fails = {};  // the commands that fail on the victim, such as "heal"
+  Nanos clock_moved{};                          // how far the victim's clock has jumped
+  bool is_unplugged = false;                    // no packet reaches the victim
+  Nanos clocks_unknown_for{};                   // from the first observation
   bool gates_leak = false;
   bool gates_never_open = false;  // a flapping partition stays closed
   bool service_is_down = false;
@@ -80,10 +78,9 @@ struct SimulatedNode {
   zonequake::LoadRequest loaded = {};
   FaultSchedule schedule = {};
   std::optional<MonoTime> healed_at = {};  // the first heal, on the controller's clock
-  std::map<std::pair<std::size_t, std::size_t>, zonequake::WindowEvidence> windows =
-      {};                                                        // by entry and segment
-  std::map<std::size_t, zonequake::PathSent> sent = {};          // by peer
-  std::map<std::size_t, zonequake::PathReceived> received = {};  // by peer
+  std::map<std::pair<std::size_t, std::size_t>, zonequake::WindowEvidence> windows = {};  // by entry and segment
+  std::map<std::size_t, zonequake::PathSent> sent = {};                                   // by peer
+  std::map<std::size_t, zonequake::PathReceived> received = {};                           // by peer
   std::vector<zonequake::ProcessResult> steps = {};
   zonequake::ProbeSet probes = {};
   zonequake::ObservationBatch unsent = {};
@@ -107,16 +104,13 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   const zonequake::RunRef& run() const override { return run_; }
   bool has_agent(std::size_t) const override { return true; }
   std::vector<NodeDiagnosis> describe(Nanos timeout, std::chrono::milliseconds) override;
-  PerAgent<zonequake::LookUpReply> look_up(const std::vector<std::vector<std::string>>&,
-                                           Nanos timeout) override;
+  PerAgent<zonequake::LookUpReply> look_up(const std::vector<std::vector<std::string>>&, Nanos timeout) override;
   void note(std::string_view, std::string_view) const override {}
 
  private:
   bool is_testbed() const override { return true; }
   Status kill(const std::vector<std::string>& names) override { return set_servers(names, false); }
-  Status restart(const std::vector<std::string>& names) override {
-    return set_servers(names, true);
-  }
+  Status restart(const std::vector<std::string>& names) override { return set_servers(names, true); }
   Result<std::vector<ProcessInfo>> status() const override;
   Status environment_alive() const override;
 
@@ -129,8 +123,7 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   }
   std::vector<AgentHealth> health() const override;
   std::optional<ClockEstimate> clock(std::size_t node) const override;
-  void start_observing(std::vector<zonequake::ProbeSet> probes,
-                       const ObservationSink& sink) override;
+  void start_observing(std::vector<zonequake::ProbeSet> probes, const ObservationSink& sink) override;
   void update_probes(std::size_t node, const zonequake::ProbeSet& probes) override;
   void stop_observing() override { sink_ = nullptr; }
   void hang_up(std::size_t node) override { nodes_[node].is_away = true; }
@@ -138,22 +131,17 @@ class SimulatedFleet final : public Fleet, public Site, AgentStreams, FaultContr
   bool is_away(std::size_t node) const override { return nodes_[node].is_away; }
   PerAgent<zonequake::HealReply> call_back(Nanos timeout) override;
 
-  PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool,
-                                    const std::stop_token&) override;
-  PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange&,
-                                                          const std::string&,
+  PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool, const std::stop_token&) override;
+  PerAgent<zonequake::AddressMapReply> change_address_map(const AddressMapChange&, const std::string&,
                                                           Nanos timeout) override;
-  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests,
-                                      Nanos timeout) override;
+  PerAgent<zonequake::LoadReply> load(const std::vector<zonequake::LoadRequest>& requests, Nanos timeout) override;
   PerAgent<zonequake::HealReply> heal() override;
   PerAgent<zonequake::DisarmReply> disarm(Nanos timeout) override;
   bool may_be_faulty() const override;
   bool may_be_armed() const override { return may_be_armed_; }
 
-  PathSnapshot measure_paths(Nanos timeout, std::optional<std::uint32_t>,
-                             const std::stop_token&) override;
-  PerAgent<double> measure_throughput(const std::map<std::size_t, IpAddress>&, Nanos,
-                                      const std::stop_token&) override;
+  PathSnapshot measure_paths(Nanos timeout, std::optional<std::uint32_t>, const std::stop_token&) override;
+  PerAgent<double> measure_throughput(const std::map<std::size_t, IpAddress>&, Nanos, const std::stop_token&) override;
   PerAgent<zonequake::EvidenceReply> read_evidence(Nanos timeout, const std::stop_token&) override;
   PerAgent<zonequake::ProcessReply> read_process_results(Nanos timeout) override;
 

@@ -81,8 +81,7 @@ within = "3s"
 
 constexpr const char* kCutB = "kind = 'partition'\nbetween = ['zone:b', '!zone:b']\n";
 constexpr const char* kPauseB = "kind = 'pause'\nnodes = 'zone:b'";
-constexpr const char* kBIsCut =
-    "eventually = 'max(net.reachable{from_zone=a, to_zone=b}) == 0'\nwithin = '4s'";
+constexpr const char* kBIsCut = "eventually = 'max(net.reachable{from_zone=a, to_zone=b}) == 0'\nwithin = '4s'";
 
 class PhaseNames final : public RunListener {
  public:
@@ -127,25 +126,23 @@ struct Scenario {
   std::vector<FindingCode> findings;
 
   void add_guard() {
-    options.guards.push_back({.title = "shop",
-                              .holds = Expression::parse_condition("min(shop.ok) == 1", {}).value(),
-                              .position = {}});
+    options.guards.push_back(
+        {.title = "shop", .holds = Expression::parse_condition("min(shop.ok) == 1", {}).value(), .position = {}});
   }
 
   void run() {
     auto parsed = parse_cluster(cluster_text, "cluster.toml");
     ASSERT_TRUE(parsed) << parsed.error().message;
     cluster = std::move(*parsed);
-    const auto experiment = parse_experiment(
-        fmt::format(kExperimentForm, settings, lasts, fault, expects), "experiment.toml");
+    const auto experiment =
+        parse_experiment(fmt::format(kExperimentForm, settings, lasts, fault, expects), "experiment.toml");
     ASSERT_TRUE(experiment) << experiment.error().message;
     const Status fits = check_against(*experiment, cluster);
     ASSERT_TRUE(fits) << fits.error().message;
     fleet = std::make_unique<SimulatedFleet>(cluster, clock, does);
     Site real;
     const RunWorld world{clock, *fleet, in_testbed ? *fleet : real};
-    const auto result =
-        run_experiment(*experiment, cluster, world, store, options, phases, stop.get_token());
+    const auto result = run_experiment(*experiment, cluster, world, store, options, phases, stop.get_token());
     ASSERT_TRUE(result) << result.error().message;
     outcome = *result;
     record = store.run(outcome.id).value();
@@ -199,8 +196,7 @@ void edit_windows(Scenario& s, void (*edit)(zonequake::WindowEvidence&)) {
 
 // Replaces the cluster with one whose zone a has the first half of the nodes, and zone b the second. The first node of
 // each is a master. Only zone b has a subnet, and only if `for_joins`.
-void allow_churn(Scenario& s, bool for_joins = false, std::size_t nodes = 10,
-                 const char* share = "20%") {
+void allow_churn(Scenario& s, bool for_joins = false, std::size_t nodes = 10, const char* share = "20%") {
   s.settings = fmt::format("[limits]\nquorum_loss = true\nmax_churn = '{}'\n", share);
   s.cluster_text = "system_folders = ['" ZQ_SOURCE_DIR
                    "/tests/support/systems']\n"
@@ -229,33 +225,25 @@ const Case kCases[] = {
        s.does.later = [&s] { s.does.roster = R"(["10.67.9.1"])"; };
      },
      6100ms},
-    {"AgentIsDown", kRunError, Ends::kBeforeFault,
-     [](Scenario& s) { s.does.agent = Agent::kDead; }},
-    {"ArmingFails", kRunError, Ends::kBeforeFault,
-     [](Scenario& s) { s.does.fails["arm"] = ErrorCode::kKernel; }},
-    {"LoadingFails", kRunError, Ends::kBeforeFault,
-     [](Scenario& s) { s.does.fails["load"] = ErrorCode::kKernel; }},
+    {"AgentIsDown", kRunError, Ends::kBeforeFault, [](Scenario& s) { s.does.agent = Agent::kDead; }},
+    {"ArmingFails", kRunError, Ends::kBeforeFault, [](Scenario& s) { s.does.fails["arm"] = ErrorCode::kKernel; }},
+    {"LoadingFails", kRunError, Ends::kBeforeFault, [](Scenario& s) { s.does.fails["load"] = ErrorCode::kKernel; }},
     {"StoppedAtOnce", kStopped, Ends::kBeforeFault, [](Scenario& s) { s.stop.request_stop(); }},
-    {"SystemIsDown", kSystemNotReady, Ends::kBeforeFault,
-     [](Scenario& s) { s.does.etcd_is_down = true; }},
-    {"PhaseIsTooShort", kExperimentUnfit, Ends::kBeforeFault,
-     [](Scenario& s) { s.lasts = "election_timeout"; }},
+    {"SystemIsDown", kSystemNotReady, Ends::kBeforeFault, [](Scenario& s) { s.does.etcd_is_down = true; }},
+    {"PhaseIsTooShort", kExperimentUnfit, Ends::kBeforeFault, [](Scenario& s) { s.lasts = "election_timeout"; }},
     {"NeverSteady", kNotSteady, Ends::kBeforeFault,
      [](Scenario& s) {
        s.settings = "[steady]\nholds = ['min(shop.ok) == 1']\ntimeout = '5s'";
        s.does.service_is_down = true;
      }},
-    {"ServiceNeverHealthy", kCheckNeverHealthy, Ends::kBeforeFault,
-     [](Scenario& s) { s.does.service_is_down = true; }},
-    {"PathBrokenBefore", kPathBroken, Ends::kBeforeFault,
-     [](Scenario& s) { s.does.is_unplugged = true; }},
+    {"ServiceNeverHealthy", kCheckNeverHealthy, Ends::kBeforeFault, [](Scenario& s) { s.does.service_is_down = true; }},
+    {"PathBrokenBefore", kPathBroken, Ends::kBeforeFault, [](Scenario& s) { s.does.is_unplugged = true; }},
     {"StoreRejectsWrites", kStoreFailed, Ends::kBeforeFault,
      [](Scenario& s) {
        const std::string path = s.directory.emplace().file("results.db");
        s.store = Store::open(path).value();
        SQLite::Database(path, SQLite::OPEN_READWRITE)
-           .exec(
-               "CREATE TRIGGER broken BEFORE INSERT ON paths BEGIN SELECT RAISE(ABORT, 'no'); END");
+           .exec("CREATE TRIGGER broken BEFORE INSERT ON paths BEGIN SELECT RAISE(ABORT, 'no'); END");
      }},
     {"PostponedTooFar", kFaultRefused, Ends::kBeforeFault,
      [](Scenario& s) {
@@ -266,14 +254,11 @@ const Case kCases[] = {
        };
      }},
 
-    {"CtrlC", kStopped, Ends::kInFault,
-     [](Scenario& s) { s.does.later = [&s] { s.stop.request_stop(); }; }},
+    {"CtrlC", kStopped, Ends::kInFault, [](Scenario& s) { s.does.later = [&s] { s.stop.request_stop(); }; }},
     {"Halt", kStopped, Ends::kInFault,
      [](Scenario& s) {
        s.does.later = [&s] {
-         s.does.edit_health = [](AgentHealth& agent) {
-           agent.error = Error{ErrorCode::kCancelled, "halted"};
-         };
+         s.does.edit_health = [](AgentHealth& agent) { agent.error = Error{ErrorCode::kCancelled, "halted"}; };
        };
      }},
     {"AbortIf", kAbortLimit, Ends::kInFault,
@@ -295,15 +280,11 @@ const Case kCases[] = {
      [](Scenario& s) { s.does.later = [&s] { s.does.agent = Agent::kSilent; }; }, 6100ms},
     {"ObservationsBreak", kAgentLost, Ends::kInFault,
      [](Scenario& s) {
-       s.does.later = [&s] {
-         s.does.edit_health = [](AgentHealth& agent) { agent.blind = "reset"; };
-       };
+       s.does.later = [&s] { s.does.edit_health = [](AgentHealth& agent) { agent.blind = "reset"; }; };
      }},
     {"GateIsRemoved", kAgentViolation, Ends::kInFault,
      [](Scenario& s) {
-       s.does.later = [&s] {
-         s.does.edit_health = [](AgentHealth& agent) { agent.violations = {"no gate"}; };
-       };
+       s.does.later = [&s] { s.does.edit_health = [](AgentHealth& agent) { agent.violations = {"no gate"}; }; };
      }},
     {"NodeClockJumps", kClockJump, Ends::kInFault,
      [](Scenario& s) { s.does.later = [&s] { s.does.clock_moved = 2s; }; }},
@@ -315,17 +296,12 @@ const Case kCases[] = {
        s.does.later = [&s] { s.does.wan_is_dead = true; };
      }},
     {"AssertionFails", kRunError, Ends::kInFault,
-     [](Scenario& s) {
-       s.does.later = [&s] { s.does.edit_all_health = [](auto& all) { all.pop_back(); }; };
-     }},
-    {"GatesLeak", kProbeLeak, Ends::kInFault,
-     [](Scenario& s) { s.does.later = [&s] { s.does.gates_leak = true; }; }, 4200ms},
+     [](Scenario& s) { s.does.later = [&s] { s.does.edit_all_health = [](auto& all) { all.pop_back(); }; }; }},
+    {"GatesLeak", kProbeLeak, Ends::kInFault, [](Scenario& s) { s.does.later = [&s] { s.does.gates_leak = true; }; },
+     4200ms},
     // Impairments are evaluated shortly before their phase ends.
     {"DelayIsMissing", kImpairmentOutOfTolerance, Ends::kInFault,
-     [](Scenario& s) {
-       s.fault = "kind = 'impair'\nbetween = ['zone:a', 'zone:b']\ndelay = '50ms'";
-     },
-     7900ms},
+     [](Scenario& s) { s.fault = "kind = 'impair'\nbetween = ['zone:a', 'zone:b']\ndelay = '50ms'"; }, 7900ms},
 
     {"CountersUnreadable", kCountersMissing, Ends::kAsPlanned,
      [](Scenario& s) { s.does.fails["read_evidence"] = ErrorCode::kKernel; }},
@@ -337,22 +313,14 @@ const Case kCases[] = {
      [](Scenario& s) { edit_windows(s, [](auto& window) { window.set_passed_packets(1); }); }},
     {"DropsTooEarly", kFaultMistimed, Ends::kAsPlanned,
      [](Scenario& s) {
-       edit_windows(s, [](auto& window) {
-         window.set_first_dropped_mono_ns(window.from_mono_ns() - 100'000'000);
-       });
+       edit_windows(s, [](auto& window) { window.set_first_dropped_mono_ns(window.from_mono_ns() - 100'000'000); });
      }},
     {"QueuesFallBehind", kPacketsNotDelayed, Ends::kAsPlanned,
-     [](Scenario& s) {
-       s.does.edit_evidence = [](auto& reply) { reply.add_counters()->set_unqueued_packets(1); };
-     }},
+     [](Scenario& s) { s.does.edit_evidence = [](auto& reply) { reply.add_counters()->set_unqueued_packets(1); }; }},
     {"QueueOverflows", kQueueOverflow, Ends::kAsPlanned,
-     [](Scenario& s) {
-       s.does.edit_evidence = [](auto& reply) { reply.add_queues()->set_dropped_packets(1); };
-     }},
-    {"SystemHasRelay", kFreshContact, Ends::kAsPlanned,
-     [](Scenario& s) { s.does.etcd_has_relay = true; }},
-    {"HealFails", kHealFailed, Ends::kAsPlanned,
-     [](Scenario& s) { s.does.fails["heal"] = ErrorCode::kKernel; }},
+     [](Scenario& s) { s.does.edit_evidence = [](auto& reply) { reply.add_queues()->set_dropped_packets(1); }; }},
+    {"SystemHasRelay", kFreshContact, Ends::kAsPlanned, [](Scenario& s) { s.does.etcd_has_relay = true; }},
+    {"HealFails", kHealFailed, Ends::kAsPlanned, [](Scenario& s) { s.does.fails["heal"] = ErrorCode::kKernel; }},
     {"LeftoverStays", kNotRestored, Ends::kAsPlanned,
      [](Scenario& s) { s.does.edit_disarm = [](auto& reply) { reply.add_left("a qdisc"); }; }},
     {"PauseFails", kStepFailed, Ends::kAsPlanned,
@@ -363,9 +331,7 @@ const Case kCases[] = {
     {"PauseIsLate", kStepLate, Ends::kAsPlanned,
      [](Scenario& s) {
        s.fault = kPauseB;
-       s.does.edit_step = [](auto& result) {
-         result.set_began_mono_ns(result.began_mono_ns() + 600'000'000);
-       };
+       s.does.edit_step = [](auto& result) { result.set_began_mono_ns(result.began_mono_ns() + 600'000'000); };
      }},
     {"PauseIsNotReported", kStepsNotReported, Ends::kAsPlanned,
      [](Scenario& s) {
@@ -397,8 +363,7 @@ TEST_P(WholeRunWith, HasItsFindingAndVerdict) {
   const bool aborts = type_of(one.code).effect == FindingEffect::kAborted;
   EXPECT_EQ(s.outcome.verdict, aborts ? RunVerdict::kAborted : RunVerdict::kInvalid);
   EXPECT_THAT(s.findings, Contains(one.code));
-  EXPECT_EQ(s.record.end_cause,
-            one.ends == Ends::kAsPlanned ? std::nullopt : std::optional(one.code));
+  EXPECT_EQ(s.record.end_cause, one.ends == Ends::kAsPlanned ? std::nullopt : std::optional(one.code));
   EXPECT_EQ(s.record.fault_mono_ns.has_value(), one.ends != Ends::kBeforeFault);
   EXPECT_EQ(s.outcome.unfit, one.code == kExperimentUnfit);
   EXPECT_EQ(s.outcome.guard, one.code == kGuardBroken ? "shop" : "");
@@ -406,8 +371,7 @@ TEST_P(WholeRunWith, HasItsFindingAndVerdict) {
   EXPECT_GE(s.healed_after(), one.ends == Ends::kInFault ? 3s : 8s);
   EXPECT_LE(s.healed_after(), one.ends == Ends::kInFault ? one.healed_by : 8010ms);
 }
-INSTANTIATE_TEST_SUITE_P(Cause, WholeRunWith, testing::ValuesIn(kCases),
-                         testing::PrintToStringParamName());
+INSTANTIATE_TEST_SUITE_P(Cause, WholeRunWith, testing::ValuesIn(kCases), testing::PrintToStringParamName());
 
 TEST(WholeRun, NamesTheEndpointAndTheExpressionOfASystemThatIsDown) {
   Scenario s;
@@ -421,8 +385,7 @@ TEST(WholeRun, NamesTheEndpointAndTheExpressionOfASystemThatIsDown) {
 TEST(WholeRun, EveryCodeThatAbortsOrInvalidatesARunHasACase) {
   for (const FindingType& type : finding_types()) {
     if (type.effect != FindingEffect::kAborted && type.effect != FindingEffect::kInvalid) continue;
-    EXPECT_TRUE(std::ranges::count(kCases, type.id, &Case::code) > 0)
-        << "add a case for " << type.code;
+    EXPECT_TRUE(std::ranges::count(kCases, type.id, &Case::code) > 0) << "add a case for " << type.code;
   }
 }
 
@@ -455,8 +418,7 @@ TEST(ChurnInARun, OfOnePercentOfAThousandNodesPassesAndIsNamed) {
   Scenario s;
   allow_churn(s, true, 1000, "1%");
   s.does.later = [&s] {
-    for (std::size_t i = 600; i < 608; ++i)
-      s.does.lost[i] = i % 2 == 0 ? Agent::kDead : Agent::kSilent;
+    for (std::size_t i = 600; i < 608; ++i) s.does.lost[i] = i % 2 == 0 ? Agent::kDead : Agent::kSilent;
     s.does.roster = R"([["new", "10.67.9.1"], "10.67.9.2"])";
   };
   ASSERT_NO_FATAL_FAILURE(s.run());
@@ -494,9 +456,7 @@ TEST(ChurnInARun, ThatBreaksTheRuleEndsItAtOnce) {
       {{6, 7, 8}, kCutB, "only 2 of 10"},
       {{7}, "kind = 'one-way'\nfrom = 'zone:a'\nto = 'zone:b'", "not a two-way partition"},
       {{7}, "kind = 'one-way'\nfrom = 'zone:b'\nto = 'zone:a'", "not a two-way partition"},
-      {{7},
-       "kind = 'impair'\nbetween = ['zone:a', 'zone:b']\ndelay = '9ms'",
-       "not a two-way partition"}};
+      {{7}, "kind = 'impair'\nbetween = ['zone:a', 'zone:b']\ndelay = '9ms'", "not a two-way partition"}};
   for (const auto& [dying, fault, reason] : cases) {
     Scenario s;
     allow_churn(s);
@@ -520,8 +480,7 @@ TEST(ChurnInARun, IncludesAShutdownButNotAHalt) {
       s.does.edit_health = [code](AgentHealth& agent) { agent.error->code = code; };
     };
     ASSERT_NO_FATAL_FAILURE(s.run());
-    EXPECT_EQ(s.outcome.verdict,
-              code == ErrorCode::kRefused ? RunVerdict::kPassed : RunVerdict::kAborted);
+    EXPECT_EQ(s.outcome.verdict, code == ErrorCode::kRefused ? RunVerdict::kPassed : RunVerdict::kAborted);
   }
 }
 
@@ -541,8 +500,7 @@ TEST(ChurnInARun, DoesNotAssumeThatALostAgentHasEndedItsFaults) {
         };
       };
       ASSERT_NO_FATAL_FAILURE(s.run());
-      EXPECT_EQ(std::ranges::count(s.findings, aborts ? kHealFailed : kChurnRefused),
-                after_loss == 2s ? 1 : 0)
+      EXPECT_EQ(std::ranges::count(s.findings, aborts ? kHealFailed : kChurnRefused), after_loss == 2s ? 1 : 0)
           << s.outcome.reason;
     }
   }
@@ -555,9 +513,8 @@ TEST(ChurnInARun, ExcusesNothingElse) {
       {RunVerdict::kInvalid, [](auto& does) { does.fails["heal"] = ErrorCode::kKernel; }},
       {RunVerdict::kInvalid, [](auto& does) { does.roster = R"([["a2", "10.66.9.1"]])"; }},
       {RunVerdict::kInvalid, [](auto& does) { does.roster = R"(["no-address"])"; }},
-      {RunVerdict::kInconclusive, [](auto& does) {
-         does.edit_evidence = [](auto& reply) { reply.add_unattributed()->set_group_packets(1); };
-       }}};
+      {RunVerdict::kInconclusive,
+       [](auto& does) { does.edit_evidence = [](auto& reply) { reply.add_unattributed()->set_group_packets(1); }; }}};
   for (const auto& one : cases) {
     Scenario s;
     allow_churn(s);
@@ -689,8 +646,7 @@ TEST(WholeRun, AnAbortedPhaseEndsWithTheFirstHealAndNotTheLast) {
   };
   ASSERT_NO_FATAL_FAILURE(s.run());
   EXPECT_GT(s.healed_after(Misbehaviour::kVictim), s.healed_after() + 1s);
-  EXPECT_EQ(s.store.phases(s.outcome.id).value().at(1).until_mono_ns,
-            to_ns(*s.fleet->fault_at() + s.healed_after()));
+  EXPECT_EQ(s.store.phases(s.outcome.id).value().at(1).until_mono_ns, to_ns(*s.fleet->fault_at() + s.healed_after()));
 }
 
 TEST(WholeRun, CanBeStoppedDuringTheRecovery) {
@@ -728,8 +684,8 @@ TEST(Watch, AClockThatHasMovedSinceTWidensTheUncertaintyOfTheRun) {
 // Runs the scenario with a receiver that first runs `script` in the scenario's directory. Returns its messages.
 std::vector<nlohmann::json> notices_of(Scenario& s, const std::string& script = "true") {
   const std::string log = s.directory.emplace().file("log");
-  s.options.notices.emplace_back().command = {
-      "sh", "-c", "cd \"$0\"; " + script + "; (cat; echo) >>log", s.directory->file(".")};
+  s.options.notices.emplace_back().command = {"sh", "-c", "cd \"$0\"; " + script + "; (cat; echo) >>log",
+                                              s.directory->file(".")};
   s.run();
   const std::string text = read_file(log).value_or("");
   std::vector<nlohmann::json> messages;
@@ -759,8 +715,7 @@ TEST(RunNotices, AReceiverThatHangsDoesNotDelayTheHeal) {
   EXPECT_LE(s.healed_after(), 3100ms);
   ASSERT_EQ(got.size(), 2U);
   EXPECT_EQ(got[0]["event"], "fault-started");
-  EXPECT_EQ(got[1]["headline"],
-            "Fault ended early: partition on b1 in zone b of cluster simulated");
+  EXPECT_EQ(got[1]["headline"], "Fault ended early: partition on b1 in zone b of cluster simulated");
 }
 
 TEST(RunNotices, DoNotClaimAHealThatFailed) {
@@ -827,9 +782,8 @@ TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
   s.add_guard();
   const Cluster cluster = parse_cluster(kThreeNodes, "cluster.toml").value();
   const Experiment experiment =
-      parse_experiment(
-          fmt::format(kExperimentForm, "limits.max_churn = '10%'", "60s", kCutB, kBIsCut),
-          "experiment.toml")
+      parse_experiment(fmt::format(kExperimentForm, "limits.max_churn = '10%'", "60s", kCutB, kBIsCut),
+                       "experiment.toml")
           .value();
   auto owned = std::make_unique<BlockingAdapter>(cluster, cluster.systems[0]);
   BlockingAdapter& adapter = *owned;
@@ -849,20 +803,11 @@ TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
   RunLog log(s.clock, recorder, s.phases, cluster);
   RunRecords records(recorder, {});
   const std::stop_token stop;
-  const RunContext run{{s.clock, *s.fleet, site},
-                       experiment,
-                       cluster,
-                       s.options,
-                       stop,
-                       s.phases,
-                       recorder,
-                       *hub,
-                       log,
-                       records};
+  const RunContext run{
+      {s.clock, *s.fleet, site}, experiment, cluster, s.options, stop, s.phases, recorder, *hub, log, records};
   Watch watch(run);
   Preparation preparation = prepare(run, read_live(run, watch).value()).value();
-  FaultInForce fault =
-      set_fault(run, preparation, measure_baseline(run, watch, preparation).value());
+  FaultInForce fault = set_fault(run, preparation, measure_baseline(run, watch, preparation).value());
 
   // The guard's signal becomes unknown, which ends the fault.
   EXPECT_FALSE(sustain_fault(run, watch, preparation, fault));

@@ -18,8 +18,7 @@ class CanaryTest : public ::testing::Test {
 };
 
 std::string entry(const std::string& instance, int port) {
-  return R"({"app":"web","host":"b1","instance":")" + instance + R"(","port":)" +
-         std::to_string(port) + "}";
+  return R"({"app":"web","host":"b1","instance":")" + instance + R"(","port":)" + std::to_string(port) + "}";
 }
 
 TEST_F(CanaryTest, WatchesEveryNodeOfTheSystem) {
@@ -48,8 +47,7 @@ TEST(CanaryOfMarathon, WatchesTheAgentsOfMesosToo) {
 TEST_F(CanaryTest, CoverageIsSeededUnknownAndThenZero) {
   const auto seed = adapter_->interpret(silence(kB1, kId, kFailed));
   expect_known_names(seed);
-  EXPECT_EQ(value_of(seed, "app.answers", {{"instance", ""}, {"node", "b1"}, {"zone", "b"}}),
-            std::nullopt);
+  EXPECT_EQ(value_of(seed, "app.answers", {{"instance", ""}, {"node", "b1"}, {"zone", "b"}}), std::nullopt);
   const auto none = adapter_->interpret(answer(kB1, kId, "[]", 0));
   ASSERT_EQ(none.size(), 1U);
   EXPECT_EQ(none[0].value, 0);
@@ -58,14 +56,12 @@ TEST_F(CanaryTest, CoverageIsSeededUnknownAndThenZero) {
 
 TEST_F(CanaryTest, AnInstanceAnswersVanishesAndHangs) {
   const Labels x{{"instance", "x"}}, y{{"instance", "y"}};
-  auto samples =
-      adapter_->interpret(answer(kB1, kId, "[" + entry("x", 9000) + "," + entry("y", 9001) + "]"));
+  auto samples = adapter_->interpret(answer(kB1, kId, "[" + entry("x", 9000) + "," + entry("y", 9001) + "]"));
   EXPECT_EQ(samples.size(), 3U);
   EXPECT_EQ(value_of(samples, "app.answers", x), 1);
   EXPECT_EQ(value_of(samples, "app.answers", y), 1);
 
-  samples = adapter_->interpret(
-      answer(kB1, kId, R"([{"port":9000,"hangs":true},)" + entry("y", 9001) + "]"));
+  samples = adapter_->interpret(answer(kB1, kId, R"([{"port":9000,"hangs":true},)" + entry("y", 9001) + "]"));
   EXPECT_EQ(value_of(samples, "app.answers", x), 0) << "a hanging instance does not answer";
   EXPECT_EQ(value_of(samples, "app.answers", y), 1);
 
@@ -88,8 +84,8 @@ TEST_F(CanaryTest, ASilentNodeIsUnknownNotEmpty) {
 }
 
 TEST_F(CanaryTest, OthersOnThePortsDoNotCount) {
-  const auto samples = adapter_->interpret(answer(
-      kB1, kId, R"([5, "x", {"instance":7}, {"instance":""}, {"app":"api","instance":"q"}])"));
+  const auto samples = adapter_->interpret(
+      answer(kB1, kId, R"([5, "x", {"instance":7}, {"instance":""}, {"app":"api","instance":"q"}])"));
   EXPECT_EQ(samples.size(), 1U);
 }
 

@@ -107,8 +107,7 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsBody) {
   EXPECT_EQ(signal.probes()[0].probe.http().look_for(), "ready");
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "ready")).first, 1);
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "")).first, 0);
-  EXPECT_THAT(troubles_of(signal),
-              ElementsAre(Pair(_, "shop from b1: the answer does not contain 'ready'")));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "shop from b1: the answer does not contain 'ready'")));
 }
 
 // With a timeout that is longer than a partition, the last healthy result would cover the whole partition.
@@ -119,22 +118,17 @@ TEST_F(OwnSignalTest, WhatFailsSlowlyHasFailedSinceItWasOverdue) {
     slow.observation.set_took_ns(took.count());
     std::vector<std::pair<double, std::optional<double>>> all;
     for (const Sample& sample : OwnSignal(cluster_, spec).interpret(slow)) {
-      if (sample.signal.ends_with(".ok"))
-        all.emplace_back(to_seconds(sample.at - MonoTime{}), sample.value);
+      if (sample.signal.ends_with(".ok")) all.emplace_back(to_seconds(sample.at - MonoTime{}), sample.value);
     }
     return all;
   };
   const Answer none = silence(kAsksInB, "", kTimedOut);
-  for (const Answer& unhealthy :
-       {none, silence(kAsksInB, "", kUnreachable), answer(kAsksInB, "", "", 504)}) {
-    EXPECT_THAT(reported(http_signal(), unhealthy, seconds(10)),
-                ElementsAre(Pair(101, 0), Pair(110, 0)));
+  for (const Answer& unhealthy : {none, silence(kAsksInB, "", kUnreachable), answer(kAsksInB, "", "", 504)}) {
+    EXPECT_THAT(reported(http_signal(), unhealthy, seconds(10)), ElementsAre(Pair(101, 0), Pair(110, 0)));
   }
-  EXPECT_THAT(reported(query_signal(), none, seconds(10)),
-              ElementsAre(Pair(101, kNone), Pair(110, kNone)));
+  EXPECT_THAT(reported(query_signal(), none, seconds(10)), ElementsAre(Pair(101, kNone), Pair(110, kNone)));
   EXPECT_THAT(reported(http_signal(), none, seconds(1)), ElementsAre(Pair(101, 0)));
-  EXPECT_THAT(reported(http_signal(), answer(kAsksInB, "", ""), seconds(9)),
-              ElementsAre(Pair(109, 1)));
+  EXPECT_THAT(reported(http_signal(), answer(kAsksInB, "", ""), seconds(9)), ElementsAre(Pair(109, 1)));
 }
 
 // A service that cannot be reached is unhealthy; if the probe cannot run, its health is unknown.
@@ -169,17 +163,14 @@ TEST_F(OwnSignalTest, AQueryGivesOneNumber) {
   const std::vector<NodeProbe> probes = signal.probes();
   ASSERT_EQ(probes.size(), 1U);
   EXPECT_EQ(probes[0].node, kController);
-  EXPECT_EQ(
-      probes[0].probe.http().url(),
-      "http://10.66.1.3:9090/api/v1/query?query=sum%28up%7Bjob%3D%22a%20b%22%7D%29%20%3E%201");
+  EXPECT_EQ(probes[0].probe.http().url(),
+            "http://10.66.1.3:9090/api/v1/query?query=sum%28up%7Bjob%3D%22a%20b%22%7D%29%20%3E%201");
   const auto vector = [](const std::string& number) {
-    return R"({"resultType":"vector","result":[{"metric":{},"value":[1798000000.1,")" + number +
-           R"("]}]})";
+    return R"({"resultType":"vector","result":[{"metric":{},"value":[1798000000.1,")" + number + R"("]}]})";
   };
   EXPECT_EQ(value_of_query(signal, vector("5")), (Values{1, 5}));
   EXPECT_EQ(value_of_query(signal, vector("0.5")), (Values{0, 0.5}));
-  EXPECT_EQ(value_of_query(signal, R"({"resultType":"scalar","result":[1798000000.1,"6"]})"),
-            (Values{0, 6}));
+  EXPECT_EQ(value_of_query(signal, R"({"resultType":"scalar","result":[1798000000.1,"6"]})"), (Values{0, 6}));
   EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "errors: 6")));
   // The judge takes it for granted that no signal is negative.
   for (const char* const number : {"-1", "NaN", "+Inf"}) {
@@ -189,26 +180,19 @@ TEST_F(OwnSignalTest, AQueryGivesOneNumber) {
 
 TEST_F(OwnSignalTest, AQueryWithoutANumberIsUnknownAndSaysWhy) {
   OwnSignal signal(cluster_, query_signal());
-  EXPECT_EQ(value_of_query(signal, R"({"resultType":"vector","result":[]})"),
-            (Values{kNone, kNone}));
+  EXPECT_EQ(value_of_query(signal, R"({"resultType":"vector","result":[]})"), (Values{kNone, kNone}));
   EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "errors: the query returns no series")));
-  EXPECT_EQ(
-      value_of_query(signal,
-                     R"({"resultType":"vector","result":[{"value":[1,"1"]},{"value":[1,"1"]}]})"),
-      (Values{kNone, kNone}));
+  EXPECT_EQ(value_of_query(signal, R"({"resultType":"vector","result":[{"value":[1,"1"]},{"value":[1,"1"]}]})"),
+            (Values{kNone, kNone}));
   EXPECT_THAT(troubles_of(signal),
-              ElementsAre(Pair(
-                  _, "errors: the query returns 2 series; aggregate them with sum() or max()")));
-  for (const std::string data :
-       {R"({"resultType":"matrix","result":[]})", R"({"resultType":"vector","result":[7]})",
-        R"({"resultType":"scalar","result":[1,2]})", "{}", "7"}) {
+              ElementsAre(Pair(_, "errors: the query returns 2 series; aggregate them with sum() or max()")));
+  for (const std::string data : {R"({"resultType":"matrix","result":[]})", R"({"resultType":"vector","result":[7]})",
+                                 R"({"resultType":"scalar","result":[1,2]})", "{}", "7"}) {
     EXPECT_EQ(value_of_query(signal, data), (Values{kNone, kNone})) << data;
   }
-  EXPECT_EQ(
-      values(signal,
-             answer(kController, "",
-                    R"({"status":"error","errorType":"bad_data","error":"parse error"})", 400)),
-      (Values{kNone, kNone}));
+  EXPECT_EQ(values(signal,
+                   answer(kController, "", R"({"status":"error","errorType":"bad_data","error":"parse error"})", 400)),
+            (Values{kNone, kNone}));
   EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "errors: parse error")));
   EXPECT_EQ(values(signal, answer(kController, "", "<html>", 502)), (Values{kNone, kNone}));
   EXPECT_EQ(values(signal, silence(kController, "", kTimedOut)), (Values{kNone, kNone}))
@@ -244,8 +228,7 @@ TEST_F(OwnSignalTest, SendsItsRequestAsAClientOnEachNode) {
   spec.headers = {{"Host", "shop.example"}};
   const zonequake::Probe probe = OwnSignal(cluster_, spec).probes().at(1).probe;
   EXPECT_TRUE(probe.as_client() && probe.http().follow_redirects());
-  EXPECT_EQ(probe.http().url(),
-            "http://" + cluster_.nodes[kAsksInB].host(true)->to_string() + ":8080/b1");
+  EXPECT_EQ(probe.http().url(), "http://" + cluster_.nodes[kAsksInB].host(true)->to_string() + ":8080/b1");
   EXPECT_EQ(probe.http().method(), "PUT");
   EXPECT_EQ(probe.http().body(), "{name}");
   EXPECT_EQ(probe.http().headers().at("Host"), "shop.example");
@@ -257,10 +240,8 @@ TEST_F(OwnSignalTest, AnAnswerWithWarningsIsUnknown) {
   OwnSignal signal(cluster_, query_signal());
   const std::string data = R"({"resultType":"scalar","result":[1,"0"]})";
   EXPECT_EQ(value_of_query(signal, data + R"(,"warnings":[])"), (Values{1, 0}));
-  EXPECT_EQ(value_of_query(signal, data + R"(,"warnings":["remote_read: timeout"])"),
-            (Values{kNone, kNone}));
-  EXPECT_THAT(troubles_of(signal),
-              ElementsAre(Pair(_, "errors: the answer is partial: remote_read: timeout")));
+  EXPECT_EQ(value_of_query(signal, data + R"(,"warnings":["remote_read: timeout"])"), (Values{kNone, kNone}));
+  EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "errors: the answer is partial: remote_read: timeout")));
 }
 
 TEST_F(OwnSignalTest, AnAnswerIsAsOldAsTheOldestScrape) {
@@ -268,8 +249,8 @@ TEST_F(OwnSignalTest, AnAnswerIsAsOldAsTheOldestScrape) {
   spec.targets = "up";
   OwnSignal signal(cluster_, spec);
   const auto result = [&](std::size_t probe, const std::string& data) {
-    return signal.interpret(answer(kController, signal.probes().at(probe).probe.id(),
-                                   R"({"status":"success","data":)" + data + "}"));
+    return signal.interpret(
+        answer(kController, signal.probes().at(probe).probe.id(), R"({"status":"success","data":)" + data + "}"));
   };
   result(1, R"({"resultType":"vector","result":[{"metric":{"job":"shop"},"value":[1,"1"]},
                 {"metric":{"age":"seconds"},"value":[1,"18"]}]})");
@@ -283,20 +264,16 @@ TEST_F(OwnSignalTest, AnAnswerIsUnknownWhileAScrapeTargetIsMissing) {
   spec.targets = "up{job='shop'}";
   OwnSignal signal(cluster_, spec);
   const std::string id = signal.probes().at(1).probe.id();
-  const auto ok = [&] {
-    return value_of_query(signal, R"({"resultType":"scalar","result":[1,"0"]})").first;
-  };
+  const auto ok = [&] { return value_of_query(signal, R"({"resultType":"scalar","result":[1,"0"]})").first; };
   const auto ok_with = [&](std::optional<int> up, const std::vector<std::string>& down) {
     std::vector<std::string> series;
     if (up) series.push_back(fmt::format(R"({{"metric":{{"job":"shop"}},"value":[1,"{}"]}})", *up));
     for (const std::string& one : down) {
-      series.push_back(
-          fmt::format(R"({{"metric":{{"job":"shop","instance":"{}"}},"value":[1,"0"]}})", one));
+      series.push_back(fmt::format(R"({{"metric":{{"job":"shop","instance":"{}"}},"value":[1,"0"]}})", one));
     }
-    signal.interpret(answer(
-        kController, id,
-        fmt::format(R"({{"status":"success","data":{{"resultType":"vector","result":[{}]}}}})",
-                    fmt::join(series, ","))));
+    signal.interpret(answer(kController, id,
+                            fmt::format(R"({{"status":"success","data":{{"resultType":"vector","result":[{}]}}}})",
+                                        fmt::join(series, ","))));
     return ok();
   };
   EXPECT_EQ(ok(), kNone) << "the targets are not known yet";

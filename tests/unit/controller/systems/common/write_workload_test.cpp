@@ -26,10 +26,9 @@ class WriteWorkloadTest : public ::testing::Test {
 TEST_F(WriteWorkloadTest, WritesThroughEveryNodesOwnServer) {
   const auto writing = workload_->probes(false);
   ASSERT_EQ(writing.size(), 3U);
-  EXPECT_THAT(
-      writing[0].probe.workload().arguments(),
-      testing::ElementsAre("write", "etcd", "http://10.66.1.1:2379", "--prefix=/zonequake/run7/n1/",
-                           "--interval-ms=100", "--timeout-ms=2000"));
+  EXPECT_THAT(writing[0].probe.workload().arguments(),
+              testing::ElementsAre("write", "etcd", "http://10.66.1.1:2379", "--prefix=/zonequake/run7/n1/",
+                                   "--interval-ms=100", "--timeout-ms=2000"));
   EXPECT_EQ(writing[2].probe.workload().arguments(2), "http://[fd66::3:1]:2379");
   EXPECT_EQ(writing[1].probe.interval_ms(), 100U);
 
@@ -42,8 +41,7 @@ TEST_F(WriteWorkloadTest, WritesThroughEveryNodesOwnServer) {
   }
 
   cluster_.systems[0].options = {{"serializable", "true"}, {"election_timeout_ms", "500"}};
-  EXPECT_EQ(make(cluster_)->probes(false)[0].probe.workload().arguments(2),
-            "http://10.66.1.1:2379 serializable=true");
+  EXPECT_EQ(make(cluster_)->probes(false)[0].probe.workload().arguments(2), "http://10.66.1.1:2379 serializable=true");
 
   const Cluster zookeeper = coordinator_cluster("zookeeper", "{ip}:2181");
   const auto probes = make(zookeeper)->probes(false);
@@ -53,16 +51,14 @@ TEST_F(WriteWorkloadTest, WritesThroughEveryNodesOwnServer) {
 
 TEST_F(WriteWorkloadTest, TheHistoryIsOnTheControllersClockAndAGapIsNoticed) {
   const auto report = [&](const Operation& operation) {
-    Answer seen =
-        answer(1, "etcd/write", R"({"operations":[)" + report_operation(operation).dump() + "]}");
+    Answer seen = answer(1, "etcd/write", R"({"operations":[)" + report_operation(operation).dump() + "]}");
     seen.observation.set_at_mono_ns(to_ns(seen.at) - 100);
     workload_->interpret(seen);
     return workload_->take_operations().at(0);
   };
   EXPECT_EQ(report({.sequence = 0, .start_mono_ns = 1}).end_mono_ns, std::nullopt);
   const Operation ended = report({.sequence = 0, .start_mono_ns = 1, .end_mono_ns = 2});
-  EXPECT_EQ(std::tuple(ended.node, ended.start_mono_ns, ended.end_mono_ns),
-            std::tuple("n2", 101, 102));
+  EXPECT_EQ(std::tuple(ended.node, ended.start_mono_ns, ended.end_mono_ns), std::tuple("n2", 101, 102));
   report({.sequence = 1});
   report({.sequence = 2});
   EXPECT_TRUE(workload_->problems().empty()) << "a node's clients run concurrently";
@@ -89,15 +85,14 @@ TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {
   EXPECT_TRUE(all_unknown(samples));
   expect_known_names(samples);
 
-  samples = workload_->interpret(
-      answer(0, "etcd/write", R"({"attempted":12,"acknowledged":10,"failed":2,"lost":0})"));
+  samples = workload_->interpret(answer(0, "etcd/write", R"({"attempted":12,"acknowledged":10,"failed":2,"lost":0})"));
   EXPECT_EQ(value_of(samples, "write.attempted", {{"node", "n1"}, {"zone", "a"}}), 12);
   EXPECT_EQ(value_of(samples, "write.acknowledged", {}), 10);
   EXPECT_EQ(value_of(samples, "write.lost", {}), std::nullopt);
   EXPECT_EQ(value_of(samples, "write.latency_ms", {}), std::nullopt);
 
-  samples = workload_->interpret(
-      answer(0, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":false,"lost":0})"));
+  samples =
+      workload_->interpret(answer(0, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":false,"lost":0})"));
   EXPECT_EQ(value_of(samples, "write.lost", {}), std::nullopt);
   EXPECT_EQ(value_of(samples, "write.read_back", {}), 0);
   EXPECT_FALSE(workload_->complete());
@@ -105,14 +100,12 @@ TEST_F(WriteWorkloadTest, LossIsUnknownUntilReadBack) {
   for (const NodeId node : {0U, 1U, 2U}) {
     EXPECT_FALSE(workload_->complete());
     samples = workload_->interpret(answer(
-        node, "etcd/write",
-        R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"lost_keys":["k"]})"));
+        node, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"lost_keys":["k"]})"));
     EXPECT_EQ(value_of(samples, "write.lost", {}), 3);
     EXPECT_EQ(value_of(samples, "write.read_back", {}), 1);
     EXPECT_FALSE(workload_->complete()) << "its keys are still there";
     workload_->interpret(
-        answer(node, "etcd/write",
-               R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"cleaned":true})"));
+        answer(node, "etcd/write", R"({"attempted":12,"acknowledged":10,"read_back":true,"lost":3,"cleaned":true})"));
   }
   EXPECT_TRUE(workload_->complete());
 }

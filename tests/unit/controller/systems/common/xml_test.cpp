@@ -35,8 +35,8 @@ TEST(Xml, ElementsBesideEachOtherAreNoDepth) {
 }
 
 TEST(Xml, WhatIsNoneIsNothing) {
-  for (const char* text : {"<", "<a", "<a b=\"", "<a></a></a>", "</a>", "<!DOCTYPE a><a/>",
-                           "<!ENTITY x \"y\">", "<a><!--", "<a><![CDATA["}) {
+  for (const char* text : {"<", "<a", "<a b=\"", "<a></a></a>", "</a>", "<!DOCTYPE a><a/>", "<!ENTITY x \"y\">",
+                           "<a><!--", "<a><![CDATA["}) {
     EXPECT_FALSE(parse_xml(text)) << text;
   }
 }

@@ -11,12 +11,10 @@ class DcosTest : public ::testing::Test {
     return value_of(samples, "component.serves", {{"node", "n1"}, {"component", component}});
   }
   std::optional<double> said(const char* component, const std::string& body, int status = 200) {
-    return serves(adapter_->interpret(answer(0, std::string("dcos/") + component, body, status)),
-                  component);
+    return serves(adapter_->interpret(answer(0, std::string("dcos/") + component, body, status)), component);
   }
   std::optional<double> silent(const char* component, zonequake::Observation::Outcome outcome) {
-    return serves(adapter_->interpret(silence(0, std::string("dcos/") + component, outcome)),
-                  component);
+    return serves(adapter_->interpret(silence(0, std::string("dcos/") + component, outcome)), component);
   }
 
   Cluster cluster_ = coordinator_cluster("dcos", "https://{ip}");
@@ -57,8 +55,7 @@ TEST_F(DcosTest, BoundsFollowWhatMesosDnsSays) {
   EXPECT_FALSE(adapter_->ready());
   said("health", fixture("dcos-health.json"));
   EXPECT_FALSE(adapter_->ready());
-  EXPECT_TRUE(
-      adapter_->interpret(answer(1, "dcos/config", fixture("dcos-dns-config.json"))).empty());
+  EXPECT_TRUE(adapter_->interpret(answer(1, "dcos/config", fixture("dcos-dns-config.json"))).empty());
   EXPECT_TRUE(adapter_->ready());
   EXPECT_EQ(adapter_->version(), "2.1.0");
   EXPECT_EQ(adapter_->bounds().at("router_follows_max").seconds, 300 + 5 + 3);
@@ -72,11 +69,10 @@ TEST_F(DcosTest, EachComponentIsQueriedOnItsOwnNode) {
   for (const NodeProbe& probe : adapter_of(cluster_)->probes()) {
     if (probe.node == 2) urls[probe.probe.id()] = probe.probe.http().url();
   }
-  EXPECT_EQ(urls, (std::map<std::string, std::string>{
-                      {"dcos/config", "http://127.0.0.1:8123/v1/config"},
-                      {"dcos/dns", "http://127.0.0.1:8123/v1/hosts/leader.mesos"},
-                      {"dcos/health", "http://[fd66::3:1]:1050/system/health/v1"},
-                      {"dcos/router", "https://[fd66::3:1]/mesos/api/v1"}}));
+  EXPECT_EQ(urls, (std::map<std::string, std::string>{{"dcos/config", "http://127.0.0.1:8123/v1/config"},
+                                                      {"dcos/dns", "http://127.0.0.1:8123/v1/hosts/leader.mesos"},
+                                                      {"dcos/health", "http://[fd66::3:1]:1050/system/health/v1"},
+                                                      {"dcos/router", "https://[fd66::3:1]/mesos/api/v1"}}));
 }
 
 }  // namespace

@@ -44,22 +44,20 @@ class SystemFileTest : public testing::Test {
 };
 
 TEST_F(SystemFileTest, MistakesHaveAPositionAndARemedy) {
-  for (
-      const auto& [rest, message] : std::vector<std::pair<std::string, std::string>>{
-          {"version = '.body | lenght'", "acme.toml:8:20: jq: lenght/0 is not defined"},
-          {"version = '''\n.body\n  | )'''", "acme.toml:10:5: jq: syntax error"},
-          {"version = ''", "must be an expression"},
-          {"signals.coordinator.lead = '1'", "did you mean 'coordinator.leads'?"},
-          {"signals.write.lost = '0'", "unknown signal 'write.lost'"},
-          {"body = '{\"a\":\"{nmae}\"}'",
-           "8:15: unknown placeholder '{nmae}'; did you mean 'name'?"},
-          {"tcp = '{ip}:1'", "exactly one of"},
-          {"every = '0s'", "between 50ms and 1h"},
-          {"[bounds]\na = 'b + 1s'\nb = '1s'", "unknown timeout or earlier bound 'b'"},
-          {"[[option]]\nname = 'a'\nmeaning = 'a'\ntype = 'port'", "needs a 'default'"},
-          {"[client.write]\nhttp = '/{key}'", "must write and read"},
-          {"signals.master.up = '1'\n[[probe]]\nname = 'q'\ntcp = '{ip}:1'\nsignals.master.up = '1'",
-           "two probes on node n1 give master.up"}}) {
+  for (const auto& [rest, message] : std::vector<std::pair<std::string, std::string>>{
+           {"version = '.body | lenght'", "acme.toml:8:20: jq: lenght/0 is not defined"},
+           {"version = '''\n.body\n  | )'''", "acme.toml:10:5: jq: syntax error"},
+           {"version = ''", "must be an expression"},
+           {"signals.coordinator.lead = '1'", "did you mean 'coordinator.leads'?"},
+           {"signals.write.lost = '0'", "unknown signal 'write.lost'"},
+           {"body = '{\"a\":\"{nmae}\"}'", "8:15: unknown placeholder '{nmae}'; did you mean 'name'?"},
+           {"tcp = '{ip}:1'", "exactly one of"},
+           {"every = '0s'", "between 50ms and 1h"},
+           {"[bounds]\na = 'b + 1s'\nb = '1s'", "unknown timeout or earlier bound 'b'"},
+           {"[[option]]\nname = 'a'\nmeaning = 'a'\ntype = 'port'", "needs a 'default'"},
+           {"[client.write]\nhttp = '/{key}'", "must write and read"},
+           {"signals.master.up = '1'\n[[probe]]\nname = 'q'\ntcp = '{ip}:1'\nsignals.master.up = '1'",
+            "two probes on node n1 give master.up"}}) {
     EXPECT_THAT(describe(rest), HasSubstr(message));
   }
 }
@@ -88,8 +86,7 @@ TEST_F(SystemFileTest, OnlyUpAndServesAreZeroWithoutAGoodAnswer) {
 
 TEST_F(SystemFileTest, AResultOfTheWrongFormIsUnknown) {
   ASSERT_EQ(describe("signals.coordinator = { leads = '.body', term = '.body' }"), "");
-  for (const char* const body : {"null", "\"1\"", "[]", "{}", "-1"})
-    EXPECT_TRUE(all_unknown(read(body))) << body;
+  for (const char* const body : {"null", "\"1\"", "[]", "{}", "-1"}) EXPECT_TRUE(all_unknown(read(body))) << body;
   EXPECT_EQ(value_of(read("2"), "coordinator.leads", {}), std::nullopt);
   EXPECT_EQ(value_of(read("2"), "coordinator.term", {}), 2);
 }
@@ -104,14 +101,11 @@ TEST_F(SystemFileTest, AStaleAnswerIsUnknown) {
 }
 
 TEST_F(SystemFileTest, AnExpressionIsAProblemUntilAnAnswerGivesItAValue) {
-  ASSERT_EQ(
-      describe("signals.master.serves = '.body.ok'\nkeep = { value = 'null', optional = true }"),
-      "");
+  ASSERT_EQ(describe("signals.master.serves = '.body.ok'\nkeep = { value = 'null', optional = true }"), "");
   adapter_->interpret(silence(0, "acme/p", kRefused));
   read("{}");
   ASSERT_EQ(adapter_->problems().size(), 1U);
-  EXPECT_THAT(adapter_->problems()[0].text,
-              HasSubstr("acme.toml:8:26: master.serves has no value on any node"));
+  EXPECT_THAT(adapter_->problems()[0].text, HasSubstr("acme.toml:8:26: master.serves has no value on any node"));
   read(R"({"ok":false})", 200, 1);
   EXPECT_THAT(adapter_->problems(), IsEmpty());
 }
@@ -128,8 +122,7 @@ TEST_F(SystemFileTest, AMemberThatIsNotListedIsUnknown) {
   ASSERT_EQ(describe("signals.member.state = '.body'"), "");
   EXPECT_TRUE(all_unknown(read(R"([{"node":"elsewhere","value":true}])")));
   EXPECT_EQ(adapter_->problems().size(), 1U);
-  const auto samples =
-      read(R"([{"node":"[fd66::3:1]:1","value":0},{"node":["x","n2"],"value":1}])");
+  const auto samples = read(R"([{"node":"[fd66::3:1]:1","value":0},{"node":["x","n2"],"value":1}])");
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "n1"}}), std::nullopt);
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "n2"}, {"seen_by", "n1"}}), 1);
   EXPECT_EQ(value_of(samples, "member.state", {{"zone", "c"}}), 0);
@@ -139,19 +132,14 @@ TEST_F(SystemFileTest, AMemberThatIsNotListedIsUnknown) {
 TEST_F(SystemFileTest, InstancesAreCountedAndZeroOnceGone) {
   cluster_.apps = swarm_cluster().apps;
   cluster_.apps[0].system = "acme";
-  ASSERT_EQ(
-      describe(
-          R"(signals.app.instances = '.body | map({app: ., node: "n2", state: "lost", value: 1})')"),
-      "");
+  ASSERT_EQ(describe(R"(signals.app.instances = '.body | map({app: ., node: "n2", state: "lost", value: 1})')"), "");
   EXPECT_EQ(value_of(read(R"(["web","web","other"])"), "app.instances", {{"state", "lost"}}), 2);
   EXPECT_TRUE(all_unknown(read("", 500)));
   EXPECT_EQ(value_of(read("[]"), "app.instances", {{"state", "lost"}}), 0);
 }
 
 TEST_F(SystemFileTest, BoundsUseTheLongestTimeout) {
-  ASSERT_EQ(
-      describe("timeouts.lease = '.body'\n[bounds]\nelection_max = '2 * lease + polling_delay'"),
-      "");
+  ASSERT_EQ(describe("timeouts.lease = '.body'\n[bounds]\nelection_max = '2 * lease + polling_delay'"), "");
   read("5000000000");
   EXPECT_FALSE(adapter_->ready()) << "nanoseconds";
   EXPECT_THAT(adapter_->bounds(), IsEmpty());
@@ -181,8 +169,7 @@ TEST_F(SystemFileTest, OnlyOurOwnCanariesAreChanged) {
   };
   EXPECT_EQ(changes_after({200, R"({"ours":true})"}), "POST/new2 DELETE/web ");
   EXPECT_EQ(changes_after({404, "false"}), "POST/new2 ");
-  for (const char* const body : {R"({"ours":false})", "{}", "null"})
-    EXPECT_EQ(changes_after({200, body}), "") << body;
+  for (const char* const body : {R"({"ours":false})", "{}", "null"}) EXPECT_EQ(changes_after({200, body}), "") << body;
   EXPECT_EQ(changes_after({500, "false"}), "");
 }
 
@@ -190,9 +177,7 @@ TEST_F(SystemFileTest, AClientIsAProblemUntilTestedAndOnceBroken) {
   ASSERT_EQ(describe("[client]\ncommand = ['/bin/client', '{host}']"), "");
   const auto workload = make_write_workload(cluster_, cluster_.systems[0], "r", {}).value();
   EXPECT_EQ(workload->probes(false)[1].probe.workload().client().command(1), "10.66.2.1");
-  const auto report = [&](const std::string& body) {
-    return workload->interpret(answer(0, "acme/write", body));
-  };
+  const auto report = [&](const std::string& body) { return workload->interpret(answer(0, "acme/write", body)); };
   report(R"({"attempted":0,"untested":"write failed"})");
   EXPECT_FALSE(workload->problems().at(0).is_final);
   EXPECT_FALSE(all_unknown(report(R"({"attempted":5})")));
@@ -220,14 +205,11 @@ TEST(ShippedSystemFiles, GiveTheExpectedResultsForTheirRecordedAnswers) {
     const auto kind = require_kind(name);
     ASSERT_TRUE(kind) << kind.error().message;
     if (name == "dcos") continue;  // it has never run against the real system
-    for (const auto& file :
-         std::filesystem::directory_iterator(data_dir() + "/systems/answers/" + name)) {
+    for (const auto& file : std::filesystem::directory_iterator(data_dir() + "/systems/answers/" + name)) {
       auto test = described::parse_test_case(read_file(file.path()).value(), file.path()).value();
       const auto differences = [&] {
-        const auto adapter =
-            described::DescribedAdapter::make(test.cluster, test.cluster.systems[0]);
-        return described::differences(test,
-                                      try_answers(*adapter.value(), test.cluster, test.answers));
+        const auto adapter = described::DescribedAdapter::make(test.cluster, test.cluster.systems[0]);
+        return described::differences(test, try_answers(*adapter.value(), test.cluster, test.answers));
       };
       EXPECT_THAT(differences(), IsEmpty()) << file;
       for (Answer& one : test.answers) one.observation.set_body("{}");

@@ -48,22 +48,18 @@ TEST_F(EtcdTest, LeadsWhoNamesItself) {
 }
 
 TEST_F(EtcdTest, ReportsTheTerm) {
-  const auto term = [&](const Answer& seen) {
-    return value_of(adapter_->interpret(seen), "coordinator.term", {});
-  };
+  const auto term = [&](const Answer& seen) { return value_of(adapter_->interpret(seen), "coordinator.term", {}); };
   EXPECT_EQ(term(answer(0, "etcd/status", R"({"header":{"member_id":"1"},"raftTerm":"19"})")), 19);
   EXPECT_EQ(term(silence(0, "etcd/status", kRefused)), std::nullopt);
 }
 
 TEST_F(EtcdTest, CountsEachRestartOnceAlsoIfNoProbeWasRefused) {
   const auto started = [&](const std::string& when) {
-    adapter_->interpret(
-        answer(0, "etcd/metrics", "up 1\nprocess_start_time_seconds " + when + "\n"));
+    adapter_->interpret(answer(0, "etcd/metrics", "up 1\nprocess_start_time_seconds " + when + "\n"));
   };
   const auto process = [&](const Answer& seen) {
     const auto samples = adapter_->interpret(seen);
-    return std::pair(value_of(samples, "process.up", {}),
-                     value_of(samples, "process.restarts", {}));
+    return std::pair(value_of(samples, "process.up", {}), value_of(samples, "process.restarts", {}));
   };
   using State = std::pair<std::optional<double>, std::optional<double>>;
   started("100");
@@ -95,8 +91,7 @@ TEST_F(EtcdTest, ARisingCommitIndexIsContactWithTheLeaderAndAStaleViewIsNone) {
   const MonoTime before = follow(61, "8");
   ASSERT_EQ(adapter_->contacts().size(), 1U);
   const Contact contact = adapter_->contacts().front();
-  EXPECT_EQ(std::tuple(contact.from, contact.to, contact.after, contact.before),
-            std::tuple(0U, 1U, after, before));
+  EXPECT_EQ(std::tuple(contact.from, contact.to, contact.after, contact.before), std::tuple(0U, 1U, after, before));
 }
 
 TEST_F(EtcdTest, ServesWhileItsQuorumAnswers) {
@@ -112,8 +107,8 @@ TEST_F(EtcdTest, ServesWhileItsQuorumAnswers) {
 }
 
 TEST_F(EtcdTest, MalformedStatusIsUnknown) {
-  for (const char* body : {"", "null", "{}", R"({"header":[]})", R"({"header":{"member_id":5}})",
-                           R"({"leader":"5"})", "{\"header\":{\"member_id\":\"1\""}) {
+  for (const char* body : {"", "null", "{}", R"({"header":[]})", R"({"header":{"member_id":5}})", R"({"leader":"5"})",
+                           "{\"header\":{\"member_id\":\"1\""}) {
     EXPECT_EQ(leads(answer(0, "etcd/status", body)), std::nullopt) << body;
   }
   EXPECT_EQ(leads(answer(0, "etcd/status", fixture("etcd-status-leader.json"), 404)), std::nullopt);
@@ -146,12 +141,10 @@ TEST_F(EtcdTest, BoundsComeFromTheFlagsOfTheRunningMembers) {
   cluster_.systems[0].options = {{"election_timeout_ms", "200"}, {"heartbeat_ms", "20"}};
   adapter_ = adapter_of(cluster_);
   const auto flags = [&](NodeId node, const std::string& words) {
-    EXPECT_TRUE(
-        adapter_->interpret(answer(node, "etcd/flags", R"({"cmdline":[)" + words + "]}")).empty());
+    EXPECT_TRUE(adapter_->interpret(answer(node, "etcd/flags", R"({"cmdline":[)" + words + "]}")).empty());
     return adapter_->bounds();
   };
-  EXPECT_DOUBLE_EQ(flags(0, R"("etcd","--name","election-timeout")")["election_timeout"].seconds,
-                   0.2)
+  EXPECT_DOUBLE_EQ(flags(0, R"("etcd","--name","election-timeout")")["election_timeout"].seconds, 0.2)
       << "configured by a file or the environment";
   auto bounds = flags(0, R"("etcd","--election-timeout=1500","-heartbeat-interval","150")");
   EXPECT_DOUBLE_EQ(bounds["election_timeout"].seconds, 1.5);
@@ -160,8 +153,8 @@ TEST_F(EtcdTest, BoundsComeFromTheFlagsOfTheRunningMembers) {
   EXPECT_EQ(bounds["election_timeout"].derivation, "reported by etcd");
   EXPECT_DOUBLE_EQ(flags(1, R"("etcd","--election-timeout=900")")["election_timeout"].seconds, 1.5)
       << "the slowest member counts";
-  for (const char* words : {"", "5", R"("--election-timeout")", R"("--election-timeout","soon")",
-                            R"("--election-timeouts=9000")"}) {
+  for (const char* words :
+       {"", "5", R"("--election-timeout")", R"("--election-timeout","soon")", R"("--election-timeouts=9000")"}) {
     EXPECT_DOUBLE_EQ(flags(2, words)["election_timeout"].seconds, 1.5) << words;
   }
 }

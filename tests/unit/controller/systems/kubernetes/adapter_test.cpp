@@ -10,9 +10,7 @@ namespace {
 
 using nlohmann::json;
 
-json recorded(const std::string& name) {
-  return parse_json(fixture("kubernetes-" + name + ".json"));
-}
+json recorded(const std::string& name) { return parse_json(fixture("kubernetes-" + name + ".json")); }
 
 // Returns the first object of a recorded list whose name ends in `end`.
 json recorded_item(const std::string& list, const std::string& end) {
@@ -41,26 +39,21 @@ class Kubernetes : public testing::Test {
     server_ = kController;
   }
 
-  std::vector<Sample> reply_on(NodeId node, const std::string& probe, const json& body,
-                               int status = 200) {
-    auto samples = adapter_->interpret(
-        answer(node, "kubernetes/" + probe, body.is_null() ? "" : body.dump(), status));
+  std::vector<Sample> reply_on(NodeId node, const std::string& probe, const json& body, int status = 200) {
+    auto samples = adapter_->interpret(answer(node, "kubernetes/" + probe, body.is_null() ? "" : body.dump(), status));
     expect_known_names(samples);
     return samples;
   }
   std::vector<Sample> reply(const std::string& probe, const json& body, int status = 200) {
     return reply_on(server_, probe, body, status);
   }
-  std::vector<Sample> no_reply(NodeId node, const std::string& probe,
-                               zonequake::Observation::Outcome outcome) {
+  std::vector<Sample> no_reply(NodeId node, const std::string& probe, zonequake::Observation::Outcome outcome) {
     return adapter_->interpret(silence(node, "kubernetes/" + probe, outcome));
   }
   void event(const std::string& probe, const char* type, const json& object) {
     reply(probe, {{"type", type}, {"object", object}});
   }
-  std::vector<Sample> state() {
-    return reply("state", recorded_item("leases", "kube-controller-manager"));
-  }
+  std::vector<Sample> state() { return reply("state", recorded_item("leases", "kube-controller-manager")); }
   std::vector<Sample> list_all() {
     reply("version", recorded("version"));
     reply("nodes", recorded("nodes"));
@@ -82,12 +75,9 @@ class Kubernetes : public testing::Test {
     return urls;
   }
   std::optional<double> unqueried_pods() {
-    return value_of(reply_on(kC1, "answers/web", json::object()), "app.answers",
-                    {{"instance", ""}});
+    return value_of(reply_on(kC1, "answers/web", json::object()), "app.answers", {{"instance", ""}});
   }
-  std::optional<double> c1_is_ready() {
-    return value_of(state(), "member.state", {{"node", "c1"}});
-  }
+  std::optional<double> c1_is_ready() { return value_of(state(), "member.state", {{"node", "c1"}}); }
   double bound(const std::string& name) const { return adapter_->bounds().at(name).seconds; }
 
   Cluster cluster_ = swarm_cluster();
@@ -97,8 +87,7 @@ class Kubernetes : public testing::Test {
 
 TEST_F(Kubernetes, AProbeThatCannotRunSaysNothing) {
   for (const NodeProbe& one : adapter_->probes())
-    EXPECT_TRUE(all_unknown(adapter_->interpret(silence(one.node, one.probe.id(), kFailed))))
-        << one.probe.id();
+    EXPECT_TRUE(all_unknown(adapter_->interpret(silence(one.node, one.probe.id(), kFailed)))) << one.probe.id();
   EXPECT_FALSE(adapter_->ready());
 }
 
@@ -143,9 +132,8 @@ TEST_F(Kubernetes, TheCountsFollowEventsOfPodsAndSlicesInAnyOrder) {
   list_all();
   const auto running_and_endpoints = [&] {
     const auto samples = state();
-    return std::pair(
-        value_of(samples, "app.instances", {{"zone", "c"}, {"state", "running"}}).value(),
-        value_of(samples, "app.endpoints", {{"zone", "c"}}).value());
+    return std::pair(value_of(samples, "app.instances", {{"zone", "c"}, {"state", "running"}}).value(),
+                     value_of(samples, "app.endpoints", {{"zone", "c"}}).value());
   };
   json pod = recorded_item("pods", kPodOnC1), slice;
   slice["metadata"]["name"] = "of-another-service";
@@ -170,14 +158,12 @@ TEST_F(Kubernetes, AChangedPodChangesOnlyItsNodesProbe) {
   json pod = recorded_item("pods", kPodOnC1);
   pod["status"]["podIP"] = "10.98.6.99";
   event("pods/web", "MODIFIED", pod);
-  EXPECT_THAT(adapter_->take_changed_probes(),
-              testing::ElementsAre(testing::Field(&NodeProbe::node, kC1)));
+  EXPECT_THAT(adapter_->take_changed_probes(), testing::ElementsAre(testing::Field(&NodeProbe::node, kC1)));
 }
 
 TEST_F(Kubernetes, ALargeClusterRepeatsValuesRarelyButReportsAChangeAtOnce) {
   for (int i = 1; i <= 250; ++i)
-    cluster_.nodes.push_back(
-        make_node(fmt::format("x{}", i), "c", {"agent"}, fmt::format("10.80.9.{}", i)));
+    cluster_.nodes.push_back(make_node(fmt::format("x{}", i), "c", {"agent"}, fmt::format("10.80.9.{}", i)));
   adapter_ = adapter_of(cluster_);
   const MonoTime start = list_all().front().at;
   using Seen = std::vector<std::pair<double, std::optional<double>>>;
@@ -271,8 +257,7 @@ TEST_F(Kubernetes, AHealthySidecarDoesNotAnswerForItsPod) {
   json statuses;
   for (const auto& [name, url] : queried_on_c1()) statuses[name] = 200;
   const auto pod_answers = [&] {
-    return value_of(reply_on(kC1, "answers/web", statuses), "app.answers",
-                    {{"instance", kPodOnC1}});
+    return value_of(reply_on(kC1, "answers/web", statuses), "app.answers", {{"instance", kPodOnC1}});
   };
   EXPECT_EQ(pod_answers(), 1);
   statuses.back() = 503;
@@ -309,9 +294,7 @@ TEST_F(Kubernetes, TheNumberOfPodsIsUnknownWhileSomeMayBeUnseen) {
 }
 
 TEST_F(Kubernetes, ALeaderThatCannotBeQueriedHasNotSteppedDown) {
-  const auto leads = [](const std::vector<Sample>& samples) {
-    return value_of(samples, "master.leads", {});
-  };
+  const auto leads = [](const std::vector<Sample>& samples) { return value_of(samples, "master.leads", {}); };
   const std::string probe = "controller-manager-leads";
   state();  // the lease names m3
   EXPECT_EQ(leads(reply(probe, "the text that the probe looks for")), 1);
@@ -333,9 +316,7 @@ TEST_F(Kubernetes, TheSchedulersHaveALeaderOfTheirOwn) {
 }
 
 TEST_F(Kubernetes, ARejectedWriteSaysNothingAboutTheQuorum) {
-  const auto accepts = [&](int status) {
-    return value_of(reply("update", nullptr, status), "scheduler.accepts", {});
-  };
+  const auto accepts = [&](int status) { return value_of(reply("update", nullptr, status), "scheduler.accepts", {}); };
   EXPECT_EQ(accepts(200), 1);
   EXPECT_EQ(accepts(500), 0);
   for (const int status : {401, 403, 404, 429}) EXPECT_EQ(accepts(status), std::nullopt);
@@ -352,8 +333,7 @@ TEST_F(Kubernetes, BoundsComeFromConfigzAndThePods) {
   reply_on(kM3, "controller-manager-config", recorded("configz-1.32"));
   EXPECT_EQ(bound("unreachable_max"), 50 + 2 * 5 + 3);
   EXPECT_DOUBLE_EQ(bound("unreachable_min"), 40 - 1.04);
-  for (const NodeId master : {kM1, kM3})
-    reply_on(master, "scheduler-config", recorded("configz-scheduler"));
+  for (const NodeId master : {kM1, kM3}) reply_on(master, "scheduler-config", recorded("configz-scheduler"));
   EXPECT_TRUE(adapter_->ready());
   for (const BoundInfo& common : kCommonBounds) EXPECT_GT(bound(std::string(common.name)), 0);
 }
@@ -373,8 +353,7 @@ TEST_F(Kubernetes, OnlyARenewedLeaseIsAContact) {
   for (const NodeId peer : {kM1, kA1}) {
     list_all();
     EXPECT_TRUE(adapter_->contacts().empty());
-    for (const char* const node : {"a1", "c1"})
-      event("node-leases", "MODIFIED", recorded_item("leases", node));
+    for (const char* const node : {"a1", "c1"}) event("node-leases", "MODIFIED", recorded_item("leases", node));
     ASSERT_FALSE(adapter_->contacts().empty());
     EXPECT_EQ(adapter_->contacts().back().from, kC1);
     EXPECT_EQ(adapter_->contacts().back().to, peer);
@@ -416,8 +395,7 @@ TEST(KubernetesPod, IsQueriedWhereItsProbesPoint) {
             "https://[fd66::5]:8443/@x/up");
   EXPECT_EQ(url_with(R"({"readinessProbe": {"exec": {}}, "livenessProbe": {"grpc": {"port": 9}}})"),
             "tcp://[fd66::5]:9");
-  EXPECT_EQ(url_with(R"({"ports": [{"protocol": "TCP", "containerPort": 5432}]})"),
-            "tcp://[fd66::5]:5432");
+  EXPECT_EQ(url_with(R"({"ports": [{"protocol": "TCP", "containerPort": 5432}]})"), "tcp://[fd66::5]:5432");
   EXPECT_EQ(url_with(R"({"ports": [{"protocol": "UDP", "containerPort": 53}]})"), "");
 }
 

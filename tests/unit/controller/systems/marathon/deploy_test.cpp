@@ -24,8 +24,8 @@ Cluster three_zones(const std::string& kind) {
   for (const std::string zone : {"a", "b", "c"}) {
     const char letter = static_cast<char>('1' + (zone[0] - 'a'));
     text += "[[region.zone]]\nname = \"" + zone + "\"\nnode = [{ name = \"" + zone +
-            "1\", roles = [\"agent\", \"scheduler\"], addresses = [\"10.66." + letter +
-            ".1\"], agent = \"10.66." + letter + ".1:4270\" }]\n";
+            "1\", roles = [\"agent\", \"scheduler\"], addresses = [\"10.66." + letter + ".1\"], agent = \"10.66." +
+            letter + ".1:4270\" }]\n";
   }
   text += "[[system]]\nname = \"sys\"\nkind = \"" + kind +
           "\"\nnodes = \"role:agent\"\nendpoint = \"http://{ip}:8080\"\n"
@@ -42,20 +42,16 @@ struct FakeMarathon {
   std::vector<std::string> requested;
 
   SendToScheduler ask() {
-    return [this](std::size_t place, const zonequake::HttpProbe& request) {
-      return answer(place, request);
-    };
+    return [this](std::size_t place, const zonequake::HttpProbe& request) { return answer(place, request); };
   }
   Result<SchedulerAnswer> answer(std::size_t place, const zonequake::HttpProbe& request) {
     if (place == 0) return fail(ErrorCode::kUnavailable, "Connection refused");
-    if (place == 1)
-      return SchedulerAnswer{503, R"({"message":"Could not determine the current leader"})"};
+    if (place == 1) return SchedulerAnswer{503, R"({"message":"Could not determine the current leader"})"};
     requested.push_back(request.method() + " " + request.url());
     if (request.url() == "/v2/info") return SchedulerAnswer{200, json{{"version", version}}.dump()};
     const std::string prefix = "/v2/apps";
     EXPECT_TRUE(request.url().starts_with(prefix));
-    const std::string path =
-        request.url().substr(prefix.size(), request.url().find('?') - prefix.size());
+    const std::string path = request.url().substr(prefix.size(), request.url().find('?') - prefix.size());
     if (request.method() == "PUT") {
       apps[path] = json::parse(request.body());
       return SchedulerAnswer{201, "{}"};
@@ -98,8 +94,7 @@ TEST_F(MarathonCanaries, AreAnAppOverTheFirstInstanceThatServes) {
   EXPECT_EQ(made.at("labels").at("zonequake"), "canary");
   EXPECT_EQ(made.at("portDefinitions"), json::array());
   EXPECT_EQ(made.at("constraints").dump(), R"([["@zone","GROUP_BY"]])");
-  EXPECT_THAT(marathon_.requested,
-              ElementsAre("GET /v2/apps/web", "GET /v2/info", "PUT /v2/apps/web"));
+  EXPECT_THAT(marathon_.requested, ElementsAre("GET /v2/apps/web", "GET /v2/info", "PUT /v2/apps/web"));
   const auto count = scheduler_->count(app());
   ASSERT_TRUE(count && *count);
   EXPECT_EQ((*count)->wanted, 3U);
@@ -140,8 +135,7 @@ TEST_F(MarathonCanaries, AreRemovedOnce) {
 
 TEST_F(MarathonCanaries, SaysWhatAnsweredOddly) {
   const auto scheduler = marathon::make_scheduler(
-      cluster_, cluster_.systems.front(), 1,
-      [](std::size_t, const zonequake::HttpProbe&) -> Result<SchedulerAnswer> {
+      cluster_, cluster_.systems.front(), 1, [](std::size_t, const zonequake::HttpProbe&) -> Result<SchedulerAnswer> {
         return SchedulerAnswer{401, "who are you?"};
       });
   EXPECT_THAT(scheduler->deploy(app(), {}).error().message,
@@ -162,9 +156,7 @@ struct FakeSwarm {
   bool image_in_use = false;
 
   SendToScheduler ask() {
-    return [this](std::size_t place, const zonequake::HttpProbe& request) {
-      return answer(place, request);
-    };
+    return [this](std::size_t place, const zonequake::HttpProbe& request) { return answer(place, request); };
   }
   Result<SchedulerAnswer> answer(std::size_t place, const zonequake::HttpProbe& request) {
     const std::string& url = request.url();
@@ -176,20 +168,17 @@ struct FakeSwarm {
     }
     if (url.starts_with("/images/")) {
       if (!images[place]) return SchedulerAnswer{404, "{}"};
-      if (request.method() == "GET")
-        return SchedulerAnswer{200, R"({"Config":{"Labels":{"zonequake":"canary"}}})"};
+      if (request.method() == "GET") return SchedulerAnswer{200, R"({"Config":{"Labels":{"zonequake":"canary"}}})"};
       if (image_in_use) return SchedulerAnswer{409, "{}"};
       images[place] = false;
       return SchedulerAnswer{200, "[]"};
     }
-    if (place == 0)
-      return SchedulerAnswer{503, R"({"message":"This node is not a swarm manager."})"};
+    if (place == 0) return SchedulerAnswer{503, R"({"message":"This node is not a swarm manager."})"};
     if (url.starts_with("/services?")) return SchedulerAnswer{200, services.dump()};
     if (url.starts_with("/tasks?"))
       return SchedulerAnswer{200, R"([{"Status":{"State":"running"}},{"Status":{"State":"new"}}])"};
     if (url == "/services/create") {
-      services.push_back(
-          {{"ID", "x1"}, {"Version", {{"Index", 42}}}, {"Spec", json::parse(request.body())}});
+      services.push_back({{"ID", "x1"}, {"Version", {{"Index", 42}}}, {"Spec", json::parse(request.body())}});
       return SchedulerAnswer{201, R"({"ID":"x1"})"};
     }
     if (url == "/services/x1/update?version=42") {
@@ -208,8 +197,7 @@ TEST(SwarmCanaries, AreAServiceWithAnImageOfItsOwnOnEveryNode) {
   Cluster cluster = three_zones("swarm");
   FakeSwarm swarm;
   // A name that only begins like ours.
-  swarm.services.push_back(
-      {{"ID", "y"}, {"Spec", {{"Name", "web-shop"}, {"Labels", json::object()}}}});
+  swarm.services.push_back({{"ID", "y"}, {"Spec", {{"Name", "web-shop"}, {"Labels", json::object()}}}});
   const auto scheduler = swarm::make_scheduler(cluster, cluster.systems.front(), 3, swarm.ask());
   AppSpec app = cluster.apps.front();
   ASSERT_TRUE(scheduler->deploy(app, {.load_program = "/opt/zq/zonequake-load"}));
@@ -246,8 +234,7 @@ TEST(SwarmCanaries, HaveTheLibrariesOfTheArchive) {
   Cluster cluster = three_zones("swarm");
   FakeSwarm swarm;
   const auto scheduler = swarm::make_scheduler(cluster, cluster.systems.front(), 3, swarm.ask());
-  ASSERT_TRUE(scheduler->deploy(cluster.apps.front(),
-                                {.load_program = "/opt/zonequake-agent/bin/zonequake-load"}));
+  ASSERT_TRUE(scheduler->deploy(cluster.apps.front(), {.load_program = "/opt/zonequake-agent/bin/zonequake-load"}));
   const json container = swarm.services.back().at("Spec").at("TaskTemplate").at("ContainerSpec");
   EXPECT_EQ(container.at("Command"), json::array({"/zonequake/zonequake-load"}));
   const json& libraries = container.at("Mounts").back();
@@ -268,8 +255,7 @@ TEST(SwarmCanaries, LeaveOthersServicesAlone) {
 TEST(LinkImage, IsATarThatGoesThroughText) {
   const std::string tar = link_image();
   EXPECT_EQ(tar.size() % 512, 0U);
-  EXPECT_TRUE(
-      std::ranges::all_of(tar, [](char c) { return static_cast<unsigned char>(c) < 0x80; }));
+  EXPECT_TRUE(std::ranges::all_of(tar, [](char c) { return static_cast<unsigned char>(c) < 0x80; }));
   EXPECT_THAT(tar, HasSubstr("usr/lib64"));
 }
 

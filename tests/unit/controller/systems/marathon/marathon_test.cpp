@@ -29,33 +29,30 @@ std::string app_with(const std::string& strategy, const std::string& more = "") 
 constexpr const char* kAtOnce = R"({"inactiveAfterSeconds":0,"expungeAfterSeconds":0})";
 
 std::string event(const std::string& type, const std::string& condition = "") {
-  return nlohmann::json{{"event", type},
-                        {"data", nlohmann::json{{"instanceId", "web.instance-3"},
-                                                {"runSpecId", "/web"},
-                                                {"host", "10.77.0.31"},
-                                                {"condition", condition}}
-                                     .dump()}}
+  return nlohmann::json{
+      {"event", type},
+      {"data",
+       nlohmann::json{
+           {"instanceId", "web.instance-3"}, {"runSpecId", "/web"}, {"host", "10.77.0.31"}, {"condition", condition}}
+           .dump()}}
       .dump();
 }
 
 class MarathonTest : public ::testing::Test {
  protected:
-  std::vector<Sample> ask(NodeId node, const std::string& what, const std::string& body,
-                          int status = 200) {
+  std::vector<Sample> ask(NodeId node, const std::string& what, const std::string& body, int status = 200) {
     auto samples = adapter_->interpret(answer(node, "marathon/" + what, body, status));
     expect_known_names(samples);
     return samples;
   }
   // The same through a standby, which hands on what the leader says.
-  std::vector<Sample> ask_standby(NodeId node, const std::string& what, const std::string& body,
-                                  int status = 200) {
+  std::vector<Sample> ask_standby(NodeId node, const std::string& what, const std::string& body, int status = 200) {
     Answer reported = answer(node, "marathon/" + what, body, status);
     (*reported.observation.mutable_headers())["X-Marathon-Via"] = "1.1 10.77.0.22:8080";
     return adapter_->interpret(reported);
   }
   void feed_timeouts() {
-    adapter_->interpret(
-        answer(kZ1, "marathon/zookeeper-conf", "tickTime=2000\ninitLimit=10\nsyncLimit=5\n", 0));
+    adapter_->interpret(answer(kZ1, "marathon/zookeeper-conf", "tickTime=2000\ninitLimit=10\nsyncLimit=5\n", 0));
     adapter_->interpret(answer(kA1, "marathon/tcp", "2000\n", 0));
     ask(kM1, "info", kInfo);
   }
@@ -82,19 +79,16 @@ TEST_F(MarathonTest, AsksEverySchedulerBelowItsPath) {
   const auto probes = (*adapter)->probes();
   const NodeProbe* const app = find_probe(probes, kM2, "marathon/app/web");
   ASSERT_NE(app, nullptr);
-  EXPECT_EQ(app->probe.http().url(),
-            "https://10.77.0.22/service/marathon/v2/apps/canaries/web?embed=app.tasks");
+  EXPECT_EQ(app->probe.http().url(), "https://10.77.0.22/service/marathon/v2/apps/canaries/web?embed=app.tasks");
   EXPECT_EQ(app->probe.http().headers().at("Accept"), "application/json");
   EXPECT_EQ(find_probe(probes, kM2, "marathon/port")->probe.tcp().port(), 443U);
   const NodeProbe* const accepts = find_probe(probes, kM2, "marathon/accepts");
   ASSERT_NE(accepts, nullptr);
   EXPECT_EQ(accepts->probe.http().method(), "PUT");
   EXPECT_EQ(accepts->probe.http().body(), R"({"id":"/canaries/web"})");
-  EXPECT_EQ(accepts->probe.http().url(),
-            "https://10.77.0.22/service/marathon/v2/apps/canaries/web");
-  EXPECT_EQ(
-      find_probe(probes, kM2, "marathon/events")->probe.stream().request().headers().at("Accept"),
-      "text/event-stream");
+  EXPECT_EQ(accepts->probe.http().url(), "https://10.77.0.22/service/marathon/v2/apps/canaries/web");
+  EXPECT_EQ(find_probe(probes, kM2, "marathon/events")->probe.stream().request().headers().at("Accept"),
+            "text/event-stream");
   std::set<std::pair<NodeId, std::string>> ids;
   for (const NodeProbe& probe : probes) {
     EXPECT_TRUE(ids.emplace(probe.node, probe.probe.id()).second) << probe.probe.id();
@@ -144,38 +138,28 @@ TEST_F(MarathonTest, AStandbyThatHandsOnTheLeadersWordsDoesNotLead) {
   EXPECT_EQ(adapter_->leader(), std::nullopt) << "one of three";
   EXPECT_EQ(value_of(ask_standby(kM2, "leader", leader), "scheduler.leads", {{"node", "m2"}}), 0);
   EXPECT_EQ(adapter_->leader(), kM1);
-  EXPECT_EQ(value_of(ask(kM3, "leader", R"({"message":"There is no leader"})", 404),
-                     "scheduler.leads", {}),
-            0);
-  EXPECT_EQ(value_of(ask(kM3, "leader", "Could not determine the current leader", 502),
-                     "scheduler.leads", {}),
-            0);
+  EXPECT_EQ(value_of(ask(kM3, "leader", R"({"message":"There is no leader"})", 404), "scheduler.leads", {}), 0);
+  EXPECT_EQ(value_of(ask(kM3, "leader", "Could not determine the current leader", 502), "scheduler.leads", {}), 0);
   EXPECT_TRUE(all_unknown(adapter_->interpret(silence(kM3, "marathon/leader", kTimedOut))));
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "marathon/leader", kRefused)),
-                     "scheduler.leads", {}),
-            0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "marathon/leader", kRefused)), "scheduler.leads", {}), 0);
   EXPECT_EQ(adapter_->leader(), std::nullopt);
 }
 
 TEST_F(MarathonTest, WhetherAnInstanceLivesTcpTells) {
   EXPECT_EQ(value_of(ask(kM2, "port", "", 0), "scheduler.up", {{"node", "m2"}}), 1);
-  EXPECT_EQ(
-      value_of(adapter_->interpret(silence(kM2, "marathon/port", kRefused)), "scheduler.up", {}),
-      0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM2, "marathon/port", kRefused)), "scheduler.up", {}), 0);
 }
 
 TEST_F(MarathonTest, CountsInstancesAsTheLeaderSeesThem) {
   auto samples = ask(kM1, "app/web", app_with(kAtOnce));
   const auto in_zone = [&](const std::string& zone, const std::string& state) {
-    return value_of(samples, "app.instances",
-                    {{"app", "web"}, {"zone", zone}, {"state", state}, {"seen_by", "m1"}});
+    return value_of(samples, "app.instances", {{"app", "web"}, {"zone", zone}, {"state", state}, {"seen_by", "m1"}});
   };
   EXPECT_EQ(in_zone("a", "running"), 1);
   EXPECT_EQ(in_zone("b", "running"), 1);
   EXPECT_EQ(in_zone("c", "running"), 0);
   EXPECT_EQ(in_zone("a", "unreachable"), 1);
-  EXPECT_TRUE(all_unknown(ask_standby(kM2, "app/web", app_with(kAtOnce))))
-      << "a standby sees nothing itself";
+  EXPECT_TRUE(all_unknown(ask_standby(kM2, "app/web", app_with(kAtOnce)))) << "a standby sees nothing itself";
   samples = ask(kM1, "app/web", R"({"message":"App '/web' does not exist"})", 404);
   EXPECT_EQ(in_zone("a", "running"), 0);
   EXPECT_EQ(in_zone("a", "unreachable"), 0);
@@ -184,8 +168,7 @@ TEST_F(MarathonTest, CountsInstancesAsTheLeaderSeesThem) {
 }
 
 TEST_F(MarathonTest, CountsWhatWaits) {
-  const std::string queue =
-      R"({"queue":[{"count":2,"app":{"id":"/web"}},{"count":7,"app":{"id":"/other"}}]})";
+  const std::string queue = R"({"queue":[{"count":2,"app":{"id":"/web"}},{"count":7,"app":{"id":"/other"}}]})";
   EXPECT_EQ(value_of(ask(kM1, "queue", queue), "app.waiting", {{"app", "web"}}), 2);
   EXPECT_EQ(value_of(ask(kM1, "queue", R"({"queue":[]})"), "app.waiting", {}), 0);
   EXPECT_TRUE(all_unknown(ask_standby(kM2, "queue", queue)));
@@ -195,32 +178,22 @@ TEST_F(MarathonTest, CountsWhatWaits) {
 TEST_F(MarathonTest, OnlyEventsTellWhichUnreachableOnesAreInactive) {
   const Labels where{{"app", "web"}, {"zone", "a"}, {"state", "unreachable_inactive"}};
   EXPECT_TRUE(all_unknown(ask(kM1, "events", "", 302))) << "a standby redirects";
-  EXPECT_EQ(value_of(ask(kM1, "events", event("event_stream_attached")), "app.instances", where),
-            0);
-  EXPECT_EQ(value_of(ask(kM1, "events", event("instance_changed_event", "Unreachable")),
-                     "app.instances", where),
-            0);
-  EXPECT_EQ(value_of(ask(kM1, "events", event("instance_changed_event", "UnreachableInactive")),
-                     "app.instances", where),
-            1);
-  EXPECT_EQ(value_of(ask(kM1, "events", event("instance_changed_event", "Running")),
-                     "app.instances", where),
-            0);
+  EXPECT_EQ(value_of(ask(kM1, "events", event("event_stream_attached")), "app.instances", where), 0);
+  EXPECT_EQ(value_of(ask(kM1, "events", event("instance_changed_event", "Unreachable")), "app.instances", where), 0);
+  EXPECT_EQ(
+      value_of(ask(kM1, "events", event("instance_changed_event", "UnreachableInactive")), "app.instances", where), 1);
+  EXPECT_EQ(value_of(ask(kM1, "events", event("instance_changed_event", "Running")), "app.instances", where), 0);
   EXPECT_TRUE(all_unknown(adapter_->interpret(silence(kM1, "marathon/events", kTimedOut))));
 }
 
 TEST_F(MarathonTest, AcceptsOnlyWhatWasStored) {
-  const auto accepts = [&](int status) {
-    return value_of(ask(kM1, "accepts", "{}", status), "scheduler.accepts", {});
-  };
+  const auto accepts = [&](int status) { return value_of(ask(kM1, "accepts", "{}", status), "scheduler.accepts", {}); };
   EXPECT_EQ(accepts(200), 1);
   EXPECT_EQ(accepts(201), 1);
   EXPECT_EQ(accepts(409), std::nullopt) << "a deployment holds the app";
   EXPECT_EQ(accepts(422), std::nullopt) << "there is no such app, and none was made";
   EXPECT_EQ(accepts(502), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "marathon/accepts", kTimedOut)),
-                     "scheduler.accepts", {}),
-            0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "marathon/accepts", kTimedOut)), "scheduler.accepts", {}), 0);
 }
 
 TEST_F(MarathonTest, BoundsFollowTheAppsOwnStrategies) {
@@ -246,8 +219,7 @@ TEST_F(MarathonTest, BoundsFollowTheAppsOwnStrategies) {
   EXPECT_EQ(at_once["scheduler_election_max"], 12 + 2 + 20 + 10 + 2 + 180 + 3);
 
   ask(kM1, "app/web",
-      app_with(R"({"inactiveAfterSeconds":60,"expungeAfterSeconds":300})",
-               R"(,"taskKillGracePeriodSeconds":20)"));
+      app_with(R"({"inactiveAfterSeconds":60,"expungeAfterSeconds":300})", R"(,"taskKillGracePeriodSeconds":20)"));
   auto later = bounds();
   EXPECT_EQ(later["reschedule_max"], 60 + 600 + 30);
   EXPECT_EQ(later["reschedule_new_leader_max"], 600 + 60 + 600 + 30);
@@ -259,10 +231,8 @@ TEST_F(MarathonTest, BoundsFollowTheAppsOwnStrategies) {
 
 TEST_F(MarathonTest, BoundsUseOptionsForUnreportedTimeouts) {
   cluster_.systems[0].options = {{"registration_pause_ms", "3000"}};
-  cluster_.systems[1].options = {{"agent_ping_ms", "1000"},
-                                 {"elected_prepare_ms", "5000"},
-                                 {"kill_retry_ms", "7000"},
-                                 {"start_ms", "15000"}};
+  cluster_.systems[1].options = {
+      {"agent_ping_ms", "1000"}, {"elected_prepare_ms", "5000"}, {"kill_retry_ms", "7000"}, {"start_ms", "15000"}};
   adapter_ = make_adapter(cluster_, cluster_.systems[1]).value();
   feed_timeouts();
   ask(kM1, "app/web", app_with(kAtOnce));
@@ -310,18 +280,16 @@ TEST(MarathonAnswers, OnlyContainerNetworksGiveAddressesOfTheirOwn) {
             "ipAddresses":[{{"ipAddress":"10.9.0.3"}}]}}]}}}})",
         of_app));
   };
-  for (const char* const none :
-       {R"("networks":[{"mode":"host"}])", R"("networks":[{"mode":"container/bridge"}])",
-        R"("container":{"docker":{"network":"BRIDGE"}})", R"("ipAddress":null)"}) {
+  for (const char* const none : {R"("networks":[{"mode":"host"}])", R"("networks":[{"mode":"container/bridge"}])",
+                                 R"("container":{"docker":{"network":"BRIDGE"}})", R"("ipAddress":null)"}) {
     const auto app = parsed(none);
     ASSERT_TRUE(app) << none;
     EXPECT_TRUE(app->tasks.at(0).addresses.empty()) << none;
   }
-  for (const char* const own :
-       {R"("networks":[{"mode":"container","name":"dcos"}],
+  for (const char* const own : {R"("networks":[{"mode":"container","name":"dcos"}],
            "container":{"portMappings":[{"containerPort":53,"protocol":"udp"},{"containerPort":80}]})",
-        R"("container":{"docker":{"network":"USER","portMappings":[{"containerPort":80}]}})",
-        R"("ipAddress":{"discovery":{"ports":[{"number":80,"protocol":"tcp"}]}})"}) {
+                                R"("container":{"docker":{"network":"USER","portMappings":[{"containerPort":80}]}})",
+                                R"("ipAddress":{"discovery":{"ports":[{"number":80,"protocol":"tcp"}]}})"}) {
     const auto app = parsed(own);
     ASSERT_TRUE(app) << own;
     EXPECT_EQ(app->tasks.at(0).addresses.size(), 1U) << own;
@@ -333,9 +301,8 @@ TEST_F(MarathonTest, AnswersThatSayNothingAreUnknown) {
   for (const std::string& body :
        {std::string("{}"), std::string("[]"), std::string("null"), std::string(R"({"app":5})"),
         std::string(R"({"app":{"id":"/web","instances":-1}})"),
-        std::string(R"({"app":{"id":"/web","instances":1,"tasks":[5]}})"),
-        std::string(R"({"queue":{}})"), std::string(R"({"event":"x","data":5})"),
-        app_with(kAtOnce).substr(0, 300)}) {
+        std::string(R"({"app":{"id":"/web","instances":1,"tasks":[5]}})"), std::string(R"({"queue":{}})"),
+        std::string(R"({"event":"x","data":5})"), app_with(kAtOnce).substr(0, 300)}) {
     for (const char* const what : {"app/web", "queue", "events", "leader"}) {
       EXPECT_TRUE(all_unknown(ask(kM1, what, body))) << what << " " << body;
     }

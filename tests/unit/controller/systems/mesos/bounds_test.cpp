@@ -6,8 +6,7 @@
 namespace zq::test {
 namespace {
 
-std::map<std::string, Adapter::Bound> bounds_with(const std::string& master_flags,
-                                                  const std::string& agent_flags,
+std::map<std::string, Adapter::Bound> bounds_with(const std::string& master_flags, const std::string& agent_flags,
                                                   const std::string& rto_max_ms) {
   const auto adapter = adapter_of(mesos_cluster());
   EXPECT_TRUE(adapter->bounds().empty()) << "no master has reported its flags";
@@ -20,8 +19,7 @@ std::map<std::string, Adapter::Bound> bounds_with(const std::string& master_flag
 }
 
 TEST(MesosBounds, FollowStockFlags) {
-  auto bounds = bounds_with(fixture("mesos/master-flags.json"), fixture("mesos/agent-flags.json"),
-                            "120000\n");
+  auto bounds = bounds_with(fixture("mesos/master-flags.json"), fixture("mesos/agent-flags.json"), "120000\n");
   EXPECT_EQ(bounds["ping_deadline"].seconds, 75);
   EXPECT_EQ(bounds["unreachable_min"].seconds, 74);
   EXPECT_EQ(bounds["unreachable_max"].seconds, 75 + 15 + 20 + 3);
@@ -39,10 +37,9 @@ TEST(MesosBounds, FollowStockFlags) {
 }
 
 TEST(MesosBounds, FollowDcosFlags) {
-  auto bounds = bounds_with(
-      R"({"flags":{"max_slave_ping_timeouts":"20","slave_removal_rate_limit":"1/20mins",)"
-      R"("registry_store_timeout":"60secs"}})",
-      R"({"flags":{}})", "");
+  auto bounds = bounds_with(R"({"flags":{"max_slave_ping_timeouts":"20","slave_removal_rate_limit":"1/20mins",)"
+                            R"("registry_store_timeout":"60secs"}})",
+                            R"({"flags":{}})", "");
   EXPECT_EQ(bounds["ping_deadline"].seconds, 300);
   EXPECT_EQ(bounds["agent_removal_spacing"].seconds, 1200);
   EXPECT_EQ(bounds["unreachable_max"].seconds, 300 + 15 + 1200 + 60 + 3)
@@ -54,20 +51,17 @@ TEST(MesosBounds, FollowDcosFlags) {
 TEST(MesosBounds, TheLargestZoneWaitsForTheLimiter) {
   Cluster cluster = mesos_cluster();
   for (int i = 0; i < 9; ++i) {
-    cluster.nodes.push_back(
-        make_node("b" + std::to_string(i), "b", {"agent"}, "10.77.1." + std::to_string(i + 1)));
+    cluster.nodes.push_back(make_node("b" + std::to_string(i), "b", {"agent"}, "10.77.1." + std::to_string(i + 1)));
   }
   const auto adapter = adapter_of(cluster);
-  feed_mesos_timeouts(*adapter, "mesos", R"({"flags":{"agent_removal_rate_limit":"6/1mins"}})",
-                      R"({"flags":{}})", "");
+  feed_mesos_timeouts(*adapter, "mesos", R"({"flags":{"agent_removal_rate_limit":"6/1mins"}})", R"({"flags":{}})", "");
   EXPECT_EQ(adapter->bounds()["unreachable_max"].seconds, 75 + 15 + 10 * 10 + 20 + 3);
 }
 
 TEST(MesosBounds, FollowTheSession) {
-  auto bounds =
-      bounds_with(R"({"flags":{"zk_session_timeout":"4secs","agent_ping_timeout":"1secs",)"
-                  R"("max_agent_ping_timeouts":"5"}})",
-                  R"({"flags":{"zk_session_timeout":"4secs"}})", "2000\n");
+  auto bounds = bounds_with(R"({"flags":{"zk_session_timeout":"4secs","agent_ping_timeout":"1secs",)"
+                            R"("max_agent_ping_timeouts":"5"}})",
+                            R"({"flags":{"zk_session_timeout":"4secs"}})", "2000\n");
   EXPECT_EQ(bounds["unreachable_min"].seconds, 4);
   EXPECT_EQ(bounds["leader_exit_max"].seconds, 12 + 4 + 3);
   EXPECT_EQ(bounds["reregister_max"].seconds, 60 + 2 + 1 + 3);

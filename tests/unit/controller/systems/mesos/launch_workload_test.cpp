@@ -28,11 +28,10 @@ TEST_F(LaunchWorkloadTest, StaysInTheNodesZoneAndAsksTheNearestMasterFirst) {
   EXPECT_EQ(probes[1].node, kM2);
   EXPECT_EQ(probes[1].probe.interval_ms(), 1000U);
   const zonequake::WorkloadProbe& launch = probes[1].probe.workload();
-  EXPECT_THAT(
-      launch.arguments(),
-      testing::ElementsAre("launch", "--name=zonequake-launch", "--task-seconds=60",
-                           "--interval-ms=1000", "--agent=a2,10.77.0.32", "--master=m2,10.77.0.22",
-                           "--master=m1,10.77.0.21", HasSubstr("--master=m3,")));
+  EXPECT_THAT(launch.arguments(),
+              testing::ElementsAre("launch", "--name=zonequake-launch", "--task-seconds=60", "--interval-ms=1000",
+                                   "--agent=a2,10.77.0.32", "--master=m2,10.77.0.22", "--master=m1,10.77.0.21",
+                                   HasSubstr("--master=m3,")));
   ASSERT_EQ(launch.requests_size(), 4) << "the agent's state, and three masters";
   EXPECT_EQ(launch.requests(0).url(), "http://10.77.0.32:5051/api/v1");
   EXPECT_EQ(launch.requests(0).body(), R"({"type":"GET_TASKS"})");
@@ -53,14 +52,12 @@ TEST_F(LaunchWorkloadTest, TellsOnlyWhatIsKnown) {
   EXPECT_TRUE(all_unknown(samples));
   expect_known_names(samples);
 
-  samples = workload->interpret(
-      answer(kM1, "mesos/launch", R"({"accepts":true,"started":7,"untracked":null})"));
+  samples = workload->interpret(answer(kM1, "mesos/launch", R"({"accepts":true,"started":7,"untracked":null})"));
   EXPECT_EQ(value_of(samples, "launch.accepts", {{"node", "m1"}, {"zone", "a"}}), 1);
   EXPECT_EQ(value_of(samples, "launch.started", {}), 7);
   EXPECT_EQ(value_of(samples, "launch.untracked", {}), std::nullopt);
 
-  samples = workload->interpret(
-      answer(kM1, "mesos/launch", R"({"accepts":false,"started":7,"untracked":2})"));
+  samples = workload->interpret(answer(kM1, "mesos/launch", R"({"accepts":false,"started":7,"untracked":2})"));
   EXPECT_EQ(value_of(samples, "launch.accepts", {}), 0);
   EXPECT_EQ(value_of(samples, "launch.untracked", {}), 2);
 

@@ -6,8 +6,7 @@
 
 namespace zq::test {
 
-inline SystemSpec make_system(const std::string& name, const std::string& nodes,
-                              const std::string& endpoint) {
+inline SystemSpec make_system(const std::string& name, const std::string& nodes, const std::string& endpoint) {
   SystemSpec system;
   system.name = system.kind = name;
   system.nodes = Selector::parse(nodes, {"test.toml", 9, 9}).value();
@@ -48,9 +47,8 @@ inline Cluster mesos_cluster(const std::vector<std::string>& apps = {"web"}) {
 inline constexpr NodeId kM1 = 0, kM2 = 1, kM3 = 2, kA1 = 3, kA2 = 4, kA3 = 5, kZ1 = 6;
 
 // Feeds the timeouts of masters, agents, ZooKeeper and TCP to the probes of `system`.
-inline void feed_mesos_timeouts(Adapter& adapter, const std::string& system,
-                                const std::string& master_flags, const std::string& agent_flags,
-                                const std::string& rto_max_ms) {
+inline void feed_mesos_timeouts(Adapter& adapter, const std::string& system, const std::string& master_flags,
+                                const std::string& agent_flags, const std::string& rto_max_ms) {
   for (const NodeId node : {kM1, kM2, kM3}) {
     adapter.interpret(answer(node, system + "/master-flags", master_flags));
   }
@@ -58,12 +56,10 @@ inline void feed_mesos_timeouts(Adapter& adapter, const std::string& system,
     adapter.interpret(answer(node, system + "/agent-flags", agent_flags));
     adapter.interpret(answer(node, system + "/tcp", rto_max_ms, rto_max_ms.empty() ? 1 : 0));
   }
-  adapter.interpret(
-      answer(kZ1, system + "/zookeeper-conf", "tickTime=2000\ninitLimit=10\nsyncLimit=5\n", 0));
+  adapter.interpret(answer(kZ1, system + "/zookeeper-conf", "tickTime=2000\ninitLimit=10\nsyncLimit=5\n", 0));
 }
 
-inline const NodeProbe* find_probe(const std::vector<NodeProbe>& probes, NodeId node,
-                                   const std::string& id) {
+inline const NodeProbe* find_probe(const std::vector<NodeProbe>& probes, NodeId node, const std::string& id) {
   for (const NodeProbe& probe : probes) {
     if (probe.node == node && probe.probe.id() == id) return &probe;
   }

@@ -9,8 +9,7 @@ namespace {
 
 class MesosTest : public ::testing::Test {
  protected:
-  std::vector<Sample> ask(NodeId node, const std::string& what, const std::string& body,
-                          int status = 200) {
+  std::vector<Sample> ask(NodeId node, const std::string& what, const std::string& body, int status = 200) {
     auto samples = adapter_->interpret(answer(node, "mesos/" + what, body, status));
     expect_known_names(samples);
     return samples;
@@ -22,9 +21,8 @@ class MesosTest : public ::testing::Test {
     return adapter_->interpret(reported);
   }
   static std::string master_at(const std::string& ip, double elected) {
-    return fmt::format(
-        R"({{"get_master":{{"master_info":{{"id":"x","pid":"master@{}:5050"}},"elected_time":{}}}}})",
-        ip, elected);
+    return fmt::format(R"({{"get_master":{{"master_info":{{"id":"x","pid":"master@{}:5050"}},"elected_time":{}}}}})",
+                       ip, elected);
   }
 
   Cluster cluster_ = mesos_cluster({"pa-31", "pa-32", "np-31", "np-33"});
@@ -65,26 +63,23 @@ TEST_F(MesosTest, AsksMastersAndAgentsAtTheirOwnEndpoints) {
 
 TEST_F(MesosTest, OptionsChangeWhatIsRequested) {
   cluster_.systems[0].endpoint = "https://{ip}/mesos/";
-  cluster_.systems[0].options = {
-      {"agent_endpoint", "https://{ip}:5051"}, {"accepts", "false"}, {"poll", "true"}};
+  cluster_.systems[0].options = {{"agent_endpoint", "https://{ip}:5051"}, {"accepts", "false"}, {"poll", "true"}};
   const auto probes = adapter_of(cluster_)->probes();
   EXPECT_EQ(find_probe(probes, kM1, "mesos/accepts"), nullptr);
   EXPECT_EQ(find_probe(probes, kM1, "mesos/events"), nullptr);
   const NodeProbe* const tasks = find_probe(probes, kM1, "mesos/tasks");
   ASSERT_NE(tasks, nullptr);
   EXPECT_EQ(tasks->probe.http().url(), "https://10.77.0.21/mesos/state");
-  EXPECT_EQ(find_probe(probes, kA1, "mesos/state")->probe.http().url(),
-            "https://10.77.0.31:5051/api/v1");
+  EXPECT_EQ(find_probe(probes, kA1, "mesos/state")->probe.http().url(), "https://10.77.0.31:5051/api/v1");
 }
 
 TEST_F(MesosTest, BadOptionsAreNamed) {
-  for (const auto& [name, value] :
-       std::map<std::string, std::string>{{"poll", "maybe"},
-                                          {"zookeeper", "zoo"},
-                                          {"zk_tick_ms", "0"},
-                                          {"zk_sync_limit", "-1"},
-                                          {"acepts", "false"},
-                                          {"agent_endpoint", "10.0.0.1:5051"}}) {
+  for (const auto& [name, value] : std::map<std::string, std::string>{{"poll", "maybe"},
+                                                                      {"zookeeper", "zoo"},
+                                                                      {"zk_tick_ms", "0"},
+                                                                      {"zk_sync_limit", "-1"},
+                                                                      {"acepts", "false"},
+                                                                      {"agent_endpoint", "10.0.0.1:5051"}}) {
     Cluster cluster = mesos_cluster();
     cluster.systems[0].options = {{name, value}};
     const auto result = make_adapter(cluster, cluster.systems[0]);
@@ -147,8 +142,7 @@ TEST_F(MesosTest, MembersAreThoseThatTheLeaderListsAsActive) {
   ASSERT_NE(at, std::string::npos);
   samples = ask(kM1, "agents", inactive.replace(at, 13, R"("active":false)"));
   EXPECT_EQ(std::ranges::count_if(samples, [](const Sample& s) { return s.value == 0.0; }), 1);
-  samples = ask(kM1, "agents",
-                R"({"slaves":[],"recovered_slaves":[{"id":"r","hostname":"10.77.0.32"}]})");
+  samples = ask(kM1, "agents", R"({"slaves":[],"recovered_slaves":[{"id":"r","hostname":"10.77.0.32"}]})");
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "a2"}}), std::nullopt)
       << "a new leader has not heard of it yet";
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "a1"}}), 0);
@@ -184,37 +178,28 @@ TEST_F(MesosTest, TasksFollowTheStream) {
       R"("status":{"task_id":{"value":"pa-31"},"state":"TASK_UNREACHABLE","reason":"REASON_AGENT_REMOVED"},"state":"TASK_UNREACHABLE"}})";
   samples = ask(kM1, "events", update);
   EXPECT_EQ(value_of(samples, "app.instances", pa31), 0);
-  EXPECT_EQ(value_of(samples, "app.instances",
-                     {{"app", "pa-31"}, {"zone", "a"}, {"state", "unreachable"}}),
-            1);
+  EXPECT_EQ(value_of(samples, "app.instances", {{"app", "pa-31"}, {"zone", "a"}, {"state", "unreachable"}}), 1);
   samples = ask(kM1, "events", R"({"type":"HEARTBEAT"})");
   EXPECT_EQ(value_of(samples, "app.instances", pa31), 0) << "nothing has changed";
   samples = ask(kM1, "events",
                 R"({"type":"TASK_UPDATED","task_updated":{"framework_id":{"value":)"
                 R"("8c072a58-d167-4e91-9d6a-26b47af3da9f-0003"},"status":{"task_id":)"
                 R"({"value":"pa-31"}},"state":"TASK_KILLED"}})");
-  EXPECT_EQ(value_of(samples, "app.instances",
-                     {{"app", "pa-31"}, {"zone", "a"}, {"state", "unreachable"}}),
-            0);
+  EXPECT_EQ(value_of(samples, "app.instances", {{"app", "pa-31"}, {"zone", "a"}, {"state", "unreachable"}}), 0);
   // The stream has ended: nothing is known until a new snapshot.
   EXPECT_TRUE(all_unknown(adapter_->interpret(silence(kM1, "mesos/events", kRefused))));
   EXPECT_TRUE(all_unknown(ask(kM1, "events", R"({"type":"HEARTBEAT"})")));
-  EXPECT_EQ(
-      value_of(ask(kM1, "events", fixture("mesos/master-subscribed.json")), "app.instances", pa31),
-      1);
+  EXPECT_EQ(value_of(ask(kM1, "events", fixture("mesos/master-subscribed.json")), "app.instances", pa31), 1);
 }
 
 TEST_F(MesosTest, UnreachableTasksAreCountedWhateverTheirFramework) {
   for (const char* const how : {"events", "tasks"}) {
-    const auto samples =
-        ask(kM1, how,
-            fixture(std::string(how) == "events" ? "mesos/master-subscribed-unreachable.json"
-                                                 : "mesos/master-state-unreachable.json"));
+    const auto samples = ask(kM1, how,
+                             fixture(std::string(how) == "events" ? "mesos/master-subscribed-unreachable.json"
+                                                                  : "mesos/master-state-unreachable.json"));
     EXPECT_EQ(value_of(samples, "app.instances", {{"app", "pa-31"}, {"state", "unreachable"}}), 1);
     EXPECT_EQ(value_of(samples, "app.instances", {{"app", "np-31"}, {"state", "lost"}}), 1);
-    EXPECT_EQ(
-        value_of(samples, "app.instances", {{"app", "np-33"}, {"zone", "c"}, {"state", "running"}}),
-        1);
+    EXPECT_EQ(value_of(samples, "app.instances", {{"app", "np-33"}, {"zone", "c"}, {"state", "running"}}), 1);
   }
 }
 
@@ -252,15 +237,13 @@ TEST_F(MesosTest, AcceptsOnlyWhatWasCommitted) {
   EXPECT_EQ(accepts("No leader elected", 503), 0);
   EXPECT_EQ(accepts("", 403), std::nullopt);
   EXPECT_EQ(accepts("Failed to parse", 400), std::nullopt);
-  EXPECT_EQ(
-      value_of(adapter_->interpret(silence(kM1, "mesos/accepts", kTimedOut)), "master.accepts", {}),
-      0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "mesos/accepts", kTimedOut)), "master.accepts", {}), 0);
 }
 
 TEST_F(MesosTest, IsReadyWhenItsTimeoutsAreKnownAndTheLogHasRecovered) {
   EXPECT_FALSE(adapter_->ready());
-  feed_mesos_timeouts(*adapter_, "mesos", fixture("mesos/master-flags.json"),
-                      fixture("mesos/agent-flags.json"), "120000\n");
+  feed_mesos_timeouts(*adapter_, "mesos", fixture("mesos/master-flags.json"), fixture("mesos/agent-flags.json"),
+                      "120000\n");
   EXPECT_FALSE(adapter_->ready()) << "no version";
   ask(kM1, "version", fixture("mesos/master-version.json"));
   EXPECT_EQ(adapter_->version(), "1.12.0");
@@ -277,8 +260,7 @@ TEST_F(MesosTest, TellsChecksWhatItKnows) {
   EXPECT_FALSE(facts.missing.empty());
   ask(kM1, "agents", fixture("mesos/master-slaves.json"));
   ask(kM1, "frameworks", fixture("mesos/master-get-frameworks.json"));
-  feed_mesos_timeouts(*adapter_, "mesos", fixture("mesos/master-flags.json"),
-                      fixture("mesos/agent-flags.json"), "");
+  feed_mesos_timeouts(*adapter_, "mesos", fixture("mesos/master-flags.json"), fixture("mesos/agent-flags.json"), "");
   facts = {};
   adapter_->add_facts(facts);
   EXPECT_TRUE(facts.missing.empty());
@@ -339,8 +321,7 @@ TEST_F(MesosTest, AgentsThatNoMasterListsReportTheirOwnZones) {
 }
 
 TEST(MesosExample, IsOneThatAdaptersTake) {
-  const auto cluster =
-      load_cluster(std::string(ZQ_SOURCE_DIR) + "/experiments/clusters/dcos-one-zone.toml");
+  const auto cluster = load_cluster(std::string(ZQ_SOURCE_DIR) + "/experiments/clusters/dcos-one-zone.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
   ASSERT_EQ(cluster->systems.size(), 4U);
   for (const SystemSpec& system : cluster->systems) {

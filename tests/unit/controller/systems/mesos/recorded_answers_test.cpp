@@ -19,11 +19,9 @@ class Situation {
       if (line.at("situation") != name) continue;
       const std::string node = line.at("node");
       const auto id = static_cast<NodeId>(node[1] - '1') + (node[0] == 'a' ? kA1 : kM1);
-      Answer reported = answer(id, "mesos/" + line.at("probe").get<std::string>(), line.at("body"),
-                               line.at("status"));
+      Answer reported = answer(id, "mesos/" + line.at("probe").get<std::string>(), line.at("body"), line.at("status"));
       if (line.contains("location")) {
-        (*reported.observation.mutable_headers())["Location"] =
-            line.at("location").get<std::string>();
+        (*reported.observation.mutable_headers())["Location"] = line.at("location").get<std::string>();
       }
       const auto samples = adapter_->interpret(reported);
       expect_known_names(samples);
@@ -67,8 +65,7 @@ TEST(RecordedAnswers, SayWhatWasSo) {
     EXPECT_EQ(situation.count("member.state", {}, std::nullopt), 6) << "followers do not know";
     // Both /state and the event stream were played, and must give the same series.
     const auto tasks = [&](const char* source, const char* state, const char* by) {
-      return situation.count("app.instances",
-                             {{"source", source}, {"state", state}, {"seen_by", by}}, 1);
+      return situation.count("app.instances", {{"source", source}, {"state", state}, {"seen_by", by}}, 1);
     };
     EXPECT_EQ(tasks("master", "running", "m1"), 6 - 2 * lost);
     EXPECT_EQ(tasks("master", "unreachable", "m1"), lost);
@@ -88,16 +85,15 @@ TEST(RecordedAnswers, PreflightAccusesTheHealthyClusterOfWhatIsSoOnly) {
   const Cluster cluster = recorded_cluster();
   Facts facts;
   Situation("healthy").adapter().add_facts(facts);
-  const auto report = run_checks(
-      {.cluster = cluster, .facts = facts, .topology = detect_topology(cluster).value()}, {});
+  const auto report =
+      run_checks({.cluster = cluster, .facts = facts, .topology = detect_topology(cluster).value()}, {});
   ASSERT_TRUE(report) << report.error().message;
   std::vector<std::string> wrong;
   for (const CheckResult& check : report->checks) {
     wrong.insert(wrong.end(), check.wrong.begin(), check.wrong.end());
   }
   // One of the recorded frameworks lacks the capability on purpose.
-  EXPECT_EQ(wrong, std::vector<std::string>{
-                       "np (mesos) is not PARTITION_AWARE: tasks that come back are killed"});
+  EXPECT_EQ(wrong, std::vector<std::string>{"np (mesos) is not PARTITION_AWARE: tasks that come back are killed"});
 }
 
 }  // namespace

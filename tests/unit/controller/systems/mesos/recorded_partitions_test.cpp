@@ -13,11 +13,9 @@ constexpr const char* kData = ZQ_SOURCE_DIR "/tests/unit/controller/systems/data
 // Pollers asked each node every 0.3 to 1 s, one after another.
 constexpr double kSampling = 1.1;
 
-constexpr const char* kFastMasters =
-    R"({"flags":{"zk_session_timeout":"4secs","agent_ping_timeout":"1secs",)"
-    R"("max_agent_ping_timeouts":"5","registry_store_timeout":"20secs"}})";
-constexpr const char* kFastAgents =
-    R"({"flags":{"zk_session_timeout":"4secs","registration_backoff_factor":"200ms"}})";
+constexpr const char* kFastMasters = R"({"flags":{"zk_session_timeout":"4secs","agent_ping_timeout":"1secs",)"
+                                     R"("max_agent_ping_timeouts":"5","registry_store_timeout":"20secs"}})";
+constexpr const char* kFastAgents = R"({"flags":{"zk_session_timeout":"4secs","registration_backoff_factor":"200ms"}})";
 
 struct Cut {
   const char* file;
@@ -48,12 +46,7 @@ constexpr AgentCut kAgentCuts[] = {
      5.5,
      25.4,
      false},
-    {{"poll-fast-agent-cut-rto2s.jsonl", 1795557251.183, 1795557277.920, 2e9, true, "2000"},
-     "a2",
-     "b",
-     "m1",
-     6.2,
-     1.7},
+    {{"poll-fast-agent-cut-rto2s.jsonl", 1795557251.183, 1795557277.920, 2e9, true, "2000"}, "a2", "b", "m1", 6.2, 1.7},
 };
 
 struct LeaderCut {
@@ -161,8 +154,7 @@ class Judged {
 };
 
 void expect_confirmed(const Verdict& verdict) {
-  EXPECT_EQ(verdict.kind, VerdictKind::kConfirmed)
-      << verdict.expectation << ": " << verdict.evidence;
+  EXPECT_EQ(verdict.kind, VerdictKind::kConfirmed) << verdict.expectation << ": " << verdict.evidence;
 }
 
 void expect_after(const Verdict& verdict, double seconds) {
@@ -182,16 +174,14 @@ void judge_agent_cut(const fs::path& folder, const AgentCut& cut) {
   const std::string member = fmt::format("{{node={}, seen_by={}}}", cut.agent, cut.leader);
   // Nothing happens before N pings were missed; then the agent is marked unreachable at the recorded time.
   expect_confirmed(judged.always("early", "max(member.unreachable" + member + ") == 0"));
-  const Verdict unreachable = judged.eventually(
-      "partition", "max(member.unreachable" + member + ") == 1", "unreachable_max");
+  const Verdict unreachable =
+      judged.eventually("partition", "max(member.unreachable" + member + ") == 1", "unreachable_max");
   expect_after(unreachable, cut.unreachable);
   show(cut.cut.file, "unreachable", unreachable, cut.unreachable);
-  expect_after(
-      judged.eventually("partition", "max(member.state" + member + ") == 0", "unreachable_max"),
-      cut.unreachable);
+  expect_after(judged.eventually("partition", "max(member.state" + member + ") == 0", "unreachable_max"),
+               cut.unreachable);
   expect_confirmed(judged.always(
-      "partition",
-      fmt::format("count(member.state{{node!={}, seen_by={}}} == 1) == 2", cut.agent, cut.leader)));
+      "partition", fmt::format("count(member.state{{node!={}, seen_by={}}} == 1) == 2", cut.agent, cut.leader)));
   // The master gives both tasks up, each in its framework's way, while the agent keeps them.
   expect_after(judged.eventually("partition",
                                  "sum(app.instances{source=master, state=unreachable}) == 1 and "
@@ -199,58 +189,48 @@ void judge_agent_cut(const fs::path& folder, const AgentCut& cut) {
                                  "unreachable_max"),
                cut.unreachable);
   for (const char* const phase : {"baseline", "partition", "recovery"}) {
-    expect_confirmed(judged.always(
-        phase,
-        fmt::format("sum(app.instances{{source=node, zone={}, state=running}}) == 2", cut.zone)));
+    expect_confirmed(
+        judged.always(phase, fmt::format("sum(app.instances{{source=node, zone={}, state=running}}) == 2", cut.zone)));
     expect_confirmed(judged.always(phase, "sum(app.instances{source=node, state=running}) == 6"));
     expect_confirmed(judged.always(phase, "sum(master.leads) == 1"));
   }
   // The heal.
   if (!cut.came_back) return;
+  expect_after(judged.eventually("recovery", "max(member.state" + member + ") == 1", "reregister_max"), cut.back);
   expect_after(
-      judged.eventually("recovery", "max(member.state" + member + ") == 1", "reregister_max"),
-      cut.back);
-  expect_after(
-      judged.eventually(
-          "recovery",
-          fmt::format("sum(app.instances{{source=master, state=running, seen_by={}}}) == 6",
-                      cut.leader),
-          "reregister_max"),
+      judged.eventually("recovery",
+                        fmt::format("sum(app.instances{{source=master, state=running, seen_by={}}}) == 6", cut.leader),
+                        "reregister_max"),
       cut.back);
 }
 
 void judge_leader_cut(const fs::path& folder, const LeaderCut& cut) {
   Judged judged(folder, cut.cut);
-  const Verdict exit = judged.eventually(
-      "partition", fmt::format("max(master.leads{{node={}}}) == 0", cut.old), "leader_exit_max");
+  const Verdict exit =
+      judged.eventually("partition", fmt::format("max(master.leads{{node={}}}) == 0", cut.old), "leader_exit_max");
   expect_after(exit, cut.exit);
-  const Verdict elected = judged.eventually(
-      "partition", fmt::format("sum(master.leads{{node!={}}}) == 1", cut.old), "election_max");
+  const Verdict elected =
+      judged.eventually("partition", fmt::format("sum(master.leads{{node!={}}}) == 1", cut.old), "election_max");
   expect_after(elected, cut.elected);
   show(cut.cut.file, "exit", exit, cut.exit);
   show(cut.cut.file, "elected", elected, cut.elected);
   // Two lead, for the recorded time: not longer than the bound, and really that long.
-  expect_confirmed(
-      judged.never("partition", "sum(master.leads) > 1", judged.variable("overlap_max")));
+  expect_confirmed(judged.never("partition", "sum(master.leads) > 1", judged.variable("overlap_max")));
   expect_confirmed(judged.never("partition", "sum(master.leads) > 1", cut.overlap + kSampling));
-  const Verdict shorter =
-      judged.never("partition", "sum(master.leads) > 1", cut.overlap - kSampling);
+  const Verdict shorter = judged.never("partition", "sum(master.leads) > 1", cut.overlap - kSampling);
   EXPECT_EQ(shorter.kind, VerdictKind::kRefuted) << shorter.evidence;
   expect_confirmed(judged.never("partition", "sum(master.leads) > 2"));
   expect_confirmed(judged.always("baseline", "sum(master.leads) == 1"));
   // Every agent is with the new leader soon, none is marked unreachable, and all tasks run on.
   const Verdict agents = judged.eventually(
-      "partition", fmt::format("count(member.state{{seen_by={}}} == 1) == 3", cut.next),
-      "election_max + 3s");
+      "partition", fmt::format("count(member.state{{seen_by={}}} == 1) == 3", cut.next), "election_max + 3s");
   expect_confirmed(agents);
   if (agents.measured && elected.measured) {
     EXPECT_NEAR(*agents.measured - *elected.measured, cut.agents, kSampling);
   }
   judged.add_phase("led", cut.elected + 2 * kSampling);
-  expect_confirmed(
-      judged.never("led", fmt::format("sum(member.unreachable{{seen_by={}}}) > 0", cut.next)));
-  expect_confirmed(
-      judged.always("partition", "sum(app.instances{source=node, state=running}) == 6"));
+  expect_confirmed(judged.never("led", fmt::format("sum(member.unreachable{{seen_by={}}}) > 0", cut.next)));
+  expect_confirmed(judged.always("partition", "sum(app.instances{source=node, state=running}) == 6"));
   EXPECT_EQ(judged.adapter().leader(), cut.next_id);
 }
 
@@ -267,8 +247,7 @@ TEST(RecordedCuts, AreJudged) {
 }
 
 // Judges a framework's recorded updates, as its master's stream would have reported them to operators.
-void judge_events(const fs::path& folder, const char* file, const char* framework,
-                  const char* lost_as) {
+void judge_events(const fs::path& folder, const char* file, const char* framework, const char* lost_as) {
   SCOPED_TRACE(file);
   Cluster cluster = recorded_cluster();
   cluster.systems[0].options.clear();
@@ -284,13 +263,12 @@ void judge_events(const fs::path& folder, const char* file, const char* framewor
       Expectation expectation;
       expectation.during = phase;
       expectation.temporal = temporal;
-      expectation.condition =
-          Expression::parse_condition(
-              fmt::format("sum(app.instances{{source=master, app=\"{}-3{}\", zone={}, state={}, "
-                          "seen_by={}}}) == 1",
-                          framework, cut.agent[1], cut.zone, state, cut.leader),
-              {"test", 1, 1})
-              .value();
+      expectation.condition = Expression::parse_condition(
+                                  fmt::format("sum(app.instances{{source=master, app=\"{}-3{}\", zone={}, state={}, "
+                                              "seen_by={}}}) == 1",
+                                              framework, cut.agent[1], cut.zone, state, cut.leader),
+                                  {"test", 1, 1})
+                                  .value();
       expectation.within = Expression::parse_number("120s", {"test", 1, 1}).value();
       return judge_expectation(expectation, context, series);
     };

@@ -17,9 +17,7 @@ NodeId node_of(const std::string& address) {
   return static_cast<NodeId>(last >= 31 ? last - 31 + 3 : last - 21);
 }
 
-Answer refusal(NodeId node, const std::string& what) {
-  return silence(node, "mesos/" + what, kRefused);
-}
+Answer refusal(NodeId node, const std::string& what) { return silence(node, "mesos/" + what, kRefused); }
 
 // The same as the agents' answers to /slaves, of which the pollers kept who is listed as active.
 std::string slaves_body(const json& line, const std::map<std::string, std::string>& ids) {
@@ -43,9 +41,8 @@ std::string registry_body(const json& line, const std::map<std::string, std::str
       admitted.push_back({{"info", {{"id", {{"value", id}}}, {"hostname", address}}}});
     }
   }
-  return json{{"master", json::object()},
-              {"slaves", {{"slaves", admitted}}},
-              {"unreachable", {{"slaves", unreachable}}}}
+  return json{
+      {"master", json::object()}, {"slaves", {{"slaves", admitted}}}, {"unreachable", {{"slaves", unreachable}}}}
       .dump();
 }
 
@@ -80,8 +77,7 @@ std::string agent_body(const json& line) {
 std::string master_body(const json& line) {
   const std::string address = line.at("who");
   return json{{"get_master",
-               {{"master_info",
-                 {{"id", address}, {"hostname", address}, {"pid", "master@" + address + ":5050"}}},
+               {{"master_info", {{"id", address}, {"hostname", address}, {"pid", "master@" + address + ":5050"}}},
                 {"elected_time", line.at("elected_time")}}}}
       .dump();
 }
@@ -91,10 +87,9 @@ json agents_snapshot() {
   json agents = json::array();
   for (const auto& [number, address] :
        {std::pair("0", "10.77.0.32"), std::pair("1", "10.77.0.31"), std::pair("2", "10.77.0.33")}) {
-    agents.push_back(
-        {{"agent_info",
-          {{"id", {{"value", std::string("8c072a58-d167-4e91-9d6a-26b47af3da9f-S") + number}}},
-           {"hostname", address}}}});
+    agents.push_back({{"agent_info",
+                       {{"id", {{"value", std::string("8c072a58-d167-4e91-9d6a-26b47af3da9f-S") + number}}},
+                        {"hostname", address}}}});
   }
   return {{"get_tasks", json::object()}, {"get_agents", {{"agents", agents}}}};
 }
@@ -151,8 +146,7 @@ void Playback::play(const PolledLine& polled) {
   if (node >= kA1) {
     ASSERT_EQ(line.at("code"), 200);
     answered("state", agent_body(line));
-    answered("agent-id",
-             json{{"get_agent", {{"agent_info", {{"id", {{"value", line.at("id")}}}}}}}}.dump());
+    answered("agent-id", json{{"get_agent", {{"agent_info", {{"id", {{"value", line.at("id")}}}}}}}}.dump());
     return;
   }
   if (!line.contains("state_code")) {  // the connection was refused or broke
@@ -257,8 +251,7 @@ void play_events(Playback& playback, const fs::path& file) {
     if (data.at("type") == "UPDATE") {
       const json& status = data.at("update").at("status");
       deliver({{"type", "TASK_UPDATED"},
-               {"task_updated",
-                {{"framework_id", framework}, {"status", status}, {"state", status.at("state")}}}});
+               {"task_updated", {{"framework_id", framework}, {"status", status}, {"state", status.at("state")}}}});
     }
   }
 }

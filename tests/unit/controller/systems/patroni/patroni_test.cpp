@@ -16,8 +16,7 @@ class PatroniTest : public ::testing::Test {
     expect_known_names(samples);
     return samples;
   }
-  std::vector<Sample> silent(NodeId node, const char* what,
-                             zonequake::Observation::Outcome outcome) {
+  std::vector<Sample> silent(NodeId node, const char* what, zonequake::Observation::Outcome outcome) {
     return adapter_->interpret(silence(node, std::string("patroni/") + what, outcome));
   }
 
@@ -26,8 +25,7 @@ class PatroniTest : public ::testing::Test {
 };
 
 TEST_F(PatroniTest, TheTimelineIsTheTerm) {
-  EXPECT_EQ(value_of(ask(1, "patroni", fixture("patroni-primary.json")), "coordinator.term", {}),
-            2);
+  EXPECT_EQ(value_of(ask(1, "patroni", fixture("patroni-primary.json")), "coordinator.term", {}), 2);
 }
 
 TEST_F(PatroniTest, APrimaryLeadsUntilItsServerStops) {
@@ -43,8 +41,7 @@ TEST_F(PatroniTest, APrimaryLeadsUntilItsServerStops) {
 
 TEST_F(PatroniTest, AStandbyServesWhileAPrimaryStreamsToIt) {
   const std::string standby = fixture("patroni-standby.json");
-  EXPECT_EQ(value_of(ask(2, "patroni", standby), "coordinator.serves", {}), 0)
-      << "there is no leader";
+  EXPECT_EQ(value_of(ask(2, "patroni", standby), "coordinator.serves", {}), 0) << "there is no leader";
   ask(1, "patroni", fixture("patroni-primary.json"));
   const auto follows = ask(2, "patroni", standby);
   EXPECT_EQ(value_of(follows, "coordinator.serves", {}), 1);
@@ -61,8 +58,7 @@ TEST_F(PatroniTest, AStandbyServesWhileAPrimaryStreamsToIt) {
 
 TEST_F(PatroniTest, SilenceAndRubbishAreNotZero) {
   EXPECT_TRUE(all_unknown(silent(1, "patroni", kTimedOut)));
-  EXPECT_TRUE(all_unknown(silent(1, "patroni", kRefused)))
-      << "PostgreSQL may run on without its Patroni";
+  EXPECT_TRUE(all_unknown(silent(1, "patroni", kRefused))) << "PostgreSQL may run on without its Patroni";
   silent(1, "server", kRefused);
   const auto dead = silent(1, "patroni", kRefused);
   EXPECT_EQ(value_of(dead, "coordinator.leads", {}), 0);
@@ -80,9 +76,8 @@ TEST_F(PatroniTest, MembersAreAsTheStoreNamesThem) {
   EXPECT_EQ(value_of(seen, "member.state", {{"node", "n1"}, {"seen_by", "n1"}}), 1);
   EXPECT_EQ(value_of(seen, "member.state", {{"node", "n2"}, {"seen_by", "n1"}}), 0) << "stopped";
   EXPECT_EQ(value_of(seen, "member.state", {{"node", "n3"}, {"seen_by", "n1"}}), 1);
-  const auto by_name =
-      ask(0, "cluster",
-          R"({"members":[{"name":"pg-0","host":"n1.example","role":"leader","state":"running"},
+  const auto by_name = ask(0, "cluster",
+                           R"({"members":[{"name":"pg-0","host":"n1.example","role":"leader","state":"running"},
                      {"name":"n2","host":"db-7.example","role":"replica","state":"running"}]})");
   EXPECT_EQ(value_of(by_name, "member.state", {{"node", "n1"}, {"seen_by", "n1"}}), 1);
   EXPECT_EQ(value_of(by_name, "member.state", {{"node", "n2"}, {"seen_by", "n1"}}), 1);

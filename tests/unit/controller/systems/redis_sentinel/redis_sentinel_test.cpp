@@ -8,8 +8,7 @@ namespace {
 class RedisSentinelTest : public ::testing::Test {
  protected:
   std::vector<Sample> ask(NodeId node, const char* what, const std::string& body) {
-    auto samples =
-        adapter_->interpret(answer(node, std::string("redis-sentinel/") + what, body, 0));
+    auto samples = adapter_->interpret(answer(node, std::string("redis-sentinel/") + what, body, 0));
     expect_known_names(samples);
     return samples;
   }
@@ -26,8 +25,7 @@ class RedisSentinelTest : public ::testing::Test {
 };
 
 TEST_F(RedisSentinelTest, ReportsTheEpochAndRestarts) {
-  EXPECT_EQ(
-      value_of(ask(0, "master", fixture("redis-sentinel-master.json")), "coordinator.term", {}), 0);
+  EXPECT_EQ(value_of(ask(0, "master", fixture("redis-sentinel-master.json")), "coordinator.term", {}), 0);
   for (const char digit : {'a', 'a', 'b'}) ask(0, "info", "run_id:" + std::string(40, digit));
   EXPECT_EQ(value_of(ask(0, "role", fixture("redis-role-master.json")), "process.restarts", {}), 1);
 }
@@ -70,13 +68,12 @@ TEST_F(RedisSentinelTest, OnlyAnAnsweredPingIsContact) {
 }
 
 TEST_F(RedisSentinelTest, MembersAreAsEachSentinelSeesThem) {
-  const auto healthy =
-      opinion(0, fixture("redis-sentinel-master.json"), fixture("redis-sentinel-replicas.json"));
+  const auto healthy = opinion(0, fixture("redis-sentinel-master.json"), fixture("redis-sentinel-replicas.json"));
   EXPECT_EQ(value_of(healthy, "member.state", {{"node", "n1"}, {"seen_by", "n1"}}), 1);
   EXPECT_EQ(value_of(healthy, "member.state", {{"node", "n2"}, {"seen_by", "n1"}}), 1);
-  const auto down = opinion(1, server("10.66.2.1", "master"),
-                            "[" + server("10.66.1.1", "s_down,slave,disconnected") + "," +
-                                server("fd66::3:1", "slave") + "]");
+  const auto down =
+      opinion(1, server("10.66.2.1", "master"),
+              "[" + server("10.66.1.1", "s_down,slave,disconnected") + "," + server("fd66::3:1", "slave") + "]");
   EXPECT_EQ(value_of(down, "member.state", {{"node", "n1"}, {"seen_by", "n2"}}), 0);
   EXPECT_EQ(value_of(down, "member.state", {{"node", "n3"}, {"seen_by", "n2"}}), 1);
   EXPECT_TRUE(all_unknown(ask(1, "replicas", "[{}]")));

@@ -22,8 +22,7 @@ constexpr NodeId kM1 = 0, kA1 = 1, kM2 = 2;
 
 class SlurmTest : public ::testing::Test {
  protected:
-  std::vector<Sample> ask(NodeId node, const std::string& probe, const std::string& body,
-                          int status = 0) {
+  std::vector<Sample> ask(NodeId node, const std::string& probe, const std::string& body, int status = 0) {
     auto samples = adapter_->interpret(answer(node, "slurm/" + probe, body, status));
     expect_known_names(samples);
     return samples;
@@ -36,8 +35,8 @@ class SlurmTest : public ::testing::Test {
 TEST_F(SlurmTest, AsksControllersAndWorkers) {
   std::map<std::string, std::vector<std::string>> commands;
   for (const NodeProbe& one : adapter_->probes()) {
-    commands[cluster_.nodes[one.node].name + " " + one.probe.id()] = {
-        one.probe.exec().argv().begin(), one.probe.exec().argv().end()};
+    commands[cluster_.nodes[one.node].name + " " + one.probe.id()] = {one.probe.exec().argv().begin(),
+                                                                      one.probe.exec().argv().end()};
   }
   EXPECT_EQ(commands.size(), 2 * 4 + 3U);
   EXPECT_EQ(commands.at("m2 slurm/client").at(0), "/run/m2/in-node");
@@ -105,11 +104,8 @@ TEST_F(SlurmTest, ClientsAreServedByWhicheverLeads) {
   EXPECT_EQ(value_of(ask(kM2, "client", "3\n"), "master.serves", {}), 1);
   EXPECT_EQ(value_of(ask(kM2, "client", "", 1), "master.serves", {}), 0);
   EXPECT_EQ(value_of(ask(kM2, "update", ""), "scheduler.accepts", {}), 1);
-  EXPECT_EQ(
-      value_of(ask(kM2, "update", fixture("slurm-view-standby.txt"), 1), "scheduler.accepts", {}),
-      0);
-  EXPECT_EQ(value_of(ask(kM2, "update", "No jobs with name 'web'\n", 1), "scheduler.accepts", {}),
-            std::nullopt);
+  EXPECT_EQ(value_of(ask(kM2, "update", fixture("slurm-view-standby.txt"), 1), "scheduler.accepts", {}), 0);
+  EXPECT_EQ(value_of(ask(kM2, "update", "No jobs with name 'web'\n", 1), "scheduler.accepts", {}), std::nullopt);
   const auto hangs = adapter_->interpret(silence(kM2, "slurm/update", kTimedOut));
   EXPECT_EQ(value_of(hangs, "scheduler.accepts", {}), 0);
 }
@@ -151,8 +147,8 @@ TEST_F(SlurmTest, BoundsFollowTheLiveConfiguration) {
 }
 
 TEST(SlurmAnswers, StatesOfWorkers) {
-  const auto view = parse_slurm_view(
-      "node|n1|idle~\nnode|n2|drained\nnode|n3|down\nnode|n4|mixed*\nsinfo: error: something\n");
+  const auto view =
+      parse_slurm_view("node|n1|idle~\nnode|n2|drained\nnode|n3|down\nnode|n4|mixed*\nsinfo: error: something\n");
   ASSERT_TRUE(view);
   ASSERT_EQ(view->nodes.size(), 4U);
   EXPECT_TRUE(view->nodes[0].healthy) << "asleep, and woken by the next job";

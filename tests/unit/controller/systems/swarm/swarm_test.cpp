@@ -41,14 +41,13 @@ TEST_F(SwarmTest, ProbesManagersForBeliefsAndWorkersForContainers) {
     }
     if (probe.probe.id() == "swarm/update" && probe.node == kM1) {
       const auto& argv = probe.probe.exec().argv();
-      EXPECT_EQ(
-          (std::vector<std::string>(argv.begin(), argv.end())),
-          (std::vector<std::string>{"/usr/bin/docker", "-H", "unix:///run/test/m1/docker.sock",
-                                    "node", "update", "m1"}));
+      EXPECT_EQ((std::vector<std::string>(argv.begin(), argv.end())),
+                (std::vector<std::string>{"/usr/bin/docker", "-H", "unix:///run/test/m1/docker.sock", "node", "update",
+                                          "m1"}));
     }
   }
-  EXPECT_EQ(ids[kM1], (std::set<std::string>{"swarm/info", "swarm/nodes", "swarm/ping",
-                                             "swarm/services", "swarm/tasks", "swarm/update"}));
+  EXPECT_EQ(ids[kM1], (std::set<std::string>{"swarm/info", "swarm/nodes", "swarm/ping", "swarm/services", "swarm/tasks",
+                                             "swarm/update"}));
   EXPECT_EQ(ids[kB1], (std::set<std::string>{"swarm/containers"}));
 }
 
@@ -74,8 +73,7 @@ TEST_F(SwarmTest, ReadsWhoLeadsAndWhoIsReady) {
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "b1"}, {"seen_by", "m1"}}), 0)
       << "a node that never joined is no member";
 
-  const auto follower =
-      adapter_->interpret(answer(kM2, "swarm/nodes", fixture("swarm-nodes.json")));
+  const auto follower = adapter_->interpret(answer(kM2, "swarm/nodes", fixture("swarm-nodes.json")));
   EXPECT_EQ(value_of(follower, "master.serves", {{"node", "m2"}}), 1);
   EXPECT_EQ(value_of(follower, "master.leads", {{"node", "m2"}}), 0);
 }
@@ -92,14 +90,10 @@ TEST_F(SwarmTest, LeaderNeedsTheBeliefOfAMajority) {
 
 TEST_F(SwarmTest, DownIsZeroAndUnknownIsUnknown) {
   const Labels m2{{"node", "m2"}, {"seen_by", "m1"}};
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("down"))),
-                     "member.state", m2),
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("down"))), "member.state", m2), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("disconnected"))), "member.state", m2),
             0);
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("disconnected"))),
-                     "member.state", m2),
-            0);
-  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("unknown"))),
-                     "member.state", m2),
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/nodes", nodes_with("unknown"))), "member.state", m2),
             std::nullopt);
 }
 
@@ -134,8 +128,7 @@ TEST_F(SwarmTest, AManagerThatListsItselfNowhereLeavesItsLeadershipUnknown) {
 
 TEST_F(SwarmTest, WithoutALeaderItDoesNotServe) {
   adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-nodes.json")));
-  const auto samples =
-      adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-no-leader.json"), 500));
+  const auto samples = adapter_->interpret(answer(kM1, "swarm/nodes", fixture("swarm-no-leader.json"), 500));
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "m2"}, {"seen_by", "m1"}}), std::nullopt);
@@ -146,26 +139,22 @@ TEST_F(SwarmTest, AHangingCallIsAnObservation) {
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), std::nullopt);
   EXPECT_EQ(value_of(samples, "member.state", {{"node", "m2"}, {"seen_by", "m1"}}), std::nullopt);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "swarm/update", kTimedOut)),
-                     "scheduler.accepts", {{"node", "m1"}}),
-            0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "swarm/ping", kTimedOut)), "master.up", {}),
-            0);
+  EXPECT_EQ(
+      value_of(adapter_->interpret(silence(kM1, "swarm/update", kTimedOut)), "scheduler.accepts", {{"node", "m1"}}), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "swarm/ping", kTimedOut)), "master.up", {}), 0);
 }
 
 TEST_F(SwarmTest, ARefusedCallIsADeadManager) {
   const auto samples = adapter_->interpret(silence(kM1, "swarm/nodes", kRefused));
   EXPECT_EQ(value_of(samples, "master.serves", {{"node", "m1"}}), 0);
   EXPECT_EQ(value_of(samples, "master.leads", {{"node", "m1"}}), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "swarm/ping", kRefused)), "master.up", {}),
-            0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kM1, "swarm/ping", kRefused)), "master.up", {}), 0);
   EXPECT_EQ(value_of(adapter_->interpret(answer(kM1, "swarm/ping", "OK")), "master.up", {}), 1);
 }
 
 TEST_F(SwarmTest, UpdatesTellWhetherChangesCommit) {
   const auto accepts = [&](const Answer& seen) {
-    return value_of(adapter_->interpret(seen), "scheduler.accepts",
-                    {{"node", "m1"}, {"zone", "a"}});
+    return value_of(adapter_->interpret(seen), "scheduler.accepts", {{"node", "m1"}, {"zone", "a"}});
   };
   EXPECT_EQ(accepts(answer(kM1, "swarm/update", "m1\n", 0)), 1);
   Answer refused = answer(kM1, "swarm/update", "", 1);
@@ -180,14 +169,9 @@ TEST_F(SwarmTest, CountsWhatTheSchedulerClaims) {
   introduce();
   const auto samples = adapter_->interpret(answer(kM1, "swarm/tasks", fixture("swarm-tasks.json")));
   expect_known_names(samples);
-  const auto count = [](const std::vector<Sample>& from, const std::string& zone,
-                        const std::string& state) {
+  const auto count = [](const std::vector<Sample>& from, const std::string& zone, const std::string& state) {
     return value_of(from, "app.instances",
-                    {{"app", "web"},
-                     {"zone", zone},
-                     {"state", state},
-                     {"source", "scheduler"},
-                     {"seen_by", "m1"}});
+                    {{"app", "web"}, {"zone", zone}, {"state", state}, {"source", "scheduler"}, {"seen_by", "m1"}});
   };
   EXPECT_EQ(count(samples, "a", "running"), 2);
   EXPECT_EQ(count(samples, "b", "running"), 0);
@@ -237,16 +221,12 @@ TEST_F(SwarmTest, AServiceOfAnotherUserHidesNothing) {
 }
 
 TEST_F(SwarmTest, CountsWhatRunsOnTheNodeItself) {
-  const Labels b1{
-      {"app", "web"}, {"zone", "b"}, {"state", "running"}, {"source", "node"}, {"seen_by", "b1"}};
-  const auto samples =
-      adapter_->interpret(answer(kB1, "swarm/containers", fixture("swarm-containers.json")));
+  const Labels b1{{"app", "web"}, {"zone", "b"}, {"state", "running"}, {"source", "node"}, {"seen_by", "b1"}};
+  const auto samples = adapter_->interpret(answer(kB1, "swarm/containers", fixture("swarm-containers.json")));
   expect_known_names(samples);
   EXPECT_EQ(value_of(samples, "app.instances", b1), 2);
-  EXPECT_EQ(
-      value_of(adapter_->interpret(answer(kB1, "swarm/containers", "[]")), "app.instances", b1), 0);
-  EXPECT_EQ(value_of(adapter_->interpret(silence(kB1, "swarm/containers", kRefused)),
-                     "app.instances", b1),
+  EXPECT_EQ(value_of(adapter_->interpret(answer(kB1, "swarm/containers", "[]")), "app.instances", b1), 0);
+  EXPECT_EQ(value_of(adapter_->interpret(silence(kB1, "swarm/containers", kRefused)), "app.instances", b1),
             std::nullopt)
       << "containers can outlive their daemon";
 }
@@ -276,8 +256,7 @@ TEST_F(SwarmTest, NoSeriesHasTwoFeeders) {
   introduce();
   std::map<std::pair<std::string, Labels>, std::string> feeders;
   for (const NodeProbe& probe : adapter_->probes()) {
-    for (const Sample& sample :
-         adapter_->interpret(silence(probe.node, probe.probe.id(), kFailed))) {
+    for (const Sample& sample : adapter_->interpret(silence(probe.node, probe.probe.id(), kFailed))) {
       const std::string feeder = std::to_string(probe.node) + " " + probe.probe.id();
       const auto [at, first] = feeders.insert({{sample.signal, sample.labels}, feeder});
       EXPECT_TRUE(first) << sample.signal << ": " << at->second << " and " << feeder;
@@ -329,8 +308,7 @@ TEST_F(SwarmTest, SaysWhatIsWrongWithTheSpec) {
   ASSERT_FALSE(result);
   EXPECT_EQ(result.error().code, ErrorCode::kInput);
   EXPECT_NE(result.error().message.find("test.toml:7:3"), std::string::npos);
-  EXPECT_NE(result.error().message.find("did you mean 'docker'"), std::string::npos)
-      << result.error().message;
+  EXPECT_NE(result.error().message.find("did you mean 'docker'"), std::string::npos) << result.error().message;
   cluster_ = swarm_cluster();
   cluster_.systems[0].nodes = Selector::parse("role:agent", {}).value();
   result = make_adapter(cluster_, cluster_.systems[0]);

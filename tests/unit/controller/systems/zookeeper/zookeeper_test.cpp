@@ -8,8 +8,7 @@ class ZooKeeperTest : public ::testing::Test {
   std::vector<Sample> srvr(NodeId node, const std::string& body) {
     return adapter_->interpret(answer(node, "zookeeper/srvr", body, 0));
   }
-  void expect_state(const std::vector<Sample>& samples, std::optional<double> serves,
-                    std::optional<double> leads) {
+  void expect_state(const std::vector<Sample>& samples, std::optional<double> serves, std::optional<double> leads) {
     expect_known_names(samples);
     EXPECT_EQ(samples.size(), 5U);
     EXPECT_EQ(value_of(samples, "coordinator.serves", {}), serves);
@@ -40,8 +39,7 @@ TEST_F(ZooKeeperTest, AsksEveryServerAtItsOwnAddress) {
     EXPECT_EQ(probe.probe.four_letter().port(), 2181U);
     hosts[probe.node] = probe.probe.four_letter().host();
   }
-  EXPECT_EQ(hosts,
-            (std::map<NodeId, std::string>{{0, "10.66.1.1"}, {1, "10.66.2.1"}, {2, "fd66::3:1"}}));
+  EXPECT_EQ(hosts, (std::map<NodeId, std::string>{{0, "10.66.1.1"}, {1, "10.66.2.1"}, {2, "fd66::3:1"}}));
 }
 
 TEST_F(ZooKeeperTest, ReadsTheStateOfAServer) {
@@ -55,17 +53,14 @@ TEST_F(ZooKeeperTest, ReadsTheStateOfAServer) {
 TEST_F(ZooKeeperTest, SilenceHasKinds) {
   expect_state(adapter_->interpret(silence(0, "zookeeper/srvr", kTimedOut)), 0, std::nullopt);
   expect_state(adapter_->interpret(silence(0, "zookeeper/srvr", kRefused)), 0, 0);
-  expect_state(adapter_->interpret(silence(0, "zookeeper/srvr", kFailed)), std::nullopt,
-               std::nullopt);
-  expect_state(adapter_->interpret(silence(0, "zookeeper/srvr", kUnreachable)), std::nullopt,
-               std::nullopt);
+  expect_state(adapter_->interpret(silence(0, "zookeeper/srvr", kFailed)), std::nullopt, std::nullopt);
+  expect_state(adapter_->interpret(silence(0, "zookeeper/srvr", kUnreachable)), std::nullopt, std::nullopt);
 }
 
 TEST_F(ZooKeeperTest, AnswersThatSayNothingAreUnknown) {
   for (const std::string& body :
-       {std::string(), fixture("zookeeper-ruok.txt"), std::string("\0\xff\n", 3),
-        std::string("Mode: \n"), std::string("Mode: lead"),
-        std::string("srvr is not executed because it is not in the whitelist.")}) {
+       {std::string(), fixture("zookeeper-ruok.txt"), std::string("\0\xff\n", 3), std::string("Mode: \n"),
+        std::string("Mode: lead"), std::string("srvr is not executed because it is not in the whitelist.")}) {
     expect_state(srvr(0, body), std::nullopt, std::nullopt);
   }
 }
@@ -93,9 +88,7 @@ TEST_F(ZooKeeperTest, BoundsFollowTheLiveConfiguration) {
   EXPECT_TRUE(adapter_->bounds().empty());
   for (const NodeId node : {0U, 1U}) {
     EXPECT_FALSE(adapter_->ready());
-    EXPECT_TRUE(
-        adapter_->interpret(answer(node, "zookeeper/conf", fixture("zookeeper-conf.txt"), 0))
-            .empty());
+    EXPECT_TRUE(adapter_->interpret(answer(node, "zookeeper/conf", fixture("zookeeper-conf.txt"), 0)).empty());
     adapter_->interpret(answer(node, "zookeeper/tcp", "1000\n", 0));
     srvr(node, fixture("zookeeper-srvr-follower.txt"));
   }
@@ -117,9 +110,8 @@ TEST_F(ZooKeeperTest, BoundsFollowTheLiveConfiguration) {
 }
 
 TEST_F(ZooKeeperTest, AMinorityDoesNotTellItsConfiguration) {
-  for (const std::string& body :
-       {fixture("zookeeper-minority.txt"), std::string("tickTime=x\n"), std::string("tickTime=0\n"),
-        std::string("tickTime=99999999999999999999\n")}) {
+  for (const std::string& body : {fixture("zookeeper-minority.txt"), std::string("tickTime=x\n"),
+                                  std::string("tickTime=0\n"), std::string("tickTime=99999999999999999999\n")}) {
     adapter_->interpret(answer(0, "zookeeper/conf", body, 0));
     EXPECT_TRUE(adapter_->bounds().empty()) << body;
   }
@@ -151,16 +143,14 @@ TEST_F(ZooKeeperTest, ExhibitorsTellOfTheirOwnServers) {
     return adapter_->interpret(answer(node, "zookeeper/exhibitor", body));
   };
   const auto in_mode = [](const std::string& mode) {
-    return R"("Zookeeper version: 3.4.14-4c25d48, built on 03/06/2019\nMode: )" + mode +
-           R"(\nNode count: 4\n")";
+    return R"("Zookeeper version: 3.4.14-4c25d48, built on 03/06/2019\nMode: )" + mode + R"(\nNode count: 4\n")";
   };
   expect_state(ask(0, in_mode("leader")), 1, 1);
   EXPECT_EQ(adapter_->leader(), std::nullopt) << "one of three";
   expect_state(ask(1, in_mode("follower")), 1, 0);
   expect_state(ask(2, "\"\""), 0, 0);  // its server does not answer
   EXPECT_EQ(adapter_->leader(), 0U);
-  expect_state(adapter_->interpret(silence(0, "zookeeper/exhibitor", kRefused)), std::nullopt,
-               std::nullopt);
+  expect_state(adapter_->interpret(silence(0, "zookeeper/exhibitor", kRefused)), std::nullopt, std::nullopt);
   for (const char* const body : {"{}", "[]", "5", "* unknown *", "\"* unknown *\"", ""}) {
     expect_state(ask(0, body), std::nullopt, std::nullopt);
   }

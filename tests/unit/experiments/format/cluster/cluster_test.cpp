@@ -72,8 +72,7 @@ TEST(ClusterFile, SystemsAppsAndExemptions) {
   EXPECT_EQ(cluster.systems[0].nodes.text(), "role:master | role:agent");
   EXPECT_EQ(cluster.systems[0].endpoint, "unix:{dir}/docker.sock");
   EXPECT_THAT(cluster.systems[0].options,
-              ElementsAre(Pair("debug", "false"), Pair("dispatcher_heartbeat", "1s"),
-                          Pair("retries", "2")));
+              ElementsAre(Pair("debug", "false"), Pair("dispatcher_heartbeat", "1s"), Pair("retries", "2")));
   ASSERT_EQ(cluster.apps.size(), 2U);
   EXPECT_EQ(cluster.apps[0].replicas, 3U);
   EXPECT_EQ(cluster.apps[0].port_first, 18080);
@@ -98,8 +97,7 @@ command = ["./orders", "{a}"]
 name = "everywhere"
 tcp = "[fd66:1::1]:5432"
 )";
-  const auto cluster =
-      parse_cluster(testing_files::read("example_cluster.toml") + more, "/x/a.toml");
+  const auto cluster = parse_cluster(testing_files::read("example_cluster.toml") + more, "/x/a.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
   ASSERT_EQ(cluster->signals.size(), 4U);
   const SignalSpec& shop = cluster->signals[0];
@@ -142,9 +140,7 @@ TEST(ClusterFile, TheRecipeIsRelativeToTheFile) {
   EXPECT_EQ(example_cluster().testbed->recipe, "/files/recipes/swarm.toml");
 }
 
-TEST(ClusterFile, KeepsTheExactText) {
-  EXPECT_EQ(example_cluster().text, testing_files::read("example_cluster.toml"));
-}
+TEST(ClusterFile, KeepsTheExactText) { EXPECT_EQ(example_cluster().text, testing_files::read("example_cluster.toml")); }
 
 TEST(ClusterFile, FindsSystemsByNameOrByTheirOnlyKind) {
   const Cluster cluster = example_cluster();
@@ -167,31 +163,27 @@ TEST(ClusterFile, VotersAreMastersOfASchedulerAndAllNodesOfACoordinator) {
 }
 
 TEST(ClusterFile, ANodeMayListAHostAndThePrefixAroundIt) {
-  const std::string text = testing_files::with(testing_files::read("example_cluster.toml"),
-                                               "\"10.67.1.0/24\"", "\"10.66.1.0/31\"");
+  const std::string text =
+      testing_files::with(testing_files::read("example_cluster.toml"), "\"10.67.1.0/24\"", "\"10.66.1.0/31\"");
   EXPECT_TRUE(parse_cluster(text, "a.toml"));
   const auto shared = parse_cluster(testing_files::with(text, "10.66.1.0/31", "10.66.1.0/30"), "a");
   ASSERT_FALSE(shared);
-  EXPECT_THAT(shared.error().message,
-              HasSubstr("address 10.66.1.2 overlaps 10.66.1.0/30 of node 'm1' on line 18"));
+  EXPECT_THAT(shared.error().message, HasSubstr("address 10.66.1.2 overlaps 10.66.1.0/30 of node 'm1' on line 18"));
 }
 
 TEST(ClusterFile, NamesAmongAddressesStandForWhatTheyAre) {
-  std::string text = testing_files::with(testing_files::read("example_cluster.toml"),
-                                         "\"10.67.1.0/24\"", "\"m1.example\", \"10.67.1.0/24\"");
+  std::string text = testing_files::with(testing_files::read("example_cluster.toml"), "\"10.67.1.0/24\"",
+                                         "\"m1.example\", \"10.67.1.0/24\"");
   const auto look_up = [](const std::vector<std::string>& names) {
     EXPECT_THAT(names, testing::ElementsAre("m1.example"));
     return std::vector<FoundName>{
-        {.name = names.front(),
-         .addresses = {*IpAddress::parse("10.68.1.1"), *IpAddress::parse("fd68::1")}}};
+        {.name = names.front(), .addresses = {*IpAddress::parse("10.68.1.1"), *IpAddress::parse("fd68::1")}}};
   };
   const auto cluster = parse_cluster(text, "a.toml", known_kinds(), look_up);
   ASSERT_TRUE(cluster) << cluster.error().message;
   std::vector<std::string> addresses;
-  for (const IpPrefix& address : cluster->nodes[0].addresses)
-    addresses.push_back(address.to_string());
-  EXPECT_THAT(addresses, testing::ElementsAre("10.66.1.1", "fd66:1::1", "10.68.1.1", "fd68::1",
-                                              "10.67.1.0/24"));
+  for (const IpPrefix& address : cluster->nodes[0].addresses) addresses.push_back(address.to_string());
+  EXPECT_THAT(addresses, testing::ElementsAre("10.66.1.1", "fd66:1::1", "10.68.1.1", "fd68::1", "10.67.1.0/24"));
   const auto unknown = parse_cluster(text, "a.toml", known_kinds(), [](const auto& names) {
     return std::vector<FoundName>{{.name = names.front(), .error = "no such name is known"}};
   });
@@ -201,8 +193,7 @@ TEST(ClusterFile, NamesAmongAddressesStandForWhatTheyAre) {
   // Name servers give several in another order each time, and the order numbers the networks.
   const auto several = parse_cluster(text, "a.toml", known_kinds(), [](const auto& names) {
     return std::vector<FoundName>{
-        {.name = names.front(),
-         .addresses = {*IpAddress::parse("10.68.1.2"), *IpAddress::parse("10.68.1.1")}}};
+        {.name = names.front(), .addresses = {*IpAddress::parse("10.68.1.2"), *IpAddress::parse("10.68.1.1")}}};
   });
   ASSERT_FALSE(several);
   EXPECT_THAT(several.error().message,
@@ -218,9 +209,8 @@ TEST(ClusterFile, NamesAmongAddressesStandForWhatTheyAre) {
 TEST(TimedClusterFile, ManyAddressesAreCheckedQuickly) {
   std::string text = "name = 'big'\n[[region]]\nname = 'r'\n[[region.zone]]\nname = 'z'\n";
   for (int node = 0; node < 2000; ++node) {
-    text += fmt::format(
-        "[[region.zone.node]]\nname = 'n{0}'\nagent = 'n{0}:1'\naddresses = ['10.{1}.{2}.1'", node,
-        node / 250, node % 250);
+    text += fmt::format("[[region.zone.node]]\nname = 'n{0}'\nagent = 'n{0}:1'\naddresses = ['10.{1}.{2}.1'", node,
+                        node / 250, node % 250);
     for (int i = 0; i < 8; ++i) text += fmt::format(", 'fd66:{:x}:{:x}::/64'", node, i);
     text += "]\n";
   }
@@ -237,8 +227,7 @@ TEST(TimedClusterFile, ManyRolesAndAppsAreCheckedQuickly) {
       "name = 'big'\n[[region]]\nname = 'r'\n[[region.zone]]\nname = 'z'\n[[region.zone.node]]\n"
       "name = 'n'\nagent = 'none'\naddresses = ['10.66.1.1']\nroles = ['master'";
   for (int i = 0; i < 100'000; ++i) text += fmt::format(", 'role-{}'", i);
-  text +=
-      "]\n[[system]]\nname = 's'\nkind = 'swarm'\nnodes = 'role:master'\nendpoint = 'http://{ip}'\n";
+  text += "]\n[[system]]\nname = 's'\nkind = 'swarm'\nnodes = 'role:master'\nendpoint = 'http://{ip}'\n";
   for (int i = 1; i < 60'000; ++i) {
     text += fmt::format("[[app]]\nname = 'a{0}'\nsystem = 's'\nports = '{0}'\n", i);
   }
@@ -251,14 +240,13 @@ TEST(TimedClusterFile, ManyRolesAndAppsAreCheckedQuickly) {
 
 TEST(ClusterFile, SaysWhatTheEndpointOfEachKindIs) {
   for (const SystemKind* const kind : system_kinds()) {
-    const auto lacks = parse_cluster(
-        testing_files::read("example_cluster.toml") +
-            fmt::format("\n[[system]]\nname = 'more'\nkind = '{}'\nnodes = 'all'\n", kind->name),
-        "a.toml");
+    const auto lacks =
+        parse_cluster(testing_files::read("example_cluster.toml") +
+                          fmt::format("\n[[system]]\nname = 'more'\nkind = '{}'\nnodes = 'all'\n", kind->name),
+                      "a.toml");
     ASSERT_EQ(lacks.has_value(), kind->traits.pods) << kind->name;  // Kubernetes has a default
     if (lacks) continue;
-    EXPECT_THAT(lacks.error().message,
-                HasSubstr(fmt::format("has no 'endpoint'; expected {}", kind->endpoint)));
+    EXPECT_THAT(lacks.error().message, HasSubstr(fmt::format("has no 'endpoint'; expected {}", kind->endpoint)));
   }
 }
 
@@ -266,8 +254,7 @@ TEST(ClusterFile, LoadingNeedsTheFileAndTheRecipe) {
   const auto missing = load_cluster("/nonexistent/cluster.toml");
   ASSERT_FALSE(missing);
   EXPECT_EQ(missing.error().code, ErrorCode::kInput);
-  EXPECT_THAT(missing.error().message,
-              HasSubstr("/nonexistent/cluster.toml: cannot be read: No such file"));
+  EXPECT_THAT(missing.error().message, HasSubstr("/nonexistent/cluster.toml: cannot be read: No such file"));
   const auto folder = load_cluster(ZQ_SOURCE_DIR);
   ASSERT_FALSE(folder);
   EXPECT_THAT(folder.error().message, HasSubstr("is a directory"));

@@ -40,8 +40,7 @@ TEST(ActionDifference, IsTheSameUnderOtherExpectations) {
   EXPECT_EQ(line_of_difference("\"reachable\"", "\"gone\"\nalways = \"1 == 1\""), 0U);
   EXPECT_EQ(line_of_difference("Zone b", "Another zone"), 0U);
   EXPECT_EQ(line_of_difference("cut = ", "rest = \"zone:a\"\ncut = "), 0U) << "it may select more";
-  EXPECT_EQ(
-      line_of_difference("name = \"cut\"\nlasts = \"10s\"", "lasts = \"10s\"\nname = \"cut\""), 0U)
+  EXPECT_EQ(line_of_difference("name = \"cut\"\nlasts = \"10s\"", "lasts = \"10s\"\nname = \"cut\""), 0U)
       << "the order of keys means nothing";
 }
 

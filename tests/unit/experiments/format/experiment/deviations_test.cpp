@@ -35,8 +35,7 @@ TEST(Deviations, VersionsAreComparedNumberByNumber) {
   EXPECT_FALSE(deviations->back().versions.contains("1.13.1"));
 }
 
-std::string deviation(const std::string& id, const std::string& expectation,
-                      const std::string& versions) {
+std::string deviation(const std::string& id, const std::string& expectation, const std::string& versions) {
   return "[[deviation]]\nid = \"" + id + "\"\nsystem = \"marathon\"\nversions = \"" + versions +
          "\"\nexperiments = [\"x\"]\nexpectation = \"" + expectation +
          "\"\nnote = \"n\"\ninstead = { always = \"sum(app.answers) > replicas\" }\n";
@@ -59,8 +58,7 @@ TEST(Deviations, OneBugCanRefuteSeveralExpectationsAndEachOnce) {
   EXPECT_TRUE(parse_deviations(one + deviation("A", "f", "1..2"), "d.toml"));
   const auto twice = parse_deviations(one + deviation("A", "e", "2..3"), "d.toml");
   ASSERT_FALSE(twice);
-  EXPECT_THAT(twice.error().message,
-              HasSubstr("duplicate deviation 'A of e'; the first is on line 2"));
+  EXPECT_THAT(twice.error().message, HasSubstr("duplicate deviation 'A of e'; the first is on line 2"));
 }
 
 TEST(Deviations, BadInputIsNamedWithItsPlace) {
@@ -77,15 +75,12 @@ TEST(Deviations, BadInputIsNamedWithItsPlace) {
            Case{"versions = \"1..2, \"", "'' is not a version range"},
            Case{"system = \"maraton\"", "did you mean 'marathon'?"},
            Case{"experiments = []", "names no experiment"},
-           Case{"instead = { always = \"1 > 0\", never = \"1 > 0\" }",
-                "'always' and 'never' in one"},
+           Case{"instead = { always = \"1 > 0\", never = \"1 > 0\" }", "'always' and 'never' in one"},
            Case{"instead = { eventually = \"sum(app.answers) > 1\" }", "'within'"},
-           Case{"instead = { always = \"sum(app.answer) > 1\" }",
-                "there is no signal 'app.answer'"},
+           Case{"instead = { always = \"sum(app.answer) > 1\" }", "there is no signal 'app.answer'"},
            Case{"sytem = \"swarm\"", "'sytem'"},
        }) {
-    const auto refused =
-        parse_deviations(std::string("[[deviation]]\n") + one.text + "\n", "d.toml");
+    const auto refused = parse_deviations(std::string("[[deviation]]\n") + one.text + "\n", "d.toml");
     ASSERT_FALSE(refused) << one.text;
     EXPECT_EQ(refused.error().code, ErrorCode::kInput);
     EXPECT_THAT(refused.error().message, HasSubstr("d.toml:"));
@@ -117,15 +112,13 @@ TEST(Deviations, ShippedOnesFitTheCatalogue) {
       const auto& all = experiment->expectations;
       const auto expected = std::ranges::find(all, deviation.expectation, &Expectation::id);
       ASSERT_NE(expected, all.end());
-      const bool same =
-          expected->temporal == deviation.instead.temporal &&
-          expected->condition.text() == deviation.instead.condition.text() &&
-          expected->within.has_value() == deviation.instead.within.has_value() &&
-          (!expected->within || expected->within->text() == deviation.instead.within->text());
+      const bool same = expected->temporal == deviation.instead.temporal &&
+                        expected->condition.text() == deviation.instead.condition.text() &&
+                        expected->within.has_value() == deviation.instead.within.has_value() &&
+                        (!expected->within || expected->within->text() == deviation.instead.within->text());
       EXPECT_FALSE(same);
       for (const std::string& selection : selections_in(deviation.instead.condition.text())) {
-        EXPECT_NE(std::ranges::find(experiment->select, selection, &NamedSelector::name),
-                  experiment->select.end())
+        EXPECT_NE(std::ranges::find(experiment->select, selection, &NamedSelector::name), experiment->select.end())
             << selection;
       }
     }

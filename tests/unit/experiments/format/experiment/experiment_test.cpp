@@ -48,8 +48,8 @@ TEST(ExperimentFile, SaysWhetherFaultsTakeTheControllersConnections) {
   EXPECT_FALSE(parsed("exempt").value().disconnects_agents);
   EXPECT_THAT(parsed("served").error().message, HasSubstr("x:1:12: "));
   EXPECT_THAT(parsed("served").error().message, HasSubstr("disconnected"));
-  const auto measures = parse_experiment(
-      "control = \"disconnected\"\n" + example_text() + "\n[verify]\nthroughput = true\n", "x");
+  const auto measures =
+      parse_experiment("control = \"disconnected\"\n" + example_text() + "\n[verify]\nthroughput = true\n", "x");
   EXPECT_THAT(measures.error().message, HasSubstr("cannot combine control"));
 }
 
@@ -105,8 +105,7 @@ TEST(ExperimentFile, PhasesAndFaults) {
   ASSERT_EQ(experiment.phases.size(), 4U);
   EXPECT_EQ(experiment.find_phase("partition"), &experiment.phases[1]);
   EXPECT_EQ(experiment.find_phase("nothing"), nullptr);
-  EXPECT_THAT(experiment.phases[1].lasts.variables(),
-              ElementsAre("unreachable_max", "reschedule_max"));
+  EXPECT_THAT(experiment.phases[1].lasts.variables(), ElementsAre("unreachable_max", "reschedule_max"));
   ASSERT_EQ(experiment.phases[1].faults.size(), 2U);
   const Fault& partition = experiment.phases[1].faults[0];
   EXPECT_EQ(partition.kind, FaultKind::kPartition);
@@ -146,10 +145,10 @@ TEST(ExperimentFile, Expectations) {
 
 TEST(ExperimentFile, TitlesOfExpectationsDefaultToTheirIds) {
   EXPECT_EQ(example_experiment().expectations[1].title, "copies elsewhere");
-  const auto titled = parse_experiment(
-      with(example_text(), "id         = \"copies-elsewhere\"",
-           "id         = \"copies-elsewhere\"\ntitle      = \"copies ran in other zones\""),
-      "x");
+  const auto titled =
+      parse_experiment(with(example_text(), "id         = \"copies-elsewhere\"",
+                            "id         = \"copies-elsewhere\"\ntitle      = \"copies ran in other zones\""),
+                       "x");
   ASSERT_TRUE(titled) << titled.error().message;
   EXPECT_EQ(titled->expectations[1].title, "copies ran in other zones");
 }
@@ -159,8 +158,7 @@ TEST(ExperimentFile, AControlRunHasNoFaults) {
   const std::string first = "[[phase]]\nname = 'baseline'\nlasts = '5s'\n";
   const std::string middle = "[[phase]]\nname = 'calm'\nlasts = '5s'\n";
   const std::string last = "[[phase]]\nname = 'recovery'\nlasts = '5s'\n";
-  const std::string expect =
-      "[[expect]]\nid = 'x'\nduring = 'recovery'\nnever = 'sum(master.leads) > 1'\n";
+  const std::string expect = "[[expect]]\nid = 'x'\nduring = 'recovery'\nnever = 'sum(master.leads) > 1'\n";
   for (const std::string& phases : {first + last, first + middle + last}) {
     const auto experiment = parse_experiment(head + phases + expect, "control.toml");
     ASSERT_TRUE(experiment) << experiment.error().message;
@@ -170,8 +168,7 @@ TEST(ExperimentFile, AControlRunHasNoFaults) {
 
 TEST(ExperimentFile, TheWholeCatalogueCanBeRead) {
   std::size_t read = 0;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(ZQ_SOURCE_DIR "/experiments/catalogue")) {
+  for (const auto& entry : std::filesystem::directory_iterator(ZQ_SOURCE_DIR "/experiments/catalogue")) {
     if (entry.path().extension() != ".toml") continue;
     const auto experiment = load_experiment(entry.path());
     EXPECT_TRUE(experiment) << experiment.error().message;
@@ -183,8 +180,7 @@ TEST(ExperimentFile, TheWholeCatalogueCanBeRead) {
 TEST(ExperimentFile, AMissingFileIsNamed) {
   const auto experiment = load_experiment("/nonexistent/e.toml");
   ASSERT_FALSE(experiment);
-  EXPECT_THAT(experiment.error().message,
-              HasSubstr("/nonexistent/e.toml: cannot be read: No such file or directory"));
+  EXPECT_THAT(experiment.error().message, HasSubstr("/nonexistent/e.toml: cannot be read: No such file or directory"));
 }
 
 TEST(ExperimentFile, WindowsLineEndsAndAByteOrderMarkKeepPositions) {
@@ -225,13 +221,10 @@ TEST(CheckAgainst, ReportsEverythingThatTheClusterLacks) {
   experiment.needs = {};
   const Status status = check_against(experiment, *cluster);
   ASSERT_FALSE(status);
-  for (
-      const char* message :
-      {"t1-c2.toml:9:25: cluster 'real' has no system 'swarm'",
-       "t1-c2.toml:13:18: signal 'app.answers' needs an app",
-       "[[workload]]: cluster 'real' has no system 'zookeeper'",
-       "t1-c2.toml:37:14: cluster 'real' has no zone 'c'",
-       "t1-c2.toml:42:1: cannot identify the processes on node 'm2' that belong to system 'etcd-2'"}) {
+  for (const char* message :
+       {"t1-c2.toml:9:25: cluster 'real' has no system 'swarm'", "t1-c2.toml:13:18: signal 'app.answers' needs an app",
+        "[[workload]]: cluster 'real' has no system 'zookeeper'", "t1-c2.toml:37:14: cluster 'real' has no zone 'c'",
+        "t1-c2.toml:42:1: cannot identify the processes on node 'm2' that belong to system 'etcd-2'"}) {
     EXPECT_THAT(status.error().message, HasSubstr(message));
   }
 }
@@ -246,17 +239,15 @@ TEST(CheckAgainst, DynamicSelectionsAreCheckedByNameOnly) {
   ASSERT_TRUE(misspelt) << misspelt.error().message;
   const Status status = check_against(*misspelt, example_cluster());
   ASSERT_FALSE(status);
-  EXPECT_EQ(status.error().message,
-            "x.toml:9:25: cluster 'example' has no system 'swrm'; did you mean 'swarm'?");
+  EXPECT_EQ(status.error().message, "x.toml:9:25: cluster 'example' has no system 'swrm'; did you mean 'swarm'?");
 }
 
 TEST(CheckAgainst, LabelValuesMayBeNamesOfSelections) {
-  for (const char* labels : {"{zone=cut}", "{node=front}", "{zone=\"b\"}", "{node=~\"b[12]\"}",
-                             "{zone!~\"x\"}", "{instance=\"anything\"}", "{app=web, zone!=cut}"}) {
-    const auto experiment =
-        parse_experiment(with(example_text(), "\"sum(app.answers{zone=cut}) >= baseline\"",
-                              fmt::format("'sum(app.answers{}) >= baseline'", labels)),
-                         "x.toml");
+  for (const char* labels : {"{zone=cut}", "{node=front}", "{zone=\"b\"}", "{node=~\"b[12]\"}", "{zone!~\"x\"}",
+                             "{instance=\"anything\"}", "{app=web, zone!=cut}"}) {
+    const auto experiment = parse_experiment(with(example_text(), "\"sum(app.answers{zone=cut}) >= baseline\"",
+                                                  fmt::format("'sum(app.answers{}) >= baseline'", labels)),
+                                             "x.toml");
     ASSERT_TRUE(experiment) << experiment.error().message;
     const Status status = check_against(*experiment, example_cluster());
     EXPECT_TRUE(status) << labels << ": " << status.error().message;
@@ -265,10 +256,9 @@ TEST(CheckAgainst, LabelValuesMayBeNamesOfSelections) {
 
 TEST(LaunchWorkload, IsOfNodesThatAreKnownBeforeTheRun) {
   const auto parse = [](const std::string& from) {
-    return parse_experiment(
-        with(example_text(), "system = \"zookeeper\"\nevery  = \"50ms\"",
-             "kind = \"launches\"\nsystem = \"mesos\"\nfrom = \"" + from + "\""),
-        "launches.toml");
+    return parse_experiment(with(example_text(), "system = \"zookeeper\"\nevery  = \"50ms\"",
+                                 "kind = \"launches\"\nsystem = \"mesos\"\nfrom = \"" + from + "\""),
+                            "launches.toml");
   };
   const auto experiment = parse("role:master");
   ASSERT_TRUE(experiment) << experiment.error().message;
@@ -292,8 +282,7 @@ TEST(BulkWorkload, IsEachOfTheOneToEachOfTheOther) {
   Workload workload;
   workload.kind = WorkloadKind::kBulk;
   const auto selector = [](const std::string& text) { return *Selector::parse(text, {}); };
-  experiment.select = {{"senders", selector("zone:a")},
-                       {"lead", selector("node_of(leader(zookeeper))")}};
+  experiment.select = {{"senders", selector("zone:a")}, {"lead", selector("node_of(leader(zookeeper))")}};
   workload.from = selector("senders & !node:m3");
   workload.to = selector("zone:b");
   workload.streams = 2;
@@ -309,8 +298,7 @@ TEST(BulkWorkload, IsEachOfTheOneToEachOfTheOther) {
   EXPECT_EQ(flows->front().rate_bps, 100'000'000U) << "never without a limit unless asked";
 
   experiment.workloads.push_back(workload);
-  EXPECT_THAT(bulk_flows(cluster, experiment).error().message,
-              HasSubstr("two bulk workloads from 'm1' to 'b1'"));
+  EXPECT_THAT(bulk_flows(cluster, experiment).error().message, HasSubstr("two bulk workloads from 'm1' to 'b1'"));
   experiment.workloads.pop_back();
   experiment.workloads[0].streams = 25;  // from two nodes: 50
   EXPECT_THAT(bulk_flows(cluster, experiment).error().message,

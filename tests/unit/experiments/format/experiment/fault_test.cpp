@@ -61,26 +61,22 @@ TEST(FaultForms, PartitionsHaveTwoOrMoreSidesAScopeAndTimes) {
 }
 
 TEST(FaultForms, SidePortsAreThoseOfTheSides) {
-  const Fault fault = fault_of(
-      "kind = 'one-way'\nfrom = 'zone:a'\nto = 'zone:b'\nside_ports = ['5050', '']\nlasts = '2s'");
+  const Fault fault =
+      fault_of("kind = 'one-way'\nfrom = 'zone:a'\nto = 'zone:b'\nside_ports = ['5050', '']\nlasts = '2s'");
   EXPECT_EQ(fault.kind, FaultKind::kOneWay);
   EXPECT_TRUE(fault.one_way);
   EXPECT_THAT(fault.scope.source_ports, ElementsAre(PortRange{5050, 5050}));
   EXPECT_TRUE(fault.scope.destination_ports.empty());
   EXPECT_EQ(fault.lasts, Nanos(2s));
   EXPECT_EQ(fault.scope.network, 0);
-  EXPECT_EQ(
-      fault_of("kind = 'partition'\nbetween = ['zone:a', 'zone:b']\nnetwork = 2").scope.network, 2);
-  EXPECT_EQ(
-      fault_of("kind = 'partition'\nbetween = ['zone:a', 'zone:b']\nprotocol = 47").scope.protocol,
-      47);
+  EXPECT_EQ(fault_of("kind = 'partition'\nbetween = ['zone:a', 'zone:b']\nnetwork = 2").scope.network, 2);
+  EXPECT_EQ(fault_of("kind = 'partition'\nbetween = ['zone:a', 'zone:b']\nprotocol = 47").scope.protocol, 47);
 }
 
 TEST(FaultForms, FaultsOfProcesses) {
-  for (const ProcessVerb verb :
-       {ProcessVerb::kKill, ProcessVerb::kStop, ProcessVerb::kPause, ProcessVerb::kRestart}) {
-    const Fault fault = fault_of(fmt::format(
-        "kind = '{}'\nnodes = 'zone:b'\nsystem = 'swarm'\nafter = '1s'", to_string(verb)));
+  for (const ProcessVerb verb : {ProcessVerb::kKill, ProcessVerb::kStop, ProcessVerb::kPause, ProcessVerb::kRestart}) {
+    const Fault fault =
+        fault_of(fmt::format("kind = '{}'\nnodes = 'zone:b'\nsystem = 'swarm'\nafter = '1s'", to_string(verb)));
     EXPECT_EQ(fault.kind, FaultKind::kProcesses);
     EXPECT_EQ(fault.verb, verb);
     EXPECT_EQ(fault.a.text(), "zone:b");
@@ -112,8 +108,8 @@ TEST(FaultForms, AnImpairmentWithEverything) {
 }
 
 TEST(FaultForms, OneWayImpairmentsRoundTripsAndCrossSections) {
-  const Fault fault = fault_of(
-      "kind = 'impair'\nfrom = 'zone:a'\nto = 'zone:b'\nrtt = '100ms'\ncross_section = '1gbit'");
+  const Fault fault =
+      fault_of("kind = 'impair'\nfrom = 'zone:a'\nto = 'zone:b'\nrtt = '100ms'\ncross_section = '1gbit'");
   EXPECT_TRUE(fault.one_way);
   EXPECT_EQ(fault.impairments.front().delay, 50ms);
   EXPECT_EQ(fault.impairments.front().rate_bps, 0U);
@@ -124,9 +120,7 @@ TEST(FaultForms, OneWayImpairmentsRoundTripsAndCrossSections) {
 
 TEST(FaultForms, LossModels) {
   using Kind = LossModel::Kind;
-  const auto loss = [](const std::string& text) {
-    return impair("loss = " + text).impairments.front().loss;
-  };
+  const auto loss = [](const std::string& text) { return impair("loss = " + text).impairments.front().loss; };
   EXPECT_EQ(loss("'1%'"), (LossModel{Kind::kRandom, {0.01}}));
   EXPECT_EQ(loss("'100%'"), (LossModel{Kind::kRandom, {1}}));
   EXPECT_EQ(loss("{ model = 'gilbert-elliott', p = '1%', r = '20%' }"),
@@ -145,8 +139,7 @@ TEST(FaultForms, RampsAreListsOrLinear) {
   EXPECT_EQ(list.impairments[2].delay, 500ms);
   EXPECT_DOUBLE_EQ(list.impairments[2].loss.expected(), 0.02);
 
-  const Fault linear =
-      impair("rtt = { from = '20ms', to = '120ms', steps = 6 }\nrate = '1mbit'\njitter = '2ms'");
+  const Fault linear = impair("rtt = { from = '20ms', to = '120ms', steps = 6 }\nrate = '1mbit'\njitter = '2ms'");
   ASSERT_EQ(linear.impairments.size(), 6U);
   for (std::size_t step = 0; step < 6; ++step) {
     EXPECT_EQ(linear.impairments[step].delay, 10ms + step * 10ms);
@@ -167,8 +160,7 @@ TEST(FaultForms, PresetsAreOverriddenKeyByKey) {
   EXPECT_EQ(zone.impairments.front().delay, 500us);
   EXPECT_EQ(zone.impairments.front().rate_bps, 1'000'000'000U);
   EXPECT_EQ(zone.cross_section_bps, 0U);
-  const Fault changed =
-      impair("preset = 'inter-region'\nrtt = '100ms'\nrate = '1mbit'\nloss = '10%'");
+  const Fault changed = impair("preset = 'inter-region'\nrtt = '100ms'\nrate = '1mbit'\nloss = '10%'");
   EXPECT_EQ(changed.impairments.front().delay, 50ms);
   EXPECT_EQ(changed.impairments.front().rate_bps, 1'000'000U);
   EXPECT_EQ(changed.cross_section_bps, 0U);
@@ -187,8 +179,7 @@ TEST(FaultForms, DistributionsFromATable) {
   const auto refused = [&](const std::string& content) {
     std::ofstream(table) << content;
     const auto experiment = parse_experiment(
-        "[[phase]]\n[[phase.fault]]\nkind = 'impair'\nbetween = ['all', 'all']\n" + keys,
-        folder + "/x.toml");
+        "[[phase]]\n[[phase.fault]]\nkind = 'impair'\nbetween = ['all', 'all']\n" + keys, folder + "/x.toml");
     return experiment ? "" : experiment.error().message;
   };
   EXPECT_THAT(refused("1 2\n3 40000\n"), HasSubstr("my.dist: line 2 must contain only integers"));
@@ -203,8 +194,7 @@ TEST(FaultForms, WhatARunVerifies) {
   EXPECT_FALSE(plain.verify.throughput);
   EXPECT_EQ(plain.verify.delay_tolerance, 5ms);
   const auto verified = parse_experiment(
-      testing_files::with(text, "[select]",
-                          "[verify]\nthroughput = true\ndelay_tolerance = '2ms'\n[select]"),
+      testing_files::with(text, "[select]", "[verify]\nthroughput = true\ndelay_tolerance = '2ms'\n[select]"),
       "x.toml");
   ASSERT_TRUE(verified) << verified.error().message;
   EXPECT_TRUE(verified->verify.throughput);
@@ -215,8 +205,7 @@ TEST(ClusterFile, HooksAndLinksAndProcesses) {
   const Cluster cluster = testing_files::example_cluster();
   ASSERT_EQ(cluster.hooks.size(), 1U);
   EXPECT_THAT(cluster.hooks[0].run, ElementsAre("/usr/local/sbin/ipmi", "{name}", "off"));
-  EXPECT_THAT(cluster.hooks[0].env,
-              ElementsAre(Pair("IPMI_PASSWORD", "file:/etc/zonequake/{name}")));
+  EXPECT_THAT(cluster.hooks[0].env, ElementsAre(Pair("IPMI_PASSWORD", "file:/etc/zonequake/{name}")));
   EXPECT_EQ(cluster.hooks[0].timeout, 10s);
   ASSERT_TRUE(cluster.testbed);
   ASSERT_EQ(cluster.testbed->links.size(), 2U);
@@ -227,8 +216,7 @@ TEST(ClusterFile, HooksAndLinksAndProcesses) {
   const TestbedLink& zones = cluster.testbed->links[1];
   EXPECT_EQ(zones.impairment.delay, 15ms);
   EXPECT_EQ(zones.impairment.distribution, Distribution::kNormal);
-  const auto processes =
-      parse_cluster(testing_files::read("example_process_cluster.toml"), "processes.toml");
+  const auto processes = parse_cluster(testing_files::read("example_process_cluster.toml"), "processes.toml");
   ASSERT_TRUE(processes) << processes.error().message;
   EXPECT_EQ(processes->systems[0].unit_on(*processes->find_node("m1")), "etcd.service");
   EXPECT_EQ(processes->systems[2].cgroup, "system.slice/etcd");
@@ -237,11 +225,10 @@ TEST(ClusterFile, HooksAndLinksAndProcesses) {
 }
 
 TEST(ClusterFile, AHooksProgramCanBeBesideTheFile) {
-  const auto cluster =
-      parse_cluster(testing_files::with(testing_files::read("example_cluster.toml"),
-                                        "\"/usr/local/sbin/ipmi\", \"{name}\", \"off\"",
-                                        "\"../power\", \"./{cluster}\""),
-                    "/etc/clusters/x.toml");
+  const auto cluster = parse_cluster(
+      testing_files::with(testing_files::read("example_cluster.toml"), "\"/usr/local/sbin/ipmi\", \"{name}\", \"off\"",
+                          "\"../power\", \"./{cluster}\""),
+      "/etc/clusters/x.toml");
   ASSERT_TRUE(cluster) << cluster.error().message;
   EXPECT_THAT(cluster->hooks[0].run, ElementsAre("/etc/power", "./{cluster}"));
 }

@@ -38,8 +38,7 @@ std::string_view trimmed(std::string_view text) {
 }
 
 void split_sentences(std::string_view line, std::vector<std::string>& sentences) {
-  for (std::size_t at = line.find(". "); at != std::string_view::npos;
-       at = line.find(". ", at + 1)) {
+  for (std::size_t at = line.find(". "); at != std::string_view::npos; at = line.find(". ", at + 1)) {
     const char next = at + 2 < line.size() ? line[at + 2] : ' ';
     if (next != '*' && (next < 'A' || next > 'Z')) continue;
     sentences.emplace_back(trimmed(line.substr(0, at + 1)));
@@ -54,8 +53,7 @@ void split_sentences(std::string_view line, std::vector<std::string>& sentences)
 std::vector<std::string> page_sentences(std::string_view markdown) {
   std::vector<std::string> sentences;
   // The note about the guide's source.
-  if (const std::size_t end = markdown.find("-->\n");
-      markdown.starts_with("<!--") && end != std::string_view::npos) {
+  if (const std::size_t end = markdown.find("-->\n"); markdown.starts_with("<!--") && end != std::string_view::npos) {
     markdown = markdown.substr(end + 4);
   }
   markdown = without_front_matter(markdown);
@@ -144,8 +142,7 @@ TEST(Page, EveryExperimentButTheControlsTriesSomethingAndQuotesVerbatim) {
 TEST(Page, SentencesAreSplitAtFullStopsBeforeCapitals) {
   EXPECT_THAT(page_sentences("---\nt: x\n---\n# Not. This\n- A (e.g. [1](u)) b. C d (e.g., `z`).\n"
                              "**Important:** E. f. **G** h\n"),
-              testing::ElementsAre("A (e.g. [1](u)) b.", "C d (e.g., `z`).", "**Important:** E. f.",
-                                   "**G** h"));
+              testing::ElementsAre("A (e.g. [1](u)) b.", "C d (e.g., `z`).", "**Important:** E. f.", "**G** h"));
 }
 
 TEST(Page, MistakesAreNamedWithTheirPlace) {

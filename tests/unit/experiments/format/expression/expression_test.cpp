@@ -91,20 +91,17 @@ TEST(ExpressionCondition, ComparesTimesInOneUnit) {
   EXPECT_EQ(bound("max(net.rtt_ms) / 2 < 500ms"), 500);
   EXPECT_EQ(bound("max(net.rtt_ms) / 1000 < 0.5"), 0.5);
   const auto calculation = [](const std::string& text) {
-    return std::get<ArithmeticExpr>(
-        std::get<CompareExpr>(condition(text).root().value).right->value);
+    return std::get<ArithmeticExpr>(std::get<CompareExpr>(condition(text).root().value).right->value);
   };
   EXPECT_EQ(calculate(*calculation("max(net.rtt_ms) < baseline + 50ms").operands.back()), 50);
   EXPECT_EQ(calculate(*calculation("3 < max(net.rtt_ms) / 500ms").operands.back()), 500);
   const Expression inner = condition("count(net.rtt_ms > 200ms) == 0");
-  const auto& count =
-      std::get<AggregateExpr>(std::get<CompareExpr>(inner.root().value).left->value);
+  const auto& count = std::get<AggregateExpr>(std::get<CompareExpr>(inner.root().value).left->value);
   EXPECT_EQ(count.filter->second, 200);
 }
 
 TEST(ExpressionNumber, NamesItsVariablesOnce) {
-  const auto sum = Expression::parse_number(
-      "a_max + max(b, a_max) * 2 + c1 - baseline(sum(app.answers)) / b", kHere);
+  const auto sum = Expression::parse_number("a_max + max(b, a_max) * 2 + c1 - baseline(sum(app.answers)) / b", kHere);
   ASSERT_TRUE(sum) << sum.error().message;
   EXPECT_THAT(sum->variables(), ElementsAre("a_max", "b", "c1"));
   EXPECT_THAT(sum->signals(), ElementsAre("app.answers"));
@@ -112,8 +109,7 @@ TEST(ExpressionNumber, NamesItsVariablesOnce) {
 }
 
 TEST(ExpressionCondition, KeepsTextPositionAndNames) {
-  const std::string text =
-      "sum(app.answers{zone!=cut}) >= replicas and max(net.rtt_ms) < 3 * min(net.rtt_ms)";
+  const std::string text = "sum(app.answers{zone!=cut}) >= replicas and max(net.rtt_ms) < 3 * min(net.rtt_ms)";
   const Expression parsed = condition(text);
   EXPECT_EQ(parsed.text(), text);
   EXPECT_EQ(parsed.position().to_string(), "x.toml:7:10");
@@ -126,8 +122,8 @@ TEST(ExpressionCondition, KeepsTextPositionAndNames) {
 }
 
 TEST(ExpressionCondition, ReadsAnAggregate) {
-  const Expression parsed = condition(
-      R"(count(member.state{system="swarm", seen_by=~"m[12]", zone!=eu-1a} == 1) < baseline)");
+  const Expression parsed =
+      condition(R"(count(member.state{system="swarm", seen_by=~"m[12]", zone!=eu-1a} == 1) < baseline)");
   const auto& compare = std::get<CompareExpr>(parsed.root().value);
   EXPECT_EQ(compare.op, CompareOp::kLess);
   EXPECT_EQ(compare.right->column, parsed.text().find("baseline") + 1);
@@ -184,15 +180,14 @@ TEST_P(ExpressionWrongCondition, IsRefusedWithItsPlace) {
   ASSERT_FALSE(result) << text;
   EXPECT_EQ(result.error().code, ErrorCode::kInput);
   EXPECT_THAT(result.error().message, HasSubstr(message));
-  EXPECT_THAT(result.error().message,
-              testing::StartsWith("x.toml:7:" + std::to_string(9 + column) + ": "));
+  EXPECT_THAT(result.error().message, testing::StartsWith("x.toml:7:" + std::to_string(9 + column) + ": "));
 }
 
 INSTANTIATE_TEST_SUITE_P(
     All, ExpressionWrongCondition,
     testing::Values(
-        Wrong{"", 1, "a condition, like 'sum(app.answers) >= 3', is missing"},
-        Wrong{"   ", 1, "is missing"}, Wrong{"sum(app.answers)", 1, "compare it with something"},
+        Wrong{"", 1, "a condition, like 'sum(app.answers) >= 3', is missing"}, Wrong{"   ", 1, "is missing"},
+        Wrong{"sum(app.answers)", 1, "compare it with something"},
         Wrong{"sum(app.answer) > 1", 5, "no signal 'app.answer'; did you mean 'app.answers'?"},
         Wrong{"sum(weather) > 1", 5, "no signal 'weather'; there are: master.up"},
         Wrong{"sum() > 1", 5, "expected a signal, found ')'"},
@@ -217,8 +212,7 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"replicas{zone=b} > 1", 1, "labels belong to a signal"},
         Wrong{"sum + 1 > 1", 5, "expected '(' after 'sum', found '+'"},
         Wrong{"sum(app.answers) = 1", 18, "to compare, write '=='"},
-        Wrong{"sum(app.answers) === 1", 18, "unknown comparison"},
-        Wrong{"1 < 2 < 3", 7, "comparisons do not chain"},
+        Wrong{"sum(app.answers) === 1", 18, "unknown comparison"}, Wrong{"1 < 2 < 3", 7, "comparisons do not chain"},
         Wrong{"(1 < 2) < 3", 2, "each side of a comparison must be a number"},
         Wrong{"(1 < 2) + 3 > 1", 2, "each side of '+' must be a number"},
         Wrong{"-(1 < 2) > 1", 3, "the operand of '-' must be a number"},
@@ -229,18 +223,16 @@ INSTANTIATE_TEST_SUITE_P(
         Wrong{"1 <", 4, "expected a number, a duration, a bound or sum(...), found the end"},
         Wrong{"1 < not 2 > 1", 5, "found 'not'"}, Wrong{"(1 < 2", 7, "to close the parenthesis"},
         Wrong{"1 < 2)", 6, "expected 'and', 'or' or the end, found ')'"},
-        Wrong{"a b < 2", 3, "expected an operator or the end, found 'b'"},
-        Wrong{"a < 10 s", 8, "found 's'"}, Wrong{"a < 10x", 5, "'10x' has no known unit"},
-        Wrong{"a < 1.2.3", 5, "1.2.3"}, Wrong{"a < \xc3\xa4", 5, "found the byte 0xc3"},
-        Wrong{"sum(app.answers) < 1 for 10s", 22, "set the key `for`"},
+        Wrong{"a b < 2", 3, "expected an operator or the end, found 'b'"}, Wrong{"a < 10 s", 8, "found 's'"},
+        Wrong{"a < 10x", 5, "'10x' has no known unit"}, Wrong{"a < 1.2.3", 5, "1.2.3"},
+        Wrong{"a < \xc3\xa4", 5, "found the byte 0xc3"}, Wrong{"sum(app.answers) < 1 for 10s", 22, "set the key `for`"},
         // 100 ms would be 0.1, and less than 500.
         Wrong{"max(net.rtt_ms) / 1000 < 500ms", 19, "remove this factor"},
         Wrong{"0.001 * max(net.rtt_ms) < election_max", 1, "remove this factor"},
         Wrong{"max(testbed.cpu_wait) * 1000 < 500ms", 25, "remove this factor"},
         Wrong{"max(net.rtt_ms) < election_max * 2 * 1000 + 5", 38, "remove this factor"},
         Wrong{"baseline > baseline", 1, "is on both sides"},
-        Wrong{"replicas >= baseline", 13, "that side has no signal"},
-        Wrong{"baseline(3) > 1", 10, "needs a signal"},
+        Wrong{"replicas >= baseline", 13, "that side has no signal"}, Wrong{"baseline(3) > 1", 10, "needs a signal"},
         Wrong{"baseline(baseline) < sum(app.answers)", 10, "needs a signal"},
         Wrong{"baseline(1 < sum(app.answers)) > 1", 10, "must be a number"}));
 
@@ -315,8 +307,8 @@ TEST(ExpressionErrors, MutatedInputsNeverCrash) {
         }
       }
     }
-    const auto result = round % 2 == 0 ? Expression::parse_condition(text, kHere)
-                                       : Expression::parse_number(text, kHere);
+    const auto result =
+        round % 2 == 0 ? Expression::parse_condition(text, kHere) : Expression::parse_number(text, kHere);
     if (result) {
       ++accepted;
       ASSERT_EQ(result->text(), text);
@@ -351,8 +343,7 @@ TEST(Signals, OfTheUsersOwnServiceAreKnownByTheirEnd) {
   EXPECT_EQ(find_signal("shop.answers"), nullptr);
   const auto label = Expression::parse_condition("min(shop.ok{app=x}) == 1", {"x.toml", 1, 1});
   ASSERT_FALSE(label);
-  EXPECT_EQ(label.error().message,
-            "x.toml:1:13: signal 'shop.ok' has no label 'app'; it has: node, zone");
+  EXPECT_EQ(label.error().message, "x.toml:1:13: signal 'shop.ok' has no label 'app'; it has: node, zone");
 }
 
 TEST(SeriesAt, IsUnknownBeforeTheFirstAndAfterTheLastNews) {
@@ -360,8 +351,7 @@ TEST(SeriesAt, IsUnknownBeforeTheFirstAndAfterTheLastNews) {
   const auto ms = [](int value) { return MonoTime{milliseconds(value)}; };
   Series series{"app.answers", {}, milliseconds(10), {}};
   EXPECT_EQ(series.at(ms(5)), std::nullopt);
-  series.segments = {
-      {ms(100), ms(150), 1}, {ms(155), ms(200), std::nullopt}, {ms(300), ms(300), 2}};
+  series.segments = {{ms(100), ms(150), 1}, {ms(155), ms(200), std::nullopt}, {ms(300), ms(300), 2}};
   EXPECT_EQ(series.at(ms(99)), std::nullopt);
   EXPECT_EQ(series.at(ms(100)), 1);
   EXPECT_EQ(series.at(ms(154)), 1);

@@ -103,9 +103,8 @@ TEST_F(SelectorTest, TheLeaderComesFromTheLiveCluster) {
 }
 
 TEST_F(SelectorTest, AFailureToFindTheLeaderIsPassedOn) {
-  const LiveCluster live{[](const std::string&) -> Result<std::uint32_t> {
-    return fail(ErrorCode::kUnavailable, "there is no leader");
-  }};
+  const LiveCluster live{
+      [](const std::string&) -> Result<std::uint32_t> { return fail(ErrorCode::kUnavailable, "there is no leader"); }};
   const auto selector = Selector::parse("node_of(leader(zk))", kStart);
   ASSERT_TRUE(selector);
   const auto nodes = selector->resolve(cluster_, {}, &live);
@@ -115,8 +114,7 @@ TEST_F(SelectorTest, AFailureToFindTheLeaderIsPassedOn) {
 }
 
 TEST_F(SelectorTest, KnowsWhatItRefersTo) {
-  const auto selector =
-      Selector::parse("cut | one(rest) | zone_of(leader(swarm)) | minority(zk) | cut", kStart);
+  const auto selector = Selector::parse("cut | one(rest) | zone_of(leader(swarm)) | minority(zk) | cut", kStart);
   ASSERT_TRUE(selector);
   EXPECT_TRUE(selector->is_dynamic());
   EXPECT_THAT(selector->referenced_names(), ElementsAre("cut", "rest"));
@@ -142,9 +140,8 @@ TEST_F(SelectorTest, UnknownNamesAreErrorsWithPositionAndNearestName) {
   EXPECT_THAT(nodes("region:wset"), ElementsAre(HasSubstr("did you mean 'west'?")));
   EXPECT_THAT(nodes("node:zzz"), ElementsAre(HasSubstr("it has: m1, m2, m3, b1")));
   EXPECT_THAT(nodes("cutt"), ElementsAre(HasSubstr("did you mean 'cut'?")));
-  EXPECT_THAT(nodes("majority(swam)"),
-              ElementsAre(HasSubstr("x.toml:3:19: cluster 'example' has no system 'swam'; did "
-                                    "you mean 'swarm'?")));
+  EXPECT_THAT(nodes("majority(swam)"), ElementsAre(HasSubstr("x.toml:3:19: cluster 'example' has no system 'swam'; did "
+                                                             "you mean 'swarm'?")));
 }
 
 TEST_F(SelectorTest, WhatIsNoSelectorIsRefusedWithItsPlace) {

@@ -63,16 +63,15 @@ BadFile read_bad_file(const fs::path& path) {
       ADD_FAILURE() << path << ": expected # expect LINE:COLUMN \"...\", but found " << line;
       continue;
     }
-    file.expected.push_back({line.substr(expect.size(), open - expect.size() - 1),
-                             line.substr(open + 1, close - open - 1)});
+    file.expected.push_back(
+        {line.substr(expect.size(), open - expect.size() - 1), line.substr(open + 1, close - open - 1)});
   }
   return file;
 }
 
 std::vector<fs::path> files_in(const std::string& folder) {
   std::vector<fs::path> files;
-  for (const auto& entry :
-       fs::directory_iterator(kSource / "tests/unit/experiments/bad_input" / folder)) {
+  for (const auto& entry : fs::directory_iterator(kSource / "tests/unit/experiments/bad_input" / folder)) {
     if (entry.path().extension() == ".toml") files.push_back(entry.path());
   }
   std::sort(files.begin(), files.end());
@@ -172,8 +171,8 @@ TEST(BadInput, DamagedFilesAreReadOrRefused) {
       std::string flipped = text;
       flipped[at] = static_cast<char>(static_cast<unsigned char>(flipped[at]) ^ (1U << (at % 8)));
       for (const std::string& damaged : {flipped, text.substr(0, at)}) {
-        const bool read = is_cluster ? parse_cluster(damaged, "f").has_value()
-                                     : parse_experiment(damaged, "f").has_value();
+        const bool read =
+            is_cluster ? parse_cluster(damaged, "f").has_value() : parse_experiment(damaged, "f").has_value();
         if (!read) ++refused;
       }
     }

@@ -41,8 +41,7 @@ TEST(TomlPositions, CountCharactersOfSeveralBytesOnce) {
 }
 
 TEST(TomlPositions, AreExactLateInALongLine) {
-  for (const auto& [text, characters] :
-       {std::pair<std::string, std::uint32_t>{"10.0.0.1", 8}, {"größer", 6}}) {
+  for (const auto& [text, characters] : {std::pair<std::string, std::uint32_t>{"10.0.0.1", 8}, {"größer", 6}}) {
     const auto document = parse_toml("# first\n" + long_line(10'000, text), "file");
     ASSERT_TRUE(document) << document.error().message;
     const TomlList& list = list_of(*document);
@@ -99,20 +98,17 @@ TEST(TomlDepth, IsLimitedWhateverMakesIt) {
   const std::string key = dotted(kCount);
   std::string tables;
   for (std::size_t i = 0; i < kCount; ++i) tables += "{a=";
-  for (const std::string& deep :
-       {key + "=1", "[" + key + "]", "[[" + key + "]]", "x=" + std::string(kCount, '['),
-        "x=" + tables, "x={" + key + "=1}", "x=[{b=1},{" + key + "=1}]"}) {
-    for (const std::string before :
-         {"", "[table]\n", "s=\"\"\"two\nlines\"\"\"\"\"\n", "s='''it's''''\n", "s='\\'\n",
-          "s=\"\\\"\"\n", "# it's\n", "x=['',\"\"]\n"}) {
+  for (const std::string& deep : {key + "=1", "[" + key + "]", "[[" + key + "]]", "x=" + std::string(kCount, '['),
+                                  "x=" + tables, "x={" + key + "=1}", "x=[{b=1},{" + key + "=1}]"}) {
+    for (const std::string before : {"", "[table]\n", "s=\"\"\"two\nlines\"\"\"\"\"\n", "s='''it's''''\n", "s='\\'\n",
+                                     "s=\"\\\"\"\n", "# it's\n", "x=['',\"\"]\n"}) {
       SCOPED_TRACE(before + deep.substr(0, 20));
       const auto document = parse_toml(before + deep + "\n", "file");
       ASSERT_FALSE(document);
       EXPECT_EQ(document.error().code, ErrorCode::kInput);
       const auto line = 1 + std::ranges::count(before, '\n');
       const std::string place = "file:" + std::to_string(line) + ":";
-      EXPECT_THAT(document.error().message,
-                  AllOf(StartsWith(place), HasSubstr("nested more than 256 levels")));
+      EXPECT_THAT(document.error().message, AllOf(StartsWith(place), HasSubstr("nested more than 256 levels")));
     }
   }
 }
