@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
@@ -24,9 +25,14 @@ enum class ErrorCode {
   kInternal,
 };
 
+// The rule by which the controller refused an experiment. The enumerators are defined elsewhere, so that a new one does
+// not recompile every user of this header.
+enum class RefusalCode;
+
 struct [[nodiscard]] Error {
   ErrorCode code = ErrorCode::kInternal;
   std::string message;  // a sentence without a final period: what is wrong, where, what to do
+  std::optional<RefusalCode> refusal = {};
 
   // Prefixes the message with "context: ", so that a caller can add what it was doing.
   [[nodiscard]] Error with_context(std::string_view context) && {
