@@ -100,13 +100,14 @@ zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS u
 zq_test(experiments_test DIRS unit/experiments LINK zq_systems LABELS unit TIMED timed)
 zq_test(plan_test DIRS unit/controller/plan LINK zq_plan zq_systems LABELS unit TIMED timed
         APART unit/controller/plan/property_test.cpp)  # has Dice and World of its own
-zq_test(judge_test DIRS unit/results/history unit/results/judge LINK zq_judge zq_systems LABELS unit)
+zq_test(judge_test DIRS unit/results/verdict/history unit/results/verdict/expectations
+        LINK zq_judge zq_systems LABELS unit)
 # These process huge inputs, and the linker would give the product their unoptimised copies of shared templates.
 foreach(name experiments_test judge_test)
   target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
 endforeach()
 zq_test(check_test DIRS unit/controller/check LINK zq_check LABELS unit)
-zq_test(results_test DIRS unit/results/compare unit/results/report unit/results/store
+zq_test(results_test DIRS unit/results/compare unit/results/report unit/results/store unit/results/verdict/invariants
         LINK zq_results zq_verify LABELS unit TIMED timed)
 zq_test(systems_test DIRS unit/controller/systems LINK zq_check zq_systems zq_judge LABELS unit)
 zq_test(fleet_test DIRS unit/controller/fleet LINK zq_fleet LABELS unit)

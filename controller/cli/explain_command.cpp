@@ -13,10 +13,10 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
-#include "results/judge/judge.h"
 #include "results/records/findings.h"
-#include "results/report/invariants/invariants.h"
 #include "results/report/table.h"
+#include "results/verdict/expectations/judge.h"
+#include "results/verdict/invariants/invariants.h"
 
 namespace zq {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "results/judge/judge.h"
-#include "results/report/invariants/invariants.h"
 #include "results/store/store.h"
+#include "results/verdict/expectations/judge.h"
+#include "results/verdict/invariants/invariants.h"
 
 namespace zq::explore {
 

@@ -9,10 +9,10 @@
 #include "agent/base/list.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal.h"
-#include "results/report/invariants/invariants.h"
-#include "results/report/proofs.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
+#include "results/verdict/invariants/invariants.h"
+#include "results/verdict/proofs/proofs.h"
 
 namespace zq {
 namespace {

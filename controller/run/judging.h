@@ -10,9 +10,9 @@
 #include "agent/base/error.h"
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment.h"
-#include "results/judge/judge.h"
 #include "results/records/findings.h"
 #include "results/store/store.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 

@@ -11,7 +11,7 @@
 #include "controller/plan/plan.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/gameday/gameday.h"
-#include "results/judge/judge.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 

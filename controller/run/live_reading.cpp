@@ -16,7 +16,7 @@
 #include "controller/run/watch.h"
 #include "controller/systems/topology_labels.h"
 #include "experiments/format/expression/leader_name.h"
-#include "results/report/invariants/invariants.h"
+#include "results/verdict/invariants/invariants.h"
 
 namespace zq {
 namespace {

@@ -9,8 +9,8 @@
 #include "controller/run/runner.h"
 #include "controller/run/signals/recorder.h"
 #include "controller/verify/path_matrix.h"
-#include "results/judge/judge.h"
 #include "results/records/digest.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "results/compare/quantities.h"
-#include "results/judge/judge.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq::comparison {
 

@@ -11,9 +11,9 @@
 #include <string_view>
 #include <vector>
 
-#include "results/judge/judge.h"
-#include "results/report/invariants/invariants.h"
 #include "results/store/store.h"
+#include "results/verdict/expectations/judge.h"
+#include "results/verdict/invariants/invariants.h"
 
 namespace zq::comparison {
 

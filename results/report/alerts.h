@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "agent/base/time.h"
-#include "results/report/proofs.h"
+#include "results/verdict/proofs/proofs.h"
 
 namespace zq {
 

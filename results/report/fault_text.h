@@ -5,8 +5,8 @@
 #include <span>
 #include <string>
 
-#include "results/report/proofs.h"
 #include "results/report/run_report.h"
+#include "results/verdict/proofs/proofs.h"
 
 namespace zq {
 

@@ -6,13 +6,13 @@
 #include <array>
 
 #include "agent/base/text.h"
-#include "results/history/checkers.h"
 #include "results/records/digest.h"
 #include "results/report/cluster_events.h"
 #include "results/report/evidence_sections.h"
 #include "results/report/fault_sections.h"
 #include "results/report/report_model.h"
 #include "results/report/verdict_text.h"
+#include "results/verdict/history/checkers.h"
 
 namespace zq {
 

@@ -7,12 +7,12 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
-#include "results/judge/judge.h"
 #include "results/records/digest.h"
 #include "results/report/fault_text.h"
 #include "results/report/report.h"
 #include "results/report/run_report.h"
 #include "results/store/recorded_context.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 namespace {

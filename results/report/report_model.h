@@ -9,10 +9,10 @@
 
 #include "results/records/findings.h"
 #include "results/report/alerts.h"
-#include "results/report/invariants/invariants.h"
-#include "results/report/proofs.h"
 #include "results/report/verdict_text.h"
 #include "results/store/store.h"
+#include "results/verdict/invariants/invariants.h"
+#include "results/verdict/proofs/proofs.h"
 
 namespace zq {
 

@@ -11,9 +11,9 @@
 #include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "results/report/alerts.h"
-#include "results/report/invariants/invariants.h"
 #include "results/report/table.h"
 #include "results/store/operations.h"
+#include "results/verdict/invariants/invariants.h"
 
 namespace zq {
 namespace {

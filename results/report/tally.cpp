@@ -4,7 +4,7 @@
 #include <iterator>
 #include <optional>
 
-#include "results/judge/sweep.h"
+#include "results/verdict/expectations/sweep.h"
 
 namespace zq {
 namespace {

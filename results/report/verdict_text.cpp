@@ -10,9 +10,9 @@
 
 #include "agent/base/text.h"
 #include "experiments/format/expression/expression.h"
-#include "results/judge/interval.h"
-#include "results/judge/judge.h"
 #include "results/report/run_report.h"
+#include "results/verdict/expectations/interval.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 namespace {

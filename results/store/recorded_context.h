@@ -3,8 +3,8 @@
 
 #include <span>
 
-#include "results/judge/judge.h"
 #include "results/store/store.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 

@@ -4,7 +4,7 @@
 #include <ctime>
 #include <random>
 
-#include "results/history/checkers.h"
+#include "results/verdict/history/checkers.h"
 
 namespace zq::history {
 namespace {

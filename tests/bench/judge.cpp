@@ -1,7 +1,7 @@
 // Judges ten million samples (the goal is 2 s of CPU), against sorting their times.
 // usage: scripts/bench judge [SAMPLES]
 // The store keeps only changes, so this is the worst case: every sample has a new value and an instant of its own.
-#include "results/judge/judge.h"
+#include "results/verdict/expectations/judge.h"
 
 #include <fmt/format.h>
 
@@ -12,7 +12,7 @@
 #include "results/store/database.h"
 #include "results/store/store.h"
 #include "tests/support/netns_fixture.h"
-#include "tests/unit/results/judge/history.h"
+#include "tests/unit/results/verdict/expectations/history.h"
 
 namespace zq::test {
 namespace {

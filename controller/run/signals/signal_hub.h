@@ -29,7 +29,7 @@
 #include "experiments/format/cluster/cluster.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/expression/signal.h"
-#include "results/judge/judge.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq {
 

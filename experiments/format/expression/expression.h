@@ -1,5 +1,5 @@
 // The syntax tree of the expression language, for conditions over signals and for time bounds. `zonequake help`
-// describes the language; results/judge evaluates it.
+// describes the language; results/verdict/expectations evaluates it.
 #pragma once
 
 #include <cstdint>

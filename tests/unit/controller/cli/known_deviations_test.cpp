@@ -8,8 +8,8 @@
 
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"
-#include "results/judge/compiled_expression.h"
-#include "tests/unit/results/judge/history.h"
+#include "results/verdict/expectations/compiled_expression.h"
+#include "tests/unit/results/verdict/expectations/history.h"
 
 namespace zq::test {
 namespace {

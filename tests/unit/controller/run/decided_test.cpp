@@ -1,5 +1,5 @@
 #include "controller/run/judging.h"
-#include "tests/unit/results/judge/history.h"
+#include "tests/unit/results/verdict/expectations/history.h"
 
 namespace zq::test {
 namespace {

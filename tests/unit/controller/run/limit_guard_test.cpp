@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "tests/unit/controller/plan/plan_builder.h"
-#include "tests/unit/results/judge/history.h"
+#include "tests/unit/results/verdict/expectations/history.h"
 
 namespace zq::test {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "results/judge/judge.h"
 #include "results/records/gate_records.h"
+#include "results/verdict/expectations/judge.h"
 #include "tests/support/golden.h"
 #include "tests/unit/results/results_fixture.h"
 

@@ -3,8 +3,8 @@
 
 #include <gmock/gmock.h>
 
-#include "results/judge/judge.h"
 #include "results/records/gate_records.h"
+#include "results/verdict/expectations/judge.h"
 #include "tests/unit/results/results_fixture.h"
 
 namespace zq::test {

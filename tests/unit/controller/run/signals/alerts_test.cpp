@@ -5,8 +5,8 @@
 
 #include "controller/run/signals/series_memory.h"
 #include "controller/systems/common/alert_rules.h"
-#include "results/judge/judge.h"
 #include "results/report/run_report.h"
+#include "results/verdict/expectations/judge.h"
 
 namespace zq::alerts_test {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <random>
 
-#include "tests/unit/results/judge/history.h"
+#include "tests/unit/results/verdict/expectations/history.h"
 
 namespace zq::test {
 namespace {

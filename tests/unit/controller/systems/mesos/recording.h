@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "results/judge/judge.h"
+#include "results/verdict/expectations/judge.h"
 #include "tests/unit/controller/systems/mesos/mesos_support.h"
 
 namespace zq::test {

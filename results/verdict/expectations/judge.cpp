@@ -1,0 +1,326 @@
+#include "results/verdict/expectations/judge.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+
+#include "agent/base/list.h"
+#include "results/verdict/expectations/always.h"
+#include "results/verdict/expectations/compiled_expression.h"
+#include "results/verdict/expectations/eventually.h"
+#include "results/verdict/expectations/interval.h"
+#include "results/verdict/expectations/lost_nodes.h"
+#include "results/verdict/expectations/narrator.h"
+#include "results/verdict/expectations/sweep.h"
+#include "results/verdict/expectations/timeline.h"
+#include "results/verdict/expectations/window_series.h"
+
+namespace zq {
+namespace {
+
+constexpr auto kVerdictCodes = std::to_array<VerdictCodeInfo>({
+    {"held", VerdictKind::kConfirmed,
+     "The condition held as the expectation requires, according to queries made during its phase.",
+     "Nothing needs to be done."},
+    {"violated", VerdictKind::kRefuted, "The condition of an `always` was false, or that of a `never` was true.",
+     "Check the system's logs at the instant that the evidence names. If short violations are "
+     "acceptable, limit their total with `tolerate`."},
+    {"over-tolerance", VerdictKind::kRefuted, "The violations add up to more than the expectation's `tolerate` allows.",
+     "The report's timeline shows each violation. Check the system's logs at those instants."},
+    {"late", VerdictKind::kRefuted, "The condition became true only after the bound `within`.",
+     "Compare the measured time with the system's timeouts, which `zonequake plan --live` shows."},
+    {"never-held", VerdictKind::kRefuted, "The condition was not true when its phase ended.",
+     "The evidence names the closest value and its series. Check that component's logs."},
+    {"relapsed", VerdictKind::kRefuted,
+     "The condition of an `eventually` held within the bound, but not to the end of its phase.",
+     "Check the system's logs at the time of the relapse. Use `once` for a transient state, and "
+     "`tolerate` if short relapses are acceptable."},
+    {"no-data", VerdictKind::kInconclusive,
+     "A series that could have decided the expectation was unknown for some of the time.",
+     "The evidence names the series. Make its probe work, or select only the nodes that can report "
+     "it; `tolerate` also covers short gaps."},
+    {"phase-too-short", VerdictKind::kInconclusive,
+     "The phase ended before the bound, or before the condition was observed for long enough.",
+     "Make the phase longer than `within` plus `for` and some probe periods, or extend the "
+     "expectation to a later phase with `through`."},
+    {"already-true", VerdictKind::kRefuted,
+     "The condition of a `once` was true before its phase, so the fault cannot have caused it.",
+     "Check the condition and its selectors. Use `always` or `eventually` for a state that lasts."},
+    {"clock-uncertainty", VerdictKind::kInconclusive,
+     "The result depends on a time that is smaller than the uncertainty between the nodes' clocks or queries.",
+     "Run it again. If this recurs, run the controller closer to the nodes."},
+    {"short-of-cpu", VerdictKind::kInconclusive,
+     "The expectation missed a limit while the testbed's processes were waiting for a CPU.",
+     "Run it again with less load on the machine."},
+    {"fault-unproven", VerdictKind::kInconclusive,
+     "The expectation did not hold, but the run cannot attribute that to the planned fault.",
+     "Resolve the run's findings, and run it again."},
+    {"not-evaluated", VerdictKind::kInconclusive,
+     "The phase never ran, or the condition or its bound uses a variable that has no value.",
+     "The evidence names the cause. `zonequake plan --live` lists the cluster's bounds."},
+    {"searched", VerdictKind::kFound, "An expectation with `among` reports in which phases it held, and cannot fail.",
+     "Nothing needs to be done."},
+});
+static_assert(kVerdictCodes.size() == static_cast<std::size_t>(VerdictCode::kSearched) + 1);
+
+// Longer deadlines (`within`) mean "at any time", and are clamped so that they do not overflow.
+constexpr double kLongestBoundSeconds = 1e9;
+
+Verdict not_evaluated(std::string why) {
+  Verdict verdict;
+  decide(verdict, VerdictCode::kNotEvaluated, std::move(why));
+  return verdict;
+}
+
+// If the condition is only about coordinators, gives it their own bounds, which the variables have as "SYSTEM.NAME".
+// Other conditions keep the most cautious bound of all systems, because masters and apps wait for their coordinator.
+void use_own_bounds(const Expression& condition, std::span<const Series> series, JudgeContext& context) {
+  std::set<std::string> systems;
+  bool only_coordinators = true;
+  for_each_node(condition.root(), [&](const ExprNode& node) {
+    const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
+    if (aggregate == nullptr) return;
+    only_coordinators &= aggregate->signal.starts_with("coordinator.") || aggregate->signal.starts_with("write.");
+    for (const std::size_t index : matching_series(*aggregate, context, series)) {
+      if (series[index].labels.contains("system")) systems.insert(series[index].labels.at("system"));
+    }
+  });
+  if (!only_coordinators || systems.size() != 1) return;
+  for (auto& [name, value] : context.variables) {
+    const auto own = context.variables.find(*systems.begin() + "." + name);
+    if (own != context.variables.end()) value = own->second;
+  }
+}
+
+Verdict judge_series(const Expectation& expectation, const JudgeContext& of_run, std::span<const Series> series) {
+  JudgeContext context = of_run.in_phase(expectation.during);
+  use_own_bounds(expectation.condition, series, context);
+  const PhaseWindow* first = find_phase(context, expectation.during);
+  if (first == nullptr || first->until <= first->from) {
+    return not_evaluated(fmt::format("phase '{}' never ran", expectation.during));
+  }
+  const PhaseWindow* last = find_phase(context, expectation.last_phase());
+  const PhaseWindow window{.name = last == first ? first->name : first->name + "' through '" + expectation.through,
+                           .from = first->from,
+                           .until = (last == nullptr ? context.phases.back() : *last).until};
+  const WindowSeries read = series_in_window(expectation.condition, series, window.from, context.phases.back().until);
+  const auto compiled = compile(expectation.condition, expectation.temporal == Temporal::kNever, context, read.all);
+  if (!compiled) return not_evaluated(compiled.error().message);
+  const Timeline timeline(*compiled, series, window, context.uncertainty);
+
+  Verdict verdict;
+  if (expectation.has_bound()) {
+    if (!expectation.within) return not_evaluated("the expectation has no time limit (the key `within`)");
+    const auto within = evaluate_number(*expectation.within, context, series, window.from);
+    if (!within) return not_evaluated(within.error().message);
+    if (!within->is_point() || within->low < 0) {
+      return not_evaluated(fmt::format("the bound '{}' {}", expectation.within->text(),
+                                       within->is_point() ? "is negative" : "is unknown"));
+    }
+    verdict = judge_bounded(timeline, expectation, from_seconds(std::min(within->low, kLongestBoundSeconds)));
+  } else {
+    verdict = judge_always(timeline, expectation);
+  }
+  if (last == nullptr && verdict.kind == VerdictKind::kConfirmed) {
+    return not_evaluated(fmt::format("phase '{}' never ran", expectation.through));
+  }
+  return verdict;
+}
+
+// Adds the rule of lost_nodes.h to judge_series().
+Verdict judge_statement(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
+  Verdict verdict = judge_series(expectation, context, series);
+  if (context.lost_nodes.empty() || verdict.code == VerdictCode::kNotEvaluated) return verdict;
+  const auto judge_remaining = [&](MonoTime since) {
+    return judge_series(expectation, context, remaining_series(expectation, context, series, since));
+  };
+  const auto holds = [](const Verdict& one) { return one.kind == VerdictKind::kConfirmed; };
+  // A lost node cannot be seen to recover in a later phase, but it may go on violating a safety property there.
+  const bool is_safety = expectation.temporal == Temporal::kAlways || expectation.temporal == Temporal::kNever;
+  Verdict unchanged = judge_remaining(is_safety ? MonoTime{} : find_phase(context, expectation.during)->from);
+  if (verdict.code == VerdictCode::kNoData && holds(unchanged) && holds(judge_remaining(MonoTime::max()))) {
+    unchanged.evidence += "; lost nodes were observed only until their loss";
+    return unchanged;
+  }
+  // The lost nodes' gaps would hide the one that keeps the expectation undecided.
+  if (verdict.code == VerdictCode::kNoData && unchanged.code == VerdictCode::kNoData) return unchanged;
+  // With `known`, the end of a series can decide a condition.
+  if (verdict.kind != VerdictKind::kInconclusive && holds(verdict) != holds(unchanged))
+    decide(verdict, VerdictCode::kNoData, verdict.evidence + "; but that depends on the missing data of a lost node");
+  return verdict;
+}
+
+// Calls `visit` with each aggregate over a user-defined signal and the indices of its series.
+template <class Visitor>
+void for_each_own(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
+                  const Visitor& visit) {
+  for_each_node(condition.root(), [&](const ExprNode& node) {
+    const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
+    if (aggregate == nullptr || !own_signal(aggregate->signal)) return;
+    visit(node, matching_series(*aggregate, context, series));
+  });
+}
+
+// Judges an expectation in each of the phases that its key `among` lists, and stops at the first in which it fails.
+Verdict search(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
+  Verdict verdict;
+  std::vector<std::string> parts, held;
+  const auto close = [&] {
+    if (!held.empty()) parts.push_back(fmt::format("held in {}", fmt::join(held, ", ")));
+    held.clear();
+  };
+  Expectation one = expectation;
+  for (const std::string& phase : expectation.among) {
+    one.during = phase;
+    const Verdict there = judge_statement(one, context, series);
+    if (there.kind == VerdictKind::kConfirmed) {
+      held.push_back(phase);
+      verdict.held_in.push_back(phase);
+      continue;
+    }
+    close();
+    const bool failed = there.kind == VerdictKind::kRefuted;
+    parts.push_back(fmt::format("{} in {}: {}", failed ? "did not hold" : "unknown", phase, there.evidence));
+    if (!failed) continue;
+    verdict.at = there.at;
+    verdict.failed_in = phase;
+    break;
+  }
+  close();
+  decide(verdict, VerdictCode::kSearched, fmt::format("{}", fmt::join(parts, "; ")));
+  return verdict;
+}
+
+}  // namespace
+
+JudgeContext JudgeContext::in_phase(const std::string& phase) const {
+  JudgeContext there = *this;
+  const auto others = selected_in.find(phase);
+  if (others == selected_in.end()) return there;
+  for (const auto& [name, zones] : others->second.zones) there.selected_zones[name] = zones;
+  for (const auto& [name, nodes] : others->second.nodes) there.selected_nodes[name] = nodes;
+  return there;
+}
+
+std::string_view to_string(VerdictKind kind) {
+  static constexpr std::string_view kNames[] = {"confirmed", "refuted", "inconclusive", "known-deviation", "found"};
+  return kNames[static_cast<std::size_t>(kind)];
+}
+
+std::span<const VerdictCodeInfo> verdict_codes() { return kVerdictCodes; }
+
+const VerdictCodeInfo& info_of(VerdictCode code) { return kVerdictCodes[static_cast<std::size_t>(code)]; }
+
+std::string_view to_string(VerdictCode code) { return info_of(code).name; }
+
+Verdict judge_expectation(const Expectation& expectation, const JudgeContext& context, std::span<const Series> series) {
+  Verdict verdict =
+      expectation.among.empty() ? judge_statement(expectation, context, series) : search(expectation, context, series);
+  verdict.expectation = expectation.id;
+  // A failure that a CPU shortage could explain may still be caused by a known bug of the tested system.
+  if (verdict.kind != VerdictKind::kRefuted && verdict.code != VerdictCode::kShortOfCpu) {
+    return verdict;
+  }
+  for (const KnownDeviation& deviation : context.known_deviations) {
+    if (deviation.expectation != expectation.id) continue;
+    const Verdict instead = judge_statement(deviation.instead, context, series);
+    if (instead.kind != VerdictKind::kConfirmed) continue;
+    verdict.kind = VerdictKind::kKnownDeviation;
+    verdict.deviation = deviation.id;
+    // Say first what the system does instead, because summaries truncate the evidence text.
+    verdict.evidence = fmt::format("{}; this is the known deviation {}: {}; {}", deviation.instead.title, deviation.id,
+                                   verdict.evidence, instead.evidence);
+    break;
+  }
+  return verdict;
+}
+
+std::vector<Verdict> judge_all(const Experiment& experiment, const JudgeContext& context,
+                               std::span<const Series> series) {
+  std::vector<Verdict> verdicts;
+  for (const Expectation& expectation : experiment.expectations) {
+    verdicts.push_back(judge_expectation(expectation, context, series));
+  }
+  return verdicts;
+}
+
+Result<std::optional<bool>> evaluate_condition(const Expression& condition, const JudgeContext& context,
+                                               std::span<const Series> series, MonoTime at) {
+  ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, refs_to(series)));
+  Truth truth = truth_at(compiled, at);
+  if (truth == Truth::kUnknown && !context.lost_nodes.empty()) {
+    SeriesRefs remaining = refs_to(series);
+    std::erase_if(remaining, [&](const Series* one) { return has_departed(*one, context, at); });
+    ZQ_TRY(const CompiledExpression without, compile(condition, false, context, remaining));
+    truth = truth_at(without, at);
+  }
+  if (truth == Truth::kUnknown) return std::optional<bool>{};
+  return std::optional<bool>{truth == Truth::kTrue};
+}
+
+std::vector<std::string> silent_own_signals(const Expression& condition, const JudgeContext& context,
+                                            std::span<const Series> series, MonoTime at) {
+  std::vector<std::string> silent;
+  for_each_own(condition, context, series, [&](const ExprNode& node, const auto& members) {
+    if (members.empty()) add_once(silent, describe(node));
+    for (const std::uint32_t member : members) {
+      if (!series[member].at(at)) add_once(silent, describe(series[member]));
+    }
+  });
+  return silent;
+}
+
+std::set<std::pair<std::string, std::string>> used_own_signals(const Expression& condition, const JudgeContext& context,
+                                                               std::span<const Series> series) {
+  std::set<std::pair<std::string, std::string>> requested;
+  for_each_own(condition, context, series, [&](const ExprNode&, const auto& members) {
+    for (const std::uint32_t member : members) {
+      const Labels& labels = series[member].labels;
+      const auto node = labels.find("node");
+      requested.emplace(*own_signal(series[member].signal), node == labels.end() ? "" : node->second);
+    }
+  });
+  return requested;
+}
+
+std::vector<std::string> checks_never_healthy(const Experiment& experiment, std::span<const Series> series,
+                                              MonoTime since, MonoTime until) {
+  std::map<std::string, bool> was_healthy;  // per health check, keyed by its signal NAME.ok
+  for (const Series& one : series) {
+    if (!own_signal(one.signal) || !one.signal.ends_with(".ok")) continue;
+    bool& healthy = was_healthy[one.signal];
+    for (std::size_t i = 0; i < one.segments.size() && !healthy; ++i) {
+      const Segment& segment = one.segments[i];
+      healthy = segment.value == 1 && segment.from < until && segment_end(one, i) > since;
+    }
+  }
+  std::vector<std::string> names;
+  for (const Expectation& expectation : experiment.expectations) {
+    for (const std::string& signal : expectation.condition.signals()) {
+      const std::string name(own_signal(signal).value_or(""));
+      const auto found = was_healthy.find(name + ".ok");
+      if (found != was_healthy.end() && !found->second) add_once(names, name);
+    }
+  }
+  return names;
+}
+
+Result<TimeHeld> time_held(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
+                           MonoTime from, MonoTime until) {
+  ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, refs_to(series)));
+  TimeHeld time;
+  for (const TruthSpan& span : truth_spans(compiled, from, until)) {
+    if (span.first.truth == Truth::kTrue) time.surely += span.length();
+    if (span.first.truth == Truth::kUnknown) time.perhaps += span.length();
+    if (span.first.truth != Truth::kUnknown) time.to_the_end = span.first.truth == Truth::kTrue;
+  }
+  return time;
+}
+
+bool was_short_of_cpu(std::span<const Series> series, MonoTime from, MonoTime until) {
+  return until > from && is_stall(waited_for_cpu(series, from, until), until - from);
+}
+
+}  // namespace zq

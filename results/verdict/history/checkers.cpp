@@ -1,0 +1,279 @@
+#include "results/verdict/history/checkers.h"
+
+#include <absl/container/flat_hash_map.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "agent/base/list.h"
+
+namespace zq::history {
+namespace {
+
+using OperationList = std::vector<const Operation*>;
+using SessionKey = std::pair<std::string, std::uint64_t>;  // the node and its session
+
+bool is_ok(const Operation& one) { return one.outcome == OperationOutcome::kOk; }
+bool has_failed(const Operation& one) { return one.outcome == OperationOutcome::kFail; }
+bool is_read(const Operation& one) { return one.kind == OperationKind::kRead && is_ok(one); }
+bool may_write(const Operation& one) { return one.kind != OperationKind::kRead && !has_failed(one); }
+
+std::int64_t earliest(const Operation& one) { return one.start_mono_ns - one.uncertainty_ns; }
+std::int64_t latest(const Operation& one) {
+  if (one.outcome == OperationOutcome::kUnknown || !one.end_mono_ns) return kOpenEnd;
+  return *one.end_mono_ns + one.uncertainty_ns;
+}
+
+std::map<std::string_view, OperationList> by_key(Operations operations, ClientKind client) {
+  std::map<std::string_view, OperationList> keys;
+  for (const Operation& one : operations) {
+    if (one.client == client) keys[one.key].push_back(&one);
+  }
+  return keys;
+}
+
+// Null entries and duplicates in `witness` are left out.
+Checked violated(std::string text, const OperationList& witness) {
+  Checked checked{.holds = Holds::kNo, .text = std::move(text)};
+  OperationList unique;
+  for (const Operation* one : witness) {
+    if (one != nullptr) add_once(unique, one);
+  }
+  for (const Operation* one : unique) checked.witness.push_back(*one);
+  std::ranges::sort(checked.witness, {}, &Operation::start_mono_ns);
+  return checked;
+}
+
+Checked held_if(bool was_observed) { return {was_observed ? Holds::kYes : Holds::kUnknown}; }
+
+// Checks a register, or a lock as a register that holds the name of its holder.
+Checked linearize(const OperationList& operations) {
+  absl::flat_hash_map<std::string, ValueId> ids;  // cache misses here dominate a long history
+  ids.reserve(static_cast<std::size_t>(std::ranges::count(operations, OperationKind::kWrite, &Operation::kind)));
+  const auto id_of = [&ids](const std::optional<std::string>& value) {
+    return value ? ids.try_emplace(*value, ids.size() + 1).first->second : kInitial;
+  };
+  OperationList used;
+  std::vector<RegisterAccess> accesses;
+  used.reserve(operations.size());
+  accesses.reserve(operations.size());
+  constexpr std::size_t kAhead = 8;  // operations; enough to hide a cache miss
+  for (std::size_t i = 0; i < operations.size(); ++i) {
+    const Operation* one = operations[i];
+    if (i + kAhead < operations.size() && operations[i + kAhead]->value) ids.prefetch(*operations[i + kAhead]->value);
+    if (!is_read(*one) && !may_write(*one)) continue;
+    RegisterAccess access{one->kind, id_of(one->value), id_of(one->old), earliest(*one), latest(*one)};
+    if (one->client == ClientKind::kLocks) access.kind = OperationKind::kCas;
+    if (one->kind == OperationKind::kRenew) access.old = access.value;
+    if (one->kind == OperationKind::kUnlock) std::swap(access.old, access.value);
+    accesses.push_back(access);
+    used.push_back(one);
+  }
+  Linearization result = test_zones(accesses);
+  if (result.holds == Holds::kUnknown) result = search_order(accesses);
+  if (result.holds != Holds::kNo) return {result.holds};
+  OperationList witness;
+  for (const std::size_t index : result.witness) witness.push_back(used[index]);
+  const Operation& last =
+      *std::ranges::max(witness, {}, [](const Operation* one) { return std::pair(is_read(*one), earliest(*one)); });
+  return violated(fmt::format("No order of the operations explains '{}' on {}", describe(last), last.node), witness);
+}
+
+// The time in which a client could rely on holding a lock.
+struct Tenure {
+  const Operation* locked = nullptr;
+  const Operation* renewed = nullptr;   // the last operation that extended the lease
+  const Operation* unlocked = nullptr;  // the first attempt
+
+  [[nodiscard]] std::int64_t until() const {
+    const std::int64_t expiry = renewed->lease_ns == 0 ? kOpenEnd : earliest(*renewed) + renewed->lease_ns;
+    return std::min(expiry, unlocked == nullptr ? kOpenEnd : earliest(*unlocked));
+  }
+};
+
+Checked check_lock(const OperationList& operations) {
+  std::vector<Tenure> tenures;
+  std::map<std::optional<std::string>, std::size_t> by_holder;
+  for (const Operation* one : operations) {
+    if (one->kind == OperationKind::kLock && is_ok(*one)) {
+      by_holder[one->value] = tenures.size();
+      tenures.push_back({one, one});
+    }
+    if (one->kind == OperationKind::kLock || !by_holder.contains(one->value)) continue;
+    Tenure& tenure = tenures[by_holder[one->value]];
+    if (tenure.unlocked != nullptr) continue;
+    if (has_failed(*one) && latest(*one) < tenure.until()) {
+      return violated(fmt::format("{} lost a lock before its lease had expired", one->node),
+                      {tenure.locked, tenure.renewed, one});
+    }
+    if (one->kind == OperationKind::kUnlock) tenure.unlocked = one;
+    if (one->kind == OperationKind::kRenew && is_ok(*one) && one->lease_ns > 0) tenure.renewed = one;
+  }
+  // A reply that arrived after its lease had expired gave the client no right to the lock.
+  std::erase_if(tenures, [](const Tenure& one) { return one.until() <= latest(*one.locked); });
+  std::ranges::sort(tenures, {}, [](const Tenure& one) { return latest(*one.locked); });
+  for (std::size_t i = 1; i < tenures.size(); ++i) {
+    const Tenure& before = tenures[i - 1];
+    const Operation& next = *tenures[i].locked;
+    if (latest(next) < before.until()) {
+      return violated(fmt::format("{} got a lock that {} still held", next.node, before.locked->node),
+                      {before.locked, before.renewed, before.unlocked, &next});
+    }
+    if (next.revision && next.revision <= before.locked->revision) {
+      return violated(fmt::format("{} got a lock with an outdated fencing token", next.node), {before.locked, &next});
+    }
+  }
+  const auto expires = [](const Operation* one) { return one->lease_ns > 0; };
+  if (!tenures.empty() && std::ranges::none_of(operations, expires)) return linearize(operations);
+  return held_if(tenures.size() > 1);
+}
+
+// Returns the first violation of any key, or else the weakest result.
+Checked check_each_key(Operations operations, ClientKind client, Checked (*check)(const OperationList&)) {
+  const auto keys = by_key(operations, client);
+  bool all_hold = !keys.empty();
+  for (const auto& [key, list] : keys) {
+    Checked checked = check(list);
+    if (checked.holds == Holds::kNo) return checked;
+    all_hold = all_hold && checked.holds == Holds::kYes;
+  }
+  return held_if(all_hold);
+}
+
+bool has_read_a_value(const OperationList& operations) {
+  return std::ranges::any_of(operations, [](const auto* one) { return is_read(*one) && one->value; });
+}
+
+Checked check_sessions(const OperationList& operations) {
+  std::map<std::optional<std::string>, const Operation*> writes;
+  for (const Operation* one : operations) {
+    if (may_write(*one)) writes[one->value] = one;
+  }
+  struct SessionView {
+    const Operation* newest = nullptr;  // that which saw the write with the latest start
+    const Operation* last = nullptr;
+    std::map<std::optional<std::string>, const Operation*> by_value;
+  };
+  std::map<SessionKey, SessionView> sessions;
+  for (const Operation* one : operations) {
+    if (!is_ok(*one)) continue;
+    const Operation* const write = writes[one->value];
+    if (one->value && (write == nullptr || latest(*one) < earliest(*write)))
+      return violated(fmt::format("{} read a value that had not been written", one->node), {one, write});
+    const auto went_back = [one](const OperationList& witness) {
+      return violated(fmt::format("A session on {} went back to an older value", one->node), witness);
+    };
+    auto& [seen, last, by_value] = sessions[{one->node, one->session}];
+    const Operation* const newer = seen == nullptr ? nullptr : writes[seen->value];
+    if (newer != nullptr && (write == nullptr || latest(*write) < earliest(*newer)))
+      return went_back({write, newer, seen, one});
+    // The clocks do not order concurrent writes, but the session has seen their order.
+    const Operation* const same = std::exchange(by_value[one->value], one);
+    if (same != nullptr && same != last) return went_back({same, last, one});
+    last = one;
+    if (newer == nullptr || earliest(*newer) < earliest(*write)) seen = one;
+  }
+  return held_if(has_read_a_value(operations));
+}
+
+}  // namespace
+
+std::vector<Operation> while_all_recorded(std::vector<Operation> operations, std::span<const std::string> nodes) {
+  std::map<std::string, std::int64_t> last_start;
+  for (const std::string& node : nodes) last_start[node] = std::numeric_limits<std::int64_t>::min();
+  for (const Operation& one : operations) {
+    if (one.client != ClientKind::kWrites) last_start[one.node] = earliest(one);
+  }
+  std::int64_t horizon = kOpenEnd;
+  for (const auto& [node, start] : last_start) horizon = std::min(horizon, start);
+  for (Operation& one : operations) {
+    if (one.client != ClientKind::kWrites && latest(one) >= horizon) one.outcome = OperationOutcome::kUnknown;
+  }
+  return operations;
+}
+
+Checked check_linearizable(Operations operations) {
+  return check_each_key(operations, ClientKind::kRegisters, [](const OperationList& list) {
+    const Checked checked = linearize(list);
+    return checked.holds == Holds::kYes ? held_if(has_read_a_value(list)) : checked;
+  });
+}
+
+Checked check_session_order(Operations operations) {
+  return check_each_key(operations, ClientKind::kRegisters, check_sessions);
+}
+
+Checked check_watches(Operations operations, bool complete) {
+  auto registers = by_key(operations, ClientKind::kRegisters);
+  bool was_observed = false;
+  for (const auto& [key, events] : by_key(operations, ClientKind::kWatches)) {
+    std::map<std::int64_t, const Operation*> writes;
+    std::set<std::optional<std::string>> values;
+    for (const Operation* one : registers[key]) {
+      if (!may_write(*one)) continue;
+      values.insert(one->value);
+      if (is_ok(*one) && one->revision) writes[*one->revision] = one;
+    }
+    // Only events reveal the revision of a write that timed out.
+    for (const Operation* event : events) {
+      if (is_ok(*event) && event->revision) writes.try_emplace(*event->revision, event);
+    }
+    std::map<SessionKey, const Operation*> last;
+    for (const Operation* event : events) {
+      if (!is_ok(*event) || !event->revision) {
+        last.erase({event->node, event->session});  // the gap is not the store's
+        continue;
+      }
+      const std::string watch = "A watch on " + event->node;
+      const Operation* const same = writes.at(*event->revision);
+      if (same->value != event->value || (event->value && !values.contains(event->value)))
+        return violated(watch + " reported a wrong value", {same, event});
+      const Operation* const before = std::exchange(last[{event->node, event->session}], event);
+      if (before == nullptr) continue;
+      was_observed = true;
+      if (event->revision <= before->revision) {
+        return violated(fmt::format("{} went from revision {} back to {}", watch, *before->revision, *event->revision),
+                        {before, event});
+      }
+      const auto next = writes.upper_bound(*before->revision);
+      if (complete && next != writes.end() && next->first < event->revision) {
+        return violated(fmt::format("{} skipped revision {}", watch, next->first), {before, next->second, event});
+      }
+    }
+  }
+  return held_if(was_observed);
+}
+
+Checked check_locks(Operations operations) { return check_each_key(operations, ClientKind::kLocks, check_lock); }
+
+Checked check_lost_writes(Operations operations) {
+  std::size_t acknowledged = 0, found = 0, lost = 0;
+  OperationList witness;
+  for (const auto& [key, list] : by_key(operations, ClientKind::kWrites)) {
+    const Operation &write = *list.front(), &read = *list.back();
+    // Only the test of a client writes to a key more than once.
+    const auto writes = std::ranges::count_if(list, [](auto* one) { return may_write(*one); });
+    if (writes != 1 || !may_write(write) || !is_ok(write)) continue;
+    ++acknowledged;
+    if (!is_read(read)) continue;
+    ++(read.value == write.value ? found : lost);
+    if (lost == 1 && witness.empty()) witness = {&write, &read};
+  }
+  if (lost == 0) return held_if(found > 0 && found == acknowledged);
+  return violated(describe_loss(lost), witness);
+}
+
+std::string describe_loss(std::size_t writes) {
+  return fmt::format("{} acknowledged {} lost", writes, writes == 1 ? "write was" : "writes were");
+}
+
+std::string describe(const Operation& operation) {
+  return fmt::format("{} {}{}{}", to_string(operation.kind), operation.old ? *operation.old + " to " : "",
+                     operation.value.value_or("null"),
+                     operation.revision ? fmt::format(" at revision {}", *operation.revision) : "");
+}
+
+}  // namespace zq::history

@@ -1,0 +1,46 @@
+// Checks the history of one system against its promises. The functions do no I/O. Each takes all operations of the
+// system, with those of each node in the order of their sequence numbers, and selects the ones that it needs. Every
+// operation is widened by its clock uncertainty, which can hide a violation but never creates one.
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "agent/base/operation.h"
+#include "results/verdict/history/linearizability.h"
+
+namespace zq::history {
+
+using Operations = std::span<const Operation>;
+
+// The result is kUnknown if the history has nothing that could have shown a violation, or if a search gave up.
+struct Checked {
+  Holds holds = Holds::kUnknown;
+  std::string text = {};                // for kNo: a sentence without a final period
+  std::vector<Operation> witness = {};  // for kNo: the deciding operations, by their start
+};
+
+// Removes the results that the clients of shared keys got after the first of `nodes` stopped recording. That node then
+// deletes the keys, or may have written values that are not in the history. Call it before the checkers.
+[[nodiscard]] std::vector<Operation> while_all_recorded(std::vector<Operation> operations,
+                                                        std::span<const std::string> nodes);
+
+// Each register is linearizable.
+[[nodiscard]] Checked check_linearizable(Operations operations);
+// No session reads a value that is older than one that it has read or written. Reads may be stale, but a write
+// that starts after another has ended must be the newer one, as in ZooKeeper.
+[[nodiscard]] Checked check_session_order(Operations operations);
+// The revisions of each watch increase, and its values are the written ones. If `complete`, it skips no write.
+[[nodiscard]] Checked check_watches(Operations operations, bool complete);
+// A lock has one holder at a time, stays with it for its lease, and has increasing fencing tokens (revisions).
+[[nodiscard]] Checked check_locks(Operations operations);
+// Every acknowledged write of the client kWrites was read back.
+[[nodiscard]] Checked check_lost_writes(Operations operations);
+
+// Returns "3 acknowledged writes were lost".
+[[nodiscard]] std::string describe_loss(std::size_t writes);
+// Returns a text such as "read e1-17" or "event e1-17 at revision 90".
+[[nodiscard]] std::string describe(const Operation& operation);
+
+}  // namespace zq::history

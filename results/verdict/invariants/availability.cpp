@@ -1,0 +1,294 @@
+#include "results/verdict/invariants/availability.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "results/report/verdict_text.h"
+
+namespace zq::invariants {
+namespace {
+
+using namespace std::chrono_literals;
+using std::ranges::binary_search;
+
+bool is_up(const Tally& now) { return now.positive > 0; }
+bool is_down(const Tally& now) { return now.zero > 0; }
+
+Stretches where(const Series& series, bool (*test)(const Tally&), Stretch within) {
+  return TallyLine({&series}, false).where(test, within, {});
+}
+
+// Returns the instants at which a counter was first seen with a higher value.
+std::vector<MonoTime> rises(const Series& series) {
+  std::vector<MonoTime> all;
+  std::optional<double> last;
+  for (const Segment& segment : series.segments) {
+    if (last && segment.value > last) all.push_back(segment.from);
+    last = std::max(last, segment.value);
+  }
+  return all;
+}
+
+bool separates(const FaultProof& fault, const std::string& one, const std::string& other) {
+  if (fault.processes) return binary_search(fault.nodes, one) || binary_search(fault.nodes, other);
+  if (one == other || !binary_search(fault.nodes, one) || !binary_search(fault.nodes, other)) return false;
+  const auto has_both = [&](const auto& side) { return binary_search(side, one) && binary_search(side, other); };
+  return fault.sides.size() < 2 || !std::ranges::any_of(fault.sides, has_both);
+}
+
+class Availability {
+ public:
+  Availability(Evaluation& run, const RecordedSystem& system) : run_(run), system_(system) {
+    for (const Series& series : run.report.series) {
+      if (label_of(series, "system") == system.name)
+        by_node_.try_emplace({series.signal, label_of(series, "node")}, &series);
+    }
+  }
+
+  void check_crashes() {
+    std::map<std::string, MonoTime> crashed;
+    const auto add = [&](const Series& series, MonoTime at) {
+      const std::string node = label_of(series, "node");
+      if (at > run_.whole.from && !was_ended_by_fault(node, at)) crashed.emplace(node, at);
+    };
+    for (const Series* series : own({"process.up"})) {
+      const Stretches up = where(*series, is_up, run_.whole);
+      run_.observed(Invariant::kProcessCrashed, !up.empty() && up.back().until == run_.whole.until);
+      const Stretches down = where(*series, is_down, run_.whole);
+      const auto after_up = [&](const Stretch& one) { return !up.empty() && up.front().from < one.from; };
+      if (!std::ranges::all_of(down, after_up)) continue;  // it was not running at the start
+      for (const Stretch& one : down) add(*series, one.from);
+      if (const Series* restarts = on_node("process.restarts", label_of(*series, "node"))) {
+        for (const MonoTime at : rises(*restarts)) add(*series, at);
+      }
+    }
+    for (const auto& [node, at] : crashed) {
+      run_.add(Invariant::kProcessCrashed,
+               fmt::format("The server of {} on {} exited by itself, {}", system_.name, node, run_.when(at)),
+               {{at, at}}, system_)
+          .node = node;
+    }
+  }
+
+  void check_outages(Nanos election) {
+    const std::vector<Series> clients = client_results();
+    Group serving;
+    for (const Series& one : clients) serving.push_back(&one);
+    if (serving.empty()) serving = own({"scheduler.accepts", "master.serves", "coordinator.serves"});
+    if (serving.empty() || !is_up(TallyLine(serving, false).at(before_faults()))) return;
+    // In some systems only the leader serves.
+    const bool all_serve = !is_down(TallyLine(serving, false).at(before_faults()));
+    Stretches outage;
+    std::map<std::string, Stretches> left_out;
+    for (const Stretch& period : periods()) {
+      Group due = serving;
+      std::erase_if(due, [&](const Series* one) { return !has_quorum(label_of(*one, "node"), period); });
+      if (due.empty()) continue;
+      const TallyLine line(all_serve ? due : serving, false);
+      const Stretches none =
+          line.where([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period, {});
+      const auto unproven = [&](const TallyLine& one) {
+        return period.until - period.from - total(one.where(is_up, period, {}));
+      };
+      run_.observed(Invariant::kNeedlessOutage, unproven(line) <= election);
+      if (total(none) > election) outage.insert(outage.end(), none.begin(), none.end());
+      const Stretches unserved = line.where(std::not_fn(is_up), period, {});
+      for (const Series* series : all_serve ? due : Group()) {
+        run_.observed(Invariant::kMemberNotServed, unproven(TallyLine({series}, false)) <= election);
+        Stretches alone = where(*series, is_down, period);
+        for (const Stretch& shared : unserved) alone = without(alone, shared);
+        if (total(alone) > election) left_out.emplace(label_of(*series, "node"), alone);
+      }
+    }
+    if (!outage.empty()) {
+      run_.add(Invariant::kNeedlessOutage,
+               fmt::format("The nodes of {} that reached a majority served no client{}; an election takes up to {}",
+                           system_.name, run_.how_long(outage), rounded(election)),
+               outage, system_);
+    }
+    for (const auto& [node, time] : left_out) {
+      run_.add(Invariant::kMemberNotServed,
+               fmt::format("{} reached a majority of {}, but served no client{}", node, system_.name,
+                           run_.how_long(time)),
+               time, system_)
+          .node = node;
+    }
+  }
+
+  void check_elections(Nanos election) {
+    const Group leaders = own({"coordinator.leads", "master.leads"});
+    if (leaders.empty()) return;
+    const TallyLine any(leaders, false);
+    run_.observed(Invariant::kNeedlessElection,
+                  is_up(any.at(before_faults())) && is_up(any.at(run_.whole.until - 1ms)));
+    for (const Series* series : leaders) {
+      const std::string node = label_of(*series, "node");
+      for (const Stretch& led : where(*series, is_up, run_.whole)) {
+        const std::optional<MonoTime> at = needless_end(*series, led, election);
+        if (!at) continue;
+        run_.add(Invariant::kNeedlessElection,
+                 fmt::format("{} held an election {}, although its leader {} had kept its majority", system_.name,
+                             run_.when(*at), node),
+                 {{*at, *at}}, system_);
+        return;
+      }
+    }
+  }
+
+  void check_recovery(Nanos election) {
+    const MonoTime end = run_.whole.until - 1ms;
+    const bool is_due = std::ranges::all_of(run_.faults, [&](const auto& one) { return lingering(one).until < end; });
+    for (const auto& [group, verb] : {std::pair{own({"coordinator.serves", "master.serves"}), "served clients"},
+                                      {own({"coordinator.leads", "master.leads"}), "led"}}) {
+      const TallyLine line(group, false);
+      const int before = line.at(before_faults()).positive, after = line.at(end).positive;
+      if (before == 0) continue;
+      const bool must_equal = group.front()->signal.ends_with(".leads");
+      const auto differs = [&](const Tally& now) {
+        return now.positive + now.unknown < before || (must_equal && now.positive > before);
+      };
+      run_.observed(Invariant::kNotRecovered, after >= before && !differs(line.at(end)));
+      const Stretches bad = line.where(differs, run_.whole, election);
+      if (!is_due || bad.empty() || bad.back().until < end) continue;
+      run_.add(Invariant::kNotRecovered,
+               fmt::format("{} nodes of {} {} at the end, {}, instead of {}", after, system_.name, verb, run_.when(end),
+                           before),
+               {bad.back()}, system_);
+      return;
+    }
+  }
+
+ private:
+  [[nodiscard]] MonoTime before_faults() const {
+    const auto& first = run_.report.run.fault_mono_ns;
+    return first ? mono_from_ns(*first) - 1ms : run_.whole.from;
+  }
+
+  // Returns the system's series of the first of these signals that has any value.
+  [[nodiscard]] Group own(std::initializer_list<const char*> signals) const {
+    for (const char* signal : signals) {
+      Group group = run_.by(signal, "system")[system_.name];
+      if (TallyLine(group, false).at(before_faults()).known() > 0) return group;
+    }
+    return {};
+  }
+
+  [[nodiscard]] const Series* on_node(const char* signal, const std::string& node) const {
+    const auto found = by_node_.find({signal, node});
+    return found == by_node_.end() ? nullptr : found->second;
+  }
+
+  // Returns a series for each writer, which is 0 between the starts of two failed writes in a row and 1 otherwise. The
+  // last failure does not count, since the store may have recovered during its timeout.
+  [[nodiscard]] std::vector<Series> client_results() const {
+    std::vector<Series> all;
+    const Operation* previous = nullptr;
+    for (const Operation& one : run_.report.operations) {
+      if (one.system != system_.name || one.client != ClientKind::kWrites || one.kind != OperationKind::kWrite ||
+          !one.end_mono_ns)
+        continue;
+      if (previous == nullptr || previous->node != one.node) {
+        all.push_back({.signal = {}, .labels = {{"node", one.node}}, .stale_after = {}, .segments = {}});
+      } else {
+        const bool served = previous->outcome == OperationOutcome::kOk || one.outcome == OperationOutcome::kOk;
+        all.back().segments.push_back(
+            {mono_from_ns(previous->start_mono_ns), mono_from_ns(one.start_mono_ns), served ? 1 : 0});
+      }
+      // Writers stop when the cluster is steady. From then on, check_recovery() applies.
+      all.back().stale_after = one.outcome == OperationOutcome::kOk && mono_from_ns(one.start_mono_ns) > last_heal()
+                                   ? run_.whole.until - run_.whole.from
+                                   : Nanos{};
+      previous = &one;
+    }
+    return all;
+  }
+
+  [[nodiscard]] MonoTime last_heal() const { return run_.faults.empty() ? before_faults() : run_.faulty.until; }
+
+  // Without a bound, a fault's effect may last for the rest of the run.
+  [[nodiscard]] Stretch lingering(const FaultProof& fault) const {
+    const Nanos rest = run_.whole.until - run_.whole.from;
+    Stretch time = in_force(fault);
+    time.until += run_.bound(system_, "reregister_max").value_or(rest);
+    if (fault.processes) time.until += run_.bound(system_, "start_max").value_or(rest);
+    return time;
+  }
+
+  // A server that a fault has ended may need several attempts to start. A paused one has no reason to exit.
+  [[nodiscard]] bool was_ended_by_fault(const std::string& node, MonoTime at) const {
+    return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
+      return fault.processes && binary_search(fault.nodes, node) && at >= in_force(fault).from - 1s &&
+             (fault.kind != "pause" || at <= in_force(fault).until);
+    });
+  }
+
+  [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
+    const auto reaches = [&](const std::string& voter) {
+      const Series* up = on_node("process.up", voter);
+      if (up != nullptr && !where(*up, is_down, time).empty()) return false;
+      return std::ranges::none_of(run_.faults, [&](const FaultProof& fault) {
+        return lingering(fault).from < time.until && time.from < lingering(fault).until &&
+               separates(fault, node, voter);
+      });
+    };
+    return 2 * std::ranges::count_if(system_.voters, reaches) > std::ssize(system_.voters);
+  }
+
+  // Returns when a leader that had kept its majority was first seen to have lost its lead or its term.
+  std::optional<MonoTime> needless_end(const Series& leads, Stretch led, Nanos election) {
+    const std::string node = label_of(leads, "node");
+    // Some servers do not answer during an election, so its result shows only after a time without data.
+    const auto next =
+        std::ranges::find_if(leads.segments, [&](const Segment& one) { return one.from >= led.until && one.value; });
+    const MonoTime known = std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
+    const auto kept_majority = [&](MonoTime at) { return has_quorum(node, {std::min(at, led.until) - election, at}); };
+    const Series* terms = on_node("coordinator.term", node);
+    if (known > led.until && kept_majority(known)) {
+      run_.observed(Invariant::kNeedlessElection,
+                    terms != nullptr && terms->at(known) && terms->at(known) == terms->at(led.until - 1ms));
+    }
+    std::vector<MonoTime> ends = terms == nullptr ? std::vector<MonoTime>() : rises(*terms);
+    if (leads.at(known) == 0.0) ends.push_back(known);
+    // A leader that has only just been elected may still lose to a rival.
+    const MonoTime settled = led.from <= before_faults() ? led.from : led.from + election;
+    for (const MonoTime at : ends) {
+      if (std::min(at, led.until) > settled && at <= known && kept_majority(at)) return at;
+    }
+    return std::nullopt;
+  }
+
+  // Divides the run wherever a fault or a server's downtime begins or ends, because each may justify one election.
+  [[nodiscard]] Stretches periods() const {
+    std::set<MonoTime> edges{before_faults(), run_.whole.until};
+    for (const FaultProof& fault : run_.faults)
+      edges.insert({in_force(fault).from, in_force(fault).until, lingering(fault).until});
+    for (const Series* up : own({"process.up"})) {
+      for (const Stretch& down : where(*up, is_down, {before_faults(), run_.whole.until}))
+        edges.insert({down.from, down.until});
+    }
+    Stretches all;
+    for (auto edge = edges.begin(); *edge < run_.whole.until; ++edge) all.push_back({*edge, *std::next(edge)});
+    return all;
+  }
+
+  Evaluation& run_;
+  const RecordedSystem& system_;
+  std::map<std::pair<std::string_view, std::string>, const Series*> by_node_;  // signal, node
+};
+
+}  // namespace
+
+void check_availability(Evaluation& run, const RecordedSystem& system) {
+  Availability availability(run, system);
+  if (!system.promises.exits_by_design && !run.report.run.versions.contains(kOldAgentProtocol))
+    availability.check_crashes();
+  const auto election = run.bound(system, "election_max");
+  if (!election || system.voters.empty()) return;
+  availability.check_outages(*election);
+  availability.check_elections(*election);
+  if (!run.report.run.goes_on()) availability.check_recovery(*election);
+}
+
+}  // namespace zq::invariants

@@ -1,0 +1,86 @@
+#include "results/verdict/invariants/evaluation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "results/report/verdict_text.h"
+
+namespace zq::invariants {
+
+Stretch in_force(const FaultProof& fault) {
+  return {mono_from_ns(fault.from_mono_ns), mono_from_ns(fault.until_mono_ns)};
+}
+
+std::string label_of(const Series& series, const char* name) {
+  const auto found = series.labels.find(name);
+  return found == series.labels.end() ? "" : found->second;
+}
+
+bool is_health_check(std::string_view signal) { return own_signal(signal) && signal.ends_with(".ok"); }
+
+Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> planned, Stretch length)
+    : report(recorded), whole(length), faulty(length) {
+  std::ranges::copy_if(planned, std::back_inserter(faults), &FaultProof::began);
+  if (!faults.empty()) faulty = in_force(faults.front());
+  for (FaultProof& fault : faults) {
+    std::ranges::sort(fault.nodes);
+    std::ranges::sort(fault.hit);
+    for (std::vector<std::string>& side : fault.sides) std::ranges::sort(side);
+    faulty = {std::min(faulty.from, in_force(fault).from), std::max(faulty.until, in_force(fault).until)};
+  }
+}
+
+std::map<std::string, Group> Evaluation::by(std::string_view signal, const char* label) const {
+  std::map<std::string, Group> groups;
+  for (const Series& series : report.series) {
+    if (series.signal == signal) groups[label_of(series, label)].push_back(&series);
+  }
+  return groups;
+}
+
+std::optional<Nanos> Evaluation::bound(const RecordedSystem& system, const char* name) const {
+  for (const std::string& variable : {system.name + "." + name, std::string(name)}) {
+    const auto found = report.run.variables.find(variable);
+    if (found != report.run.variables.end()) return from_seconds(found->second);
+  }
+  return std::nullopt;
+}
+
+std::string Evaluation::when(MonoTime at) const {
+  if (faults.empty()) return rounded(at - whole.from) + " into the run";
+  if (at < faulty.from) return rounded(faulty.from - at) + " before the fault";
+  if (at == faulty.from) return "as the fault began";
+  if (at < faulty.until) return rounded(at - faulty.from) + " into the fault";
+  return at == faulty.until ? "from the heal on" : rounded(at - faulty.until) + " after the heal";
+}
+
+std::string Evaluation::how_long(const Stretches& all) const {
+  if (all.size() == 1) return fmt::format(" for {}, {}", rounded(total(all)), when(all[0].from));
+  return fmt::format(" {} times for {} in total, first {}", all.size(), rounded(total(all)), when(all[0].from));
+}
+
+InvariantViolation& Evaluation::add(Invariant code, std::string text, const Stretches& all,
+                                    const RecordedSystem& system) {
+  violations_.push_back({code, std::move(text), to_ns(std::ranges::min(all, {}, &Stretch::from).from),
+                         to_ns(std::ranges::max(all, {}, &Stretch::until).until), system.name,
+                         system.documented.contains(code) ? system.documented.at(code) : ""});
+  observed(code, false);
+  return violations_.back();
+}
+
+void Evaluation::observed(Invariant code, bool was_observed) {
+  observed_.try_emplace(code, true).first->second &= was_observed;
+}
+
+Invariants Evaluation::result() && {
+  Invariants all{std::move(violations_), {}};
+  std::ranges::stable_sort(all.violations, {},
+                           [](const InvariantViolation& one) { return std::pair(!one.fails_run(), one.code); });
+  for (const auto& [code, holds] : observed_) {
+    if (holds) all.held.insert(code);
+  }
+  return all;
+}
+
+}  // namespace zq::invariants

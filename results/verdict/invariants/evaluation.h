@@ -1,0 +1,55 @@
+// The state that the checks of one run's invariants share. Only this directory uses it.
+#pragma once
+
+#include <map>
+
+#include "results/report/run_report.h"
+#include "results/report/tally.h"
+#include "results/verdict/invariants/invariants.h"
+
+namespace zq::invariants {
+
+using Group = std::vector<const Series*>;
+
+// A system as the stored plan describes it.
+struct RecordedSystem {
+  std::string name;
+  std::vector<std::string> voters = {};
+  Promises promises = {};                            // without `documented`
+  std::map<Invariant, std::string> documented = {};  // the reasons that apply to its version
+};
+
+class Evaluation {
+ public:
+  Evaluation(const RunReport& recorded, std::span<const FaultProof> planned, Stretch length);
+
+  // Returns the series of a signal by the value of a label; all under "" if they lack the label.
+  [[nodiscard]] std::map<std::string, Group> by(std::string_view signal, const char* label) const;
+  // Returns one of the system's bounds, such as "election_max", if the run knew it.
+  [[nodiscard]] std::optional<Nanos> bound(const RecordedSystem& system, const char* name) const;
+  // Returns "3 s into the fault" or the like.
+  [[nodiscard]] std::string when(MonoTime at) const;
+  // Returns " for 7 s, 3 s into the fault" or " 2 times for 9 s in total, first ...".
+  [[nodiscard]] std::string how_long(const Stretches& all) const;
+
+  // Adds a violation. `all` must not be empty.
+  InvariantViolation& add(Invariant code, std::string text, const Stretches& all, const RecordedSystem& system = {});
+  // An invariant holds if it has no violation, and every call for it says that it was observed.
+  void observed(Invariant code, bool was_observed);
+  [[nodiscard]] Invariants result() &&;
+
+  const RunReport& report;
+  const Stretch whole;
+  Stretch faulty;                  // From the first fault to the last heal; the whole run if there was no fault.
+  std::vector<FaultProof> faults;  // Those that began, with sorted lists of nodes.
+
+ private:
+  std::vector<InvariantViolation> violations_;
+  std::map<Invariant, bool> observed_;
+};
+
+[[nodiscard]] Stretch in_force(const FaultProof& fault);
+[[nodiscard]] std::string label_of(const Series& series, const char* name);
+[[nodiscard]] bool is_health_check(std::string_view signal);
+
+}  // namespace zq::invariants

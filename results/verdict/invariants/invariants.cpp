@@ -1,0 +1,155 @@
+#include "results/verdict/invariants/invariants.h"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+
+#include "agent/base/json.h"
+#include "results/verdict/history/checkers.h"
+#include "results/verdict/invariants/availability.h"
+#include "results/verdict/invariants/evaluation.h"
+#include "results/verdict/invariants/signals.h"
+
+namespace zq {
+namespace invariants {
+namespace {
+
+// Returns none for a run of an older version of zonequake, or with a damaged plan.
+std::vector<RecordedSystem> recorded_systems(const RunRecord& run) try {
+  const auto index_of = [](const auto& names, const std::string& name) {
+    return std::ranges::find(names, name) - names.begin();
+  };
+  std::vector<RecordedSystem> systems;
+  const nlohmann::json plan = parse_json(run.plan_json);
+  for (const nlohmann::json& planned : plan.at("systems")) {
+    RecordedSystem system{.name = planned.at("name"), .voters = planned.at("voters")};
+    system.promises = {.consistency = static_cast<Consistency>(index_of(kConsistencyNames, planned.at("consistency"))),
+                       .watches = static_cast<Watches>(index_of(kWatchesNames, planned.at("watches"))),
+                       .exits_by_design = planned.at("exits_by_design")};
+    const std::string version = run.versions.contains(system.name) ? run.versions.at(system.name) : "";
+    for (const nlohmann::json& weakness : planned.at("documented")) {
+      AffectedVersions versions;
+      for (const nlohmann::json& range : weakness.at("versions"))
+        versions.ranges.push_back({range.at("from"), range.at("until")});
+      const auto code = find_invariant(weakness.at("code").get<std::string>());
+      if (code && (versions.ranges.empty() || versions.contains(version)))
+        system.documented[*code] = weakness.at("reason");
+    }
+    systems.push_back(std::move(system));
+  }
+  return systems;
+} catch (const nlohmann::json::exception&) {
+  return {};
+}
+
+// The workloads' own counts. Runs of older versions have these, but no history.
+struct ReadBack {
+  std::size_t lost = 0;
+  bool is_complete = true;  // every workload worked to its end
+};
+
+ReadBack read_back_of(const Group& writers) {
+  ReadBack all;
+  for (const Series* series : writers) {
+    std::optional<double> last;
+    for (const Segment& segment : series->segments) last = segment.value ? segment.value : last;
+    all.lost += static_cast<std::size_t>(last.value_or(0));
+    all.is_complete = all.is_complete && last.has_value();
+  }
+  return all;
+}
+
+void check_history(Evaluation& run, const RecordedSystem& system, const Group& writers) {
+  std::vector<std::string> nodes;
+  for (const Series* series : writers) nodes.push_back(label_of(*series, "node"));
+  std::vector<Operation> all = run.report.operations;
+  std::erase_if(all, [&](const Operation& one) { return one.system != system.name; });
+  all = history::while_all_recorded(std::move(all), nodes);
+  const ReadBack read_back = read_back_of(writers);
+  const auto take = [&](Invariant code, history::Checked checked) {
+    run.observed(code, checked.holds == history::Holds::kYes && read_back.is_complete);
+    if (checked.holds != history::Holds::kNo) return;
+    Stretch time = run.faulty;
+    if (code != Invariant::kWritesLost) {
+      time = {mono_from_ns(checked.witness.front().start_mono_ns), mono_from_ns(checked.witness.back().start_mono_ns)};
+      checked.text += ", " + run.when(time.until);
+    }
+    run.add(code, checked.text, {time}, system).witness = std::move(checked.witness);
+  };
+  const auto has = [&](ClientKind client) { return std::ranges::count(all, client, &Operation::client) > 0; };
+  history::Checked lost = history::check_lost_writes(all);
+  if (lost.holds != history::Holds::kNo) {
+    lost = {read_back.lost == 0 ? history::Holds::kYes : history::Holds::kNo, history::describe_loss(read_back.lost)};
+  }
+  take(Invariant::kWritesLost, std::move(lost));
+  if (has(ClientKind::kRegisters)) {
+    if (system.promises.consistency == Consistency::kLinearizable) {
+      take(Invariant::kNotLinearizable, history::check_linearizable(all));
+    } else {
+      take(Invariant::kSessionOrder, history::check_session_order(all));
+    }
+  }
+  if (has(ClientKind::kWatches))
+    take(Invariant::kWatchOrder, history::check_watches(all, system.promises.watches == Watches::kComplete));
+  if (has(ClientKind::kLocks)) take(Invariant::kLockBroken, history::check_locks(all));
+}
+
+}  // namespace
+}  // namespace invariants
+
+std::string InvariantViolation::full_text() const {
+  return documented.empty() ? text : fmt::format("{} (documented: {})", text, documented);
+}
+
+const InvariantViolation* Invariants::find(Invariant code) const {
+  const auto found = std::ranges::find(violations, code, &InvariantViolation::code);
+  return found == violations.end() ? nullptr : &*found;
+}
+
+bool is_used_by_invariants(std::string_view signal) {
+  return invariants::is_health_check(signal) || signal == "write.lost" || signal == "app.answers" ||
+         signal.starts_with("member.") || signal.starts_with("master.") || signal.starts_with("process.") ||
+         signal.starts_with("scheduler.") || signal.starts_with("coordinator.");
+}
+
+Invariants check_invariants(const RunReport& report, std::span<const FaultProof> faults) {
+  using namespace invariants;
+  std::optional<Stretch> whole;
+  for (const PhaseRecord& phase : report.phases) {
+    if (!phase.from_mono_ns || !phase.until_mono_ns) continue;
+    whole = Stretch{whole ? whole->from : mono_from_ns(*phase.from_mono_ns), mono_from_ns(*phase.until_mono_ns)};
+  }
+  if (!whole) return {};
+  Evaluation run(report, faults, *whole);
+  const std::vector<RecordedSystem> systems = recorded_systems(report.run);
+  for (const auto& [name, writers] : run.by("write.lost", "system")) {
+    const auto system = std::ranges::find(systems, name, &RecordedSystem::name);
+    check_history(run, system == systems.end() ? RecordedSystem{name} : *system, writers);
+  }
+  for (const RecordedSystem& system : systems) check_availability(run, system);
+  check_signals(run);
+  return std::move(run).result();
+}
+
+nlohmann::json violation_json(const InvariantViolation& violation) {
+  using nlohmann::json;
+  json witness = json::array();
+  for (const Operation& one : violation.witness) {
+    witness.push_back({{"node", one.node},
+                       {"op", to_string(one.kind)},
+                       {"text", history::describe(one)},
+                       {"outcome", to_string(one.outcome)},
+                       {"start_mono_ns", one.start_mono_ns},
+                       {"end_mono_ns", one.end_mono_ns ? json(*one.end_mono_ns) : json()}});
+  }
+  return {{"code", to_string(violation.code)},
+          {"class", to_string(type_of(violation.code).of)},
+          {"text", violation.text},
+          {"system", violation.system},
+          {"documented", violation.documented},
+          {"from_mono_ns", violation.from_mono_ns},
+          {"until_mono_ns", violation.until_mono_ns},
+          {"witness", std::move(witness)}};
+}
+
+}  // namespace zq

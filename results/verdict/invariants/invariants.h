@@ -1,0 +1,51 @@
+// Evaluates the invariants of a recorded run, independently of its expectations. See docs/reference/invariants.md.
+#pragma once
+
+#include <cstdint>
+#include <nlohmann/json_fwd.hpp>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "experiments/format/cluster/promises.h"
+#include "results/verdict/proofs/proofs.h"
+
+namespace zq {
+
+// RunRecord::versions has this key if an agent is too old to tell a closed connection from a closed port. Crashes are
+// then undecided, because a running server may close connections.
+inline constexpr const char* kOldAgentProtocol = "agent protocol";
+
+struct InvariantViolation {
+  Invariant code{};
+  std::string text;                                  // A sentence with its numbers, without a final period.
+  std::int64_t from_mono_ns = 0, until_mono_ns = 0;  // From its first to its last occurrence.
+  std::string system = {};                           // Empty if it is not about one system.
+  std::string documented = {};                       // Why the system's manual admits it, if it does.
+  std::vector<Operation> witness = {};
+  std::string node = {};  // Empty unless it is about one node.
+
+  [[nodiscard]] bool fails_run() const { return type_of(code).of == InvariantClass::kSafety && documented.empty(); }
+  // Returns the text, followed by the reason if it is documented.
+  [[nodiscard]] std::string full_text() const;
+};
+
+// An invariant that is in neither member was not observed well enough to decide it.
+struct Invariants {
+  std::vector<InvariantViolation> violations;  // The most important one comes first.
+  std::set<Invariant> held;
+
+  // Returns a violation of this invariant, an undocumented one if possible, or null.
+  [[nodiscard]] const InvariantViolation* find(Invariant code) const;
+};
+
+// Returns whether check_invariants() needs the series of this signal in RunReport::series.
+[[nodiscard]] bool is_used_by_invariants(std::string_view signal);
+// It has no side effects.
+[[nodiscard]] Invariants check_invariants(const RunReport& report, std::span<const FaultProof> faults);
+// Returns an element of "violations" in results/run.schema.json.
+[[nodiscard]] nlohmann::json violation_json(const InvariantViolation& violation);
+
+}  // namespace zq

@@ -1,0 +1,155 @@
+#include "results/verdict/proofs/proofs.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <set>
+
+#include "agent/base/json.h"
+#include "results/report/run_report.h"
+
+namespace zq {
+namespace {
+
+// A node's times differ from the planned ones by the clocks' uncertainty, which is less than this.
+constexpr std::int64_t kClockSlackNs = 20'000'000;
+
+// Reads the plan's faults, timed from the start of the first fault phase. Returns none for a damaged plan.
+std::vector<FaultProof> planned_faults(const std::string& plan_json) {
+  std::vector<FaultProof> faults;
+  try {
+    const nlohmann::json plan = parse_json(plan_json);
+    if (!plan.contains("faults")) return faults;
+    for (const nlohmann::json& planned : plan.at("faults")) {
+      FaultProof& fault = faults.emplace_back();
+      const auto read = [&](const char* key, auto& value) { planned.at(key).get_to(value); };
+      read("kind", fault.kind);
+      read("phase", fault.phase);
+      read("index", fault.index);
+      read("packets", fault.packets);
+      read("processes", fault.processes);
+      read("nodes", fault.nodes);
+      read("hit", fault.hit);
+      if (planned.contains("sides")) read("sides", fault.sides);
+      read("requests", fault.requests);
+      read("from_ns", fault.from_mono_ns);
+      read("until_ns", fault.until_mono_ns);
+    }
+  } catch (const nlohmann::json::exception&) {
+    return {};
+  }
+  return faults;
+}
+
+// Returns the steps that injected a process fault: on each node those that are planned during the
+// fault, or else the last one before, because a fault that continues from the previous phase is not injected again.
+std::vector<const ProcessRecord*> steps_of(const RunReport& report, const FaultProof& fault) {
+  std::vector<const ProcessRecord*> steps;
+  if (!fault.processes) return steps;
+  std::map<std::string, const ProcessRecord*> earlier;
+  std::set<std::string> injected;
+  const std::set<std::string_view> nodes(fault.nodes.begin(), fault.nodes.end());
+  for (const ProcessRecord& step : report.processes) {  // Steps are in order of planned time.
+    if (!nodes.contains(step.node)) continue;
+    if (step.planned_mono_ns < fault.from_mono_ns - kClockSlackNs) {
+      earlier[step.node] = &step;
+    } else if (!step.undoes() && step.planned_mono_ns < std::max(fault.until_mono_ns - kClockSlackNs,
+                                                                 fault.from_mono_ns + kClockSlackNs)) {
+      steps.push_back(&step);
+      injected.insert(step.node);
+    }
+  }
+  for (const auto& [node, step] : earlier) {
+    if (!injected.contains(node) && !step->undoes()) steps.push_back(step);
+  }
+  return steps;
+}
+
+// Returns whether a finding casts doubt on a fault on `nodes`. `since` is the planned time of the fault's first step.
+bool counts_against(const RunReport& report, const RunFinding& finding, const FaultProof& fault,
+                    const std::set<std::string_view>& nodes, std::int64_t since) {
+  const FindingType& type = type_of(finding.code);
+  if (type.effect == FindingEffect::kNote || type.subject == FindingSubject::kRun) return false;
+  if (type.subject == FindingSubject::kPackets && !fault.packets) return false;
+  if (type.subject == FindingSubject::kProcesses && !fault.processes) return false;
+  if (finding.fault && !finding.phase.empty()) {
+    return finding.phase == fault.phase && finding.fault == fault.index;
+  }
+  // Ignore another node's finding only if it is about processes: packets are also dropped on the faulted nodes' peers.
+  if (type.subject == FindingSubject::kProcesses && !finding.node.empty() && !nodes.contains(finding.node)) {
+    return false;
+  }
+  const auto phase = std::ranges::find(report.phases, finding.phase, &PhaseRecord::name);
+  return phase == report.phases.end() || finding.phase == fault.phase ||
+         (since + kClockSlackNs < *report.run.fault_mono_ns + phase->planned_until_ns &&
+          *report.run.fault_mono_ns + phase->planned_from_ns < fault.until_mono_ns);
+}
+
+// Returns whether the packet counters show the fault. It reads them directly, as findings exist only after a run.
+bool counters_show(const RunReport& report, const FaultProof& fault) {
+  const bool impairs = !fault.requests.empty();
+  bool matched = false;
+  for (const FaultEvidenceRecord& one : report.evidence) {
+    if (one.impairs() != impairs || one.reported.from_mono_ns() >= fault.until_mono_ns ||
+        one.reported.until_mono_ns() <= fault.from_mono_ns + kClockSlackNs) {
+      continue;
+    }
+    if (!impairs && one.reported.passed_packets() > 0) return false;
+    matched = matched || one.reported.dropped_packets() + one.reported.impaired_packets() > 0;
+  }
+  return matched && (impairs || std::ranges::none_of(report.paths, [](const PathRecord& path) {
+                       return path.expected_cut && path.received > 0;
+                     }));
+}
+
+bool steps_show(const std::vector<const ProcessRecord*>& steps) {
+  return !steps.empty() && std::ranges::all_of(steps, [](const ProcessRecord* step) {
+    return step->error.empty() && step->done_mono_ns;
+  });
+}
+
+ProofStatus status_of(const RunReport& report, const FaultProof& fault) {
+  const RunRecord& run = report.run;
+  if (run.goes_on()) return ProofStatus::kPending;
+  if (fault.findings.has(FindingEffect::kInvalid) || fault.findings.has(FindingEffect::kUnproven) ||
+      (fault.packets && !counters_show(report, fault)) || (fault.processes && !steps_show(steps_of(report, fault)))) {
+    return ProofStatus::kUnproven;
+  }
+  // Hooks' effects (`witness` commands) and each direction's packet counters are checked only if a run reaches its end.
+  const bool was_checked = !run.end_cause && !run.is_cut_short();
+  return was_checked && fault.findings.all().empty() ? ProofStatus::kProven : ProofStatus::kIncomplete;
+}
+
+}  // namespace
+
+std::string_view to_string(ProofStatus status) {
+  static constexpr std::string_view kNames[] = {"proven", "incomplete", "unproven", "pending", "not-injected"};
+  return kNames[static_cast<std::size_t>(status)];
+}
+
+std::string FaultProof::name() const { return fmt::format("{} in phase '{}'", kind, phase); }
+
+std::vector<FaultProof> prove_faults(const RunReport& report) {
+  std::vector<FaultProof> faults = planned_faults(report.run.plan_json);
+  if (!report.run.fault_mono_ns) return faults;
+  const Findings findings = findings_in(report.events);
+  const std::int64_t healed = report.healed_mono_ns();
+  for (FaultProof& fault : faults) {
+    fault.from_mono_ns += *report.run.fault_mono_ns;
+    fault.until_mono_ns += *report.run.fault_mono_ns;
+    if (fault.from_mono_ns >= healed) continue;
+    fault.until_mono_ns = std::min(fault.until_mono_ns, healed);
+    std::int64_t since = fault.from_mono_ns;
+    for (const ProcessRecord* step : steps_of(report, fault)) since = std::min(since, step->planned_mono_ns);
+    const std::set<std::string_view> nodes(fault.nodes.begin(), fault.nodes.end());
+    for (const RunFinding& finding : findings.all()) {
+      if (counts_against(report, finding, fault, nodes, since)) fault.findings.add(finding);
+    }
+    fault.status = status_of(report, fault);
+  }
+  return faults;
+}
+
+}  // namespace zq

@@ -1,0 +1,207 @@
+#include "results/verdict/invariants/invariants.h"
+
+#include <gmock/gmock.h>
+
+#include <nlohmann/json.hpp>
+
+#include "results/report/run_report.h"
+
+namespace zq {
+namespace {
+
+// The voters a, b and c are observed from -10 s to 100 s. An election may take 5 s, and rejoining 10 s.
+class InvariantsTest : public testing::Test {
+ protected:
+  using Values = std::vector<std::pair<double, std::optional<double>>>;
+  using Names = std::vector<std::string>;
+  using enum Invariant;
+
+  static std::int64_t ns(double second) { return from_seconds(1000 + second).count(); }
+
+  void fault(const char* kind, const std::vector<Names>& sides, double from = 0, double until = 30) {
+    FaultProof one{.kind = kind,
+                   .phase = "",
+                   .processes = sides.size() == 1,
+                   .from_mono_ns = ns(from),
+                   .until_mono_ns = ns(until),
+                   .status = ProofStatus::kProven,
+                   .sides = sides};
+    for (const Names& side : sides) one.nodes.insert(one.nodes.end(), side.begin(), side.end());
+    faults_.push_back(one);
+  }
+
+  // Sets the signal on the nodes with these letters. Each value lasts from its second to the next.
+  void set(const std::string& signal, const std::string& nodes, double first, Values values = {}) {
+    values.insert(values.begin(), {-10, first});
+    for (const char node : nodes) {
+      Series& series =
+          series_[signal + node] = {signal, {{"system", "s"}, {"node", {node}}}, std::chrono::seconds(1), {}};
+      for (std::size_t i = 0; i < values.size(); ++i) {
+        const double next = i + 1 < values.size() ? values[i + 1].first : 101;
+        series.segments.push_back({mono_from_ns(ns(values[i].first)), mono_from_ns(ns(next - 0.1)), values[i].second});
+      }
+    }
+  }
+
+  std::string state_of(Invariant code) {
+    RunReport report;
+    report.run.verdict = RunVerdict::kPassed;
+    report.run.fault_mono_ns = ns(0);
+    report.run.variables = {{"election_max", 5}, {"reregister_max", 10}, {"start_max", 10}};
+    report.run.versions = versions_;
+    report.run.plan_json = nlohmann::json{{"systems", nlohmann::json::array({system_})}}.dump();
+    report.phases = {{"all", 0, 0, ns(-10), ns(100)}};
+    report.operations = operations_;
+    for (const auto& [name, series] : series_) report.series.push_back(series);
+    const Invariants found = check_invariants(report, faults_);
+    if (const auto* one = found.find(code)) return one->documented.empty() ? "violated" : "documented";
+    return found.held.contains(code) ? "held" : "undecided";
+  }
+
+  static constexpr const char* kServes = "coordinator.serves";
+  static constexpr const char* kLeads = "coordinator.leads";
+  std::map<std::string, std::string> versions_{{"s", "4.2"}};
+  nlohmann::json system_ =
+      R"({"name": "s", "voters": ["a", "b", "c"], "consistency": "durable", "watches": "none",
+                               "exits_by_design": false, "documented": []})"_json;
+  std::vector<FaultProof> faults_;
+  std::vector<Operation> operations_;
+  std::map<std::string, Series> series_;
+};
+
+TEST_F(InvariantsTest, NothingHoldsWithoutObservations) {
+  for (const InvariantType& type : invariant_types())
+    EXPECT_EQ(state_of(*find_invariant(type.name)), "undecided") << type.name;
+}
+
+TEST_F(InvariantsTest, AMajorityMayFailForOneElectionInTotal) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  set(kServes, "a", 1, {{0, 0}, {39, 1}});
+  set(kServes, "bc", 1, {{0, 0}, {4, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "held");
+  EXPECT_EQ(state_of(kMemberNotServed), "held");
+  set(kServes, "bc", 1, {{0, std::nullopt}, {20, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "undecided");
+  set(kServes, "bc", 1, {{0, 0}, {3, 1}, {10, 0}, {13, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "violated");
+  EXPECT_NE(state_of(kMemberNotServed), "violated");
+  fault("impair", {{"b"}, {"c"}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "held");
+}
+
+TEST_F(InvariantsTest, TheClientsResultsOutrankTheSystemsOwnSignals) {
+  fault("partition", {{"a"}, {"c"}});
+  set(kServes, "abc", 1);
+  EXPECT_EQ(state_of(kMemberNotServed), "held");
+  for (const std::string node : {"a", "b", "c"}) {
+    for (int second = -5; second < 40; ++second) {
+      const bool fails = node == "c" && second >= 0 && second < 30;
+      operations_.push_back({.system = "s",
+                             .node = node,
+                             .outcome = fails ? OperationOutcome::kUnknown : OperationOutcome::kOk,
+                             .start_mono_ns = ns(second),
+                             .end_mono_ns = ns(second + 1)});
+    }
+  }
+  EXPECT_EQ(state_of(kMemberNotServed), "violated");
+  EXPECT_EQ(state_of(kNeedlessOutage), "held");
+}
+
+TEST_F(InvariantsTest, ALeaderWithAMajorityKeepsItsLeadAndItsTerm) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kLeads, "a", 1);
+  set("coordinator.term", "c", 2, {{5, 9}});
+  EXPECT_EQ(state_of(kNeedlessElection), "held");
+  set("coordinator.term", "a", 2, {{31, 10}});
+  EXPECT_EQ(state_of(kNeedlessElection), "violated");
+  set(kLeads, "a", 1, {{12, 0}});
+  set(kLeads, "b", 0, {{13, 1}});
+  EXPECT_EQ(state_of(kNeedlessElection), "violated");
+  fault("pause", {{"b"}}, 8, 11);
+  EXPECT_EQ(state_of(kNeedlessElection), "held");
+}
+
+TEST_F(InvariantsTest, ALeaderThatDoesNotAnswerForAWhileHidesNoElection) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kLeads, "a", 1, {{32, std::nullopt}, {42, 0}});
+  set(kLeads, "b", 0, {{43, 1}});
+  EXPECT_EQ(state_of(kNeedlessElection), "violated");
+  set(kLeads, "a", 1, {{32, std::nullopt}, {42, 1}});
+  set(kLeads, "b", 0);
+  EXPECT_EQ(state_of(kNeedlessElection), "undecided");
+  set("coordinator.term", "a", 2, {{32, std::nullopt}, {42, 2}});
+  EXPECT_EQ(state_of(kNeedlessElection), "held");
+  set("coordinator.term", "a", 2, {{32, std::nullopt}, {42, 3}});
+  EXPECT_EQ(state_of(kNeedlessElection), "violated");
+  fault("pause", {{"a"}}, 32, 33);
+  EXPECT_EQ(state_of(kNeedlessElection), "held");
+}
+
+TEST_F(InvariantsTest, ACrashedServerIsNoPartOfAMajority) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kServes, "abc", 1, {{1, 0}, {30, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "violated");
+  set("process.up", "b", 1, {{1, 0}, {30, 1}});
+  EXPECT_NE(state_of(kNeedlessOutage), "violated");
+  set("process.up", "b", 1, {{1, 0}, {2, 1}});
+  EXPECT_EQ(state_of(kNeedlessOutage), "violated") << "it excuses nothing once it is back";
+}
+
+TEST_F(InvariantsTest, DamageNeedsTheTimeToRejoinToHavePassed) {
+  fault("partition", {{"c"}, {"a", "b"}});
+  set(kServes, "abc", 1);
+  EXPECT_EQ(state_of(kNotRecovered), "held");
+  set(kServes, "c", 1, {{1, 0}});
+  EXPECT_EQ(state_of(kNotRecovered), "violated");
+  fault("partition", {{"c"}, {"a", "b"}}, 30, 95);
+  EXPECT_EQ(state_of(kNotRecovered), "undecided");
+}
+
+TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
+  set("process.up", "abc", 1);
+  EXPECT_EQ(state_of(kProcessCrashed), "held");
+  set("process.restarts", "a", 0, {{40, 1}});
+  fault("pause", {{"a"}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  fault("kill", {{"a"}});
+  EXPECT_EQ(state_of(kProcessCrashed), "held");
+  set("process.up", "b", 1, {{5, std::nullopt}});
+  EXPECT_EQ(state_of(kProcessCrashed), "undecided");
+  set("process.up", "b", 1, {{5, 0}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  versions_[kOldAgentProtocol] = "9";
+  EXPECT_EQ(state_of(kProcessCrashed), "undecided");
+  versions_.erase(kOldAgentProtocol);
+  system_["exits_by_design"] = true;
+  EXPECT_EQ(state_of(kProcessCrashed), "undecided");
+}
+
+TEST_F(InvariantsTest, AHistoryHoldsOnlyIfItsWorkloadsWorkedToTheEnd) {
+  system_["consistency"] = "linearizable";
+  for (int second = 0; second < 4; ++second) {
+    operations_.push_back({.system = "s",
+                           .node = "a",
+                           .kind = second == 0 ? OperationKind::kWrite : OperationKind::kRead,
+                           .value = "x",
+                           .outcome = OperationOutcome::kOk,
+                           .start_mono_ns = ns(second),
+                           .end_mono_ns = ns(second + 0.5),
+                           .client = ClientKind::kRegisters});
+  }
+  set("write.lost", "a", 0);
+  EXPECT_EQ(state_of(kNotLinearizable), "held");
+  series_.begin()->second.segments[0].value.reset();
+  EXPECT_EQ(state_of(kNotLinearizable), "undecided");
+}
+
+TEST_F(InvariantsTest, AWeaknessIsDocumentedOnlyForItsVersions) {
+  set("write.lost", "a", 3);
+  system_["documented"] =
+      R"([{"code": "writes-lost", "reason": "w=1", "versions": [{"from": [], "until": [5]}]}])"_json;
+  EXPECT_EQ(state_of(kWritesLost), "documented");
+  system_["documented"][0]["versions"][0]["until"][0] = 4;
+  EXPECT_EQ(state_of(kWritesLost), "violated");
+}
+
+}  // namespace
+}  // namespace zq
