@@ -179,8 +179,8 @@ Result<ScheduleEntry> read_entry(const zonequake::ScheduleEntry& message, std::u
     return fail(ErrorCode::kInput, "{}: {} segments (time windows of faults) exceed the limit of {}", where,
                 message.segments_size(), kMaxSegments);
   }
-  for (const auto& one : message.segments()) {
-    ZQ_TRY(auto segment, read_segment(one, where));
+  for (const auto& encoded : message.segments()) {
+    ZQ_TRY(auto segment, read_segment(encoded, where));
     entry.segments.push_back(std::move(segment));
   }
   return entry;
@@ -214,8 +214,8 @@ Result<FaultSchedule> read_schedule(const zonequake::FaultSchedule& message, std
     ZQ_TRY(auto impairment, read_impairment(message.impairments(i), fmt::format("impairment {}", i)));
     schedule.impairments.push_back(std::move(impairment));
   }
-  for (const auto& one : message.entries()) {
-    ZQ_TRY(auto entry, read_entry(one, groups));
+  for (const auto& encoded : message.entries()) {
+    ZQ_TRY(auto entry, read_entry(encoded, groups));
     schedule.entries.push_back(std::move(entry));
   }
   return schedule;

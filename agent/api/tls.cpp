@@ -25,8 +25,8 @@ using Certificates = std::unique_ptr<STACK_OF(X509), FreedBy<free_certificates>>
 Certificates certificates_in(std::string_view pem) {
   const std::unique_ptr<BIO, FreedBy<BIO_free>> text(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   Certificates all(sk_X509_new_null());
-  while (X509* const one = PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr)) {
-    if (sk_X509_push(all.get(), one) == 0) X509_free(one);
+  while (X509* const certificate = PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr)) {
+    if (sk_X509_push(all.get(), certificate) == 0) X509_free(certificate);
   }
   ERR_clear_error();  // OpenSSL queues end of input as an error; the next TLS call would see it
   return all;

@@ -17,7 +17,7 @@ std::uint32_t number_of(const Flow::End& end, std::uint32_t seed) {
 }  // namespace
 
 std::uint32_t flow_number(const Flow& flow, std::uint32_t seed) {
-  return zq_flow_hash(seed, flow.protocol, number_of(flow.one, seed), number_of(flow.other, seed));
+  return zq_flow_hash(seed, flow.protocol, number_of(flow.first, seed), number_of(flow.second, seed));
 }
 
 bool is_gray(std::uint32_t flow_number, double share) { return share > 0 && flow_number <= random_threshold(share); }

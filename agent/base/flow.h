@@ -14,7 +14,7 @@ struct Flow {
     IpAddress address;
     std::uint16_t port = 0;
   };
-  End one, other;
+  End first, second;
   std::uint8_t protocol = 0;  // IPPROTO_*
 };
 

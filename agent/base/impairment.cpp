@@ -114,9 +114,9 @@ std::string to_string(const Impairment& impairment) {
   return fmt::format("{}", fmt::join(parts, ", "));
 }
 
-bool same_parts(const Impairment& one, const Impairment& other) {
-  bool same = one.distribution == other.distribution && one.loss.kind == other.loss.kind;
-  for_each_field([&](const auto& field) { same = same && field.set_in(one) == field.set_in(other); });
+bool same_parts(const Impairment& first, const Impairment& second) {
+  bool same = first.distribution == second.distribution && first.loss.kind == second.loss.kind;
+  for_each_field([&](const auto& field) { same = same && field.set_in(first) == field.set_in(second); });
   return same;
 }
 

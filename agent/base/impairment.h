@@ -61,20 +61,20 @@ inline constexpr std::uint64_t kMaxRateBps = 100'000'000'000;
 // Functions that combine two values of a field when two impairments apply to the same packet.
 namespace together {
 template <class T>
-constexpr T sum(T one, T other) {
-  return one + other;
+constexpr T sum(T first, T second) {
+  return first + second;
 }
 template <class T>
-constexpr T higher(T one, T other) {
-  return std::max(one, other);
+constexpr T higher(T first, T second) {
+  return std::max(first, second);
 }
 // Returns the lower value, ignoring a value of 0 (not set).
 template <class T>
-constexpr T lower(T one, T other) {
-  return one == T{} || other == T{} ? std::max(one, other) : std::min(one, other);
+constexpr T lower(T first, T second) {
+  return first == T{} || second == T{} ? std::max(first, second) : std::min(first, second);
 }
 // Returns the probability that at least one of two independent events occurs.
-constexpr double either(double one, double other) { return 1 - (1 - one) * (1 - other); }
+constexpr double either(double first, double second) { return 1 - (1 - first) * (1 - second); }
 }  // namespace together
 
 // Describes one numeric field of Impairment. T is Nanos for a duration, double for a share of packets or connections in
@@ -124,7 +124,7 @@ Status check(const Impairment& impairment);
 // Formats the impairment, for example "delay 50ms +-5ms normal, loss 1%, rate 100Mbit/s".
 [[nodiscard]] std::string to_string(const Impairment& impairment);
 // Returns whether two impairments set the same fields, possibly to different values, such as two delays.
-[[nodiscard]] bool same_parts(const Impairment& one, const Impairment& other);
+[[nodiscard]] bool same_parts(const Impairment& first, const Impairment& second);
 
 // Returns the table from which delays are sampled; empty for kUniform. The impairment must outlive the result.
 [[nodiscard]] const std::vector<std::int16_t>& delay_table(const Impairment& impairment);

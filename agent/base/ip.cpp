@@ -62,9 +62,9 @@ bool IpAddress::is_link_local() const {
 
 bool IpAddress::means_this_machine() const {
   if (is_v4()) return bytes_[12] == 127 || *this == from_v4(0);
-  std::array<std::uint8_t, 16> one{};
-  one.back() = 1;
-  return bytes_ == one || *this == IpAddress();
+  std::array<std::uint8_t, 16> loopback{};
+  loopback.back() = 1;
+  return bytes_ == loopback || *this == IpAddress();
 }
 
 std::array<std::uint8_t, 4> IpAddress::v4_bytes() const {

@@ -24,10 +24,10 @@ double four_state_loss(const std::array<double, 5>& parameters) {
   return (state3 + p14) / (1 + state2 + state3 + p14);
 }
 
-Status check_sum(std::string_view first, double one, std::string_view second, double two) {
-  if (one + two <= 1) return {};
+Status check_sum(std::string_view first, double first_share, std::string_view second, double second_share) {
+  if (first_share + second_share <= 1) return {};
   return fail(ErrorCode::kInput, "loss: {} and {} together are {}; expected at most 100%", first, second,
-              format_share(one + two));
+              format_share(first_share + second_share));
 }
 
 }  // namespace
@@ -78,9 +78,9 @@ std::string to_string(const LossModel& loss) {
 
 Status check(const LossModel& loss) {
   const auto& value = loss.parameters;
-  for (const double one : value) {
-    if (one >= 0 && one <= 1) continue;  // false for NaN too
-    return fail(ErrorCode::kInput, "a loss parameter is {}; expected 0 to 1 (0% to 100%)", one);
+  for (const double probability : value) {
+    if (probability >= 0 && probability <= 1) continue;  // false for NaN too
+    return fail(ErrorCode::kInput, "a loss parameter is {}; expected 0 to 1 (0% to 100%)", probability);
   }
   if (loss.kind == LossModel::Kind::kRandom && value[1] > 0 && value[0] == 0) {
     return fail(ErrorCode::kInput, "loss has a correlation, but no probability");

@@ -97,8 +97,8 @@ std::string format_rate(std::uint64_t bits_per_second) {
   return fmt::format("{}bit/s", bits_per_second);
 }
 
-std::string plural(std::size_t count, std::string_view one) {
-  return fmt::format("{} {}{}", count, one, count == 1 ? "" : "s");
+std::string plural(std::size_t count, std::string_view singular) {
+  return fmt::format("{} {}{}", count, singular, count == 1 ? "" : "s");
 }
 
 std::string format_share(double share) {

@@ -47,7 +47,7 @@ template <class Integer>
 [[nodiscard]] std::uint64_t short_hash(std::string_view text);
 
 // Returns "1 node" or "2 nodes". Works only for nouns whose plural adds an "s".
-[[nodiscard]] std::string plural(std::size_t count, std::string_view one);
+[[nodiscard]] std::string plural(std::size_t count, std::string_view singular);
 // Formats a number with at most three decimals and no trailing zeros.
 [[nodiscard]] std::string short_number(double value);
 // Formats a rate, for example "100Mbit/s" or "1.5Gbit/s".

@@ -133,8 +133,8 @@ class ProgramClient final : public DescribedClient {
 
 std::vector<std::string> expressions_of(const zonequake::Client& client) {
   std::vector<std::string> all;
-  for (const auto& one : client.templates())
-    all.insert(all.end(), {one.json(), one.ok(), one.fail(), one.missing(), one.value()});
+  for (const auto& entry : client.templates())
+    all.insert(all.end(), {entry.json(), entry.ok(), entry.fail(), entry.missing(), entry.value()});
   std::erase(all, "");
   return all;
 }

@@ -227,13 +227,13 @@ Result<std::unique_ptr<WriteTarget>> open_postgres(WriteTargetOptions options) {
   const std::unique_ptr<char, decltype(&PQfreemem)> error(message, &PQfreemem);
   Settings settings;
   std::vector<std::string> hosts;
-  for (const PQconninfoOption* one = parsed.get(); one != nullptr && one->keyword != nullptr; ++one) {
-    if (one->val == nullptr) continue;
-    if (std::string_view(one->keyword) != "host") {
-      settings.emplace_back(one->keyword, one->val);
+  for (const PQconninfoOption* option = parsed.get(); option != nullptr && option->keyword != nullptr; ++option) {
+    if (option->val == nullptr) continue;
+    if (std::string_view(option->keyword) != "host") {
+      settings.emplace_back(option->keyword, option->val);
       continue;
     }
-    for (const std::string_view host : split(one->val, ',')) {
+    for (const std::string_view host : split(option->val, ',')) {
       if (!host.empty()) hosts.emplace_back(host);
     }
   }

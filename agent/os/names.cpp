@@ -67,9 +67,9 @@ FoundName look_up_name(const std::string& name) {
   } else if (code != 0) {
     found.error = code == EAI_NONAME ? "no such name is known" : ::gai_strerror(code);
   }
-  for (const addrinfo* one = code == 0 ? list : nullptr; one != nullptr; one = one->ai_next) {
+  for (const addrinfo* info = code == 0 ? list : nullptr; info != nullptr; info = info->ai_next) {
     sockaddr_storage storage{};
-    std::copy_n(reinterpret_cast<const char*>(one->ai_addr), one->ai_addrlen, reinterpret_cast<char*>(&storage));
+    std::copy_n(reinterpret_cast<const char*>(info->ai_addr), info->ai_addrlen, reinterpret_cast<char*>(&storage));
     const IpAddress address = address_of(storage);
     // An IPv6 link-local address is usable only with an interface, which IpAddress cannot hold.
     if (!address.is_v4() && address.is_link_local()) continue;

@@ -39,8 +39,9 @@ struct PendingName {
 ProbeResult client_error(std::string why) { return {.outcome = Observation::CLIENT_ERROR, .error = std::move(why)}; }
 
 bool is_same_origin(const zonequake::HttpProbe& a, const zonequake::HttpProbe& b) {
-  const Url one = parse_url(a.url()), other = parse_url(b.url());
-  return one.scheme == other.scheme && one.port == other.port && lower_case(one.host) == lower_case(other.host);
+  const Url first = parse_url(a.url()), second = parse_url(b.url());
+  return first.scheme == second.scheme && first.port == second.port &&
+         lower_case(first.host) == lower_case(second.host);
 }
 
 // Returns the request that follows a redirect (RFC 9110, section 15.4).

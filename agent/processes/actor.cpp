@@ -84,16 +84,16 @@ Status ProcessActor::record_restart(const std::string& unit, PreparedAction& pre
   const bool stops = action.verb == ProcessVerb::kStop;
   ZQ_TRY(auto owed, units_.query([&](Units& units) { return units.dependants(unit, stops); }));
   owed.insert(owed.begin(), unit);
-  for (const std::string& one : owed) {
-    const ProcessUndoRecord undo_record{ProcessUndoRecord::What::kStopped, one, action.at};
+  for (const std::string& undo : owed) {
+    const ProcessUndoRecord undo_record{ProcessUndoRecord::What::kStopped, undo, action.at};
     if (contains(prepared.undo_records, undo_record)) continue;
-    ZQ_TRY(const auto triggers, units_.learn_triggers(one));
+    ZQ_TRY(const auto triggers, units_.learn_triggers(undo));
     for (const std::string& trigger : triggers) {
       prepared.undo_records.push_back({ProcessUndoRecord::What::kStopped, trigger, action.at});
     }
     prepared.undo_records.push_back(undo_record);
-    prepared.touched.push_back(one);
-    if (one != action.unit) dependants_[action.unit].try_emplace(one, false);
+    prepared.touched.push_back(undo);
+    if (undo != action.unit) dependants_[action.unit].try_emplace(undo, false);
   }
   return {};
 }
@@ -191,8 +191,8 @@ std::vector<BegunAction> ProcessActor::begin(const std::vector<const PreparedAct
       begun.push_back(prepared->cgroup ? begin_cgroup(*prepared) : begin_unit(prepared->action));
     }
   }
-  for (BegunAction& one : begun) {
-    if (!one.status) one.progress = nullptr;
+  for (BegunAction& action : begun) {
+    if (!action.status) action.progress = nullptr;
   }
   return begun;
 }

@@ -201,8 +201,8 @@ bool can_end_orphans() {
 Status silence_connections(const std::vector<int>& processes, const NodeAddresses& addresses) {
   std::map<ino_t, UniqueFd> networks;
   Status status;
-  const auto keep_first = [&](Status one) {
-    if (!one && status) status = std::move(one);
+  const auto keep_first = [&](Status outcome) {
+    if (!outcome && status) status = std::move(outcome);
   };
   const auto add_network = [&](const std::string& process) {
     const std::string path = fmt::format("/proc/{}/ns/net", process);

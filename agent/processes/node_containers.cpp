@@ -52,19 +52,19 @@ std::string service_of(const std::string& cgroup) { return find_group(cgroup, is
 class ContainerSearch {
  public:
   explicit ContainerSearch(const std::vector<NodeProcess>& residents) {
-    for (const NodeProcess& one : residents) by_pid_[one.pid] = &one;
+    for (const NodeProcess& resident : residents) by_pid_[resident.pid] = &resident;
     const NodeProcess* const init = find(kInit);
     systemd_ = init != nullptr && is_below(init->cgroup, "/init.scope");
   }
 
   [[nodiscard]] std::set<std::string> groups() const {
     std::set<std::string> groups;
-    for (const auto& [pid, one] : by_pid_) {
-      const std::string group = container_group(*one);
-      if (group.empty() || comes_from_login(*one)) continue;
+    for (const auto& [pid, process] : by_pid_) {
+      const std::string group = container_group(*process);
+      if (group.empty() || comes_from_login(*process)) continue;
       groups.insert(group);
       // Also kill the service of the container's parent process, which would report the container's exit or restart it.
-      const NodeProcess* const watcher = find(one->parent);
+      const NodeProcess* const watcher = find(process->parent);
       if (watcher == nullptr || !container_group(*watcher).empty()) continue;
       if (const std::string service = service_of(watcher->cgroup); !service.empty()) {
         groups.insert(service);
@@ -80,25 +80,26 @@ class ContainerSearch {
   }
 
   // Returns the cgroup of the container, executor or VM that the process belongs to, or an empty string.
-  [[nodiscard]] std::string container_group(const NodeProcess& one) const {
-    if (is_below(one.cgroup, "/user.slice")) return {};
-    if (is_below(one.cgroup, kTestbeds)) return {};
-    if (is_below(one.cgroup, fmt::format("/{}", kGuardianCgroup))) return {};
-    if (auto container = find_group(one.cgroup, has_container_id); !container.empty()) {
+  [[nodiscard]] std::string container_group(const NodeProcess& process) const {
+    if (is_below(process.cgroup, "/user.slice")) return {};
+    if (is_below(process.cgroup, kTestbeds)) return {};
+    if (is_below(process.cgroup, fmt::format("/{}", kGuardianCgroup))) return {};
+    if (auto container = find_group(process.cgroup, has_container_id); !container.empty()) {
       return container;
     }
-    if (one.contained) return service_of(one.cgroup);
-    if (is_below(one.cgroup, "/machine.slice")) {
-      return find_group(one.cgroup, [](std::string_view name) { return is_unit(name) && !name.ends_with(".slice"); });
+    if (process.contained) return service_of(process.cgroup);
+    if (is_below(process.cgroup, "/machine.slice")) {
+      return find_group(process.cgroup,
+                        [](std::string_view name) { return is_unit(name) && !name.ends_with(".slice"); });
     }
-    const std::string top = find_group(one.cgroup, [](std::string_view) { return true; });
+    const std::string top = find_group(process.cgroup, [](std::string_view) { return true; });
     return systemd_ && !is_unit(top) ? top : std::string();
   }
 
-  [[nodiscard]] bool comes_from_login(const NodeProcess& one) const {
+  [[nodiscard]] bool comes_from_login(const NodeProcess& process) const {
     // The process list is not an atomic snapshot, so reused PIDs may form a cycle.
     std::size_t steps = 0;
-    for (const NodeProcess* at = &one; at != nullptr && steps < by_pid_.size(); at = find(at->parent)) {
+    for (const NodeProcess* at = &process; at != nullptr && steps < by_pid_.size(); at = find(at->parent)) {
       ++steps;
       if (is_below(at->cgroup, "/user.slice")) return true;
       // Without PAM, SSH sessions stay in the cgroup of sshd.
@@ -140,15 +141,15 @@ bool is_whole_machine() {
 
 Result<std::vector<std::string>> find_node_containers(const std::vector<NodeProcess>& residents, int agent) {
   std::vector<std::string> node_containers;
-  for (const NodeProcess& one : residents) {
-    if (!one.contained || one.cgroup != "/") continue;
+  for (const NodeProcess& resident : residents) {
+    if (!resident.contained || resident.cgroup != "/") continue;
     return fail(ErrorCode::kRefused,
                 "cannot kill process {} ({}) together with the node: its container uses only cgroup v1, "
                 "and cgroup v2 is required",
-                one.pid, one.name);
+                resident.pid, resident.name);
   }
-  const auto self =
-      std::find_if(residents.begin(), residents.end(), [&](const NodeProcess& one) { return one.pid == agent; });
+  const auto self = std::find_if(residents.begin(), residents.end(),
+                                 [&](const NodeProcess& process) { return process.pid == agent; });
   for (const std::string& group : ContainerSearch(residents).groups()) {
     if (self != residents.end() && is_below(self->cgroup, group)) {
       return fail(ErrorCode::kRefused,

@@ -15,7 +15,7 @@ namespace {
 
 std::vector<std::string> texts(const std::vector<TomlString>& strings) {
   std::vector<std::string> all;
-  for (const TomlString& one : strings) all.push_back(one.value);
+  for (const TomlString& element : strings) all.push_back(element.value);
   return all;
 }
 

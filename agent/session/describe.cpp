@@ -97,7 +97,8 @@ Status add_virtual_machines(const std::vector<Uplink>& uplinks, const std::vecto
   ZQ_TRY(const auto nodes, find_container_nodes(uplinks, peers));
   for (const auto& [address, container_port] : nodes) {
     const bool known = std::ranges::any_of(inventory.containers, [&](const Container& container) {
-      return std::ranges::any_of(container.addresses, [&](const LocalAddress& one) { return one.address == address; });
+      return std::ranges::any_of(container.addresses,
+                                 [&](const LocalAddress& local) { return local.address == address; });
     });
     if (!known) inventory.containers.push_back({.netns = 0, .addresses = {{address, container_port.device}}});
   }
@@ -118,11 +119,11 @@ Result<zonequake::DescribeReply> describe_node(const std::vector<IpAddress>& pee
   reply.set_kernel(fmt::format("{} {}", name.sysname, name.release));
   reply.set_boot_id(current_boot_id().value_or(""));
   const Abilities able = abilities(load_program);
-  for (const auto& one : able.capabilities) {
+  for (const auto& capability : able.capabilities) {
     zonequake::Capability& message = *reply.add_capabilities();
-    message.set_name(one.name);
-    message.set_present(one.present);
-    message.set_text(one.text);
+    message.set_name(capability.name);
+    message.set_present(capability.present);
+    message.set_text(capability.text);
   }
   reply.mutable_missing()->Add(able.missing.begin(), able.missing.end());
   std::vector<Uplink> uplinks;

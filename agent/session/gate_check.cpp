@@ -34,21 +34,21 @@ Status GateCheck::result() const {
     traffic[peer].received -= earlier.received;
   }
   ZQ_TRY(const auto counts, gate_.probe_counts());
-  for (const Imbalance& one : find_imbalances(traffic, counts)) {
-    const auto target = std::ranges::find(order_.targets, one.peer, &PathTarget::address);
+  for (const Imbalance& imbalance : find_imbalances(traffic, counts)) {
+    const auto target = std::ranges::find(order_.targets, imbalance.peer, &PathTarget::address);
     const std::string probes =
-        fmt::format("path probes {} {} ({})", one.direction == Direction::kEgress ? "to" : "from", target->node,
-                    one.peer.to_string());
+        fmt::format("path probes {} {} ({})", imbalance.direction == Direction::kEgress ? "to" : "from", target->node,
+                    imbalance.peer.to_string());
     std::vector<std::string> gates;
     for (const Uplink& uplink : uplinks_) {
-      if (one.devices.empty() || contains(one.devices, uplink.index)) gates.push_back(uplink.device);
+      if (imbalance.devices.empty() || contains(imbalance.devices, uplink.index)) gates.push_back(uplink.device);
     }
-    if (!one.devices.empty()) {
+    if (!imbalance.devices.empty()) {
       return fail(ErrorCode::kRefused,
                   "{} pass the gate twice, on {}, so the gate (zonequake's packet filter) would apply a fault twice",
                   probes, fmt::join(gates, " and on "));
     }
-    ZQ_TRY(const bool hidden, is_in_tunnel(uplinks_, one.peer));
+    ZQ_TRY(const bool hidden, is_in_tunnel(uplinks_, imbalance.peer));
     if (hidden) continue;
     return fail(ErrorCode::kRefused,
                 "{} do not pass the gate on {}, so the gate (zonequake's packet filter) cannot inject a fault into "

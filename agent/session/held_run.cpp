@@ -188,7 +188,7 @@ Status HeldRun::load(FaultSchedule schedule) {
   prober->set_schedule(schedule);
   pod_faults_ = schedule.entries;
   std::erase_if(pod_faults_, [](const ScheduleEntry& entry) {
-    return std::ranges::all_of(entry.segments, [](const auto& one) { return one.scope.pod_set == 0; });
+    return std::ranges::all_of(entry.segments, [](const auto& segment) { return segment.scope.pod_set == 0; });
   });
   const MonoTime earlier = std::exchange(schedule_, std::move(schedule)).start;
   if (postpones_ && mono_now() >= earlier) heal_for({"the request to postpone the fault came after its start"});

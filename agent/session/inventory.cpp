@@ -68,10 +68,11 @@ Result<std::shared_ptr<const Inventory>> InventoryKeeper::poll() {
     }
     found.local = local_;
     found.addresses.clear();
-    for (const AssignedAddress& one : own) {
+    for (const AssignedAddress& address : own) {
       // Skip link-local addresses of node-internal devices: other nodes may use the same ones, such as fe80::1.
-      if (one.address.is_link_local() && (leads_in(one.device) || leads_nowhere(links, one.device))) continue;
-      found.addresses.push_back({one.address, name_of(links, one.device)});
+      if (address.address.is_link_local() && (leads_in(address.device) || leads_nowhere(links, address.device)))
+        continue;
+      found.addresses.push_back({address.address, name_of(links, address.device)});
     }
     // Other nodes identify this node's frames by the IPv6 address derived from the MAC, even if that is not assigned.
     for (const Link& link : links) {
@@ -142,10 +143,10 @@ Status InventoryKeeper::read_containers(const std::vector<Link>& links, const st
   }
   may_have_new_containers_ = false;
   std::vector<OtherNetns> others;
-  for (const KnownNetns& one : known_) {
-    if (one.id == own_.id) continue;
-    auto theirs = list_links_of(socket_, one.id);
-    if (theirs) others.push_back({one.id, std::move(*theirs)});  // else the namespace is gone
+  for (const KnownNetns& netns : known_) {
+    if (netns.id == own_.id) continue;
+    auto theirs = list_links_of(socket_, netns.id);
+    if (theirs) others.push_back({netns.id, std::move(*theirs)});  // else the namespace is gone
   }
   ZQ_TRY(auto routes, list_routes(socket_));
   const Surroundings around{.links = links, .routes = std::move(routes), .ways = {}, .nodes = {}};
@@ -164,15 +165,15 @@ Status InventoryKeeper::read_containers(const std::vector<Link>& links, const st
     const auto known = std::ranges::find(known_, other.id, &KnownNetns::id);
     Container& reported = found.containers.emplace_back(Container{known->number, {}});
     const std::set<unsigned> nics = find_own_nics(other, own_.id, containers);
-    for (const AssignedAddress& one : *theirs) {
-      const Link* link = find_link(other.links, one.device);
+    for (const AssignedAddress& address : *theirs) {
+      const Link* link = find_link(other.links, address.device);
       const bool direct = link != nullptr && link->away_netns == own_.id && link->away_index != 0;
       const unsigned by = direct ? joined_by(links, link->away_index) : container->second;
-      if (one.address.is_link_local() && (!direct || leads_in(by))) continue;
-      reported.addresses.push_back({one.address, name_of(links, by)});
-      if (!nics.empty() && way_out(other.links, nics, one.device) == WayOut::kGated &&
-          !leads_nowhere(other.links, one.device)) {
-        reported.ungated.push_back({one.address, name_of(other.links, one.device)});
+      if (address.address.is_link_local() && (!direct || leads_in(by))) continue;
+      reported.addresses.push_back({address.address, name_of(links, by)});
+      if (!nics.empty() && way_out(other.links, nics, address.device) == WayOut::kGated &&
+          !leads_nowhere(other.links, address.device)) {
+        reported.ungated.push_back({address.address, name_of(other.links, address.device)});
       }
     }
     std::ranges::sort(reported.ungated);
@@ -181,9 +182,9 @@ Status InventoryKeeper::read_containers(const std::vector<Link>& links, const st
   std::ranges::sort(found.containers);
 
   std::set<IpPrefix> inner;
-  for (const AssignedAddress& one : own) {
-    const IpPrefix network = network_around(one.address, one.length);
-    if (inner_bridges_.contains(one.device) && !network.is_host() && !one.address.is_link_local()) {
+  for (const AssignedAddress& address : own) {
+    const IpPrefix network = network_around(address.address, address.length);
+    if (inner_bridges_.contains(address.device) && !network.is_host() && !address.address.is_link_local()) {
       inner.insert(network);
     }
   }

@@ -43,21 +43,23 @@ std::vector<std::string> find_masqueraded(const std::vector<TranslatedConnection
     return found != nullptr ? *found == group : group != 0 && group == order.external.outside;
   };
   const auto sets_of = [&](const IpAddress& address) { return pods.contains(address) ? pods.at(address) : 0; };
-  for (const TranslatedConnection& one : connections) {
-    for (const auto& [pod, other] : {std::pair(one.client, one.server), std::pair(one.server, one.client)}) {
+  for (const TranslatedConnection& connection : connections) {
+    for (const auto& [pod, other] :
+         {std::pair(connection.client, connection.server), std::pair(connection.server, connection.client)}) {
       const int hidden = sets_of(pod.address) & ~sets_of(other.address) & ~sets_of(other.peer);
-      if (hidden == 0 || is_exempt_connection(order, one)) continue;
+      if (hidden == 0 || is_exempt_connection(order, connection)) continue;
       // A local client's packets to a Service get the pod's address before they leave the node.
       if (is_in(other.address, order.group) && !is_in(other.peer, order.group)) continue;
       const auto escapes = [&](const FaultSegment& segment) {
-        return (pod_set_bit(segment.scope.pod_set) & hidden) != 0 && may_select(segment.scope, one);
+        return (pod_set_bit(segment.scope.pod_set) & hidden) != 0 && may_select(segment.scope, connection);
       };
       for (const ScheduleEntry& entry : faults) {
         if (!is_in(other.address, entry.peer) || std::ranges::none_of(entry.segments, escapes)) continue;
         return {fmt::format(
             "cannot apply the fault to the connection from {} to {} port {}: the node translates the pod's address to "
             "{} (NAT); exempt the connection ([[exempt]] in the cluster file), or apply the fault to whole nodes",
-            one.client.address.to_string(), one.server.address.to_string(), one.server.port, other.peer.to_string())};
+            connection.client.address.to_string(), connection.server.address.to_string(), connection.server.port,
+            other.peer.to_string())};
       }
     }
   }

@@ -103,14 +103,14 @@ void Observer::keep(const std::string& id, Probe& probe, std::int64_t at_ns) {
   probe.kept = wait_with(std::move(confirmation)) ? &std::get<zonequake::Confirmation>(waiting_.back()) : nullptr;
 }
 
-bool Observer::wait_with(Waiting one) {
-  const std::size_t size = std::visit([](const auto& message) { return size_of(message); }, one);
+bool Observer::wait_with(Waiting waiter) {
+  const std::size_t size = std::visit([](const auto& message) { return size_of(message); }, waiter);
   if (waiting_bytes_ + size > max_bytes_) {
     ++dropped_;
     return false;
   }
   waiting_bytes_ += size;
-  waiting_.push_back(std::move(one));
+  waiting_.push_back(std::move(waiter));
   return true;
 }
 

@@ -56,7 +56,7 @@ class Observer {
   void keep(const std::string& id, Probe& probe, std::int64_t at_ns);
   void hand_on(Probe& probe, zonequake::Observation observation);
   // Queues the message if it fits, and otherwise counts it as dropped.
-  bool wait_with(Waiting one);
+  bool wait_with(Waiting waiter);
   void move_first(zonequake::ObservationBatch& batch);
 
   const std::size_t max_bytes_;

@@ -26,8 +26,9 @@ bool covers(const IpPrefix& outer, const IpPrefix& inner) {
 }
 
 bool is_exempt(const IpPrefix& address, const std::vector<GateExemption>& exemptions) {
-  return std::ranges::any_of(exemptions, [&](const GateExemption& one) {
-    return !one.any_address && one.protocol == 0 && one.port == 0 && covers(one.prefix, address);
+  return std::ranges::any_of(exemptions, [&](const GateExemption& exemption) {
+    return !exemption.any_address && exemption.protocol == 0 && exemption.port == 0 &&
+           covers(exemption.prefix, address);
   });
 }
 

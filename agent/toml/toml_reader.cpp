@@ -34,8 +34,8 @@ std::optional<std::string> scalar_text(const TomlValue& value) {
 
 bool holds_tables(const TomlValue& value) {
   const auto* const list = std::get_if<TomlList>(&value.data);
-  const TomlValue& one = list == nullptr || list->empty() ? value : list->front();
-  return std::holds_alternative<TomlEntries>(one.data);
+  const TomlValue& element = list == nullptr || list->empty() ? value : list->front();
+  return std::holds_alternative<TomlEntries>(element.data);
 }
 
 bool is_control(char c) { return (c >= 0 && c < ' ' && c != '\n' && c != '\t') || c == '\x7f'; }
@@ -331,12 +331,12 @@ void TomlTable::finish() const {
       continue;
     }
     const std::string meant(nearest_name(entry.key, absent));
-    std::erase_if(missing, [&](const Missing& one) { return one.key == meant; });
+    std::erase_if(missing, [&](const Missing& candidate) { return candidate.key == meant; });
     report_->add(entry.key_position, "unknown key '{}' in {}{}", entry.key, title_,
                  nearest_hint(entry.key, meant.empty() ? requested_ : std::vector{meant}, "known keys"));
   }
-  for (const Missing& one : missing) {
-    report_->add(position(), "{} has no '{}'; expected {}", title_, one.key, one.expected);
+  for (const Missing& candidate : missing) {
+    report_->add(position(), "{} has no '{}'; expected {}", title_, candidate.key, candidate.expected);
   }
 }
 

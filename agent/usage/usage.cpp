@@ -69,11 +69,11 @@ std::string man_body(const CLI::App& command, std::string_view heading) {
 }  // namespace
 
 std::vector<const CLI::App*> visible_commands(const CLI::App& command) {
-  return command.get_subcommands([](const CLI::App* one) { return !one->get_group().empty(); });
+  return command.get_subcommands([](const CLI::App* subcommand) { return !subcommand->get_group().empty(); });
 }
 
 std::vector<const CLI::Option*> visible_options(const CLI::App& command) {
-  return command.get_options([](const CLI::Option* one) { return !one->get_group().empty(); });
+  return command.get_options([](const CLI::Option* option) { return !option->get_group().empty(); });
 }
 
 std::vector<std::string> choices_of(const CLI::Option& option) {

@@ -259,8 +259,8 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
   report.warnings = warnings_for(input.topology);
   if (hides_masters(input.cluster))
     report.warnings.emplace_back("the control plane is hidden, so the topology is an assumption");
-  for (Misplaced& one : find_misplaced(input.cluster, input.facts.topology_labels)) {
-    report.misplaced.push_back(std::move(one.text));
+  for (Misplaced& mismatch : find_misplaced(input.cluster, input.facts.topology_labels)) {
+    report.misplaced.push_back(std::move(mismatch.text));
   }
   report.losses = predict_losses(input.cluster, input.facts);
   for (const Entry& entry : kEntries) {
@@ -278,7 +278,7 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
     if (!result.topologies.contains(input.topology)) {
       result.status = CheckStatus::kNotApplicable;
       std::vector<std::string> names;
-      for (const Topology one : entry.topologies) names.push_back(to_string(one));
+      for (const Topology topology : entry.topologies) names.push_back(to_string(topology));
       result.seen.push_back(fmt::format("the DC/OS guide wants this in topology {}; this is {}: {}",
                                         fmt::join(names, " and "), to_string(input.topology),
                                         describe(input.topology)));

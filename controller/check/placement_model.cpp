@@ -52,27 +52,27 @@ double weight(const Resources& want, const Resources& all) {
   return largest;
 }
 
-bool allows_one(const Cluster& cluster, const PlacementConstraint& one, const Placed& placed,
+bool allows_one(const Cluster& cluster, const PlacementConstraint& constraint, const Placed& placed,
                 const MemberFacts& candidate) {
-  const std::string own = field_of(cluster, candidate, one.field);
+  const std::string own = field_of(cluster, candidate, constraint.field);
   std::map<std::string, unsigned> groups;
-  for (const MemberFacts* member : placed) ++groups[field_of(cluster, *member, one.field)];
+  for (const MemberFacts* member : placed) ++groups[field_of(cluster, *member, constraint.field)];
   const auto same = groups.find(own);
-  if (one.op == "IS") return own == one.value;
-  if (one.op == "IS_NOT") return own != one.value;
-  if (one.op == "LIKE") return !own.empty() && matches(own, one.value);
-  if (one.op == "UNLIKE") return !matches(own, one.value);
-  if (one.op == "UNIQUE") return same == groups.end();
-  if (one.op == "MAX_PER") return same == groups.end() || same->second < whole(one.value);
-  if (one.op == "CLUSTER") {
-    if (!one.value.empty()) return own == one.value;
+  if (constraint.op == "IS") return own == constraint.value;
+  if (constraint.op == "IS_NOT") return own != constraint.value;
+  if (constraint.op == "LIKE") return !own.empty() && matches(own, constraint.value);
+  if (constraint.op == "UNLIKE") return !matches(own, constraint.value);
+  if (constraint.op == "UNIQUE") return same == groups.end();
+  if (constraint.op == "MAX_PER") return same == groups.end() || same->second < whole(constraint.value);
+  if (constraint.op == "CLUSTER") {
+    if (!constraint.value.empty()) return own == constraint.value;
     return groups.empty() || same != groups.end();
   }
-  if (one.op == "GROUP_BY") {
+  if (constraint.op == "GROUP_BY") {
     if (same == groups.end()) return true;
     unsigned smallest = same->second;
     for (const auto& [value, count] : groups) smallest = std::min(smallest, count);
-    return groups.size() >= whole(one.value) && same->second == smallest;
+    return groups.size() >= whole(constraint.value) && same->second == smallest;
   }
   return true;
 }
@@ -259,8 +259,9 @@ std::string field_of(const Cluster& cluster, const MemberFacts& member, const st
 }
 
 bool allows(const Cluster& cluster, const AppFacts& app, const Placed& placed, const MemberFacts& candidate) {
-  return std::ranges::all_of(
-      app.constraints, [&](const PlacementConstraint& one) { return allows_one(cluster, one, placed, candidate); });
+  return std::ranges::all_of(app.constraints, [&](const PlacementConstraint& constraint) {
+    return allows_one(cluster, constraint, placed, candidate);
+  });
 }
 
 unsigned Prediction::waiting() const {
@@ -296,9 +297,9 @@ std::string why_bound(const Cluster& cluster, const Facts& facts, const AppFacts
   const AppPrediction predicted = predict_with_room(cluster, facts, unspread, zone);
   if (predicted.waiting == 0) return "";
   std::string list = app.excluded.empty() ? "" : "node selection or taints";
-  for (const PlacementConstraint& one : app.constraints) {
-    list += fmt::format("{}{} {}{}{}", list.empty() ? "" : ", ", one.field, one.op, one.value.empty() ? "" : " ",
-                        one.value);
+  for (const PlacementConstraint& constraint : app.constraints) {
+    list += fmt::format("{}{} {}{}{}", list.empty() ? "" : ", ", constraint.field, constraint.op,
+                        constraint.value.empty() ? "" : " ", constraint.value);
   }
   if (list.empty() && !app.home_region_only) return "no other zone has an active node";
   if (list.empty()) return "the app stays in its scheduler's own region: it has no constraint on @region";

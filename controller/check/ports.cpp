@@ -33,8 +33,8 @@ std::map<NodeId, std::set<std::uint16_t>> ports_by_node(const Cluster& cluster) 
       if (const auto port = endpoint_port(system.endpoint); port != 0 && kind->all_answer_endpoint) {
         ports[id].insert(port);
       }
-      for (const PeerPort& one : kind->ports) {
-        if (one.role.empty() || node.has_role(std::string(one.role))) ports[id].insert(one.port);
+      for (const PeerPort& port : kind->ports) {
+        if (port.role.empty() || node.has_role(std::string(port.role))) ports[id].insert(port.port);
       }
     }
   }
@@ -54,11 +54,11 @@ std::vector<PortFacts> ports_to_try(const Cluster& cluster) {
       const auto address = target.host(true) ? target.host(true) : target.host(false);
       if (to == i || !address || (!rules::coordinates_others(from) && !rules::coordinates_others(target))) continue;
       for (const std::uint16_t port : open) {
-        PortFacts& one = list.emplace_back();
-        one.from = static_cast<NodeId>(i);
-        one.to = to;
-        one.address = address->to_string();
-        one.port = port;
+        PortFacts& facts = list.emplace_back();
+        facts.from = static_cast<NodeId>(i);
+        facts.to = to;
+        facts.address = address->to_string();
+        facts.port = port;
       }
     }
   }
@@ -78,11 +78,11 @@ std::vector<PortFacts> instances_to_try(const Cluster& cluster, const Facts& fac
     for (const IpAddress& address : app.addresses) {
       if (++instances > kMostInstances) return list;
       for (const auto& [zone, from] : of_zone) {
-        PortFacts& one = list.emplace_back();
-        one.from = from;
-        one.app = app.id;
-        one.address = address.to_string();
-        one.port = app.port;
+        PortFacts& target = list.emplace_back();
+        target.from = from;
+        target.app = app.id;
+        target.address = address.to_string();
+        target.port = app.port;
       }
     }
   }

@@ -57,13 +57,13 @@ bool is_unroutable(const IpAddress& address) {
 }
 
 bool is_external(const Cluster& cluster, const std::vector<IpAddress>& addresses) {
-  return std::ranges::any_of(cluster.externals, [&](const External& one) {
-    return std::ranges::find_first_of(one.addresses, addresses, &IpPrefix::contains) != one.addresses.end();
+  return std::ranges::any_of(cluster.externals, [&](const External& external) {
+    return std::ranges::find_first_of(external.addresses, addresses, &IpPrefix::contains) != external.addresses.end();
   });
 }
 
 bool runs_pods(const Cluster& cluster) {
-  return std::ranges::any_of(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+  return std::ranges::any_of(cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
 }
 
 void blame(CheckResult& result, const std::string& line) { expect(result, false, line); }

@@ -135,10 +135,10 @@ class AddressCheck {
     for (const MemberFacts& member : input_.facts.members) {
       for (const IpPrefix& subnet : member.subnets) subnets.emplace(subnet, member.hostname);
     }
-    for (auto one = subnets.begin(); one != subnets.end(); ++one) {
-      const auto next = std::next(one);
-      if (next == subnets.end() || !one->first.overlaps(next->first)) continue;
-      blame(result_, fmt::format("the subnet {} of {} overlaps {} of {}", one->first.to_string(), one->second,
+    for (auto subnet = subnets.begin(); subnet != subnets.end(); ++subnet) {
+      const auto next = std::next(subnet);
+      if (next == subnets.end() || !subnet->first.overlaps(next->first)) continue;
+      blame(result_, fmt::format("the subnet {} of {} overlaps {} of {}", subnet->first.to_string(), subnet->second,
                                  next->first.to_string(), next->second));
     }
   }

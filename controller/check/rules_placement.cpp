@@ -110,8 +110,9 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
   }
   const std::vector<Misplaced> misplaced = find_misplaced(input.cluster, input.facts.topology_labels);
   std::map<NodeOfSystem, const TopologyLabels*> wrong_zones;
-  for (const Misplaced& one : misplaced) {
-    if (one.what == "zone") wrong_zones.try_emplace({one.claim.system, one.claim.node}, &one.claim.where);
+  for (const Misplaced& mismatch : misplaced) {
+    if (mismatch.what == "zone")
+      wrong_zones.try_emplace({mismatch.claim.system, mismatch.claim.node}, &mismatch.claim.where);
   }
   std::size_t right = 0;
   bool domains = false;
@@ -213,24 +214,24 @@ void scheduler_place(const CheckInput& input, CheckResult& result) {
   }
   result.seen.push_back(fmt::format("the masters are in {} {}", what, fmt::join(home, ", ")));
   std::size_t inside = 0;
-  for (const SchedulerFacts& one : input.facts.schedulers) {
-    const std::string name = fmt::format("{} on {}", one.name, one.where);
-    if (region && one.region_aware == false) {
+  for (const SchedulerFacts& scheduler : input.facts.schedulers) {
+    const std::string name = fmt::format("{} on {}", scheduler.name, scheduler.where);
+    if (region && scheduler.region_aware == false) {
       result.seen.push_back(
           fmt::format("{} ({}) is not REGION_AWARE: agents outside the masters' region are not "
                       "offered to it, so that its tasks never run there",
-                      name, one.system));
+                      name, scheduler.system));
     }
-    if (!one.node) {
-      result.unknown.push_back(fmt::format("{} ({}): its host is not in the cluster file", name, one.system));
+    if (!scheduler.node) {
+      result.unknown.push_back(fmt::format("{} ({}): its host is not in the cluster file", name, scheduler.system));
       continue;
     }
-    const Node& node = input.cluster.nodes[*one.node];
+    const Node& node = input.cluster.nodes[*scheduler.node];
     const std::string& place = region ? node.region : node.zone;
     if (home.contains(place)) {
       ++inside;
     } else {
-      blame(result, fmt::format("{} ({}) is in {} {}", name, one.system, what, place));
+      blame(result, fmt::format("{} ({}) is in {} {}", name, scheduler.system, what, place));
     }
   }
   result.seen.push_back(fmt::format("{} schedulers are in the masters' {}", inside, what));
@@ -266,15 +267,15 @@ void quorum_placement(const CheckInput& input, CheckResult& result) {
 void scheduler_quorum(const CheckInput& input, CheckResult& result) {
   if (none_reported(input, result)) return;
   std::map<std::string, std::vector<const SchedulerFacts*>> schedulers;
-  for (const SchedulerFacts& one : input.facts.schedulers) schedulers[one.name].push_back(&one);
+  for (const SchedulerFacts& scheduler : input.facts.schedulers) schedulers[scheduler.name].push_back(&scheduler);
   for (const auto& [name, all] : schedulers) {
     std::vector<NodeId> nodes;
     bool is_registered_framework = false;
-    for (const SchedulerFacts* one : all) {
-      const SystemSpec* const system = input.cluster.find_system(one->system);
+    for (const SchedulerFacts* scheduler : all) {
+      const SystemSpec* const system = input.cluster.find_system(scheduler->system);
       // A Mesos master reports only the registered instance of a framework, not its standbys.
       is_registered_framework = is_registered_framework || (system != nullptr && !system->traits.scheduler);
-      if (one->node) nodes.push_back(*one->node);
+      if (scheduler->node) nodes.push_back(*scheduler->node);
     }
     if (is_registered_framework) {
       result.seen.push_back(fmt::format(

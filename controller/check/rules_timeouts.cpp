@@ -58,15 +58,15 @@ void system_timeouts(const CheckInput& input, CheckResult& result, const SystemS
 }
 
 void frameworks(const CheckInput& input, CheckResult& result) {
-  for (const SchedulerFacts& one : input.facts.schedulers) {
-    const std::string name = fmt::format("{} ({})", one.name, one.system);
-    if (one.checkpoint == false) {
+  for (const SchedulerFacts& scheduler : input.facts.schedulers) {
+    const std::string name = fmt::format("{} ({})", scheduler.name, scheduler.system);
+    if (scheduler.checkpoint == false) {
       blame(result, fmt::format("{} does not checkpoint: its tasks die with the agent's process", name));
     }
-    if (one.failover_timeout_s && *one.failover_timeout_s <= 0) {
+    if (scheduler.failover_timeout_s && *scheduler.failover_timeout_s <= 0) {
       blame(result, fmt::format("{} has no failover timeout: its tasks are killed as soon as it disconnects", name));
     }
-    if (one.partition_aware == false) {
+    if (scheduler.partition_aware == false) {
       blame(result, fmt::format("{} is not PARTITION_AWARE: tasks that come back are killed", name));
     }
   }

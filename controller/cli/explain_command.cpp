@@ -44,8 +44,12 @@ std::vector<Explanation> explanations() {
   return all;
 }
 
-nlohmann::json explanation_json(const Explanation& one) {
-  return {{"code", one.name}, {"of", one.of}, {"effect", one.effect}, {"cause", one.cause}, {"remedy", one.remedy}};
+nlohmann::json explanation_json(const Explanation& explanation) {
+  return {{"code", explanation.name},
+          {"of", explanation.of},
+          {"effect", explanation.effect},
+          {"cause", explanation.cause},
+          {"remedy", explanation.remedy}};
 }
 
 Result<int> explain_code(const ExplainArguments& arguments) {
@@ -54,28 +58,30 @@ Result<int> explain_code(const ExplainArguments& arguments) {
   if (arguments.code.empty()) {
     nlohmann::json list = nlohmann::json::array();
     Table table;
-    for (const Explanation& one : all) {
-      list.push_back(explanation_json(one));
-      table.add({{"code", std::string(one.name)}, {"of", std::string(one.of)}, {"effect", std::string(one.effect)}});
+    for (const Explanation& explanation : all) {
+      list.push_back(explanation_json(explanation));
+      table.add({{"code", std::string(explanation.name)},
+                 {"of", std::string(explanation.of)},
+                 {"effect", std::string(explanation.effect)}});
     }
     fmt::print("{}\n", arguments.json ? list.dump(2)
                                       : table.render(width, wants_color(STDOUT_FILENO)) +
                                             "\n'zonequake explain CODE' gives cause and remedy.");
     return kExitPassed;
   }
-  const auto one = std::ranges::find(all, std::string_view(arguments.code), &Explanation::name);
-  if (one == all.end()) {
+  const auto explanation = std::ranges::find(all, std::string_view(arguments.code), &Explanation::name);
+  if (explanation == all.end()) {
     const std::vector<std::string> names = names_of(all);
     const std::string_view near = nearest_name(arguments.code, names);
     return fail(ErrorCode::kInput, "cannot explain '{}': there is no such code; {}", arguments.code,
                 near.empty() ? "'zonequake explain' lists all codes" : fmt::format("did you mean '{}'?", near));
   }
   if (arguments.json) {
-    fmt::print("{}\n", explanation_json(*one).dump(2));
+    fmt::print("{}\n", explanation_json(*explanation).dump(2));
   } else {
-    fmt::print("{} ({}: {})\n\n{}{}", one->name, one->of, one->effect,
-               hanging("Cause:   ", std::string(one->cause), width),
-               hanging("Remedy:  ", std::string(one->remedy), width));
+    fmt::print("{} ({}: {})\n\n{}{}", explanation->name, explanation->of, explanation->effect,
+               hanging("Cause:   ", std::string(explanation->cause), width),
+               hanging("Remedy:  ", std::string(explanation->remedy), width));
   }
   return kExitPassed;
 }

@@ -84,10 +84,11 @@ std::string describe_undeclared(const Findings& findings) {
 nlohmann::json undeclared_json(const Cluster& cluster, const std::vector<UndeclaredAddress>& found,
                                const ProbeTargets& targets) {
   auto list = nlohmann::json::array();
-  for (const UndeclaredAddress& one : found) {
-    list.push_back({{"address", one.address.to_string()},
-                    {"nodes", nlohmann::json::array({cluster.nodes[one.one].name, cluster.nodes[one.other].name})},
-                    {"prevents_pass", targets.contains(one.address)}});
+  for (const UndeclaredAddress& address : found) {
+    list.push_back(
+        {{"address", address.address.to_string()},
+         {"nodes", nlohmann::json::array({cluster.nodes[address.first].name, cluster.nodes[address.second].name})},
+         {"prevents_pass", targets.contains(address.address)}});
   }
   return list;
 }

@@ -108,8 +108,8 @@ std::string quorum(const SystemKind& kind) {
 std::string ports(const SystemKind& kind) {
   NameList words;
   if (kind.all_answer_endpoint) words.emplace_back("the endpoint's");
-  for (const PeerPort& one : kind.ports) {
-    words.push_back(one.role.empty() ? std::to_string(one.port) : fmt::format("{} of each {}", one.port, one.role));
+  for (const PeerPort& port : kind.ports) {
+    words.push_back(port.role.empty() ? std::to_string(port.port) : fmt::format("{} of each {}", port.port, port.role));
   }
   return fmt::format("{}", fmt::join(words, ", "));
 }
@@ -252,7 +252,7 @@ nlohmann::json as_json(const SystemKind& kind) {
                        {"meaning", option.meaning}});
   }
   auto ports = nlohmann::json::array();
-  for (const PeerPort& one : kind.ports) ports.push_back({{"port", one.port}, {"role", one.role}});
+  for (const PeerPort& port : kind.ports) ports.push_back({{"port", port.port}, {"role", port.role}});
   return {{"kind", kind.name},
           {"software", kind.software},
           {"meets", needs_met(kind)},

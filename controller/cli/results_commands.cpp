@@ -237,17 +237,17 @@ void add_results_commands(CLI::App& app, int& exit_code) {
 
   CLI::App* show = add("show", "Show a summary of a run, or the selected sections", show_run);
   show->add_option("run", arguments->run, "Number of the run, or 'last'")->capture_default_str();
-  for (const SectionInfo& one : sections()) {
+  for (const SectionInfo& info : sections()) {
     show->add_flag_callback(
-        fmt::format("--{}{}", one.name,
-                    one.name == "expectations" ? ",--predictions" : ""),  // former name
-        [arguments, section = one.section] { arguments->sections.insert(section); },
-        fmt::format("Show {}", one.contents));
+        fmt::format("--{}{}", info.name,
+                    info.name == "expectations" ? ",--predictions" : ""),  // former name
+        [arguments, section = info.section] { arguments->sections.insert(section); },
+        fmt::format("Show {}", info.contents));
   }
   show->add_flag_callback(
       "--all",
       [arguments] {
-        for (const SectionInfo& one : sections()) arguments->sections.insert(one.section);
+        for (const SectionInfo& section : sections()) arguments->sections.insert(section.section);
       },
       "Show all sections");
   CLI::Option* const json =

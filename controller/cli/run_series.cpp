@@ -45,7 +45,7 @@ Status check_all_selected_run(const std::vector<std::string>& selection, const s
                               const std::vector<const Experiment*>& chosen, const std::vector<CatalogueEntry>& unfit) {
   // An empty selection matches every experiment.
   const auto check = [&](const std::vector<std::string>& word) -> Status {
-    const auto is_meant = [&](const Experiment* one) { return is_selected(*one, word); };
+    const auto is_meant = [&](const Experiment* experiment) { return is_selected(*experiment, word); };
     if (std::ranges::any_of(chosen, is_meant)) return {};
     std::vector<std::string> lacks;
     for (const CatalogueEntry& entry : unfit) {

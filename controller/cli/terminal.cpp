@@ -62,26 +62,26 @@ void print_paragraph(const std::string& text) { fmt::print("{}", hanging("", tex
 SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
   // Listing a system's leading scheduler beside its leading master would look like a split brain.
   std::vector<std::string> with_masters;
-  for (const Series& one : series) {
-    if (one.signal == "master.leads") add_once(with_masters, label_of(one, "system"));
+  for (const Series& time_series : series) {
+    if (time_series.signal == "master.leads") add_once(with_masters, label_of(time_series, "system"));
   }
   SignalCounts counts;
-  for (const Series& one : series) {
-    if (one.signal == "scheduler.leads" && contains(with_masters, label_of(one, "system"))) continue;
-    const auto value = one.at(now);
-    if (one.signal == "app.answers") {
-      SignalCounts::Count& count = counts.answers[label_of(one, "zone")];
+  for (const Series& time_series : series) {
+    if (time_series.signal == "scheduler.leads" && contains(with_masters, label_of(time_series, "system"))) continue;
+    const auto value = time_series.at(now);
+    if (time_series.signal == "app.answers") {
+      SignalCounts::Count& count = counts.answers[label_of(time_series, "zone")];
       count.sum += value.value_or(0);
       count.unknown = count.unknown || !value;
-    } else if (one.signal.ends_with(".leads") && value.value_or(0) > 0) {
-      add_once(counts.leaders[label_of(one, "system")],
-               fmt::format("{} in {}", label_of(one, "node"), label_of(one, "zone")));
-    } else if (one.signal == "write.acknowledged" && value) {
-      counts.written[label_of(one, "zone")] += *value;
-    } else if (one.signal == "launch.started" && value) {
-      counts.launched[label_of(one, "zone")] += *value;
-    } else if (own_signal(one.signal) && one.signal.ends_with(".ok")) {
-      auto& [good, all] = counts.own[one.signal];
+    } else if (time_series.signal.ends_with(".leads") && value.value_or(0) > 0) {
+      add_once(counts.leaders[label_of(time_series, "system")],
+               fmt::format("{} in {}", label_of(time_series, "node"), label_of(time_series, "zone")));
+    } else if (time_series.signal == "write.acknowledged" && value) {
+      counts.written[label_of(time_series, "zone")] += *value;
+    } else if (time_series.signal == "launch.started" && value) {
+      counts.launched[label_of(time_series, "zone")] += *value;
+    } else if (own_signal(time_series.signal) && time_series.signal.ends_with(".ok")) {
+      auto& [good, all] = counts.own[time_series.signal];
       good += value == 1 ? 1 : 0;
       ++all;
     }

@@ -99,7 +99,7 @@ Result<int> show_status(const TestbedCommandArguments& arguments) {
   ZQ_TRY(const Testbed testbed, open_testbed(arguments));
   ZQ_TRY(const auto processes, testbed.status());
   ZQ_TRY(const auto environment, testbed.environment());
-  const bool all_alive = std::ranges::all_of(processes, [](const auto& one) { return one.alive; });
+  const bool all_alive = std::ranges::all_of(processes, [](const auto& process) { return process.alive; });
   if (arguments.json) {
     auto list = nlohmann::json::array();
     for (const auto& process : processes) {

@@ -54,8 +54,8 @@ Result<SystemSpec> system_of(const Cluster& cluster, const SystemKind& kind) {
 Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* testbed, const SystemSpec& system,
                                        std::vector<NodeProbe> probes) {
   ZQ_TRY(const Access access, resolve_access(system));
-  std::erase_if(probes, [&](const NodeProbe& one) { return !cluster.nodes[one.node].has_agent(); });
-  for (NodeProbe& one : probes) access.attach(one.probe);
+  std::erase_if(probes, [&](const NodeProbe& probe) { return !cluster.nodes[probe.node].has_agent(); });
+  for (NodeProbe& probe : probes) access.attach(probe.probe);
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), "try");
   const auto is_testing = [](const zonequake::Observation& seen) {
     const json report = seen.probe().ends_with("/write") ? parse_json(seen.body()) : json();
@@ -75,7 +75,7 @@ Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* te
 Status test_client(Tried& tried, const Testbed* testbed, const SystemSpec& system) {
   ZQ_TRY(const auto workload, make_write_workload(tried.cluster, system, "try", {.every = std::chrono::seconds(1)}));
   std::vector<NodeProbe> probes = workload->probes(false);
-  for (NodeProbe& one : probes) one.probe.set_timeout_ms(kClientTestMs);
+  for (NodeProbe& probe : probes) probe.probe.set_timeout_ms(kClientTestMs);
   ZQ_TRY(std::vector<Answer> reports, query_once(tried.cluster, testbed, system, probes));
   for (Answer& report : reports) {
     // Only the last report was kept, so its operations would look like a history with a gap.
@@ -129,7 +129,7 @@ std::set<std::string> lacking_for(const Experiment& experiment, const described:
   std::set<std::string> names = bounds_of(experiment);
   std::vector<Expression> conditions = experiment.steady.holds;
   if (experiment.limits.abort_if) conditions.push_back(*experiment.limits.abort_if);
-  for (const Expectation& one : experiment.expectations) conditions.push_back(one.condition);
+  for (const Expectation& expectation : experiment.expectations) conditions.push_back(expectation.condition);
   for (const Expression& condition : conditions) {
     for (const std::string& signal : condition.signals()) {
       if (contains(described::signals_of_probes(), signal)) names.insert(signal);

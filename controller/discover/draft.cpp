@@ -126,7 +126,7 @@ class Joiner {
     std::optional<IpAddress> placed_by;
     for (const IpAddress& address : all) {
       const auto hint =
-          std::ranges::find_if(hints_.zones, [&](const auto& one) { return one.first.contains(address); });
+          std::ranges::find_if(hints_.zones, [&](const auto& zone) { return zone.first.contains(address); });
       if (hint == hints_.zones.end() || (placed_by && hint->second == node.zone)) continue;
       if (placed_by) {
         draft_.notes.push_back(

@@ -26,8 +26,8 @@ class Comparer {
 
   std::vector<Drift> compare(const RollCall& roll) {
     for (const auto& [system, members] : roll.members) take_members(system, members);
-    for (const Misplaced& one : find_misplaced(cluster_, roll.topology_labels())) {
-      found_.push_back({std::string(one.what), cluster_.nodes[one.claim.node].name, one.text});
+    for (const Misplaced& mismatch : find_misplaced(cluster_, roll.topology_labels())) {
+      found_.push_back({std::string(mismatch.what), cluster_.nodes[mismatch.claim.node].name, mismatch.text});
     }
     for (NodeId id = 0; id < cluster_.nodes.size(); ++id) compare_addresses(id);
     for (const auto& [system, why] : roll.silent) {

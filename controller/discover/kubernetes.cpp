@@ -165,8 +165,8 @@ class Drafter {
 
   void add_api(const DraftHints& hints) {
     for (const IpAddress& address : api_servers_) {
-      const auto hint = std::ranges::find_if(hints.zones, [&](const auto& one) {
-        return one.first.contains(address) && std::ranges::count(draft_.nodes, one.second, &DraftNode::zone) > 0;
+      const auto hint = std::ranges::find_if(hints.zones, [&](const auto& entry) {
+        return entry.first.contains(address) && std::ranges::count(draft_.nodes, entry.second, &DraftNode::zone) > 0;
       });
       add_external("api-servers", hint == hints.zones.end() ? "" : hint->second, address);
     }

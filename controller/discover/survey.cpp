@@ -144,9 +144,9 @@ Result<RollCall> query_system(SystemSource source, const std::vector<AgentNode>&
                               std::vector<SystemSource>& single_servers, const std::stop_token& stop) {
   std::vector<DraftNode> known;
   for (const AgentNode& node : nodes) {
-    DraftNode& one = known.emplace_back();
-    one.name = node.name;
-    one.addresses = node.addresses;
+    DraftNode& drafted = known.emplace_back();
+    drafted.name = node.name;
+    drafted.addresses = node.addresses;
   }
   source.endpoint = general_endpoint(source.endpoint, known);
   const bool has_placeholder = source.endpoint.find('{') != std::string::npos;

@@ -17,7 +17,9 @@ void assess(Discovery& finding, std::span<const TrialRecord> records) {
   if (finding.seen_in.empty()) finding.certainty = Certainty::kWithoutFault;
   for (const std::string& trial : finding.seen_in) {
     const Confirmation tried = confirmation_of(records, trial, finding.signature);
-    const auto strength = [](const Confirmation& one) { return std::pair(-one.p(), one.faulty.shown); };
+    const auto strength = [](const Confirmation& confirmation) {
+      return std::pair(-confirmation.p(), confirmation.faulty.shown);
+    };
     if (tried.faulty.usable == 0 || (finding.confirmation && strength(tried) <= strength(*finding.confirmation)))
       continue;
     finding.confirmation = tried;
@@ -30,19 +32,19 @@ void assess(Discovery& finding, std::span<const TrialRecord> records) {
 }
 
 void measure_reproducer(Discovery& finding, std::span<const TrialRecord> records) {
-  for (const TrialRecord& one : records) {
-    if (one.key.purpose == Purpose::kRate && one.key.signature == finding.signature &&
-        one.violations.contains(finding.signature))
-      finding.reproducer = one.key.trial;
+  for (const TrialRecord& record : records) {
+    if (record.key.purpose == Purpose::kRate && record.key.signature == finding.signature &&
+        record.violations.contains(finding.signature))
+      finding.reproducer = record.key.trial;
   }
   finding.rate = rate_of(records, {Purpose::kRate, finding.reproducer, finding.signature});
   if (finding.rate.shown > 0) return;
   finding.rate = {};
-  for (const TrialRecord& one : records) {
-    if (one.key.trial != finding.reproducer || one.key.purpose == Purpose::kControl) continue;
-    const bool shows = one.violations.contains(finding.signature) && !one.crashed_before;
+  for (const TrialRecord& record : records) {
+    if (record.key.trial != finding.reproducer || record.key.purpose == Purpose::kControl) continue;
+    const bool shows = record.violations.contains(finding.signature) && !record.crashed_before;
     if (shows) ++finding.rate.shown;
-    if (shows || one.unusable.empty()) ++finding.rate.usable;
+    if (shows || record.unusable.empty()) ++finding.rate.usable;
   }
 }
 
@@ -91,8 +93,9 @@ std::vector<Discovery> findings_of(std::span<const TrialRecord> records) {
     assess(finding, records);
     measure_reproducer(finding, records);
   }
-  std::ranges::stable_sort(findings, {},
-                           [](const Discovery& one) { return std::pair(one.certainty, one.violation.code); });
+  std::ranges::stable_sort(findings, {}, [](const Discovery& discovery) {
+    return std::pair(discovery.certainty, discovery.violation.code);
+  });
   return findings;
 }
 

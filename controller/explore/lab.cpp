@@ -20,15 +20,16 @@ std::string why_unusable(const RunReport& report, std::span<const FaultProof> pr
 }
 
 std::string find_damage(const RunReport& report, const Invariants& found) {
-  for (const InvariantViolation& one : found.violations) {
-    if (one.code == Invariant::kProcessCrashed || type_of(one.code).of == InvariantClass::kDamage) return one.text;
+  for (const InvariantViolation& violation : found.violations) {
+    if (violation.code == Invariant::kProcessCrashed || type_of(violation.code).of == InvariantClass::kDamage)
+      return violation.text;
   }
   constexpr std::array kSigns{FindingCode::kNotSteady,  FindingCode::kSystemNotReady,
                               FindingCode::kHealFailed, FindingCode::kNotRestored,
                               FindingCode::kAgentLost,  FindingCode::kWritersStoppedEarly};
   const Findings findings = findings_in(report.events);
-  for (const RunFinding& one : findings.all()) {
-    if (contains(kSigns, one.code)) return one.text;
+  for (const RunFinding& finding : findings.all()) {
+    if (contains(kSigns, finding.code)) return finding.text;
   }
   return "";
 }
@@ -61,19 +62,19 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   // The history of a broken client may have gaps, and an interrupted run may not have stored all of it.
   if (report.run.is_cut_short() || contains(findings_in(report.events).codes(), FindingCode::kObserverBroken))
     return record;
-  record.crashed_before = std::ranges::any_of(found.violations, [&](const InvariantViolation& one) {
+  record.crashed_before = std::ranges::any_of(found.violations, [&](const InvariantViolation& violation) {
     const auto& fault = report.run.fault_mono_ns;
-    return one.code == Invariant::kProcessCrashed && (!fault || one.from_mono_ns < *fault);
+    return violation.code == Invariant::kProcessCrashed && (!fault || violation.from_mono_ns < *fault);
   });
   if (record.crashed_before) record.unusable = "a server had exited before the fault";
-  for (const InvariantViolation& one : found.violations) {
-    const InvariantClass of = type_of(one.code).of;
+  for (const InvariantViolation& violation : found.violations) {
+    const InvariantClass of = type_of(violation.code).of;
     if (of == InvariantClass::kNote || (of != InvariantClass::kSafety && !record.unusable.empty())) continue;
-    const auto is_healed = [&](const FaultProof& fault) { return fault.until_mono_ns <= one.from_mono_ns; };
+    const auto is_healed = [&](const FaultProof& fault) { return fault.until_mono_ns <= violation.from_mono_ns; };
     const bool after_heal = of == InvariantClass::kOutage && !proofs.empty() && std::ranges::all_of(proofs, is_healed);
-    record.violations.emplace(fmt::format("{}{}{}{}", one.system, one.system.empty() ? "" : "-", to_string(one.code),
-                                          after_heal ? "-after-heal" : ""),
-                              one);
+    record.violations.emplace(fmt::format("{}{}{}{}", violation.system, violation.system.empty() ? "" : "-",
+                                          to_string(violation.code), after_heal ? "-after-heal" : ""),
+                              violation);
   }
   if (record.unusable.empty() && !report.verdicts.empty() &&
       report.verdicts.front().verdict != to_string(VerdictKind::kInconclusive))

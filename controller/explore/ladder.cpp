@@ -13,8 +13,8 @@ namespace {
 constexpr int kToleratedPercent = 30;
 constexpr std::size_t kMostUndecided = 2;  // runs of one point
 
-double geometric_middle(double one, double other) {
-  const double middle = std::sqrt(one * other);
+double geometric_middle(double first, double second) {
+  const double middle = std::sqrt(first * second);
   const double scale = std::pow(10, 2 - std::floor(std::log10(middle)));  // for three digits
   return std::round(middle * scale) / scale;
 }
@@ -60,10 +60,11 @@ class Climber {
         ++(!record.met ? point.undecided : *record.met ? point.served : point.failed);
         point.runs.push_back(record.run);
       }
-      std::erase_if(ladder_.points, [value](const LadderPoint& one) { return one.value == value; });
+      std::erase_if(ladder_.points, [value](const LadderPoint& candidate) { return candidate.value == value; });
       if (!point.runs.empty()) ladder_.points.push_back(point);
-      std::ranges::sort(ladder_.points, {},
-                        [&](const LadderPoint& one) { return std::abs(one.value - dimension.rungs.front()); });
+      std::ranges::sort(ladder_.points, {}, [&](const LadderPoint& candidate) {
+        return std::abs(candidate.value - dimension.rungs.front());
+      });
       if (std::max(point.served, point.failed) >= agreeing || point.undecided >= kMostUndecided) return {};
       ZQ_RETURN_IF_ERROR(lab_.check(file(value)));
       ZQ_RETURN_IF_ERROR(lab_.run(key, file(value), false));
@@ -155,7 +156,7 @@ std::string Ladder::sentence() const {
                                 dimension.unit));
   if (!parts.empty()) return fmt::format("Service {}", fmt::join(parts, ", and "));
   std::vector<LadderPoint> decided = points;
-  std::erase_if(decided, [](const LadderPoint& one) { return !one.serves().has_value(); });
+  std::erase_if(decided, [](const LadderPoint& point) { return !point.serves().has_value(); });
   if (decided.empty()) return "No run was decided";
   return fmt::format("Clients were served at {} decided point from {:g} to {:g} {}",
                      *decided.front().serves() ? "every" : "no", decided.front().value, decided.back().value,

@@ -81,7 +81,7 @@ class Search {
       if (finding.certainty == Certainty::kUnconfirmed) ZQ_RETURN_IF_ERROR(confirm(finding));
     }
     std::vector<Discovery> open = open_findings();
-    std::erase_if(open, [](const Discovery& one) { return one.certainty > Certainty::kConfirmed; });
+    std::erase_if(open, [](const Discovery& discovery) { return discovery.certainty > Certainty::kConfirmed; });
     auto left = std::ssize(open);
     for (const Discovery& finding : open) {
       ZQ_RETURN_IF_ERROR(shrink(finding, lab_.now() + (end_ - lab_.now()) / left--));
@@ -93,9 +93,10 @@ class Search {
 
   [[nodiscard]] std::vector<Discovery> open_findings() const {
     std::vector<Discovery> all = findings_of(lab_.records());
-    std::erase_if(all, [this](const Discovery& one) {
-      const Invariant code = one.violation.code;
-      return one.seen_in.empty() || shrunk_.contains(one.signature) || options_.until.value_or(code) != code ||
+    std::erase_if(all, [this](const Discovery& discovery) {
+      const Invariant code = discovery.violation.code;
+      return discovery.seen_in.empty() || shrunk_.contains(discovery.signature) ||
+             options_.until.value_or(code) != code ||
              (!options_.may_damage && type_of(code).of != InvariantClass::kOutage);
     });
     return all;

@@ -20,8 +20,8 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
   if (!system.empty()) {
     ZQ_TRY(spec, find_system_by(cluster, system));
   } else if (!cluster.systems.empty()) {
-    spec = &*std::ranges::max_element(cluster.systems, {}, [](const SystemSpec& one) {
-      return std::pair(one.traits.voters != Voters::kNone, one.traits.scheduler);
+    spec = &*std::ranges::max_element(cluster.systems, {}, [](const SystemSpec& candidate) {
+      return std::pair(candidate.traits.voters != Voters::kNone, candidate.traits.scheduler);
     });
   }
   ZQ_TRY(const NodeSet voters, spec == nullptr ? NodeSet() : voters_of(cluster, *spec));
@@ -49,9 +49,9 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::
   }
   subject.bounds = std::move(bounds);
   std::set<std::string> signals;
-  for (const Series& one : series) {
-    if (std::ranges::any_of(one.segments, [](const Segment& part) { return part.value.has_value(); }))
-      signals.insert(one.signal);
+  for (const Series& time_series : series) {
+    if (std::ranges::any_of(time_series.segments, [](const Segment& part) { return part.value.has_value(); }))
+      signals.insert(time_series.signal);
   }
   std::vector<std::string> steady{fmt::format("count({} == 1) == 1", subject.leads())};
   for (const char* signal : {"coordinator.serves", "master.serves", "scheduler.accepts"}) {

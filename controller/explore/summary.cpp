@@ -62,8 +62,9 @@ std::string coverage_map(const Summary& summary, bool color) {
   for (const Shape& shape : shapes) {
     std::string row = fmt::format("  {:19}", shape.name);
     for (const std::string_view kind : kKinds) {
-      const auto cell = std::ranges::find_if(
-          summary.cells, [&](const auto& one) { return one.shape == shape.name && one.kind == kind; });
+      const auto cell = std::ranges::find_if(summary.cells, [&](const auto& candidate) {
+        return candidate.shape == shape.name && candidate.kind == kind;
+      });
       if (cell == summary.cells.end()) break;  // the kinds that need an isolated node come last
       const bool found = !cell->signatures.empty();
       const std::string mark = cell->trials == 0 ? "-" : fmt::format("{}{}", found ? "!" : "", cell->trials);

@@ -28,9 +28,10 @@ Shape::Sides isolating(const std::string& nodes) { return {nodes, "!" + nodes}; 
 std::vector<Shape::Sides> ring_links(std::size_t voters) {
   const std::size_t reach = (voters / 2 + 1) / 2;
   std::vector<Shape::Sides> links;
-  for (std::size_t one = 0; one < voters; ++one) {
-    for (std::size_t other = one + 1; other < voters; ++other) {
-      if (std::min(other - one, voters + one - other) > reach) links.push_back({voter(one), voter(other)});
+  for (std::size_t candidate = 0; candidate < voters; ++candidate) {
+    for (std::size_t other = candidate + 1; other < voters; ++other) {
+      if (std::min(other - candidate, voters + candidate - other) > reach)
+        links.push_back({voter(candidate), voter(other)});
     }
   }
   return links;

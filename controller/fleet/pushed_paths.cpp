@@ -28,8 +28,8 @@ std::map<MonoTime, PathSnapshot> PushedPaths::take(MonoTime now, std::size_t age
     std::vector<Pushed> all = std::move(open_.extract(due).mapped());
     lock.unlock();  // heartbeats must not wait
     std::ranges::sort(all, {}, &Pushed::node);
-    for (const Pushed& one : all) {
-      if (reply.ParseFromString(one.reply)) taken[due].add(nodes_, one.node, reply, one.at, one.clock);
+    for (const Pushed& pushed : all) {
+      if (reply.ParseFromString(pushed.reply)) taken[due].add(nodes_, pushed.node, reply, pushed.at, pushed.clock);
     }
   }
   return taken;

@@ -154,13 +154,13 @@ class FleetSession::Streams final : public AgentStreams {
     std::vector<AgentHealth> result;
     result.reserve(connections_.size());
     for (const Connection& agent : connections_) {
-      AgentHealth& one = result.emplace_back(agent.heartbeat ? agent.heartbeat->health() : AgentHealth{});
+      AgentHealth& health = result.emplace_back(agent.heartbeat ? agent.heartbeat->health() : AgentHealth{});
       if (agent.away) {
-        one.last_reply.reset();
-        one.error.reset();
+        health.last_reply.reset();
+        health.error.reset();
       } else if (agent.observe && agent.observe->is_broken()) {
         const auto end = agent.observe->end();
-        one.blind = end && !end->ok() ? end->error_message() : "cannot parse a message from the agent";
+        health.blind = end && !end->ok() ? end->error_message() : "cannot parse a message from the agent";
       }
     }
     return result;
@@ -583,8 +583,8 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
   auto nodes = diagnose(cluster_, addresses, std::move(replies));
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     connections_[i].machine = nodes[i].reply.boot_id();
-    connections_[i].arming_drops_packets = std::ranges::any_of(nodes[i].reply.capabilities(), [](const auto& one) {
-      return one.name() == capability::kTcx && !one.present();
+    connections_[i].arming_drops_packets = std::ranges::any_of(nodes[i].reply.capabilities(), [](const auto& offered) {
+      return offered.name() == capability::kTcx && !offered.present();
     });
   }
   return nodes;

@@ -28,18 +28,18 @@ std::string text_or_empty(const char* text) { return text == nullptr ? "" : text
 // Returns a copy of the component's properties: libical has one iterator per component, which its own functions move.
 std::vector<icalproperty*> properties_of(icalcomponent* component, icalproperty_kind kind) {
   std::vector<icalproperty*> all;
-  for (icalproperty* one = icalcomponent_get_first_property(component, kind); one != nullptr;
-       one = icalcomponent_get_next_property(component, kind)) {
-    all.push_back(one);
+  for (icalproperty* property = icalcomponent_get_first_property(component, kind); property != nullptr;
+       property = icalcomponent_get_next_property(component, kind)) {
+    all.push_back(property);
   }
   return all;
 }
 
 std::vector<icalcomponent*> parts_of(icalcomponent* component, icalcomponent_kind kind = ICAL_ANY_COMPONENT) {
   std::vector<icalcomponent*> all;
-  for (icalcomponent* one = icalcomponent_get_first_component(component, kind); one != nullptr;
-       one = icalcomponent_get_next_component(component, kind)) {
-    all.push_back(one);
+  for (icalcomponent* child = icalcomponent_get_first_component(component, kind); child != nullptr;
+       child = icalcomponent_get_next_component(component, kind)) {
+    all.push_back(child);
   }
   return all;
 }

@@ -57,8 +57,8 @@ std::vector<std::string> changes_between_runs(const Store& store, RunId before, 
                                               : compared->not_compared.front().why};
   }
   std::vector<std::string> changes;
-  for (const comparison::ComparedQuantity& one : compared->experiments.front().quantities) {
-    if (auto text = difference(one.quantity, one.sides[0].front(), one.sides[1].front())) {
+  for (const comparison::ComparedQuantity& quantity : compared->experiments.front().quantities) {
+    if (auto text = difference(quantity.quantity, quantity.sides[0].front(), quantity.sides[1].front())) {
       changes.push_back(std::move(*text));
     }
   }
@@ -72,8 +72,8 @@ class Histories {
 
   ExperimentHistory& next(const std::string& name) {
     const std::size_t turn = turns_[name]++;
-    const auto known =
-        std::ranges::find_if(all_, [&](const ExperimentHistory& one) { return one.name == name && one.turn == turn; });
+    const auto known = std::ranges::find_if(
+        all_, [&](const ExperimentHistory& history) { return history.name == name && history.turn == turn; });
     if (known != all_.end()) return *known;
     all_.emplace_back().name = name;
     all_.back().turn = turn;
@@ -88,16 +88,16 @@ class Histories {
 void add_trials(GameDayHistory& history) {
   for (auto day = history.days.rbegin(); day != history.days.rend(); ++day) {
     Histories histories(history.experiments);
-    for (const GameDayExperimentRecord& one : day->experiments) {
-      ExperimentHistory& experiment = histories.next(one.name);
-      experiment.title = one.title;
-      experiment.caveat = one.caveat;
+    for (const GameDayExperimentRecord& record : day->experiments) {
+      ExperimentHistory& experiment = histories.next(record.name);
+      experiment.title = record.title;
+      experiment.caveat = record.caveat;
       if (!experiment.planned_wall_ns) experiment.planned_wall_ns = day->started_wall_ns;
-      if (!one.began_wall_ns || !one.verdict || *one.verdict == RunVerdict::kRunning) {
+      if (!record.began_wall_ns || !record.verdict || *record.verdict == RunVerdict::kRunning) {
         experiment.under_way = experiment.under_way || day->end == GameDayEnd::kRunning;
         continue;
       }
-      experiment.trials.push_back({*one.began_wall_ns, *one.verdict, one.run});
+      experiment.trials.push_back({*record.began_wall_ns, *record.verdict, record.run});
     }
   }
 }
@@ -124,12 +124,12 @@ void read_file_of(GameDayHistory& history) {
   history.title = day->title;
   history.timezone = day->timezone;
   Histories histories(history.experiments);
-  for (const GameDayExperiment& one : day->experiments) {
-    ExperimentHistory& experiment = histories.next(one.run);
-    experiment.title = one.run;
-    experiment.hypothesis = one.hypothesis;
-    experiment.learned = one.learned;
-    experiment.line = one.position.line;
+  for (const GameDayExperiment& listed : day->experiments) {
+    ExperimentHistory& experiment = histories.next(listed.run);
+    experiment.title = listed.run;
+    experiment.hypothesis = listed.hypothesis;
+    experiment.learned = listed.learned;
+    experiment.line = listed.position.line;
   }
 }
 
@@ -143,8 +143,8 @@ bool is_of(const GameDayRecord& day, const GameDayHistory& history) {
 
 const GameDayExperimentRecord* record_of(const GameDayRecord& day, const ExperimentHistory& experiment) {
   std::size_t before = experiment.turn;
-  for (const GameDayExperimentRecord& one : day.experiments) {
-    if (one.name == experiment.name && before-- == 0) return &one;
+  for (const GameDayExperimentRecord& record : day.experiments) {
+    if (record.name == experiment.name && before-- == 0) return &record;
   }
   return nullptr;
 }
@@ -190,21 +190,21 @@ nlohmann::json histories_json(const Store& store, const std::vector<GameDayHisto
   for (const GameDayHistory& history : histories) {
     json days = json::array(), experiments = json::array();
     for (const GameDayRecord& day : history.days) days.push_back(game_day_json(store, day));
-    for (const ExperimentHistory& one : history.experiments) {
+    for (const ExperimentHistory& experiment : history.experiments) {
       json trials = json::array();
-      for (const Trial& trial : one.trials) {
+      for (const Trial& trial : experiment.trials) {
         trials.push_back({{"at", format_wall(trial.at_wall_ns)},
                           {"verdict", to_string(trial.verdict)},
                           {"run", trial.run ? json(*trial.run) : json(nullptr)}});
       }
-      experiments.push_back({{"name", one.name},
-                             {"title", one.title},
-                             {"caveat", one.caveat},
+      experiments.push_back({{"name", experiment.name},
+                             {"title", experiment.title},
+                             {"caveat", experiment.caveat},
                              {"trials", std::move(trials)},
-                             {"changed", one.changed},
-                             {"hypothesis", one.hypothesis},
-                             {"learned", one.learned},
-                             {"overdue", one.overdue}});
+                             {"changed", experiment.changed},
+                             {"hypothesis", experiment.hypothesis},
+                             {"learned", experiment.learned},
+                             {"overdue", experiment.overdue}});
     }
     document.push_back({{"title", history.title},
                         {"path", history.path},

@@ -43,10 +43,10 @@ std::string trials_table(const GameDayHistory& history) {
     rows += fmt::format(R"(<tr><td class="long">{}</td>)", shown(experiment.title));
     for (auto day = history.days.rbegin(); day != history.days.rend(); ++day) {
       rows += "<td>";
-      const GameDayExperimentRecord* const one = record_of(*day, experiment);
-      if (one != nullptr && one->verdict) {
-        rows += fmt::format(R"(<span class="{}" title="{}">{}</span>)", class_of(style_of(*one->verdict)),
-                            to_string(*one->verdict), sign_of(*one->verdict));
+      const GameDayExperimentRecord* const record = record_of(*day, experiment);
+      if (record != nullptr && record->verdict) {
+        rows += fmt::format(R"(<span class="{}" title="{}">{}</span>)", class_of(style_of(*record->verdict)),
+                            to_string(*record->verdict), sign_of(*record->verdict));
       }
       rows += "</td>";
     }
@@ -76,13 +76,14 @@ std::string experiment_part(const GameDayHistory& history, const ExperimentHisto
 
 std::string day_part(const Store& store, const GameDayRecord& day, bool open) {
   std::string rows;
-  for (const Happening& one : happenings(store, day)) {
-    std::string what = shown(one.what);
-    for (const std::string& why : one.why) what += "<br>" + shown(why);
-    rows += fmt::format(R"(<tr><td><time>{}</time></td><td class="{}">{}</td><td class="long">{}</td></tr>)"
-                        "\n",
-                        one.at_wall_ns ? escape_markup(local_moment(day.timezone, *one.at_wall_ns).time) : "",
-                        class_of(one.style), one.verdict, what);
+  for (const Happening& happening : happenings(store, day)) {
+    std::string what = shown(happening.what);
+    for (const std::string& why : happening.why) what += "<br>" + shown(why);
+    rows +=
+        fmt::format(R"(<tr><td><time>{}</time></td><td class="{}">{}</td><td class="long">{}</td></tr>)"
+                    "\n",
+                    happening.at_wall_ns ? escape_markup(local_moment(day.timezone, *happening.at_wall_ns).time) : "",
+                    class_of(happening.style), happening.verdict, what);
   }
   const std::string took = day.ended_wall_ns ? " in " + rounded(Nanos{*day.ended_wall_ns - day.started_wall_ns}) : "";
   return fmt::format(
@@ -97,7 +98,7 @@ std::string history_part(const Store& store, const GameDayHistory& history) {
                                  escape_markup(std::filesystem::path(history.path).filename().string()),
                                  escape_markup(history.timezone));
   text += "<h2>Experiments over time</h2>\n" + trials_table(history);
-  for (const ExperimentHistory& one : history.experiments) text += experiment_part(history, one);
+  for (const ExperimentHistory& experiment : history.experiments) text += experiment_part(history, experiment);
   text += "<h2>What happened</h2>\n";
   for (const GameDayRecord& day : history.days) {
     text += day_part(store, day, &day == &history.days.front());

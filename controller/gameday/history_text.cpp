@@ -52,8 +52,8 @@ std::string render_experiment(const GameDayHistory& history, const ExperimentHis
 
 std::string render_briefly(const GameDayRecord& day, std::size_t width) {
   std::string verdicts;
-  for (const GameDayExperimentRecord& one : day.experiments) {
-    verdicts += fmt::format(" {}", one.verdict ? mark(*one.verdict) : "-");
+  for (const GameDayExperimentRecord& experiment : day.experiments) {
+    verdicts += fmt::format(" {}", experiment.verdict ? mark(*experiment.verdict) : "-");
   }
   return hanging(
       "  ",

@@ -123,7 +123,7 @@ class GameDayRunner {
 
   // Continues an interrupted game day with its first unfinished experiment. `after` describes the interruption.
   Status go_on(const std::string& after) {
-    const auto is_open = [](const GameDayExperimentRecord& one) { return !one.ended_wall_ns; };
+    const auto is_open = [](const GameDayExperimentRecord& experiment) { return !experiment.ended_wall_ns; };
     next_ = static_cast<std::size_t>(std::ranges::find_if(record_.experiments, is_open) - record_.experiments.begin());
     note(after + (next_ < runs_.size() ? fmt::format("; continuing with '{}'", runs_[next_].title) : ""));
     end(GameDayEnd::kRunning, "");
@@ -133,10 +133,10 @@ class GameDayRunner {
 
   [[nodiscard]] std::string describe_interruption(std::int64_t last_sign_wall_ns) const {
     std::string text = fmt::format("interrupted: {}, last seen on {}", record_.reason, local(last_sign_wall_ns));
-    for (const GameDayExperimentRecord& one : record_.experiments) {
-      if (!one.began_wall_ns || one.ended_wall_ns) continue;
-      text += fmt::format(", during '{}'", one.title);
-      if (one.run) text += fmt::format(" (run {})", *one.run);
+    for (const GameDayExperimentRecord& experiment : record_.experiments) {
+      if (!experiment.began_wall_ns || experiment.ended_wall_ns) continue;
+      text += fmt::format(", during '{}'", experiment.title);
+      if (experiment.run) text += fmt::format(" (run {})", *experiment.run);
     }
     return text;
   }
@@ -282,15 +282,15 @@ Result<std::optional<Interruption>> interrupted_game_day(const Store& store, con
                                                          std::int64_t now_wall_ns) {
   ZQ_TRY(std::vector<GameDayRecord> all, game_days(store));
   // Search all records, because newer ones may exist for starts that ran no experiment.
-  const auto last = std::ranges::find_if(all, [&](const GameDayRecord& one) {
-    return one.path == game_day_path(day.path) && one.end == GameDayEnd::kInterrupted && !one.ended_wall_ns;
+  const auto last = std::ranges::find_if(all, [&](const GameDayRecord& record) {
+    return record.path == game_day_path(day.path) && record.end == GameDayEnd::kInterrupted && !record.ended_wall_ns;
   });
   if (last == all.end()) return std::nullopt;
   std::int64_t last_sign = last->started_wall_ns;
-  for (const GameDayExperimentRecord& one : last->experiments) {
-    last_sign = std::max({last_sign, one.began_wall_ns.value_or(0), one.ended_wall_ns.value_or(0)});
-    if (!one.run || one.ended_wall_ns) continue;
-    ZQ_TRY(const RunRecord run, store.run(*one.run));
+  for (const GameDayExperimentRecord& experiment : last->experiments) {
+    last_sign = std::max({last_sign, experiment.began_wall_ns.value_or(0), experiment.ended_wall_ns.value_or(0)});
+    if (!experiment.run || experiment.ended_wall_ns) continue;
+    ZQ_TRY(const RunRecord run, store.run(*experiment.run));
     ZQ_TRY(const auto recorded, store.last_recorded_mono_ns(run.id));
     const std::int64_t lasted = recorded.value_or(run.started_mono_ns) - run.started_mono_ns;
     last_sign = std::max(last_sign, run.started_wall_ns + lasted);

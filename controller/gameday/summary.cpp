@@ -32,7 +32,7 @@ std::string with_caveat(const GameDayExperimentRecord& experiment) {
 
 std::string took(const GameDayRecord& day) {
   const bool began =
-      std::ranges::any_of(day.experiments, [](const auto& one) { return one.began_wall_ns.has_value(); });
+      std::ranges::any_of(day.experiments, [](const auto& experiment) { return experiment.began_wall_ns.has_value(); });
   return day.ended_wall_ns && began ? " in " + rounded(Nanos{*day.ended_wall_ns - day.started_wall_ns}) : "";
 }
 
@@ -43,7 +43,7 @@ std::size_t count_invalid(const GameDayRecord& day) {
 
 // Returns how the game day ended: as recorded, "not run" if nothing began, or "invalid" if no experiment was valid.
 std::string_view end_of(const GameDayRecord& day) {
-  const auto was_run = [](const GameDayExperimentRecord& one) { return one.verdict.has_value(); };
+  const auto was_run = [](const GameDayExperimentRecord& experiment) { return experiment.verdict.has_value(); };
   if (day.end == GameDayEnd::kBlocked && std::ranges::none_of(day.experiments, was_run)) return "not run";
   if (day.end == GameDayEnd::kCompleted && count_invalid(day) == day.experiments.size())
     return to_string(RunVerdict::kInvalid);
@@ -53,7 +53,9 @@ std::string_view end_of(const GameDayRecord& day) {
 // Lists the refuted expectations. If there are none, says how many experiments were valid.
 std::string describe_refuted(const std::vector<std::string>& refuted, const GameDayRecord& day) {
   if (!refuted.empty()) return fmt::format("Refuted: {}", fmt::join(refuted, "; "));
-  const auto says_it = [](const GameDayExperimentRecord& one) { return one.verdict && says_something(*one.verdict); };
+  const auto says_it = [](const GameDayExperimentRecord& experiment) {
+    return experiment.verdict && says_something(*experiment.verdict);
+  };
   const auto valid_count = std::ranges::count_if(day.experiments, says_it);
   if (valid_count == 0) return "No expectation was tested.";
   if (static_cast<std::size_t>(valid_count) == day.experiments.size()) return "No expectation was refuted.";
@@ -65,9 +67,9 @@ std::string describe_refuted(const std::vector<std::string>& refuted, const Game
 std::string counted(const GameDayRecord& day) {
   std::map<RunVerdict, std::size_t> verdicts;
   std::size_t not_run = 0;
-  for (const GameDayExperimentRecord& one : day.experiments) {
-    if (one.verdict) {
-      ++verdicts[*one.verdict];
+  for (const GameDayExperimentRecord& experiment : day.experiments) {
+    if (experiment.verdict) {
+      ++verdicts[*experiment.verdict];
     } else {
       ++not_run;
     }
@@ -86,8 +88,8 @@ std::vector<std::string> expectations_with(const ReportModel& model, std::string
   for (const auto& [verdict, words] : model.expectations) {
     if (verdict.verdict != wanted) continue;
     std::vector<std::string> numbers;
-    for (const std::string& one : {words.measured, words.bound}) {
-      if (!one.empty()) numbers.push_back(one);
+    for (const std::string& part : {words.measured, words.bound}) {
+      if (!part.empty()) numbers.push_back(part);
     }
     found.push_back(numbers.empty() ? words.title : fmt::format("{}: {}", words.title, fmt::join(numbers, ", ")));
   }
@@ -110,26 +112,26 @@ Refuted refuted_in(const Store& store, std::optional<RunId> run) {
 
 Happening happening_of(const Store& store, const GameDayRecord& day, const GameDayExperimentRecord& experiment) {
   const bool goes_on = day.end == GameDayEnd::kRunning;
-  Happening one{.at_wall_ns = experiment.began_wall_ns,
-                .verdict = !goes_on                   ? "not run"
-                           : experiment.began_wall_ns ? "running"
-                                                      : "pending",
-                .style = Style::kFaint,
-                .what = with_caveat(experiment)};
-  if (experiment.run) one.what += fmt::format(", run {}", *experiment.run);
+  Happening happening{.at_wall_ns = experiment.began_wall_ns,
+                      .verdict = !goes_on                   ? "not run"
+                                 : experiment.began_wall_ns ? "running"
+                                                            : "pending",
+                      .style = Style::kFaint,
+                      .what = with_caveat(experiment)};
+  if (experiment.run) happening.what += fmt::format(", run {}", *experiment.run);
   if (experiment.verdict) {
-    one.verdict = to_string(*experiment.verdict);
-    one.style = style_of(*experiment.verdict);
+    happening.verdict = to_string(*experiment.verdict);
+    happening.style = style_of(*experiment.verdict);
   }
   if (experiment.verdict && says_something(*experiment.verdict)) {
     Refuted refuted = refuted_in(store, experiment.run);
-    one.why = std::move(refuted.expectations);
+    happening.why = std::move(refuted.expectations);
     for (const std::string& bug : refuted.by_known_bugs) {
-      one.why.push_back("refuted by a known bug: " + bug);
+      happening.why.push_back("refuted by a known bug: " + bug);
     }
   }
-  if (one.why.empty() && !experiment.reason.empty()) one.why.push_back(experiment.reason);
-  return one;
+  if (happening.why.empty() && !experiment.reason.empty()) happening.why.push_back(experiment.reason);
+  return happening;
 }
 
 json instant(const std::optional<std::int64_t>& wall_ns) {
@@ -193,22 +195,22 @@ std::string render_game_day(const Store& store, const GameDayRecord& day, std::s
 
   constexpr std::size_t kTime = 9, kVerdict = 14;  // the longest is "inconclusive"
   LocalMoment last = local_moment(day.timezone, day.started_wall_ns);
-  for (const Happening& one : happenings(store, day)) {
-    const LocalMoment at = one.at_wall_ns ? local_moment(day.timezone, *one.at_wall_ns) : LocalMoment{};
+  for (const Happening& happening : happenings(store, day)) {
+    const LocalMoment at = happening.at_wall_ns ? local_moment(day.timezone, *happening.at_wall_ns) : LocalMoment{};
     // Print the time zone when it changes, because an hour repeats at the end of daylight saving time.
-    if (one.at_wall_ns && (at.date != last.date || at.zone != last.zone)) {
+    if (happening.at_wall_ns && (at.date != last.date || at.zone != last.zone)) {
       text += fmt::format("  {}{}\n", at.date, at.zone == last.zone ? "" : ", " + at.zone);
       last = at;
     }
     const std::string time = fmt::format("  {:5}  ", at.time);
-    const std::string gap(one.verdict.empty() ? 0 : kVerdict - one.verdict.size(), ' ');
-    std::string lines = hanging(time + one.verdict + gap, one.what, width);
-    lines.replace(time.size(), one.verdict.size(), styled(one.verdict, one.style, color));
+    const std::string gap(happening.verdict.empty() ? 0 : kVerdict - happening.verdict.size(), ' ');
+    std::string lines = hanging(time + happening.verdict + gap, happening.what, width);
+    lines.replace(time.size(), happening.verdict.size(), styled(happening.verdict, happening.style, color));
     text += lines;
-    std::vector<std::string> why = one.why;
+    std::vector<std::string> why = happening.why;
     if (why.size() > kRefutedShown) {
       why.resize(kRefutedShown);
-      why.push_back(fmt::format("and {} more", one.why.size() - kRefutedShown));
+      why.push_back(fmt::format("and {} more", happening.why.size() - kRefutedShown));
     }
     for (const std::string& reason : why) {
       text += hanging(std::string(kTime + kVerdict + 2, ' '), reason, width);
@@ -236,17 +238,17 @@ std::string next_steps(const GameDayRecord& day, const Invocation& invocation, s
 
 json game_day_json(const Store& store, const GameDayRecord& day) {
   json experiments = json::array(), events = json::array();
-  for (const GameDayExperimentRecord& one : day.experiments) {
-    Refuted refuted = refuted_in(store, one.run);
-    experiments.push_back({{"name", one.name},
-                           {"title", one.title},
-                           {"caveat", one.caveat},
-                           {"hypothesis", one.hypothesis},
-                           {"began", instant(one.began_wall_ns)},
-                           {"ended", instant(one.ended_wall_ns)},
-                           {"verdict", one.verdict ? json(to_string(*one.verdict)) : json(nullptr)},
-                           {"reason", one.reason},
-                           {"run", one.run ? json(*one.run) : json(nullptr)},
+  for (const GameDayExperimentRecord& experiment : day.experiments) {
+    Refuted refuted = refuted_in(store, experiment.run);
+    experiments.push_back({{"name", experiment.name},
+                           {"title", experiment.title},
+                           {"caveat", experiment.caveat},
+                           {"hypothesis", experiment.hypothesis},
+                           {"began", instant(experiment.began_wall_ns)},
+                           {"ended", instant(experiment.ended_wall_ns)},
+                           {"verdict", experiment.verdict ? json(to_string(*experiment.verdict)) : json(nullptr)},
+                           {"reason", experiment.reason},
+                           {"run", experiment.run ? json(*experiment.run) : json(nullptr)},
                            {"refuted", std::move(refuted.expectations)},
                            {"known_deviations", std::move(refuted.by_known_bugs)}});
   }
@@ -271,8 +273,8 @@ json game_day_json(const Store& store, const GameDayRecord& day) {
 
 Outcome outcome_of(const Store& store, const GameDayRecord& day, const std::string& more) {
   std::vector<std::string> refuted;
-  for (const GameDayExperimentRecord& one : day.experiments) {
-    std::ranges::move(refuted_in(store, one.run).expectations, std::back_inserter(refuted));
+  for (const GameDayExperimentRecord& experiment : day.experiments) {
+    std::ranges::move(refuted_in(store, experiment.run).expectations, std::back_inserter(refuted));
   }
   return {.headline = fmt::format("{}: {}", day.title, counted(day)),
           .lines = {fmt::format("{} on {}, {}{}{}", describe_end(day), day.cluster_name,

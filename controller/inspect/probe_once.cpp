@@ -77,10 +77,10 @@ std::vector<Result<zonequake::Observation>> probe_once(
   }
   const auto collect = [&](std::size_t node, const zonequake::ObservationBatch& batch) {
     const std::lock_guard lock(mutex);
-    for (const auto& one : batch.observations()) {
-      if (settled.contains({node, one.probe()})) continue;
-      answers[{node, one.probe()}] = one;
-      if (!is_interim || !is_interim(one)) settled.emplace(node, one.probe());
+    for (const auto& observation : batch.observations()) {
+      if (settled.contains({node, observation.probe()})) continue;
+      answers[{node, observation.probe()}] = observation;
+      if (!is_interim || !is_interim(observation)) settled.emplace(node, observation.probe());
     }
     arrived.notify_all();
   };
@@ -124,15 +124,15 @@ std::vector<Result<zonequake::Observation>> probe_from_controller(const std::vec
     if (!found.addresses.empty()) pinned.pin(found.name, std::move(found.addresses));
   }
   std::vector<Result<zonequake::Observation>> answers;
-  for (const NodeProbe& one : probes) {
-    if (Status known = check_names(one, unknown); !known) {
+  for (const NodeProbe& probe : probes) {
+    if (Status known = check_names(probe, unknown); !known) {
       answers.emplace_back(tl::unexpected(std::move(known).error()));
       continue;
     }
-    const Nanos timeout = std::chrono::milliseconds(one.probe.timeout_ms());
-    ProbeResult result = attempt_until(one.probe, mono_now() + timeout, pinned);
+    const Nanos timeout = std::chrono::milliseconds(probe.probe.timeout_ms());
+    ProbeResult result = attempt_until(probe.probe, mono_now() + timeout, pinned);
     zonequake::Observation seen;
-    seen.set_probe(one.probe.id());
+    seen.set_probe(probe.probe.id());
     seen.set_at_mono_ns(to_ns(mono_now()));
     seen.set_outcome(result.outcome);
     seen.set_status(result.status);

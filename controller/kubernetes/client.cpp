@@ -25,7 +25,7 @@ ErrorCode code_of(int status) {
 }  // namespace
 
 const SystemSpec* pod_system(const Cluster& cluster) {
-  const auto found = std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+  const auto found = std::ranges::find_if(cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
   return found == cluster.systems.end() ? nullptr : &*found;
 }
 

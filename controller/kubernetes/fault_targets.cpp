@@ -92,16 +92,17 @@ Result<PodReading> read_fault_targets(const Cluster& cluster, const Experiment& 
     for (const Fault& fault : phase.faults) {
       ZQ_TRY(const SystemPart part, part_of(cluster, fault));
       if (!part.pods.empty()) add_once(selectors, part.pods);
-      for (const std::string& one : service_namespaces(cluster, fault)) add_once(namespaces, one);
+      for (const std::string& name_space : service_namespaces(cluster, fault)) add_once(namespaces, name_space);
     }
   }
   PodReading reading;
   if (selectors.empty() && namespaces.empty()) return reading;
   ZQ_TRY(const Client client, Client::connect(cluster, site));
   ZQ_TRY(reading.pods, list_selected_pods(client, selectors));
-  for (const std::string& one : namespaces) {
-    ZQ_TRY(const auto services, client.list("/api/v1" + namespace_path(one) + "/services"));
-    ZQ_TRY(const auto slices, client.list("/apis/discovery.k8s.io/v1" + namespace_path(one) + "/endpointslices"));
+  for (const std::string& name_space : namespaces) {
+    ZQ_TRY(const auto services, client.list("/api/v1" + namespace_path(name_space) + "/services"));
+    ZQ_TRY(const auto slices,
+           client.list("/apis/discovery.k8s.io/v1" + namespace_path(name_space) + "/endpointslices"));
     for (const ServicePort& port : parse_service_ports(services, slices)) reading.services.push_back(port);
   }
   return reading;

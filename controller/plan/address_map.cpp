@@ -25,8 +25,8 @@ struct Owned {
 
 std::vector<Owned> sorted_once_per_node(std::vector<Owned> list) {
   std::ranges::sort(list);
-  const auto is_same = [](const Owned& one, const Owned& other) {
-    return one.prefix == other.prefix && one.node == other.node;
+  const auto is_same = [](const Owned& first, const Owned& second) {
+    return first.prefix == second.prefix && first.node == second.node;
   };
   list.erase(std::unique(list.begin(), list.end(), is_same), list.end());
   return list;
@@ -103,12 +103,12 @@ std::vector<Owned> list_local_networks(const Attribution& reported, const std::v
   std::ranges::sort(all);
   std::set<IpPrefix> shared;
   std::vector<const Owned*> open;  // a stack of nested prefixes, widest first
-  for (const Owned& one : all) {
-    while (!open.empty() && !open.back()->prefix.overlaps(one.prefix)) open.pop_back();
+  for (const Owned& owned : all) {
+    while (!open.empty() && !open.back()->prefix.overlaps(owned.prefix)) open.pop_back();
     for (const Owned* around : open) {
-      if (around->node != one.node) shared.insert({around->prefix, one.prefix});
+      if (around->node != owned.node) shared.insert({around->prefix, owned.prefix});
     }
-    if (!one.prefix.is_host()) open.push_back(&one);
+    if (!owned.prefix.is_host()) open.push_back(&owned);
   }
   std::erase_if(networks, [&](const Owned& network) {
     return shared.contains(network.prefix) || std::ranges::binary_search(claims, network.prefix, {}, &Owned::prefix);

@@ -109,7 +109,7 @@ class Hosts {
       const std::vector<Container>& within = reported_[known->second]->containers;
       // Two nodes that are connected directly may each report the other as a container.
       if (std::ranges::count(within, reported_[node]->netns, &Container::netns) > 0) continue;
-      for (const Container& one : within) others.insert(one.netns);
+      for (const Container& inner : within) others.insert(inner.netns);
     }
     others.erase(0);
     return others;
@@ -146,8 +146,8 @@ class Hosts {
 };
 
 bool is_exempt(const Cluster& cluster, const IpAddress& address) {
-  return std::ranges::any_of(cluster.exempt, [&](const Exemption& one) {
-    return one.prefix && one.prefix->contains(address) && one.protocol.empty() && one.port == 0;
+  return std::ranges::any_of(cluster.exempt, [&](const Exemption& exemption) {
+    return exemption.prefix && exemption.prefix->contains(address) && exemption.protocol.empty() && exemption.port == 0;
   });
 }
 
@@ -170,8 +170,8 @@ const IpPrefix* find_standing_prefix(const Cluster& cluster, NodeId node, const 
 
 }  // namespace
 
-bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory one, Inventory other) {
-  for (Inventory* const inventory : {&one, &other}) {
+bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory first, Inventory second) {
+  for (Inventory* const inventory : {&first, &second}) {
     inventory->revision = 0;
     inventory->as_before = {};
     const auto has_prefix = [&](const LocalAddress& local) {
@@ -181,7 +181,7 @@ bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory one, 
       return container.ungated.empty() && std::ranges::all_of(container.addresses, has_prefix);
     });
   }
-  return one == other;
+  return first == second;
 }
 
 Attribution attribute_containers(const Cluster& cluster, const Inventories& reported) {

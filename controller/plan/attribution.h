@@ -38,7 +38,7 @@ struct Attribution {
 [[nodiscard]] Attribution attribute_containers(const Cluster& cluster, const Inventories& reported);
 
 // Returns whether two reports of a node differ only in containers for which its prefixes stand.
-[[nodiscard]] bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory one, Inventory other);
+[[nodiscard]] bool differ_within_prefixes(const Cluster& cluster, NodeId node, Inventory first, Inventory second);
 
 // Returns, by NodeId, the nodes that host each node as a container, directly or indirectly.
 [[nodiscard]] std::vector<NodeSet> find_hosts(const Inventories& reported);

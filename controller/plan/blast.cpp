@@ -24,9 +24,9 @@ std::set<std::string> zones_of(const Cluster& cluster, const NodeSet& nodes) {
 std::vector<std::string> zones_cut(const Cluster& cluster, const std::vector<ResolvedFault>& faults) {
   std::set<std::string> cut;
   for (const ResolvedFault& fault : faults) {
-    const bool cuts =
-        fault.fault->kind != FaultKind::kImpair ||
-        std::ranges::any_of(fault.fault->impairments, [](const Impairment& one) { return one.missing_share() >= 1; });
+    const bool cuts = fault.fault->kind != FaultKind::kImpair ||
+                      std::ranges::any_of(fault.fault->impairments,
+                                          [](const Impairment& impairment) { return impairment.missing_share() >= 1; });
     if (!cuts) continue;
     // All sides of the fault but the largest count as cut off. On a tie, the last one is the largest.
     std::size_t largest = fault.fault->of_processes() ? fault.sides.size() : 0;
@@ -99,8 +99,8 @@ bool has_majority(const std::vector<NodeId>& voters, const NodeSet& down, Nanos 
   candidates.reserve(alive.size());
   for (const auto& [group, count] : alive) candidates.push_back({group, count});
   std::ranges::stable_sort(candidates, std::greater{}, &VoterGroup::voters);
-  MajoritySearch search(voters.size() / 2 + 1, [&](GroupId one, GroupId two) {
-    return !cuts_connections(demands, one, two, at) && !cuts_connections(demands, two, one, at);
+  MajoritySearch search(voters.size() / 2 + 1, [&](GroupId first, GroupId second) {
+    return !cuts_connections(demands, first, second, at) && !cuts_connections(demands, second, first, at);
   });
   return search.found(candidates, 0);
 }

@@ -104,7 +104,7 @@ class CapabilityCheck {
   void check_step(const ProcessStep& step) {
     if (!step.hook.empty()) return;
     const bool runs_pods =
-        std::ranges::any_of(input_.cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+        std::ranges::any_of(input_.cluster.systems, [](const SystemSpec& system) { return system.traits.pods; });
     for (const NodeId node : step.nodes) {
       if (step.pods.contains(node)) {
         need(node, capability::kPodProcesses, "a process fault on pods");

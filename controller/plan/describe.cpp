@@ -53,7 +53,7 @@ std::map<std::pair<GroupId, GroupId>, Segments> boundaries_of(const Plan& plan) 
 // Returns whether both directions have the same filter rules, after swapping source and destination ports.
 bool alike(const Segments& there, Segments back) {
   for (FaultSegment& segment : back) segment.scope = reversed(std::move(segment.scope));
-  const auto matches = [&](const FaultSegment& one) { return contains(back, one); };
+  const auto matches = [&](const FaultSegment& candidate) { return contains(back, candidate); };
   return there.size() == back.size() && std::ranges::all_of(there, matches);
 }
 

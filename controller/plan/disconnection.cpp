@@ -20,9 +20,9 @@ GroupId whole_side(const Cluster& cluster, const Plan& plan) {
 }
 
 // Returns the start of the first fault between two node groups, in either direction.
-std::optional<Nanos> first_fault(const FaultDemands& demands, GroupId one, GroupId other) {
+std::optional<Nanos> first_fault(const FaultDemands& demands, GroupId left, GroupId right) {
   std::optional<Nanos> first;
-  for (const auto& pair : {std::pair(one, other), std::pair(other, one)}) {
+  for (const auto& pair : {std::pair(left, right), std::pair(right, left)}) {
     const auto found = demands.find(pair);
     if (found == demands.end()) continue;
     for (const FaultDemand& demand : found->second) {

@@ -102,8 +102,9 @@ Result<ExternalSides> place_externals(const Cluster& cluster, const Plan& plan, 
   for (GroupId i = 0; i < cluster.externals.size(); ++i) {
     const External& external = cluster.externals[i];
     if (!external.zone.empty()) continue;
-    const auto choice = std::ranges::find_if(
-        spec.externals, [&](const ExternalChoice& one) { return one.name.empty() || one.name == external.name; });
+    const auto choice = std::ranges::find_if(spec.externals, [&](const ExternalChoice& candidate) {
+      return candidate.name.empty() || candidate.name == external.name;
+    });
     const bool is_chosen = choice != spec.externals.end();
     if (spec.inside && !usual) continue;
     if (!is_chosen && !usual) {

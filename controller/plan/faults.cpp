@@ -39,13 +39,13 @@ Result<ResolvedSelector> resolve_side(const PlanInput& input, std::size_t phase,
   return side;
 }
 
-Status check_apart(const PlanInput& input, const Fault& fault, const Selector& one, const NodeSet& nodes,
+Status check_apart(const PlanInput& input, const Fault& fault, const Selector& selector, const NodeSet& nodes,
                    const Selector& other, const NodeSet& other_nodes) {
   std::vector<NodeId> both;
   std::ranges::set_intersection(nodes, other_nodes, std::back_inserter(both));
   if (both.empty()) return {};
   return fail(ErrorCode::kInput, "{}: the sides '{}' and '{}' share {}; a fault needs two sides without a common node",
-              fault.position.to_string(), one.text(), other.text(), list_nodes(input.cluster, both, 5));
+              fault.position.to_string(), selector.text(), other.text(), list_nodes(input.cluster, both, 5));
 }
 
 // Rejects a fault on a network in which one of its nodes has no address, since no packet would match.

@@ -15,15 +15,15 @@ using Kind = LossModel::Kind;
 
 bool is_plain(const LossModel& loss) { return loss.kind == Kind::kRandom && loss.parameters[1] == 0; }
 
-Result<LossModel> combine_losses(const LossModel& one, const LossModel& other) {
-  if (one.kind == Kind::kNone) return other;
-  if (other.kind == Kind::kNone) return one;
-  const bool first_plain = is_plain(one);
-  if (!first_plain && !is_plain(other)) {
+Result<LossModel> combine_losses(const LossModel& first, const LossModel& second) {
+  if (first.kind == Kind::kNone) return second;
+  if (second.kind == Kind::kNone) return first;
+  const bool first_plain = is_plain(first);
+  if (!first_plain && !is_plain(second)) {
     return fail(ErrorCode::kInput, "both faults use a stateful or correlated loss model");
   }
-  LossModel both = first_plain ? other : one;
-  const double share = first_plain ? one.parameters[0] : other.parameters[0];
+  LossModel both = first_plain ? second : first;
+  const double share = first_plain ? first.parameters[0] : second.parameters[0];
   switch (both.kind) {
     case Kind::kRandom:
       if (!is_plain(both)) {
@@ -187,14 +187,14 @@ class Impairments {
   }
 
   static Status check_scopes(const std::map<Scope, List>& narrow) {
-    for (auto one = narrow.begin(); one != narrow.end(); ++one) {
-      for (auto two = std::next(one); two != narrow.end(); ++two) {
-        if (!overlap(one->first, two->first)) continue;
+    for (auto current = narrow.begin(); current != narrow.end(); ++current) {
+      for (auto two = std::next(current); two != narrow.end(); ++two) {
+        if (!overlap(current->first, two->first)) continue;
         return fail(ErrorCode::kInput,
                     "{} impairs '{}', and {} impairs '{}' at the same time; a packet can match "
                     "both, but only one can apply; make one of them match all packets, make both "
                     "match the same packets, or give them different times",
-                    one->second.front()->fault->position.to_string(), to_string(one->first),
+                    current->second.front()->fault->position.to_string(), to_string(current->first),
                     two->second.front()->fault->position.to_string(), to_string(two->first));
       }
     }
@@ -260,16 +260,16 @@ std::size_t hash_of(const Impairment& impairment) {
 
 }  // namespace
 
-Result<Impairment> combine(const Impairment& one, const Impairment& other) {
-  Impairment both = one.jitter > Nanos{0} ? one : other;  // keeps the jitter's distribution
-  const Impairment& rest = one.jitter > Nanos{0} ? other : one;
+Result<Impairment> combine(const Impairment& first, const Impairment& second) {
+  Impairment both = first.jitter > Nanos{0} ? first : second;  // keeps the jitter's distribution
+  const Impairment& rest = first.jitter > Nanos{0} ? second : first;
   if (rest.jitter > Nanos{0} && (both.distribution != rest.distribution || both.table != rest.table ||
                                  both.delay_correlation != rest.delay_correlation)) {
     return fail(ErrorCode::kInput, "the jitter settings of the two faults differ in distribution or correlation");
   }
   for_each_field(
-      [&](const auto& field) { both.*field.member = field.combine(one.*field.member, other.*field.member); });
-  ZQ_TRY(both.loss, combine_losses(one.loss, other.loss));
+      [&](const auto& field) { both.*field.member = field.combine(first.*field.member, second.*field.member); });
+  ZQ_TRY(both.loss, combine_losses(first.loss, second.loss));
   ZQ_RETURN_IF_ERROR(check(both));
   return both;
 }

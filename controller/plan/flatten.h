@@ -23,7 +23,7 @@ class ImpairmentTable {
 
 // Returns the effect of both impairments on one packet: delays and jitters add up, losses and other probabilities are
 // independent, and the lower rate applies. Fails with kInput, without a file position, if one queue cannot do both.
-Result<Impairment> combine(const Impairment& one, const Impairment& other);
+Result<Impairment> combine(const Impairment& first, const Impairment& second);
 
 // Returns the timed filter rules for one peer group, without limiting their number. Impairments that overlap in time
 // and scope are combined, so a narrow scope also gets the impairment of all packets. None is kept during a full

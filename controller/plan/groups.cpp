@@ -19,12 +19,12 @@ void refine(std::vector<std::uint32_t>& class_of, const NodeSet& side, std::uint
 }
 
 // Returns whether a fault puts the two nodes on different sides.
-bool parts(const std::vector<ResolvedFault>& faults, NodeId one, NodeId other) {
+bool parts(const std::vector<ResolvedFault>& faults, NodeId left, NodeId right) {
   return std::ranges::any_of(faults, [&](const ResolvedFault& fault) {
     const auto side_of = [&](NodeId node) {
       return std::ranges::find_if(fault.sides, [&](const auto& side) { return side.contains(node); });
     };
-    const auto end = fault.sides.end(), first = side_of(one), second = side_of(other);
+    const auto end = fault.sides.end(), first = side_of(left), second = side_of(right);
     return first != end && second != end && first != second;
   });
 }

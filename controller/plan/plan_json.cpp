@@ -73,14 +73,14 @@ json entries_json(const Plan& plan, const NodeSchedule& schedule, bool external)
 // Omits the values of a custom distribution table, which can be large.
 json impairments_json(const std::vector<Impairment>& impairments) {
   json list = json::array();
-  for (const Impairment& one : impairments) {
-    json& object = list.emplace_back(json{{"text", to_string(one)},
-                                          {"distribution", to_string(one.distribution)},
+  for (const Impairment& impairment : impairments) {
+    json& object = list.emplace_back(json{{"text", to_string(impairment)},
+                                          {"distribution", to_string(impairment.distribution)},
                                           {"loss",
-                                           {{"model", to_string(one.loss.kind)},
-                                            {"parameters", one.loss.parameters},
-                                            {"expected", one.loss.expected()}}}});
-    for_each_field([&](const auto& field) { object[std::string(field.name)] = to_number(one.*field.member); });
+                                           {{"model", to_string(impairment.loss.kind)},
+                                            {"parameters", impairment.loss.parameters},
+                                            {"expected", impairment.loss.expected()}}}});
+    for_each_field([&](const auto& field) { object[std::string(field.name)] = to_number(impairment.*field.member); });
   }
   return list;
 }
@@ -125,14 +125,15 @@ json systems_json(const Cluster& cluster) {
   for (const SystemSpec& system : cluster.systems) {
     const Promises& promises = system.traits.promises;
     json documented = json::array();
-    for (const DocumentedWeakness& one : promises.documented) {
-      const auto option = system.options.find(one.option);
+    for (const DocumentedWeakness& weakness : promises.documented) {
+      const auto option = system.options.find(weakness.option);
       const bool enabled = option != system.options.end() && option->second == "true";
-      if (!one.option.empty() && enabled != one.enabled) continue;
+      if (!weakness.option.empty() && enabled != weakness.enabled) continue;
       json versions = json::array();
-      for (const VersionRange& range : one.versions.ranges)
+      for (const VersionRange& range : weakness.versions.ranges)
         versions.push_back({{"from", range.from}, {"until", range.until}});
-      documented.push_back({{"code", to_string(one.invariant)}, {"reason", one.reason}, {"versions", versions}});
+      documented.push_back(
+          {{"code", to_string(weakness.invariant)}, {"reason", weakness.reason}, {"versions", versions}});
     }
     list.push_back({{"name", system.name},
                     {"voters", names(cluster, voters_of(cluster, system).value_or(NodeSet()))},

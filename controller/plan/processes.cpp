@@ -18,12 +18,13 @@ struct NodeFault {
   std::vector<SelectedPod> pods;
 };
 
-bool ends_before(const Window& one, const Window& other) {
-  return one.until < other.from || (one.until == other.from && one.from < one.until);
+bool ends_before(const Window& first, const Window& second) {
+  return first.until < second.from || (first.until == second.from && first.from < first.until);
 }
 
-bool share_a_pod(const NodeFault& one, const NodeFault& other) {
-  return std::ranges::find_first_of(one.pods, other.pods, {}, &SelectedPod::uid, &SelectedPod::uid) != one.pods.end();
+bool share_a_pod(const NodeFault& first, const NodeFault& second) {
+  return std::ranges::find_first_of(first.pods, second.pods, {}, &SelectedPod::uid, &SelectedPod::uid) !=
+         first.pods.end();
 }
 
 class ProcessPlanner {

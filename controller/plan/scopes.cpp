@@ -11,10 +11,10 @@ namespace {
 
 using Ports = std::vector<PortRange>;
 
-Ports intersect(const Ports& one, const Ports& other) {
+Ports intersect(const Ports& left, const Ports& right) {
   Ports both;
-  for (const PortRange& a : one) {
-    for (const PortRange& b : other) {
+  for (const PortRange& a : left) {
+    for (const PortRange& b : right) {
       const PortRange range{std::max(a.first, b.first), std::min(a.last, b.last)};
       if (range.first <= range.last) both.push_back(range);
     }
@@ -28,10 +28,10 @@ bool names_ports(const Scope& scope) {
   return !scope.ports.empty() || !scope.source_ports.empty() || !scope.destination_ports.empty();
 }
 
-bool protocols_overlap(const Scope& one, const Scope& other) {
-  if (one.protocol != 0 && other.protocol != 0) return one.protocol == other.protocol;
-  const Scope& open = one.protocol == 0 ? one : other;
-  const std::uint8_t protocol = std::max(one.protocol, other.protocol);
+bool protocols_overlap(const Scope& first, const Scope& second) {
+  if (first.protocol != 0 && second.protocol != 0) return first.protocol == second.protocol;
+  const Scope& open = first.protocol == 0 ? first : second;
+  const std::uint8_t protocol = std::max(first.protocol, second.protocol);
   return protocol == 0 || !names_ports(open) || has_ports(protocol);
 }
 
@@ -42,14 +42,14 @@ Scope reversed(Scope scope) {
   return scope;
 }
 
-bool overlap(const Scope& one, const Scope& other) {
-  if (!protocols_overlap(one, other)) return false;
-  const Ports source = intersect(or_any(one.source_ports), or_any(other.source_ports));
-  const Ports destination = intersect(or_any(one.destination_ports), or_any(other.destination_ports));
+bool overlap(const Scope& left, const Scope& right) {
+  if (!protocols_overlap(left, right)) return false;
+  const Ports source = intersect(or_any(left.source_ports), or_any(right.source_ports));
+  const Ports destination = intersect(or_any(left.destination_ports), or_any(right.destination_ports));
   if (source.empty() || destination.empty()) return false;
   // Each scope's `ports` must match the source port or the destination port.
-  const Ports first = or_any(one.ports);
-  const Ports second = or_any(other.ports);
+  const Ports first = or_any(left.ports);
+  const Ports second = or_any(right.ports);
   const Ports source_first = intersect(source, first);
   const Ports source_second = intersect(source, second);
   const Ports destination_first = intersect(destination, first);

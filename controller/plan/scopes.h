@@ -10,7 +10,7 @@ namespace zq {
 
 // Returns whether some packet can match both scopes. Scopes for different networks can overlap, because a packet's two
 // ends can be in different networks.
-[[nodiscard]] bool overlap(const Scope& one, const Scope& other);
+[[nodiscard]] bool overlap(const Scope& first, const Scope& second);
 
 // Returns whether the scope matches any TCP or UDP packets, and so can break a system's connections.
 [[nodiscard]] bool carries_connections(const Scope& scope);

@@ -186,16 +186,16 @@ std::vector<ProcessRecord> process_records(const std::string& node, const zonequ
 
 std::string capabilities_text(const zonequake::DescribeReply& reply) {
   auto list = nlohmann::json::array();
-  for (const zonequake::Capability& one : reply.capabilities()) {
-    list.push_back({{"name", one.name()}, {"present", one.present()}, {"text", one.text()}});
+  for (const zonequake::Capability& capability : reply.capabilities()) {
+    list.push_back({{"name", capability.name()}, {"present", capability.present()}, {"text", capability.text()}});
   }
   return list.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 std::set<std::string> capability_names(const zonequake::DescribeReply& reply) {
   std::set<std::string> names;
-  for (const zonequake::Capability& one : reply.capabilities()) {
-    if (one.present()) names.insert(one.name());
+  for (const zonequake::Capability& capability : reply.capabilities()) {
+    if (capability.present()) names.insert(capability.name());
   }
   return names;
 }

@@ -86,17 +86,17 @@ Status wait_until_well(const RunContext& run, Watch& watch, const Plan& plan, co
     const std::vector<Series>& series = run.hub.series().recent();
     const JudgeContext context = run.judge_context(plan);
     std::string missing, guard;
-    for (const Condition& one : conditions) {
-      ZQ_TRY(const std::optional<bool> is, evaluate_condition(one.text, context, series, now));
+    for (const Condition& condition : conditions) {
+      ZQ_TRY(const std::optional<bool> is, evaluate_condition(condition.text, context, series, now));
       // Before a fault, an `abort_if` may have no data yet. That is an error only for user-defined signals.
-      const bool natural = !is && !one.wanted && silent_own_signals(one.text, context, series, now).empty();
-      if (is == one.wanted || natural) continue;
-      missing = fmt::format("{}'{}' is {}{}", one.wanted ? "" : "abort_if = ", one.text.text(),
+      const bool natural = !is && !condition.wanted && silent_own_signals(condition.text, context, series, now).empty();
+      if (is == condition.wanted || natural) continue;
+      missing = fmt::format("{}'{}' is {}{}", condition.wanted ? "" : "abort_if = ", condition.text.text(),
                             !is   ? "unknown, because its signals have no data"
                             : *is ? "true"
                                   : "false",
-                            run.hub.own_troubles(one.text, context, series));
-      guard = one.guard;
+                            run.hub.own_troubles(condition.text, context, series));
+      guard = condition.guard;
       break;
     }
     if (!missing.empty()) since.reset();
@@ -187,7 +187,7 @@ Status predict_waiting(const RunContext& run, const Plan& plan) {
         run.cluster, *system, [&](const std::string& path) { return client.list(path); }, facts);
   }
   for (const AppSpec& app : run.cluster.apps) {
-    if (std::ranges::none_of(facts.apps, [&](const AppFacts& one) { return is_app(one.id, app); }))
+    if (std::ranges::none_of(facts.apps, [&](const AppFacts& candidate) { return is_app(candidate.id, app); }))
       facts.missing.push_back(fmt::format("{} reports no workload named '{}'", app.system, app.name));
   }
   const std::set<std::string> zones(plan.blast.zones_cut.begin(), plan.blast.zones_cut.end());

@@ -411,7 +411,7 @@ class Sustained {
 FaultInForce set_fault(const RunContext& run, const Preparation& preparation, Baseline before) {
   const MonoTime at = run.clock.now() + before.lead;
   Nanos first = preparation.plan.fault_end();  // a fault may start later than its phase
-  for (const PlannedFault& one : preparation.plan.faults) first = std::min(first, one.window.from);
+  for (const PlannedFault& fault : preparation.plan.faults) first = std::min(first, fault.window.from);
   run.hub.expect_fault(at + first);
   FaultInForce fault{.before = std::move(before), .at = at, .clocks = {}, .steps = nullptr};
   std::vector<NodeRecord> nodes = run.records.nodes();

@@ -179,8 +179,8 @@ std::vector<Invariant> required_invariants(const Experiment& experiment, const I
       if (contains(workload.clients, client) && is_open(code)) add_once(required, code);
     }
   }
-  for (const InvariantViolation& one : found.violations) {
-    if (one.fails_run() && !has_failed) add_once(required, one.code);
+  for (const InvariantViolation& violation : found.violations) {
+    if (violation.fails_run() && !has_failed) add_once(required, violation.code);
   }
   return required;
 }
@@ -382,21 +382,22 @@ bool all_is_decided(const Experiment& experiment, const JudgeContext& context, s
 }
 
 bool needs_longer_recovery(const Experiment& experiment, const JudgeContext& context, std::span<const Series> series) {
-  return std::ranges::any_of(experiment.expectations, [&](const Expectation& one) {
-    return one.has_bound() && one.last_phase() == context.phases.back().name &&
-           judge_expectation(one, context, series).code == VerdictCode::kPhaseTooShort;
+  return std::ranges::any_of(experiment.expectations, [&](const Expectation& expectation) {
+    return expectation.has_bound() && expectation.last_phase() == context.phases.back().name &&
+           judge_expectation(expectation, context, series).code == VerdictCode::kPhaseTooShort;
   });
 }
 
 bool rest_is_decided(const Experiment& experiment, const JudgeContext& context, std::span<const Series> series) {
   const std::string& phase = context.phases.back().name;
   const std::string& recovery = experiment.phases.back().name;
-  const auto concerned = [&](const Expectation& one) { return is_about(one, phase); };
+  const auto concerned = [&](const Expectation& expectation) { return is_about(expectation, phase); };
   return experiment.invariants.empty() && std::ranges::any_of(experiment.expectations, concerned) &&
-         std::ranges::all_of(experiment.expectations, [&](const Expectation& one) {
-           if (one.during == recovery) return !counts_work(one);
-           if (is_about(one, recovery)) return false;
-           return !concerned(one) || (one.has_bound() && has_settled(one, phase, context, series));
+         std::ranges::all_of(experiment.expectations, [&](const Expectation& expectation) {
+           if (expectation.during == recovery) return !counts_work(expectation);
+           if (is_about(expectation, recovery)) return false;
+           return !concerned(expectation) ||
+                  (expectation.has_bound() && has_settled(expectation, phase, context, series));
          });
 }
 

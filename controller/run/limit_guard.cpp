@@ -31,8 +31,8 @@ std::vector<Series> series_of_paths(const Cluster& cluster, const Plan& plan, co
   std::map<std::pair<NodeId, NodeId>, bool> cut;
   for (const PlannedPath& path : paths) {
     if (plan.disconnected.contains(path.key.from) || plan.disconnected.contains(path.key.to)) continue;
-    bool& one = cut[{path.key.from, path.key.to}];
-    one = one || requested_in(stage, plan, path).cut;
+    bool& is_cut = cut[{path.key.from, path.key.to}];
+    is_cut = is_cut || requested_in(stage, plan, path).cut;
   }
   std::vector<Series> all;
   for (const auto& [nodes, is_cut] : cut) {

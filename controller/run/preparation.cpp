@@ -78,7 +78,7 @@ Status replace_plan(const RunContext& run, Preparation& preparation, Plan plan) 
 
 Result<bool> look_up_leaders(const RunContext& run, Preparation& preparation, std::size_t phase) {
   const std::vector<PlannedPhase>& phases = preparation.plan.phases;
-  const auto depends = [](const PlannedPhase& one) { return !one.leaders.empty(); };
+  const auto depends = [](const PlannedPhase& planned) { return !planned.leaders.empty(); };
   if (std::none_of(phases.begin() + static_cast<std::ptrdiff_t>(phase), phases.end(), depends)) {
     return false;
   }

@@ -76,7 +76,8 @@ class ProcessScheduler {
   [[nodiscard]] Result<std::vector<ProcessTarget>> component_targets(const ProcessStep& step, NodeId node) const {
     if (!testbed_) return std::vector<ProcessTarget>{{.unit = step.part + ".service", .cgroup = {}}};
     ZQ_TRY(std::vector<ProcessTarget> targets, targets_(node, step.system));
-    const auto others = std::erase_if(targets, [&](const ProcessTarget& one) { return one.process != step.part; });
+    const auto others =
+        std::erase_if(targets, [&](const ProcessTarget& target) { return target.process != step.part; });
     if (others > 0 && targets.empty()) return fail(ErrorCode::kNotFound, "no process {}", step.part);
     return targets;
   }
@@ -220,7 +221,7 @@ FindTargets targets_of_systems(const Cluster& cluster) {
 
 FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::ProcessInfo> processes,
                                const std::vector<std::set<std::string>>& capabilities) {
-  std::erase_if(processes, [](const auto& one) { return one.system.empty(); });
+  std::erase_if(processes, [](const auto& process) { return process.system.empty(); });
   return [&cluster, &capabilities, processes = std::move(processes)](
              NodeId node, const std::string& system) -> Result<std::vector<ProcessTarget>> {
     const std::string& name = cluster.nodes[node].name;
@@ -233,9 +234,9 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
     ZQ_TRY(const SystemSpec* spec, find_system_by(cluster, system));
     for (const std::string& said : {spec->name, spec->kind}) {
       std::vector<ProcessTarget> targets;
-      for (const Testbed::ProcessInfo& one : processes) {
-        if (one.node != name || one.system != said) continue;
-        targets.push_back({.unit = {}, .cgroup = cgroup + "/" + one.name, .process = one.name});
+      for (const Testbed::ProcessInfo& process : processes) {
+        if (process.node != name || process.system != said) continue;
+        targets.push_back({.unit = {}, .cgroup = cgroup + "/" + process.name, .process = process.name});
       }
       if (!targets.empty()) return targets;
     }

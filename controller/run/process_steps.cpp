@@ -203,9 +203,9 @@ Status ProcessSteps::restart(const State& state) {
   const MonoTime deadline = clock_.now() + kEndTimeout;
   while (true) {
     ZQ_TRY(const auto processes, site_.status());
-    const bool alive = std::ranges::any_of(processes, [&](const auto& one) {
-      return one.alive && one.node == node && one.name != kTestbedAgent &&
-             (names.empty() || std::ranges::find(names, one.name) != names.end());
+    const bool alive = std::ranges::any_of(processes, [&](const auto& process) {
+      return process.alive && process.node == node && process.name != kTestbedAgent &&
+             (names.empty() || std::ranges::find(names, process.name) != names.end());
     });
     if (!alive) break;
     if (clock_.now() >= deadline) {

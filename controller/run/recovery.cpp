@@ -46,11 +46,13 @@ bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
   const MonoTime now = run.clock.now();
   const std::vector<Series>& series = run.hub.series().recent();
   std::map<std::string, double> leaders;
-  for (const Series& one : series) {
+  for (const Series& time_series : series) {
     // A short fault may not have shown in the signals yet.
-    if (one.signal.ends_with(".serves") && one.at(now) && one.segments.back().last < healed) return false;
+    if (time_series.signal.ends_with(".serves") && time_series.at(now) && time_series.segments.back().last < healed)
+      return false;
     // A node that does not answer may also be a leader.
-    if (one.signal == "coordinator.leads") leaders[one.labels.at("system")] += one.at(now).value_or(2);
+    if (time_series.signal == "coordinator.leads")
+      leaders[time_series.labels.at("system")] += time_series.at(now).value_or(2);
   }
   const JudgeContext context = run.judge_context(plan);
   return std::ranges::all_of(leaders, [](const auto& entry) { return entry.second == 1; }) &&

@@ -137,7 +137,7 @@ void record_end(const RunContext& run, const Conducted& conducted) {
   // The findings are stored as events, so that judging the run again finds them.
   Findings all = conducted.early ? conducted.early->causes : Findings{};
   all.merge(run.log.findings());
-  for (const RunFinding& one : all.all()) run.recorder.add_event(finding_event(to_ns(run.clock.now()), one));
+  for (const RunFinding& finding : all.all()) run.recorder.add_event(finding_event(to_ns(run.clock.now()), finding));
   if (conducted.has_signals) {
     for (const auto& [node, why] : run.hub.own_signals(&OwnSignal::silent)) {
       run.log.event(EventKind::kSilent, why, node);

@@ -168,9 +168,9 @@ void take_disconnected(const RunContext& run, Watch& watch, const Plan& plan, co
 void find_dead_processes(const RunContext& run) {
   const auto processes = run.site.status();
   if (!processes) return;  // a missing testbed is reported elsewhere
-  for (const Site::ProcessInfo& one : *processes) {
-    if (one.alive || one.name == kTestbedAgent) continue;
-    run.log.event(EventKind::kNote, fmt::format("process {} is no longer running", one.name), one.node);
+  for (const Site::ProcessInfo& process : *processes) {
+    if (process.alive || process.name == kTestbedAgent) continue;
+    run.log.event(EventKind::kNote, fmt::format("process {} is no longer running", process.name), process.node);
   }
 }
 

@@ -51,12 +51,12 @@ Findings find_undeclared(const RunContext& run, const Plan& plan, const AddressF
   std::vector<UndeclaredAddress> found = traffic.on_both_sides(plan);
   std::vector<UndeclaredAddress> clients = traffic.clients_of_isolated_nodes(plan);
   // Packet filters see a virtual IP as undeclared (not in the cluster file) while it moves or spans a partition.
-  const auto is_virtual = [&](const auto& one) { return addresses.moves().was_on_node(one.address); };
+  const auto is_virtual = [&](const auto& target) { return addresses.moves().was_on_node(target.address); };
   std::erase_if(found, is_virtual);
   std::erase_if(clients, is_virtual);
   if (found.empty() && clients.empty() && plan.externals.empty()) return {};
   ProbeTargets targets = find_probe_targets(run);
-  std::erase_if(targets, [&](const auto& one) { return addresses.moves().was_on_node(one.first); });
+  std::erase_if(targets, [&](const auto& target) { return addresses.moves().was_on_node(target.first); });
   Findings findings = assess_undeclared(run.cluster, found, targets);
   findings.merge(assess_clients(run.cluster, plan, clients, targets));
   findings.merge(assess_external_targets(plan, targets));

@@ -120,14 +120,14 @@ void Watch::read_back() {
 void Watch::update_probes() {
   if (probes_.empty()) return;  // before observe()
   std::set<NodeId> changed;
-  for (NodeProbe& one : run_.hub.take_changed_probes()) {
+  for (NodeProbe& probe : run_.hub.take_changed_probes()) {
     const auto replace_in = [&](auto& probes) {
-      const auto old = std::ranges::find(probes, one.probe.id(), &zonequake::Probe::id);
+      const auto old = std::ranges::find(probes, probe.probe.id(), &zonequake::Probe::id);
       if (old == probes.end()) return;  // the node has no agent
-      *old = std::move(one.probe);
-      changed.insert(one.node);
+      *old = std::move(probe.probe);
+      changed.insert(probe.node);
     };
-    one.node == kController ? replace_in(own_probes_) : replace_in(*probes_[one.node].mutable_probes());
+    probe.node == kController ? replace_in(own_probes_) : replace_in(*probes_[probe.node].mutable_probes());
   }
   if (changed.erase(kController) > 0) own_machine_->update(own_probes_);
   for (const NodeId node : changed) run_.fleet.streams().update_probes(node, probes_[node]);

@@ -122,8 +122,8 @@ class Comparison {
   // Returns the cluster file's names that may match the system's name `said`: suffix matches in its region, else all.
   [[nodiscard]] std::vector<std::string> candidates(const PlaceName& said) const {
     std::vector<std::string> there;
-    for (const PlaceName& one : in_file_) {
-      if (one.region == said.region && are_alike(said.name, one.name)) there.push_back(one.name);
+    for (const PlaceName& declared : in_file_) {
+      if (declared.region == said.region && are_alike(said.name, declared.name)) there.push_back(declared.name);
     }
     return there.empty() ? known_ : there;
   }
@@ -133,7 +133,7 @@ class Comparison {
   [[nodiscard]] bool is_files_own(const PlaceName& said) const {
     if (!contains(candidates(said), said.name)) return false;
     const bool file_has_region =
-        std::ranges::any_of(in_file_, [&](const PlaceName& one) { return one.region == said.region; });
+        std::ranges::any_of(in_file_, [&](const PlaceName& declared) { return declared.region == said.region; });
     return said.region.empty() || file_has_region || std::ranges::all_of(counts_, [&](const auto& entry) {
              const PlaceName& other = entry.first.first;
              return other.name != said.name || other.region == said.region;
@@ -179,9 +179,9 @@ class Comparison {
     if (const auto known = meaning_.find(said); known != meaning_.end()) {
       return fmt::format(" (its name for {})", fmt::join(known->second, " and "));
     }
-    for (const auto& [one, meant] : meaning_) {
-      if (one.name != listed && meant.contains(listed))
-        return fmt::format(" (its name for {} is {})", listed, one.name);
+    for (const auto& [reported, meant] : meaning_) {
+      if (reported.name != listed && meant.contains(listed))
+        return fmt::format(" (its name for {} is {})", listed, reported.name);
     }
     return "";
   }
@@ -253,13 +253,13 @@ Status check_topology_labels(const Cluster& cluster, const std::vector<TopologyC
   if (misplaced.empty()) return {};
   std::vector<std::string> texts;
   std::string hint;
-  for (const Misplaced& one : misplaced) {
-    texts.push_back(one.text);
-    if (!hint.empty() || one.hint.empty()) continue;
+  for (const Misplaced& mismatch : misplaced) {
+    texts.push_back(mismatch.text);
+    if (!hint.empty() || mismatch.hint.empty()) continue;
     hint = fmt::format(
         "; if only the names differ, set options = {{ {} }} of system '{}' (see `zonequake "
         "systems {}`)",
-        one.hint, one.claim.system, cluster.find_system(one.claim.system)->kind);
+        mismatch.hint, mismatch.claim.system, cluster.find_system(mismatch.claim.system)->kind);
   }
   return fail(ErrorCode::kRefused,
               "the cluster file and its systems disagree on the zones or regions of nodes: {}; "

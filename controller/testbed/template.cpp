@@ -97,17 +97,17 @@ class Expander {
   }
 
   Result<std::string> each(std::string_view text) const {
-    const auto one = text.find(';');
-    const auto two = one == std::string_view::npos ? one : text.find(';', one + 1);
-    if (two == std::string_view::npos) {
+    const auto semicolon = text.find(';');
+    const auto second_semicolon = semicolon == std::string_view::npos ? semicolon : text.find(';', semicolon + 1);
+    if (second_semicolon == std::string_view::npos) {
       return error("{{each ...}} has the form {{each SELECTOR; SEPARATOR; BODY}}");
     }
-    ZQ_TRY(const auto nodes, select(text.substr(0, one)));
-    const std::string_view raw = text.substr(one + 1, two - one - 1);
+    ZQ_TRY(const auto nodes, select(text.substr(0, semicolon)));
+    const std::string_view raw = text.substr(semicolon + 1, second_semicolon - semicolon - 1);
     const std::string_view separator = trim_spaces(raw).empty() ? raw : trim_spaces(raw);
     std::string out;
     for (const Node* node : nodes) {
-      ZQ_TRY(const std::string body, body_for(*node, text.substr(two + 1)));
+      ZQ_TRY(const std::string body, body_for(*node, text.substr(second_semicolon + 1)));
       if (node != nodes.front()) out += separator;
       out += body;
     }
@@ -115,13 +115,13 @@ class Expander {
   }
 
   Result<std::string> first(std::string_view text) const {
-    const auto one = text.find(';');
-    if (one == std::string_view::npos) {
+    const auto semicolon = text.find(';');
+    if (semicolon == std::string_view::npos) {
       return error("{{first ...}} has the form {{first SELECTOR; BODY}}");
     }
-    ZQ_TRY(const auto nodes, select(text.substr(0, one)));
+    ZQ_TRY(const auto nodes, select(text.substr(0, semicolon)));
     if (nodes.empty()) return error("{{first {}}} selects no node", text);
-    return body_for(*nodes.front(), text.substr(one + 1));
+    return body_for(*nodes.front(), text.substr(semicolon + 1));
   }
 
   Result<std::string> body_for(const Node& node, std::string_view body) const {

@@ -117,8 +117,8 @@ Status start_all(const std::vector<Launch>& launches, const Layout& layout, cons
   std::set<std::string> names;
   for (const Launch& launch : launches) {
     if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
-    ZQ_TRY(Started one, start(launch, layout));
-    started.push_back(one);
+    ZQ_TRY(Started process, start(launch, layout));
+    started.push_back(process);
     names.insert(launch.name);
   }
   ZQ_RETURN_IF_ERROR(testbed::wait_ready(started, layout, options.stop));

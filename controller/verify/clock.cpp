@@ -44,9 +44,9 @@ void ClockFilter::add(const ClockExchange& exchange) {
   if (recent_.size() > kRecent) recent_.pop_front();
   // All exchanges age at the same rate, so the best one stays the best until the next is added.
   const Drift known = drift();
-  const Measured& best = *std::ranges::min_element(recent_, {}, [&](const Measured& one) {
-    const auto age = static_cast<double>(measured.instant_ns - one.instant_ns);
-    return static_cast<double>(one.uncertainty_ns) + known.uncertainty * age;
+  const Measured& best = *std::ranges::min_element(recent_, {}, [&](const Measured& sample) {
+    const auto age = static_cast<double>(measured.instant_ns - sample.instant_ns);
+    return static_cast<double>(sample.uncertainty_ns) + known.uncertainty * age;
   });
   best_ = {.offset = Nanos{best.offset_ns},
            .uncertainty = Nanos{best.uncertainty_ns},

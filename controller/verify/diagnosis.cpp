@@ -34,9 +34,9 @@ std::string body_of(const NodeDiagnosis& node) {
   const zonequake::DescribeReply& reply = node.reply;
   std::string text = fmt::format("  agent {} on {}\n", reply.version(), reply.kernel());
   for (const std::string& missing : reply.missing()) text += "  MISSING      " + missing + "\n";
-  for (const zonequake::Capability& one : reply.capabilities()) {
-    text += fmt::format("  {:<8}     {}{}{}\n", one.present() ? "ok" : "MISSING", one.name(),
-                        one.text().empty() ? "" : ": ", one.text());
+  for (const zonequake::Capability& capability : reply.capabilities()) {
+    text += fmt::format("  {:<8}     {}{}{}\n", capability.present() ? "ok" : "MISSING", capability.name(),
+                        capability.text().empty() ? "" : ": ", capability.text());
   }
   for (const std::string& ahead : reply.ahead()) text += "  AHEAD        " + ahead + "\n";
   for (const std::string& program : reply.xdp()) {
@@ -140,10 +140,10 @@ std::vector<std::string> common_obstacles(const std::vector<NodeDiagnosis>& node
 std::vector<std::string> NodeDiagnosis::problems() const {
   std::vector<std::string> problems = obstacles();
   if (address.empty() || !error.empty()) return problems;
-  for (const zonequake::Capability& one : reply.capabilities()) {
+  for (const zonequake::Capability& offered : reply.capabilities()) {
     // No experiment needs tcx.
-    if (!one.present() && one.name() != capability::kTcx) {
-      problems.push_back(one.text().empty() ? one.name() : one.name() + ": " + one.text());
+    if (!offered.present() && offered.name() != capability::kTcx) {
+      problems.push_back(offered.text().empty() ? offered.name() : offered.name() + ": " + offered.text());
     }
   }
   return problems;
@@ -220,8 +220,9 @@ std::string diagnosis_json(const std::vector<NodeDiagnosis>& nodes) {
   bool complete = true;
   for (const NodeDiagnosis& node : nodes) {
     json capabilities = json::array();
-    for (const zonequake::Capability& one : node.reply.capabilities()) {
-      capabilities.push_back({{"name", one.name()}, {"present", one.present()}, {"text", one.text()}});
+    for (const zonequake::Capability& capability : node.reply.capabilities()) {
+      capabilities.push_back(
+          {{"name", capability.name()}, {"present", capability.present()}, {"text", capability.text()}});
     }
     json uplinks = json::array();
     for (const zonequake::Uplink& uplink : node.reply.uplinks()) uplinks.push_back(uplink.device());

@@ -318,8 +318,8 @@ std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured, 
   if (chosen.empty()) return records;
   // The accepted probability of a false "out of tolerance" is divided among all paths (Bonferroni correction).
   const double error_rate = kErrorRate / static_cast<double>(chosen.size());
-  for (const Chosen& one : chosen) {
-    Path path(measured, cluster, one.path, one.requested, one.back, settings, error_rate);
+  for (const Chosen& candidate : chosen) {
+    Path path(measured, cluster, candidate.path, candidate.requested, candidate.back, settings, error_rate);
     std::ranges::move(path.records(), std::back_inserter(records));
   }
   return records;
@@ -327,18 +327,21 @@ std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured, 
 
 Findings assess_measurements(const std::vector<MeasurementRecord>& measurements) {
   Findings findings;
-  for (const MeasurementRecord& one : measurements) {
-    const std::string what = fmt::format("{}: {} of {} -> {} ({})", one.stage,
-                                         one.quantity.substr(0, one.quantity.find('_')), one.from, one.to, one.address);
-    if (one.within == "no") {
+  for (const MeasurementRecord& measurement : measurements) {
+    const std::string what = fmt::format("{}: {} of {} -> {} ({})", measurement.stage,
+                                         measurement.quantity.substr(0, measurement.quantity.find('_')),
+                                         measurement.from, measurement.to, measurement.address);
+    if (measurement.within == "no") {
       findings.add({FindingCode::kImpairmentOutOfTolerance,
                     fmt::format("{} was {} instead of the requested {} (tolerance: {} to {})", what,
-                                with_unit(one.quantity, *one.measured), with_unit(one.quantity, one.requested),
-                                with_unit(one.quantity, one.low), with_unit(one.quantity, one.high))});
-    } else if (one.within == "unknown") {
-      findings.add(
-          {FindingCode::kTooFewSamples, fmt::format("{}: {} samples are too few to compare it with the requested {}",
-                                                    what, one.samples, with_unit(one.quantity, one.requested))});
+                                with_unit(measurement.quantity, *measurement.measured),
+                                with_unit(measurement.quantity, measurement.requested),
+                                with_unit(measurement.quantity, measurement.low),
+                                with_unit(measurement.quantity, measurement.high))});
+    } else if (measurement.within == "unknown") {
+      findings.add({FindingCode::kTooFewSamples,
+                    fmt::format("{}: {} samples are too few to compare it with the requested {}", what,
+                                measurement.samples, with_unit(measurement.quantity, measurement.requested))});
     }
   }
   return findings;
@@ -347,8 +350,9 @@ Findings assess_measurements(const std::vector<MeasurementRecord>& measurements)
 void allow_losses(std::vector<PathRecord>& records, const std::vector<MeasurementRecord>& measurements) {
   using Key = std::tuple<std::string, std::string, std::string, std::string>;
   std::map<Key, double> allowed;
-  for (const MeasurementRecord& one : measurements) {
-    if (one.quantity == "loss") allowed[{one.stage, one.from, one.to, one.address}] = one.high;
+  for (const MeasurementRecord& measurement : measurements) {
+    if (measurement.quantity == "loss")
+      allowed[{measurement.stage, measurement.from, measurement.to, measurement.address}] = measurement.high;
   }
   for (PathRecord& record : records) {
     const auto found = allowed.find({record.stage, record.from, record.to, record.address});

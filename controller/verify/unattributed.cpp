@@ -19,7 +19,7 @@ constexpr std::size_t kPlacesShown = 4;
 
 // Lists the interfaces with the most packets first, and abbreviates the rest.
 std::string some_places(std::vector<std::pair<std::uint64_t, std::string>> places) {
-  std::ranges::stable_sort(places, std::ranges::greater{}, [](const auto& one) { return one.first; });
+  std::ranges::stable_sort(places, std::ranges::greater{}, [](const auto& entry) { return entry.first; });
   const std::size_t shown = std::min(places.size(), kPlacesShown);
   std::string text;
   for (std::size_t i = 0; i < shown; ++i) text += (i == 0 ? "" : ", ") + places[i].second;
@@ -32,7 +32,7 @@ std::string some_places(std::vector<std::pair<std::uint64_t, std::string>> place
 void UnattributedTraffic::Counted::add(const std::string& place, std::uint64_t more) {
   if (more == 0) return;
   packets += more;
-  const auto known = std::ranges::find(places, place, [](const auto& one) { return one.second; });
+  const auto known = std::ranges::find(places, place, [](const auto& entry) { return entry.second; });
   if (known == places.end()) {
     places.emplace_back(more, place);
   } else {

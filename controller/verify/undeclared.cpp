@@ -38,7 +38,7 @@ std::optional<std::pair<NodeId, NodeId>> find_relayed(const Plan& plan, const Pa
     // Servers that run the same program send equal responses, so equal responses do not prove that one was relayed.
     auto receivers = arrived->second;
     if (!is_request(fingerprint)) {
-      std::erase_if(receivers, [&own = senders](const auto& one) { return own.contains(one.first); });
+      std::erase_if(receivers, [&own = senders](const auto& receiver) { return own.contains(receiver.first); });
     }
     if (const auto pair = find_separated(plan, senders, receivers)) return pair;
   }
@@ -46,12 +46,12 @@ std::optional<std::pair<NodeId, NodeId>> find_relayed(const Plan& plan, const Pa
 }
 
 // Returns whether some node has a fault towards one of the two node groups, and none towards the other.
-bool are_on_different_sides(const Plan& plan, GroupId one, GroupId other) {
+bool are_on_different_sides(const Plan& plan, GroupId first, GroupId second) {
   return std::ranges::any_of(plan.schedules, [&](const NodeSchedule& node) {
     const auto has_fault = [&](GroupId peer) {
       return std::ranges::count(node.entries, peer, &ScheduleEntry::peer) > 0;
     };
-    return has_fault(one) != has_fault(other);
+    return has_fault(first) != has_fault(second);
   });
 }
 
@@ -128,9 +128,9 @@ std::vector<UndeclaredAddress> UndeclaredTraffic::clients_of_isolated_nodes(cons
 Findings assess_clients(const Cluster& cluster, const Plan& plan, const std::vector<UndeclaredAddress>& clients,
                         const ProbeTargets& targets) {
   const PrefixMap<GroupId> groups = groups_by_address(plan);
-  const auto target = std::ranges::find_if(targets, [&](const auto& one) {
-    const GroupId* const group = groups.find(one.first);
-    return !one.first.means_this_machine() && (group == nullptr || plan.is_external(*group));
+  const auto target = std::ranges::find_if(targets, [&](const auto& candidate) {
+    const GroupId* const group = groups.find(candidate.first);
+    return !candidate.first.means_this_machine() && (group == nullptr || plan.is_external(*group));
   });
   Findings findings;
   if (clients.empty() || target == targets.end()) return findings;
@@ -138,7 +138,7 @@ Findings assess_clients(const Cluster& cluster, const Plan& plan, const std::vec
                 fmt::format("{} is {}, and may have reached {} from the undeclared address {}; "
                             "if both addresses belong to one load balancer or proxy, declare all its addresses as one "
                             "[[external]] in the cluster file",
-                            target->first.to_string(), target->second, cluster.nodes[clients.front().one].name,
+                            target->first.to_string(), target->second, cluster.nodes[clients.front().first].name,
                             clients.front().address.to_string())});
   return findings;
 }
@@ -149,19 +149,19 @@ Findings assess_undeclared(const Cluster& cluster, const std::vector<UndeclaredA
   std::vector<std::string> others;
   for (const UndeclaredAddress& found : addresses) {
     const std::string address = found.address.to_string();
-    const std::string& one = cluster.nodes[found.one].name;
-    const std::string& other = cluster.nodes[found.other].name;
+    const std::string& first = cluster.nodes[found.first].name;
+    const std::string& second = cluster.nodes[found.second].name;
     const auto target = targets.find(found.address);
     const char* const remedy = "declare it as [[external]] in the cluster file";
     if (found.relays) {
-      findings.add({FindingCode::kUndeclaredRelay,
-                    fmt::format("{} relayed traffic from {} to {} around the fault; {}", address, one, other, remedy)});
+      findings.add({FindingCode::kUndeclaredRelay, fmt::format("{} relayed traffic from {} to {} around the fault; {}",
+                                                               address, first, second, remedy)});
     } else if (target != targets.end()) {
       findings.add(
           {FindingCode::kUndeclaredTarget, fmt::format("{} is {} and talks to both sides of the fault ({} and {}); {}",
-                                                       address, target->second, one, other, remedy)});
+                                                       address, target->second, first, second, remedy)});
     } else {
-      others.push_back(fmt::format("{} ({} and {})", address, one, other));
+      others.push_back(fmt::format("{} ({} and {})", address, first, second));
     }
   }
   if (others.empty()) return findings;

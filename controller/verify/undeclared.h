@@ -21,8 +21,8 @@ using ProbeTargets = std::map<IpAddress, std::string>;
 
 struct UndeclaredAddress {
   IpAddress address;
-  NodeId one = 0, other = 0;  // two nodes that it talks to, with a fault between them
-  bool relays = false;        // the address forwarded a payload from `one` to `other`
+  NodeId first = 0, second = 0;  // two nodes that it talks to, with a fault between them
+  bool relays = false;           // the address forwarded a payload from `first` to `second`
 };
 
 class UndeclaredTraffic {
@@ -35,7 +35,7 @@ class UndeclaredTraffic {
   // Returns, sorted, the addresses that talk to both sides of a fault that ignores them (see Plan::bypassable).
   [[nodiscard]] std::vector<UndeclaredAddress> on_both_sides(const Plan& plan) const;
   // Returns the addresses that send requests to nodes that a fault isolates, and talk to no node on the other side.
-  // `one` and `other` are such a node.
+  // `first` and `second` are such a node.
   [[nodiscard]] std::vector<UndeclaredAddress> clients_of_isolated_nodes(const Plan& plan) const;
 
  private:

@@ -73,8 +73,8 @@ Result<ResultsSite> ResultsSite::open(const std::string& db, std::span<const std
     ZQ_TRY(site.runs_, selected(selections, std::move(site.runs_)));
     // A game day links to all of its runs.
     std::erase_if(site.days_, [&](const GameDayRecord& day) {
-      return std::ranges::any_of(day.experiments, [&](const GameDayExperimentRecord& one) {
-        return one.run && std::ranges::count(site.runs_, *one.run, &RunRecord::id) == 0;
+      return std::ranges::any_of(day.experiments, [&](const GameDayExperimentRecord& experiment) {
+        return experiment.run && std::ranges::count(site.runs_, *experiment.run, &RunRecord::id) == 0;
       });
     });
   }
@@ -131,8 +131,8 @@ json ResultsSite::index() const {
   json& days = document["days"] = json::array();
   for (const GameDayRecord& day : days_) {
     json verdicts = json::array();
-    for (const GameDayExperimentRecord& one : day.experiments)
-      verdicts.push_back(one.verdict ? to_string(*one.verdict) : "not run");
+    for (const GameDayExperimentRecord& experiment : day.experiments)
+      verdicts.push_back(experiment.verdict ? to_string(*experiment.verdict) : "not run");
     days.push_back({{"page", page_name(day)},
                     {"title", day.title},
                     {"cluster", day.cluster_name},

@@ -60,8 +60,9 @@ Result<std::vector<Candidates>> group(const Store& store, const std::vector<std:
     for (const RunRecord& listed : sides[side]) {
       ZQ_TRY(RunRecord run, store.run(listed.id));
       const std::uint64_t text = short_hash(run.experiment_text);
-      auto same = std::ranges::find_if(
-          by_text, [&](const Candidates& one) { return one.text == text && one.title == run.title; });
+      auto same = std::ranges::find_if(by_text, [&](const Candidates& candidates) {
+        return candidates.text == text && candidates.title == run.title;
+      });
       if (same == by_text.end()) {
         by_text.push_back({.title = run.title,
                            .caveat = run.caveat,
@@ -118,8 +119,9 @@ Result<std::vector<Failure>> find_failures(const Store& store, const Side& side,
       if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted) continue;
       ZQ_TRY(MeasuredRun run, measure(store, report));
       run.verdicts.clear();
-      std::erase_if(run.invariants.violations,
-                    [](const InvariantViolation& one) { return type_of(one.code).of != InvariantClass::kSafety; });
+      std::erase_if(run.invariants.violations, [](const InvariantViolation& violation) {
+        return type_of(violation.code).of != InvariantClass::kSafety;
+      });
       if (!run.invariants.violations.empty()) runs.push_back(std::move(run));
     }
   }
@@ -146,13 +148,13 @@ Result<std::vector<MeasuredRun>> measure_side(const Store& store, std::vector<Ru
       continue;
     }
     ZQ_TRY(const RunReport report, RunReport::load(store, run.id));
-    ZQ_TRY(MeasuredRun one, measure(store, report));
+    ZQ_TRY(MeasuredRun measured_run, measure(store, report));
     if (has_event(report.events, EventKind::kJudged)) side.judged_again.push_back(run.id);
     if (has_event(report.events, EventKind::kEarlyEnd)) {
-      leave_out_totals(one);
+      leave_out_totals(measured_run);
       side.ended_early.push_back(run.id);
     }
-    measured.push_back(std::move(one));
+    measured.push_back(std::move(measured_run));
     run.plan_json.clear();
     run.cluster_text.clear();
     side.runs.push_back(std::move(run));
@@ -274,10 +276,11 @@ Status refuse_shared_runs(std::span<const std::string> arguments, const std::vec
 // Adds an explanation where runs with the same title were not compared because their experiment files differ.
 void explain_texts(Comparison& comparison) {
   std::map<std::string, std::size_t> texts;
-  for (const NotCompared& one : comparison.not_compared) ++texts[one.title];
-  for (const ComparedExperiment& one : comparison.experiments) ++texts[one.title];
-  for (NotCompared& one : comparison.not_compared) {
-    if (texts[one.title] > 1) one.why += "; runs of a different version of the experiment file are not comparable";
+  for (const NotCompared& skipped : comparison.not_compared) ++texts[skipped.title];
+  for (const ComparedExperiment& experiment : comparison.experiments) ++texts[experiment.title];
+  for (NotCompared& skipped : comparison.not_compared) {
+    if (texts[skipped.title] > 1)
+      skipped.why += "; runs of a different version of the experiment file are not comparable";
   }
 }
 
@@ -383,8 +386,8 @@ std::vector<std::string> Comparison::doubts() const {
       all.push_back(fmt::format("{}: {}.", experiment.title, doubt));
     }
   }
-  for (const NotCompared& one : not_compared) {
-    if (!one.is_new) all.push_back(fmt::format("{}: {}.", one.title, one.why));
+  for (const NotCompared& skipped : not_compared) {
+    if (!skipped.is_new) all.push_back(fmt::format("{}: {}.", skipped.title, skipped.why));
   }
   return all;
 }

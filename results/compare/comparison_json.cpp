@@ -26,7 +26,7 @@ json run_json(const RunRecord& run) {
 json side_json(const Side& side, std::size_t index) {
   json runs = json::array(), left_out = json::array();
   for (const RunRecord& run : side.runs) runs.push_back(run_json(run));
-  for (const LeftOut& one : side.left_out) left_out.push_back({{"why", one.why}, {"runs", one.runs}});
+  for (const LeftOut& omitted : side.left_out) left_out.push_back({{"why", omitted.why}, {"runs", omitted.runs}});
   return {{"side", letter(index)}, {"runs", std::move(runs)}, {"left_out", std::move(left_out)}};
 }
 
@@ -115,18 +115,18 @@ std::string comparison_json(const Comparison& comparison) {
   for (const ComparedExperiment& experiment : comparison.experiments) {
     experiments.push_back(experiment_json(experiment));
   }
-  for (const NotCompared& one : comparison.not_compared) {
-    not_compared.push_back({{"title", one.title}, {"caveat", one.caveat}, {"why", one.why}});
+  for (const NotCompared& skipped : comparison.not_compared) {
+    not_compared.push_back({{"title", skipped.title}, {"caveat", skipped.caveat}, {"why", skipped.why}});
   }
   json failures = json::array();
-  for (const Failure& one : comparison.failures) {
-    failures.push_back({{"side", letter(one.side)},
-                        {"experiment", one.experiment},
-                        {"id", one.id},
-                        {"text", one.text},
-                        {"fails_run", one.fails_run},
-                        {"runs", one.runs},
-                        {"of", one.of}});
+  for (const Failure& failure : comparison.failures) {
+    failures.push_back({{"side", letter(failure.side)},
+                        {"experiment", failure.experiment},
+                        {"id", failure.id},
+                        {"text", failure.text},
+                        {"fails_run", failure.fails_run},
+                        {"runs", failure.runs},
+                        {"of", failure.of}});
   }
   const json document = {{"format", "zonequake-comparison"},
                          {"zonequake_version", ZQ_VERSION},

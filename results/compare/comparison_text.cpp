@@ -57,8 +57,8 @@ Style style_of(Word word) {
 // Returns the row's most important difference. Regressions come first, and a series is the same only if
 // all its steps are.
 const Difference& most_important(const ComparedQuantity& compared) {
-  return *std::ranges::min_element(compared.differences, {}, [](const Difference& one) {
-    return std::tuple(one.word == Word::kSame, one.word, -one.within);
+  return *std::ranges::min_element(compared.differences, {}, [](const Difference& difference) {
+    return std::tuple(difference.word == Word::kSame, difference.word, -difference.within);
   });
 }
 
@@ -237,7 +237,8 @@ std::string render_quantities(const ComparedExperiment& experiment, std::size_t 
       varying.push_back(&compared);
     }
   }
-  std::ranges::stable_sort(varying, {}, [](const ComparedQuantity* one) { return most_important(*one).word; });
+  std::ranges::stable_sort(varying, {},
+                           [](const ComparedQuantity* quantity) { return most_important(*quantity).word; });
   std::vector<std::vector<Table::Cell>> rows;
   for (const ComparedQuantity* const compared : varying) {
     std::vector<std::string> sides;
@@ -291,8 +292,8 @@ std::string render_side(const Comparison& comparison, const ComparedExperiment& 
     text += fmt::format("; {}", fmt::join(versions, ", "));
   }
   std::vector<std::string> left_out;
-  for (const LeftOut& one : side.left_out) {
-    left_out.push_back(fmt::format("{} {}", one.runs.size(), one.why));
+  for (const LeftOut& omitted : side.left_out) {
+    left_out.push_back(fmt::format("{} {}", omitted.runs.size(), omitted.why));
   }
   if (!left_out.empty()) text += fmt::format("; excluded: {}", fmt::join(left_out, ", "));
   return hanging(fmt::format("  {:<3}", letter(index)), text, width);
@@ -314,13 +315,14 @@ std::string render_failures(const Comparison& comparison, std::size_t width, boo
                                   count == 0 ? "no failure found" : plural(count, "failure")),
                       width, Style::kStrong, color, "");
     std::string experiment;
-    for (const Failure& one : comparison.failures) {
-      if (one.side != side) continue;
-      if (several && std::exchange(experiment, one.experiment) != one.experiment)
+    for (const Failure& failure : comparison.failures) {
+      if (failure.side != side) continue;
+      if (several && std::exchange(experiment, failure.experiment) != failure.experiment)
         text += hanging("  ", experiment, width);
-      text += paragraph(
-          fmt::format("{} of {}, as in run {}: {}", one.runs.size(), plural(one.of, "run"), one.runs.front(), one.text),
-          width, one.fails_run ? Style::kBad : Style::kWarning, color, one.fails_run ? "  FAIL  " : "  !     ");
+      text += paragraph(fmt::format("{} of {}, as in run {}: {}", failure.runs.size(), plural(failure.of, "run"),
+                                    failure.runs.front(), failure.text),
+                        width, failure.fails_run ? Style::kBad : Style::kWarning, color,
+                        failure.fails_run ? "  FAIL  " : "  !     ");
     }
   }
   return text + "\n";
@@ -371,9 +373,9 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
     }
     text += "\n";
   }
-  for (const NotCompared& one : comparison.not_compared) {
-    text += heading(one.title, one.caveat, width, color);
-    text += paragraph(fmt::format("Not compared: {}.", one.why), width, Style::kWarning, color) + "\n";
+  for (const NotCompared& skipped : comparison.not_compared) {
+    text += heading(skipped.title, skipped.caveat, width, color);
+    text += paragraph(fmt::format("Not compared: {}.", skipped.why), width, Style::kWarning, color) + "\n";
   }
   if (comparison.experiments.empty()) return text + "Nothing could be compared.\n";
   if (const std::vector<std::string> doubts = comparison.doubts(); !doubts.empty()) {

@@ -28,12 +28,13 @@ using Lasting = std::vector<std::pair<double, Nanos>>;  // values and their dura
 
 Lasting values_over_time(std::span<const Series> series, const std::string& signal, MonoTime from, MonoTime until) {
   Lasting values;
-  for (const Series& one : series) {
-    if (one.signal != signal) continue;
-    for (std::size_t i = 0; i < one.segments.size(); ++i) {
-      const Segment& segment = one.segments[i];
-      const MonoTime next = i + 1 < one.segments.size() ? one.segments[i + 1].from : std::max(until, segment.last);
-      const MonoTime end = std::min(until, segment.last + std::min(one.stale_after, next - segment.last));
+  for (const Series& time_series : series) {
+    if (time_series.signal != signal) continue;
+    for (std::size_t i = 0; i < time_series.segments.size(); ++i) {
+      const Segment& segment = time_series.segments[i];
+      const MonoTime next =
+          i + 1 < time_series.segments.size() ? time_series.segments[i + 1].from : std::max(until, segment.last);
+      const MonoTime end = std::min(until, segment.last + std::min(time_series.stale_after, next - segment.last));
       const Nanos lasted = end - std::max(from, segment.from);
       if (!segment.value || lasted <= Nanos{}) continue;
       values.emplace_back(*segment.value, lasted);
@@ -133,8 +134,8 @@ std::map<std::string, std::vector<Value>> measure_own(const JudgeContext& contex
   // The first phase is the baseline, the last one the recovery.
   const MonoTime fault = context.phases[1].from, heal = context.phases.back().from, end = context.phases.back().until;
   std::set<std::string> signals;
-  for (const Series& one : series) {
-    if (const auto own = own_signal(one.signal)) signals.emplace(*own);
+  for (const Series& time_series : series) {
+    if (const auto own = own_signal(time_series.signal)) signals.emplace(*own);
   }
   for (const std::string& signal : signals) {
     const auto for_how_long = [&](const std::string& condition, MonoTime from, MonoTime until) {

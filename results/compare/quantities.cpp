@@ -123,10 +123,10 @@ Value seconds_until(const Recipe& recipe, const PhaseWindow& phase, const JudgeC
 Value lost_writes(std::span<const Series> series) {
   double lost = 0;
   bool requested = false;
-  for (const Series& one : series) {
-    const bool read_back = one.signal == "write.read_back";
-    if ((!read_back && one.signal != "write.lost") || one.segments.empty()) continue;
-    const std::optional<double> last = one.segments.back().value;
+  for (const Series& time_series : series) {
+    const bool read_back = time_series.signal == "write.read_back";
+    if ((!read_back && time_series.signal != "write.lost") || time_series.segments.empty()) continue;
+    const std::optional<double> last = time_series.segments.back().value;
     if (!last || (read_back && *last != 1)) return {};
     if (read_back) {
       requested = true;

@@ -100,8 +100,8 @@ std::vector<std::string> Digest::texts(const Findings& findings, FindingEffect e
 }
 
 std::vector<RunFinding> Digest::merge(const Findings& findings) const {
-  return merge(findings.all(), [](const RunFinding& one) {
-    return NodeMessage{one.text, one.node, fmt::format("{} {}", to_string(one.code), one.phase)};
+  return merge(findings.all(), [](const RunFinding& finding) {
+    return NodeMessage{finding.text, finding.node, fmt::format("{} {}", to_string(finding.code), finding.phase)};
   });
 }
 

@@ -24,19 +24,19 @@ std::vector<QueueBalance> balance_queues(const std::vector<FaultEvidenceRecord>&
   using Key = std::tuple<std::string, bool, std::uint32_t, std::uint32_t>;
   std::map<Key, std::uint64_t> given;
   std::uint64_t total = 0;
-  for (const FaultEvidenceRecord& one : evidence) {
-    const zonequake::WindowEvidence& reported = one.reported;
-    given[{one.node, one.egress(), reported.group(), reported.impairment()}] += reported.queued_segments();
+  for (const FaultEvidenceRecord& record : evidence) {
+    const zonequake::WindowEvidence& reported = record.reported;
+    given[{record.node, record.egress(), reported.group(), reported.impairment()}] += reported.queued_segments();
     total += reported.queued_segments();
   }
   std::vector<QueueBalance> balances;
   if (total == 0) return balances;
-  for (const QueueRecord& one : queues) {
-    const zonequake::QueueEvidence& reported = one.reported;
+  for (const QueueRecord& queue : queues) {
+    const zonequake::QueueEvidence& reported = queue.reported;
     balances.push_back(
-        {.queue = fmt::format("{} {} group {}: {}", one.node, one.egress() ? "egress to" : "ingress from",
-                              reported.group(), one.requested),
-         .given = given[{one.node, one.egress(), reported.group(), reported.impairment()}],
+        {.queue = fmt::format("{} {} group {}: {}", queue.node, queue.egress() ? "egress to" : "ingress from",
+                              reported.group(), queue.requested),
+         .given = given[{queue.node, queue.egress(), reported.group(), reported.impairment()}],
          .sent = reported.sent_packets(),
          .dropped = reported.dropped_packets(),
          .excess = reported.excess_packets(),

@@ -20,9 +20,9 @@ AlertResult follow_alert(const RunReport& report, const Series& firing, MonoTime
   Labels labels = firing.labels;
   AlertResult alert{std::string(*own_signal(firing.signal)), labels["alertname"], labels["severity"]};
   const std::string preexisting = alert.signal + kAlertPreexisting;
-  const auto predates = [&](const Series& one) {
-    return one.signal == preexisting && one.labels == firing.labels && !one.segments.empty() &&
-           one.segments.back().value == 1;
+  const auto predates = [&](const Series& series) {
+    return series.signal == preexisting && series.labels == firing.labels && !series.segments.empty() &&
+           series.segments.back().value == 1;
   };
   if (std::ranges::any_of(report.series, predates)) {
     alert.state = AlertState::kPreexisting;
@@ -92,7 +92,8 @@ Alerts find_alerts(const RunReport& report, const std::vector<FaultProof>& fault
     if (own_signal(series.signal) && series.signal.ends_with(kAlertFiring))
       alerts.rules.push_back(follow_alert(report, series, from, until));
   }
-  std::ranges::stable_sort(alerts.rules, {}, [](const AlertResult& one) { return std::pair(one.state, one.after); });
+  std::ranges::stable_sort(alerts.rules, {},
+                           [](const AlertResult& alert) { return std::pair(alert.state, alert.after); });
   alerts.summary = summarise_alerts(alerts.rules, starts.size() > 1 ? "the first fault" : "the fault", until - from);
   return alerts;
 }

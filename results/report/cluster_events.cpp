@@ -77,7 +77,7 @@ std::vector<ClusterEvent> merge_waves(const RunReport& report, const Digest& dig
   std::vector<NodeMessage> messages;
   for (const ClusterEvent& event : events) {
     const auto phase = std::ranges::count_if(
-        report.phases, [&](const PhaseRecord& one) { return one.from_mono_ns <= to_ns(event.at); });
+        report.phases, [&](const PhaseRecord& candidate) { return candidate.from_mono_ns <= to_ns(event.at); });
     messages.push_back({event.text, event.nodes.front(), std::to_string(phase)});
   }
   for (const auto& [indexes, nodes] : digest.group(messages)) {

@@ -150,8 +150,8 @@ std::string difference(const NodeRecord& node, bool color) {
 
 std::string render_evidence(const RunReport& report) {
   std::map<EvidenceKey, Boundary> boundaries;
-  for (const FaultEvidenceRecord& one : report.evidence) {
-    if (!one.impairs()) add(boundaries[evidence_key(report, one)], one.reported);
+  for (const FaultEvidenceRecord& evidence : report.evidence) {
+    if (!evidence.impairs()) add(boundaries[evidence_key(report, evidence)], evidence.reported);
   }
   if (boundaries.empty()) return "";
   Table table;
@@ -182,10 +182,10 @@ std::string render_impairments(const RunReport& report) {
     std::optional<std::int64_t> first, last, last_held;
   };
   std::map<EvidenceKey, Impaired> boundaries;
-  for (const FaultEvidenceRecord& one : report.evidence) {
-    if (!one.impairs()) continue;
-    const zonequake::WindowEvidence& reported = one.reported;
-    Impaired& boundary = boundaries[evidence_key(report, one)];
+  for (const FaultEvidenceRecord& evidence : report.evidence) {
+    if (!evidence.impairs()) continue;
+    const zonequake::WindowEvidence& reported = evidence.reported;
+    Impaired& boundary = boundaries[evidence_key(report, evidence)];
     ++boundary.nodes;
     if (reported.impaired_packets() == 0) ++boundary.silent;
     boundary.packets += reported.impaired_packets();
@@ -280,8 +280,8 @@ std::string render_dumps(const RunReport& report) {
     text += fmt::format("  {} on {} of {} nodes\n", styled("identical", Style::kGood, report.color), equal, with_agent);
   }
   const Digest digest(report.nodes);
-  for (const std::string& one : digest.texts(differences))
-    text += one.ends_with('\n') ? one : fold(one + "\n", report.width);
+  for (const std::string& difference : digest.texts(differences))
+    text += difference.ends_with('\n') ? difference : fold(difference + "\n", report.width);
   if (!missing.empty()) {
     text +=
         fold(fmt::format("  {} on: {}\n", styled("not captured", Style::kWarning, report.color), digest.list(missing)),

@@ -29,9 +29,10 @@ std::string amount(const std::string& quantity, double value) {
   return fmt::format("{:.3f} {}", value, quantity == "rate_mbps" ? "Mbit/s" : "ms");
 }
 
-std::string tolerance(const MeasurementRecord& one) {
-  if (is_share(one.quantity)) return fmt::format("{:.2f} .. {:.2f} %", one.low * 100, one.high * 100);
-  return fmt::format("{:.3f} .. {:.3f}", one.low, one.high);
+std::string tolerance(const MeasurementRecord& measurement) {
+  if (is_share(measurement.quantity))
+    return fmt::format("{:.2f} .. {:.2f} %", measurement.low * 100, measurement.high * 100);
+  return fmt::format("{:.3f} .. {:.3f}", measurement.low, measurement.high);
 }
 
 // Returns PHASE if a measurement was taken "during:PHASE". Returns "before" and "after" (the faults) unchanged.
@@ -53,11 +54,12 @@ struct Requested {
 };
 
 // Returns the deviation from the requested value, scaled so that 1 is the edge of the tolerance.
-double badness_of(const MeasurementRecord& one) {
-  if (!one.measured) return 0;
-  const double room = *one.measured < one.requested ? one.requested - one.low : one.high - one.requested;
-  const double off = std::abs(*one.measured - one.requested);
-  return (one.within == "no" ? 1e6 : 0) + (room > 0 ? off / room : off);
+double badness_of(const MeasurementRecord& measurement) {
+  if (!measurement.measured) return 0;
+  const double room = *measurement.measured < measurement.requested ? measurement.requested - measurement.low
+                                                                    : measurement.high - measurement.requested;
+  const double off = std::abs(*measurement.measured - measurement.requested);
+  return (measurement.within == "no" ? 1e6 : 0) + (room > 0 ? off / room : off);
 }
 
 }  // namespace
@@ -66,16 +68,17 @@ std::string render_measurements(const RunReport& report) {
   if (report.measurements.empty()) return "";
   std::vector<std::string> stages;  // in the order of time
   std::map<std::tuple<std::size_t, std::string, std::string, std::string, double>, Requested> boundaries;
-  for (const MeasurementRecord& one : report.measurements) {
-    auto stage = std::find(stages.begin(), stages.end(), one.stage);
-    if (stage == stages.end()) stage = stages.insert(stages.end(), one.stage);
-    Requested& boundary = boundaries[{static_cast<std::size_t>(stage - stages.begin()), report.group_of(one.from),
-                                      report.group_of(one.to), one.quantity, one.requested}];
+  for (const MeasurementRecord& measurement : report.measurements) {
+    auto stage = std::find(stages.begin(), stages.end(), measurement.stage);
+    if (stage == stages.end()) stage = stages.insert(stages.end(), measurement.stage);
+    Requested& boundary =
+        boundaries[{static_cast<std::size_t>(stage - stages.begin()), report.group_of(measurement.from),
+                    report.group_of(measurement.to), measurement.quantity, measurement.requested}];
     ++boundary.pairs;
-    if (one.within == "yes") ++boundary.within;
-    if (const double badness = badness_of(one); badness > boundary.badness) {
+    if (measurement.within == "yes") ++boundary.within;
+    if (const double badness = badness_of(measurement); badness > boundary.badness) {
       boundary.badness = badness;
-      boundary.worst = &one;
+      boundary.worst = &measurement;
     }
   }
   Table table;
@@ -125,13 +128,13 @@ std::string render_queues(const RunReport& report) {
     std::int64_t drain = 0;
   };
   std::map<std::tuple<BoundaryName, std::string, std::string>, Sum> queues;
-  for (const QueueRecord& one : report.queues) {
-    const zonequake::QueueEvidence& reported = one.reported;
-    Sum& sum = queues[{boundary_name(report, one.node, reported.group(), one.egress()), one.requested,
-                       reported.shaping_device() + (one.egress() ? ", egress" : ", ingress")}];
+  for (const QueueRecord& queue : report.queues) {
+    const zonequake::QueueEvidence& reported = queue.reported;
+    Sum& sum = queues[{boundary_name(report, queue.node, reported.group(), queue.egress()), queue.requested,
+                       reported.shaping_device() + (queue.egress() ? ", egress" : ", ingress")}];
     ++sum.nodes;
     sum.limit = std::max(sum.limit, reported.limit_packets());
-    if (one.rate_bps > 0) sum.burst = std::max(sum.burst, reported.burst_bytes());
+    if (queue.rate_bps > 0) sum.burst = std::max(sum.burst, reported.burst_bytes());
     sum.drain = std::max(sum.drain, reported.drain_ns());
     sum.sent += reported.sent_packets();
     sum.dropped += reported.dropped_packets();
@@ -159,9 +162,9 @@ std::string render_queues(const RunReport& report) {
   const auto balances = balance_queues(report.evidence, report.queues);
   std::uint64_t given = 0;
   std::vector<NodeMessage> unaccounted;
-  for (const QueueBalance& one : balances) {
-    given += one.given;
-    if (!one.balances()) unaccounted.push_back({"unaccounted packets: " + one.to_string()});
+  for (const QueueBalance& balance : balances) {
+    given += balance.given;
+    if (!balance.balances()) unaccounted.push_back({"unaccounted packets: " + balance.to_string()});
   }
   for (const std::string& line : Digest(report.nodes).texts(unaccounted))
     text += "  " + styled(line, Style::kBad, report.color) + "\n";
@@ -174,25 +177,25 @@ std::string render_queues(const RunReport& report) {
 std::string render_processes(const RunReport& report) {
   if (report.processes.empty()) return "";
   Table table;
-  const auto describe = [](const ProcessRecord& one) {
-    const Nanos delay{one.done_mono_ns.value_or(0) - one.planned_mono_ns};
+  const auto describe = [](const ProcessRecord& process) {
+    const Nanos delay{process.done_mono_ns.value_or(0) - process.planned_mono_ns};
     // Steps that were not done, or much slower than the others, keep their own rows.
-    const auto slowness = one.done_mono_ns ? delay / std::chrono::seconds(5) : -1;
-    return NodeMessage{fmt::format("{} {} {}", one.target, one.error, one.output), one.node,
-                       fmt::format("{} {} {}", one.step, one.planned_mono_ns / 1'000'000'000, slowness)};
+    const auto slowness = process.done_mono_ns ? delay / std::chrono::seconds(5) : -1;
+    return NodeMessage{fmt::format("{} {} {}", process.target, process.error, process.output), process.node,
+                       fmt::format("{} {} {}", process.step, process.planned_mono_ns / 1'000'000'000, slowness)};
   };
-  for (const ProcessRecord& one : Digest(report.nodes).merge(report.processes, describe, &ProcessRecord::node)) {
-    std::string result = one.error.empty() ? (one.done_mono_ns ? "done" : "not done") : one.error;
-    if (!one.output.empty()) result += ": " + one.output;
-    table.add({{"Planned", report.instant(one.planned_mono_ns)},
-               {"Node", one.node},
-               {"Step", one.step},
-               {"Target", one.target},
-               {"By", one.by_agent ? "agent" : "controller"},
-               {"Began", report.instant_or_never(one.began_mono_ns)},
-               {"Done", report.instant_or_never(one.done_mono_ns)},
-               {"Processes", one.by_agent ? std::to_string(one.processes) : "", Style::kPlain, Align::kRight},
-               {"Result", result, one.error.empty() && one.done_mono_ns ? Style::kPlain : Style::kBad}});
+  for (const ProcessRecord& process : Digest(report.nodes).merge(report.processes, describe, &ProcessRecord::node)) {
+    std::string result = process.error.empty() ? (process.done_mono_ns ? "done" : "not done") : process.error;
+    if (!process.output.empty()) result += ": " + process.output;
+    table.add({{"Planned", report.instant(process.planned_mono_ns)},
+               {"Node", process.node},
+               {"Step", process.step},
+               {"Target", process.target},
+               {"By", process.by_agent ? "agent" : "controller"},
+               {"Began", report.instant_or_never(process.began_mono_ns)},
+               {"Done", report.instant_or_never(process.done_mono_ns)},
+               {"Processes", process.by_agent ? std::to_string(process.processes) : "", Style::kPlain, Align::kRight},
+               {"Result", result, process.error.empty() && process.done_mono_ns ? Style::kPlain : Style::kBad}});
   }
   return report.heading("Process steps") + table.render(report.width, report.color);
 }
@@ -207,9 +210,9 @@ std::string render_capabilities(const RunReport& report) {
     const auto list = parse_json(node.capabilities);
     if (!list.is_array() || list.empty()) continue;
     std::vector<std::string> present, missing;
-    for (const auto& one : list) {
-      if (!one.is_object()) continue;
-      (one.value("present", false) ? present : missing).push_back(one.value("name", ""));
+    for (const auto& entry : list) {
+      if (!entry.is_object()) continue;
+      (entry.value("present", false) ? present : missing).push_back(entry.value("name", ""));
     }
     std::string text = fmt::format("has {}", fmt::join(present, ", "));
     if (!missing.empty()) text += fmt::format("; lacks {}", fmt::join(missing, ", "));

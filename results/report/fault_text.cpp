@@ -74,19 +74,19 @@ struct InForce {
   std::map<std::pair<std::uint32_t, std::uint32_t>, std::vector<Span>> windows;
 
   // Adds one node's packet counters for one fault interval. `healed` is the time from which no fault was in force.
-  void add(const NodeGroups& groups, const FaultEvidenceRecord& one, std::int64_t healed) {
-    const zonequake::WindowEvidence& reported = one.reported;
-    const std::uint64_t count = one.impairs() ? reported.impaired_packets() : reported.dropped_packets();
-    nodes.insert(one.node);
-    if (one.egress() || !groups.with_agents.contains(reported.group())) first.insert(one.node);
-    if (count > 0) met.insert(one.node);
+  void add(const NodeGroups& groups, const FaultEvidenceRecord& evidence, std::int64_t healed) {
+    const zonequake::WindowEvidence& reported = evidence.reported;
+    const std::uint64_t count = evidence.impairs() ? reported.impaired_packets() : reported.dropped_packets();
+    nodes.insert(evidence.node);
+    if (evidence.egress() || !groups.with_agents.contains(reported.group())) first.insert(evidence.node);
+    if (count > 0) met.insert(evidence.node);
     std::uint32_t group = reported.group();
-    if (const auto node = groups.of_node.find(one.node); node != groups.of_node.end()) {
+    if (const auto node = groups.of_node.find(evidence.node); node != groups.of_node.end()) {
       group = node->second;
-      boundaries.insert(one.egress() ? std::pair{group, reported.group()} : std::pair{reported.group(), group});
+      boundaries.insert(evidence.egress() ? std::pair{group, reported.group()} : std::pair{reported.group(), group});
     }
     // Multicast and broadcast packets are counted separately from unicast under the same fault, so describe it once.
-    std::string what = one.requested;
+    std::string what = evidence.requested;
     replace_all(what, kOfManycast, "");
     requested.insert(std::move(what));
     packets += count;
@@ -202,11 +202,12 @@ std::string describe_measurements(const RunReport& report, std::span<const Fault
     for (const std::string& key : proof.requests) add_once(missing, key);
   }
   std::size_t all = 0, within = 0;
-  for (const MeasurementRecord& one : report.measurements) {
-    if (!one.stage.starts_with("during") || one.requested <= 0 || one.within == "unknown") continue;
+  for (const MeasurementRecord& measurement : report.measurements) {
+    if (!measurement.stage.starts_with("during") || measurement.requested <= 0 || measurement.within == "unknown")
+      continue;
     ++all;
-    if (one.within == "yes") ++within;
-    std::erase(missing, one.quantity.substr(0, one.quantity.find('_')));
+    if (measurement.within == "yes") ++within;
+    std::erase(missing, measurement.quantity.substr(0, measurement.quantity.find('_')));
   }
   std::string text = ".";
   if (all == 1) {
@@ -233,14 +234,14 @@ std::string describe_impairment(const RunReport& report, const InForce& impaired
 std::string describe_steps(const RunReport& report) {
   std::vector<std::pair<std::string, std::set<std::string>>> steps;
   std::size_t failed = 0;
-  for (const ProcessRecord& one : report.processes) {
-    if (!one.error.empty() || !one.done_mono_ns) {
+  for (const ProcessRecord& process : report.processes) {
+    if (!process.error.empty() || !process.done_mono_ns) {
       ++failed;
       continue;
     }
-    auto known = std::ranges::find(steps, one.step, [](const auto& step) { return step.first; });
-    if (known == steps.end()) known = steps.emplace(steps.end(), one.step, std::set<std::string>{});
-    known->second.insert(one.node);
+    auto known = std::ranges::find(steps, process.step, [](const auto& step) { return step.first; });
+    if (known == steps.end()) known = steps.emplace(steps.end(), process.step, std::set<std::string>{});
+    known->second.insert(process.node);
   }
   std::vector<std::string> parts;
   for (const auto& [step, nodes] : steps) {
@@ -312,10 +313,10 @@ std::string describe_injection(const RunReport& report, std::span<const FaultPro
   const NodeGroups groups(report);
   InForce cut, impaired;
   const std::set<std::string> lost = findings_in(report.events).nodes(FindingCode::kNodeLost);
-  for (const FaultEvidenceRecord& one : report.evidence) {
-    if (one.reported.from_mono_ns() >= healed) continue;  // the run ended before this fault
-    if (lost.contains(one.node)) continue;                // its gate opened early
-    (one.impairs() ? impaired : cut).add(groups, one, healed);
+  for (const FaultEvidenceRecord& evidence : report.evidence) {
+    if (evidence.reported.from_mono_ns() >= healed) continue;  // the run ended before this fault
+    if (lost.contains(evidence.node)) continue;                // its gate opened early
+    (evidence.impairs() ? impaired : cut).add(groups, evidence, healed);
   }
   std::vector<std::string> sentences;
   if (!cut.nodes.empty()) sentences.push_back(describe_partition(report, cut));

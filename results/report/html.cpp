@@ -76,7 +76,7 @@ void condense(const Digest& digest, RunReport& report, ReportModel& model) {
   report.events = merged_events(report);
   model.invariants.violations = merged_violations(report, model);
   const auto merge = [&](Findings& findings) {
-    for (RunFinding& one : digest.merge(std::exchange(findings, {}))) findings.add(std::move(one));
+    for (RunFinding& finding : digest.merge(std::exchange(findings, {}))) findings.add(std::move(finding));
   };
   merge(model.findings);
   for (FaultProof& proof : model.proofs) merge(proof.findings);
@@ -171,10 +171,10 @@ Result<json> report_document(const Store& store, RunId run) {
   describe_dumps(document["nodes"]);
   keep_only(document["nodes"], {"name", "zone", "group", "roles", "addresses", "agentless", "dumps_taken",
                                 "dumps_equal", "difference", "clock_uncertainty_ns"});
-  for (const FaultEvidenceRecord& one : evidence) {
-    document["evidence"].push_back({{"node", one.node},
-                                    {"dropped_packets", one.reported.dropped_packets()},
-                                    {"impaired_packets", one.reported.impaired_packets()}});
+  for (const FaultEvidenceRecord& record : evidence) {
+    document["evidence"].push_back({{"node", record.node},
+                                    {"dropped_packets", record.reported.dropped_packets()},
+                                    {"impaired_packets", record.reported.impaired_packets()}});
   }
   for (const char* key : {"queues", "measurements", "processes"}) document.erase(key);
   document["run"].erase("controller");
@@ -191,7 +191,7 @@ Result<json> report_document(const Store& store, RunId run) {
   std::erase_if(signals, [&](const std::string& signal) { return !is_drawn(signal, impaired); });
   if (signals.empty()) return document;
   ZQ_TRY(const std::vector<Series> series, store.series(run, signals));
-  for (const Series& one : series) drawn.push_back(series_for_page(one, zero.get<std::int64_t>()));
+  for (const Series& time_series : series) drawn.push_back(series_for_page(time_series, zero.get<std::int64_t>()));
   return document;
 }
 

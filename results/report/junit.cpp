@@ -89,8 +89,8 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
   }
   std::set<std::string> names;
   std::string cases = test_case(place, unique_name("the fault was injected and healed", &names), content);
-  for (const ExpectationResult& one : model.expectations) {
-    cases += test_case(place, unique_name(one.display.title, &names), outcome_of(run, one, counts));
+  for (const ExpectationResult& expectation : model.expectations) {
+    cases += test_case(place, unique_name(expectation.display.title, &names), outcome_of(run, expectation, counts));
   }
   std::string properties;
   const auto property = [&](std::string_view name, std::string_view value) {
@@ -102,8 +102,8 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
   for (const std::string& code : model.codes) property("finding", code);
   for (const std::string& remark : model.remarks) property("remark", remark);
   for (const FaultProof& proof : model.proofs) property("proof " + proof.name(), to_string(proof.status));
-  for (const InvariantViolation& one : model.invariants.violations) {
-    property(fmt::format("violation {}", to_string(one.code)), one.full_text());
+  for (const InvariantViolation& violation : model.invariants.violations) {
+    property(fmt::format("violation {}", to_string(violation.code)), violation.full_text());
   }
   property("caveat", run.caveat);
   property("title", run.title);

@@ -60,8 +60,8 @@ std::string render_markdown(const RunReport& report) {
     why += fmt::format("- {}: {}\n", plain(display.title), plain(verdict.evidence));
   }
   if (!open.empty()) text += fmt::format("{}{}\n{}\n", kHead, open, why);
-  for (const InvariantViolation& one : merged_violations(report, model)) {
-    text += fmt::format("⚠️ {} `{}`\n\n", plain(one.full_text()), to_string(one.code));
+  for (const InvariantViolation& violation : merged_violations(report, model)) {
+    text += fmt::format("⚠️ {} `{}`\n\n", plain(violation.full_text()), to_string(violation.code));
   }
   if (!model.alerts.rules.empty()) text += plain(model.alerts.summary) + "\n\n";
   text += fmt::format("{} On {}{}, run {}.\n", plain(model.fault_summary()), plain(run.cluster_name),

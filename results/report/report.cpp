@@ -118,9 +118,9 @@ std::string render_verdicts(const RunReport& report) {
   }
   const std::vector<InvariantViolation> violations = merged_violations(report, make_report_model(report));
   if (!violations.empty()) text += report.heading("Violated invariants");
-  for (const InvariantViolation& one : violations) {
-    text += hanging("   !  ", fmt::format("{} [{}]", one.full_text(), to_string(one.code)), report.width);
-    for (const Operation& operation : one.witness) {
+  for (const InvariantViolation& violation : violations) {
+    text += hanging("   !  ", fmt::format("{} [{}]", violation.full_text(), to_string(violation.code)), report.width);
+    for (const Operation& operation : violation.witness) {
       text += hanging(
           "        ",
           fmt::format("{} to {} (±{}) on {}: {}, {}", report.instant(operation.start_mono_ns),

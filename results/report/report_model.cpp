@@ -18,8 +18,8 @@ namespace zq {
 namespace {
 
 std::size_t count_of(const ReportModel& model, VerdictKind kind) {
-  return static_cast<std::size_t>(
-      std::ranges::count(model.expectations, to_string(kind), [](const auto& one) { return one.record.verdict; }));
+  return static_cast<std::size_t>(std::ranges::count(
+      model.expectations, to_string(kind), [](const auto& expectation) { return expectation.record.verdict; }));
 }
 
 std::string score_of(const RunReport& report, const ReportModel& model) {
@@ -67,7 +67,7 @@ std::vector<std::string> remarks_of(const RunReport& report, const ReportModel& 
                     report.verdicts.front().rules, kJudgeRules));
   }
   const auto judged = std::find_if(report.events.rbegin(), report.events.rend(),
-                                   [](const auto& one) { return one.kind == EventKind::kJudged; });
+                                   [](const auto& event) { return event.kind == EventKind::kJudged; });
   if (judged != report.events.rend()) remarks.push_back("Was " + judged->text);
   return remarks;
 }
@@ -129,17 +129,18 @@ ReportModel make_report_model(const RunReport& report) {
 }
 
 std::vector<InvariantViolation> merged_violations(const RunReport& report, const ReportModel& model) {
-  return Digest(report.nodes).merge(model.invariants.violations, [](const InvariantViolation& one) {
-    return NodeMessage{one.text, one.node, fmt::format("{} {}", to_string(one.code), one.system)};
+  return Digest(report.nodes).merge(model.invariants.violations, [](const InvariantViolation& violation) {
+    return NodeMessage{violation.text, violation.node,
+                       fmt::format("{} {}", to_string(violation.code), violation.system)};
   });
 }
 
 std::vector<EventRecord> merged_events(const RunReport& report) {
   std::size_t phase = 0;
-  return Digest(report.nodes).merge(report.events, [&](const EventRecord& one) {
-    if (one.kind == EventKind::kPhase) ++phase;
-    const std::string_view kind = one.code ? to_string(*one.code) : to_string(one.kind);
-    return NodeMessage{one.full_text(), one.node, fmt::format("{} {} {}", kind, phase, one.phase)};
+  return Digest(report.nodes).merge(report.events, [&](const EventRecord& event) {
+    if (event.kind == EventKind::kPhase) ++phase;
+    const std::string_view kind = event.code ? to_string(*event.code) : to_string(event.kind);
+    return NodeMessage{event.full_text(), event.node, fmt::format("{} {} {}", kind, phase, event.phase)};
   });
 }
 

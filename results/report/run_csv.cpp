@@ -107,8 +107,8 @@ std::string table_csv(const RunRecord& run, const std::vector<Record>& records) 
 
 std::string observations_csv(const RunRecord& run, const std::vector<Series>& series) {
   std::set<std::string> labels;
-  for (const Series& one : series) {
-    for (const auto& [name, value] : one.labels) labels.insert(name);
+  for (const Series& time_series : series) {
+    for (const auto& [name, value] : time_series.labels) labels.insert(name);
   }
   Csv csv(run);
   for (const std::string_view name : {"run", "signal"}) csv.add(name);
@@ -117,16 +117,16 @@ std::string observations_csv(const RunRecord& run, const std::vector<Series>& se
   csv.add("value");
   for (const std::string& name : labels) csv.add(name);
   csv.end_row();
-  for (const Series& one : series) {
-    for (const Segment& segment : one.segments) {
+  for (const Series& time_series : series) {
+    for (const Segment& segment : time_series.segments) {
       csv.add(run.id);
-      csv.add(one.signal);
+      csv.add(time_series.signal);
       csv.add_instant(to_ns(segment.from));
       csv.add_instant(to_ns(segment.last));
       csv.add(segment.value);
       for (const std::string& name : labels) {
-        const auto label = one.labels.find(name);
-        csv.add(label == one.labels.end() ? std::string_view() : std::string_view(label->second));
+        const auto label = time_series.labels.find(name);
+        csv.add(label == time_series.labels.end() ? std::string_view() : std::string_view(label->second));
       }
       csv.end_row();
     }

@@ -148,15 +148,15 @@ BoundaryName boundary_name(const RunReport& report, const std::string& node, std
   return egress ? BoundaryName{here, there} : BoundaryName{there, here};
 }
 
-EvidenceKey evidence_key(const RunReport& report, const FaultEvidenceRecord& one) {
-  EvidenceKey key{.begins = one.reported.from_mono_ns(),
+EvidenceKey evidence_key(const RunReport& report, const FaultEvidenceRecord& evidence) {
+  EvidenceKey key{.begins = evidence.reported.from_mono_ns(),
                   .window = {},
-                  .boundary = boundary_name(report, one.node, one.reported.group(), one.egress()),
-                  .at_receiver = !one.egress(),
-                  .requested = one.requested.empty() && !one.impairs() ? "drop" : one.requested};
+                  .boundary = boundary_name(report, evidence.node, evidence.reported.group(), evidence.egress()),
+                  .at_receiver = !evidence.egress(),
+                  .requested = evidence.requested.empty() && !evidence.impairs() ? "drop" : evidence.requested};
   if (!report.run.fault_mono_ns || report.phases.empty()) {
-    key.window = fmt::format("{} to {}", report.instant(one.reported.from_mono_ns()),
-                             report.instant(one.reported.until_mono_ns()));
+    key.window = fmt::format("{} to {}", report.instant(evidence.reported.from_mono_ns()),
+                             report.instant(evidence.reported.until_mono_ns()));
     return key;
   }
   const auto nearest = [&](std::int64_t mono_ns, auto boundary) {
@@ -164,8 +164,8 @@ EvidenceKey evidence_key(const RunReport& report, const FaultEvidenceRecord& one
     return std::ranges::min_element(report.phases, {},
                                     [&](const PhaseRecord& phase) { return std::abs(phase.*boundary - at); });
   };
-  const auto first = nearest(one.reported.from_mono_ns(), &PhaseRecord::planned_from_ns);
-  const auto last = nearest(one.reported.until_mono_ns(), &PhaseRecord::planned_until_ns);
+  const auto first = nearest(evidence.reported.from_mono_ns(), &PhaseRecord::planned_from_ns);
+  const auto last = nearest(evidence.reported.until_mono_ns(), &PhaseRecord::planned_until_ns);
   key.begins = first - report.phases.begin();
   key.window = first->name;
   if (last > first) key.window += " to " + last->name;

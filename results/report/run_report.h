@@ -74,7 +74,7 @@ struct EvidenceKey {
 };
 // Returns the row key of a node's packet counters. Their fault interval is named after the phases that it covers. Node
 // times differ by the clock uncertainty, so each end is matched to the nearest planned phase boundary.
-[[nodiscard]] EvidenceKey evidence_key(const RunReport& report, const FaultEvidenceRecord& one);
+[[nodiscard]] EvidenceKey evidence_key(const RunReport& report, const FaultEvidenceRecord& evidence);
 
 // Returns "all 3" or "2 of 3".
 [[nodiscard]] std::string some_of(std::size_t some, std::size_t all);

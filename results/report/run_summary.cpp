@@ -129,19 +129,19 @@ std::string render_expectations(const RunReport& report, const ReportModel& mode
   std::vector<Line> open;
   std::vector<const ExpectationResult*> held;
   for (const std::string_view mark : {"FAIL", "?", "bug", "->"}) {
-    for (const ExpectationResult& one : model.expectations) {
-      if (one.display.mark == mark) open.push_back({one.display, &one.record});
+    for (const ExpectationResult& expectation : model.expectations) {
+      if (expectation.display.mark == mark) open.push_back({expectation.display, &expectation.record});
     }
   }
-  for (const ExpectationResult& one : model.expectations) {
-    if (one.display.mark == "ok") held.push_back(&one);
+  for (const ExpectationResult& expectation : model.expectations) {
+    if (expectation.display.mark == "ok") held.push_back(&expectation);
   }
   const std::string all = invocation.command(fmt::format("show {} --expectations", report.run.id));
   const auto attempt = [&](std::size_t open_shown, std::size_t held_shown, std::size_t observed) {
     std::vector<Line> lines(open.begin(), open.begin() + static_cast<std::ptrdiff_t>(open_shown));
     // A line that says "1 more" takes as much space as the expectation itself.
     if (held.size() == held_shown + 1) ++held_shown;
-    for (const ExpectationResult* one : most_informative(held, held_shown)) lines.push_back({one->display});
+    for (const ExpectationResult* result : most_informative(held, held_shown)) lines.push_back({result->display});
     std::string text = render_lines(report, lines, observed);
     const std::size_t hidden = open.size() - open_shown;
     if (hidden > 0) text += fmt::format("{}{} more like these   {}\n", kMarks, hidden, all);
@@ -192,8 +192,8 @@ bool was_testbed(const RunRecord& run) {
 
 // Returns whether the run had a packet fault that no packet matched.
 bool met_nothing(const RunReport& report) {
-  return !report.evidence.empty() && std::ranges::none_of(report.evidence, [](const FaultEvidenceRecord& one) {
-    return one.reported.dropped_packets() + one.reported.impaired_packets() > 0;
+  return !report.evidence.empty() && std::ranges::none_of(report.evidence, [](const FaultEvidenceRecord& evidence) {
+    return evidence.reported.dropped_packets() + evidence.reported.impaired_packets() > 0;
   });
 }
 

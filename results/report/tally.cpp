@@ -25,15 +25,15 @@ void add_tally(Tally& to, const Tally& more, int sign) {
 
 Nanos total(const Stretches& stretches) {
   Nanos sum{};
-  for (const Stretch& one : stretches) sum += one.until - one.from;
+  for (const Stretch& stretch : stretches) sum += stretch.until - stretch.from;
   return sum;
 }
 
 Stretches without(const Stretches& stretches, Stretch gap) {
   Stretches rest;
-  for (const Stretch& one : stretches) {
-    if (one.from < gap.from) rest.push_back({one.from, std::min(one.until, gap.from)});
-    if (one.until > gap.until) rest.push_back({std::max(one.from, gap.until), one.until});
+  for (const Stretch& stretch : stretches) {
+    if (stretch.from < gap.from) rest.push_back({stretch.from, std::min(stretch.until, gap.from)});
+    if (stretch.until > gap.until) rest.push_back({std::max(stretch.from, gap.until), stretch.until});
   }
   return rest;
 }
@@ -76,7 +76,7 @@ Stretches TallyLine::where(const std::function<bool(const Tally&)>& test, Stretc
     }
     from = until;
   }
-  std::erase_if(found, [&](const Stretch& one) { return one.until - one.from <= shortest; });
+  std::erase_if(found, [&](const Stretch& stretch) { return stretch.until - stretch.from <= shortest; });
   return found;
 }
 

@@ -72,18 +72,18 @@ bool begins_with_heal(const RunReport& report, const std::string& name) {
   if (phase == report.phases.end() || !phase->from_mono_ns) return false;
   const std::int64_t from = *phase->from_mono_ns;
   bool ended = false;
-  for (const FaultEvidenceRecord& one : report.evidence) {
-    const std::int64_t until = one.reported.until_mono_ns();
+  for (const FaultEvidenceRecord& evidence : report.evidence) {
+    const std::int64_t until = evidence.reported.until_mono_ns();
     if (std::abs(until - from) < kSameInstant) {
       ended = true;
-    } else if (one.reported.from_mono_ns() < from + kSameInstant && until > from) {
+    } else if (evidence.reported.from_mono_ns() < from + kSameInstant && until > from) {
       return false;
     }
   }
-  for (const ProcessRecord& one : report.processes) {
-    if (!one.undoes()) continue;
-    if (one.planned_mono_ns > from + kSameInstant) return false;
-    ended = ended || one.planned_mono_ns > from - kSameInstant;
+  for (const ProcessRecord& process : report.processes) {
+    if (!process.undoes()) continue;
+    if (process.planned_mono_ns > from + kSameInstant) return false;
+    ended = ended || process.planned_mono_ns > from - kSameInstant;
   }
   return ended;
 }
@@ -94,13 +94,13 @@ std::optional<std::int64_t> fault_of(const RunReport& report, const PhaseRecord&
   const std::int64_t start = *phase.from_mono_ns + kSameInstant;
   std::set<std::int64_t> begins;
   bool is_faulty = false;
-  for (const FaultEvidenceRecord& one : report.evidence) {
-    begins.insert(one.reported.from_mono_ns());
-    is_faulty = is_faulty || (one.reported.from_mono_ns() <= start && one.reported.until_mono_ns() > start);
+  for (const FaultEvidenceRecord& evidence : report.evidence) {
+    begins.insert(evidence.reported.from_mono_ns());
+    is_faulty = is_faulty || (evidence.reported.from_mono_ns() <= start && evidence.reported.until_mono_ns() > start);
   }
-  for (const ProcessRecord& one : report.processes) {
-    if (!one.undoes()) begins.insert(one.planned_mono_ns);
-    is_faulty = is_faulty || (one.undoes() && one.planned_mono_ns > start);
+  for (const ProcessRecord& process : report.processes) {
+    if (!process.undoes()) begins.insert(process.planned_mono_ns);
+    is_faulty = is_faulty || (process.undoes() && process.planned_mono_ns > start);
   }
   if (begins.empty()) return report.run.fault_mono_ns;
   const auto next = begins.upper_bound(start);

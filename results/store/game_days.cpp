@@ -30,16 +30,16 @@ std::vector<GameDayExperimentRecord> read_experiments(SQLite::Database& database
   std::vector<GameDayExperimentRecord> experiments;
   while (select.executeStep()) {
     Row row(select);
-    GameDayExperimentRecord& one = experiments.emplace_back();
-    row.read(one.name);
-    row.read(one.title);
-    row.read(one.caveat);
-    row.read(one.hypothesis);
-    row.read(one.began_wall_ns);
-    row.read(one.ended_wall_ns);
-    row.read(one.run_wall_ns);
-    one.verdict = parse_run_verdict(row.get<std::string>());
-    row.read(one.reason);
+    GameDayExperimentRecord& experiment = experiments.emplace_back();
+    row.read(experiment.name);
+    row.read(experiment.title);
+    row.read(experiment.caveat);
+    row.read(experiment.hypothesis);
+    row.read(experiment.began_wall_ns);
+    row.read(experiment.ended_wall_ns);
+    row.read(experiment.run_wall_ns);
+    experiment.verdict = parse_run_verdict(row.get<std::string>());
+    row.read(experiment.reason);
   }
   return experiments;
 }
@@ -142,14 +142,14 @@ Status put_game_day(Store& store, const GameDayRecord& record) {
         "began_wall_ns, ended_wall_ns, run_wall_ns, verdict, reason) "
         "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
     std::size_t position = 0;
-    for (const GameDayExperimentRecord& one : record.experiments) {
-      execute(experiment, record.started_wall_ns, position++, one.name, one.title, one.caveat, one.hypothesis,
-              one.began_wall_ns, one.ended_wall_ns, one.run_wall_ns,
-              one.verdict ? to_string(*one.verdict) : std::string_view(), one.reason);
+    for (const GameDayExperimentRecord& listed : record.experiments) {
+      execute(experiment, record.started_wall_ns, position++, listed.name, listed.title, listed.caveat,
+              listed.hypothesis, listed.began_wall_ns, listed.ended_wall_ns, listed.run_wall_ns,
+              listed.verdict ? to_string(*listed.verdict) : std::string_view(), listed.reason);
     }
     SQLite::Statement event(database, "INSERT INTO game_day_events (game_day, at_wall_ns, text) VALUES (?, ?, ?)");
-    for (const GameDayEventRecord& one : record.events) {
-      execute(event, record.started_wall_ns, one.at_wall_ns, one.text);
+    for (const GameDayEventRecord& candidate : record.events) {
+      execute(event, record.started_wall_ns, candidate.at_wall_ns, candidate.text);
     }
     transaction.commit();
     return {};

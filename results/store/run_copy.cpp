@@ -86,12 +86,12 @@ Result<std::vector<std::string>> judgings(const Store& store, RunId run) {
 }
 
 // Returns whether two stores each judged their copy of a run again and disagree. Neither copy is then the newer one.
-Result<bool> is_disputed(const Store& one, RunId run, const Store& other, RunId same) {
-  ZQ_TRY(const std::vector<std::string> here, judgings(one, run));
+Result<bool> is_disputed(const Store& source, RunId run, const Store& other, RunId same) {
+  ZQ_TRY(const std::vector<std::string> here, judgings(source, run));
   ZQ_TRY(const std::vector<std::string> there, judgings(other, same));
   const auto parting = std::ranges::mismatch(here, there);
   if (parting.in1 == here.end() || parting.in2 == there.end()) return false;
-  ZQ_TRY(const RunRecord record, one.run(run));
+  ZQ_TRY(const RunRecord record, source.run(run));
   ZQ_TRY(const RunRecord copy, other.run(same));
   return record.verdict != copy.verdict;
 }

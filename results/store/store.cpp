@@ -325,7 +325,7 @@ Result<std::vector<RunRecord>> Store::newly_interrupted() const {
   const std::string sql = fmt::format("SELECT {} FROM runs WHERE verdict = 'running' ORDER BY id", kHeaderColumns);
   ZQ_TRY(std::vector<RunRecord> running,
          impl_->read<RunRecord>(sql, [&](Row& row) { return read_header(*impl_->database, row); }));
-  std::erase_if(running, [](const auto& one) { return one.verdict == RunVerdict::kRunning; });
+  std::erase_if(running, [](const auto& run) { return run.verdict == RunVerdict::kRunning; });
   ZQ_RETURN_IF_ERROR(add_undos(*this, running));
   return running;
 }

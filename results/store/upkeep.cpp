@@ -13,8 +13,8 @@ std::uint64_t size_on_disk(const std::string& path) {
   std::uint64_t size = 0;
   for (const char* const suffix : {"", "-wal"}) {
     std::error_code error;
-    const std::uint64_t one = std::filesystem::file_size(path + suffix, error);
-    if (!error) size += one;
+    const std::uint64_t file_bytes = std::filesystem::file_size(path + suffix, error);
+    if (!error) size += file_bytes;
   }
   return size;
 }
@@ -54,8 +54,8 @@ Status copy_results(const std::string& path, const std::string& copy) {
     if (!database.tableExists("game_days")) return {};  // an older schema
     SQLite::Statement day(database,
                           "UPDATE game_days SET reason = ? WHERE started_wall_ns = ? AND outcome = 'running'");
-    for (const GameDayRecord& one : days) {
-      if (one.end == GameDayEnd::kRunning) execute(day, kStillRunning, one.started_wall_ns);
+    for (const GameDayRecord& record : days) {
+      if (record.end == GameDayEnd::kRunning) execute(day, kStillRunning, record.started_wall_ns);
     }
     return {};
   });

@@ -142,7 +142,7 @@ void print(const Options& options, const std::vector<Measured>& all) {
              static_cast<double>(options.sizes.back()) / static_cast<double>(options.sizes.front()));
   for (const auto& [title, value] : rows) {
     fmt::print("{:<38}", title);
-    for (const Measured& one : all) fmt::print("{:>10.3f}", one.*value);
+    for (const Measured& measured : all) fmt::print("{:>10.3f}", measured.*value);
     fmt::print("{:>9.1f}x\n", all.back().*value / all.front().*value);
   }
 }

@@ -19,12 +19,12 @@ std::vector<RegisterAccess> simulate() {
   ValueId value = kInitial;
   for (std::size_t i = 0; i < kOperations; ++i) {
     const auto now = static_cast<std::int64_t>(i) * 100;
-    RegisterAccess& one = all[i % kNodes * (kOperations / kNodes) + i / kNodes];
-    one = {.value = value, .start = now - below(250), .end = now + below(250)};
+    RegisterAccess& access = all[i % kNodes * (kOperations / kNodes) + i / kNodes];
+    access = {.value = value, .start = now - below(250), .end = now + below(250)};
     if (below(3) != 0) continue;
-    one.kind = OperationKind::kWrite;
-    one.value = ++value;
-    if (below(100) == 0) one.end = kOpenEnd;
+    access.kind = OperationKind::kWrite;
+    access.value = ++value;
+    if (below(100) == 0) access.end = kOpenEnd;
   }
   return all;
 }
@@ -32,14 +32,14 @@ std::vector<RegisterAccess> simulate() {
 std::vector<Operation> as_recorded(const std::vector<RegisterAccess>& accesses) {
   std::vector<Operation> all;
   all.reserve(accesses.size());
-  for (const RegisterAccess& one : accesses) {
-    all.push_back({.kind = one.kind,
+  for (const RegisterAccess& access : accesses) {
+    all.push_back({.kind = access.kind,
                    .key = "w-register",
-                   .outcome = one.end == kOpenEnd ? OperationOutcome::kUnknown : OperationOutcome::kOk,
-                   .start_mono_ns = one.start,
-                   .end_mono_ns = one.end,
+                   .outcome = access.end == kOpenEnd ? OperationOutcome::kUnknown : OperationOutcome::kOk,
+                   .start_mono_ns = access.start,
+                   .end_mono_ns = access.end,
                    .client = ClientKind::kRegisters});
-    if (one.value != kInitial) all.back().value = "e1-" + std::to_string(one.value);
+    if (access.value != kInitial) all.back().value = "e1-" + std::to_string(access.value);
   }
   return all;
 }

@@ -24,14 +24,14 @@ std::vector<Series> simulate(std::size_t seconds) {
   std::mt19937 random(1);
   std::vector<Series> all;
   for (std::size_t node = 0; node < kNodes; ++node) {
-    Series one = series("net.rtt_ms", {{"from", fmt::format("n{}", node)}}, {}, 0, 3);
+    Series time_series = series("net.rtt_ms", {{"from", fmt::format("n{}", node)}}, {}, 0, 3);
     const std::size_t spike = random() % (seconds / 2);
     for (std::size_t second = 0; second < seconds - (node % 100 == 0 ? 5 : 0); ++second) {
       const MonoTime now = at(0) + std::chrono::seconds(second) + Nanos(random() % 1'000'000'000);
       const std::size_t value = second == spike ? 100 : 1 + second % 2 + random() % 10 * 2;
-      one.segments.push_back({now, now, static_cast<double>(value), std::chrono::milliseconds(1)});
+      time_series.segments.push_back({now, now, static_cast<double>(value), std::chrono::milliseconds(1)});
     }
-    all.push_back(std::move(one));
+    all.push_back(std::move(time_series));
   }
   return all;
 }
@@ -47,10 +47,10 @@ RunId record(const std::string& path, const std::vector<Series>& all) {
                            "VALUES (?, ?, json_object('from', ?), ?)");
   SQLite::Statement row(database,
                         "INSERT INTO segments (series, from_ns, last_ns, value, took_ns) VALUES (?, ?, ?, ?, ?)");
-  for (const Series& one : all) {
-    execute(header, run, one.signal, one.labels.at("from"), one.stale_after.count());
+  for (const Series& series : all) {
+    execute(header, run, series.signal, series.labels.at("from"), series.stale_after.count());
     const std::int64_t id = database.getLastInsertRowid();
-    for (const Segment& segment : one.segments) {
+    for (const Segment& segment : series.segments) {
       execute(row, id, to_ns(segment.from), to_ns(segment.last), segment.value, segment.took.count());
     }
   }
@@ -66,8 +66,8 @@ double cpu_seconds(const auto& work) {
 
 double time_sorting(const std::vector<Series>& all) {
   std::vector<MonoTime> times;
-  for (const Series& one : all) {
-    for (const Segment& segment : one.segments) times.push_back(segment.from);
+  for (const Series& series : all) {
+    for (const Segment& segment : series.segments) times.push_back(segment.from);
   }
   return cpu_seconds([&] { std::ranges::sort(times); });
 }

@@ -121,7 +121,7 @@ class Lab {
         action(i);
       }));
     }
-    for (auto& one : actions) one.get();
+    for (auto& pending : actions) pending.get();
     changes.wait_for(kLongestWait);
     watcher.request_stop();
     throw_if_interrupted();

@@ -20,7 +20,7 @@ struct Case {
   const char* cluster;
 };
 
-void PrintTo(const Case& one, std::ostream* out) { *out << one.name; }
+void PrintTo(const Case& test_case, std::ostream* out) { *out << test_case.name; }
 
 class Systems : public ::testing::TestWithParam<Case> {};
 
@@ -68,8 +68,8 @@ TEST(UnsoundSystems, RedisSentinelLosesAcknowledgedWrites) {
   const Store store = work.store();
   EXPECT_EQ(value_of(store.run(1)).verdict, RunVerdict::kFailed);
   std::map<std::string, std::string> verdicts;
-  for (const VerdictRecord& one : value_of(store.verdicts(1))) {
-    verdicts[one.expectation] = one.verdict;
+  for (const VerdictRecord& verdict : value_of(store.verdicts(1))) {
+    verdicts[verdict.expectation] = verdict.verdict;
   }
   EXPECT_EQ(verdicts["old-leader-gives-up"], "refuted") << done.out;
   EXPECT_EQ(verdicts["nothing-acknowledged-is-lost"], "refuted") << done.out;
@@ -96,7 +96,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Case{"ZookeeperFiveLeaderZone", "t2-c6-coordinator-leader-zone", "zookeeper-5.toml"},
                       Case{"EtcdControl", "control-coordinator", "etcd-3.toml"},
                       Case{"EtcdLeaderZone", "t2-c6-coordinator-leader-zone", "etcd-3.toml"}),
-    [](const auto& one) { return std::string(one.param.name); });
+    [](const auto& instance) { return std::string(instance.param.name); });
 
 // These need `scripts/setup NAME`.
 INSTANTIATE_TEST_SUITE_P(Files, Systems,
@@ -104,7 +104,7 @@ INSTANTIATE_TEST_SUITE_P(Files, Systems,
                                            Case{"Mongodb", "t2-c6-coordinator-leader-zone", "mongodb-3.toml"},
                                            Case{"Nats", "t2-c6-coordinator-leader-zone", "nats-3.toml"},
                                            Case{"Rabbitmq", "t2-c6-coordinator-leader-zone", "rabbitmq-3.toml"}),
-                         [](const auto& one) { return std::string(one.param.name); });
+                         [](const auto& instance) { return std::string(instance.param.name); });
 
 // The run's verdict varies, because Nomad also marks healthy clients down if they happen to use the isolated server.
 TEST(Nomad, ReschedulesTheCanariesOfAnIsolatedZone) {

@@ -120,7 +120,7 @@ void show(const Store& store, RunId run) {
   (void)render_csv(store, run);
   (void)render_html(store, run);
   std::set<Section> all;
-  for (const SectionInfo& one : sections()) all.insert(one.section);
+  for (const SectionInfo& section : sections()) all.insert(section.section);
   (void)render_run(store, run, all, {}, false, 100);
   const auto report = RunReport::load(store, run);
   if (!report) return;

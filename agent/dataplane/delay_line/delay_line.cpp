@@ -107,8 +107,8 @@ void DelayLine::stop() {
 }
 
 void DelayLine::wake() const {
-  const std::uint64_t one = 1;
-  (void)!::write(wake_.get(), &one, sizeof one);
+  const std::uint64_t increment = 1;
+  (void)!::write(wake_.get(), &increment, sizeof increment);
 }
 
 void DelayLine::catch_up() {

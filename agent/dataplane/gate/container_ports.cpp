@@ -56,8 +56,8 @@ Result<std::vector<IpAddress>> find_near(NetlinkSocket& socket, const std::vecto
                                          const std::vector<IpAddress>& nodes) {
   ZQ_TRY(const auto own, list_addresses(socket, links));
   PrefixMap<bool> networks;
-  for (const AssignedAddress& one : own) {
-    networks.set(network_around(one.address, one.length), true);
+  for (const AssignedAddress& address : own) {
+    networks.set(network_around(address.address, address.length), true);
   }
   std::vector<IpAddress> near;
   std::ranges::copy_if(nodes, std::back_inserter(near),

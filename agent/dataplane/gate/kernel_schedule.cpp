@@ -238,10 +238,10 @@ Result<std::vector<zq_evidence>> KernelSchedule::hand_over(const FaultSchedule& 
   for (const ScheduleEntry& entry : schedule.entries) {
     for (const FaultSegment& segment : entry.segments) {
       // Ignore the end time and the impairment index, because an update of the fault schedule may change them.
-      const auto same = std::ranges::find_if(known, [&](const WindowEvidence& one) {
-        return one.direction == entry.direction && one.group == entry.peer &&
-               one.planned.window.from == segment.window.from && one.planned.treatment == segment.treatment &&
-               one.planned.scope == segment.scope && one.planned.period == segment.period;
+      const auto same = std::ranges::find_if(known, [&](const WindowEvidence& evidence) {
+        return evidence.direction == entry.direction && evidence.group == entry.peer &&
+               evidence.planned.window.from == segment.window.from && evidence.planned.treatment == segment.treatment &&
+               evidence.planned.scope == segment.scope && evidence.planned.period == segment.period;
       });
       result.push_back(same == known.end() ? zq_evidence{} : static_cast<zq_evidence>(*same));
     }

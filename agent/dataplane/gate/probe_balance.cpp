@@ -35,9 +35,9 @@ std::vector<Imbalance> find_imbalances(const std::map<IpAddress, ProbeTraffic>& 
     if (std::min(of_peer.sent, of_peer.received) < kEnoughProbes) continue;
     for (const Direction direction : {Direction::kEgress, Direction::kIngress}) {
       const auto expected = direction == Direction::kEgress ? of_peer.sent : of_peer.received;
-      Imbalance one{.peer = peer, .direction = direction, .devices = {}};
-      if (is_unbalanced(expected, by_peer[{peer, direction}], one.devices)) {
-        found.push_back(std::move(one));
+      Imbalance imbalance{.peer = peer, .direction = direction, .devices = {}};
+      if (is_unbalanced(expected, by_peer[{peer, direction}], imbalance.devices)) {
+        found.push_back(std::move(imbalance));
       }
     }
   }

@@ -30,10 +30,11 @@ Result<std::vector<TranslatedConnection>> list_translated_connections() {
   std::vector<TranslatedConnection> all;
   const auto add = [&](const nlmsghdr* header) {
     const auto entry = Attributes<CTA_MAX + 1>::of(header, sizeof(nfgenmsg));
-    TranslatedConnection one;
-    one.client = decode_tuple(entry[CTA_TUPLE_ORIG], one.protocol);
-    one.server = decode_tuple(entry[CTA_TUPLE_REPLY], one.protocol);
-    if (one.client.peer != one.server.address || one.server.peer != one.client.address) all.push_back(one);
+    TranslatedConnection connection;
+    connection.client = decode_tuple(entry[CTA_TUPLE_ORIG], connection.protocol);
+    connection.server = decode_tuple(entry[CTA_TUPLE_REPLY], connection.protocol);
+    if (connection.client.peer != connection.server.address || connection.server.peer != connection.client.address)
+      all.push_back(connection);
   };
   const auto begin = [&] { all.clear(); };
   ZQ_RETURN_IF_ERROR(socket.dump(message, begin, add).status("cannot list connections (nf_conntrack_netlink)"));

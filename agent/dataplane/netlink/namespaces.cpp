@@ -95,9 +95,9 @@ Result<std::vector<KnownNetns>> find_namespaces(NetlinkSocket& socket) {
     ZQ_TRY(numbers[id], netns_number(inode));
   }
   ZQ_TRY(auto known, list_known(socket));
-  for (KnownNetns& one : known) {
-    if (const auto number = numbers.find(one.id); number != numbers.end()) {
-      one.number = number->second;
+  for (KnownNetns& netns : known) {
+    if (const auto number = numbers.find(netns.id); number != numbers.end()) {
+      netns.number = number->second;
     }
   }
   return known;

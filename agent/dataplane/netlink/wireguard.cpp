@@ -42,9 +42,9 @@ std::optional<IpAddress> decode_endpoint(const std::vector<std::uint8_t>& bytes)
 
 void decode_allowed(nlattr* list, WireguardPeer& peer) {
   int left = 0;
-  nlattr* one = nullptr;
-  nla_for_each_nested(one, list, left) {
-    const auto attributes = Attributes<WGALLOWEDIP_A_MAX + 1>::nested(one);
+  nlattr* nested = nullptr;
+  nla_for_each_nested(nested, list, left) {
+    const auto attributes = Attributes<WGALLOWEDIP_A_MAX + 1>::nested(nested);
     const auto address = attributes.address(WGALLOWEDIP_A_IPADDR);
     nlattr* length = attributes[WGALLOWEDIP_A_CIDR_MASK];
     if (!address || length == nullptr) continue;
@@ -70,9 +70,9 @@ Result<std::vector<WireguardPeer>> list_wireguard_peers(unsigned device) {
         nlattr* list = attributes[WGDEVICE_A_PEERS];
         if (list == nullptr) return;
         int left = 0;
-        nlattr* one = nullptr;
-        nla_for_each_nested(one, list, left) {
-          const auto fields = Attributes<WGPEER_A_MAX + 1>::nested(one);
+        nlattr* nested = nullptr;
+        nla_for_each_nested(nested, list, left) {
+          const auto fields = Attributes<WGPEER_A_MAX + 1>::nested(nested);
           WireguardPeer& peer = peers[fields.bytes(WGPEER_A_PUBLIC_KEY)];
           if (const auto end = decode_endpoint(fields.bytes(WGPEER_A_ENDPOINT))) peer.endpoint = end;
           if (nlattr* allowed = fields[WGPEER_A_ALLOWEDIPS]; allowed != nullptr) {

@@ -64,8 +64,8 @@ Status Rejector::open_sockets() {
 
 Rejector::~Rejector() {
   if (!thread_.joinable()) return;
-  const std::uint64_t one = 1;
-  (void)!::write(stop_.get(), &one, sizeof one);
+  const std::uint64_t increment = 1;
+  (void)!::write(stop_.get(), &increment, sizeof increment);
   thread_.join();
 }
 

@@ -56,10 +56,10 @@ Status foresee_guards(PlannedGameDay& planned, const CatalogueEntry& entry) {
 BlastRadius blast_of_all(const std::vector<CatalogueEntry>& experiments, const Cluster& cluster) {
   std::set<std::string> zones, systems;
   std::set<NodeId> nodes;
-  for (const CatalogueEntry& one : experiments) {
-    zones.insert(one.blast->zones_cut.begin(), one.blast->zones_cut.end());
-    nodes.insert(one.blast->nodes_impaired.begin(), one.blast->nodes_impaired.end());
-    systems.insert(one.blast->quorum_at_risk.begin(), one.blast->quorum_at_risk.end());
+  for (const CatalogueEntry& experiment : experiments) {
+    zones.insert(experiment.blast->zones_cut.begin(), experiment.blast->zones_cut.end());
+    nodes.insert(experiment.blast->nodes_impaired.begin(), experiment.blast->nodes_impaired.end());
+    systems.insert(experiment.blast->quorum_at_risk.begin(), experiment.blast->quorum_at_risk.end());
   }
   BlastRadius blast;
   for (const Zone& zone : cluster.zones) {
@@ -100,13 +100,13 @@ Result<PlannedGameDay> plan_game_day(const std::string& file) {
   ZQ_TRY(planned.cluster, referred_from(day.path, find_cluster(seen_from(day, day.cluster))));
   ZQ_RETURN_IF_ERROR(check_systems(planned.cluster));
   ZQ_RETURN_IF_ERROR(check_guards(day, planned.cluster));
-  for (const GameDayExperiment& one : day.experiments) {
-    const std::string place = one.position.to_string();
-    ZQ_TRY(const std::string path, referred_from(place, find_experiment(seen_from(day, one.run))));
+  for (const GameDayExperiment& listed : day.experiments) {
+    const std::string place = listed.position.to_string();
+    ZQ_TRY(const std::string path, referred_from(place, find_experiment(seen_from(day, listed.run))));
     ZQ_TRY(Experiment experiment, load_with_warnings(path));
     ZQ_TRY(CatalogueEntry entry, referred_from(place, plan_entry(std::move(experiment), planned.cluster)));
     ZQ_RETURN_IF_ERROR(foresee_guards(planned, entry));
-    planned.lasts += entry.lasts + one.pause;
+    planned.lasts += entry.lasts + listed.pause;
     planned.experiments.push_back(std::move(entry));
   }
   planned.lasts -= day.experiments.back().pause;
@@ -143,14 +143,14 @@ std::string describe(const PlannedGameDay& planned, const WindowAnswer& window) 
   if (!day.owners.empty()) text.insert(text.size() - 1, fmt::format("Owners: {}\n", fmt::join(day.owners, ", ")));
   bool assumes_bounds = false;
   for (std::size_t i = 0; i < day.experiments.size(); ++i) {
-    const GameDayExperiment& one = day.experiments[i];
+    const GameDayExperiment& experiment = day.experiments[i];
     const CatalogueEntry& entry = planned.experiments[i];
     text += fmt::format("{:3}  {}{}\n", i + 1, entry.experiment.title,
                         entry.experiment.caveat.empty() ? "" : fmt::format(" ({})", entry.experiment.caveat));
     text += fmt::format("     {}; {}\n", format_duration(entry.lasts), describe_blast(entry));
-    if (!one.hypothesis.empty()) text += fmt::format("     expected: {}\n", one.hypothesis);
-    if (one.pause > Nanos{0} && i + 1 < day.experiments.size()) {
-      text += fmt::format("     then a pause of {}\n", format_duration(one.pause));
+    if (!experiment.hypothesis.empty()) text += fmt::format("     expected: {}\n", experiment.hypothesis);
+    if (experiment.pause > Nanos{0} && i + 1 < day.experiments.size()) {
+      text += fmt::format("     then a pause of {}\n", format_duration(experiment.pause));
     }
     assumes_bounds = assumes_bounds || !entry.assumed_bounds.empty();
   }
@@ -164,7 +164,7 @@ std::string describe(const PlannedGameDay& planned, const WindowAnswer& window) 
           guard.for_ > Nanos{0} ? fmt::format("; may be violated for {}", format_duration(guard.for_)) : "");
     }
   }
-  for (const std::string& one : planned.self_defeating) text += "\n" + one + "\n";
+  for (const std::string& warning : planned.self_defeating) text += "\n" + warning + "\n";
   text += "\n" + describe_window(window, day) + "\n";
   if (!assumes_bounds) return text;
   return text + fmt::format("Durations assume {}s for each limit derived from the cluster's timeouts\n", kAssumedBound);

@@ -54,8 +54,8 @@ void sleep_until_stopped(Nanos length, const std::stop_token& stop) {
 // Returns the worst exit code of the runs. A game day that ended early counts as aborted, or undecided if blocked.
 int exit_code_of(const GameDayRecord& day) {
   int code = kExitPassed;
-  for (const GameDayExperimentRecord& one : day.experiments) {
-    if (one.verdict) code = worse_exit_code(code, exit_code_of(*one.verdict));
+  for (const GameDayExperimentRecord& experiment : day.experiments) {
+    if (experiment.verdict) code = worse_exit_code(code, exit_code_of(*experiment.verdict));
   }
   if (day.end == GameDayEnd::kCompleted) return code;
   return worse_exit_code(code, day.end == GameDayEnd::kBlocked ? kExitUndecided : kExitAborted);
@@ -80,8 +80,8 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
   const auto print = [&progress](const std::string& line) { progress.print("  " + line); };
 
   std::vector<ExpectedRun> runs;
-  for (const CatalogueEntry& one : planned.experiments) {
-    runs.push_back({one.experiment.title, one.experiment.caveat, one.lasts});
+  for (const CatalogueEntry& experiment : planned.experiments) {
+    runs.push_back({experiment.experiment.title, experiment.experiment.caveat, experiment.lasts});
   }
   const GameDayWorld world{
       .wall_now = wall_now_ns,

@@ -80,16 +80,17 @@ void keep(const GameDay& day, const std::string& path, const std::string& why) {
 Result<std::vector<std::string>> left_by(const std::string& path, std::chrono::sys_seconds start) {
   ZQ_TRY(const Store store, open_store(default_db()));
   ZQ_TRY(const std::vector<GameDayRecord> days, game_days(store));
-  const auto day = std::ranges::find_if(days, [&](const GameDayRecord& one) {
-    return one.path == path && (!one.ended_wall_ns || one.started_wall_ns >= Nanos(start.time_since_epoch()).count());
+  const auto day = std::ranges::find_if(days, [&](const GameDayRecord& record) {
+    return record.path == path &&
+           (!record.ended_wall_ns || record.started_wall_ns >= Nanos(start.time_since_epoch()).count());
   });
   if (day == days.end()) return fail(ErrorCode::kNotFound, "{} has no record", path);
   std::vector<std::string> left;
   for (const GameDayExperimentRecord& experiment : day->experiments) {
     if (!experiment.run || experiment.verdict != RunVerdict::kInterrupted) continue;
     ZQ_TRY(const std::vector<std::string> due, undos_due(store, *experiment.run));
-    for (const std::string& one : due) {
-      left.push_back(fmt::format("Run {} needs manual cleanup: {}", *experiment.run, one));
+    for (const std::string& undo : due) {
+      left.push_back(fmt::format("Run {} needs manual cleanup: {}", *experiment.run, undo));
     }
   }
   return left;
@@ -102,8 +103,8 @@ bool has_ended(const std::string& path, std::chrono::sys_seconds start) {
   const auto days = store ? game_days(*store) : std::vector<GameDayRecord>{};
   if (!days) return false;
   const auto oldest_first = std::views::reverse(*days);
-  const auto day = std::ranges::find_if(oldest_first, [&](const GameDayRecord& one) {
-    return one.path == path && one.started_wall_ns >= Nanos(start.time_since_epoch()).count();
+  const auto day = std::ranges::find_if(oldest_first, [&](const GameDayRecord& record) {
+    return record.path == path && record.started_wall_ns >= Nanos(start.time_since_epoch()).count();
   });
   return day != oldest_first.end() && day->ended_wall_ns && day->end != GameDayEnd::kInterrupted;
 }

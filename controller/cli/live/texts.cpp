@@ -86,8 +86,8 @@ std::string live_metrics(std::span<const LiveView> views, MonoTime now) {
   }
   for (const auto& [verdict, count] : verdicts) ended.add({{"verdict", verdict}}, count);
   std::string text;
-  for (const Metric* const one : {&info, &passed, &planned, &faults, &expectations, &signal, &ended}) {
-    text += one->text();
+  for (const Metric* const metric : {&info, &passed, &planned, &faults, &expectations, &signal, &ended}) {
+    text += metric->text();
   }
   return text;
 }

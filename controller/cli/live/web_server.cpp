@@ -169,7 +169,7 @@ Result<std::string> WebServer::page(const std::string& name, std::string_view qu
 
 Result<std::string> WebServer::live(std::optional<RunId> run) {
   const MonoTime began = polled_at_ = mono_now();
-  std::erase_if(live_, [&](const auto& one) { return is_closing_ || one.second.until < began; });
+  std::erase_if(live_, [&](const auto& entry) { return is_closing_ || entry.second.until < began; });
   if (!live_.contains(run)) {
     ZQ_TRY(ResultsSite site, ResultsSite::open(db_));
     ZQ_TRY(nlohmann::json document, site.live(run, deviations_));

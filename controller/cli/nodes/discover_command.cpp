@@ -103,8 +103,8 @@ Result<int> write_new_file(const DiscoverArguments& arguments) {
                 path, shell_word(path));
   }
   ZQ_TRY(const DraftHints hints, parse_hints(arguments));
-  const bool is_kubernetes =
-      std::ranges::any_of(arguments.systems, [](const std::string& one) { return one.starts_with("kubernetes"); });
+  const bool is_kubernetes = std::ranges::any_of(
+      arguments.systems, [](const std::string& system) { return system.starts_with("kubernetes"); });
   ZQ_TRY(const NewFile found, is_kubernetes ? query_kubernetes(arguments, hints) : query_systems(arguments, hints));
   const std::string& text = found.text;
   if (path.empty()) {
@@ -146,9 +146,9 @@ Result<int> show_drift(const DiscoverArguments& arguments) {
     if (!node.error.empty()) drift.push_back({"silent", node.node, node.error});
   }
   nlohmann::json list = nlohmann::json::array();
-  for (const Drift& one : drift) {
-    if (!arguments.json) fmt::print("{:<8} {}\n", one.kind, one.text);
-    list.push_back({{"kind", one.kind}, {"node", one.node}, {"text", one.text}});
+  for (const Drift& difference : drift) {
+    if (!arguments.json) fmt::print("{:<8} {}\n", difference.kind, difference.text);
+    list.push_back({{"kind", difference.kind}, {"node", difference.node}, {"text", difference.text}});
   }
   if (arguments.json) {
     auto silent = roll.silent;

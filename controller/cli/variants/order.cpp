@@ -36,24 +36,24 @@ std::size_t VariantOrder::requested() const { return progress_.size() * variants
 
 std::size_t VariantOrder::done() const {
   std::size_t runs = 0;
-  for (const Progress& one : std::views::join(progress_)) runs += std::min(one.counted, repeat_);
+  for (const Progress& progress : std::views::join(progress_)) runs += std::min(progress.counted, repeat_);
   return runs;
 }
 
 std::optional<Nanos> VariantOrder::time_left() const {
   Progress all;
-  for (const Progress& one : std::views::join(progress_)) {
-    all.counted += one.counted;
-    all.spent += one.spent;
+  for (const Progress& progress : std::views::join(progress_)) {
+    all.counted += progress.counted;
+    all.spent += progress.spent;
   }
   if (all.counted == 0) return std::nullopt;
   Nanos left{};
   for (std::size_t experiment = 0; experiment < progress_.size(); ++experiment) {
-    for (const Progress& one : progress_[experiment]) {
-      if (is_abandoned(experiment) || one.counted >= repeat_) continue;
-      const Progress& sample = one.counted > 0 ? one : all;
+    for (const Progress& progress : progress_[experiment]) {
+      if (is_abandoned(experiment) || progress.counted >= repeat_) continue;
+      const Progress& sample = progress.counted > 0 ? progress : all;
       const Nanos each = sample.spent / static_cast<Nanos::rep>(sample.counted);
-      left += each * static_cast<Nanos::rep>(repeat_ - one.counted);
+      left += each * static_cast<Nanos::rep>(repeat_ - progress.counted);
     }
   }
   return left;

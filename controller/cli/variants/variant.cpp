@@ -46,8 +46,8 @@ std::string hash_of_setup(const TestbedArguments& testbed) {
 }
 
 bool is_variant_name(const std::string& name) {
-  return !name.empty() && std::ranges::all_of(name, [](unsigned char one) {
-    return std::isalnum(one) != 0 || one == '.' || one == '-' || one == '_';
+  return !name.empty() && std::ranges::all_of(name, [](unsigned char letter) {
+    return std::isalnum(letter) != 0 || letter == '.' || letter == '-' || letter == '_';
   });
 }
 

@@ -38,15 +38,15 @@ void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>&
   const auto kind = require_kind(system.kind);
   if (!has_process_faults_ || !kind) return;
   const std::lock_guard lock(mutex_);
-  for (const NodeProbe& one : probes) {
-    const std::string_view id = one.probe.id();
+  for (const NodeProbe& probe : probes) {
+    const std::string_view id = probe.probe.id();
     if (!contains((*kind)->liveness_probes, id.substr(id.find('/') + 1))) continue;
-    followed_[{one.node, one.probe.id()}] = {.log = {.node = one.node,
-                                                     .system = system.name,
-                                                     .period = std::chrono::milliseconds(one.probe.interval_ms()),
-                                                     .timeout = std::chrono::milliseconds(one.probe.timeout_ms()),
-                                                     .name = std::string(id.substr(id.find('/') + 1))},
-                                             .is_command = one.probe.has_exec()};
+    followed_[{probe.node, probe.probe.id()}] = {.log = {.node = probe.node,
+                                                         .system = system.name,
+                                                         .period = std::chrono::milliseconds(probe.probe.interval_ms()),
+                                                         .timeout = std::chrono::milliseconds(probe.probe.timeout_ms()),
+                                                         .name = std::string(id.substr(id.find('/') + 1))},
+                                                 .is_command = probe.probe.has_exec()};
   }
 }
 

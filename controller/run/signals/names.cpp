@@ -20,19 +20,19 @@ std::vector<std::vector<std::string>> host_names_of(const UsedNames& used) {
   std::vector<std::vector<std::string>> names;
   for (const auto& of_node : used) {
     std::set<std::string> each;
-    for (const SignalHub::UsedName& one : of_node) each.insert(one.name);
+    for (const SignalHub::UsedName& used_name : of_node) each.insert(used_name.name);
     names.emplace_back(each.begin(), each.end());
   }
   return names;
 }
 
 // Returns the hosts that the probe connects to. Some entries are empty or IP addresses.
-std::vector<std::string> hosts_of(const NodeProbe& one) {
-  std::vector<std::string> hosts = one.hosts;
+std::vector<std::string> hosts_of(const NodeProbe& node_probe) {
+  std::vector<std::string> hosts = node_probe.hosts;
   const auto add_request = [&hosts](const zonequake::HttpProbe& request) {
     if (request.unix_socket().empty()) hosts.push_back(parse_http_url(request.url()).host);
   };
-  const zonequake::Probe& probe = one.probe;
+  const zonequake::Probe& probe = node_probe.probe;
   if (probe.has_http()) add_request(probe.http());
   if (probe.has_stream()) add_request(probe.stream().request());
   for (const zonequake::HttpProbe& request : probe.workload().requests()) add_request(request);
@@ -99,8 +99,8 @@ NameFindings pin_names(const Cluster& cluster, Fleet& fleet, SignalHub& hub) {
     if (used[i].empty()) continue;
     const std::string& node = cluster.nodes[i].name;
     std::map<std::string, std::string> errors;  // by name
-    for (const SignalHub::UsedName& one : used[i])
-      errors[one.name] = replies[i] ? "no DNS result from the agent" : replies[i].error().message;
+    for (const SignalHub::UsedName& used_name : used[i])
+      errors[used_name.name] = replies[i] ? "no DNS result from the agent" : replies[i].error().message;
     const zonequake::LookUpReply reply = replies[i] ? *replies[i] : zonequake::LookUpReply();
     for (const zonequake::HostName& found : reply.names()) {
       errors[found.name()] = found.error();
@@ -108,9 +108,10 @@ NameFindings pin_names(const Cluster& cluster, Fleet& fleet, SignalHub& hub) {
       users[fmt::format("{} resolves to {}", found.name(), fmt::join(found.addresses(), ", "))].push_back(node);
       pinned[i].push_back(found);
     }
-    for (const SignalHub::UsedName& one : used[i]) {
-      if (errors[one.name].empty()) continue;
-      missing[fmt::format("{} cannot resolve '{}' ({})", one.user, one.name, errors[one.name])].push_back(node);
+    for (const SignalHub::UsedName& used_name : used[i]) {
+      if (errors[used_name.name].empty()) continue;
+      missing[fmt::format("{} cannot resolve '{}' ({})", used_name.user, used_name.name, errors[used_name.name])]
+          .push_back(node);
     }
   }
   hub.pin_names(std::move(pinned));

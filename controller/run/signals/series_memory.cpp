@@ -87,12 +87,12 @@ std::vector<Series> SeriesMemory::at(MonoTime now) const {
   std::vector<Series> result;
   result.reserve(series_.size());
   for (const Series& known : series_) {
-    Series& one = result.emplace_back(
+    Series& series = result.emplace_back(
         Series{.signal = known.signal, .labels = known.labels, .stale_after = known.stale_after, .segments = {}});
     std::size_t taken = 0;
     for (const MonoTime instant : instants) {
       const std::size_t begun = begun_by(known.segments, instant);
-      if (begun > taken) one.segments.push_back(known.segments[begun - 1]);
+      if (begun > taken) series.segments.push_back(known.segments[begun - 1]);
       taken = begun;
     }
   }

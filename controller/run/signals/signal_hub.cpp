@@ -205,7 +205,7 @@ void SignalHub::publish_locked() {
 }
 
 void SignalHub::publish_probes(std::vector<NodeProbe> probes, const Access& access) {
-  for (NodeProbe& one : probes) access.attach(one.probe);
+  for (NodeProbe& probe : probes) access.attach(probe.probe);
   const std::lock_guard lock(published_mutex_);
   std::ranges::move(probes, std::back_inserter(changed_probes_));
 }
@@ -334,7 +334,7 @@ std::vector<SignalHub::Target> SignalHub::targets() const {
   std::vector<Target> all;
   for (const System& system : systems_) {
     std::vector<NodeProbe> probes = system.adapter->probes();
-    for (NodeProbe& one : probes) system.access.attach(one.probe);  // completes relative URLs
+    for (NodeProbe& probe : probes) system.access.attach(probe.probe);  // completes relative URLs
     add_targets(probes, pinned_, "the endpoint of system '" + system.name + "'", all);
   }
   for (std::size_t i = 0; i < own_.size(); ++i) {

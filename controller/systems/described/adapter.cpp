@@ -37,9 +37,9 @@ Result<std::optional<double>> signal_value(const json& result, const SignalInfo&
 // Returns the hosts in a name, an address, HOST:PORT or a URL, or in an array of them.
 std::vector<std::string> hosts_in(const json& entry, const char* key) {
   std::vector<std::string> hosts;
-  for (const json& one : entry.contains(key) ? entry[key] : json()) {  // a string iterates as itself
-    if (!one.is_string()) continue;
-    const auto text = one.get<std::string>();
+  for (const json& element : entry.contains(key) ? entry[key] : json()) {  // a string iterates as itself
+    if (!element.is_string()) continue;
+    const auto text = element.get<std::string>();
     hosts.push_back(IpAddress::parse(text) ? text : host_of_address(text));
   }
   return hosts;
@@ -113,7 +113,7 @@ Status DescribedAdapter::add_probes_on(const SystemNode& node) {
 
 void DescribedAdapter::skip(std::string_view probe) {
   leave_out(probe);
-  std::erase_if(progress_, [&](const auto& one) { return one.second.probe->name == probe; });
+  std::erase_if(progress_, [&](const auto& entry) { return entry.second.probe->name == probe; });
 }
 
 std::vector<Sample> DescribedAdapter::read(Turn turn) {
@@ -378,8 +378,8 @@ Bounds DescribedAdapter::bounds() const {
 }
 
 bool DescribedAdapter::ready() const {
-  return (!needs_rto_ || rto_max()) && std::ranges::all_of(progress_, [](const auto& one) {
-           const auto& [reading, progress] = one;
+  return (!needs_rto_ || rto_max()) && std::ranges::all_of(progress_, [](const auto& entry) {
+           const auto& [reading, progress] = entry;
            const bool is_awaited = reading->use == Use::kVersion || reading->use == Use::kTimeout;
            return !is_awaited || progress.has_value || (reading->optional && progress.was_answered);
          });

@@ -74,25 +74,25 @@ class CanaryClient final : public Scheduler {
 
 Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   const ClientSpec& spec = evaluator.file.client;
-  WriteClient one{.node = node, .store = evaluator.system.kind, .endpoint = node.endpoint};
+  WriteClient writer{.node = node, .store = evaluator.system.kind, .endpoint = node.endpoint};
   for (const auto& [variable, path] : spec.secret_files) {
     if (const std::string file = evaluator.expand(path, node); !file.empty())
-      (*one.settings.mutable_secret_files())[variable] = file;
+      (*writer.settings.mutable_secret_files())[variable] = file;
   }
   if (!spec.builtin.empty()) {
-    one.store = spec.builtin;
-    one.endpoint = evaluator.expand(spec.endpoint, node);
+    writer.store = spec.builtin;
+    writer.endpoint = evaluator.expand(spec.endpoint, node);
     // Defaults are left out, because an older agent refuses an option that it does not know.
     for (const auto& [name, value] : evaluator.system.options) {
-      if (contains(spec.options, name)) one.endpoint += fmt::format(" {}={}", name, value);
+      if (contains(spec.options, name)) writer.endpoint += fmt::format(" {}={}", name, value);
     }
-    if (one.endpoint.starts_with("https://"))
-      one.settings.add_requests()->set_url(std::string(split(one.endpoint, ' ').front()));
-    if (!one.endpoint.starts_with("unix:")) return one;
+    if (writer.endpoint.starts_with("https://"))
+      writer.settings.add_requests()->set_url(std::string(split(writer.endpoint, ' ').front()));
+    if (!writer.endpoint.starts_with("unix:")) return writer;
     return fail(ErrorCode::kInput, "{}: cannot write to system '{}' through a Unix socket; use an http:// endpoint",
                 evaluator.system.position.to_string(), evaluator.system.name);
   }
-  zonequake::Client& client = *one.settings.mutable_client() = spec.client;
+  zonequake::Client& client = *writer.settings.mutable_client() = spec.client;
   for (std::string& word : *client.mutable_command()) word = evaluator.expand(word, node);
   if (!client.command().empty() && !client.command(0).starts_with('/')) {
     return fail(ErrorCode::kInput, "{}: the client program '{}' needs its absolute path on the nodes",
@@ -101,9 +101,9 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   client.set_functions(evaluator.file.functions.value);
   client.set_context(evaluator.context(node).dump());
   for (const HttpTemplate& http : spec.requests) {
-    ZQ_TRY(*one.settings.add_requests(), evaluator.request(http, node, nullptr));
+    ZQ_TRY(*writer.settings.add_requests(), evaluator.request(http, node, nullptr));
   }
-  return one;
+  return writer;
 }
 
 }  // namespace

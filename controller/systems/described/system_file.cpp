@@ -287,14 +287,14 @@ class SystemFileReader {
   }
 
   Reading reading(const TomlValue& value, Use use, const std::string& name) {
-    Reading one{.use = use, .name = name};
-    one.value = add_expression(string_or_table(value, name, "value", [&](TomlTable& table) {
-      one.refused = expression(table, "refused");
-      one.timed_out = expression(table, "timed_out");
-      one.optional = table.boolean("optional").value_or(false);
+    Reading parsed{.use = use, .name = name};
+    parsed.value = add_expression(string_or_table(value, name, "value", [&](TomlTable& table) {
+      parsed.refused = expression(table, "refused");
+      parsed.timed_out = expression(table, "timed_out");
+      parsed.optional = table.boolean("optional").value_or(false);
     }));
-    lists_zones_ |= use == Use::kMembers && one.value.value.find("zone") != std::string::npos;
-    return one;
+    lists_zones_ |= use == Use::kMembers && parsed.value.value.find("zone") != std::string::npos;
+    return parsed;
   }
 
   void read_bound(const TomlEntry& entry) {

@@ -119,8 +119,9 @@ class FactReader {
       voter.node = *member->node;
     } else if (component == "kube-scheduler" || component == "kube-controller-manager") {
       // The node's agent may have reported it too.
-      std::erase_if(facts_.schedulers,
-                    [&](const auto& one) { return one.name == component && one.node == member->node; });
+      std::erase_if(facts_.schedulers, [&](const auto& scheduler) {
+        return scheduler.name == component && scheduler.node == member->node;
+      });
       facts_.schedulers.push_back({system_.name, component, node, member->node, true, {}, {}, {}, {}});
     }
   }
@@ -152,10 +153,10 @@ class FactReader {
 
   void add_claim(const std::string& name_space, const std::string& claim, AppFacts& app) const {
     if (!volumes_) return add_once(app.unknown, volumes_.error().message);
-    const auto volume = std::ranges::find_if(*volumes_, [&](const json& one) {
-      return text_at(one, {"spec", "claimRef", "name"}) == claim &&
-             text_at(one, {"spec", "claimRef", "namespace"}) == name_space &&
-             text_at(one, {"status", "phase"}) == "Bound";
+    const auto volume = std::ranges::find_if(*volumes_, [&](const json& candidate) {
+      return text_at(candidate, {"spec", "claimRef", "name"}) == claim &&
+             text_at(candidate, {"spec", "claimRef", "namespace"}) == name_space &&
+             text_at(candidate, {"status", "phase"}) == "Bound";
     });
     if (volume == volumes_->end()) return add_once(app.unknown, "no volume is bound to its claim " + claim);
     const json& terms = json_list(*volume, {"spec", "nodeAffinity", "required", "nodeSelectorTerms"});

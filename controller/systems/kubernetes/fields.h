@@ -29,8 +29,8 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
 }
 // Returns whether the condition of a Node or a pod is "True".
 [[nodiscard]] inline bool has_condition(const nlohmann::json& object, std::string_view type) {
-  return std::ranges::any_of(json_list(object, {"status", "conditions"}), [&](const auto& one) {
-    return text_at(one, {"type"}) == type && text_at(one, {"status"}) == "True";
+  return std::ranges::any_of(json_list(object, {"status", "conditions"}), [&](const auto& condition) {
+    return text_at(condition, {"type"}) == type && text_at(condition, {"status"}) == "True";
   });
 }
 // Returns a Node's zone and region, from the current labels or else the deprecated ones.

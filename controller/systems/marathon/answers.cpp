@@ -102,8 +102,8 @@ std::optional<MarathonApp> parse_app(const json& entry) {
   if (!path || !instances || *instances < 0 || *instances > 1e6) return std::nullopt;
   MarathonApp app;
   const bool own_addresses = have_own_addresses(entry);
-  for (const json& one : json_list(entry, {"tasks"})) {
-    auto task = read_task(one, own_addresses);
+  for (const json& task_json : json_list(entry, {"tasks"})) {
+    auto task = read_task(task_json, own_addresses);
     if (!task) return std::nullopt;
     app.tasks.push_back(std::move(*task));
   }

@@ -15,9 +15,9 @@ std::string flag_of(const MesosFlags& flags, const char* name) {
 // Parses an --attributes value such as "zone:a;rack:r1".
 std::map<std::string, std::string> attributes_in(const std::string& flag) {
   std::map<std::string, std::string> attributes;
-  for (const std::string_view one : split(flag, ';')) {
-    const auto colon = one.find(':');
-    if (colon != std::string_view::npos) attributes.emplace(one.substr(0, colon), one.substr(colon + 1));
+  for (const std::string_view attribute : split(flag, ';')) {
+    const auto colon = attribute.find(':');
+    if (colon != std::string_view::npos) attributes.emplace(attribute.substr(0, colon), attribute.substr(colon + 1));
   }
   return attributes;
 }

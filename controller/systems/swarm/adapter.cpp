@@ -76,18 +76,18 @@ class SwarmAdapter final : public SystemAdapter {
   std::vector<Member> members() const override {
     const auto nodes = parse_swarm_nodes(best_bodies().nodes).value_or(std::vector<SwarmMember>());
     std::set<std::string> alive;
-    for (const SwarmMember& one : nodes) {
-      if (one.healthy != false) alive.insert(one.hostname);
+    for (const SwarmMember& node : nodes) {
+      if (node.healthy != false) alive.insert(node.hostname);
     }
     std::vector<Member> members;
-    for (const SwarmMember& one : nodes) {
+    for (const SwarmMember& node : nodes) {
       // A node that left and joined again is listed twice.
-      if (one.healthy == false && alive.contains(one.hostname)) continue;
-      std::vector<std::string> hosts{one.hostname}, roles;
-      for (const IpAddress& address : one.addresses) hosts.push_back(address.to_string());
-      if (one.manager) roles = {"master", "scheduler"};
-      if (one.takes_tasks) roles.emplace_back("agent");
-      labels_.read(one.labels, members.emplace_back(members_.member(hosts, std::move(roles))));
+      if (node.healthy == false && alive.contains(node.hostname)) continue;
+      std::vector<std::string> hosts{node.hostname}, roles;
+      for (const IpAddress& address : node.addresses) hosts.push_back(address.to_string());
+      if (node.manager) roles = {"master", "scheduler"};
+      if (node.takes_tasks) roles.emplace_back("agent");
+      labels_.read(node.labels, members.emplace_back(members_.member(hosts, std::move(roles))));
     }
     return members;
   }

@@ -32,12 +32,12 @@ Resources resources_of(const json* spec) {
 std::optional<PlacementConstraint> read_constraint(const std::string& text) {
   const auto at = text.find("!=") != std::string::npos ? text.find("!=") : text.find("==");
   if (at == std::string::npos) return std::nullopt;
-  PlacementConstraint one;
-  one.field = trim(std::string_view(text).substr(0, at));
-  one.op = text[at] == '!' ? "IS_NOT" : "IS";
-  one.value = trim(std::string_view(text).substr(at + 2));
-  if (one.field.starts_with(kLabel)) one.field.erase(0, kLabel.size());
-  return one;
+  PlacementConstraint constraint;
+  constraint.field = trim(std::string_view(text).substr(0, at));
+  constraint.op = text[at] == '!' ? "IS_NOT" : "IS";
+  constraint.value = trim(std::string_view(text).substr(at + 2));
+  if (constraint.field.starts_with(kLabel)) constraint.field.erase(0, kLabel.size());
+  return constraint;
 }
 
 // Returns whether a task in this state has not ended, so that swarmkit counts it against its node's resources.
@@ -122,9 +122,9 @@ class Reader {
     app.each = resources_of(json_at(*task, {"Resources", "Reservations"}));
     app.reschedules = json_string(*task, {"RestartPolicy", "Condition"}) != "none";
     app.io_intensive = json_string(service, {"Spec", "Labels", kIoLabel}) == "true";
-    for (const json& one : json_list(*task, {"Placement", "Constraints"})) {
-      if (!one.is_string()) continue;
-      if (auto constraint = read_constraint(one.get<std::string>())) {
+    for (const json& text : json_list(*task, {"Placement", "Constraints"})) {
+      if (!text.is_string()) continue;
+      if (auto constraint = read_constraint(text.get<std::string>())) {
         app.constraints.push_back(std::move(*constraint));
       }
     }

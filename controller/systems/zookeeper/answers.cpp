@@ -31,8 +31,8 @@ std::vector<ZooKeeperServer> servers_in(std::string_view body) {
     server.id = line.substr(kServer.size(), equals - kServer.size());
     server.votes = line.find(":observer") == std::string_view::npos;
     const std::string_view value = line.substr(equals + 1);
-    for (const std::string_view one : split(value.substr(0, value.find(';')), '|')) {
-      server.hosts.push_back(host_of_address(one));
+    for (const std::string_view address : split(value.substr(0, value.find(';')), '|')) {
+      server.hosts.push_back(host_of_address(address));
     }
   }
   return servers;

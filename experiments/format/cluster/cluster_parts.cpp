@@ -58,12 +58,12 @@ std::map<std::string, std::string> read_environment(TomlTable& hook, const std::
   std::map<std::string, std::string> environment;
   auto table = hook.table("env");
   if (!table) return environment;
-  for (const TomlNamedString& one : table->named_strings()) {
-    if (one.name.value.empty() || one.name.value.find('=') != std::string::npos) {
-      hook.report().add(one.name.position, "'{}' is not a valid environment variable name", one.name.value);
+  for (const TomlNamedString& entry : table->named_strings()) {
+    if (entry.name.value.empty() || entry.name.value.find('=') != std::string::npos) {
+      hook.report().add(entry.name.position, "'{}' is not a valid environment variable name", entry.name.value);
     }
-    check_placeholders(one.value, one.name.value, placeholders, hook.report());
-    environment.emplace(one.name.value, one.value.value);
+    check_placeholders(entry.value, entry.name.value, placeholders, hook.report());
+    environment.emplace(entry.name.value, entry.value.value);
   }
   return environment;
 }
@@ -192,7 +192,7 @@ void read_units(TomlTable& table, const Cluster& cluster, SystemSpec& system) {
   if (unit == nullptr) return;
   std::vector<TomlNamedString> units;
   if (!std::holds_alternative<TomlEntries>(unit->data)) {
-    if (auto one = table.string("unit")) units.push_back({{}, std::move(*one)});
+    if (auto unit_name = table.string("unit")) units.push_back({{}, std::move(*unit_name)});
   } else if (auto by_role = table.table("unit")) {
     units = by_role->named_strings();
     for (const auto& [role, name] : units) check_role(table.report(), role, cluster);
@@ -200,7 +200,7 @@ void read_units(TomlTable& table, const Cluster& cluster, SystemSpec& system) {
   // A process fault acts on one unit per node, so it would miss a second one.
   for (const Node& node : cluster.nodes) {
     const auto named = std::count_if(units.begin(), units.end(),
-                                     [&](const TomlNamedString& one) { return node.has_role(one.name.value); });
+                                     [&](const TomlNamedString& entry) { return node.has_role(entry.name.value); });
     if (named < 2) continue;
     table.report().add(
         table.value_position("unit"),

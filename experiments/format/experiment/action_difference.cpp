@@ -26,12 +26,13 @@ std::optional<Position> find_difference(const TomlList& recorded, const TomlList
 
 // The order of keys does not matter.
 std::optional<Position> find_difference(const TomlEntries& recorded, const TomlEntries& other, const Position& whole) {
-  for (const TomlEntry& one : recorded) {
-    const TomlEntry* const its = find(other, one.key);
+  for (const TomlEntry& entry : recorded) {
+    const TomlEntry* const its = find(other, entry.key);
     if (its == nullptr) return whole;
-    if (auto place = find_difference(one.value, its->value)) return place;
+    if (auto place = find_difference(entry.value, its->value)) return place;
   }
-  const auto more = std::ranges::find_if(other, [&](const auto& one) { return find(recorded, one.key) == nullptr; });
+  const auto more =
+      std::ranges::find_if(other, [&](const auto& entry) { return find(recorded, entry.key) == nullptr; });
   return more == other.end() ? std::nullopt : std::optional(more->key_position);
 }
 
@@ -59,10 +60,10 @@ TomlEntries actions_of(std::string_view text) {
   auto document = parse_toml(text, {});
   if (!document) return result;  // unreachable: the text was parsed before
   apply_renames(FileFormat::kExperiment, *document);
-  for (const TomlEntry& one : std::get<TomlEntries>(document->data)) {
-    if (one.key == "control" || one.key == "workload" || one.key == "phase") result.push_back(one);
-    if (one.key != "select") continue;
-    for (TomlEntry selection : std::get<TomlEntries>(one.value.data)) {
+  for (const TomlEntry& entry : std::get<TomlEntries>(document->data)) {
+    if (entry.key == "control" || entry.key == "workload" || entry.key == "phase") result.push_back(entry);
+    if (entry.key != "select") continue;
+    for (TomlEntry selection : std::get<TomlEntries>(entry.value.data)) {
       selection.key.insert(0, kSelection);
       result.push_back(std::move(selection));
     }
@@ -75,8 +76,9 @@ TomlEntries actions_of(std::string_view text) {
 std::optional<Position> find_action_difference(std::string_view recorded, const Experiment& other) {
   const TomlEntries before = actions_of(recorded);
   TomlEntries now = actions_of(other.text);
-  std::erase_if(
-      now, [&](const TomlEntry& one) { return one.key.starts_with(kSelection) && find(before, one.key) == nullptr; });
+  std::erase_if(now, [&](const TomlEntry& entry) {
+    return entry.key.starts_with(kSelection) && find(before, entry.key) == nullptr;
+  });
   auto place = find_difference(before, now, Position{{}, 1, 1});
   if (place) place->file = other.path;
   return place;

@@ -78,7 +78,7 @@ class Checker {
   }
 
   bool has_managed_control_plane() const {
-    return std::ranges::any_of(cluster_.systems, [](const SystemSpec& one) { return one.traits.pods; }) &&
+    return std::ranges::any_of(cluster_.systems, [](const SystemSpec& system) { return system.traits.pods; }) &&
            std::ranges::none_of(cluster_.nodes,
                                 [](const Node& node) { return node.has_role("master") && node.has_agent(); });
   }
@@ -241,12 +241,12 @@ class Checker {
     }
   }
 
-  void check_apart(const std::pair<const Selector*, NodeSet>& one, const std::pair<const Selector*, NodeSet>& other) {
+  void check_apart(const std::pair<const Selector*, NodeSet>& left, const std::pair<const Selector*, NodeSet>& right) {
     const auto shared =
-        std::find_if(one.second.begin(), one.second.end(), [&](NodeId id) { return other.second.contains(id); });
-    if (shared == one.second.end()) return;
-    report_.add(other.first->position(), "'{}' and '{}' overlap: node '{}' is on both sides of the fault",
-                one.first->text(), other.first->text(), cluster_.nodes[*shared].name);
+        std::find_if(left.second.begin(), left.second.end(), [&](NodeId id) { return right.second.contains(id); });
+    if (shared == left.second.end()) return;
+    report_.add(right.first->position(), "'{}' and '{}' overlap: node '{}' is on both sides of the fault",
+                left.first->text(), right.first->text(), cluster_.nodes[*shared].name);
   }
 
   // `nodes` is empty if they depend on the live cluster; the planner checks them in that case.

@@ -63,8 +63,8 @@ std::vector<T> read_series(const TomlValue& value, std::string_view key, TomlRep
   if (is_linear_ramp(value)) return read_linear_ramp<T>(value, key, report);
   const auto* list = std::get_if<TomlList>(&value.data);
   if (list == nullptr) {
-    T one{};
-    return read_value(value, key, report, one) ? std::vector{one} : std::vector<T>{};
+    T element{};
+    return read_value(value, key, report, element) ? std::vector{element} : std::vector<T>{};
   }
   if (list->size() < 2 || list->size() > static_cast<std::size_t>(kMaxRampSteps)) {
     report.add(value.position,

@@ -92,7 +92,8 @@ Result<NodeSet> process_nodes(const Cluster& cluster, const Fault& fault, const 
 
 Result<SystemPart> part_of(const Cluster& cluster, const Fault& fault) {
   if (fault.component.empty() && fault.pods.empty()) return SystemPart{};
-  const auto system = std::ranges::find_if(cluster.systems, [](const SystemSpec& one) { return one.traits.pods; });
+  const auto system =
+      std::ranges::find_if(cluster.systems, [](const SystemSpec& candidate) { return candidate.traits.pods; });
   if (system == cluster.systems.end()) {
     return fail(ErrorCode::kInput,
                 "cannot select pods or components: cluster '{}' has no [[system]] of kind kubernetes", cluster.name);

@@ -65,8 +65,8 @@ Result<std::vector<LabelMatcher>> read_matchers(ExpressionScanner& scan, const S
   std::vector<LabelMatcher> result;
   if (scan.accept("}")) return result;
   do {
-    ZQ_TRY(LabelMatcher one, read_matcher(scan, signal));
-    result.push_back(std::move(one));
+    ZQ_TRY(LabelMatcher matcher, read_matcher(scan, signal));
+    result.push_back(std::move(matcher));
   } while (scan.accept(","));
   ZQ_RETURN_IF_ERROR(scan.expect("}", "or ',' after a label"));
   return result;
@@ -115,7 +115,7 @@ Result<AggregateExpr> read_aggregate(ExpressionScanner& scan, AggregateOp op) {
   if (found == nullptr) {
     std::vector<std::string> known = names_of(known_signals());
     if (const auto own = own_signal(name)) {
-      for (std::string& one : known) replace_all(one, kOwnSignal, *own);
+      for (std::string& known_name : known) replace_all(known_name, kOwnSignal, *own);
     }
     return scan.fail_at(at, "there is no signal '{}'{}", name, nearest_hint(name, known, "there are"));
   }

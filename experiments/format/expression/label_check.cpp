@@ -43,7 +43,7 @@ class LabelChecker {
     }
     for (const Family& family : kFamilies) {
       if (!aggregate->signal.starts_with(family.prefix) ||
-          std::ranges::any_of(cluster_.systems, [&](const SystemSpec& one) { return one.traits.*family.trait; }))
+          std::ranges::any_of(cluster_.systems, [&](const SystemSpec& system) { return system.traits.*family.trait; }))
         continue;
       add(at, "signal '{}' has no source: cluster '{}' has no system with {}", aggregate->signal, cluster_.name,
           family.of);

@@ -82,7 +82,7 @@ ExprPtr measure_comparison(const ExprPtr& node, const CompareExpr& comparison) {
 
 Measured measure(const ExprPtr& node, Unit baseline) {
   const auto all = [](std::vector<ExprPtr> conditions) {
-    for (ExprPtr& one : conditions) one = measure(one, Unit::kNone).node;
+    for (ExprPtr& condition : conditions) condition = measure(condition, Unit::kNone).node;
     return conditions;
   };
   if (const auto* number = std::get_if<NumberExpr>(&node->value)) {

@@ -62,11 +62,11 @@ SeriesRefs members_of(const AggregateExpr& aggregate, const JudgeContext& contex
   for (const LabelMatcher& matcher : aggregate.matchers) matchers.emplace_back(matcher, context);
   const std::string name = aggregate.series_name();
   SeriesRefs result;
-  for (const Series* const one : series) {
-    if (one->signal != name) continue;
+  for (const Series* const time_series : series) {
+    if (time_series->signal != name) continue;
     const bool all =
-        std::ranges::all_of(matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(one->labels); });
-    if (all) result.push_back(one);
+        std::ranges::all_of(matchers, [&](CompiledMatcher& matcher) { return matcher.accepts(time_series->labels); });
+    if (all) result.push_back(time_series);
   }
   return result;
 }
@@ -195,15 +195,15 @@ class Compiler {
 SeriesRefs refs_to(std::span<const Series> series) {
   SeriesRefs refs;
   refs.reserve(series.size());
-  for (const Series& one : series) refs.push_back(&one);
+  for (const Series& time_series : series) refs.push_back(&time_series);
   return refs;
 }
 
 std::vector<std::uint32_t> matching_series(const AggregateExpr& aggregate, const JudgeContext& context,
                                            std::span<const Series> series) {
   std::vector<std::uint32_t> indices;
-  for (const Series* const one : members_of(aggregate, context, refs_to(series)))
-    indices.push_back(static_cast<std::uint32_t>(one - series.data()));
+  for (const Series* const time_series : members_of(aggregate, context, refs_to(series)))
+    indices.push_back(static_cast<std::uint32_t>(time_series - series.data()));
   return indices;
 }
 

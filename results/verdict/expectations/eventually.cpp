@@ -116,7 +116,7 @@ Search search_transient(const Timeline& timeline, const Expectation& expectation
       continue;
     }
     const auto next_false = std::find_if(spans.begin() + static_cast<std::ptrdiff_t>(i), spans.end(),
-                                         [](const TruthSpan& one) { return is(one, Truth::kFalse); });
+                                         [](const TruthSpan& candidate) { return is(candidate, Truth::kFalse); });
     if (span.first.waiting && next_false != spans.end() && &*next_false == &spans[i + 1]) continue;
     if (is(span, Truth::kUnknown) && !span.first.waiting) {
       was_false = std::max(was_false, Truth::kUnknown);

@@ -136,7 +136,7 @@ Verdict judge_statement(const Expectation& expectation, const JudgeContext& cont
   const auto judge_remaining = [&](MonoTime since) {
     return judge_series(expectation, context, remaining_series(expectation, context, series, since));
   };
-  const auto holds = [](const Verdict& one) { return one.kind == VerdictKind::kConfirmed; };
+  const auto holds = [](const Verdict& result) { return result.kind == VerdictKind::kConfirmed; };
   // A lost node cannot be seen to recover in a later phase, but it may go on violating a safety property there.
   const bool is_safety = expectation.temporal == Temporal::kAlways || expectation.temporal == Temporal::kNever;
   Verdict unchanged = judge_remaining(is_safety ? MonoTime{} : find_phase(context, expectation.during)->from);
@@ -171,10 +171,10 @@ Verdict search(const Expectation& expectation, const JudgeContext& context, std:
     if (!held.empty()) parts.push_back(fmt::format("held in {}", fmt::join(held, ", ")));
     held.clear();
   };
-  Expectation one = expectation;
+  Expectation single = expectation;
   for (const std::string& phase : expectation.among) {
-    one.during = phase;
-    const Verdict there = judge_statement(one, context, series);
+    single.during = phase;
+    const Verdict there = judge_statement(single, context, series);
     if (there.kind == VerdictKind::kConfirmed) {
       held.push_back(phase);
       verdict.held_in.push_back(phase);
@@ -252,7 +252,7 @@ Result<std::optional<bool>> evaluate_condition(const Expression& condition, cons
   Truth truth = truth_at(compiled, at);
   if (truth == Truth::kUnknown && !context.lost_nodes.empty()) {
     SeriesRefs remaining = refs_to(series);
-    std::erase_if(remaining, [&](const Series* one) { return has_departed(*one, context, at); });
+    std::erase_if(remaining, [&](const Series* time_series) { return has_departed(*time_series, context, at); });
     ZQ_TRY(const CompiledExpression without, compile(condition, false, context, remaining));
     truth = truth_at(without, at);
   }
@@ -288,12 +288,12 @@ std::set<std::pair<std::string, std::string>> used_own_signals(const Expression&
 std::vector<std::string> checks_never_healthy(const Experiment& experiment, std::span<const Series> series,
                                               MonoTime since, MonoTime until) {
   std::map<std::string, bool> was_healthy;  // per health check, keyed by its signal NAME.ok
-  for (const Series& one : series) {
-    if (!own_signal(one.signal) || !one.signal.ends_with(".ok")) continue;
-    bool& healthy = was_healthy[one.signal];
-    for (std::size_t i = 0; i < one.segments.size() && !healthy; ++i) {
-      const Segment& segment = one.segments[i];
-      healthy = segment.value == 1 && segment.from < until && segment_end(one, i) > since;
+  for (const Series& time_series : series) {
+    if (!own_signal(time_series.signal) || !time_series.signal.ends_with(".ok")) continue;
+    bool& healthy = was_healthy[time_series.signal];
+    for (std::size_t i = 0; i < time_series.segments.size() && !healthy; ++i) {
+      const Segment& segment = time_series.segments[i];
+      healthy = segment.value == 1 && segment.from < until && segment_end(time_series, i) > since;
     }
   }
   std::vector<std::string> names;

@@ -21,10 +21,10 @@ std::vector<Series> remaining_series(const Expectation& expectation, const Judge
   if (expectation.within) std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
   const MonoTime end = context.phases.back().until;
   std::vector<Series> remaining;
-  for (const Series& one : series) {
-    if (!contains(signals, one.signal)) continue;
-    std::vector<Segment>& segments = remaining.emplace_back(one).segments;
-    if (!has_departed(one, context, end)) continue;
+  for (const Series& time_series : series) {
+    if (!contains(signals, time_series.signal)) continue;
+    std::vector<Segment>& segments = remaining.emplace_back(time_series).segments;
+    if (!has_departed(time_series, context, end)) continue;
     while (!segments.empty() && !segments.back().value) segments.pop_back();
     if (segments.empty() || !segments.back().queried_since(since)) {
       remaining.pop_back();

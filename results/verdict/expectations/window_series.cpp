@@ -67,12 +67,12 @@ WindowSeries series_in_window(const Expression& condition, std::span<const Serie
   const auto keep = [&](Series series) {
     return result.derived.emplace_back(std::make_unique<Series>(std::move(series))).get();
   };
-  for (const Series& one : recorded) {
-    if (!contains(signals, one.signal)) continue;
-    std::optional<Series> silenced = with_silences(one, end_of_record);
-    const Series* const source = silenced ? keep(std::move(*silenced)) : &one;
+  for (const Series& series : recorded) {
+    if (!contains(signals, series.signal)) continue;
+    std::optional<Series> silenced = with_silences(series, end_of_record);
+    const Series* const source = silenced ? keep(std::move(*silenced)) : &series;
     for (const auto& [name, aggregate] : counters) {
-      if (aggregate->signal != one.signal) continue;
+      if (aggregate->signal != series.signal) continue;
       result.all.push_back(keep(count_series(*source, *aggregate, since)));
     }
     result.all.push_back(source);

@@ -16,21 +16,21 @@ namespace {
 using OperationList = std::vector<const Operation*>;
 using SessionKey = std::pair<std::string, std::uint64_t>;  // the node and its session
 
-bool is_ok(const Operation& one) { return one.outcome == OperationOutcome::kOk; }
-bool has_failed(const Operation& one) { return one.outcome == OperationOutcome::kFail; }
-bool is_read(const Operation& one) { return one.kind == OperationKind::kRead && is_ok(one); }
-bool may_write(const Operation& one) { return one.kind != OperationKind::kRead && !has_failed(one); }
+bool is_ok(const Operation& operation) { return operation.outcome == OperationOutcome::kOk; }
+bool has_failed(const Operation& operation) { return operation.outcome == OperationOutcome::kFail; }
+bool is_read(const Operation& operation) { return operation.kind == OperationKind::kRead && is_ok(operation); }
+bool may_write(const Operation& operation) { return operation.kind != OperationKind::kRead && !has_failed(operation); }
 
-std::int64_t earliest(const Operation& one) { return one.start_mono_ns - one.uncertainty_ns; }
-std::int64_t latest(const Operation& one) {
-  if (one.outcome == OperationOutcome::kUnknown || !one.end_mono_ns) return kOpenEnd;
-  return *one.end_mono_ns + one.uncertainty_ns;
+std::int64_t earliest(const Operation& operation) { return operation.start_mono_ns - operation.uncertainty_ns; }
+std::int64_t latest(const Operation& operation) {
+  if (operation.outcome == OperationOutcome::kUnknown || !operation.end_mono_ns) return kOpenEnd;
+  return *operation.end_mono_ns + operation.uncertainty_ns;
 }
 
 std::map<std::string_view, OperationList> by_key(Operations operations, ClientKind client) {
   std::map<std::string_view, OperationList> keys;
-  for (const Operation& one : operations) {
-    if (one.client == client) keys[one.key].push_back(&one);
+  for (const Operation& operation : operations) {
+    if (operation.client == client) keys[operation.key].push_back(&operation);
   }
   return keys;
 }
@@ -39,10 +39,10 @@ std::map<std::string_view, OperationList> by_key(Operations operations, ClientKi
 Checked violated(std::string text, const OperationList& witness) {
   Checked checked{.holds = Holds::kNo, .text = std::move(text)};
   OperationList unique;
-  for (const Operation* one : witness) {
-    if (one != nullptr) add_once(unique, one);
+  for (const Operation* operation : witness) {
+    if (operation != nullptr) add_once(unique, operation);
   }
-  for (const Operation* one : unique) checked.witness.push_back(*one);
+  for (const Operation* operation : unique) checked.witness.push_back(*operation);
   std::ranges::sort(checked.witness, {}, &Operation::start_mono_ns);
   return checked;
 }
@@ -62,23 +62,24 @@ Checked linearize(const OperationList& operations) {
   accesses.reserve(operations.size());
   constexpr std::size_t kAhead = 8;  // operations; enough to hide a cache miss
   for (std::size_t i = 0; i < operations.size(); ++i) {
-    const Operation* one = operations[i];
+    const Operation* operation = operations[i];
     if (i + kAhead < operations.size() && operations[i + kAhead]->value) ids.prefetch(*operations[i + kAhead]->value);
-    if (!is_read(*one) && !may_write(*one)) continue;
-    RegisterAccess access{one->kind, id_of(one->value), id_of(one->old), earliest(*one), latest(*one)};
-    if (one->client == ClientKind::kLocks) access.kind = OperationKind::kCas;
-    if (one->kind == OperationKind::kRenew) access.old = access.value;
-    if (one->kind == OperationKind::kUnlock) std::swap(access.old, access.value);
+    if (!is_read(*operation) && !may_write(*operation)) continue;
+    RegisterAccess access{operation->kind, id_of(operation->value), id_of(operation->old), earliest(*operation),
+                          latest(*operation)};
+    if (operation->client == ClientKind::kLocks) access.kind = OperationKind::kCas;
+    if (operation->kind == OperationKind::kRenew) access.old = access.value;
+    if (operation->kind == OperationKind::kUnlock) std::swap(access.old, access.value);
     accesses.push_back(access);
-    used.push_back(one);
+    used.push_back(operation);
   }
   Linearization result = test_zones(accesses);
   if (result.holds == Holds::kUnknown) result = search_order(accesses);
   if (result.holds != Holds::kNo) return {result.holds};
   OperationList witness;
   for (const std::size_t index : result.witness) witness.push_back(used[index]);
-  const Operation& last =
-      *std::ranges::max(witness, {}, [](const Operation* one) { return std::pair(is_read(*one), earliest(*one)); });
+  const Operation& last = *std::ranges::max(
+      witness, {}, [](const Operation* operation) { return std::pair(is_read(*operation), earliest(*operation)); });
   return violated(fmt::format("No order of the operations explains '{}' on {}", describe(last), last.node), witness);
 }
 
@@ -97,24 +98,25 @@ struct Tenure {
 Checked check_lock(const OperationList& operations) {
   std::vector<Tenure> tenures;
   std::map<std::optional<std::string>, std::size_t> by_holder;
-  for (const Operation* one : operations) {
-    if (one->kind == OperationKind::kLock && is_ok(*one)) {
-      by_holder[one->value] = tenures.size();
-      tenures.push_back({one, one});
+  for (const Operation* operation : operations) {
+    if (operation->kind == OperationKind::kLock && is_ok(*operation)) {
+      by_holder[operation->value] = tenures.size();
+      tenures.push_back({operation, operation});
     }
-    if (one->kind == OperationKind::kLock || !by_holder.contains(one->value)) continue;
-    Tenure& tenure = tenures[by_holder[one->value]];
+    if (operation->kind == OperationKind::kLock || !by_holder.contains(operation->value)) continue;
+    Tenure& tenure = tenures[by_holder[operation->value]];
     if (tenure.unlocked != nullptr) continue;
-    if (has_failed(*one) && latest(*one) < tenure.until()) {
-      return violated(fmt::format("{} lost a lock before its lease had expired", one->node),
-                      {tenure.locked, tenure.renewed, one});
+    if (has_failed(*operation) && latest(*operation) < tenure.until()) {
+      return violated(fmt::format("{} lost a lock before its lease had expired", operation->node),
+                      {tenure.locked, tenure.renewed, operation});
     }
-    if (one->kind == OperationKind::kUnlock) tenure.unlocked = one;
-    if (one->kind == OperationKind::kRenew && is_ok(*one) && one->lease_ns > 0) tenure.renewed = one;
+    if (operation->kind == OperationKind::kUnlock) tenure.unlocked = operation;
+    if (operation->kind == OperationKind::kRenew && is_ok(*operation) && operation->lease_ns > 0)
+      tenure.renewed = operation;
   }
   // A reply that arrived after its lease had expired gave the client no right to the lock.
-  std::erase_if(tenures, [](const Tenure& one) { return one.until() <= latest(*one.locked); });
-  std::ranges::sort(tenures, {}, [](const Tenure& one) { return latest(*one.locked); });
+  std::erase_if(tenures, [](const Tenure& tenure) { return tenure.until() <= latest(*tenure.locked); });
+  std::ranges::sort(tenures, {}, [](const Tenure& tenure) { return latest(*tenure.locked); });
   for (std::size_t i = 1; i < tenures.size(); ++i) {
     const Tenure& before = tenures[i - 1];
     const Operation& next = *tenures[i].locked;
@@ -126,7 +128,7 @@ Checked check_lock(const OperationList& operations) {
       return violated(fmt::format("{} got a lock with an outdated fencing token", next.node), {before.locked, &next});
     }
   }
-  const auto expires = [](const Operation* one) { return one->lease_ns > 0; };
+  const auto expires = [](const Operation* operation) { return operation->lease_ns > 0; };
   if (!tenures.empty() && std::ranges::none_of(operations, expires)) return linearize(operations);
   return held_if(tenures.size() > 1);
 }
@@ -144,13 +146,13 @@ Checked check_each_key(Operations operations, ClientKind client, Checked (*check
 }
 
 bool has_read_a_value(const OperationList& operations) {
-  return std::ranges::any_of(operations, [](const auto* one) { return is_read(*one) && one->value; });
+  return std::ranges::any_of(operations, [](const auto* operation) { return is_read(*operation) && operation->value; });
 }
 
 Checked check_sessions(const OperationList& operations) {
   std::map<std::optional<std::string>, const Operation*> writes;
-  for (const Operation* one : operations) {
-    if (may_write(*one)) writes[one->value] = one;
+  for (const Operation* operation : operations) {
+    if (may_write(*operation)) writes[operation->value] = operation;
   }
   struct SessionView {
     const Operation* newest = nullptr;  // that which saw the write with the latest start
@@ -158,23 +160,23 @@ Checked check_sessions(const OperationList& operations) {
     std::map<std::optional<std::string>, const Operation*> by_value;
   };
   std::map<SessionKey, SessionView> sessions;
-  for (const Operation* one : operations) {
-    if (!is_ok(*one)) continue;
-    const Operation* const write = writes[one->value];
-    if (one->value && (write == nullptr || latest(*one) < earliest(*write)))
-      return violated(fmt::format("{} read a value that had not been written", one->node), {one, write});
-    const auto went_back = [one](const OperationList& witness) {
-      return violated(fmt::format("A session on {} went back to an older value", one->node), witness);
+  for (const Operation* operation : operations) {
+    if (!is_ok(*operation)) continue;
+    const Operation* const write = writes[operation->value];
+    if (operation->value && (write == nullptr || latest(*operation) < earliest(*write)))
+      return violated(fmt::format("{} read a value that had not been written", operation->node), {operation, write});
+    const auto went_back = [operation](const OperationList& witness) {
+      return violated(fmt::format("A session on {} went back to an older value", operation->node), witness);
     };
-    auto& [seen, last, by_value] = sessions[{one->node, one->session}];
+    auto& [seen, last, by_value] = sessions[{operation->node, operation->session}];
     const Operation* const newer = seen == nullptr ? nullptr : writes[seen->value];
     if (newer != nullptr && (write == nullptr || latest(*write) < earliest(*newer)))
-      return went_back({write, newer, seen, one});
+      return went_back({write, newer, seen, operation});
     // The clocks do not order concurrent writes, but the session has seen their order.
-    const Operation* const same = std::exchange(by_value[one->value], one);
-    if (same != nullptr && same != last) return went_back({same, last, one});
-    last = one;
-    if (newer == nullptr || earliest(*newer) < earliest(*write)) seen = one;
+    const Operation* const same = std::exchange(by_value[operation->value], operation);
+    if (same != nullptr && same != last) return went_back({same, last, operation});
+    last = operation;
+    if (newer == nullptr || earliest(*newer) < earliest(*write)) seen = operation;
   }
   return held_if(has_read_a_value(operations));
 }
@@ -184,13 +186,14 @@ Checked check_sessions(const OperationList& operations) {
 std::vector<Operation> while_all_recorded(std::vector<Operation> operations, std::span<const std::string> nodes) {
   std::map<std::string, std::int64_t> last_start;
   for (const std::string& node : nodes) last_start[node] = std::numeric_limits<std::int64_t>::min();
-  for (const Operation& one : operations) {
-    if (one.client != ClientKind::kWrites) last_start[one.node] = earliest(one);
+  for (const Operation& operation : operations) {
+    if (operation.client != ClientKind::kWrites) last_start[operation.node] = earliest(operation);
   }
   std::int64_t horizon = kOpenEnd;
   for (const auto& [node, start] : last_start) horizon = std::min(horizon, start);
-  for (Operation& one : operations) {
-    if (one.client != ClientKind::kWrites && latest(one) >= horizon) one.outcome = OperationOutcome::kUnknown;
+  for (Operation& operation : operations) {
+    if (operation.client != ClientKind::kWrites && latest(operation) >= horizon)
+      operation.outcome = OperationOutcome::kUnknown;
   }
   return operations;
 }
@@ -212,10 +215,10 @@ Checked check_watches(Operations operations, bool complete) {
   for (const auto& [key, events] : by_key(operations, ClientKind::kWatches)) {
     std::map<std::int64_t, const Operation*> writes;
     std::set<std::optional<std::string>> values;
-    for (const Operation* one : registers[key]) {
-      if (!may_write(*one)) continue;
-      values.insert(one->value);
-      if (is_ok(*one) && one->revision) writes[*one->revision] = one;
+    for (const Operation* operation : registers[key]) {
+      if (!may_write(*operation)) continue;
+      values.insert(operation->value);
+      if (is_ok(*operation) && operation->revision) writes[*operation->revision] = operation;
     }
     // Only events reveal the revision of a write that timed out.
     for (const Operation* event : events) {
@@ -255,7 +258,7 @@ Checked check_lost_writes(Operations operations) {
   for (const auto& [key, list] : by_key(operations, ClientKind::kWrites)) {
     const Operation &write = *list.front(), &read = *list.back();
     // Only the test of a client writes to a key more than once.
-    const auto writes = std::ranges::count_if(list, [](auto* one) { return may_write(*one); });
+    const auto writes = std::ranges::count_if(list, [](auto* operation) { return may_write(*operation); });
     if (writes != 1 || !may_write(write) || !is_ok(write)) continue;
     ++acknowledged;
     if (!is_read(read)) continue;

@@ -68,8 +68,9 @@ class OrderSearch {
  public:
   explicit OrderSearch(std::span<const RegisterAccess> accesses) : accesses_(accesses) {
     std::set<ValueId> needed;
-    for (const RegisterAccess& one : accesses) {
-      if (one.kind != OperationKind::kWrite) needed.insert(one.kind == OperationKind::kRead ? one.value : one.old);
+    for (const RegisterAccess& access : accesses) {
+      if (access.kind != OperationKind::kWrite)
+        needed.insert(access.kind == OperationKind::kRead ? access.value : access.old);
     }
     // Each open access doubles the states. One whose value no other needs may as well have had no effect.
     for (std::size_t i = 0; i < accesses.size(); ++i) {
@@ -128,13 +129,13 @@ class OrderSearch {
   void extend(const Attempt& attempt, std::vector<Attempt>& stack) const {
     std::vector<std::size_t> choices;
     for (const std::size_t i : attempt.state.skipped) {
-      const RegisterAccess& one = at(i);
-      if (one.kind == OperationKind::kRead) {
-        if (one.value != attempt.state.value) continue;
+      const RegisterAccess& access = at(i);
+      if (access.kind == OperationKind::kRead) {
+        if (access.value != attempt.state.value) continue;
         choices = {i};  // a read changes nothing, so postponing it cannot help
         break;
       }
-      if (one.kind == OperationKind::kWrite || one.old == attempt.state.value) choices.push_back(i);
+      if (access.kind == OperationKind::kWrite || access.old == attempt.state.value) choices.push_back(i);
     }
     // The access that ends first is tried first.
     std::ranges::sort(choices, std::greater{}, [this](std::size_t i) { return at(i).end; });

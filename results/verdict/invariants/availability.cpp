@@ -31,10 +31,10 @@ std::vector<MonoTime> rises(const Series& series) {
   return all;
 }
 
-bool separates(const FaultProof& fault, const std::string& one, const std::string& other) {
-  if (fault.processes) return binary_search(fault.nodes, one) || binary_search(fault.nodes, other);
-  if (one == other || !binary_search(fault.nodes, one) || !binary_search(fault.nodes, other)) return false;
-  const auto has_both = [&](const auto& side) { return binary_search(side, one) && binary_search(side, other); };
+bool separates(const FaultProof& fault, const std::string& first, const std::string& second) {
+  if (fault.processes) return binary_search(fault.nodes, first) || binary_search(fault.nodes, second);
+  if (first == second || !binary_search(fault.nodes, first) || !binary_search(fault.nodes, second)) return false;
+  const auto has_both = [&](const auto& side) { return binary_search(side, first) && binary_search(side, second); };
   return fault.sides.size() < 2 || !std::ranges::any_of(fault.sides, has_both);
 }
 
@@ -57,9 +57,9 @@ class Availability {
       const Stretches up = where(*series, is_up, run_.whole);
       run_.observed(Invariant::kProcessCrashed, !up.empty() && up.back().until == run_.whole.until);
       const Stretches down = where(*series, is_down, run_.whole);
-      const auto after_up = [&](const Stretch& one) { return !up.empty() && up.front().from < one.from; };
+      const auto after_up = [&](const Stretch& stretch) { return !up.empty() && up.front().from < stretch.from; };
       if (!std::ranges::all_of(down, after_up)) continue;  // it was not running at the start
-      for (const Stretch& one : down) add(*series, one.from);
+      for (const Stretch& stretch : down) add(*series, stretch.from);
       if (const Series* restarts = on_node("process.restarts", label_of(*series, "node"))) {
         for (const MonoTime at : rises(*restarts)) add(*series, at);
       }
@@ -75,7 +75,7 @@ class Availability {
   void check_outages(Nanos election) {
     const std::vector<Series> clients = client_results();
     Group serving;
-    for (const Series& one : clients) serving.push_back(&one);
+    for (const Series& client : clients) serving.push_back(&client);
     if (serving.empty()) serving = own({"scheduler.accepts", "master.serves", "coordinator.serves"});
     if (serving.empty() || !is_up(TallyLine(serving, false).at(before_faults()))) return;
     // In some systems only the leader serves.
@@ -84,13 +84,13 @@ class Availability {
     std::map<std::string, Stretches> left_out;
     for (const Stretch& period : periods()) {
       Group due = serving;
-      std::erase_if(due, [&](const Series* one) { return !has_quorum(label_of(*one, "node"), period); });
+      std::erase_if(due, [&](const Series* series) { return !has_quorum(label_of(*series, "node"), period); });
       if (due.empty()) continue;
       const TallyLine line(all_serve ? due : serving, false);
       const Stretches none =
           line.where([](const Tally& now) { return is_down(now) && !is_up(now) && now.unknown == 0; }, period, {});
-      const auto unproven = [&](const TallyLine& one) {
-        return period.until - period.from - total(one.where(is_up, period, {}));
+      const auto unproven = [&](const TallyLine& tallied) {
+        return period.until - period.from - total(tallied.where(is_up, period, {}));
       };
       run_.observed(Invariant::kNeedlessOutage, unproven(line) <= election);
       if (total(none) > election) outage.insert(outage.end(), none.begin(), none.end());
@@ -139,7 +139,8 @@ class Availability {
 
   void check_recovery(Nanos election) {
     const MonoTime end = run_.whole.until - 1ms;
-    const bool is_due = std::ranges::all_of(run_.faults, [&](const auto& one) { return lingering(one).until < end; });
+    const bool is_due =
+        std::ranges::all_of(run_.faults, [&](const auto& fault) { return lingering(fault).until < end; });
     for (const auto& [group, verb] : {std::pair{own({"coordinator.serves", "master.serves"}), "served clients"},
                                       {own({"coordinator.leads", "master.leads"}), "led"}}) {
       const TallyLine line(group, false);
@@ -185,22 +186,23 @@ class Availability {
   [[nodiscard]] std::vector<Series> client_results() const {
     std::vector<Series> all;
     const Operation* previous = nullptr;
-    for (const Operation& one : run_.report.operations) {
-      if (one.system != system_.name || one.client != ClientKind::kWrites || one.kind != OperationKind::kWrite ||
-          !one.end_mono_ns)
+    for (const Operation& operation : run_.report.operations) {
+      if (operation.system != system_.name || operation.client != ClientKind::kWrites ||
+          operation.kind != OperationKind::kWrite || !operation.end_mono_ns)
         continue;
-      if (previous == nullptr || previous->node != one.node) {
-        all.push_back({.signal = {}, .labels = {{"node", one.node}}, .stale_after = {}, .segments = {}});
+      if (previous == nullptr || previous->node != operation.node) {
+        all.push_back({.signal = {}, .labels = {{"node", operation.node}}, .stale_after = {}, .segments = {}});
       } else {
-        const bool served = previous->outcome == OperationOutcome::kOk || one.outcome == OperationOutcome::kOk;
+        const bool served = previous->outcome == OperationOutcome::kOk || operation.outcome == OperationOutcome::kOk;
         all.back().segments.push_back(
-            {mono_from_ns(previous->start_mono_ns), mono_from_ns(one.start_mono_ns), served ? 1 : 0});
+            {mono_from_ns(previous->start_mono_ns), mono_from_ns(operation.start_mono_ns), served ? 1 : 0});
       }
       // Writers stop when the cluster is steady. From then on, check_recovery() applies.
-      all.back().stale_after = one.outcome == OperationOutcome::kOk && mono_from_ns(one.start_mono_ns) > last_heal()
-                                   ? run_.whole.until - run_.whole.from
-                                   : Nanos{};
-      previous = &one;
+      all.back().stale_after =
+          operation.outcome == OperationOutcome::kOk && mono_from_ns(operation.start_mono_ns) > last_heal()
+              ? run_.whole.until - run_.whole.from
+              : Nanos{};
+      previous = &operation;
     }
     return all;
   }
@@ -240,8 +242,8 @@ class Availability {
   std::optional<MonoTime> needless_end(const Series& leads, Stretch led, Nanos election) {
     const std::string node = label_of(leads, "node");
     // Some servers do not answer during an election, so its result shows only after a time without data.
-    const auto next =
-        std::ranges::find_if(leads.segments, [&](const Segment& one) { return one.from >= led.until && one.value; });
+    const auto next = std::ranges::find_if(
+        leads.segments, [&](const Segment& segment) { return segment.from >= led.until && segment.value; });
     const MonoTime known = std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
     const auto kept_majority = [&](MonoTime at) { return has_quorum(node, {std::min(at, led.until) - election, at}); };
     const Series* terms = on_node("coordinator.term", node);

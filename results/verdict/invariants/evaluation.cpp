@@ -75,8 +75,9 @@ void Evaluation::observed(Invariant code, bool was_observed) {
 
 Invariants Evaluation::result() && {
   Invariants all{std::move(violations_), {}};
-  std::ranges::stable_sort(all.violations, {},
-                           [](const InvariantViolation& one) { return std::pair(!one.fails_run(), one.code); });
+  std::ranges::stable_sort(all.violations, {}, [](const InvariantViolation& violation) {
+    return std::pair(!violation.fails_run(), violation.code);
+  });
   for (const auto& [code, holds] : observed_) {
     if (holds) all.held.insert(code);
   }

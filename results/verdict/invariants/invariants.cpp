@@ -63,7 +63,7 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
   std::vector<std::string> nodes;
   for (const Series* series : writers) nodes.push_back(label_of(*series, "node"));
   std::vector<Operation> all = run.report.operations;
-  std::erase_if(all, [&](const Operation& one) { return one.system != system.name; });
+  std::erase_if(all, [&](const Operation& operation) { return operation.system != system.name; });
   all = history::while_all_recorded(std::move(all), nodes);
   const ReadBack read_back = read_back_of(writers);
   const auto take = [&](Invariant code, history::Checked checked) {
@@ -134,13 +134,13 @@ Invariants check_invariants(const RunReport& report, std::span<const FaultProof>
 nlohmann::json violation_json(const InvariantViolation& violation) {
   using nlohmann::json;
   json witness = json::array();
-  for (const Operation& one : violation.witness) {
-    witness.push_back({{"node", one.node},
-                       {"op", to_string(one.kind)},
-                       {"text", history::describe(one)},
-                       {"outcome", to_string(one.outcome)},
-                       {"start_mono_ns", one.start_mono_ns},
-                       {"end_mono_ns", one.end_mono_ns ? json(*one.end_mono_ns) : json()}});
+  for (const Operation& operation : violation.witness) {
+    witness.push_back({{"node", operation.node},
+                       {"op", to_string(operation.kind)},
+                       {"text", history::describe(operation)},
+                       {"outcome", to_string(operation.outcome)},
+                       {"start_mono_ns", operation.start_mono_ns},
+                       {"end_mono_ns", operation.end_mono_ns ? json(*operation.end_mono_ns) : json()}});
   }
   return {{"code", to_string(violation.code)},
           {"class", to_string(type_of(violation.code).of)},

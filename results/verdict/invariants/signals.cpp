@@ -45,16 +45,16 @@ class SignalChecks {
  private:
   // Returns the series whose label names a node that no fault affected.
   [[nodiscard]] Group spared(Group group, const char* label = "node") const {
-    std::erase_if(group, [&](const Series* one) { return hit_.contains(label_of(*one, label)); });
+    std::erase_if(group, [&](const Series* series) { return hit_.contains(label_of(*series, label)); });
     return group;
   }
 
   // Adds one violation that lists several nodes or checks, the one with the longest duration first.
   void add_each(Invariant code, const std::string& what, std::vector<std::pair<std::string, Stretches>> each,
                 const std::string& why = {}) {
-    std::erase_if(each, [](const auto& one) { return one.second.empty(); });
+    std::erase_if(each, [](const auto& entry) { return entry.second.empty(); });
     if (each.empty()) return;
-    std::ranges::stable_sort(each, std::greater{}, [](auto& one) { return total(one.second); });
+    std::ranges::stable_sort(each, std::greater{}, [](auto& entry) { return total(entry.second); });
     std::vector<std::string> names;
     Stretches all;
     for (const auto& [name, stretches] : each) {
@@ -132,16 +132,16 @@ class SignalChecks {
       }
       for (const FaultProof& fault : run_.faults) bad = without(bad, in_force(fault));
       // The answer to a query that began during a fault may arrive after its heal.
-      std::erase_if(bad, [&](const Stretch& one) {
+      std::erase_if(bad, [&](const Stretch& stretch) {
         return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
           const MonoTime healed = in_force(fault).until;
-          return one.from >= healed && one.until - healed <= series.stale_after;
+          return stretch.from >= healed && stretch.until - healed <= series.stale_after;
         });
       });
       without_fault.emplace_back(name, std::move(bad));
     }
     const bool has_checks = !silent.empty();
-    const bool has_gaps = std::ranges::any_of(silent, [](auto& one) { return !one.second.empty(); });
+    const bool has_gaps = std::ranges::any_of(silent, [](auto& entry) { return !entry.second.empty(); });
     const std::string why_silent = logged(EventKind::kSilent);
     add_each(Invariant::kCheckSilent, "Health checks had no data", std::move(silent), why_silent);
     // A signal that never answered has no series.
@@ -171,10 +171,10 @@ class SignalChecks {
       };
       Stretches gone = all_say(is_marked, run_.whole, {});
       was_observed = was_observed || !all_say(!is_marked, run_.whole, {}).empty();
-      std::erase_if(gone, [&](const Stretch& one) {
+      std::erase_if(gone, [&](const Stretch& stretch) {
         return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
-          return std::ranges::binary_search(fault.hit, entry.first) && in_force(fault).from < one.until &&
-                 all_say(!is_marked, {in_force(fault).until, one.from}, kRejoinTime).empty();
+          return std::ranges::binary_search(fault.hit, entry.first) && in_force(fault).from < stretch.until &&
+                 all_say(!is_marked, {in_force(fault).until, stretch.from}, kRejoinTime).empty();
         });
       });
       each.emplace_back(entry.first, std::move(gone));
@@ -185,8 +185,8 @@ class SignalChecks {
 
   // Returns the nodes that reported being the leader during `time`. A claim last seen before `time` does not count.
   static std::vector<std::string> seen_leading(const std::vector<const Series*>& group, Stretch time) {
-    const auto claims = [&](const Segment& one) {
-      return one.value > 0.0 && one.from < time.until && one.last >= time.from;
+    const auto claims = [&](const Segment& segment) {
+      return segment.value > 0.0 && segment.from < time.until && segment.last >= time.from;
     };
     std::vector<std::string> names;
     for (const Series* series : group) {
@@ -205,8 +205,8 @@ class SignalChecks {
         Stretches two =
             line.where([](const Tally& now) { return now.positive > 1; }, {run_.faulty.from, run_.whole.until}, {});
         may_overlap = may_overlap || !two.empty();
-        for (const Stretch& one : std::exchange(two, {})) {
-          if (seen_leading(group, one).size() > 1) two.push_back(one);
+        for (const Stretch& stretch : std::exchange(two, {})) {
+          if (seen_leading(group, stretch).size() > 1) two.push_back(stretch);
         }
         if (two.empty() || !systems.insert(system).second) continue;
         const std::vector<std::string> names = seen_leading(group, two[0]);

@@ -91,13 +91,13 @@ bool counts_against(const RunReport& report, const RunFinding& finding, const Fa
 bool counters_show(const RunReport& report, const FaultProof& fault) {
   const bool impairs = !fault.requests.empty();
   bool matched = false;
-  for (const FaultEvidenceRecord& one : report.evidence) {
-    if (one.impairs() != impairs || one.reported.from_mono_ns() >= fault.until_mono_ns ||
-        one.reported.until_mono_ns() <= fault.from_mono_ns + kClockSlackNs) {
+  for (const FaultEvidenceRecord& evidence : report.evidence) {
+    if (evidence.impairs() != impairs || evidence.reported.from_mono_ns() >= fault.until_mono_ns ||
+        evidence.reported.until_mono_ns() <= fault.from_mono_ns + kClockSlackNs) {
       continue;
     }
-    if (!impairs && one.reported.passed_packets() > 0) return false;
-    matched = matched || one.reported.dropped_packets() + one.reported.impaired_packets() > 0;
+    if (!impairs && evidence.reported.passed_packets() > 0) return false;
+    matched = matched || evidence.reported.dropped_packets() + evidence.reported.impaired_packets() > 0;
   }
   return matched && (impairs || std::ranges::none_of(report.paths, [](const PathRecord& path) {
                        return path.expected_cut && path.received > 0;

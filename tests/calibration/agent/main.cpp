@@ -21,8 +21,8 @@ Status check(AgentOptions& options, const std::string& master, const std::string
   ZQ_TRY(json named, parse_attributes(attributes));
   ZQ_TRY(const json amounts, parse_resource_flag(resources));
   if (options.defects.has(Defect::kWrongZone)) {
-    for (auto& one : named) {
-      if (one.at("name") == "zone") one["text"]["value"] = "elsewhere";
+    for (auto& entry : named) {
+      if (entry.at("name") == "zone") entry["text"]["value"] = "elsewhere";
     }
   }
   options.info = {{"hostname", options.hostname},

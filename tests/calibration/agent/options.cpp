@@ -32,10 +32,10 @@ std::optional<json> range(std::string_view text) {
 template <class Take>
 Status each_pair(const std::string& text, const Take& take) {
   std::stringstream all(text);
-  for (std::string one; std::getline(all, one, ';');) {
-    const auto colon = one.find(':');
-    if (colon == std::string::npos || !take(one.substr(0, colon), one.substr(colon + 1))) {
-      return fail(ErrorCode::kInput, "'{}' of '{}' is not NAME:VALUE", one, text);
+  for (std::string item; std::getline(all, item, ';');) {
+    const auto colon = item.find(':');
+    if (colon == std::string::npos || !take(item.substr(0, colon), item.substr(colon + 1))) {
+      return fail(ErrorCode::kInput, "'{}' of '{}' is not NAME:VALUE", item, text);
     }
   }
   return {};
@@ -55,17 +55,17 @@ Result<json> parse_attributes(const std::string& text) {
 Result<json> parse_resource_flag(const std::string& text) {
   json list = json::array();
   ZQ_RETURN_IF_ERROR(each_pair(text, [&](const std::string& name, const std::string& value) {
-    json one = {{"name", name}, {"role", "*"}};
+    json resource = {{"name", name}, {"role", "*"}};
     if (const auto amount = number(value)) {
-      one["type"] = "SCALAR";
-      one["scalar"] = {{"value", *amount}};
+      resource["type"] = "SCALAR";
+      resource["scalar"] = {{"value", *amount}};
     } else if (const auto ports = range(value)) {
-      one["type"] = "RANGES";
-      one["ranges"] = {{"range", json::array({*ports})}};
+      resource["type"] = "RANGES";
+      resource["ranges"] = {{"range", json::array({*ports})}};
     } else {
       return false;
     }
-    list.push_back(std::move(one));
+    list.push_back(std::move(resource));
     return true;
   }));
   return list;

@@ -56,7 +56,7 @@ struct Plan {
 
 std::vector<char*> pointers(std::vector<std::string>& strings) {
   std::vector<char*> all;
-  for (auto& one : strings) all.push_back(one.data());
+  for (auto& text : strings) all.push_back(text.data());
   all.push_back(nullptr);
   return all;
 }
@@ -71,13 +71,14 @@ Result<ProcessId> start_process(const json& command, const std::string& director
   if (json_bool(command, {"shell"}).value_or(true)) {
     arguments = {"/bin/sh", "-c", value};
   } else {
-    for (const auto& one : command.value("arguments", json::array())) arguments.push_back(one);
+    for (const auto& argument : command.value("arguments", json::array())) arguments.push_back(argument);
     if (arguments.empty()) arguments.push_back(value);
   }
   std::vector<std::string> environment{kPath, "HOME=" + directory, "MESOS_SANDBOX=" + directory};
   if (const json* const variables = json_at(command, {"environment", "variables"})) {
-    for (const auto& one : *variables) {
-      environment.push_back(json_string(one, {"name"}).value_or("") + "=" + json_string(one, {"value"}).value_or(""));
+    for (const auto& variable : *variables) {
+      environment.push_back(json_string(variable, {"name"}).value_or("") + "=" +
+                            json_string(variable, {"value"}).value_or(""));
     }
   }
   const std::string program = arguments.front() == "/bin/sh" ? arguments.front() : value;

@@ -31,8 +31,8 @@ std::string new_uuid() {
 }
 
 bool wants_killing(const json& framework) {
-  for (const auto& one : framework.value("capabilities", json::array())) {
-    if (json_string(one, {"type"}) == "TASK_KILLING_STATE") return true;
+  for (const auto& capability : framework.value("capabilities", json::array())) {
+    if (json_string(capability, {"type"}) == "TASK_KILLING_STATE") return true;
   }
   return false;
 }
@@ -223,15 +223,15 @@ void Agent::restore() {
   try {
     id_ = root.at("id");
     frameworks_ = root.at("frameworks").get<std::map<std::string, json>>();
-    for (const auto& one : root.at("tasks")) {
-      Task& task = tasks_[{one.at("framework"), one.at("task")}];
-      task.info = one.at("info");
-      task.container = one.at("container");
-      task.process = {one.at("pid"), one.at("started")};
-      task.statuses = one.at("statuses");
-      for (const auto& status : one.at("unacknowledged")) task.unacknowledged.push_back(status);
-      task.over = one.at("over");
-      task.killed = one.at("killed");
+    for (const auto& stored : root.at("tasks")) {
+      Task& task = tasks_[{stored.at("framework"), stored.at("task")}];
+      task.info = stored.at("info");
+      task.container = stored.at("container");
+      task.process = {stored.at("pid"), stored.at("started")};
+      task.statuses = stored.at("statuses");
+      for (const auto& status : stored.at("unacknowledged")) task.unacknowledged.push_back(status);
+      task.over = stored.at("over");
+      task.killed = stored.at("killed");
     }
   } catch (const json::exception& error) {
     spdlog::error("what an earlier agent left cannot be read: {}", error.what());

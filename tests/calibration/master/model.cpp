@@ -46,7 +46,7 @@ json Task::latest() const {
 bool Framework::can(const char* capability) const {
   const json* const list = json_at(info, {"capabilities"});
   if (list == nullptr || !list->is_array()) return false;
-  return std::ranges::any_of(*list, [&](const json& one) { return json_string(one, {"type"}) == capability; });
+  return std::ranges::any_of(*list, [&](const json& entry) { return json_string(entry, {"type"}) == capability; });
 }
 
 double Framework::failover_timeout() const { return json_number(info, {"failover_timeout"}).value_or(0); }

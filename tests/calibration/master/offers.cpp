@@ -61,13 +61,13 @@ void Master::allocate() {
     if (chosen == nullptr) continue;
     const Offer offer{new_id("O"), chosen->id, id, free};
     offers_[offer.id] = offer;
-    json one = {
+    json message = {
         {"id", {{"value", offer.id}}},           {"framework_id", {{"value", chosen->id}}},
         {"agent_id", {{"value", id}}},           {"hostname", json_string(agent.info, {"hostname"}).value_or("")},
         {"resources", v1_resources(free, true)}, {"attributes", agent.info.value("attributes", json::array())},
         {"allocation_info", {{"role", "*"}}}};
-    if (const json* const domain = json_at(agent.info, {"domain"})) one["domain"] = *domain;
-    offers.emplace(chosen->id, json::array()).first->second.push_back(std::move(one));
+    if (const json* const domain = json_at(agent.info, {"domain"})) message["domain"] = *domain;
+    offers.emplace(chosen->id, json::array()).first->second.push_back(std::move(message));
   }
   for (const auto& [name, list] : offers) {
     frameworks_.at(name).stream->push({{"type", "OFFERS"}, {"offers", {{"offers", list}}}});
@@ -78,8 +78,8 @@ void Master::accept(Framework& framework, const json& call) {
   std::string agent;
   Resources left;
   bool valid = true;
-  for (const auto& one : call.at("accept").value("offer_ids", json::array())) {
-    const auto found = offers_.find(json_string(one, {"value"}).value_or(""));
+  for (const auto& offer_id : call.at("accept").value("offer_ids", json::array())) {
+    const auto found = offers_.find(json_string(offer_id, {"value"}).value_or(""));
     if (found == offers_.end() || found->second.framework != framework.id ||
         (!agent.empty() && agent != found->second.agent)) {
       valid = false;
@@ -128,8 +128,8 @@ void Master::launch(Framework& framework, const json& infos, const std::string& 
 }
 
 void Master::decline(Framework& framework, const json& call) {
-  for (const auto& one : call.at("decline").value("offer_ids", json::array())) {
-    const auto found = offers_.find(json_string(one, {"value"}).value_or(""));
+  for (const auto& offer_id : call.at("decline").value("offer_ids", json::array())) {
+    const auto found = offers_.find(json_string(offer_id, {"value"}).value_or(""));
     if (found == offers_.end() || found->second.framework != framework.id) continue;
     framework.refused[found->second.agent] = mono_now() + from_seconds(refusal(call, "decline"));
     offers_.erase(found);

@@ -171,9 +171,9 @@ void Master::kill(Framework& framework, const json& call) {
 void Master::reconcile(Framework& framework, const json& call) {
   const json* const list = json_at(call, {"reconcile", "tasks"});
   if (list != nullptr && list->is_array() && !list->empty()) {
-    for (const auto& one : *list) {
-      reconcile_one(framework, json_string(one, {"task_id", "value"}).value_or(""),
-                    json_string(one, {"agent_id", "value"}).value_or(""));
+    for (const auto& entry : *list) {
+      reconcile_one(framework, json_string(entry, {"task_id", "value"}).value_or(""),
+                    json_string(entry, {"agent_id", "value"}).value_or(""));
     }
     return;
   }

@@ -13,8 +13,8 @@ json Master::slaves_view() const {
   json slaves = json::array();
   for (const auto& [id, agent] : agents_) {
     json attributes = json::object();
-    for (const json& one : agent.info.value("attributes", json::array())) {
-      attributes[one.at("name")] = one.at("text").at("value");
+    for (const json& attribute : agent.info.value("attributes", json::array())) {
+      attributes[attribute.at("name")] = attribute.at("text").at("value");
     }
     json view = {{"id", id},
                  {"hostname", agent.info.at("hostname")},

@@ -191,7 +191,7 @@ void Registrar::work() {
       waiting_.clear();
       next = registry_;
     }
-    for (Waiting* const one : batch) one->operation(next);
+    for (Waiting* const waiting : batch) waiting->operation(next);
     bool outdone = false;
     if (!store(next, settings_.store_timeout, outdone)) {
       fatal_(outdone ? std::string("Failed to update registry: demoted by a newer leader")
@@ -200,7 +200,7 @@ void Registrar::work() {
     }
     const std::lock_guard lock(mutex_);
     registry_ = next;
-    for (Waiting* const one : batch) one->done = true;
+    for (Waiting* const waiting : batch) waiting->done = true;
     changed_.notify_all();
   }
 }

@@ -59,13 +59,13 @@ bool Resources::worth_offering() const {
 Resources parse_resources(const json& list) {
   Resources resources;
   if (!list.is_array()) return resources;
-  for (const auto& one : list) {
-    const auto name = json_string(one, {"name"}).value_or("");
-    const double amount = json_number(one, {"scalar", "value"}).value_or(0);
+  for (const auto& resource : list) {
+    const auto name = json_string(resource, {"name"}).value_or("");
+    const double amount = json_number(resource, {"scalar", "value"}).value_or(0);
     if (name == "cpus") resources.cpus += amount;
     if (name == "mem") resources.mem += amount;
     if (name == "disk") resources.disk += amount;
-    const json* const ranges = json_at(one, {"ranges", "range"});
+    const json* const ranges = json_at(resource, {"ranges", "range"});
     if (name != "ports" || ranges == nullptr || !ranges->is_array()) continue;
     for (const auto& range : *ranges) {
       const auto begin = static_cast<int>(json_number(range, {"begin"}).value_or(1));
@@ -78,10 +78,10 @@ Resources parse_resources(const json& list) {
 
 json v1_resources(const Resources& resources, bool allocated) {
   json list = json::array();
-  const auto add = [&](json one) {
-    one["role"] = "*";
-    if (allocated) one["allocation_info"] = {{"role", "*"}};
-    list.push_back(std::move(one));
+  const auto add = [&](json resource) {
+    resource["role"] = "*";
+    if (allocated) resource["allocation_info"] = {{"role", "*"}};
+    list.push_back(std::move(resource));
   };
   const auto scalar = [&](const char* name, double value) {
     if (value > kTolerance) {

@@ -53,8 +53,8 @@ Result<App> parse_app(const json& definition) {
     app.each.mem = all.at("mem");
     app.each.disk = all.at("disk");
     app.ports = all.at("portDefinitions").size();
-    for (const json& one : all.at("constraints")) {
-      ZQ_TRY(Constraint constraint, Constraint::parse(one));
+    for (const json& fields : all.at("constraints")) {
+      ZQ_TRY(Constraint constraint, Constraint::parse(fields));
       app.constraints.push_back(std::move(constraint));
     }
     ZQ_TRY(app.unreachable, parse_strategy(all.at("unreachableStrategy")));

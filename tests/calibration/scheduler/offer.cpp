@@ -33,10 +33,11 @@ bool fits(const Offer& offer, const App& app, const std::vector<Place>& placed, 
   // An app without a constraint on @region or @zone stays at home (ResourceMatcher.scala).
   const auto region = offer.place.find("@region");
   const bool away = !home_region.empty() && region != offer.place.end() && region->second != home_region;
-  const bool may_leave =
-      std::ranges::any_of(app.constraints, [](const Constraint& one) { return one.field.starts_with('@'); });
+  const bool may_leave = std::ranges::any_of(
+      app.constraints, [](const Constraint& constraint) { return constraint.field.starts_with('@'); });
   return (!away || may_leave) && offer.left.contains(app.each) && offer.left.ports.size() >= app.ports &&
-         std::ranges::all_of(app.constraints, [&](const Constraint& one) { return one.allows(offer.place, placed); });
+         std::ranges::all_of(app.constraints,
+                             [&](const Constraint& constraint) { return constraint.allows(offer.place, placed); });
 }
 
 json take(Offer& offer, const App& app, Instance& instance, std::size_t entropy) {

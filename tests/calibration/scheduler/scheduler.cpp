@@ -146,8 +146,8 @@ json Scheduler::try_launch(Offer& offer, const App& app) {
   const auto next = std::ranges::find_if(all, &Instance::waits);
   if (next == all.end() || !may_launch(app.id)) return nullptr;
   std::vector<Place> placed;
-  for (const Instance* const one : all) {
-    if (!one->waits()) placed.push_back(one->place);
+  for (const Instance* const instance : all) {
+    if (!instance->waits()) placed.push_back(instance->place);
   }
   if (!fits(offer, app, placed, home_region_)) return nullptr;
   Instance& instance = **next;
@@ -238,8 +238,8 @@ void Scheduler::on_unknown(const TaskStatus& status) {
 // again, and what was started in its place is the surplus.
 bool Scheduler::take_back(const TaskStatus& status) {
   const auto [id, incarnation] = instance_of_task(status.task_id);
-  const auto app = std::ranges::find_if(state_.apps, [&, name = std::string(id)](const auto& one) {
-    return name.starts_with(one.second.id_prefix() + ".instance-");
+  const auto app = std::ranges::find_if(state_.apps, [&, name = std::string(id)](const auto& entry) {
+    return name.starts_with(entry.second.id_prefix() + ".instance-");
   });
   const auto successor = state_.instances.find(id);
   if (app == state_.apps.end() || (successor != state_.instances.end() && !successor->second.waits())) {
@@ -301,7 +301,7 @@ void Scheduler::expunge() {
 
 void Scheduler::scale(const App& app) {
   std::vector<Instance*> counted = state_.instances_of(app.id);
-  std::erase_if(counted, [](const Instance* one) { return one->decommissioned || one->inactive; });
+  std::erase_if(counted, [](const Instance* instance) { return instance->decommissioned || instance->inactive; });
   const auto target = static_cast<std::size_t>(app.ends ? 0 : app.instances);
   if (counted.size() > target) {
     if (defects_.has(Defect::kKeepsDuplicates) && app.deployment.empty()) return;
@@ -311,7 +311,7 @@ void Scheduler::scale(const App& app) {
       return runs == (b->state == kRunning) ? a->staged_wall_ns > b->staged_wall_ns : !runs;
     });
     std::vector<std::string> surplus;
-    for (const Instance* const one : counted) surplus.push_back(one->id);
+    for (const Instance* const instance : counted) surplus.push_back(instance->id);
     surplus.resize(counted.size() - target);
     for (const std::string& id : surplus) decommission(id);
     return;
@@ -330,8 +330,8 @@ void Scheduler::progress() {
     if (app.deployment.empty()) continue;
     scale(app);
     const auto all = state_.instances_of(id);
-    const bool settled =
-        std::ranges::all_of(all, [](const Instance* one) { return one->state == kRunning && !one->decommissioned; });
+    const bool settled = std::ranges::all_of(
+        all, [](const Instance* instance) { return instance->state == kRunning && !instance->decommissioned; });
     if (app.ends && all.empty()) gone.push_back(id);
     if (settled && std::cmp_greater_equal(all.size(), app.instances)) app.deployment.clear();
   }
@@ -383,7 +383,7 @@ Result<std::string> Scheduler::put_app(const std::string& id, const json& change
   json scaled = found->second.definition;
   scaled["instances"] = app.instances;
   if (scaled != app.definition) {
-    for (const Instance* const one : state_.instances_of(id)) decommission(std::string(one->id));
+    for (const Instance* const instance : state_.instances_of(id)) decommission(std::string(instance->id));
   }
   return deploy(std::move(app), before);
 }

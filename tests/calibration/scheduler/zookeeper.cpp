@@ -96,14 +96,15 @@ class Client : public ZooKeeper {
     std::vector<zoo_op_t> ops(writes.size());
     std::vector<zoo_op_result_t> results(writes.size());
     for (std::size_t i = 0; i < writes.size(); ++i) {
-      const auto& one = writes[i];
-      if (!one.data) {
-        zoo_delete_op_init(&ops[i], one.path.c_str(), -1);
-      } else if (one.exists) {
-        zoo_set_op_init(&ops[i], one.path.c_str(), one.data->data(), static_cast<int>(one.data->size()), -1, nullptr);
+      const auto& operation = writes[i];
+      if (!operation.data) {
+        zoo_delete_op_init(&ops[i], operation.path.c_str(), -1);
+      } else if (operation.exists) {
+        zoo_set_op_init(&ops[i], operation.path.c_str(), operation.data->data(),
+                        static_cast<int>(operation.data->size()), -1, nullptr);
       } else {
-        zoo_create_op_init(&ops[i], one.path.c_str(), one.data->data(), static_cast<int>(one.data->size()),
-                           &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
+        zoo_create_op_init(&ops[i], operation.path.c_str(), operation.data->data(),
+                           static_cast<int>(operation.data->size()), &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
       }
     }
     const int code = zoo_multi(handle_, static_cast<int>(ops.size()), ops.data(), results.data());

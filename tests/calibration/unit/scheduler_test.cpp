@@ -52,15 +52,15 @@ class Harness : public Outlet {
   Status offer(const std::string& agent, const std::string& zone = "a", double cpus = 8,
                const std::string& region = "r1") {
     now_ = {now_.mono + std::chrono::milliseconds(1), now_.wall_ns + 1'000'000};
-    json one = json::parse(R"({"id": {"value": "O1"}, "hostname": "", "resources": [
+    json message = json::parse(R"({"id": {"value": "O1"}, "hostname": "", "resources": [
       {"name": "cpus", "scalar": {"value": 0}, "role": "*"},
       {"name": "mem", "scalar": {"value": 4096}, "role": "*"},
       {"name": "ports", "ranges": {"range": [{"begin": 31000, "end": 31009}]}, "role": "*"}]})");
-    one["agent_id"]["value"] = agent;
-    one["hostname"] = "host-" + agent;
-    one["resources"][0]["scalar"]["value"] = cpus;
-    one["domain"]["fault_domain"] = {{"region", {{"name", region}}}, {"zone", {{"name", zone}}}};
-    return scheduler.on_event({{"type", "OFFERS"}, {"offers", {{"offers", json::array({one})}}}});
+    message["agent_id"]["value"] = agent;
+    message["hostname"] = "host-" + agent;
+    message["resources"][0]["scalar"]["value"] = cpus;
+    message["domain"]["fault_domain"] = {{"region", {{"name", region}}}, {"zone", {{"name", zone}}}};
+    return scheduler.on_event({{"type", "OFFERS"}, {"offers", {{"offers", json::array({message})}}}});
   }
 
   void update(const std::string& task, const std::string& state, const std::string& reason = "") {
@@ -72,10 +72,10 @@ class Harness : public Outlet {
 
   // Tasks that were launched run, and those that were killed end; calls are forgotten.
   void obey() {
-    for (const json& one : std::exchange(calls, {})) {
-      if (one.at("type") == "KILL") update(one["kill"]["task_id"]["value"], "TASK_KILLED");
-      if (one.at("type") != "ACCEPT") continue;
-      for (const json& task : one["accept"]["operations"][0]["launch"]["task_infos"]) {
+    for (const json& sent : std::exchange(calls, {})) {
+      if (sent.at("type") == "KILL") update(sent["kill"]["task_id"]["value"], "TASK_KILLED");
+      if (sent.at("type") != "ACCEPT") continue;
+      for (const json& task : sent["accept"]["operations"][0]["launch"]["task_infos"]) {
         const std::string id = task.at("task_id").at("value");
         agents[id] = task.at("agent_id").at("value");
         update(id, "TASK_RUNNING");
@@ -103,8 +103,8 @@ class Harness : public Outlet {
   // Tasks that are believed to run, by agent.
   std::map<std::string, std::string> running() const {
     std::map<std::string, std::string> tasks;
-    for (const auto& [id, one] : scheduler.state().instances) {
-      if (one.state == kRunning) tasks[one.agent_id] = one.task_id();
+    for (const auto& [id, instance] : scheduler.state().instances) {
+      if (instance.state == kRunning) tasks[instance.agent_id] = instance.task_id();
     }
     return tasks;
   }
@@ -113,12 +113,12 @@ class Harness : public Outlet {
   }
   std::vector<json> calls_of(const std::string& type) const {
     std::vector<json> found;
-    std::ranges::copy_if(calls, std::back_inserter(found), [&](const json& one) { return one.at("type") == type; });
+    std::ranges::copy_if(calls, std::back_inserter(found), [&](const json& sent) { return sent.at("type") == type; });
     return found;
   }
   std::vector<std::string> killed() const {
     std::vector<std::string> tasks;
-    for (const json& one : calls_of("KILL")) tasks.push_back(one["kill"]["task_id"]["value"]);
+    for (const json& sent : calls_of("KILL")) tasks.push_back(sent["kill"]["task_id"]["value"]);
     return tasks;
   }
 
@@ -362,9 +362,9 @@ TEST(Scheduler, TakesTheFlagsThatTheRecipeGivesMarathon) {
   const std::string command = marathon.substr(0, marathon.find("[process.ready]"));
   static const std::regex kFlag("\"(--[a-z_]+)\", \"([^\"]*)\"");
   std::vector<std::string> words{"marathon"};
-  for (std::sregex_iterator one(command.begin(), command.end(), kFlag), end; one != end; ++one) {
-    const std::string value = (*one)[2];
-    words.push_back((*one)[1]);
+  for (std::sregex_iterator match(command.begin(), command.end(), kFlag), end; match != end; ++match) {
+    const std::string value = (*match)[2];
+    words.push_back((*match)[1]);
     words.push_back(value.starts_with("zk://") ? "zk://10.66.1.1:2181/path" : value == "{ip}" ? "10.66.1.5" : value);
   }
   EXPECT_THAT(words, testing::Contains("--http_address"));

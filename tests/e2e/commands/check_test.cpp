@@ -87,11 +87,11 @@ TEST(Check, FindsAQuorumInOneZone) {
     replace(text, "\"10.66.2.1\", \"fd66:2::1\"", "\"10.66.1.2\", \"fd66:1::2\"");
   });
   const Up up(work);
-  const Checked one = check(work, {"--only", "P-05"});
-  EXPECT_EQ(one.exit_code, 1) << one.text;
-  ASSERT_TRUE(one.document.is_object()) << one.text;
-  ASSERT_EQ(one.document["checks"].size(), 1U);
-  EXPECT_NE(one.text.find("zone a holds a full quorum (z1 z2)"), std::string::npos) << one.text;
+  const Checked checked = check(work, {"--only", "P-05"});
+  EXPECT_EQ(checked.exit_code, 1) << checked.text;
+  ASSERT_TRUE(checked.document.is_object()) << checked.text;
+  ASSERT_EQ(checked.document["checks"].size(), 1U);
+  EXPECT_NE(checked.text.find("zone a holds a full quorum (z1 z2)"), std::string::npos) << checked.text;
 }
 
 // Runs a script that may use $name, what the names of the testbed's namespaces begin with.

@@ -82,8 +82,8 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
   const json exported = parsed(on_results(work, {"export", "1"}));
   EXPECT_EQ(exported.at("run").at("experiment_text"), experiment);
   const json& series = exported.at("series");
-  EXPECT_TRUE(std::any_of(series.begin(), series.end(), [](const json& one) {
-    return one.at("signal") == "net.reachable" && !one.at("segments").empty();
+  EXPECT_TRUE(std::any_of(series.begin(), series.end(), [](const json& entry) {
+    return entry.at("signal") == "net.reachable" && !entry.at("segments").empty();
   }));
 
   const auto same = on_results(work, {"judge", "1"});

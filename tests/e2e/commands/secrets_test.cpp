@@ -26,13 +26,13 @@ class Secrets : public ::testing::Test {
   // Returns a new random secret at each call.
   std::string secret() {
     constexpr std::string_view kLetters = "abcdefghjkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789";
-    std::string& one = secrets_.emplace_back();
-    while (one.size() < 20) one += kLetters[random_() % kLetters.size()];
-    return one;
+    std::string& secret = secrets_.emplace_back();
+    while (secret.size() < 20) secret += kLetters[random_() % kLetters.size()];
+    return secret;
   }
   void expect_none_in(const std::string& text, const std::string& what) const {
     EXPECT_FALSE(text.empty()) << what;
-    for (const std::string& one : secrets_) EXPECT_EQ(text.find(one), std::string::npos) << what;
+    for (const std::string& secret : secrets_) EXPECT_EQ(text.find(secret), std::string::npos) << what;
   }
 
  private:

@@ -50,8 +50,8 @@ class Crash : public ::testing::Test {
  protected:
   // Whether the record has packets that the node dropped.
   [[nodiscard]] bool has_drops_of(const std::string& node) const {
-    return std::ranges::any_of(value_of(work.store().evidence(1)), [&](const FaultEvidenceRecord& one) {
-      return one.node == node && one.reported.dropped_packets() > 0;
+    return std::ranges::any_of(value_of(work.store().evidence(1)), [&](const FaultEvidenceRecord& evidence) {
+      return evidence.node == node && evidence.reported.dropped_packets() > 0;
     });
   }
 

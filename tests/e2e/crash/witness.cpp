@@ -37,8 +37,8 @@ void Witness::stop() {
 
 Witness::Harm Witness::harm_after(MonoTime moment) const {
   Harm harm;
-  for (const Datagram& one : sent_) {
-    if (!one.arrived && one.sent > moment) harm.traffic = one.sent - moment;
+  for (const Datagram& datagram : sent_) {
+    if (!datagram.arrived && datagram.sent > moment) harm.traffic = datagram.sent - moment;
   }
   for (const Look& look : looks_) {
     if (look.stood_still && look.ended > moment) harm.processes = look.ended - moment;
@@ -49,11 +49,12 @@ Witness::Harm Witness::harm_after(MonoTime moment) const {
 std::string Witness::contradiction(MonoTime from, MonoTime until) const {
   const auto inside = [&](MonoTime began, MonoTime ended) { return began > from + kLag && ended < until - kLag; };
   std::size_t sent = 0;
-  for (const Datagram& one : sent_) {
-    if (!inside(one.sent, one.sent)) continue;
+  for (const Datagram& datagram : sent_) {
+    if (!inside(datagram.sent, datagram.sent)) continue;
     ++sent;
-    if (one.arrived) {
-      return fmt::format("a datagram got through {} after the partition started", format_duration(one.sent - from));
+    if (datagram.arrived) {
+      return fmt::format("a datagram got through {} after the partition started",
+                         format_duration(datagram.sent - from));
     }
   }
   for (const Look& look : looks_) {

@@ -42,10 +42,10 @@ TEST(UntilDecided, TheCutEndsEverywhereAtOnceAndIsProvenAllTheSame) {
   EXPECT_GE(*phases.at(2).from_mono_ns, *phases[1].until_mono_ns);
   // The gates counted on, and stopped when they were told to.
   std::map<std::string, std::uint64_t> dropped;
-  for (const FaultEvidenceRecord& one : value_of(work.store().evidence(1))) {
-    dropped[one.node] += one.reported.dropped_packets();
-    EXPECT_EQ(one.reported.passed_packets(), 0) << one.node;
-    EXPECT_LT(one.reported.until_mono_ns() - one.reported.from_mono_ns(), 60 * kSecond) << one.node;
+  for (const FaultEvidenceRecord& evidence : value_of(work.store().evidence(1))) {
+    dropped[evidence.node] += evidence.reported.dropped_packets();
+    EXPECT_EQ(evidence.reported.passed_packets(), 0) << evidence.node;
+    EXPECT_LT(evidence.reported.until_mono_ns() - evidence.reported.from_mono_ns(), 60 * kSecond) << evidence.node;
   }
   EXPECT_EQ(dropped.size(), 6);
   for (const auto& [node, packets] : dropped) EXPECT_GT(packets, 100) << node;

@@ -61,18 +61,19 @@ void expect_clean(const Workspace& work, const Store& store) {
 using Rows = std::map<std::string, std::vector<MeasurementRecord>>;
 Rows rows_of(const Store& store, const std::string& phase) {
   Rows rows;
-  for (MeasurementRecord& one : value_of(store.measurements(1))) {
-    if (one.stage.starts_with("during:" + phase)) rows[one.quantity].push_back(std::move(one));
+  for (MeasurementRecord& measurement : value_of(store.measurements(1))) {
+    if (measurement.stage.starts_with("during:" + phase)) rows[measurement.quantity].push_back(std::move(measurement));
   }
   return rows;
 }
 
 void expect_all_within(const Rows& rows) {
   for (const auto& [quantity, list] : rows) {
-    for (const MeasurementRecord& one : list) {
-      EXPECT_EQ(one.within, "yes") << one.stage << " " << one.from << " -> " << one.to << " " << quantity << ": asked "
-                                   << one.requested << ", measured " << one.measured.value_or(-1) << " of "
-                                   << one.samples << ", tolerance " << one.low << " to " << one.high;
+    for (const MeasurementRecord& measurement : list) {
+      EXPECT_EQ(measurement.within, "yes")
+          << measurement.stage << " " << measurement.from << " -> " << measurement.to << " " << quantity << ": asked "
+          << measurement.requested << ", measured " << measurement.measured.value_or(-1) << " of "
+          << measurement.samples << ", tolerance " << measurement.low << " to " << measurement.high;
     }
   }
 }
@@ -101,10 +102,10 @@ TEST(Impairment, DelayLossRampsAndRatesAreMeasuredAsRequested) {
 
   std::set<double> steps;
   const Rows ramp = rows_of(store, "ramp");
-  for (const MeasurementRecord& one : ramp.at("delay_ms")) {
-    steps.insert(one.requested);
-    EXPECT_EQ(one.from.front(), 'a');
-    EXPECT_EQ(one.to.front(), 'c');
+  for (const MeasurementRecord& measurement : ramp.at("delay_ms")) {
+    steps.insert(measurement.requested);
+    EXPECT_EQ(measurement.from.front(), 'a');
+    EXPECT_EQ(measurement.to.front(), 'c');
   }
   EXPECT_EQ(steps, (std::set<double>{10, 60, 200}));
   expect_all_within(ramp);
@@ -122,9 +123,9 @@ TEST(Impairment, DelayLossRampsAndRatesAreMeasuredAsRequested) {
   const auto balances = balance_queues(value_of(store.evidence(1)), value_of(store.queues(1)));
   EXPECT_EQ(balances.size(), value_of(store.queues(1)).size());
   std::uint64_t given = 0;
-  for (const QueueBalance& one : balances) {
-    EXPECT_TRUE(one.balances()) << one.to_string();
-    given += one.given;
+  for (const QueueBalance& balance : balances) {
+    EXPECT_TRUE(balance.balances()) << balance.to_string();
+    given += balance.given;
   }
   EXPECT_GT(given, 1000U);
   const auto exported = run_to_end({zonequake(), "export", "1", "--db", work.db()}, seconds(20));
@@ -173,8 +174,8 @@ TEST(Impairment, ScopedRejectedFlappingRollingAndThreeWayCutsAreProven) {
   EXPECT_DOUBLE_EQ(flapping.at("loss").front().requested, 0.25);
   expect_all_within(flapping);
   std::set<std::string> treatments;
-  for (const FaultEvidenceRecord& one : value_of(store.evidence(1))) {
-    if (one.reported.dropped_packets() > 0) treatments.insert(one.requested);
+  for (const FaultEvidenceRecord& evidence : value_of(store.evidence(1))) {
+    if (evidence.reported.dropped_packets() > 0) treatments.insert(evidence.requested);
   }
   EXPECT_TRUE(treatments.contains("drop"));
   EXPECT_TRUE(treatments.contains("reject"));

@@ -101,12 +101,12 @@ after = "1s"
                              testing::ContainsRegex(R"(hook power undo on a1"[^}]*"done")")));
   const Store store = work.store();
   std::map<std::string, std::set<std::string>> steps;  // step -> nodes
-  for (const ProcessRecord& one : value_of(store.processes(1))) {
-    EXPECT_EQ(one.error, "") << one.node << " " << one.step;
-    ASSERT_TRUE(one.began_mono_ns && one.done_mono_ns) << one.node << " " << one.step;
+  for (const ProcessRecord& process : value_of(store.processes(1))) {
+    EXPECT_EQ(process.error, "") << process.node << " " << process.step;
+    ASSERT_TRUE(process.began_mono_ns && process.done_mono_ns) << process.node << " " << process.step;
     // The run passed, so no agent's step was late. Clocks of nodes are known to some milliseconds.
-    EXPECT_GT(*one.began_mono_ns - one.planned_mono_ns, -100'000'000) << one.node << " " << one.step;
-    steps[one.step].insert(one.node);
+    EXPECT_GT(*process.began_mono_ns - process.planned_mono_ns, -100'000'000) << process.node << " " << process.step;
+    steps[process.step].insert(process.node);
   }
   EXPECT_EQ(steps["pause"], (std::set<std::string>{"b1", "b2"}));
   EXPECT_EQ(steps["resume"], (std::set<std::string>{"b1", "b2"}));
@@ -147,10 +147,10 @@ within = "10s"
   const Store store = work.store();
   EXPECT_THAT(done.out, HasSubstr("Ended early: phase 'off' lasted "));
   std::map<std::string, std::size_t> steps;
-  for (const ProcessRecord& one : value_of(store.processes(1))) {
-    EXPECT_EQ(one.error, "") << one.node << " " << one.step;
-    EXPECT_TRUE(one.done_mono_ns) << one.node << " " << one.step;
-    ++steps[one.step];
+  for (const ProcessRecord& process : value_of(store.processes(1))) {
+    EXPECT_EQ(process.error, "") << process.node << " " << process.step;
+    EXPECT_TRUE(process.done_mono_ns) << process.node << " " << process.step;
+    ++steps[process.step];
   }
   EXPECT_EQ(steps, (std::map<std::string, std::size_t>{{"pause", 2},
                                                        {"resume", 2},
@@ -260,10 +260,10 @@ TEST(Doctor, NamesWhatEachNodeOfATestbedLacks) {
   for (const auto& node : document["nodes"]) {
     EXPECT_EQ(node["error"], "");
     bool gate = false;
-    for (const auto& one : node["capabilities"]) {
-      gate = gate || (one["name"] == "gate" && one["present"].get<bool>());
+    for (const auto& capability : node["capabilities"]) {
+      gate = gate || (capability["name"] == "gate" && capability["present"].get<bool>());
       // An absent feature has an explanation.
-      EXPECT_TRUE(one["present"].get<bool>() || !one["text"].get<std::string>().empty());
+      EXPECT_TRUE(capability["present"].get<bool>() || !capability["text"].get<std::string>().empty());
     }
     EXPECT_TRUE(gate) << node.dump();
   }

@@ -86,8 +86,8 @@ class Lodgers {
                     work.netns(node), name_, name_, subnet_, work.netns("core"), router));
   }
   ~Lodgers() {
-    for (const char* one : {"-s", "-h"}) {
-      (void)run_to_end({"/bin/ip", "netns", "del", name_ + one}, seconds(10));
+    for (const char* option : {"-s", "-h"}) {
+      (void)run_to_end({"/bin/ip", "netns", "del", name_ + option}, seconds(10));
     }
   }
   Lodgers(const Lodgers&) = delete;

@@ -19,7 +19,7 @@ struct Ipv6Case {
   const char* system;  // the system that a workload writes to; null: none
 };
 
-void PrintTo(const Ipv6Case& one, std::ostream* out) { *out << one.name; }
+void PrintTo(const Ipv6Case& test_case, std::ostream* out) { *out << test_case.name; }
 
 class Ipv6Alone : public ::testing::TestWithParam<Ipv6Case> {};
 
@@ -64,7 +64,7 @@ INSTANTIATE_TEST_SUITE_P(Clusters, Ipv6Alone,
                                            Ipv6Case{"Slurm", "slurm-one-zone.toml", nullptr},
                                            Ipv6Case{"Pacemaker", "pacemaker-3.toml", nullptr},
                                            Ipv6Case{"Swarm", "swarm-one-zone.toml", nullptr}),
-                         [](const auto& one) { return std::string(one.param.name); });
+                         [](const auto& instance) { return std::string(instance.param.name); });
 
 // The run is refused before anything is started, and with the reason.
 TEST(Ipv6, IsRefusedWhereTheSoftwareKnowsNone) {

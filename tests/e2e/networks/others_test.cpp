@@ -26,10 +26,10 @@ class Meddled {
     std::erase(argv, "--testbed");
     Running run(argv);
     EXPECT_TRUE(run.wait_for_output("partition for", seconds(60))) << run.output();
-    for (std::vector<std::string> one : commands) {
-      std::ranges::replace(one, "CORE", work_.netns("core"));
-      one.insert(one.begin() + 1, {"-n", work_.netns("c1")});
-      command(one);
+    for (std::vector<std::string> arguments : commands) {
+      std::ranges::replace(arguments, "CORE", work_.netns("core"));
+      arguments.insert(arguments.begin() + 1, {"-n", work_.netns("c1")});
+      command(arguments);
     }
     done = run.wait(seconds(60));
     const Store store = work_.store();

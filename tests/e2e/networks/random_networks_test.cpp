@@ -163,41 +163,41 @@ within     = "4s"
   void compare(const std::vector<Datagram>& sent, MonoTime from, MonoTime until) {
     std::set<std::pair<std::size_t, std::size_t>> have_way;  // before the fault
     std::map<std::pair<std::size_t, std::size_t>, Nanos> quickest;
-    for (const Datagram& one : sent) {
-      if (one.sent < from - kRequestedDelay && one.arrived) have_way.insert({one.from, one.to});
+    for (const Datagram& packet : sent) {
+      if (packet.sent < from - kRequestedDelay && packet.arrived) have_way.insert({packet.from, packet.to});
     }
     std::map<std::string, std::size_t> wrong;
     std::size_t judged = 0;
-    for (const Datagram& one : sent) {
-      if (one.sent < from + kEdge || one.sent > until - kEdge || !is_settled(one)) continue;
-      const std::size_t sender = network_.node_of(network_.endpoints()[one.from].first);
-      if (one.arrived) {
+    for (const Datagram& packet : sent) {
+      if (packet.sent < from + kEdge || packet.sent > until - kEdge || !is_settled(packet)) continue;
+      const std::size_t sender = network_.node_of(network_.endpoints()[packet.from].first);
+      if (packet.arrived) {
         ++judged;
-        const Treatment requested = treatment(sender, network_.node_of(one.taken_by));
-        if (requested == Treatment::kCut) ++wrong["got through: " + name(one)];
+        const Treatment requested = treatment(sender, network_.node_of(packet.taken_by));
+        if (requested == Treatment::kCut) ++wrong["got through: " + name(packet)];
         if (requested != Treatment::kDelay) continue;
-        const auto [known, is_new] = quickest.try_emplace({one.from, one.to}, *one.arrived - one.sent);
-        known->second = std::min(known->second, *one.arrived - one.sent);
-      } else if (have_way.contains({one.from, one.to})) {
+        const auto [known, is_new] = quickest.try_emplace({packet.from, packet.to}, *packet.arrived - packet.sent);
+        known->second = std::min(known->second, *packet.arrived - packet.sent);
+      } else if (have_way.contains({packet.from, packet.to})) {
         // The holder of a virtual address is known only for datagrams that arrive.
-        const auto& [host, address] = network_.endpoints()[one.to];
+        const auto& [host, address] = network_.endpoints()[packet.to];
         if (address == RandomNetwork::kVirtual || address == RandomNetwork::kLate) continue;
         ++judged;
-        if (treatment(sender, network_.node_of(host)) != Treatment::kCut) ++wrong["lost: " + name(one)];
+        if (treatment(sender, network_.node_of(host)) != Treatment::kCut) ++wrong["lost: " + name(packet)];
       }
     }
     for (const auto& [pair, delay] : quickest) {
-      const Datagram one{.from = pair.first, .to = pair.second, .sent = {}, .arrived = {}};
-      if (delay < kRequestedDelay - milliseconds(1)) ++wrong["not delayed: " + name(one)];
-      if (delay > kRequestedDelay * 19 / 10) ++wrong["delayed twice: " + name(one)];
+      const Datagram packet{.from = pair.first, .to = pair.second, .sent = {}, .arrived = {}};
+      if (delay < kRequestedDelay - milliseconds(1)) ++wrong["not delayed: " + name(packet)];
+      if (delay > kRequestedDelay * 19 / 10) ++wrong["delayed twice: " + name(packet)];
     }
     EXPECT_GT(judged, 1000U) << description();
     for (const auto& [what, count] : wrong) ADD_FAILURE() << what << " (" << count << ")";
   }
 
-  [[nodiscard]] std::string name(const Datagram& one) const {
-    const auto& [from_host, from] = network_.endpoints()[one.from];
-    const auto& [to_host, to] = network_.endpoints()[one.to];
+  [[nodiscard]] std::string name(const Datagram& packet) const {
+    const auto& [from_host, from] = network_.endpoints()[packet.from];
+    const auto& [to_host, to] = network_.endpoints()[packet.to];
     return fmt::format("{} of {} to {} of {}", from, RandomNetwork::kNodes[network_.node_of(from_host)].name, to,
                        RandomNetwork::kNodes[network_.node_of(to_host)].name);
   }

@@ -143,8 +143,9 @@ TEST_F(Server, AnswersTheCommandsThatLookAtResults) {
                                                {"runs", "--label", "release=8"}}) {
     EXPECT_EQ(on_server(add_results_commands, runs).out, on_file(add_results_commands, runs));
   }
-  for (const std::vector<std::string>& one : {std::vector<std::string>{"show", "last", "--all"}, {"export", "1"}}) {
-    EXPECT_EQ(on_server(add_results_commands, one).out, on_file(add_results_commands, one));
+  for (const std::vector<std::string>& arguments :
+       {std::vector<std::string>{"show", "last", "--all"}, {"export", "1"}}) {
+    EXPECT_EQ(on_server(add_results_commands, arguments).out, on_file(add_results_commands, arguments));
   }
   EXPECT_EQ(on_server(add_compare_command, {"compare", "1", "last"}).out,
             on_file(add_compare_command, {"compare", "1", "last"}));

@@ -43,7 +43,7 @@ class TemporaryDirectory {
 // Returns the output of `zonequake show --all`, or its error.
 inline std::string whole_report(const Store& store, RunId run, std::size_t width, bool color = false) {
   std::set<Section> all;
-  for (const SectionInfo& one : sections()) all.insert(one.section);
+  for (const SectionInfo& section : sections()) all.insert(section.section);
   const auto text = render_run(store, run, all, {}, color, width);
   return text ? *text : text.error().message;
 }
@@ -122,8 +122,8 @@ class ResultsTest : public testing::Test {
             .value = value};
   }
   Status add(RunId run, const Sample& sample, Nanos stale_after = std::chrono::seconds(3)) {
-    const Store::SeriesSample one{&sample, stale_after};
-    return store().add_samples(run, {&one, 1});
+    const Store::SeriesSample entry{&sample, stale_after};
+    return store().add_samples(run, {&entry, 1});
   }
 
  private:

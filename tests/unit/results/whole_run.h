@@ -64,7 +64,7 @@ class WholeRun : public ResultsTest {
       samples.push_back(sample(to_seconds(Nanos{start}) + i * 0.25, i));
     }
     std::vector<Store::SeriesSample> views;
-    for (const Sample& one : samples) views.push_back({&one, std::chrono::seconds(3)});
+    for (const Sample& sample : samples) views.push_back({&sample, std::chrono::seconds(3)});
     expect(store().add_samples(run, views));
     expect(store().finish_run(run, RunVerdict::kPassed, ""));
     return run;

@@ -6,15 +6,15 @@ namespace zq::test {
 
 // A namespace can have no real NIC, but to an agent a VLAN device whose carrier is elsewhere is one too:
 // its frames leave the node there. (One end of a veth pair may be the port of a container.)
-void Place::connect_nics(const TestNetns& one, const TestNetns& other, const std::string& device) {
+void Place::connect_nics(const TestNetns& first, const TestNetns& second, const std::string& device) {
   const TestNetns& wire = add();
   configure(wire, fmt::format("link add x type veth peer name y\n"
                               "link set x up\n"
                               "link set y up\n"
                               "link add link x name {0} netns {1} type vlan id 9\n"
                               "link add link y name {0} netns {2} type vlan id 9\n",
-                              device, one.name(), other.name()));
-  for (const TestNetns* node : {&one, &other}) configure(*node, "link set " + device + " up");
+                              device, first.name(), second.name()));
+  for (const TestNetns* node : {&first, &second}) configure(*node, "link set " + device + " up");
 }
 
 void Place::start(const TestNetns& where, std::vector<std::string> command) {

@@ -29,7 +29,7 @@ class Place {
   // Adds another namespace: a container, a switch, a hub.
   TestNetns& add() { return others_.emplace_back(); }
   // A NIC on each, with a wire between them; both are up.
-  void connect_nics(const TestNetns& one, const TestNetns& other, const std::string& device);
+  void connect_nics(const TestNetns& first, const TestNetns& second, const std::string& device);
   // A program that runs there until the end.
   void start(const TestNetns& where, std::vector<std::string> command);
 

@@ -121,7 +121,7 @@ TEST(Canary, SaysWhoItIsAndCountsAnswers) {
 
 TEST(Canary, TakesTheNextPortAndFailsWhenNoneIsLeft) {
   const std::string host = own_loopback();
-  const CanaryProcess one(host, "shop", "shop.1", kFirst + 1);
+  const CanaryProcess first(host, "shop", "shop.1", kFirst + 1);
   Collector collector;
   ProbeEngine engine(collector.sink());
   engine.set_probes(make_set({canary_probe(host, "shop")}));
@@ -197,14 +197,14 @@ TEST(CanaryProbe, NoInstanceIsAnAnswer) {
 
 TEST(TimedCanaryProbe, AStoppedCanaryHangs) {
   const std::string host = own_loopback();
-  const CanaryProcess one(host, "shop", "shop.1");
+  const CanaryProcess first(host, "shop", "shop.1");
   Collector collector;
   ProbeEngine engine(collector.sink());
   engine.set_probes(make_set({canary_probe(host, "shop", 300)}));
   ASSERT_TRUE(wait_canaries(collector, 1));
   const CanaryProcess two(host, "shop", "shop.2");
   ASSERT_TRUE(wait_canaries(collector, 2));
-  one.kill(SIGSTOP);
+  first.kill(SIGSTOP);
   const auto hangs = [](const Observation& o) {
     const auto body = body_of(o);
     return body.size() == 2 && body[0].contains("hangs");
@@ -214,7 +214,7 @@ TEST(TimedCanaryProbe, AStoppedCanaryHangs) {
   EXPECT_EQ(body_of(*result)[0], (nlohmann::json{{"port", kFirst}, {"hangs", true}}));
   EXPECT_EQ(body_of(*result)[1].at("instance"), "shop.2");
   EXPECT_LT(Nanos(result->took_ns()), 600ms);
-  one.kill(SIGCONT);
+  first.kill(SIGCONT);
   EXPECT_TRUE(collector.wait("canary", [&](const auto& o) { return body_of(o).size() == 2 && !hangs(o); }));
 }
 

@@ -52,8 +52,8 @@ class ClientTest : public testing::Test {
   nlohmann::json report_with(const char* key, const std::string& text) {
     const auto seen = collector_.wait(
         "write",
-        [&](const Observation& one) {
-          return body_of(one).contains(key) && body_of(one)[key].dump().find(text) != std::string::npos;
+        [&](const Observation& observation) {
+          return body_of(observation).contains(key) && body_of(observation)[key].dump().find(text) != std::string::npos;
         },
         40s);
     if (!seen) throw std::runtime_error(collector_.wait("write")->DebugString());
@@ -61,7 +61,8 @@ class ClientTest : public testing::Test {
   }
 
   void wait_for_writes() {
-    EXPECT_TRUE(collector_.wait("write", [](const Observation& one) { return body_of(one).at("attempted") > 5; }));
+    EXPECT_TRUE(collector_.wait(
+        "write", [](const Observation& observation) { return body_of(observation).at("attempted") > 5; }));
   }
 
   nlohmann::json read_back() {
@@ -130,7 +131,7 @@ TEST_F(ClientTest, GetsItsSecretFilesAndDoesNotRevealThem) {
 
 struct Misbehaviour {
   const char *code, *field, *message;
-  friend void PrintTo(const Misbehaviour& one, std::ostream* out) { *out << one.message; }
+  friend void PrintTo(const Misbehaviour& misbehaviour, std::ostream* out) { *out << misbehaviour.message; }
 };
 class BadClientTest : public ClientTest, public testing::WithParamInterface<Misbehaviour> {};
 

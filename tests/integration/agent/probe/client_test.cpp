@@ -170,7 +170,7 @@ TEST(ClientCertificate, IsShownToItsOwnOriginOnly) {
       SSL_write(ssl, text.data(), static_cast<int>(text.size()));
     }));
   };
-  const auto url_of = [](const Server& one) { return fmt::format("https://127.0.0.1:{}/", one.port()); };
+  const auto url_of = [](const Server& server) { return fmt::format("https://127.0.0.1:{}/", server.port()); };
   const Server shop = answering("200 OK");
   const Server mover = answering("302 Found\r\nLocation: " + url_of(shop));
   const auto status_at = [&](const Server& server, bool with_certificate) {
@@ -200,7 +200,9 @@ TEST(SlowProbe, PausesAfterEachSlowAttempt) {
   engine.set_probes(make_set({probe}));
   ASSERT_TRUE(collector.wait_count("slow", 2));
   const std::vector<Observation> seen = collector.all("slow");
-  const auto began = [](const Observation& one) { return Nanos{one.at_mono_ns() - one.took_ns()}; };
+  const auto began = [](const Observation& observation) {
+    return Nanos{observation.at_mono_ns() - observation.took_ns()};
+  };
   EXPECT_GE(began(seen[1]) - began(seen[0]), 1500ms);
 }
 

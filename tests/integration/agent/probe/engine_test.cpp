@@ -62,9 +62,9 @@ TEST(ProbeEngine, SaysWhoseTimeMatters) {
     const std::lock_guard lock(mutex);
     return news.size();
   };
-  ProbeEngine engine([&](const Observation& seen, ProbeNews one) {
+  ProbeEngine engine([&](const Observation& seen, ProbeNews update) {
     const std::lock_guard lock(mutex);
-    news.emplace(seen.probe(), one);
+    news.emplace(seen.probe(), update);
     return true;
   });
   zonequake::Probe timed = http_probe("timed", server.url(), 50);
@@ -120,13 +120,13 @@ TEST(TimedProbeEngine, HundredsOfProbesAtOnceAlsoHangingOnes) {
 
 TEST(ProbeEngine, SetProbesKeepsUnchangedRestartsChangedStopsMissing) {
   const Server hangs = Server::tcp(hang);
-  const Server one = Server::tcp(answer_http("one"));
+  const Server first = Server::tcp(answer_http("one"));
   const Server two = Server::tcp(answer_http("two"));
   Collector collector;
   ProbeEngine engine(collector.sink());
   // "kept" has one long attempt under way: were it restarted, the server would see a second one.
   const zonequake::Probe kept = http_probe("kept", hangs.url(), 60'000, 1500);
-  engine.set_probes(make_set({kept, http_probe("changed", one.url(), 30), http_probe("missing", one.url(), 30)}));
+  engine.set_probes(make_set({kept, http_probe("changed", first.url(), 30), http_probe("missing", first.url(), 30)}));
   ASSERT_TRUE(collector.wait_count("changed", 2));
   ASSERT_TRUE(collector.wait_count("missing", 2));
 
@@ -146,11 +146,11 @@ TEST(ProbeEngine, SetProbesKeepsUnchangedRestartsChangedStopsMissing) {
 }
 
 TEST(ProbeEngine, TheLastProbeOfAnIdCounts) {
-  const Server one = Server::tcp(answer_http("one"));
+  const Server first = Server::tcp(answer_http("one"));
   const Server two = Server::tcp(answer_http("two"));
   Collector collector;
   ProbeEngine engine(collector.sink());
-  engine.set_probes(make_set({http_probe("a", one.url(), 20), http_probe("a", two.url(), 20)}));
+  engine.set_probes(make_set({http_probe("a", first.url(), 20), http_probe("a", two.url(), 20)}));
   ASSERT_TRUE(collector.wait_count("a", 5));
   for (const Observation& result : collector.all("a")) EXPECT_EQ(result.body(), "two");
 }

@@ -30,8 +30,8 @@ class ClosedEarly {
     });
     reader_.reset(::accept4(listening.get(), nullptr, nullptr, SOCK_CLOEXEC));
     const std::string some(65536, 'x');
-    for (ssize_t one = 0; one >= 0; one = ::send(closed.get(), some.data(), some.size(), MSG_DONTWAIT)) {
-      sent_ += static_cast<std::size_t>(one);
+    for (ssize_t bytes = 0; bytes >= 0; bytes = ::send(closed.get(), some.data(), some.size(), MSG_DONTWAIT)) {
+      sent_ += static_cast<std::size_t>(bytes);
     }
   }
 
@@ -42,9 +42,9 @@ class ClosedEarly {
     std::string some(65536, 0);
     std::size_t read = 0;
     for (;;) {
-      const ssize_t one = ::recv(reader_.get(), some.data(), some.size(), 0);
-      if (one <= 0) return one == 0 && read == sent_;
-      read += static_cast<std::size_t>(one);
+      const ssize_t bytes = ::recv(reader_.get(), some.data(), some.size(), 0);
+      if (bytes <= 0) return bytes == 0 && read == sent_;
+      read += static_cast<std::size_t>(bytes);
     }
   }
 

@@ -229,8 +229,9 @@ TEST_F(UnitWithDependant, BringsItBackWhenItIsStartedAgain) {
 TEST_F(UnitWithDependant, MayBeStoppedItselfAfterItWentDown) {
   const MonoTime at = mono_now() + 300ms;
   check(control_.schedule({{ProcessVerb::kStop, kUnit, "", at}, {ProcessVerb::kStop, kReader, "", at}}));
-  ASSERT_TRUE(wait_until(
-      [&] { return std::ranges::all_of(control_.results(), [](const auto& one) { return one.done != MonoTime{}; }); }));
+  ASSERT_TRUE(wait_until([&] {
+    return std::ranges::all_of(control_.results(), [](const auto& result) { return result.done != MonoTime{}; });
+  }));
   for (const ProcessResult& stopped : control_.results()) EXPECT_EQ(stopped.error, "");
   check(control_.undo());
   EXPECT_TRUE(becomes("active", kReader));

@@ -272,7 +272,7 @@ TEST(Inventory, KnowsAContainerThatIsANodeByItsNumber) {
   EXPECT_THAT(containers(*reported), ElementsAre("10.70.0.2 by br1", "10.71.0.2 by br1"));
   EXPECT_THAT(containers(*inside), ElementsAre("10.71.0.2 by br1"));
   std::set<std::uint64_t> numbers;
-  for (const Container& one : reported->containers) numbers.insert(one.netns);
+  for (const Container& inner : reported->containers) numbers.insert(inner.netns);
   EXPECT_THAT(numbers, testing::UnorderedElementsAre(inside->netns, inside->containers.at(0).netns));
   EXPECT_NE(reported->netns, inside->netns);
 }

@@ -60,13 +60,13 @@ Scope random_scope(Dice& dice) {
 
 // Chooses among impairments that every kernel can make.
 Impairment random_impairment(Dice& dice) {
-  Impairment one;
-  if (dice.once_in(2)) one.delay = std::chrono::milliseconds(dice.roll(20, 120));
-  if (one.delay > Nanos{0} && dice.once_in(3)) one.jitter = one.delay / 4;
-  if (dice.once_in(3)) one.loss = {LossModel::Kind::kRandom, {dice.roll(10, 90) / 100.0}};
-  if (dice.once_in(4)) one.rate_bps = dice.roll(10, 50) * 1'000'000ULL;
-  if (dice.once_in(4) || !check(one)) one.duplicate = 0.5;
-  return one;
+  Impairment impairment;
+  if (dice.once_in(2)) impairment.delay = std::chrono::milliseconds(dice.roll(20, 120));
+  if (impairment.delay > Nanos{0} && dice.once_in(3)) impairment.jitter = impairment.delay / 4;
+  if (dice.once_in(3)) impairment.loss = {LossModel::Kind::kRandom, {dice.roll(10, 90) / 100.0}};
+  if (dice.once_in(4)) impairment.rate_bps = dice.roll(10, 50) * 1'000'000ULL;
+  if (dice.once_in(4) || !check(impairment)) impairment.duplicate = 0.5;
+  return impairment;
 }
 
 NaiveFault random_fault(Dice& dice, const Cluster& cluster) {
@@ -344,15 +344,15 @@ class Sequence {
                         const std::vector<Sent>& sent) {
     const Mesh::Copies copies = mesh_.take();
     std::map<std::pair<std::uint32_t, std::string>, Bundle> bundles;
-    for (const Sent& one : sent) {
-      const auto outcome = expected(world, plan, flows[one.flow], one.at);
+    for (const Sent& packet : sent) {
+      const auto outcome = expected(world, plan, flows[packet.flow], packet.at);
       if (!outcome) continue;
       const std::string key = fmt::format("{}{}{}", outcome->dropped, outcome->rejected,
                                           outcome->impairment ? to_string(*outcome->impairment) : "");
-      Bundle& bundle = bundles[{one.flow, key}];
+      Bundle& bundle = bundles[{packet.flow, key}];
       bundle.outcome = *outcome;
       ++bundle.sent;
-      const auto found = copies.find({one.flow, one.number});
+      const auto found = copies.find({packet.flow, packet.number});
       if (found == copies.end()) continue;
       ++bundle.arrived;
       if (found->second.size() > 1) ++bundle.doubled;

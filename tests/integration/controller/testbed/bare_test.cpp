@@ -66,11 +66,11 @@ TEST(BareTestbed, CanBeOpenedByAnotherProcessAndIsUpOnlyOnce) {
 }
 
 TEST(BareTestbed, MayHaveTheAddressesOfAnother) {
-  const std::string one = unique_cluster_name("bare");
+  const std::string first_name = unique_cluster_name("bare");
   const std::string two = unique_cluster_name("bare");
-  const TakenDown cleanup_one(one);
+  const TakenDown cleanup_one(first_name);
   const TakenDown cleanup_two(two);
-  const auto first = Testbed::up(shipped_cluster("bare-3x2.toml", one), quiet_options());
+  const auto first = Testbed::up(shipped_cluster("bare-3x2.toml", first_name), quiet_options());
   ASSERT_TRUE(first) << first.error().message;
   auto second = Testbed::up(shipped_cluster("bare-3x2.toml", two), quiet_options());
   ASSERT_TRUE(second) << second.error().message;

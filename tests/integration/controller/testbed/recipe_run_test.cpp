@@ -56,7 +56,7 @@ class RecipeRun : public ::testing::Test {
     const auto processes = testbed.status();
     EXPECT_TRUE(processes);
     std::size_t count = 0;
-    for (const auto& one : *processes) count += one.alive && one.name == process ? 1U : 0U;
+    for (const auto& info : *processes) count += info.alive && info.name == process ? 1U : 0U;
     return count;
   }
 

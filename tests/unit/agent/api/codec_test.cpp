@@ -32,23 +32,23 @@ Message sent(const Message& message) {
 double random_share(Dice& dice) { return dice.roll(0, 1'000'000) / 1e6; }
 
 Impairment random_impairment(Dice& dice) {
-  Impairment one;
+  Impairment impairment;
   for_each_field([&](const auto& field) {
     if (dice.once_in(2)) return;
     using Value = decltype(field.most);
     if constexpr (std::is_same_v<Value, double>) {
-      one.*field.member = field.most * random_share(dice);
+      impairment.*field.member = field.most * random_share(dice);
     } else {
-      one.*field.member = field.most / dice.roll(1, 1'000'000);
+      impairment.*field.member = field.most / dice.roll(1, 1'000'000);
     }
   });
-  one.distribution = static_cast<Distribution>(dice.roll(0, 4));
+  impairment.distribution = static_cast<Distribution>(dice.roll(0, 4));
   for (unsigned i = dice.once_in(3) ? 16 : 0; i > 0; --i) {
-    one.table.push_back(static_cast<std::int16_t>(static_cast<int>(dice.roll(0, 65'535)) - 32'768));
+    impairment.table.push_back(static_cast<std::int16_t>(static_cast<int>(dice.roll(0, 65'535)) - 32'768));
   }
-  one.loss.kind = static_cast<LossModel::Kind>(dice.roll(0, 3));
-  for (double& parameter : one.loss.parameters) parameter = random_share(dice);
-  return one;
+  impairment.loss.kind = static_cast<LossModel::Kind>(dice.roll(0, 3));
+  for (double& parameter : impairment.loss.parameters) parameter = random_share(dice);
+  return impairment;
 }
 
 std::vector<PortRange> random_ports(Dice& dice) {

@@ -82,9 +82,9 @@ WireFormat recorded_format(std::uint32_t protocol) {
   return format;
 }
 
-std::vector<std::string> only_in(const WireFormat& one, const WireFormat& other) {
+std::vector<std::string> only_in(const WireFormat& first, const WireFormat& second) {
   std::vector<std::string> lines;
-  std::ranges::set_difference(one, other, std::back_inserter(lines));
+  std::ranges::set_difference(first, second, std::back_inserter(lines));
   return lines;
 }
 

@@ -26,7 +26,7 @@ std::vector<Flow> many_flows() {
 
 TEST(Flow, HasOneNumberInBothDirections) {
   for (const Flow& flow : many_flows()) {
-    const Flow back{flow.other, flow.one, flow.protocol};
+    const Flow back{flow.second, flow.first, flow.protocol};
     ASSERT_EQ(flow_number(flow, 7), flow_number(back, 7));
   }
 }

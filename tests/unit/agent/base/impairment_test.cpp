@@ -61,8 +61,8 @@ TEST(Impairment, MeetsAnotherAsItsFieldSays) {
         return static_cast<Value>(number);
       }
     };
-    const auto both = [&](double one, double other) {
-      return static_cast<double>(to_number(field.combine(value(one), value(other))));
+    const auto both = [&](double first, double second) {
+      return static_cast<double>(to_number(field.combine(value(first), value(second))));
     };
     const double scale = std::is_same_v<Value, double> ? 0.1 : 1;
     EXPECT_NEAR(both(2 * scale, 3 * scale), expected.at(field.key), 1e-12) << field.key;

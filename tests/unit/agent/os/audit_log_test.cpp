@@ -18,9 +18,9 @@ TEST(AuditLog, KeepsEveryCommandOfSeveralProcesses) {
   const test::TempDir dir;
   const std::string path = dir.path() + "/made/audit.log";
   {
-    const AuditLog one(path), other(path);
+    const AuditLog first(path), other(path);
     for (int i = 0; i < 100; ++i) {
-      one.add({.who = "alice", .what = "arm", .run = "r1", .came_of_it = "line\nbreak"});
+      first.add({.who = "alice", .what = "arm", .run = "r1", .came_of_it = "line\nbreak"});
       other.add({.who = "bob", .what = "halt", .run = ""});
     }
   }

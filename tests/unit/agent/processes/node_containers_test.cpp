@@ -101,8 +101,8 @@ TEST(Household, IsRefusedWhereAContainerHasNoGroupToBeKilledBy) {
 
 TEST(Household, IsRefusedWhereTheAgentBelongsToIt) {
   std::vector<NodeProcess> all = machine({});
-  for (NodeProcess& one : all) {
-    if (one.pid == kAgent) one.cgroup = "/system.slice/docker-" + kId + ".scope";
+  for (NodeProcess& process : all) {
+    if (process.pid == kAgent) process.cgroup = "/system.slice/docker-" + kId + ".scope";
   }
   const auto found = find_node_containers(all, kAgent);
   ASSERT_FALSE(found);

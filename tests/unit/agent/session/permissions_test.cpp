@@ -20,11 +20,11 @@ std::string refusal(const Status& status) { return status ? "" : status.error().
 IpPrefix prefix(const char* text) { return IpPrefix::parse(text).value(); }
 
 GateExemption exempt(const char* address, std::uint16_t port = 0) {
-  GateExemption one;
-  one.prefix = prefix(address);
-  one.any_address = false;
-  one.port = port;
-  return one;
+  GateExemption exemption;
+  exemption.prefix = prefix(address);
+  exemption.any_address = false;
+  exemption.port = port;
+  return exemption;
 }
 
 TEST(Permissions, SpareAddresses) {

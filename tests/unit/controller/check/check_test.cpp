@@ -18,22 +18,22 @@ struct Case {
   const char* says;  // a line of `wrong`
 };
 
-void PrintTo(const Case& one, std::ostream* out) { *out << one.name; }
+void PrintTo(const Case& test_case, std::ostream* out) { *out << test_case.name; }
 
 class Broken : public ::testing::TestWithParam<Case> {};
 
 TEST_P(Broken, FailsAndSaysWhy) {
-  const Case& one = GetParam();
-  Cluster cluster = one.cluster();
+  const Case& test_case = GetParam();
+  Cluster cluster = test_case.cluster();
   Facts facts = sound_facts(cluster);
-  const CheckResult sound = run_one(cluster, facts, one.id);
+  const CheckResult sound = run_one(cluster, facts, test_case.id);
   EXPECT_EQ(sound.status, CheckStatus::kPassed)
       << ::testing::PrintToString(sound.wrong) << ::testing::PrintToString(sound.unknown);
   EXPECT_FALSE(sound.seen.empty());
-  one.change(cluster, facts);
-  const CheckResult broken = run_one(cluster, facts, one.id);
+  test_case.change(cluster, facts);
+  const CheckResult broken = run_one(cluster, facts, test_case.id);
   EXPECT_EQ(broken.status, CheckStatus::kFailed);
-  EXPECT_THAT(broken.wrong, Contains(HasSubstr(one.says)));
+  EXPECT_THAT(broken.wrong, Contains(HasSubstr(test_case.says)));
   EXPECT_FALSE(broken.recommendation.empty());
   EXPECT_FALSE(broken.to_do.empty());
 }
@@ -174,7 +174,7 @@ INSTANTIATE_TEST_SUITE_P(
                f.voters[1].region = "r2";
              },
              "makes masters exit"}),
-    [](const auto& one) { return std::string(one.param.name); });
+    [](const auto& instance) { return std::string(instance.param.name); });
 
 TEST(Checks, MissingFactsMakeChecksUnknown) {
   Cluster cluster = one_zone();
@@ -283,7 +283,7 @@ TEST(Checks, UnknownIdsAreRefused) {
 TEST(Checks, PortsAreTriedBetweenMastersAndAll) {
   const Cluster cluster = one_zone();
   std::set<std::tuple<NodeId, NodeId, unsigned>> tried;
-  for (const PortFacts& one : ports_to_try(cluster)) tried.insert({one.from, *one.to, one.port});
+  for (const PortFacts& facts : ports_to_try(cluster)) tried.insert({facts.from, *facts.to, facts.port});
   EXPECT_TRUE(tried.contains({5, 0, 2377}));   // an agent to a manager
   EXPECT_TRUE(tried.contains({0, 5, 7946}));   // a manager to an agent
   EXPECT_FALSE(tried.contains({4, 5, 7946}));  // two agents
@@ -299,12 +299,12 @@ TEST(Checks, InstancesWithAddressesAreTriedFromEachZone) {
   facts.apps[0].port = 80;
   facts.unchecked[0] = "it has no agent";  // another node of its zone does it
   std::set<std::string> zones;
-  for (const PortFacts& one : instances_to_try(cluster, facts)) {
-    EXPECT_NE(one.from, 0U);
-    EXPECT_FALSE(one.to);
-    EXPECT_EQ(one.address, "10.99.0.1");
-    EXPECT_EQ(one.port, 80);
-    EXPECT_TRUE(zones.insert(cluster.nodes[one.from].zone).second);
+  for (const PortFacts& target : instances_to_try(cluster, facts)) {
+    EXPECT_NE(target.from, 0U);
+    EXPECT_FALSE(target.to);
+    EXPECT_EQ(target.address, "10.99.0.1");
+    EXPECT_EQ(target.port, 80);
+    EXPECT_TRUE(zones.insert(cluster.nodes[target.from].zone).second);
   }
   EXPECT_EQ(zones.size(), cluster.zones.size());
   facts.apps[0].addresses.assign(10 * kMostInstances, address);

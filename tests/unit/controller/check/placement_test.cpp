@@ -16,9 +16,9 @@ Small random_case(std::mt19937& random, bool same_size) {
   Small small;
   small.facts = sound_facts(small.cluster);
   std::uniform_int_distribution<int> cores(0, 6), size(1, 3), count(1, 3), member(0, 2), apps(1, 3), constraint(0, 4);
-  for (MemberFacts& one : small.facts.members) {
-    one.unused = Resources{.cpus = static_cast<double>(cores(random))};
-    one.total.reset();
+  for (MemberFacts& facts : small.facts.members) {
+    facts.unused = Resources{.cpus = static_cast<double>(cores(random))};
+    facts.total.reset();
   }
   small.facts.apps.clear();
   const int each = size(random);

@@ -18,12 +18,12 @@ auto explain(std::vector<std::string> arguments) {
 
 TEST(Explain, EveryCodeIsUniqueAndHasACauseAndARemedy) {
   std::set<std::string> codes;
-  for (const nlohmann::json& one : nlohmann::json::parse(explain({"--json"}).out)) {
-    const auto code = one.at("code").get<std::string>();
+  for (const nlohmann::json& entry : nlohmann::json::parse(explain({"--json"}).out)) {
+    const auto code = entry.at("code").get<std::string>();
     EXPECT_TRUE(codes.insert(code).second) << code;
     EXPECT_THAT(code, testing::MatchesRegex("[a-z]+(-[a-z]+)*"));
-    EXPECT_THAT(one.at("cause").get<std::string>(), testing::EndsWith(".")) << code;
-    EXPECT_THAT(one.at("remedy").get<std::string>(), testing::EndsWith(".")) << code;
+    EXPECT_THAT(entry.at("cause").get<std::string>(), testing::EndsWith(".")) << code;
+    EXPECT_THAT(entry.at("remedy").get<std::string>(), testing::EndsWith(".")) << code;
   }
   EXPECT_THAT(codes, testing::IsSupersetOf({"probe-leak", "short-of-cpu", "writes-lost"}));
 }

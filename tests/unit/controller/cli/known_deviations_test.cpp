@@ -165,11 +165,11 @@ TEST_F(KnownBugs, InstancesKeepTheirOldStrategy) {
 }
 
 TEST_F(KnownBugs, MarathonDoesNotGetOverALossOfZooKeeper) {
-  const auto outcome_with = [this](const Points& one, const Points& other) {
+  const auto outcome_with = [this](const Points& first, const Points& second) {
     return outcome("updates-work-again",
                    {of_node("recovery", "scheduler.up", "a1", 1, {}), of_node("recovery", "scheduler.up", "b1", 1, {}),
-                    of_node("recovery", "scheduler.accepts", "a1", 0, one),
-                    of_node("recovery", "scheduler.accepts", "b1", 0, other)});
+                    of_node("recovery", "scheduler.accepts", "a1", 0, first),
+                    of_node("recovery", "scheduler.accepts", "b1", 0, second)});
   };
   const Points late{{kElection + kSchedulerElection + kReregister + 5, 1}};
   run("t2-x2-all-zones-apart", "marathon", "1.1.2");

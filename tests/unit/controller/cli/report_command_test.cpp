@@ -24,8 +24,8 @@ class ReportCommand : public test::RecordedSeries {
 
 TEST_F(ReportCommand, ShowsOneRunASeriesOrAComparison) {
   for (const char* const release : {"1", "1", "2", "2"}) record({.release = release});
-  for (const std::vector<std::string>& one : {std::vector<std::string>{}, {"last"}, {"4"}}) {
-    const Called run = report(one);
+  for (const std::vector<std::string>& arguments : {std::vector<std::string>{}, {"last"}, {"4"}}) {
+    const Called run = report(arguments);
     EXPECT_EQ(run.exit_code, kExitPassed) << run.err;
     EXPECT_THAT(run.out, HasSubstr("\"zonequake-run\""));
   }

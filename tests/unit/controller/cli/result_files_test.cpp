@@ -165,7 +165,7 @@ TEST_F(WrittenResults, AreThereAndNotGreenWhenTheCommandIsKilled) {
     for (const std::string& file : {path, whole}) std::ofstream(file) << "of another step\n";
     ResultFiles files = requested(option, path), at_once = requested(option, whole);
     for (const char* const run : {"first", "second"}) {
-      for (ResultFiles* const one : {&files, &at_once}) one->add(Error{ErrorCode::kInput, run});
+      for (ResultFiles* const target : {&files, &at_once}) target->add(Error{ErrorCode::kInput, run});
       files.write_so_far();
       EXPECT_THAT(read_file(path).value_or(""), AllOf(HasSubstr(run), HasSubstr("was killed")));
     }
@@ -204,17 +204,17 @@ TEST_F(WrittenResults, SayWhyNothingWasRun) {
       {"t2-c6-etcd-peer-port", "--select", "T2", "--select", "T1"},
       {"--all", "--label", "no-pair"},
       {"--all", "--lease", "a while"}};
-  for (const std::vector<std::string>& one : refused) {
+  for (const std::vector<std::string>& command : refused) {
     for (const std::string& file : {junit, markdown}) std::ofstream(file) << "of an earlier run\n";
     std::vector<std::string> arguments{"run",     "--cluster", "etcd-3",     "--db",  folder_.file("db"),
                                        "--junit", junit,       "--markdown", markdown};
-    arguments.insert(arguments.end(), one.begin(), one.end());
+    arguments.insert(arguments.end(), command.begin(), command.end());
     const test::Called called = test::call_command(add_run_command, arguments);
     EXPECT_EQ(called.exit_code, kExitBadInput);
     EXPECT_THAT(read_file(junit).value_or(""),
-                AllOf(StartsWith("<?xml"), HasSubstr(R"(errors="1")"), HasSubstr(one.back())));
+                AllOf(StartsWith("<?xml"), HasSubstr(R"(errors="1")"), HasSubstr(command.back())));
     EXPECT_THAT(read_file(markdown).value_or(""),
-                AllOf(StartsWith("of an earlier run\n### ❌ "), HasSubstr(one.back())));
+                AllOf(StartsWith("of an earlier run\n### ❌ "), HasSubstr(command.back())));
   }
 }
 

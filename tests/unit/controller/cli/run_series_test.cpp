@@ -98,14 +98,14 @@ TEST(RunSeries, ResumesAfterRunsOfExactlyThisThatSaidSomething) {
 }
 
 TEST(RunSeries, SaysWhereItStandsAndWhatCameOut) {
-  const Experiment one = experiment_of("t2-c5-follower-zone");
+  const Experiment experiment = experiment_of("t2-c5-follower-zone");
   const Experiment other = experiment_of("control-scheduler");
   RunSeries series(4);
   EXPECT_EQ(series.begin(), "1 of 4");
   EXPECT_EQ(series.begin(), "2 of 4") << "beside the first";
-  series.add(one, swarm(), RunVerdict::kPassed, seconds(90));
+  series.add(experiment, swarm(), RunVerdict::kPassed, seconds(90));
   series.add(other, swarm(), RunVerdict::kPassed, seconds(30));
-  series.add(one, swarm(), RunVerdict::kFailed, seconds(91));
+  series.add(experiment, swarm(), RunVerdict::kFailed, seconds(91));
   EXPECT_EQ(series.begin(), "3 of 4");
   const std::string summary = series.summary(seconds(215), kWholeLines, false);
   EXPECT_THAT(summary, HasSubstr("swarm-cross-zone  t2-c5-follower-zone"));

@@ -22,12 +22,12 @@ IpAddress ip(const std::string& text) { return *IpAddress::parse(text); }
 
 Member member(const std::string& name, const std::string& address, std::vector<std::string> roles,
               const std::string& zone = "", const std::string& region = "") {
-  Member one;
-  one.name = name;
-  if (!address.empty()) one.addresses.push_back(ip(address));
-  one.roles = std::move(roles);
-  if (!zone.empty()) one.where.push_back({.by = "label", .zone = zone, .region = region});
-  return one;
+  Member added;
+  added.name = name;
+  if (!address.empty()) added.addresses.push_back(ip(address));
+  added.roles = std::move(roles);
+  if (!zone.empty()) added.where.push_back({.by = "label", .zone = zone, .region = region});
+  return added;
 }
 
 SystemSource source(const std::string& argument) {
@@ -200,9 +200,9 @@ TEST(Draft, IsWhereTheSystemsSayThatNodesAre) {
     replace_all(text, "agent = \"?\"", "agent = \"none\"");
     const auto cluster = parse_cluster(text, "x.toml");
     ASSERT_TRUE(cluster) << cluster.error().message;
-    for (Member& one : listed.members) {
+    for (Member& member : listed.members) {
       for (NodeId id = 0; id < cluster->nodes.size(); ++id) {
-        if (cluster->nodes[id].host(true) == one.addresses.front()) one.node = id;
+        if (cluster->nodes[id].host(true) == member.addresses.front()) member.node = id;
       }
     }
     const Status same = check_topology_labels(*cluster, claims_of("mesos", listed.members));

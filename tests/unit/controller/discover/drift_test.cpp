@@ -56,8 +56,8 @@ class DriftTest : public ::testing::Test {
   }
   [[nodiscard]] std::vector<std::string> drift() const {
     std::vector<std::string> lines;
-    for (const Drift& one : find_drift(cluster_, roll_, attribute_containers(cluster_, inventories_))) {
-      lines.push_back(one.kind + " " + one.node + ": " + one.text);
+    for (const Drift& drift : find_drift(cluster_, roll_, attribute_containers(cluster_, inventories_))) {
+      lines.push_back(drift.kind + " " + drift.node + ": " + drift.text);
     }
     return lines;
   }

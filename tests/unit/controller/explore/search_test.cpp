@@ -59,8 +59,8 @@ class SimulatedLab : public Lab {
   }
   std::multiset<std::string> trials(Purpose purpose) const {
     std::multiset<std::string> names;
-    for (const TrialRecord& one : all) {
-      if (one.key.purpose == purpose) names.insert(one.key.trial);
+    for (const TrialRecord& trial : all) {
+      if (trial.key.purpose == purpose) names.insert(trial.key.trial);
     }
     return names;
   }
@@ -173,8 +173,8 @@ TEST(Explore, KeepsToItsLimitsEvenWhenItShrinks) {
   lab.subject.allowed = {.longest_fault = 9s, .kinds = {"reject"}};
   lab.breaks = [](const Trial& trial) { return !trial.empty(); };
   EXPECT_EQ(lab.explore().at(0).certainty, Certainty::kConfirmed);
-  for (const TrialRecord& one : lab.all) {
-    const Trial trial = parse_trial(lab.subject, one.key.trial).value();
+  for (const TrialRecord& record : lab.all) {
+    const Trial trial = parse_trial(lab.subject, record.key.trial).value();
     EXPECT_LE(length_of(lab.subject, trial), 9s);
     for (const Step& step : trial) EXPECT_EQ(step.kind, "reject");
   }

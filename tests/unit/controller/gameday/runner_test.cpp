@@ -41,11 +41,11 @@ class GameDayRun : public test::PlayedDay {
     record.ended_wall_ns.reset();
     record.controller.boot_id = "of a previous boot";
     for (std::size_t i = experiment; i < record.experiments.size(); ++i) {
-      GameDayExperimentRecord& one = record.experiments[i];
-      one.ended_wall_ns.reset();
-      one.run_wall_ns.reset();
-      one.verdict.reset();
-      if (i > experiment || !begun) one.began_wall_ns.reset();
+      GameDayExperimentRecord& listed = record.experiments[i];
+      listed.ended_wall_ns.reset();
+      listed.run_wall_ns.reset();
+      listed.verdict.reset();
+      if (i > experiment || !begun) listed.began_wall_ns.reset();
     }
     ASSERT_TRUE(put_game_day(store_, record));
     listener_ = {};

@@ -281,7 +281,7 @@ TEST_F(Starts, AreRecordedForEachGameDay) {
   ended.exit_code = 1;
   StartRecord of_another = record(StartEvent::kStarted, due_);
   of_another.path = "/srv/other.toml";
-  for (const StartRecord& one : {put_off, of_another, ended}) ASSERT_TRUE(record_start(db, one));
+  for (const StartRecord& start : {put_off, of_another, ended}) ASSERT_TRUE(record_start(db, start));
   const auto records = recorded_starts(db, kPath);
   ASSERT_TRUE(records) << records.error().message;
   ASSERT_EQ(records->size(), 2U);

@@ -41,7 +41,7 @@ struct Nodes {
   }
   [[nodiscard]] Inventories inventories() const {
     Inventories all;
-    for (const Had& one : had) all.push_back(inventory(one));
+    for (const Had& holding : had) all.push_back(inventory(holding));
     return all;
   }
   // "ADDRESS GROUP", "ADDRESS GROUP/NETWORK" where that is not the first.
@@ -196,14 +196,14 @@ struct Lived : Nodes {
     Inventories all = inventories();
     for (NodeId node = 0; node < all.size(); ++node) {
       if (!all[node]) continue;
-      Inventory one = *all[node];
-      one.netns = 100 + node;
-      one.containers = containers[node];
-      for (const std::string& network : inner[node]) one.inner.push_back(*IpPrefix::parse(network));
+      Inventory inventory = *all[node];
+      inventory.netns = 100 + node;
+      inventory.containers = containers[node];
+      for (const std::string& network : inner[node]) inventory.inner.push_back(*IpPrefix::parse(network));
       for (const auto& [address, device] : seen[node]) {
-        one.seen.push_back({*IpAddress::parse(address), device, {}});
+        inventory.seen.push_back({*IpAddress::parse(address), device, {}});
       }
-      all[node] = std::make_shared<const Inventory>(std::move(one));
+      all[node] = std::make_shared<const Inventory>(std::move(inventory));
     }
     return all;
   }

@@ -157,13 +157,13 @@ TEST(EvaluateNumber, CalculatesAndRefusesWhatIsNotANumber) {
 }
 
 TEST(CheckTimes, FindsEachNameThatNoSystemProvides) {
-  Experiment one = experiment({phase("cut", "leader_exit + 5s", {})});
+  Experiment single = experiment({phase("cut", "leader_exit + 5s", {})});
   Expectation elected;
   elected.within = seconds("2 * elektion_max");
-  one.expectations = {elected};
-  EXPECT_THAT(bounds_of(one), testing::ElementsAre("elektion_max", "leader_exit"));
-  EXPECT_TRUE(check_times(one, {{"elektion_max", 1}, {"leader_exit", 1}}));
-  const Status mistyped = check_times(one, {{"election_max", 1}, {"leader_exit_max", 1}});
+  single.expectations = {elected};
+  EXPECT_THAT(bounds_of(single), testing::ElementsAre("elektion_max", "leader_exit"));
+  EXPECT_TRUE(check_times(single, {{"elektion_max", 1}, {"leader_exit", 1}}));
+  const Status mistyped = check_times(single, {{"election_max", 1}, {"leader_exit_max", 1}});
   ASSERT_FALSE(mistyped);
   EXPECT_EQ(mistyped.error().code, ErrorCode::kInput);
   EXPECT_THAT(mistyped.error().message, testing::HasSubstr("did you mean 'leader_exit_max'?"));

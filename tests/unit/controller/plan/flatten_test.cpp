@@ -53,14 +53,14 @@ std::vector<Row> rows(std::vector<Phase> phases) {
   const NodeSchedule& sender = plan->schedules[0];
   const ScheduleEntry* entry = find_entry(sender, Direction::kEgress, plan->schedules[2].group);
   if (entry == nullptr) return {};
-  for (const FaultSegment& one : entry->segments) {
-    result.push_back({one.window,
-                      one.treatment == Treatment::kImpair ? plan->impairments[one.impairment].delay : Nanos{0},
-                      one.scope, one.period, one.on});
+  for (const FaultSegment& segment : entry->segments) {
+    result.push_back({segment.window,
+                      segment.treatment == Treatment::kImpair ? plan->impairments[segment.impairment].delay : Nanos{0},
+                      segment.scope, segment.period, segment.on});
   }
   const ScheduleEntry* received = find_entry(plan->schedules[2], Direction::kIngress, sender.group);
-  for (const FaultSegment& one : received == nullptr ? Segments{} : received->segments) {
-    EXPECT_TRUE(one.to_many) << "the sender has treated all else";
+  for (const FaultSegment& segment : received == nullptr ? Segments{} : received->segments) {
+    EXPECT_TRUE(segment.to_many) << "the sender has treated all else";
   }
   return result;
 }
@@ -89,22 +89,22 @@ TEST(Flatten, ANarrowerScopeGetsItsOwnAndThatOfEverything) {
 }
 
 TEST(Flatten, ScopesThatNoPacketSharesStandSideBySide) {
-  Fault one = impair(10ms);
-  one.scope = tcp(80);
+  Fault first = impair(10ms);
+  first.scope = tcp(80);
   Fault two = impair(20ms);
   two.scope.protocol = IPPROTO_UDP;
-  EXPECT_THAT(rows({phase("one", "10s", {one, two})}),
+  EXPECT_THAT(rows({phase("one", "10s", {first, two})}),
               testing::UnorderedElementsAre(Row{{0s, 10s}, 10ms, tcp(80)}, Row{{0s, 10s}, 20ms, two.scope}));
   two.scope = {};
   two.scope.protocol = IPPROTO_TCP;
   two.position.line = 30;
-  const std::string message = refusal({one, two});
+  const std::string message = refusal({first, two});
   EXPECT_THAT(message, HasSubstr("a packet can match both"));
   EXPECT_THAT(message, HasSubstr("experiment.toml:20:1"));
   EXPECT_THAT(message, HasSubstr("experiment.toml:30:1"));
   two.after = 5s;
-  one.lasts = 5s;
-  EXPECT_EQ(refusal({one, two}), "planned");
+  first.lasts = 5s;
+  EXPECT_EQ(refusal({first, two}), "planned");
 }
 
 TEST(Flatten, RampsAreEqualSteps) {
@@ -140,19 +140,19 @@ TEST(Flatten, FlappingKeepsItsPhaseWhereWhatIsUnderItChanges) {
 }
 
 TEST(Flatten, OnlyOneFlapsAtATime) {
-  Fault one = impair(10ms);
-  one.period = 4s;
-  one.on = 1s;
-  Fault two = one;
+  Fault first = impair(10ms);
+  first.period = 4s;
+  first.on = 1s;
+  Fault two = first;
   two.period = 3s;
   two.position.line = 30;
-  EXPECT_THAT(refusal({one, two}), HasSubstr("flaps while"));
+  EXPECT_THAT(refusal({first, two}), HasSubstr("flaps while"));
   // Cuts may: either is enough.
-  one.kind = two.kind = FaultKind::kPartition;
-  one.one_way = two.one_way = false;
-  one.impairments.clear();
+  first.kind = two.kind = FaultKind::kPartition;
+  first.one_way = two.one_way = false;
+  first.impairments.clear();
   two.impairments.clear();
-  EXPECT_EQ(refusal({one, two}), "planned");
+  EXPECT_EQ(refusal({first, two}), "planned");
 }
 
 TEST(Flatten, DropsComeBeforeRejectsBeforeImpairments) {
@@ -186,8 +186,8 @@ TEST(Flatten, ImpairmentsHiddenByAPartitionAreOmitted) {
     std::vector<std::pair<Treatment, Window>> result;
     if (!plan) ADD_FAILURE() << plan.error().message;
     if (!plan) return result;
-    for (const FaultSegment& one : plan->schedules[0].entries[0].segments) {
-      result.emplace_back(one.treatment, one.window);
+    for (const FaultSegment& segment : plan->schedules[0].entries[0].segments) {
+      result.emplace_back(segment.treatment, segment.window);
     }
     return result;
   };
@@ -241,27 +241,27 @@ TEST(Scopes, OverlapAsPacketsDo) {
 }
 
 TEST(Combine, LossesAreIndependentAndTheLowerRateHolds) {
-  Impairment one;
-  one.loss = {LossModel::Kind::kRandom, {0.1}};
-  one.rate_bps = 1'000'000;
-  Impairment other = one;
+  Impairment impairment;
+  impairment.loss = {LossModel::Kind::kRandom, {0.1}};
+  impairment.rate_bps = 1'000'000;
+  Impairment other = impairment;
   other.loss.parameters[0] = 0.2;
   other.rate_bps = 2'000'000;
   other.corrupt = 0.5;
-  const auto both = combine(one, other);
+  const auto both = combine(impairment, other);
   ASSERT_TRUE(both);
   EXPECT_DOUBLE_EQ(both->loss.parameters[0], 1 - 0.9 * 0.8);
   EXPECT_EQ(both->rate_bps, 1'000'000U);
   EXPECT_DOUBLE_EQ(both->corrupt, 0.5);
   other.loss = {LossModel::Kind::kGilbertElliott, {0.1, 0.2, 0.5, 0.01}};
-  const auto chain = combine(one, other);
+  const auto chain = combine(impairment, other);
   ASSERT_TRUE(chain);
   EXPECT_NEAR(chain->loss.expected(), 1 - 0.9 * (1 - other.loss.expected()), 1e-12);
 }
 
 TEST(Combine, RefusesWhatOneQueueCannotDo) {
-  const auto problem = [](const Impairment& one, const Impairment& other) {
-    const auto both = combine(one, other);
+  const auto problem = [](const Impairment& first, const Impairment& second) {
+    const auto both = combine(first, second);
     return both ? "combined" : both.error().message;
   };
   Impairment chain;

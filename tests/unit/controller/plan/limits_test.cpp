@@ -83,9 +83,9 @@ TEST(Blast, TooManyZonesAreRefusedWithTheWayOut) {
   EXPECT_THAT(plan.error().message, HasSubstr("max_zones_cut = 2"));
   wide.limits.max_zones_cut = 2;
   EXPECT_TRUE(plan_of(cluster, wide));
-  Experiment one = cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")});
-  one.limits.max_zones_cut = 0;
-  EXPECT_THAT(plan_of(cluster, one).error().message, HasSubstr("cut off 1 zone (a)"));
+  Experiment experiment = cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")});
+  experiment.limits.max_zones_cut = 0;
+  EXPECT_THAT(plan_of(cluster, experiment).error().message, HasSubstr("cut off 1 zone (a)"));
 }
 
 TEST(Quorum, OneOfThreeZonesMayGo) {

@@ -85,15 +85,16 @@ struct World {
   std::vector<NaiveFault> faults;
 };
 
-inline void meet(std::optional<Impairment>& all, const Impairment& one) {
+inline void meet(std::optional<Impairment>& all, const Impairment& impairment) {
   if (!all) {
-    all = one;
+    all = impairment;
     return;
   }
   Impairment& both = *all;
-  for_each_field([&](const auto& field) { both.*field.member = field.combine(both.*field.member, one.*field.member); });
+  for_each_field(
+      [&](const auto& field) { both.*field.member = field.combine(both.*field.member, impairment.*field.member); });
   // Only the long-run share is compared, which a chain and an independent loss have in common.
-  both.loss = {LossModel::Kind::kRandom, {together::either(both.loss.expected(), one.loss.expected())}};
+  both.loss = {LossModel::Kind::kRandom, {together::either(both.loss.expected(), impairment.loss.expected())}};
 }
 
 // Applies all faults, one by one.

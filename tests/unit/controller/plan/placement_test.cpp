@@ -25,9 +25,9 @@ Fault impair(const Impairment& impairment, std::string_view a = "zone:a", std::s
 }
 
 Impairment delayed() {
-  Impairment one;
-  one.delay = 10ms;
-  return one;
+  Impairment impairment;
+  impairment.delay = 10ms;
+  return impairment;
 }
 
 Cluster without_agents(const std::string& zone) {
@@ -245,8 +245,8 @@ TEST(Processes, ANodeIsActedUponByOneFaultAtATime) {
   add_system(cluster, "zk", "all");
   add_system(cluster, "etcd", "all");
   cluster.systems[1].kind = "etcd";
-  const auto plan = [&](const Fault& one, const Fault& two) {
-    const auto made = plan_of(cluster, during({one, two}));
+  const auto plan = [&](const Fault& first, const Fault& second) {
+    const auto made = plan_of(cluster, during({first, second}));
     return made ? "planned" : made.error().message;
   };
   Fault kill = fault(ProcessVerb::kKill, "zone:b");

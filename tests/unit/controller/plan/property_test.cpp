@@ -187,17 +187,17 @@ std::size_t compare(const World& world, const Plan& plan) {
 
 // Returns whether some fault treats the two nodes differently: towards a third node, towards each
 // other, or by killing one of them.
-bool reported_apart(const World& world, NodeId one, NodeId two) {
+bool reported_apart(const World& world, NodeId first, NodeId second) {
   for (const NaiveFault& fault : world.faults) {
     if (fault.kind == FaultKind::kProcesses) {
-      if (fault.a.contains(one) != fault.a.contains(two)) return true;
+      if (fault.a.contains(first) != fault.a.contains(second)) return true;
       continue;
     }
-    if (fault.drops(one, two) || fault.drops(two, one)) return true;
+    if (fault.drops(first, second) || fault.drops(second, first)) return true;
     for (NodeId third = 0; third < world.cluster.nodes.size(); ++third) {
-      if (third == one || third == two) continue;
-      if (fault.drops(one, third) != fault.drops(two, third)) return true;
-      if (fault.drops(third, one) != fault.drops(third, two)) return true;
+      if (third == first || third == second) continue;
+      if (fault.drops(first, third) != fault.drops(second, third)) return true;
+      if (fault.drops(third, first) != fault.drops(third, second)) return true;
     }
   }
   return false;
@@ -285,9 +285,9 @@ TEST(PlanProperty, PathTargetsAreFewSpreadAndReachable) {
     const World world = random_world(seed);
     const auto plan = plan_of(world.cluster, world.experiment);
     ASSERT_TRUE(plan) << plan.error().message;
-    const auto can_reach = [&](NodeId one, NodeId two) {
-      const Node& a = world.cluster.nodes[one];
-      const Node& b = world.cluster.nodes[two];
+    const auto can_reach = [&](NodeId first, NodeId second) {
+      const Node& a = world.cluster.nodes[first];
+      const Node& b = world.cluster.nodes[second];
       return (a.host(true) && b.host(true)) || (a.host(false) && b.host(false));
     };
     for (const NodeSchedule& schedule : plan->schedules) {
@@ -310,10 +310,10 @@ TEST(PlanProperty, PathTargetsAreFewSpreadAndReachable) {
 
 TEST(PlanProperty, TheSameInputGivesTheSamePlan) {
   const World world = random_world(77);
-  const auto one = plan_of(world.cluster, world.experiment);
+  const auto first = plan_of(world.cluster, world.experiment);
   const auto two = plan_of(world.cluster, world.experiment);
-  ASSERT_TRUE(one && two);
-  EXPECT_EQ(plan_to_json(*one, world.cluster), plan_to_json(*two, world.cluster));
+  ASSERT_TRUE(first && two);
+  EXPECT_EQ(plan_to_json(*first, world.cluster), plan_to_json(*two, world.cluster));
 }
 
 TEST(TimedPlan, FiveThousandNodesTakeAboutASecond) {

@@ -38,8 +38,8 @@ TEST(Shortening, NotBeforeEverythingHasBegun) {
   Fault shorter = cut();
   shorter.lasts = 10_sec;
   const Fault kill = fault(ProcessVerb::kKill, "node:c2", {}, 10_sec);
-  for (const Fault& one : {later, shorter, kill}) {
-    const Plan plan = made({phase("last", "60s", {one})});
+  for (const Fault& variant : {later, shorter, kill}) {
+    const Plan plan = made({phase("last", "60s", {variant})});
     EXPECT_FALSE(can_end_early(plan, 9_sec));
     EXPECT_TRUE(can_end_early(plan, 11_sec));
   }
@@ -54,8 +54,8 @@ TEST(Shortening, WhatIsMeasuredByNumbersTakesItsTime) {
   flaps.on = 5_sec;
   Fault some = cut();
   some.scope.ports = {{80, 80}};
-  for (const Fault& one : {delay, flaps, some}) {
-    EXPECT_FALSE(can_end_early(made({phase("last", "60s", {one})}), 30_sec));
+  for (const Fault& variant : {delay, flaps, some}) {
+    EXPECT_FALSE(can_end_early(made({phase("last", "60s", {variant})}), 30_sec));
   }
 }
 

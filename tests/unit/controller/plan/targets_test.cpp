@@ -27,7 +27,7 @@ class PhaseLeaders : public ::testing::Test {
   [[nodiscard]] static Experiment two_cuts(const std::string& nodes, std::vector<Phase> between) {
     const std::vector<Fault> cut{fault(FaultKind::kPartition, nodes, "!" + nodes)};
     std::vector<Phase> phases{phase("off", "5s", cut)};
-    for (Phase& one : between) phases.push_back(std::move(one));
+    for (Phase& phase : between) phases.push_back(std::move(phase));
     phases.push_back(phase("again", "5s", cut));
     return experiment(std::move(phases));
   }
@@ -113,13 +113,13 @@ TEST_F(PhaseLeaders, NamesOfExpectationsGoWithThePhase) {
 // The gates are armed with the groups before it is known who will lead.
 TEST_F(PhaseLeaders, GroupsFitEveryLeader) {
   const Experiment cuts = two_cuts("node_of(leader(zk))", {phase("whole", "5s")});
-  const Plan one = plan(cuts, {}, kA1);
-  EXPECT_THAT(one.groups, ElementsAre(ElementsAre(0), ElementsAre(1, 3, 5), ElementsAre(2), ElementsAre(4)));
+  const Plan single = plan(cuts, {}, kA1);
+  EXPECT_THAT(single.groups, ElementsAre(ElementsAre(0), ElementsAre(1, 3, 5), ElementsAre(2), ElementsAre(4)));
   for (const NodeId leader : {kB1, kC1}) {
     const Plan other = plan(cuts, {}, leader);
-    EXPECT_EQ(other.groups, one.groups);
-    for (std::size_t i = 0; i < one.schedules.size(); ++i) {
-      EXPECT_EQ(other.schedules[i].path_targets, one.schedules[i].path_targets);
+    EXPECT_EQ(other.groups, single.groups);
+    for (std::size_t i = 0; i < single.schedules.size(); ++i) {
+      EXPECT_EQ(other.schedules[i].path_targets, single.schedules[i].path_targets);
     }
   }
 }

@@ -49,22 +49,22 @@ Scope random_scope(Dice& dice, bool two_sides) {
 }
 
 Impairment random_impairment(Dice& dice) {
-  Impairment one;
-  if (dice.once_in(2)) one.delay = std::chrono::milliseconds(dice.roll(1, 500));
-  if (one.delay > Nanos{0} && dice.once_in(2)) one.jitter = one.delay / 2;
-  if (dice.once_in(3)) one.loss = {LossModel::Kind::kRandom, {dice.roll(1, 99) / 100.0}};
-  if (dice.once_in(8)) one.loss = {LossModel::Kind::kGilbertElliott, {0.1, 0.3, 0.9, 0.05}};
-  if (dice.once_in(4)) one.rate_bps = dice.roll(1, 50) * 1'000'000ULL;
+  Impairment impairment;
+  if (dice.once_in(2)) impairment.delay = std::chrono::milliseconds(dice.roll(1, 500));
+  if (impairment.delay > Nanos{0} && dice.once_in(2)) impairment.jitter = impairment.delay / 2;
+  if (dice.once_in(3)) impairment.loss = {LossModel::Kind::kRandom, {dice.roll(1, 99) / 100.0}};
+  if (dice.once_in(8)) impairment.loss = {LossModel::Kind::kGilbertElliott, {0.1, 0.3, 0.9, 0.05}};
+  if (dice.once_in(4)) impairment.rate_bps = dice.roll(1, 50) * 1'000'000ULL;
   for_each_field([&](const auto& field) {
     if constexpr (std::is_same_v<decltype(field.most), double>) {
       if (!dice.once_in(5)) return;
-      Impairment more = one;
+      Impairment more = impairment;
       more.*field.member = field.most * dice.roll(1, 99) / 100;
-      if (check(more)) one = more;  // some need others
+      if (check(more)) impairment = more;  // some need others
     }
   });
-  if (!check(one)) one.duplicate = 0.25;
-  return one;
+  if (!check(impairment)) impairment.duplicate = 0.25;
+  return impairment;
 }
 
 std::vector<NodeSet> random_sides(Dice& dice, const Cluster& cluster, std::size_t count) {
@@ -104,7 +104,7 @@ NaiveFault random_fault(Dice& dice, const Cluster& cluster) {
   }
   if (dice.once_in(5)) {
     fault.spec.cross_section_bps = dice.roll(1, 100) * 1'000'000ULL;
-    for (Impairment& one : fault.spec.impairments) one.rate_bps = 0;
+    for (Impairment& impairment : fault.spec.impairments) impairment.rate_bps = 0;
   }
   return fault;
 }
@@ -163,14 +163,14 @@ Outcome planned(const Plan& plan, const NodeSchedule& schedule, Direction direct
   return outcome;
 }
 
-bool alike(const Outcome& one, const Outcome& other) {
-  if (one.dropped != other.dropped || one.rejected != other.rejected ||
-      one.impairment.has_value() != other.impairment.has_value()) {
+bool alike(const Outcome& first, const Outcome& second) {
+  if (first.dropped != second.dropped || first.rejected != second.rejected ||
+      first.impairment.has_value() != second.impairment.has_value()) {
     return false;
   }
-  if (!one.impairment) return true;
-  const Impairment& a = *one.impairment;
-  const Impairment& b = *other.impairment;
+  if (!first.impairment) return true;
+  const Impairment& a = *first.impairment;
+  const Impairment& b = *second.impairment;
   const auto near = [](auto x, auto y) { return std::abs(static_cast<double>(x) - static_cast<double>(y)) < 1e-9; };
   bool same = near(a.loss.expected(), b.loss.expected());
   for_each_field(
@@ -301,7 +301,7 @@ TEST(TreatmentProperty, SegmentsAreInOrderAndWithinTheirTimes) {
         EXPECT_LE(entry.segments.size(), kMaxSegments);
         EXPECT_TRUE(std::is_sorted(
             entry.segments.begin(), entry.segments.end(),
-            [](const FaultSegment& one, const FaultSegment& two) { return one.treatment < two.treatment; }));
+            [](const FaultSegment& first, const FaultSegment& second) { return first.treatment < second.treatment; }));
         for (const FaultSegment& segment : entry.segments) {
           EXPECT_LT(segment.window.from, segment.window.until);
           EXPECT_LE(segment.window.until, plan->fault_end());

@@ -65,9 +65,9 @@ TEST_F(Judging, ACheckThatWasNeverHealthyConfirmsNothing) {
     const RunId run = begin();
     ASSERT_TRUE(store().put_phases(run, phases));
     for (int second = 1; second < 12; ++second) {
-      Sample one = sample(second, was_healthy && second < 3 ? 1 : 0);
-      one.signal = "shop.ok";
-      ASSERT_TRUE(add(run, one));
+      Sample health = sample(second, was_healthy && second < 3 ? 1 : 0);
+      health.signal = "shop.ok";
+      ASSERT_TRUE(add(run, health));
     }
     EXPECT_EQ(judge_recorded(store(), run, *experiment, {})->verdict,
               was_healthy ? RunVerdict::kPassed : RunVerdict::kInconclusive);

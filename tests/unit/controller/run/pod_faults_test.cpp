@@ -37,8 +37,8 @@ class PodFaults : public testing::Test {
     const auto made = planned(std::move(faults));
     return made ? std::nullopt : std::optional(made.error().code);
   }
-  std::string steps_for(const Fault& one) {
-    const auto all = schedule_processes(cluster_, planned({one}).value(), false, targets_of_systems(cluster_));
+  std::string steps_for(const Fault& fault) {
+    const auto all = schedule_processes(cluster_, planned({fault}).value(), false, targets_of_systems(cluster_));
     std::string text;
     for (const AgentStep& each : all.value().agents) {
       text += fmt::format("{} {} {}{}; ", cluster_.nodes[each.node].name, to_string(each.verb), each.target.unit,
@@ -47,9 +47,9 @@ class PodFaults : public testing::Test {
     return text;
   }
   static Fault stop_of(const char* component, const char* where) {
-    Fault one = test::fault(ProcessVerb::kStop, where);
-    one.component = component;
-    return one;
+    Fault fault = test::fault(ProcessVerb::kStop, where);
+    fault.component = component;
+    return fault;
   }
   // Takes a listing while the container with this network namespace, if any, has the pod's address.
   Result<PodAddresses> track(std::optional<std::uint64_t> netns) {
@@ -111,13 +111,13 @@ TEST_F(PodFaults, PodsThatCannotBeHitAloneAreRefused) {
 }
 
 TEST_F(PodFaults, EachNeedsItsCapability) {
-  for (const auto& [name, one] : {std::pair<const char*, Fault>("pod-network", cut_),
-                                  {"pod-processes", kill_},
-                                  {"host", stop_of("kubelet", "all")},
-                                  {"host", test::fault(FaultKind::kZoneDown, "zone:c")}}) {
-    EXPECT_EQ(refusal({one}), std::nullopt) << name;
+  for (const auto& [name, variant] : {std::pair<const char*, Fault>("pod-network", cut_),
+                                      {"pod-processes", kill_},
+                                      {"host", stop_of("kubelet", "all")},
+                                      {"host", test::fault(FaultKind::kZoneDown, "zone:c")}}) {
+    EXPECT_EQ(refusal({variant}), std::nullopt) << name;
     able_.erase(name);
-    EXPECT_EQ(refusal({one}), ErrorCode::kRefused) << name;
+    EXPECT_EQ(refusal({variant}), ErrorCode::kRefused) << name;
     able_.insert(name);
   }
 }

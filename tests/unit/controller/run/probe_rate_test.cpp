@@ -65,7 +65,8 @@ TEST(ProbeSample, IsSparseOnlyIfALargeRunMeasuresNothing) {
   measuring[2].phases[1].faults.at(0).scope.larger_than = 1400;
   measuring[3].limits.abort_if = Expression::parse_condition("max(net.loss) > 0.1", {}).value();
   measuring[4].expectations.emplace_back().condition = Expression::parse_condition("max(net.rtt_ms) < 9", {}).value();
-  for (const Experiment& one : measuring) EXPECT_EQ(with_probe_rate({}, one, large).arm.probe_rate, kProbeRate);
+  for (const Experiment& candidate : measuring)
+    EXPECT_EQ(with_probe_rate({}, candidate, large).arm.probe_rate, kProbeRate);
 }
 
 }  // namespace

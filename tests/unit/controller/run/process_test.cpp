@@ -110,7 +110,7 @@ TEST(ProcessSchedule, AKillOfOneSystemSparesTheNodesContainers) {
   const auto schedule = schedule_processes(cluster, plan, false, targets_of_systems(cluster));
   ASSERT_TRUE(schedule) << schedule.error().message;
   ASSERT_THAT(schedule->agents, SizeIs(2));
-  for (const AgentStep& one : schedule->agents) EXPECT_EQ(one.target.unit, "etcd.service");
+  for (const AgentStep& agent : schedule->agents) EXPECT_EQ(agent.target.unit, "etcd.service");
 }
 
 // Masters and agents of Mesos are different services on DC/OS.
@@ -167,10 +167,10 @@ TEST(ProcessSchedule, AFaultThatWouldMeetNoProcessIsRefused) {
     ASSERT_FALSE(idle) << to_string(verb);
     EXPECT_THAT(idle.error().message, HasSubstr("the testbed runs no process on a2"));
     plan.processes = {step(verb, {0, 1})};
-    const auto one = schedule_processes(cluster, plan, true, only_on_a1());
-    ASSERT_TRUE(one) << one.error().message;
-    EXPECT_THAT(one->agents, Each(Field(&AgentStep::node, 0U)));
-    EXPECT_THAT(one->controller, Each(Field(&ControllerStep::node, 0U)));
+    const auto partial = schedule_processes(cluster, plan, true, only_on_a1());
+    ASSERT_TRUE(partial) << partial.error().message;
+    EXPECT_THAT(partial->agents, Each(Field(&AgentStep::node, 0U)));
+    EXPECT_THAT(partial->controller, Each(Field(&ControllerStep::node, 0U)));
   }
 }
 

@@ -105,9 +105,9 @@ TEST_P(CatalogueTest, QuotesTheGuideUnlessItIsAControl) {
   ASSERT_TRUE(experiment) << experiment.error().message;
   const bool faults = std::ranges::any_of(experiment->phases, [](const Phase& phase) { return !phase.faults.empty(); });
   EXPECT_EQ(experiment->caveat == "control", !faults);
-  const bool quotes =
-      !experiment->quote.empty() ||
-      std::ranges::any_of(experiment->expectations, [](const Expectation& one) { return !one.quote.empty(); });
+  const bool quotes = !experiment->quote.empty() ||
+                      std::ranges::any_of(experiment->expectations,
+                                          [](const Expectation& expectation) { return !expectation.quote.empty(); });
   // The guide does not cover what is special about Kubernetes.
   EXPECT_EQ(quotes, faults && experiment->caveat != "kubernetes");
 }
@@ -117,10 +117,11 @@ TEST_P(CatalogueTest, SaysInFewWordsWhatEachExpectationMeans) {
   const auto experiment = load_experiment(GetParam());
   ASSERT_TRUE(experiment) << experiment.error().message;
   std::set<std::string> titles;
-  for (const Expectation& one : experiment->expectations) {
-    EXPECT_NE(experiment->text.find("\"" + one.id + "\"\ntitle "), std::string::npos) << one.id << " has no title";
-    EXPECT_LE(one.title.size(), 45U) << one.title;
-    EXPECT_TRUE(titles.insert(one.title).second) << "twice: " << one.title;
+  for (const Expectation& expectation : experiment->expectations) {
+    EXPECT_NE(experiment->text.find("\"" + expectation.id + "\"\ntitle "), std::string::npos)
+        << expectation.id << " has no title";
+    EXPECT_LE(expectation.title.size(), 45U) << expectation.title;
+    EXPECT_TRUE(titles.insert(expectation.title).second) << "twice: " << expectation.title;
   }
 }
 

@@ -61,10 +61,10 @@ std::vector<std::string> pairs_of(const std::vector<TestbedLink>& links) {
     return {};
   }
   std::vector<std::string> pairs;
-  for (const WanLink& one : (*config)->links) {
-    for (const WanLink::Pair& pair : one.pairs) {
+  for (const WanLink& link : (*config)->links) {
+    for (const WanLink::Pair& pair : link.pairs) {
       pairs.push_back(fmt::format("{}-{} {}", (*config)->zones[pair.a].name, (*config)->zones[pair.b].name,
-                                  format_duration(one.impairment.delay)));
+                                  format_duration(link.impairment.delay)));
     }
   }
   return pairs;

@@ -109,7 +109,7 @@ TEST_P(MesosRecipe, StartsWhatEachTopologyNeeds) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Topologies, MesosRecipe, ::testing::Values("mesos-t1", "mesos-t2", "mesos-t3", "mesos-t4"),
-                         [](const auto& one) { return std::string(one.param + 6); });
+                         [](const auto& instance) { return std::string(instance.param + 6); });
 
 class MesosPrograms : public MesosRecipe {};
 

@@ -56,11 +56,11 @@ TEST(Diagnosis, NodesThatAreAlikeAreShownTogetherAndNothingIsMissing) {
 TEST(Diagnosis, OneHaltAndOneSilenceOfAllNodesAreReportedOnce) {
   std::vector<Result<zonequake::DescribeReply>> halted, silent;
   for (const std::string name : {"a1", "a2", "b1"}) {
-    zonequake::DescribeReply one = reply(name, true);
-    one.set_halted(fmt::format("halted by bob at 12:00:00.00{}Z: fire", halted.size()));
-    one.mutable_last_halt()->set_by("bob");
-    one.mutable_last_halt()->set_why(name == "b1" ? "flood" : "fire");
-    halted.emplace_back(one);
+    zonequake::DescribeReply described = reply(name, true);
+    described.set_halted(fmt::format("halted by bob at 12:00:00.00{}Z: fire", halted.size()));
+    described.mutable_last_halt()->set_by("bob");
+    described.mutable_last_halt()->set_why(name == "b1" ? "flood" : "fire");
+    halted.emplace_back(described);
     silent.emplace_back(fail(ErrorCode::kTimeout, "the agent of {0} at unix:/{0} did not answer", name));
   }
   const std::vector<std::string> addresses{"unix:/a1", "unix:/a2", "unix:/b1"};

@@ -122,8 +122,8 @@ node = [{ name = "b1", addresses = ["10.66.2.1"], agent = "unix:/b" }]
                              settings);
   }
   static const MeasurementRecord& row(const std::vector<MeasurementRecord>& rows, const std::string& quantity) {
-    for (const MeasurementRecord& one : rows) {
-      if (one.quantity == quantity) return one;
+    for (const MeasurementRecord& measurement : rows) {
+      if (measurement.quantity == quantity) return measurement;
     }
     throw std::runtime_error("no row of " + quantity);
   }

@@ -14,12 +14,12 @@ using ::testing::SizeIs;
 TEST_F(Measure, DelayIsTheChangeOfTheMedianOneWay) {
   delay(milliseconds(50));
   const auto rows = measure({.sent = 500, .received = 500, .one_way_us = 51'300, .rtt_us = 52'500});
-  const MeasurementRecord& one = row(rows, "delay_ms");
-  EXPECT_NEAR(*one.measured, 50.3, 1e-9);
-  EXPECT_DOUBLE_EQ(one.low, 42.5);  // 5 ms and 5 %
-  EXPECT_DOUBLE_EQ(one.high, 57.5);
-  EXPECT_EQ(one.within, "yes");
-  EXPECT_EQ(one.samples, 400U);
+  const MeasurementRecord& measurement = row(rows, "delay_ms");
+  EXPECT_NEAR(*measurement.measured, 50.3, 1e-9);
+  EXPECT_DOUBLE_EQ(measurement.low, 42.5);  // 5 ms and 5 %
+  EXPECT_DOUBLE_EQ(measurement.high, 57.5);
+  EXPECT_EQ(measurement.within, "yes");
+  EXPECT_EQ(measurement.samples, 400U);
   EXPECT_EQ(row(rows, "loss").within, "yes");
   EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInvalid), IsEmpty());
   EXPECT_THAT(assess_measurements(rows).texts(FindingEffect::kInconclusive), IsEmpty());

@@ -31,8 +31,8 @@ class ComparedRuns : public RecordedSeries {
 };
 
 const ComparedQuantity* find(const Comparison& comparison, const std::string& id) {
-  for (const ComparedQuantity& one : comparison.experiments.at(0).quantities) {
-    if (one.quantity.id == id) return &one;
+  for (const ComparedQuantity& quantity : comparison.experiments.at(0).quantities) {
+    if (quantity.quantity.id == id) return &quantity;
   }
   return nullptr;
 }

@@ -22,8 +22,8 @@ Values plain(const std::vector<double>& numbers) {
 // null: it did not happen within the limit.
 Values read_values(const json& list, const json& limit) {
   Values values;
-  for (const json& one : list) {
-    values.push_back(one.is_null() ? Value{.not_within = limit.get<double>()} : Value{.value = one.get<double>()});
+  for (const json& entry : list) {
+    values.push_back(entry.is_null() ? Value{.not_within = limit.get<double>()} : Value{.value = entry.get<double>()});
   }
   return values;
 }
@@ -38,25 +38,26 @@ Difference difference_of(ComparedQuantity compared) {
 }
 
 TEST(Comparison, TwoSidesCompareAsInR) {
-  for (const json& one : vectors().at("rank_sum")) {
-    SCOPED_TRACE(one.at("name"));
-    const json limits = one.value("limits", json::array({nullptr, nullptr}));
-    const auto& relevance = one.at("relevance");
-    const ComparedQuantity compared = compare_sides(
-        {time(relevance[0], relevance[1]), {read_values(one.at("a"), limits[0]), read_values(one.at("b"), limits[1])}},
-        false);
+  for (const json& test_case : vectors().at("rank_sum")) {
+    SCOPED_TRACE(test_case.at("name"));
+    const json limits = test_case.value("limits", json::array({nullptr, nullptr}));
+    const auto& relevance = test_case.at("relevance");
+    const ComparedQuantity compared =
+        compare_sides({time(relevance[0], relevance[1]),
+                       {read_values(test_case.at("a"), limits[0]), read_values(test_case.at("b"), limits[1])}},
+                      false);
     const Difference& difference = compared.differences.at(0);
-    const double up = one.at("up"), down = one.at("down"), counts = relevance[2];
+    const double up = test_case.at("up"), down = test_case.at("down"), counts = relevance[2];
     EXPECT_NEAR(difference.probability.above, up, 1e-6 * up);
     EXPECT_NEAR(difference.probability.below, down, 1e-6 * down);
     EXPECT_NEAR(difference.p, counts, 1e-6 * counts);
     const Shift& shift = difference.shift;
-    const auto expected = one.at("shift").get<std::vector<double>>();
+    const auto expected = test_case.at("shift").get<std::vector<double>>();
     EXPECT_NEAR(shift.median, expected[0], kTolerance);
     EXPECT_NEAR(shift.low, expected[1], kTolerance);
     EXPECT_NEAR(shift.high, expected[2], kTolerance);
     EXPECT_NEAR(shift.level, expected[3], kTolerance);
-    const auto at_least = one.value("at_least", json::array({false, false, false})).get<std::vector<bool>>();
+    const auto at_least = test_case.value("at_least", json::array({false, false, false})).get<std::vector<bool>>();
     EXPECT_EQ(difference.at_least.median, at_least[0]);
     EXPECT_EQ(difference.at_least.low, at_least[1]);
     EXPECT_EQ(difference.at_least.high, at_least[2]);
@@ -64,30 +65,30 @@ TEST(Comparison, TwoSidesCompareAsInR) {
 }
 
 TEST(Comparison, StrictlyOnlyWhatIsBeyondTheMarginCounts) {
-  for (const json& one : vectors().at("strict")) {
-    SCOPED_TRACE(one.at("name"));
-    const json& limit = one.at("limit_a");
+  for (const json& test_case : vectors().at("strict")) {
+    SCOPED_TRACE(test_case.at("name"));
+    const json& limit = test_case.at("limit_a");
     const ComparedQuantity compared =
-        compare_sides({time(one.at("relative"), one.at("absolute")),
-                       {read_values(one.at("a"), limit), read_values(one.at("b"), limit)}},
+        compare_sides({time(test_case.at("relative"), test_case.at("absolute")),
+                       {read_values(test_case.at("a"), limit), read_values(test_case.at("b"), limit)}},
                       true);
     const Probability& probability = compared.differences.at(0).probability;
-    EXPECT_NEAR(probability.above, one.at("p_up"), 1e-6);
-    EXPECT_NEAR(probability.below, one.at("p_down"), 1e-6);
+    EXPECT_NEAR(probability.above, test_case.at("p_up"), 1e-6);
+    EXPECT_NEAR(probability.below, test_case.at("p_down"), 1e-6);
   }
 }
 
 TEST(Comparison, WholeReportsGetTheirWords) {
   for (const json& report : vectors().at("report")) {
     std::vector<ComparedQuantity> all;
-    for (const json& one : report.at("quantities")) {
-      Quantity quantity = time(one.at("relative"), one.at("absolute"));
-      quantity.more_is_worse = one.at("bad") == "larger";
-      all.push_back(
-          compare_sides({quantity, {read_values(one.at("a"), nullptr), read_values(one.at("b"), nullptr)}}, false));
+    for (const json& compared : report.at("quantities")) {
+      Quantity quantity = time(compared.at("relative"), compared.at("absolute"));
+      quantity.more_is_worse = compared.at("bad") == "larger";
+      all.push_back(compare_sides(
+          {quantity, {read_values(compared.at("a"), nullptr), read_values(compared.at("b"), nullptr)}}, false));
     }
     std::vector<ComparedQuantity*> pointers;
-    for (ComparedQuantity& one : all) pointers.push_back(&one);
+    for (ComparedQuantity& quantity : all) pointers.push_back(&quantity);
     const Family family = name_differences(pointers);
     EXPECT_EQ(family.comparisons, all.size());
     EXPECT_EQ(family.tested, report.at("tested"));
@@ -139,10 +140,10 @@ TEST(Comparison, HalvesOfEqualRunsDifferInAtMostFivePercent) {
 
 TEST(Comparison, OneRecordThatEndedEarlyIsLeftOut) {
   const Value ended{.not_within = 9, .record_ended = true};
-  const ComparedQuantity one = compare_sides({time(), {{{.value = 10}, ended}, plain({10, 11})}}, false);
-  EXPECT_EQ(one.summaries[0].runs, 1U);
-  EXPECT_EQ(one.summaries[0].unknown, 1U);
-  EXPECT_FALSE(one.limit);
+  const ComparedQuantity quantity = compare_sides({time(), {{{.value = 10}, ended}, plain({10, 11})}}, false);
+  EXPECT_EQ(quantity.summaries[0].runs, 1U);
+  EXPECT_EQ(quantity.summaries[0].unknown, 1U);
+  EXPECT_FALSE(quantity.limit);
   // The shortest of several early ends is the limit for all.
   const ComparedQuantity two = compare_sides({time(), {{{.value = 8}, ended}, {{.value = 10}, ended}}}, false);
   EXPECT_EQ(two.limit, 9);

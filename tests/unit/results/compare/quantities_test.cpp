@@ -151,10 +151,10 @@ TEST_F(GeneralQuantities, OwnSignalsAreComparedByHowLongTheyWereUnhealthyAndHowF
   MeasuredRun run_without = run;
   run_without.own.clear();
   const std::vector<std::vector<MeasuredRun>> sides{{run}, {run_without}};
-  for (const QuantityValues& one : quantities_of(sides)) {
-    if (!one.quantity.id.starts_with("signal.")) continue;
-    EXPECT_EQ(one.sides[1], std::vector<Value>(1)) << "a run without the signal says nothing of it";
-    shown.push_back(fmt::format("{}: {} {}", one.quantity.title, *one.sides[0][0].value, one.quantity.unit));
+  for (const QuantityValues& values : quantities_of(sides)) {
+    if (!values.quantity.id.starts_with("signal.")) continue;
+    EXPECT_EQ(values.sides[1], std::vector<Value>(1)) << "a run without the signal says nothing of it";
+    shown.push_back(fmt::format("{}: {} {}", values.quantity.title, *values.sides[0][0].value, values.quantity.unit));
   }
   EXPECT_THAT(shown, testing::ElementsAre("shop was unhealthy outside the isolated zones during the fault: 35 s",
                                           "shop was unhealthy after the heal: 4 s",
@@ -184,7 +184,7 @@ MeasuredRun run_with(std::vector<VerdictRecord> verdicts) {
 }
 
 const QuantityValues* find(const std::vector<QuantityValues>& all, const std::string& id) {
-  const auto found = std::ranges::find(all, id, [](const QuantityValues& one) { return one.quantity.id; });
+  const auto found = std::ranges::find(all, id, [](const QuantityValues& values) { return values.quantity.id; });
   return found == all.end() ? nullptr : &*found;
 }
 
@@ -265,9 +265,9 @@ TEST(Quantities, NothingIsComparedTwice) {
   const std::size_t unreachable_after = 0;
   ASSERT_EQ(general_quantities()[unreachable_after].id, "members-unreachable");
   const auto run = [&](double expectation_time, Value general) {
-    MeasuredRun one = run_with({verdict("given-up", "confirmed", expectation_time, 10)});
-    one.general[unreachable_after] = general;
-    return std::vector{one};
+    MeasuredRun measured_run = run_with({verdict("given-up", "confirmed", expectation_time, 10)});
+    measured_run.general[unreachable_after] = general;
+    return std::vector{measured_run};
   };
   const auto has = [](const std::vector<std::vector<MeasuredRun>>& sides) {
     return find(quantities_of(sides), "members-unreachable") != nullptr;

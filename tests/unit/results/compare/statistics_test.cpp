@@ -20,27 +20,29 @@ void expect_probability(const Probability& probability, const nlohmann::json& ex
 }
 
 TEST(Statistics, SharesCompareAsInR) {
-  for (const auto& one : vectors().at("yes_no")) {
-    SCOPED_TRACE(one.at("name"));
-    const auto share = [&](const char* side) { return Share{.some = one.at(side)[0], .all = one.at(side)[1]}; };
+  for (const auto& test_case : vectors().at("yes_no")) {
+    SCOPED_TRACE(test_case.at("name"));
+    const auto share = [&](const char* side) {
+      return Share{.some = test_case.at(side)[0], .all = test_case.at(side)[1]};
+    };
     const auto values = [&](const char* side) {
       Numbers zeros_and_ones(share(side).all);
       std::fill_n(zeros_and_ones.begin(), share(side).some, 1.0);
       return zeros_and_ones;
     };
-    expect_probability(rank_sum(values("a"), values("b")), one);
+    expect_probability(rank_sum(values("a"), values("b")), test_case);
     const Shift difference = share_difference(share("a"), share("b"));
-    EXPECT_NEAR(difference.median, one.at("difference")[0], kTolerance);
-    EXPECT_NEAR(difference.low, one.at("difference")[1], kTolerance);
-    EXPECT_NEAR(difference.high, one.at("difference")[2], kTolerance);
+    EXPECT_NEAR(difference.median, test_case.at("difference")[0], kTolerance);
+    EXPECT_NEAR(difference.low, test_case.at("difference")[1], kTolerance);
+    EXPECT_NEAR(difference.high, test_case.at("difference")[2], kTolerance);
   }
 }
 
 TEST(Statistics, ManyComparisonsAreCorrectedAsInR) {
-  for (const auto& one : vectors().at("false_discoveries")) {
-    SCOPED_TRACE(one.at("name"));
-    const Numbers corrected = adjusted(one.at("p").get<Numbers>());
-    const auto expected = one.at("adjusted").get<Numbers>();
+  for (const auto& test_case : vectors().at("false_discoveries")) {
+    SCOPED_TRACE(test_case.at("name"));
+    const Numbers corrected = adjusted(test_case.at("p").get<Numbers>());
+    const auto expected = test_case.at("adjusted").get<Numbers>();
     ASSERT_EQ(corrected.size(), expected.size());
     for (std::size_t i = 0; i < expected.size(); ++i) {
       EXPECT_NEAR(corrected[i], expected[i], kTolerance);
@@ -49,25 +51,25 @@ TEST(Statistics, ManyComparisonsAreCorrectedAsInR) {
 }
 
 TEST(Statistics, TrendsAreFoundAsInR) {
-  for (const auto& one : vectors().at("trend")) {
-    SCOPED_TRACE(one.at("name"));
-    const auto groups = one.at("groups").get<std::vector<Numbers>>();
+  for (const auto& test_case : vectors().at("trend")) {
+    SCOPED_TRACE(test_case.at("name"));
+    const auto groups = test_case.at("groups").get<std::vector<Numbers>>();
     const Probability probability = trend(groups);
     // The chance is estimated if there are ties, to three standard errors of 20,000 shuffles.
-    const bool ties = one.at("name").get<std::string>().ends_with("ties");
+    const bool ties = test_case.at("name").get<std::string>().ends_with("ties");
     if (!ties) {
-      expect_probability(probability, one);
+      expect_probability(probability, test_case);
       continue;
     }
-    EXPECT_NEAR(probability.above, one.at("up"), 0.005);
-    EXPECT_NEAR(probability.below, one.at("down"), 0.005);
+    EXPECT_NEAR(probability.above, test_case.at("up"), 0.005);
+    EXPECT_NEAR(probability.below, test_case.at("down"), 0.005);
     EXPECT_EQ(probability.above, trend(groups).above);  // the same every time
   }
 }
 
 TEST(Statistics, SaysHowManyMoreRunsItTakes) {
-  for (const auto& one : vectors().at("too_few_runs")) {
-    EXPECT_EQ(more_runs({one[0], one[1]}, one[2]), one[3]) << one;
+  for (const auto& test_case : vectors().at("too_few_runs")) {
+    EXPECT_EQ(more_runs({test_case[0], test_case[1]}, test_case[2]), test_case[3]) << test_case;
   }
 }
 
@@ -85,12 +87,12 @@ TEST(Statistics, SidesAreTreatedAlike) {
     EXPECT_DOUBLE_EQ(there.above, back.below);
     EXPECT_DOUBLE_EQ(there.below, back.above);
     EXPECT_GE(there.either(), smallest_p(std::vector{a.size(), b.size()}) * (1 - kTolerance));
-    const Shift one = shift(a, b), mirrored = shift(b, a);
-    EXPECT_EQ(one.median, -mirrored.median);
-    EXPECT_EQ(one.low, -mirrored.high);
+    const Shift forward = shift(a, b), mirrored = shift(b, a);
+    EXPECT_EQ(forward.median, -mirrored.median);
+    EXPECT_EQ(forward.low, -mirrored.high);
     Numbers moved = b;
     for (double& value : moved) ++value;
-    EXPECT_EQ(shift(a, moved).median, one.median + 1);
+    EXPECT_EQ(shift(a, moved).median, forward.median + 1);
   }
 }
 

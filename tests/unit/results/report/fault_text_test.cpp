@@ -95,10 +95,10 @@ TEST_F(ProofTest, ReceiversDropWhatNodesWithoutAnAgentSend) {
 
 TEST_F(ProofTest, NamesTheSidesOfAnImpairment) {
   proof({{0, 2}, {1, 2}});
-  for (FaultEvidenceRecord& one : run_.evidence) {
-    one.requested = "delay 50ms";
-    one.reported.set_treatment(zonequake::IMPAIR);
-    one.reported.set_impaired_packets(one.reported.dropped_packets());
+  for (FaultEvidenceRecord& evidence : run_.evidence) {
+    evidence.requested = "delay 50ms";
+    evidence.reported.set_treatment(zonequake::IMPAIR);
+    evidence.reported.set_impaired_packets(evidence.reported.dropped_packets());
   }
   EXPECT_THAT(fault_summary_of(run_),
               StartsWith("Delay 50ms from a+b to c was in force on all 3 nodes for 1m00s: 20 "));
@@ -112,9 +112,9 @@ TEST_F(ProofTest, NamesTheSidesOfAnImpairment) {
 
 TEST_F(ProofTest, SaysHowLongEachBoundaryWasCutWhereTheyDiffer) {
   proof(both_ways({{0, 1}, {0, 2}, {1, 2}}));
-  for (FaultEvidenceRecord& one : run_.evidence) {
-    if (one.node != "c1" && one.reported.group() != 2) continue;
-    one.reported.set_from_mono_ns(kFault + 40 * kSecond);
+  for (FaultEvidenceRecord& evidence : run_.evidence) {
+    if (evidence.node != "c1" && evidence.reported.group() != 2) continue;
+    evidence.reported.set_from_mono_ns(kFault + 40 * kSecond);
   }
   EXPECT_THAT(fault_summary_of(run_), StartsWith("The partition between a, b and c was in force on all 3 "
                                                  "nodes for 20 s to 1m00s, depending on the zones: "));
@@ -122,8 +122,8 @@ TEST_F(ProofTest, SaysHowLongEachBoundaryWasCutWhereTheyDiffer) {
 
 TEST_F(ProofTest, SaysWhichPacketsWereCutWhereNotAllWere) {
   proof(both_ways({{0, 1}}));
-  for (FaultEvidenceRecord& one : run_.evidence) {
-    one.requested = one.egress() ? "drop of tcp to 2181" : "drop of tcp from 2181";
+  for (FaultEvidenceRecord& evidence : run_.evidence) {
+    evidence.requested = evidence.egress() ? "drop of tcp to 2181" : "drop of tcp from 2181";
   }
   EXPECT_THAT(fault_summary_of(run_),
               StartsWith("The partition between a and b (drop of tcp from 2181, drop of tcp to 2181) "));
@@ -131,9 +131,9 @@ TEST_F(ProofTest, SaysWhichPacketsWereCutWhereNotAllWere) {
 
 TEST_F(ProofTest, LeavesOutFaultsThatTheEndOfTheRunForestalled) {
   proof(both_ways({{0, 1}, {1, 2}}));
-  for (FaultEvidenceRecord& one : run_.evidence) {
-    if (one.node == "c1" || one.reported.group() == 2) {
-      one.reported.set_from_mono_ns(kFault + 40 * kSecond);
+  for (FaultEvidenceRecord& evidence : run_.evidence) {
+    if (evidence.node == "c1" || evidence.reported.group() == 2) {
+      evidence.reported.set_from_mono_ns(kFault + 40 * kSecond);
     }
   }
   run_.recorded_until_mono_ns = kFault + 18 * kSecond;
@@ -178,7 +178,7 @@ TEST_F(SummaryTest, RepeatingARunIsAdvisedOnlyIfThatCanDecideIt) {
   run.run.reason = "no gate is on the interfaces that containers have of their own";
   run.events.push_back(finding_event(kFault, {FindingCode::kInterfaceWithoutGate, run.run.reason}));
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Remove the cause"), Not(HasSubstr(kAgain))));
-  for (FaultEvidenceRecord& one : run.evidence) one.reported.set_dropped_packets(0);
+  for (FaultEvidenceRecord& evidence : run.evidence) evidence.reported.set_dropped_packets(0);
   EXPECT_THAT(render_summary(run, {}), AllOf(HasSubstr("Add a workload"), Not(HasSubstr(kAgain))));
 }
 

@@ -94,17 +94,17 @@ class HtmlTest : public test::ResultsTest {
   }
 
   static VerdictRecord verdict() {
-    VerdictRecord one;
-    one.expectation = "copies-elsewhere";
-    one.title = "copies ran in other zones";
-    one.during = "partition";
-    one.verdict = "confirmed";
-    one.code = "held";
-    one.rules = kJudgeRules;
-    one.unit = "s";
-    one.measured = 12.25;
-    one.bound = 40;
-    return one;
+    VerdictRecord verdict;
+    verdict.expectation = "copies-elsewhere";
+    verdict.title = "copies ran in other zones";
+    verdict.during = "partition";
+    verdict.verdict = "confirmed";
+    verdict.code = "held";
+    verdict.rules = kJudgeRules;
+    verdict.unit = "s";
+    verdict.measured = 12.25;
+    verdict.bound = 40;
+    return verdict;
   }
 
   static Sample answer(const std::string& node, const std::string& zone, double at, double value) {

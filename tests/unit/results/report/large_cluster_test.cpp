@@ -29,11 +29,11 @@ class LargeClusterTest : public ReportTest {
     const RunId id = recorded();
     std::vector<NodeRecord> all = nodes(count);
     std::vector<PathRecord> paths;
-    for (NodeRecord& one : all) {
-      const std::string& name = one.name;
-      one.capabilities = R"([{"name": "gate", "present": true}])";
-      one.dump_after += name == "n21" ? "odd\n" : fmt::format("link veth{}\n", name);
-      paths.push_back(path("during:partition", name, one.group == 0 ? "b1" : "a1", true, 9, name == "n23" ? 1 : 0));
+    for (NodeRecord& node : all) {
+      const std::string& name = node.name;
+      node.capabilities = R"([{"name": "gate", "present": true}])";
+      node.dump_after += name == "n21" ? "odd\n" : fmt::format("link veth{}\n", name);
+      paths.push_back(path("during:partition", name, node.group == 0 ? "b1" : "a1", true, 9, name == "n23" ? 1 : 0));
       EXPECT_TRUE(store().add_event(id, {kFault, EventKind::kViolation, "", "lost " + name}));
       EXPECT_TRUE(
           store().add_event(id, finding_event(kFault, {FindingCode::kExemptContact, name + " had contact", name})));
@@ -90,10 +90,10 @@ TEST_F(LargeClusterTest, ShowAndThePageDoNotGrowButJsonHasEveryNode) {
   const nlohmann::json small_page = report_document(store(), small).value();
   for (const char* key : {"paths", "events"}) EXPECT_EQ(page[key].size(), small_page[key].size());
   int sent = 0, leaked = 0;
-  for (const nlohmann::json& one : page["paths"]) {
-    if (one["stage"] != "during:partition") continue;
-    sent += one["sent"].get<int>();
-    leaked += one["received"].get<int>();
+  for (const nlohmann::json& path : page["paths"]) {
+    if (path["stage"] != "during:partition") continue;
+    sent += path["sent"].get<int>();
+    leaked += path["received"].get<int>();
   }
   EXPECT_EQ(sent, 600 + 200 * 9);
   EXPECT_EQ(leaked, 1);
@@ -104,10 +104,10 @@ TEST_F(LargeClusterTest, MembersThatChangeInTurnAreOneEvent) {
   RunReport report;
   report.nodes = nodes(100);
   MonoTime at = mono_from_ns(kFault);
-  for (const NodeRecord& one : report.nodes) {
+  for (const NodeRecord& node : report.nodes) {
     at += std::chrono::seconds(2);
-    report.series.push_back({.signal = one.name == "n50" ? "master.leads" : "process.up",
-                             .labels = {{"node", one.name}, {"system", "db"}},
+    report.series.push_back({.signal = node.name == "n50" ? "master.leads" : "process.up",
+                             .labels = {{"node", node.name}, {"system", "db"}},
                              .stale_after = {},
                              .segments = {{{}, at, 1}, {at, at, 0}}});
   }

@@ -88,20 +88,20 @@ class ReportTest : public ResultsTest {
   static FaultEvidenceRecord evidence(const std::string& node, zonequake::FlowDirection direction, std::uint32_t group,
                                       std::uint64_t dropped, std::int64_t last_passed_ms,
                                       std::int64_t first_dropped_ms) {
-    FaultEvidenceRecord one;
-    one.node = node;
-    one.reported.set_direction(direction);
-    one.reported.set_group(group);
-    one.reported.set_from_mono_ns(kFault);
-    one.reported.set_until_mono_ns(kFault + 60 * kSecond);
-    one.reported.set_dropped_packets(dropped);
+    FaultEvidenceRecord record;
+    record.node = node;
+    record.reported.set_direction(direction);
+    record.reported.set_group(group);
+    record.reported.set_from_mono_ns(kFault);
+    record.reported.set_until_mono_ns(kFault + 60 * kSecond);
+    record.reported.set_dropped_packets(dropped);
     if (last_passed_ms != 0) {
-      one.reported.set_last_passed_mono_ns(kFault + last_passed_ms * 1'000'000);
+      record.reported.set_last_passed_mono_ns(kFault + last_passed_ms * 1'000'000);
     }
     if (first_dropped_ms != 0) {
-      one.reported.set_first_dropped_mono_ns(kFault + first_dropped_ms * 1'000'000);
+      record.reported.set_first_dropped_mono_ns(kFault + first_dropped_ms * 1'000'000);
     }
-    return one;
+    return record;
   }
 
   static PathRecord path(const std::string& stage, const std::string& from, const std::string& to, bool cut,

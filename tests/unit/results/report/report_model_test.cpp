@@ -81,7 +81,7 @@ class ModelTest : public test::SummaryTest {
   // Returns the violations of what was observed since the last call.
   std::vector<std::string> violations() {
     std::vector<std::string> texts;
-    for (const auto& one : make_report_model(run_).invariants.violations) texts.push_back(one.text);
+    for (const auto& violation : make_report_model(run_).invariants.violations) texts.push_back(violation.text);
     run_.series.clear();
     return texts;
   }

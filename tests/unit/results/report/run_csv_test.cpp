@@ -14,8 +14,8 @@ class RunCsv : public test::WholeRun {
   std::string file(const std::string& name, RunId run) {
     const auto files = render_csv(store(), run);
     EXPECT_TRUE(files) << files.error().message;
-    for (const CsvFile& one : *files) {
-      if (one.name == name) return one.text;
+    for (const CsvFile& csv : *files) {
+      if (csv.name == name) return csv.text;
     }
     return "there is no " + name;
   }

@@ -27,7 +27,7 @@ TEST_F(SummaryTest, GoldenFailedRun) {
 
 TEST_F(SummaryTest, GoldenPassedRun) {
   RunReport passed = report(RunVerdict::kPassed);
-  std::erase_if(passed.verdicts, [](const VerdictRecord& one) { return one.verdict == "refuted"; });
+  std::erase_if(passed.verdicts, [](const VerdictRecord& verdict) { return verdict.verdict == "refuted"; });
   test::expect_golden("run-passed.txt", render_summary(passed, {}));
 }
 
@@ -52,15 +52,15 @@ TEST_F(SummaryTest, SaysThatAPhaseWasNotNeededToItsEnd) {
 
 TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   const std::string soon = "sum(app.answers) == 3 within 10s", least = "always sum(app.answers) >= 3",
-                    one = "always min(master.serves) == 1", most = "never max(net.rtt_ms) > 20";
+                    serves = "always min(master.serves) == 1", most = "never max(net.rtt_ms) > 20";
   EXPECT_EQ(display(verdict("confirmed", soon, 3.456, 7.5)), "ok: after 3.5 s, at most 7.5 s");
   EXPECT_EQ(display(verdict("confirmed", soon, 0, 90)), "ok: at once, at most 1m30s");
   EXPECT_EQ(display(verdict("refuted", soon, 7.512, 7.5)), "FAIL: after 7.512s, at most 7.5s");
   VerdictRecord never = verdict("refuted", soon, std::nullopt, 40);
   never.watched = 69.3;
   EXPECT_EQ(display(never), "FAIL: not within 1m09s, at most 40 s");
-  EXPECT_EQ(display(verdict("confirmed", one, 1, 1)), "ok: held for 1m00s");
-  EXPECT_EQ(display(verdict("refuted", one, 0, 1)), "FAIL: was 0, must stay 1");
+  EXPECT_EQ(display(verdict("confirmed", serves, 1, 1)), "ok: held for 1m00s");
+  EXPECT_EQ(display(verdict("refuted", serves, 0, 1)), "FAIL: was 0, must stay 1");
   EXPECT_EQ(display(verdict("refuted", "always min(shop.ok) == 1", 0, 1)), "FAIL: was unhealthy, must stay healthy");
   EXPECT_EQ(display(verdict("confirmed", least, 4, 3)), "ok: never below 4, at least 3");
   EXPECT_EQ(display(verdict("refuted", least, 2, 3)), "FAIL: down to 2, at least 3");
@@ -80,7 +80,7 @@ TEST_F(SummaryTest, TimesAndAmountsAreInWords) {
   EXPECT_EQ(display(verdict("refuted", "always sum(write.lost) <= 0", 451, 0)), "FAIL: up to 451, at most 0");
   EXPECT_EQ(display(verdict("refuted", "always max(write.acknowledged) <= baseline + 10", 421, 151)),
             "FAIL: 270 too many");
-  VerdictRecord often = verdict("refuted", one, 0, 1);
+  VerdictRecord often = verdict("refuted", serves, 0, 1);
   often.code = "over-tolerance";
   often.violations = 5;
   often.violated_seconds = 11;
@@ -126,7 +126,7 @@ TEST_F(SummaryTest, TimesCountFromTheNewestOfSeveralFaults) {
 
 TEST_F(SummaryTest, WhatHadToBeBeforeALateFaultCountsFromItsPhase) {
   RunReport run = report(RunVerdict::kPassed);
-  for (FaultEvidenceRecord& one : run.evidence) one.reported.set_from_mono_ns(kFault + 5 * kSecond);
+  for (FaultEvidenceRecord& evidence : run.evidence) evidence.reported.set_from_mono_ns(kFault + 5 * kSecond);
   const auto display = describe_verdict(run, verdict("confirmed", "min(net.reachable) == 1 within 4s", 0, 4));
   EXPECT_EQ(display.measured, "at once");
   EXPECT_EQ(display.bound, "at most 4 s");
@@ -148,7 +148,7 @@ TEST_F(SummaryTest, TimesCountFromTheFaultWhereverTheirPhaseBegins) {
 
 TEST_F(SummaryTest, TimesCountFromTheFaultHoweverLateInItsPhaseItComes) {
   RunReport run = report(RunVerdict::kPassed);
-  for (FaultEvidenceRecord& one : run.evidence) one.reported.set_from_mono_ns(kFault + kSecond);
+  for (FaultEvidenceRecord& evidence : run.evidence) evidence.reported.set_from_mono_ns(kFault + kSecond);
   const auto display = [&run](double measured) {
     return describe_verdict(run, verdict("confirmed", "sum(app.answers) == 3 within 10s", measured, 10));
   };
@@ -192,13 +192,13 @@ TEST_F(SummaryTest, FitsAScreen) {
   run.verdicts.clear();
   for (const char* kind : {"confirmed", "inconclusive", "refuted"}) {
     for (int i = 0; i < 12; ++i) {
-      VerdictRecord one = verdict(kind, "always sum(app.answers{zone!=cut}) >= baseline", 2, 3);
-      one.title = fmt::format("{} the old leader launched only while leading", i);
-      one.evidence =
+      VerdictRecord record = verdict(kind, "always sum(app.answers{zone!=cut}) >= baseline", 2, 3);
+      record.title = fmt::format("{} the old leader launched only while leading", i);
+      record.evidence =
           "sum(app.answers{zone!=cut}) = 3, not >= baseline (4) from +52.626s to +1m08s (15.503s): "
           "app.answers{app=web,instance=web.instance-07bad114-c904-410d-9855-e19f2c094258._app.1,"
           "node=b1,zone=b} went from 1 to 0";
-      run.verdicts.push_back(one);
+      run.verdicts.push_back(record);
       for (const std::size_t width : {80U, 100U, 200U}) {
         run.width = width;
         expect_fits(render_summary(run, {}), kSummaryLines, width);

@@ -29,19 +29,19 @@ class SummaryTest : public ReportTest {
 
   static VerdictRecord verdict(const std::string& kind, const std::string& definition, std::optional<double> measured,
                                std::optional<double> bound) {
-    VerdictRecord one;
-    one.expectation = "x";
-    one.title = "it was so";
-    one.during = "partition";
-    one.verdict = kind;
-    one.definition = definition;
-    one.measured = measured;
-    one.bound = bound;
-    one.unit = definition.find("within") == std::string::npos ? "" : "s";
-    one.temporal = one.unit.empty() ? definition.substr(0, definition.find(' ')) : "eventually";
-    one.condition = definition.substr(definition.find(' ') + 1);
-    one.rules = kJudgeRules;
-    return one;
+    VerdictRecord record;
+    record.expectation = "x";
+    record.title = "it was so";
+    record.during = "partition";
+    record.verdict = kind;
+    record.definition = definition;
+    record.measured = measured;
+    record.bound = bound;
+    record.unit = definition.find("within") == std::string::npos ? "" : "s";
+    record.temporal = record.unit.empty() ? definition.substr(0, definition.find(' ')) : "eventually";
+    record.condition = definition.substr(definition.find(' ') + 1);
+    record.rules = kJudgeRules;
+    return record;
   }
 
   static MeasurementRecord measured(const std::string& stage, const std::string& quantity, const std::string& within) {
@@ -55,8 +55,8 @@ class SummaryTest : public ReportTest {
   }
 
   // "ok: watched for 1m00s", "FAIL: down to 2, at least 3"
-  std::string display(const VerdictRecord& one) {
-    const VerdictDisplay in = describe_verdict(report(RunVerdict::kPassed), one);
+  std::string display(const VerdictRecord& record) {
+    const VerdictDisplay in = describe_verdict(report(RunVerdict::kPassed), record);
     std::string text = std::string(in.mark) + ": " + in.measured;
     if (!in.bound.empty()) text += ", " + in.bound;
     return text;

@@ -103,14 +103,14 @@ TEST_F(ImpairmentsTest, EverythingIsReadBackAsItWasWritten) {
   const auto evidence = store().evidence(run);
   ASSERT_TRUE(evidence) << evidence.error().message;
   ASSERT_THAT(*evidence, SizeIs(1));
-  const FaultEvidenceRecord& one = evidence->front();
-  EXPECT_EQ(one.scope, "udp");
-  EXPECT_EQ(one.requested, "delay 50ms");
-  EXPECT_TRUE(one.impairs());
-  EXPECT_EQ(one.reported.segment(), 3U);
-  EXPECT_EQ(one.reported.impaired_segments(), 250U);
-  EXPECT_EQ(one.reported.last_held_mono_ns(), 110'043'000'000);
-  EXPECT_EQ(one.reported.last_impaired_mono_ns(), 109'999'000'000);
+  const FaultEvidenceRecord& record = evidence->front();
+  EXPECT_EQ(record.scope, "udp");
+  EXPECT_EQ(record.requested, "delay 50ms");
+  EXPECT_TRUE(record.impairs());
+  EXPECT_EQ(record.reported.segment(), 3U);
+  EXPECT_EQ(record.reported.impaired_segments(), 250U);
+  EXPECT_EQ(record.reported.last_held_mono_ns(), 110'043'000'000);
+  EXPECT_EQ(record.reported.last_impaired_mono_ns(), 109'999'000'000);
 
   const auto queues = store().queues(run);
   ASSERT_TRUE(queues) << queues.error().message;

@@ -39,8 +39,8 @@ TEST_F(SeriesTest, ASegmentKeepsTheDurationOfItsLastQuery) {
   const RunId run = begin();
   for (const int second : {1, 2}) {
     const Sample sample{"shop.ok", {}, mono_from_ns(0) + std::chrono::seconds(second), 1, Nanos{second}};
-    const Store::SeriesSample one{&sample, std::chrono::seconds(5)};
-    ASSERT_TRUE(store().add_samples(run, {&one, 1}));
+    const Store::SeriesSample entry{&sample, std::chrono::seconds(5)};
+    ASSERT_TRUE(store().add_samples(run, {&entry, 1}));
     ASSERT_TRUE(store().series(run));  // Reading writes what waits in memory.
   }
   EXPECT_EQ(store().series(run)->at(0).segments.at(0).took, Nanos{2});
@@ -139,8 +139,8 @@ TEST_F(TimedSeries, AKilledWriterLosesAtMostASecond) {
     if (!own) _exit(1);
     for (int i = 0;; ++i) {
       const Sample confirmed{.signal = "app.answers", .labels = {}, .at = mono_now(), .value = 1};
-      const Store::SeriesSample one{&confirmed, std::chrono::seconds(3)};
-      if (!own->add_samples(run, {&one, 1})) _exit(1);
+      const Store::SeriesSample sample{&confirmed, std::chrono::seconds(3)};
+      if (!own->add_samples(run, {&sample, 1})) _exit(1);
       if (i == 150 && write(ready[1], "x", 1) != 1) _exit(1);
       std::this_thread::sleep_for(std::chrono::milliseconds(10));
     }

@@ -64,10 +64,10 @@ TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
   EXPECT_EQ(events.back().detail, "sha256 " + std::string(64, '0'));
 
   std::vector<std::string> verdicts;
-  for (const VerdictRecord& one : store->verdicts(1).value_or(std::vector<VerdictRecord>{})) {
-    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", one.rules, one.verdict, one.code, one.temporal,
-                                   one.condition, one.violations, one.among.size(), fmt::join(one.held_in, "+"),
-                                   one.failed_in));
+  for (const VerdictRecord& verdict : store->verdicts(1).value_or(std::vector<VerdictRecord>{})) {
+    verdicts.push_back(fmt::format("{} {} {}|{}|{}|{} {} {} {}", verdict.rules, verdict.verdict, verdict.code,
+                                   verdict.temporal, verdict.condition, verdict.violations, verdict.among.size(),
+                                   fmt::join(verdict.held_in, "+"), verdict.failed_in));
   }
   EXPECT_THAT(
       verdicts,

@@ -282,10 +282,10 @@ TEST_P(TimedGateDelayOrder, IsKeptUnderARateAndNothingIsLost) {
   EXPECT_GE(got.quantile(0), 5);
   const Gate& gate = GetParam() == Direction::kEgress ? ends.at_a : ends.at_b;
   std::uint64_t given = 0, sent = 0;
-  for (const WindowEvidence& one : value_of(gate.evidence())) given += one.queued_segments;
-  for (const QueueState& one : value_of(gate.queues())) {
-    sent += one.sent_packets;
-    EXPECT_EQ(one.dropped_packets + one.excess_packets + one.backlog_packets, 0U);
+  for (const WindowEvidence& evidence : value_of(gate.evidence())) given += evidence.queued_segments;
+  for (const QueueState& state : value_of(gate.queues())) {
+    sent += state.sent_packets;
+    EXPECT_EQ(state.dropped_packets + state.excess_packets + state.backlog_packets, 0U);
   }
   EXPECT_GE(given, plan.packets);
   EXPECT_EQ(sent, given);

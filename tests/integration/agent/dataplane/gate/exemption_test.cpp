@@ -19,8 +19,8 @@ GateExemption exempt(std::uint8_t protocol, std::uint16_t port) {
 UniqueFd bound_socket(const TestNetns& netns, const SocketAddress& own) {
   return netns.run([&] {
     UniqueFd fd(::socket(own.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    const int one = 1;
-    (void)::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+    const int enabled = 1;
+    (void)::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof enabled);
     const timeval wait{1, 0};
     (void)::setsockopt(fd.get(), SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof wait);
     if (!fd || ::bind(fd.get(), own.get(), own.size) != 0) throw std::runtime_error("bind");

@@ -116,7 +116,7 @@ TEST_P(ToMany, LosesSomeConnectionsOfAGrayFailureForGood) {
   }
   std::set<std::size_t> arrived;
   for (std::uint64_t round = 1; round <= 3; ++round) {
-    for (const UdpSocket& one : speakers) send(one, GetParam().target, 1);
+    for (const UdpSocket& speaker : speakers) send(speaker, GetParam().target, 1);
     expect_met(round * kSpeakers);
     std::size_t count = 0;
     while (a_.receive(100ms)) ++count;

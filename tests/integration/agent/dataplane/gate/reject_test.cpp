@@ -37,8 +37,8 @@ int outcome_of(const UniqueFd& socket, short events) {
 struct Listener {
   Listener(const TestNetns& netns, const char* address, std::uint16_t port)
       : at(address, port), fd(tcp_socket(netns, at)) {
-    const int one = 1;
-    (void)::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+    const int enabled = 1;
+    (void)::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof enabled);
     if (::bind(fd.get(), at.get(), at.size) != 0 || ::listen(fd.get(), 8) != 0) {
       throw std::runtime_error("listen");
     }

@@ -43,8 +43,8 @@ bool connects(const TwoNodes& nodes, const char* address, std::uint16_t port) {
         [&] { return UniqueFd(::socket(target.get()->sa_family, SOCK_STREAM | SOCK_CLOEXEC | flags, 0)); });
   };
   const UniqueFd listener = open(nodes.b, 0);
-  const int one = 1;
-  (void)::setsockopt(listener.get(), SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+  const int enabled = 1;
+  (void)::setsockopt(listener.get(), SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof enabled);
   if (::bind(listener.get(), target.get(), target.size) != 0 || ::listen(listener.get(), 8) != 0) {
     throw std::runtime_error("listen");
   }

@@ -233,8 +233,8 @@ TEST(Selection, RefusesContradictions) {
   const Nanos now = since_boot();
   const ScheduleEntry backwards{kEgress, 1, {{.window = {now + 2s, now + 2s}}}};
   EXPECT_THAT(error_of(gate.load({{backwards}, {}})), testing::HasSubstr("segment 0 of egress"));
-  const ScheduleEntry one = rule(kEgress, 1, now, now + 1s);
-  EXPECT_THAT(error_of(gate.load({{one, one}, {}})), testing::HasSubstr("two entries"));
+  const ScheduleEntry first = rule(kEgress, 1, now, now + 1s);
+  EXPECT_THAT(error_of(gate.load({{first, first}, {}})), testing::HasSubstr("two entries"));
   EXPECT_THAT(error_of(gate.load({{rule(kEgress, 5, now, now + 1s)}, {}})), testing::HasSubstr("group 5"));
   ScheduleEntry many{kIngress, 1, {}};
   for (std::size_t i = 0; i <= kMaxSegments; ++i) {

@@ -30,7 +30,7 @@ struct Container {
   [[nodiscard]] std::vector<Sighting> seen() const {
     auto seen = value_of(gate.sightings());
     // Link-local packets are the kernel's own search for neighbours.
-    std::erase_if(seen, [](const Sighting& one) { return one.address.is_link_local(); });
+    std::erase_if(seen, [](const Sighting& sighting) { return sighting.address.is_link_local(); });
     return seen;
   }
 };

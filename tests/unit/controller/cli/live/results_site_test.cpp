@@ -22,8 +22,8 @@ class ResultsSiteTest : public test::WholeRun {
     day.cluster_name = record().cluster_name;
     day.end = end;
     day.controller = own_identity().value();
-    GameDayExperimentRecord& one = day.experiments.emplace_back();
-    if (run) one.began_wall_ns = one.run_wall_ns = store().run(*run)->started_wall_ns;
+    GameDayExperimentRecord& experiment = day.experiments.emplace_back();
+    if (run) experiment.began_wall_ns = experiment.run_wall_ns = store().run(*run)->started_wall_ns;
     ASSERT_TRUE(put_game_day(store(), day));
   }
 };

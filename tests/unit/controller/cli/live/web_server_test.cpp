@@ -134,7 +134,7 @@ TEST_F(WebServerTest, ServesTheProgressOfTheRun) {
   EXPECT_LE(seen["run"]["phases"][1]["until_mono_ns"], to_ns(mono_now()));
   EXPECT_EQ(seen["run"]["series"][0]["signal"], "app.answers");
   std::vector<std::string> standings;
-  for (const json& one : seen["standings"]) standings.push_back(one["standing"]);
+  for (const json& entry : seen["standings"]) standings.push_back(entry["standing"]);
   EXPECT_THAT(standings, ElementsAre("came true", "holds so far", "later"));
   EXPECT_EQ(silent_.ticks, 1);  // the terminal still gets every tick
 }

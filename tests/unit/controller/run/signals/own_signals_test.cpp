@@ -49,8 +49,8 @@ class OwnSignals : public ::testing::Test {
   ~OwnSignals() override { ::unsetenv("ZQ_OWN_SIGNALS_TEST"); }
 
   std::optional<double> value(const std::string& signal, const Labels& labels, MonoTime at) const {
-    for (const Series& one : hub_->series().at(at)) {
-      if (one.signal == signal && one.labels == labels) return one.at(at);
+    for (const Series& series : hub_->series().at(at)) {
+      if (series.signal == signal && series.labels == labels) return series.at(at);
     }
     ADD_FAILURE() << "no series " << signal;
     return std::nullopt;
@@ -149,8 +149,8 @@ TEST_F(OwnSignals, ThatAnAgentKeptCountForTheWholeTime) {
 
 TEST_F(OwnSignals, EachValueKnowsWhenItsQueryBegan) {
   const auto took = [&] {
-    for (const Series& one : hub_->series().recent()) {
-      if (one.signal == "shop.ok") return one.segments.back().took;
+    for (const Series& series : hub_->series().recent()) {
+      if (series.signal == "shop.ok") return series.segments.back().took;
     }
     return Nanos{-1};
   };

@@ -32,7 +32,7 @@ void add_to(SeriesMemory& memory, const Sample& sample) {
 
 std::size_t count_segments(const std::vector<Series>& all) {
   std::size_t count = 0;
-  for (const Series& one : all) count += one.segments.size();
+  for (const Series& series : all) count += series.segments.size();
   return count;
 }
 
@@ -77,11 +77,11 @@ TEST(SeriesMemory, ConditionsHaveTheValuesThatTheWholeHistoryGivesThem) {
     std::vector<Series> all;
     for (const auto& [key, series] : whole) all.push_back(series);
     const MonoTime now = at(second + 0.2);
-    for (const Expression& one : conditions) {
-      const auto expected = evaluate_condition(one, around, all, now);
-      const auto got = evaluate_condition(one, around, memory.all(), now);
+    for (const Expression& condition : conditions) {
+      const auto expected = evaluate_condition(condition, around, all, now);
+      const auto got = evaluate_condition(condition, around, memory.all(), now);
       ASSERT_TRUE(expected && got);
-      ASSERT_EQ(*got, *expected) << one.text() << " at " << second;
+      ASSERT_EQ(*got, *expected) << condition.text() << " at " << second;
       held += expected->value_or(false) ? 1 : 0;
     }
   }

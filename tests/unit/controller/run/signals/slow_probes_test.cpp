@@ -22,8 +22,8 @@ class SlowProbesTest : public ::testing::Test {
     slow_.add({"member.unreachable", labels, second(at - 1), 0});
     slow_.add({"member.unreachable", labels, second(at), 1});
   }
-  std::vector<std::string> found_with(Fault one) const {
-    const auto plan = plan_of(cluster_, experiment({phase("off", "60s", {std::move(one)})}));
+  std::vector<std::string> found_with(Fault fault) const {
+    const auto plan = plan_of(cluster_, experiment({phase("off", "60s", {std::move(fault)})}));
     EXPECT_TRUE(plan) << plan.error().message;
     return slow_.findings(cluster_, *plan, second(100)).texts(FindingEffect::kUnproven);
   }

@@ -186,7 +186,7 @@ struct Case {
   // For kInFault: when the other nodes must be healed. What Misbehaviour::later does happens at 3 s.
   Nanos healed_by = 3100ms;
 };
-void PrintTo(const Case& one, std::ostream* out) { *out << one.name; }
+void PrintTo(const Case& test_case, std::ostream* out) { *out << test_case.name; }
 
 void edit_windows(Scenario& s, void (*edit)(zonequake::WindowEvidence&)) {
   s.does.edit_evidence = [edit](zonequake::EvidenceReply& reply) {
@@ -355,21 +355,21 @@ const Case kCases[] = {
 class WholeRunWith : public testing::TestWithParam<Case> {};
 
 TEST_P(WholeRunWith, HasItsFindingAndVerdict) {
-  const Case& one = GetParam();
+  const Case& test_case = GetParam();
   Scenario s;
-  one.prepare(s);
+  test_case.prepare(s);
   ASSERT_NO_FATAL_FAILURE(s.run());
   SCOPED_TRACE(s.outcome.reason);
-  const bool aborts = type_of(one.code).effect == FindingEffect::kAborted;
+  const bool aborts = type_of(test_case.code).effect == FindingEffect::kAborted;
   EXPECT_EQ(s.outcome.verdict, aborts ? RunVerdict::kAborted : RunVerdict::kInvalid);
-  EXPECT_THAT(s.findings, Contains(one.code));
-  EXPECT_EQ(s.record.end_cause, one.ends == Ends::kAsPlanned ? std::nullopt : std::optional(one.code));
-  EXPECT_EQ(s.record.fault_mono_ns.has_value(), one.ends != Ends::kBeforeFault);
-  EXPECT_EQ(s.outcome.unfit, one.code == kExperimentUnfit);
-  EXPECT_EQ(s.outcome.guard, one.code == kGuardBroken ? "shop" : "");
-  if (one.ends == Ends::kBeforeFault) return;
-  EXPECT_GE(s.healed_after(), one.ends == Ends::kInFault ? 3s : 8s);
-  EXPECT_LE(s.healed_after(), one.ends == Ends::kInFault ? one.healed_by : 8010ms);
+  EXPECT_THAT(s.findings, Contains(test_case.code));
+  EXPECT_EQ(s.record.end_cause, test_case.ends == Ends::kAsPlanned ? std::nullopt : std::optional(test_case.code));
+  EXPECT_EQ(s.record.fault_mono_ns.has_value(), test_case.ends != Ends::kBeforeFault);
+  EXPECT_EQ(s.outcome.unfit, test_case.code == kExperimentUnfit);
+  EXPECT_EQ(s.outcome.guard, test_case.code == kGuardBroken ? "shop" : "");
+  if (test_case.ends == Ends::kBeforeFault) return;
+  EXPECT_GE(s.healed_after(), test_case.ends == Ends::kInFault ? 3s : 8s);
+  EXPECT_LE(s.healed_after(), test_case.ends == Ends::kInFault ? test_case.healed_by : 8010ms);
 }
 INSTANTIATE_TEST_SUITE_P(Cause, WholeRunWith, testing::ValuesIn(kCases), testing::PrintToStringParamName());
 
@@ -515,15 +515,15 @@ TEST(ChurnInARun, ExcusesNothingElse) {
       {RunVerdict::kInvalid, [](auto& does) { does.roster = R"(["no-address"])"; }},
       {RunVerdict::kInconclusive,
        [](auto& does) { does.edit_evidence = [](auto& reply) { reply.add_unattributed()->set_group_packets(1); }; }}};
-  for (const auto& one : cases) {
+  for (const auto& test_case : cases) {
     Scenario s;
     allow_churn(s);
     s.does.later = [&] {
       s.does.lost[2] = Agent::kDead;
-      one.second(s.does);
+      test_case.second(s.does);
     };
     ASSERT_NO_FATAL_FAILURE(s.run());
-    EXPECT_EQ(s.outcome.verdict, one.first) << &one - cases << ": " << s.outcome.reason;
+    EXPECT_EQ(s.outcome.verdict, test_case.first) << &test_case - cases << ": " << s.outcome.reason;
     EXPECT_THAT(nodes_with(s, kNodeLost), testing::ElementsAre("a2"));
   }
 }

@@ -93,9 +93,9 @@ TEST_F(OwnSignalTest, HttpIsGoodByItsStatus) {
   EXPECT_THAT(troubles_of(signal), ElementsAre(Pair(_, "shop from b1: status 503")));
   EXPECT_EQ(values(signal, answer(kAsksInB, "", "", 302)).first, 0) << "it led nowhere";
   EXPECT_EQ(values(signal, silence(kAsksInB, "", zonequake::Observation::CLIENT_ERROR)).first, 0);
-  SignalSpec one = http_signal();
-  one.status = 404;
-  OwnSignal strict(cluster_, one);
+  SignalSpec spec = http_signal();
+  spec.status = 404;
+  OwnSignal strict(cluster_, spec);
   EXPECT_EQ(values(strict, answer(kAsksInB, "", "", 404)).first, 1);
   EXPECT_EQ(values(strict, answer(kAsksInB, "", "", 200)).first, 0);
 }
@@ -268,8 +268,8 @@ TEST_F(OwnSignalTest, AnAnswerIsUnknownWhileAScrapeTargetIsMissing) {
   const auto ok_with = [&](std::optional<int> up, const std::vector<std::string>& down) {
     std::vector<std::string> series;
     if (up) series.push_back(fmt::format(R"({{"metric":{{"job":"shop"}},"value":[1,"{}"]}})", *up));
-    for (const std::string& one : down) {
-      series.push_back(fmt::format(R"({{"metric":{{"job":"shop","instance":"{}"}},"value":[1,"0"]}})", one));
+    for (const std::string& name : down) {
+      series.push_back(fmt::format(R"({{"metric":{{"job":"shop","instance":"{}"}},"value":[1,"0"]}})", name));
     }
     signal.interpret(answer(kController, id,
                             fmt::format(R"({{"status":"success","data":{{"resultType":"vector","result":[{}]}}}})",

@@ -212,7 +212,7 @@ TEST(ShippedSystemFiles, GiveTheExpectedResultsForTheirRecordedAnswers) {
         return described::differences(test, try_answers(*adapter.value(), test.cluster, test.answers));
       };
       EXPECT_THAT(differences(), IsEmpty()) << file;
-      for (Answer& one : test.answers) one.observation.set_body("{}");
+      for (Answer& answer : test.answers) answer.observation.set_body("{}");
       EXPECT_THAT(differences(), testing::Not(IsEmpty())) << file;
     }
   }

@@ -63,15 +63,15 @@ class Kubernetes : public testing::Test {
     return state();
   }
   zonequake::Probe probe_on(NodeId node, const std::string& name) const {
-    for (const NodeProbe& one : adapter_->probes()) {
-      if (one.node == node && one.probe.id() == "kubernetes/" + name) return one.probe;
+    for (const NodeProbe& node_probe : adapter_->probes()) {
+      if (node_probe.node == node && node_probe.probe.id() == "kubernetes/" + name) return node_probe.probe;
     }
     throw std::out_of_range(name);
   }
   std::map<std::string, std::string> queried_on_c1() const {
     std::map<std::string, std::string> urls;
     const zonequake::Probe probe = probe_on(kC1, "answers/web");
-    for (const auto& one : probe.instances().instances()) urls[one.name()] = one.url();
+    for (const auto& instance : probe.instances().instances()) urls[instance.name()] = instance.url();
     return urls;
   }
   std::optional<double> unqueried_pods() {
@@ -86,16 +86,16 @@ class Kubernetes : public testing::Test {
 };
 
 TEST_F(Kubernetes, AProbeThatCannotRunSaysNothing) {
-  for (const NodeProbe& one : adapter_->probes())
-    EXPECT_TRUE(all_unknown(adapter_->interpret(silence(one.node, one.probe.id(), kFailed)))) << one.probe.id();
+  for (const NodeProbe& probe : adapter_->probes())
+    EXPECT_TRUE(all_unknown(adapter_->interpret(silence(probe.node, probe.probe.id(), kFailed)))) << probe.probe.id();
   EXPECT_FALSE(adapter_->ready());
 }
 
 TEST_F(Kubernetes, WorkersQueryNoApiServerAndNoNodeItsMetrics) {
-  for (const NodeProbe& one : adapter_->probes()) {
-    const std::string& url = one.probe.http().url();
+  for (const NodeProbe& probe : adapter_->probes()) {
+    const std::string& url = probe.probe.http().url();
     EXPECT_FALSE(url.ends_with(":6443/metrics"));
-    EXPECT_TRUE(one.node <= kM3 || (!url.starts_with("https") && !one.probe.has_stream())) << url;
+    EXPECT_TRUE(probe.node <= kM3 || (!url.starts_with("https") && !probe.probe.has_stream())) << url;
   }
 }
 
@@ -171,9 +171,9 @@ TEST_F(Kubernetes, ALargeClusterRepeatsValuesRarelyButReportsAChangeAtOnce) {
   const auto read_at = [&](double seconds, int status = 200) {
     Answer read = answer(kM1, "kubernetes/state", R"({"spec": {}})", status);
     read.at = start + from_seconds(seconds);
-    for (const Sample& one : adapter_->interpret(read)) {
-      if (one.signal == "member.state" && one.labels.at("node") == "c1")
-        seen.emplace_back(to_seconds(one.at - start), one.value);
+    for (const Sample& sample : adapter_->interpret(read)) {
+      if (sample.signal == "member.state" && sample.labels.at("node") == "c1")
+        seen.emplace_back(to_seconds(sample.at - start), sample.value);
     }
   };
   for (const double seconds : {0.5, 1.0, 1.5, 2.0, 2.5, 3.0}) read_at(seconds);

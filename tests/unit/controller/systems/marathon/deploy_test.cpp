@@ -226,7 +226,7 @@ TEST(SwarmCanaries, AreAServiceWithAnImageOfItsOwnOnEveryNode) {
   EXPECT_FALSE(scheduler->tidy().value());
   swarm.image_in_use = false;
   EXPECT_TRUE(scheduler->tidy().value());
-  EXPECT_EQ(std::ranges::count(swarm.images, true, [](const auto& one) { return one.second; }), 0);
+  EXPECT_EQ(std::ranges::count(swarm.images, true, [](const auto& entry) { return entry.second; }), 0);
 }
 
 // The agent's archive has a loader and libraries of its own, which its programs find by absolute paths.

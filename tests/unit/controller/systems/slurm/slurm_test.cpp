@@ -34,9 +34,9 @@ class SlurmTest : public ::testing::Test {
 
 TEST_F(SlurmTest, AsksControllersAndWorkers) {
   std::map<std::string, std::vector<std::string>> commands;
-  for (const NodeProbe& one : adapter_->probes()) {
-    commands[cluster_.nodes[one.node].name + " " + one.probe.id()] = {one.probe.exec().argv().begin(),
-                                                                      one.probe.exec().argv().end()};
+  for (const NodeProbe& probe : adapter_->probes()) {
+    commands[cluster_.nodes[probe.node].name + " " + probe.probe.id()] = {probe.probe.exec().argv().begin(),
+                                                                          probe.probe.exec().argv().end()};
   }
   EXPECT_EQ(commands.size(), 2 * 4 + 3U);
   EXPECT_EQ(commands.at("m2 slurm/client").at(0), "/run/m2/in-node");

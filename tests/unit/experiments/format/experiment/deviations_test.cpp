@@ -54,9 +54,9 @@ TEST(Deviations, AFixCanComeInSeveralLinesOfReleases) {
 }
 
 TEST(Deviations, OneBugCanRefuteSeveralExpectationsAndEachOnce) {
-  const std::string one = deviation("A", "e", "1..2");
-  EXPECT_TRUE(parse_deviations(one + deviation("A", "f", "1..2"), "d.toml"));
-  const auto twice = parse_deviations(one + deviation("A", "e", "2..3"), "d.toml");
+  const std::string first = deviation("A", "e", "1..2");
+  EXPECT_TRUE(parse_deviations(first + deviation("A", "f", "1..2"), "d.toml"));
+  const auto twice = parse_deviations(first + deviation("A", "e", "2..3"), "d.toml");
   ASSERT_FALSE(twice);
   EXPECT_THAT(twice.error().message, HasSubstr("duplicate deviation 'A of e'; the first is on line 2"));
 }
@@ -66,7 +66,7 @@ TEST(Deviations, BadInputIsNamedWithItsPlace) {
     const char* text;
     const char* message;
   };
-  for (const Case& one : {
+  for (const Case& test_case : {
            Case{"versions = \"1.4\"", "'1.4' is not a version range"},
            Case{"versions = \"..\"", "'..' is not a version range"},
            Case{"versions = \"1.x..2\"", "'1.x..2' is not a version range"},
@@ -80,11 +80,11 @@ TEST(Deviations, BadInputIsNamedWithItsPlace) {
            Case{"instead = { always = \"sum(app.answer) > 1\" }", "there is no signal 'app.answer'"},
            Case{"sytem = \"swarm\"", "'sytem'"},
        }) {
-    const auto refused = parse_deviations(std::string("[[deviation]]\n") + one.text + "\n", "d.toml");
-    ASSERT_FALSE(refused) << one.text;
+    const auto refused = parse_deviations(std::string("[[deviation]]\n") + test_case.text + "\n", "d.toml");
+    ASSERT_FALSE(refused) << test_case.text;
     EXPECT_EQ(refused.error().code, ErrorCode::kInput);
     EXPECT_THAT(refused.error().message, HasSubstr("d.toml:"));
-    EXPECT_THAT(refused.error().message, HasSubstr(one.message));
+    EXPECT_THAT(refused.error().message, HasSubstr(test_case.message));
   }
 }
 

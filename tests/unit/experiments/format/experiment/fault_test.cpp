@@ -94,17 +94,17 @@ TEST(FaultForms, AnImpairmentWithEverything) {
       "loss = { p = '1%', correlation = '50%' }\nduplicate = '1%'\ncorrupt = '0.1%'\n"
       "reorder = '25%'\nrate = '1.5gbit'");
   ASSERT_EQ(fault.impairments.size(), 1U);
-  const Impairment& one = fault.impairments.front();
+  const Impairment& impairment = fault.impairments.front();
   EXPECT_FALSE(fault.one_way);
-  EXPECT_EQ(one.delay, 50ms);
-  EXPECT_EQ(one.jitter, 5ms);
-  EXPECT_DOUBLE_EQ(one.delay_correlation, 0.25);
-  EXPECT_EQ(one.distribution, Distribution::kParetoNormal);
-  EXPECT_EQ(one.loss, (LossModel{LossModel::Kind::kRandom, {0.01, 0.5}}));
-  EXPECT_DOUBLE_EQ(one.duplicate, 0.01);
-  EXPECT_DOUBLE_EQ(one.corrupt, 0.001);
-  EXPECT_DOUBLE_EQ(one.reorder, 0.25);
-  EXPECT_EQ(one.rate_bps, 1'500'000'000U);
+  EXPECT_EQ(impairment.delay, 50ms);
+  EXPECT_EQ(impairment.jitter, 5ms);
+  EXPECT_DOUBLE_EQ(impairment.delay_correlation, 0.25);
+  EXPECT_EQ(impairment.distribution, Distribution::kParetoNormal);
+  EXPECT_EQ(impairment.loss, (LossModel{LossModel::Kind::kRandom, {0.01, 0.5}}));
+  EXPECT_DOUBLE_EQ(impairment.duplicate, 0.01);
+  EXPECT_DOUBLE_EQ(impairment.corrupt, 0.001);
+  EXPECT_DOUBLE_EQ(impairment.reorder, 0.25);
+  EXPECT_EQ(impairment.rate_bps, 1'500'000'000U);
 }
 
 TEST(FaultForms, OneWayImpairmentsRoundTripsAndCrossSections) {
@@ -173,9 +173,9 @@ TEST(FaultForms, DistributionsFromATable) {
   std::ofstream(table) << "# a comment, 1 2 3\n -32768 -5 0\n 1 2 3 4 5 6 7 8 9\n10 11 12 # more\n"
                        << "32767\n";
   const std::string keys = "delay = '5ms'\njitter = '1ms'\ndistribution = './my.dist'";
-  const Impairment one = impair(keys, folder + "/x.toml").impairments.front();
-  EXPECT_EQ(one.distribution, Distribution::kCustom);
-  EXPECT_THAT(one.table, ElementsAre(-32768, -5, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 32767));
+  const Impairment impairment = impair(keys, folder + "/x.toml").impairments.front();
+  EXPECT_EQ(impairment.distribution, Distribution::kCustom);
+  EXPECT_THAT(impairment.table, ElementsAre(-32768, -5, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 32767));
   const auto refused = [&](const std::string& content) {
     std::ofstream(table) << content;
     const auto experiment = parse_experiment(

@@ -39,7 +39,7 @@ struct Case {
   std::optional<bool> seen;       // all instances seen
   std::optional<bool> half_seen;  // one more of which nothing is known
 
-  friend void PrintTo(const Case& one, std::ostream* out) { *out << one.text; }
+  friend void PrintTo(const Case& test_case, std::ostream* out) { *out << test_case.text; }
 };
 
 class ConditionTable : public testing::TestWithParam<Case> {};

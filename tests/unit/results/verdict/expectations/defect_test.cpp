@@ -39,7 +39,7 @@ TEST_P(SoundRun, IsConfirmedThroughout) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, SoundRun, testing::ValuesIn(recorded_experiments()),
-                         [](const auto& one) { return name_for_test(one.param); });
+                         [](const auto& instance) { return name_for_test(instance.param); });
 
 struct Defect {
   const char* name;
@@ -209,8 +209,8 @@ const std::vector<Defect> kSchedulers{
      {"rescheduled-elsewhere"},
      {never_begins({"app.answers", "split"}), stays(kCutApps, "recovery", 0)}}};
 
-std::string test_name(const testing::TestParamInfo<Defect>& one) {
-  return name_for_test(std::string(one.param.name) + "_in_" + one.param.experiment);
+std::string test_name(const testing::TestParamInfo<Defect>& instance) {
+  return name_for_test(std::string(instance.param.name) + "_in_" + instance.param.experiment);
 }
 INSTANTIATE_TEST_SUITE_P(OfMasters, DefectTable, testing::ValuesIn(kMasters), test_name);
 INSTANTIATE_TEST_SUITE_P(OfAgents, DefectTable, testing::ValuesIn(kAgents), test_name);

@@ -35,12 +35,12 @@ std::vector<Series> random_history(Random& random, bool silences = false) {
   std::vector<Series> all;
   const int unknown_percent = random.probability(50) ? 0 : 15;
   for (int i = random.below(6); i-- > 0;) {
-    Series one;
-    one.signal = random.probability(80) ? "app.answers" : "net.rtt_ms";
+    Series series;
+    series.signal = random.probability(80) ? "app.answers" : "net.rtt_ms";
     const std::string zone = random.one_of({"a", "b", "c"});
     const std::string number = std::to_string(random.below(2) + 1);
-    one.labels = {{"zone", zone}, {"node", zone + number}, {"from", zone + number}};
-    one.stale_after = milliseconds(random.below(8)) + Nanos{500'000};
+    series.labels = {{"zone", zone}, {"node", zone + number}, {"from", zone + number}};
+    series.stale_after = milliseconds(random.below(8)) + Nanos{500'000};
     int from = random.probability(70) ? 0 : random.below(30);
     while (from < kLength) {
       const int next = from + 1 + random.below(12);
@@ -48,10 +48,10 @@ std::vector<Series> random_history(Random& random, bool silences = false) {
       const int last = falls_silent ? from + random.below(next - from) : next;
       std::optional<double> value = random.below(4);
       if (random.probability(unknown_percent)) value.reset();
-      one.segments.push_back({ms(from), ms(last), value});
+      series.segments.push_back({ms(from), ms(last), value});
       from = next;
     }
-    all.push_back(std::move(one));
+    all.push_back(std::move(series));
   }
   return all;
 }
@@ -197,14 +197,14 @@ class World {
     std::vector<double> values;
     bool any = false;
     for (std::size_t i = 0; i < all_.size(); ++i) {
-      const Series& one = all_[i];
-      if (one.signal != aggregate.signal || one.segments.front().from > time) continue;
+      const Series& series = all_[i];
+      if (series.signal != aggregate.signal || series.segments.front().from > time) continue;
       if (!std::ranges::all_of(aggregate.matchers,
-                               [&](const LabelMatcher& matcher) { return matches(matcher, one.labels); })) {
+                               [&](const LabelMatcher& matcher) { return matches(matcher, series.labels); })) {
         continue;
       }
       any = true;
-      auto seen = one.at(time);
+      auto seen = series.at(time);
       if (!seen) {
         all_seen_ = false;
         // The same in every place of the expression, another at every instant.
@@ -218,9 +218,9 @@ class World {
     if (!any) return anything();
     double sum = 0;
     double nonzero = 0;
-    for (const double one : values) {
-      sum += one;
-      nonzero += one != 0 ? 1 : 0;
+    for (const double candidate : values) {
+      sum += candidate;
+      nonzero += candidate != 0 ? 1 : 0;
     }
     if (aggregate.op == AggregateOp::kSum) return sum;
     if (aggregate.op == AggregateOp::kCount) {

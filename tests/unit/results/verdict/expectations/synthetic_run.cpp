@@ -46,8 +46,8 @@ bool fault_continues(const std::vector<Phase>& phases, std::size_t first, std::s
     }
   }
   return !phases[first].faults.empty() &&
-         std::ranges::equal(phases[first].faults, phases[later].faults, [](const Fault& one, const Fault& other) {
-           return one.kind == other.kind && one.kind != FaultKind::kImpair && one.a.text() == other.a.text();
+         std::ranges::equal(phases[first].faults, phases[later].faults, [](const Fault& left, const Fault& right) {
+           return left.kind == right.kind && left.kind != FaultKind::kImpair && left.a.text() == right.a.text();
          });
 }
 
@@ -252,7 +252,7 @@ void SyntheticRun::apply(const std::string& change, std::size_t phase, const std
     const double from = first.from + (phase_starts_[phase + 1] - first.from) * i / (times + 1);
     overrides.push_back({from, from + first.until - first.from, first.value, first.adds});
   }
-  for (const Override& one : overrides) edges_.insert({one.from, one.until});
+  for (const Override& candidate : overrides) edges_.insert({candidate.from, candidate.until});
 
   std::vector<std::vector<std::string>> filters;
   for (auto word = words.begin() + 1; word < sign; ++word) filters.push_back(split_at(*word, ','));
@@ -266,7 +266,7 @@ void SyntheticRun::apply(const std::string& change, std::size_t phase, const std
     bool matched = false;
     for (Source& source : sources_[signal]) {
       const auto passes = [&](const std::vector<std::string>& filter) {
-        return std::ranges::any_of(filter, [&](const auto& one) { return matches(source, one); });
+        return std::ranges::any_of(filter, [&](const auto& matcher) { return matches(source, matcher); });
       };
       if (!std::ranges::all_of(filters, passes)) continue;
       source.overrides.insert(source.overrides.end(), overrides.begin(), overrides.end());
@@ -282,8 +282,8 @@ std::optional<double> SyntheticRun::value_at(const std::string& signal, const So
     const std::string role = of != source.labels.end() ? of->second : signal == "app.waiting" ? "scheduler" : "master";
     if (role != "node" && !is_set(role + ".leads", observer->second, time)) return std::nullopt;
   }
-  for (auto one = source.overrides.rbegin(); one != source.overrides.rend(); ++one) {
-    if (!one->adds && one->from <= time && time < one->until) return one->value;
+  for (auto change = source.overrides.rbegin(); change != source.overrides.rend(); ++change) {
+    if (!change->adds && change->from <= time && time < change->until) return change->value;
   }
   return healthy_value(signal, source, time);
 }
@@ -357,8 +357,8 @@ Series SyntheticRun::record(const std::string& signal, const Source& source) con
     double total = 0;
     for (int second = 1; second <= end; ++second) {
       total += value_at(signal, source, second - 0.5).value_or(0);
-      for (const Override& one : source.overrides) {
-        if (one.adds && second - 1 <= one.from && one.from < second) total += one.value.value_or(0);
+      for (const Override& change : source.overrides) {
+        if (change.adds && second - 1 <= change.from && change.from < second) total += change.value.value_or(0);
       }
       observe(second - 0.05, total);
     }
@@ -391,8 +391,8 @@ Verdict SyntheticRun::judge_after(const Expectation& expectation, const std::str
   std::vector<Series> recorded;
   for (const std::string& signal : signals) {
     for (const Source& source : sources_[signal]) {
-      Series one = record(signal, source);
-      if (!one.segments.empty()) recorded.push_back(std::move(one));
+      Series series = record(signal, source);
+      if (!series.segments.empty()) recorded.push_back(std::move(series));
     }
   }
   return judge_expectation(expectation, context_, recorded);

@@ -80,10 +80,10 @@ std::map<std::string, TitleCase> read_title_cases() {
   for (const std::string& name : toml_files_in(kTitlesFolder)) {
     if (name == "clusters") continue;
     read_title_tables(name, "case", [&](TomlTable& table) {
-      const TitleCase one{table.optional_text("true", "changes"), table.scalars("false")};
-      if (one.counterexamples.empty()) table.add_missing("false", "a counterexample");
+      const TitleCase title_case{table.optional_text("true", "changes"), table.scalars("false")};
+      if (title_case.counterexamples.empty()) table.add_missing("false", "a counterexample");
       for (const TomlString& title : table.strings("titles")) {
-        if (cases.emplace(title.value, one).second) continue;
+        if (cases.emplace(title.value, title_case).second) continue;
         table.report().add(title.position, "'{}' has another case", title.value);
       }
     });
@@ -97,8 +97,9 @@ ClusterLayout read_cluster_layout(const std::string& name, const Experiment& exp
     const auto only = table.strings("for");
     const auto selections = table.scalars("select");
     const auto settings = table.scalars("set");
-    const bool applies = std::ranges::any_of(
-        only, [&](const TomlString& one) { return one.value == name || one.value == experiment.needs.masters_in; });
+    const bool applies = std::ranges::any_of(only, [&](const TomlString& entry) {
+      return entry.value == name || entry.value == experiment.needs.masters_in;
+    });
     if (!only.empty() && !applies) return;
     for (const auto& [key, value] : selections) layout["select " + key] = value;
     for (const auto& [key, value] : settings) layout[key] = value;

@@ -178,7 +178,7 @@ class Oracle {
 Verdict judged(const Case& c, Draw& draw) {
   static const std::vector<Expression> kParsed = [] {
     std::vector<Expression> parsed;
-    for (const Condition& one : kConditions) parsed.push_back(condition(one.text));
+    for (const Condition& candidate : kConditions) parsed.push_back(condition(candidate.text));
     return parsed;
   }();
   static const Expression kBound = number("bound");

@@ -42,8 +42,8 @@ struct Op {
   Operation made;
 };
 
-Ops operator+(Ops all, const Op& one) {
-  all.push_back(one);
+Ops operator+(Ops all, const Op& op) {
+  all.push_back(op);
   return all;
 }
 
@@ -56,7 +56,7 @@ std::string verdict(const Checked& checked) {
 
 std::vector<std::string> witness_of(const Checked& checked) {
   std::vector<std::string> texts;
-  for (const Operation& one : checked.witness) texts.push_back(describe(one));
+  for (const Operation& operation : checked.witness) texts.push_back(describe(operation));
   return texts;
 }
 
@@ -132,8 +132,8 @@ Ops recorded_history(const std::string& name) {
   std::string value;
   for (int start = 0, gap = 0, length = 0; file >> kind >> value >> gap >> length;) {
     start += gap;
-    Op one("e", kind == 'r' || kind == 'R' ? kRead : kWrite, value == "0" ? "" : value, start, start + length);
-    all.push_back(kind == 'R' || kind == 'W' ? one.timed_out() : one);
+    Op op("e", kind == 'r' || kind == 'R' ? kRead : kWrite, value == "0" ? "" : value, start, start + length);
+    all.push_back(kind == 'R' || kind == 'W' ? op.timed_out() : op);
   }
   EXPECT_TRUE(file.eof());
   return all;

@@ -14,9 +14,9 @@ using Accesses = std::vector<RegisterAccess>;
 
 // The definition itself: tries every order, without a cache or any code of the checkers.
 bool has_an_order(const Accesses& left, ValueId value = kInitial) {
-  if (std::ranges::all_of(left, [](const auto& one) { return one.end == kOpenEnd; })) return true;
+  if (std::ranges::all_of(left, [](const auto& access) { return access.end == kOpenEnd; })) return true;
   for (auto next = left.begin(); next != left.end(); ++next) {
-    if (std::ranges::any_of(left, [&](const auto& one) { return one.end < next->start; })) continue;
+    if (std::ranges::any_of(left, [&](const auto& access) { return access.end < next->start; })) continue;
     if (next->kind == kRead && next->value != value) continue;
     if (next->kind == kCas && next->old != value) continue;
     Accesses rest(left.begin(), next);
@@ -33,16 +33,16 @@ Accesses random_accesses(std::mt19937& random, bool unique, bool with_cas) {
   const ValueId width = 1 + below(5);
   ValueId value = kInitial, highest = unique ? 0 : 2;
   std::int64_t now = -3;
-  for (RegisterAccess& one : all) {
+  for (RegisterAccess& access : all) {
     now += below(3);
     const ValueId seen = below(3) == 0 ? below(highest + 2) : value;
-    one = {kRead, seen, kInitial, now - below(width), now + below(width)};
+    access = {kRead, seen, kInitial, now - below(width), now + below(width)};
     if (below(2) == 0) continue;
-    one.kind = with_cas && below(2) == 0 ? kCas : kWrite;
-    one.value = unique ? ++highest : below(3);
-    if (one.kind == kCas) one.old = seen;
-    if (below(4) == 0) one.end = kOpenEnd;
-    if (one.end != kOpenEnd || below(2) == 0) value = one.value;
+    access.kind = with_cas && below(2) == 0 ? kCas : kWrite;
+    access.value = unique ? ++highest : below(3);
+    if (access.kind == kCas) access.old = seen;
+    if (below(4) == 0) access.end = kOpenEnd;
+    if (access.end != kOpenEnd || below(2) == 0) value = access.value;
   }
   std::ranges::shuffle(all, random);
   return all;
@@ -50,9 +50,9 @@ Accesses random_accesses(std::mt19937& random, bool unique, bool with_cas) {
 
 std::string text_of(const Accesses& all) {
   std::ostringstream text;
-  for (const RegisterAccess& one : all) {
-    text << to_string(one.kind) << ' ' << one.value << " (old " << one.old << ") from " << one.start << " to "
-         << one.end << '\n';
+  for (const RegisterAccess& access : all) {
+    text << to_string(access.kind) << ' ' << access.value << " (old " << access.old << ") from " << access.start
+         << " to " << access.end << '\n';
   }
   return text.str();
 }

@@ -19,15 +19,15 @@ class InvariantsTest : public testing::Test {
   static std::int64_t ns(double second) { return from_seconds(1000 + second).count(); }
 
   void fault(const char* kind, const std::vector<Names>& sides, double from = 0, double until = 30) {
-    FaultProof one{.kind = kind,
-                   .phase = "",
-                   .processes = sides.size() == 1,
-                   .from_mono_ns = ns(from),
-                   .until_mono_ns = ns(until),
-                   .status = ProofStatus::kProven,
-                   .sides = sides};
-    for (const Names& side : sides) one.nodes.insert(one.nodes.end(), side.begin(), side.end());
-    faults_.push_back(one);
+    FaultProof proof{.kind = kind,
+                     .phase = "",
+                     .processes = sides.size() == 1,
+                     .from_mono_ns = ns(from),
+                     .until_mono_ns = ns(until),
+                     .status = ProofStatus::kProven,
+                     .sides = sides};
+    for (const Names& side : sides) proof.nodes.insert(proof.nodes.end(), side.begin(), side.end());
+    faults_.push_back(proof);
   }
 
   // Sets the signal on the nodes with these letters. Each value lasts from its second to the next.
@@ -54,7 +54,7 @@ class InvariantsTest : public testing::Test {
     report.operations = operations_;
     for (const auto& [name, series] : series_) report.series.push_back(series);
     const Invariants found = check_invariants(report, faults_);
-    if (const auto* one = found.find(code)) return one->documented.empty() ? "violated" : "documented";
+    if (const auto* violation = found.find(code)) return violation->documented.empty() ? "violated" : "documented";
     return found.held.contains(code) ? "held" : "undecided";
   }
 
