@@ -19,7 +19,7 @@
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/experiment/fault_parse.h"
-#include "experiments/format/experiment/page.h"
+#include "experiments/format/experiment/guide.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -256,7 +256,7 @@ void print_entries(const std::vector<CatalogueEntry>& entries, const Cluster* cl
 }
 
 // Returns the experiments and checks that test a statement of the DC/OS guide, or why there are none.
-std::string tested_by(const PageStatement& statement) {
+std::string tested_by(const GuideStatement& statement) {
   std::vector<std::string> names = statement.experiments;
   for (const std::string& check : statement.checks) {
     names.push_back(fmt::format("check --only {}", check));
@@ -264,17 +264,17 @@ std::string tested_by(const PageStatement& statement) {
   return names.empty() ? statement.note : fmt::format("{}", fmt::join(names, ", "));
 }
 
-nlohmann::json as_json(const PageStatement& statement) {
+nlohmann::json as_json(const GuideStatement& statement) {
   return {{"id", statement.id},     {"topology", statement.topology},       {"kind", statement.kind},
           {"text", statement.text}, {"experiments", statement.experiments}, {"checks", statement.checks},
           {"note", statement.note}};
 }
 
 Result<int> print_guide(const CatalogueArguments& arguments) {
-  ZQ_TRY(const PageTable page, load_page((std::filesystem::path(data_dir()) / "page" / "page.toml").string()));
+  ZQ_TRY(const GuideIndex guide, load_guide((std::filesystem::path(data_dir()) / "guide" / "guide.toml").string()));
   auto document = nlohmann::json::array();
   Table table;
-  for (const PageStatement& statement : page.statements) {
+  for (const GuideStatement& statement : guide.statements) {
     if (!arguments.topology.empty() && statement.topology != arguments.topology) continue;
     document.push_back(as_json(statement));
     table.add({{"id", statement.id, Style::kStrong},

@@ -111,7 +111,7 @@ Result<std::string> find_agent(const std::string& path) {
 }
 
 Result<std::vector<Deviation>> known_deviations() {
-  const fs::path file = fs::path(data_dir()) / "page" / "deviations.toml";
+  const fs::path file = fs::path(data_dir()) / "guide" / "deviations.toml";
   std::error_code error;
   if (!fs::exists(file, error)) return std::vector<Deviation>{};
   return load_deviations(file.string());

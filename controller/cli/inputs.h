@@ -45,7 +45,7 @@ std::string default_agent();
 // Returns the agent's absolute path; kInput when there is no such file.
 Result<std::string> find_agent(const std::string& path);
 
-// Loads the known bugs of the tested systems from data_dir()/page/deviations.toml; empty if that file is missing.
+// Loads the known bugs of the tested systems from data_dir()/guide/deviations.toml; empty if that file is missing.
 Result<std::vector<Deviation>> known_deviations();
 
 inline constexpr const char* kDbHelp =

@@ -5,7 +5,7 @@
 #include "experiments/format/cluster/cluster_parse.h"
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment_parse.h"
-#include "experiments/format/experiment/page.h"
+#include "experiments/format/experiment/guide.h"
 #include "experiments/format/gameday/gameday_parse.h"
 #include "experiments/format/inline_secrets.h"
 #include "tests/fuzz/fuzz.h"
@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   (void)zq::parse_experiment(text, "f", kKinds);
   (void)zq::parse_game_day(text, "f");
   (void)zq::parse_deviations(text, "f", kKinds);
-  (void)zq::parse_page(text, "f");
+  (void)zq::parse_guide(text, "f");
   const char* searched = text.data();
   for (const zq::InlineSecret& secret : zq::find_inline_secrets(text)) {
     zq::fuzz::require(secret.value.data() >= searched, "inline secrets overlap");

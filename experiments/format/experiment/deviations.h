@@ -1,4 +1,4 @@
-// Where real systems behave unlike the DC/OS multi-datacenter guide (experiments/page/deviations.toml). An expectation
+// Where real systems behave unlike the DC/OS multi-datacenter guide (experiments/guide/deviations.toml). An expectation
 // that is refuted exactly as a deviation describes, on an affected version, gets the result `known-deviation`.
 #pragma once
 

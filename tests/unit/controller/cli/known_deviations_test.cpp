@@ -1,4 +1,4 @@
-// Known bugs of Mesos and Marathon (experiments/page/deviations.toml) on small written histories:
+// Known bugs of Mesos and Marathon (experiments/guide/deviations.toml) on small written histories:
 // the bug is recognised, and another failure of the same expectation on the same version is not
 // excused.
 #include <gmock/gmock.h>
@@ -24,7 +24,7 @@ class KnownBugs : public testing::Test {
            double reschedule_max = kReschedule) {
     const std::string source = ZQ_SOURCE_DIR;
     auto experiment = load_experiment(source + "/experiments/catalogue/" + name + ".toml");
-    const auto deviations = load_deviations(source + "/experiments/page/deviations.toml");
+    const auto deviations = load_deviations(source + "/experiments/guide/deviations.toml");
     const auto cluster = load_cluster(source + "/tests/unit/controller/cli/clusters/mesos-cross-zone.toml");
     ASSERT_TRUE(experiment && deviations && cluster);
     experiment_ = std::move(*experiment);

@@ -163,7 +163,7 @@ TEST(ExitCode, OfSeveralRunsIsTheWorstInTheOrderThatTheHelpGives) {
 
 // A deviation is known only for the version that the run found, on a system of that kind.
 TEST(KnownDeviations, AreThoseOfTheDetectedVersion) {
-  const auto deviations = load_deviations(ZQ_SOURCE_DIR "/experiments/page/deviations.toml");
+  const auto deviations = load_deviations(ZQ_SOURCE_DIR "/experiments/guide/deviations.toml");
   ASSERT_TRUE(deviations) << deviations.error().message;
   const Experiment experiment = experiment_of("t2-c5-follower-zone");
   RunRecord record = record_of(experiment, swarm());

@@ -99,7 +99,7 @@ TEST_P(CatalogueTest, IsReadableAndOwesNoTimer) {
   }
 }
 
-// Another test checks the quotations against the DC/OS guide (page.toml).
+// Another test checks the quotations against the DC/OS guide (guide.toml).
 TEST_P(CatalogueTest, QuotesTheGuideUnlessItIsAControl) {
   const auto experiment = load_experiment(GetParam());
   ASSERT_TRUE(experiment) << experiment.error().message;

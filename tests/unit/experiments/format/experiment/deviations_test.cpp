@@ -101,7 +101,7 @@ std::vector<std::string> selections_in(const std::string& text) {
 // A deviation names existing expectations and selections, and differs from the expectation.
 TEST(Deviations, ShippedOnesFitTheCatalogue) {
   const std::filesystem::path folder = ZQ_SOURCE_DIR "/experiments";
-  const auto deviations = load_deviations(folder / "page/deviations.toml");
+  const auto deviations = load_deviations(folder / "guide/deviations.toml");
   ASSERT_TRUE(deviations) << deviations.error().message;
   ASSERT_FALSE(deviations->empty());
   for (const Deviation& deviation : *deviations) {

@@ -1,5 +1,5 @@
-// Checks that page.toml covers the DC/OS guide, and that the experiments it names exist and quote the guide.
-#include "experiments/format/experiment/page.h"
+// Checks that guide.toml covers the DC/OS guide, and that the experiments it names exist and quote the guide.
+#include "experiments/format/experiment/guide.h"
 
 #include <gmock/gmock.h>
 
@@ -68,13 +68,13 @@ std::vector<std::string> page_sentences(std::string_view markdown) {
   return sentences;
 }
 
-PageTable shipped_page() {
-  auto page = load_page(kExperiments / "page/page.toml");
-  if (!page) ADD_FAILURE() << page.error().message;
-  return page.value_or(PageTable{});
+GuideIndex shipped_guide() {
+  auto guide = load_guide(kExperiments / "guide/guide.toml");
+  if (!guide) ADD_FAILURE() << guide.error().message;
+  return guide.value_or(GuideIndex{});
 }
 
-std::string markdown() { return text_of(kExperiments / "page/multi-datacenter.md"); }
+std::string markdown() { return text_of(kExperiments / "guide/multi-datacenter.md"); }
 
 // Returns the sentences that each experiment of the catalogue quotes.
 std::map<std::string, std::vector<std::string>> quotations() {
@@ -94,25 +94,25 @@ std::map<std::string, std::vector<std::string>> quotations() {
   return result;
 }
 
-TEST(Page, HasEachSentenceOnceInItsOrder) {
+TEST(GuideIndex, HasEachSentenceOnceInItsOrder) {
   const std::vector<std::string> sentences = page_sentences(markdown());
   ASSERT_GT(sentences.size(), 60U);
-  const PageTable page = shipped_page();
-  std::vector<std::string> rows = page.other;
-  for (const PageStatement& statement : page.statements) rows.push_back(statement.text);
+  const GuideIndex guide = shipped_guide();
+  std::vector<std::string> rows = guide.other;
+  for (const GuideStatement& statement : guide.statements) rows.push_back(statement.text);
   EXPECT_THAT(rows, testing::UnorderedElementsAreArray(sentences));
   // Some sentences appear twice in the guide, for two topologies.
   auto next = sentences.begin();
-  for (const PageStatement& statement : page.statements) {
+  for (const GuideStatement& statement : guide.statements) {
     next = std::find(next, sentences.end(), statement.text);
     ASSERT_NE(next, sentences.end()) << statement.id << " is out of order";
     ++next;
   }
 }
 
-TEST(Page, ExperimentsThatItNamesQuoteTheSentence) {
+TEST(GuideIndex, ExperimentsThatItNamesQuoteTheSentence) {
   const auto quoted = quotations();
-  for (const PageStatement& statement : shipped_page().statements) {
+  for (const GuideStatement& statement : shipped_guide().statements) {
     for (const std::string& name : statement.experiments) {
       ASSERT_TRUE(quoted.contains(name)) << statement.id << ": no experiment " << name;
       EXPECT_THAT(quoted.at(name), testing::Contains(HasSubstr(statement.text)))
@@ -121,9 +121,9 @@ TEST(Page, ExperimentsThatItNamesQuoteTheSentence) {
   }
 }
 
-TEST(Page, EveryExperimentButTheControlsTriesSomethingAndQuotesVerbatim) {
+TEST(GuideIndex, EveryExperimentButTheControlsTriesSomethingAndQuotesVerbatim) {
   std::set<std::string> named;
-  for (const PageStatement& statement : shipped_page().statements) {
+  for (const GuideStatement& statement : shipped_guide().statements) {
     named.insert(statement.experiments.begin(), statement.experiments.end());
   }
   const std::string text = markdown();
@@ -139,22 +139,22 @@ TEST(Page, EveryExperimentButTheControlsTriesSomethingAndQuotesVerbatim) {
   }
 }
 
-TEST(Page, SentencesAreSplitAtFullStopsBeforeCapitals) {
+TEST(GuideIndex, SentencesAreSplitAtFullStopsBeforeCapitals) {
   EXPECT_THAT(page_sentences("---\nt: x\n---\n# Not. This\n- A (e.g. [1](u)) b. C d (e.g., `z`).\n"
                              "**Important:** E. f. **G** h\n"),
               testing::ElementsAre("A (e.g. [1](u)) b.", "C d (e.g., `z`).", "**Important:** E. f.", "**G** h"));
 }
 
-TEST(Page, MistakesAreNamedWithTheirPlace) {
-  const auto page = parse_page(
+TEST(GuideIndex, MistakesAreNamedWithTheirPlace) {
+  const auto guide = parse_guide(
       "[[statement]]\nid = \"A\"\ntopology = \"T5\"\nkind = \"caveat\"\ntext = \"x\"\n"
       "[[statement]]\nid = \"A\"\ntopology = \"T1\"\nkind = \"caveat\"\nchecks = [\"P-13\"]\n",
       "p.toml");
-  ASSERT_FALSE(page);
-  EXPECT_EQ(page.error().code, ErrorCode::kInput);
+  ASSERT_FALSE(guide);
+  EXPECT_EQ(guide.error().code, ErrorCode::kInput);
   for (const char* message :
        {"p.toml:3:13: ", "'T5'", "nothing tests statement 'A'", "p.toml:7:", "'P-13'", "'text'"}) {
-    EXPECT_THAT(page.error().message, HasSubstr(message));
+    EXPECT_THAT(guide.error().message, HasSubstr(message));
   }
 }
 

@@ -1,4 +1,4 @@
-#include "experiments/format/experiment/page.h"
+#include "experiments/format/experiment/guide.h"
 
 #include "agent/toml/names.h"
 #include "agent/toml/toml_document.h"
@@ -9,14 +9,14 @@ namespace zq {
 namespace {
 
 std::string choice(TomlTable& table, std::string_view key, const std::vector<std::string>& known) {
-  const auto text = table.required_string(key, "one of the values listed in page.h");
+  const auto text = table.required_string(key, "one of the values listed in guide.h");
   if (!text) return {};
   check_choice(*text, known, key, table.report());
   return text->value;
 }
 
-PageStatement read_statement(TomlTable& table, UniqueNames& ids) {
-  PageStatement statement;
+GuideStatement read_statement(TomlTable& table, UniqueNames& ids) {
+  GuideStatement statement;
   statement.position = table.position();
   if (const auto id = table.required_string("id", "a name, like \"T1-C2\"")) {
     statement.id = id->value;
@@ -49,27 +49,27 @@ PageStatement read_statement(TomlTable& table, UniqueNames& ids) {
 
 }  // namespace
 
-Result<PageTable> parse_page(const std::string& text, const std::string& path) {
+Result<GuideIndex> parse_guide(const std::string& text, const std::string& path) {
   ZQ_TRY(const TomlValue document, parse_toml(text, path));
   TomlReport report(text);
   TomlTable root(document, "the index of the DC/OS guide", report);
-  PageTable page;
+  GuideIndex guide;
   UniqueNames ids("statement");
   for (TomlTable& table : root.tables("statement")) {
-    page.statements.push_back(read_statement(table, ids));
+    guide.statements.push_back(read_statement(table, ids));
   }
   for (TomlTable& table : root.tables("other")) {
-    page.other.push_back(table.required_text("text", "the sentence, verbatim"));
+    guide.other.push_back(table.required_text("text", "the sentence, verbatim"));
     table.finish();
   }
   root.finish();
   ZQ_RETURN_IF_ERROR(report.status());
-  return page;
+  return guide;
 }
 
-Result<PageTable> load_page(const std::string& path) {
+Result<GuideIndex> load_guide(const std::string& path) {
   ZQ_TRY(const std::string text, read_text_file(path));
-  return parse_page(text, path);
+  return parse_guide(text, path);
 }
 
 }  // namespace zq

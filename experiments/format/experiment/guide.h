@@ -1,5 +1,5 @@
-// The index of the DC/OS guide (experiments/page/page.toml). It lists every sentence of the guide, and the experiments
-// and checks that test each caveat and recommendation.
+// The index of the DC/OS guide (experiments/guide/guide.toml). It lists every sentence of the guide, and the
+// experiments and checks that test each caveat and recommendation.
 //
 //   [[statement]]
 //   id          = "T1-C1a"
@@ -21,7 +21,7 @@
 
 namespace zq {
 
-struct PageStatement {
+struct GuideStatement {
   std::string id;
   std::string topology;
   std::string kind;
@@ -32,14 +32,14 @@ struct PageStatement {
   Position position;
 };
 
-struct PageTable {
-  std::vector<PageStatement> statements;  // in the order of the guide
+struct GuideIndex {
+  std::vector<GuideStatement> statements;  // in the order of the guide
   std::vector<std::string> other;
 };
 
-// Both read page.toml. The error lists every problem, one "FILE:LINE:COLUMN: message" per line. A statement without
+// Both read guide.toml. The error lists every problem, one "FILE:LINE:COLUMN: message" per line. A statement without
 // experiments and checks must have a note.
-Result<PageTable> load_page(const std::string& path);
-Result<PageTable> parse_page(const std::string& text, const std::string& path);
+Result<GuideIndex> load_guide(const std::string& path);
+Result<GuideIndex> parse_guide(const std::string& text, const std::string& path);
 
 }  // namespace zq
