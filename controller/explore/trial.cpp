@@ -28,10 +28,9 @@ Shape::Sides isolating(const std::string& nodes) { return {nodes, "!" + nodes}; 
 std::vector<Shape::Sides> ring_links(std::size_t voters) {
   const std::size_t reach = (voters / 2 + 1) / 2;
   std::vector<Shape::Sides> links;
-  for (std::size_t candidate = 0; candidate < voters; ++candidate) {
-    for (std::size_t other = candidate + 1; other < voters; ++other) {
-      if (std::min(other - candidate, voters + candidate - other) > reach)
-        links.push_back({voter(candidate), voter(other)});
+  for (std::size_t first = 0; first < voters; ++first) {
+    for (std::size_t second = first + 1; second < voters; ++second) {
+      if (std::min(second - first, voters + first - second) > reach) links.push_back({voter(first), voter(second)});
     }
   }
   return links;

@@ -112,12 +112,12 @@ class SwarmScheduler final : public Scheduler {
     const std::size_t slash = options.load_program.rfind('/');
     const std::string folder = options.load_program.substr(0, slash);
     const auto mount = [](const std::string& source, const char* target) {
-      json candidate;
-      candidate["Type"] = "bind";
-      candidate["Source"] = source;
-      candidate["Target"] = target;
-      candidate["ReadOnly"] = true;
-      return candidate;
+      json bind_mount;
+      bind_mount["Type"] = "bind";
+      bind_mount["Source"] = source;
+      bind_mount["Target"] = target;
+      bind_mount["ReadOnly"] = true;
+      return bind_mount;
     };
     json container;
     container["Image"] = options.image.empty() ? kImage : options.image;
