@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <condition_variable>
+#include "agent/os/clocks.h"
 
 namespace zq {
 namespace {
@@ -118,12 +118,7 @@ Operation SharedClient::perform(Operation operation) {
   return operation;
 }
 
-bool SharedClient::pause_until(MonoTime time) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any().wait_until(lock, stop_.get_token(), time, [] { return false; });
-  return !stop_.stop_requested();
-}
+bool SharedClient::pause_until(MonoTime time) { return sleep_unless_stopped(time - mono_now(), stop_.get_token()); }
 
 std::string SharedClient::new_value() { return fmt::format("{}-{}", shared_.node, ++values_); }
 

@@ -19,6 +19,7 @@
 #include "agent/base/text.h"
 #include "agent/load/client.h"
 #include "agent/load/shared_client.h"
+#include "agent/os/clocks.h"
 
 namespace zq {
 namespace {
@@ -193,10 +194,7 @@ class Workload : public RunningWorkload {
     const MonoTime deadline = mono_now() + kLastCleaning;
     std::stop_source too_late;
     const std::jthread clock([&](const std::stop_token& done) {
-      std::mutex mutex;
-      std::condition_variable_any sleep;
-      std::unique_lock lock(mutex);
-      sleep.wait_until(lock, done, deadline, [] { return false; });
+      sleep_unless_stopped(kLastCleaning, done);
       too_late.request_stop();
     });
     auto target = open_target(options_, options_.prefix, too_late.get_token());

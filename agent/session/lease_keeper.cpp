@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agent/os/clocks.h"
 #include "agent/os/realtime.h"
 
 namespace zq {
@@ -90,11 +91,7 @@ void LeaseKeeper::run(const std::stop_token& stop) {
   const Nanos period = std::min<Nanos>(std::chrono::seconds(1), lease_ / 3);
   while (true) {
     const MonoTime due = mono_now() + period;
-    {
-      std::unique_lock lock(mutex_);
-      wake_.wait_for(lock, stop, period, [] { return false; });
-    }
-    if (stop.stop_requested()) return;
+    if (!sleep_unless_stopped(period, stop)) return;
     const Nanos late = mono_now() - std::max(due, idle_until_.load());
     const LeaseSettings settings = this->settings();
     const auto length = settings.renewal(mono_now(), last_beat_, held_until_);

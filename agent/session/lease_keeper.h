@@ -4,7 +4,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -83,7 +82,6 @@ class LeaseKeeper {
   std::atomic<MonoTime> idle_until_{};  // when tighten() was called; max() until then
   std::mutex renewing_;
   mutable std::mutex mutex_;
-  std::condition_variable_any wake_;
   std::optional<std::string> failure_;
   std::jthread thread_;
 };

@@ -6,12 +6,11 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <span>
 #include <thread>
 
 #include "agent/base/text.h"
+#include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
 #include "agent/os/unique_fd.h"
@@ -74,8 +73,6 @@ void forward_by_ssh(const std::vector<Forward>& forwards, const std::string& con
   for (std::size_t i = 0; i < forwards.size(); ++i) {
     workers.emplace_back([&, i] {
       const Forward& forward = forwards[i];
-      std::mutex mutex;
-      std::condition_variable_any pause;
       while (!stop.stop_requested()) {
         const auto ended =
             run_ssh(ssh_arguments(forward.target, config,
@@ -84,8 +81,7 @@ void forward_by_ssh(const std::vector<Forward>& forwards, const std::string& con
                     "", stop);
         if (stop.stop_requested()) break;
         on_ended(i, ended ? *ended : ended.error().message);
-        std::unique_lock lock(mutex);
-        pause.wait_for(lock, stop, kConnectAgain, [] { return false; });
+        sleep_unless_stopped(kConnectAgain, stop);
       }
       ::unlink(forward.here.c_str());
     });

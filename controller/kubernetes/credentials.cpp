@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <condition_variable>
 
 #include "agent/base/base64.h"
 #include "agent/base/text.h"
+#include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
 #include "controller/systems/common/json.h"
@@ -96,10 +96,8 @@ Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
 }
 
 void Credentials::keep_renewing(const std::stop_token& stop, Nanos first_wait) {
-  std::condition_variable_any stopped;
   for (std::optional<Nanos> wait = first_wait; wait; wait = renew(stop).value_or(kShortestRenewal)) {
-    std::unique_lock lock(mutex_);
-    if (stopped.wait_for(lock, stop, *wait, [&] { return stop.stop_requested(); })) return;
+    if (!sleep_unless_stopped(*wait, stop)) return;
   }
 }
 

@@ -2,11 +2,10 @@
 
 #include <unistd.h>
 
-#include <condition_variable>
 #include <filesystem>
-#include <mutex>
 
 #include "agent/base/shell_word.h"
+#include "agent/os/clocks.h"
 #include "agent/os/names.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
@@ -42,13 +41,6 @@ ClusterUse query_cluster_use(const Cluster& cluster, const Testbed* testbed) {
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), "gameday-" + cluster.name);
   const std::vector<NodeDiagnosis> nodes = fleet.describe(kDescribeAgentsTimeout);
   return cluster_use(nodes, wall_now_ns());
-}
-
-void sleep_until_stopped(Nanos length, const std::stop_token& stop) {
-  std::mutex mutex;
-  std::condition_variable_any changed;
-  std::unique_lock lock(mutex);
-  (void)changed.wait_for(lock, stop, length, [] { return false; });
 }
 
 // Returns the worst exit code of the runs. A game day that ended early counts as aborted, or undecided if blocked.
@@ -111,7 +103,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
                                 stop);
         });
       },
-      .sleep = [&stop](Nanos length) { sleep_until_stopped(length, stop); },
+      .sleep = [&stop](Nanos length) { sleep_unless_stopped(length, stop); },
       .stop = stop};
   return run_game_day(planned.day, planned.cluster.name, runs, arguments.waits, store, world, progress);
 }

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -13,6 +12,7 @@
 #include <utility>
 
 #include "agent/base/shell_word.h"
+#include "agent/os/clocks.h"
 #include "agent/toml/hint.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -116,16 +116,15 @@ class Waiting {
   static constexpr Nanos kMoment = std::chrono::seconds(1);
 
   void print_pending(const std::stop_token& stop) {
-    std::unique_lock lock(mutex_);
-    (void)changed_.wait_for(lock, stop, kMoment, [] { return false; });
-    if (stop.stop_requested() || silent_.empty()) return;
+    if (!sleep_unless_stopped(kMoment, stop)) return;
+    const std::lock_guard lock(mutex_);
+    if (silent_.empty()) return;
     print_merged(digest_, std::exchange(unprinted_, {}));
     fmt::print(stderr, "zonequake: no answer yet from {}\n", join_first({silent_.begin(), silent_.end()}, 5));
   }
 
   const Digest& digest_;
   std::mutex mutex_;
-  std::condition_variable_any changed_;
   std::set<std::string> silent_;
   std::vector<NodeMessage> unprinted_;
   std::jthread printer_;
