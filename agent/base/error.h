@@ -2,6 +2,13 @@
 // of third-party libraries are converted at the call site and never leave a module.
 #pragma once
 
+// Makes it an error to drop a Result or a Status; write (void) to ignore one on purpose. The attribute must precede the
+// library's definition, so no other file includes tl/expected.hpp.
+namespace tl {
+template <class T, class E>
+class [[nodiscard]] expected;  // NOLINT(readability-identifier-naming)
+}  // namespace tl
+
 #include <fmt/format.h>
 
 #include <optional>
