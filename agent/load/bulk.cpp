@@ -10,12 +10,12 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/os/bulk.h"
@@ -134,7 +134,7 @@ class BulkWorkload : public RunningWorkload {
   }
 
   std::string report() override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const double seconds = to_seconds(sampled_at_ - reported_at_);
     // Report no rate while the streams are still connecting: 0 would look like a slow link.
     const bool known = seconds > 0 && (bytes_ > 0 || sampled_at_ - began_at_ >= kConnectTimeout);
@@ -172,7 +172,7 @@ class BulkWorkload : public RunningWorkload {
   }
 
   void sample(std::vector<Stream>& streams, const std::optional<std::string>& error) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const MonoTime before = std::exchange(sampled_at_, mono_now());
     next_sample_ = sampled_at_ + kSampleInterval;
     flowing_ = 0;
@@ -190,14 +190,14 @@ class BulkWorkload : public RunningWorkload {
   std::atomic<bool> stopping_{false};
   MonoTime next_sample_{};  // used only by thread_
 
-  std::mutex mutex_;  // guards the members below
+  Mutex mutex_;
   const MonoTime began_at_ = mono_now();
-  MonoTime sampled_at_ = began_at_;
-  MonoTime reported_at_ = began_at_;
-  std::uint64_t bytes_ = 0;
-  std::uint64_t reported_bytes_ = 0;
-  unsigned flowing_ = 0;
-  std::string last_error_;
+  MonoTime sampled_at_ ZQ_GUARDED_BY(mutex_) = began_at_;
+  MonoTime reported_at_ ZQ_GUARDED_BY(mutex_) = began_at_;
+  std::uint64_t bytes_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::uint64_t reported_bytes_ ZQ_GUARDED_BY(mutex_) = 0;
+  unsigned flowing_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::string last_error_ ZQ_GUARDED_BY(mutex_);
 
   std::thread thread_;  // declared last, so that it starts after all members are initialised
 };

@@ -16,7 +16,7 @@ OperationOutcome outcome_of(const Status& done) {
 }
 
 void HistoryLog::begin(Operation& operation) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   operation.sequence = next_sequence_++;
   if (operation.start_mono_ns == 0) operation.start_mono_ns = to_ns(mono_now());
   unreported_[operation.sequence] = operation;
@@ -27,13 +27,13 @@ void HistoryLog::finish(Operation& operation, const Status& done) {
   operation.outcome = outcome_of(done);
   if (operation.value) operation.value = operation.value->substr(0, kLongestText);
   if (!done) operation.error = done.error().message.substr(0, kLongestText);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   unreported_[operation.sequence] = operation;
 }
 
 nlohmann::json HistoryLog::take_report() {
   using nlohmann::json;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   json report = json::array();
   std::size_t bytes = 0;
   for (auto next = unreported_.begin(); next != unreported_.end() && bytes < kReportedBytes;) {
@@ -45,7 +45,7 @@ nlohmann::json HistoryLog::take_report() {
 }
 
 bool HistoryLog::empty() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return unreported_.empty();
 }
 

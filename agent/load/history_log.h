@@ -2,10 +2,10 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <nlohmann/json_fwd.hpp>
 
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/base/operation.h"
 #include "agent/base/time.h"
 
@@ -25,9 +25,9 @@ class HistoryLog {
   [[nodiscard]] bool empty() const;
 
  private:
-  mutable std::mutex mutex_;
-  std::map<std::uint64_t, Operation> unreported_;  // by sequence number
-  std::uint64_t next_sequence_ = 0;
+  mutable Mutex mutex_;
+  std::map<std::uint64_t, Operation> unreported_ ZQ_GUARDED_BY(mutex_);  // by sequence number
+  std::uint64_t next_sequence_ ZQ_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace zq

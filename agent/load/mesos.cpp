@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <random>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "agent/base/json.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/base/url.h"
 #include "agent/load/launched_tasks.h"
@@ -112,7 +112,7 @@ class LaunchWorkload : public RunningWorkload {
   }
 
   std::string report() override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return report_.dump(-1, ' ', false, json::error_handler_t::replace);
   }
 
@@ -348,7 +348,7 @@ class LaunchWorkload : public RunningWorkload {
                    {"started", tasks_.started()},
                    {"untracked", untracked ? json(*untracked) : json()},
                    {"last_error", last_error_}};
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     report_ = std::move(report);
   }
 
@@ -385,8 +385,8 @@ class LaunchWorkload : public RunningWorkload {
   std::optional<MonoTime> accepted_at_;
   std::string last_error_;
 
-  std::mutex mutex_;
-  json report_ = json::object();  // guarded by mutex_
+  Mutex mutex_;
+  json report_ ZQ_GUARDED_BY(mutex_) = json::object();
 
   std::thread thread_;  // declared last, so that it starts after all members are initialised
 };

@@ -9,13 +9,13 @@
 #include <deque>
 #include <functional>
 #include <list>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <random>
 #include <thread>
 #include <vector>
 
 #include "agent/base/list.h"
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/load/client.h"
 #include "agent/load/shared_client.h"
@@ -98,18 +98,18 @@ class Workload : public RunningWorkload {
   }
 
   void read_back() override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     reading_ = true;
     changed_.notify_all();
   }
 
   bool has_just_completed() override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return cleaned_ && !std::exchange(completion_reported_, true);
   }
 
   [[nodiscard]] std::string report() override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const MonoTime second_ago = mono_now() - std::chrono::seconds(1);
     std::vector<Nanos> recent;
     for (const Acknowledged& write : recent_) {
@@ -185,7 +185,7 @@ class Workload : public RunningWorkload {
         sweep(options_, *target_, options_.prefix.substr(0, root + 1), stop_.get_token(),
               [&](const std::string& prefix) { return prefix == options_.prefix || !prefix.ends_with(node); });
     if (swept) return;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     last_error_ = "cannot delete the keys of earlier runs: " + swept.error().message;
   }
 
@@ -205,8 +205,9 @@ class Workload : public RunningWorkload {
 
   // Waits until `time`. Returns false on a stop request, or on read_back() if `while_writing` is set.
   bool wait_until(MonoTime time, bool while_writing) {
-    std::unique_lock lock(mutex_);
-    const bool reading = changed_.wait_until(lock, stop_.get_token(), time, [&] { return while_writing && reading_; });
+    MutexLock lock(mutex_);
+    const bool reading = changed_.wait_until(lock, stop_.get_token(), time,
+                                             [&]() ZQ_REQUIRES(mutex_) { return while_writing && reading_; });
     return !reading && !stop_.stop_requested();
   }
 
@@ -223,7 +224,7 @@ class Workload : public RunningWorkload {
   // Ends the workload if the error means that a client is broken.
   void note_error(const Error& error) {
     if (error.code != ErrorCode::kInternal) return;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     broken_ = error.message;
     stop_.request_stop();
   }
@@ -239,7 +240,7 @@ class Workload : public RunningWorkload {
     history_.finish(operation, done);
     if (done) return done;
     note_error(done.error());
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     last_error_ = operation.error;
     return fail(done.error().code, "{}", last_error_);
   }
@@ -269,7 +270,7 @@ class Workload : public RunningWorkload {
   // Tests each operation, so that a mistake in a system file does not look like a store that is down or loses data.
   bool test_client(unsigned round) {
     const auto step = [&](const char* what, const Status& done) {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (!done) untested_ = fmt::format("{} failed: {}", what, done.error().message);
       return done.has_value();
     };
@@ -289,7 +290,7 @@ class Workload : public RunningWorkload {
           !step("read after cas", expect(name, first + "-b")))
         return false;
     }
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     untested_.clear();
     return true;
   }
@@ -297,7 +298,7 @@ class Workload : public RunningWorkload {
   void write_one() {
     std::size_t sequence = 0;
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       sequence = acknowledged_.size();
       acknowledged_.push_back(false);
     }
@@ -305,7 +306,7 @@ class Workload : public RunningWorkload {
     const MonoTime begun = mono_now();
     const Status written = put(name, value_of(name));
     const MonoTime now = mono_now();
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     failed_in_a_row_ = written ? 0 : failed_in_a_row_ + 1;
     if (!written) {
       ++failed_;
@@ -324,7 +325,7 @@ class Workload : public RunningWorkload {
     for (; next_read_ < acknowledged_.size(); ++next_read_) {
       const std::string name = name_of(next_read_);
       const auto found = get(name);
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (mono_now() > begun_ + kKeptFor) {
         last_error_ =
             "cannot read back: the workload ran so long that its oldest writes may have expired, which would look like "
@@ -341,7 +342,7 @@ class Workload : public RunningWorkload {
       ++lost_;
       if (lost_keys_.size() < kMaxLostKeys) lost_keys_.push_back(name);
     }
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     read_back_done_ = true;
     return true;
   }
@@ -355,7 +356,7 @@ class Workload : public RunningWorkload {
   // Also deletes keys that an earlier workload left under this prefix when its agent died.
   bool clean() {
     const Status cleaned = is_described() && !client_has("clean") ? delete_each() : target_->clean(kNameStart);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     cleaned_ = cleaned.has_value();
     if (!cleaned) last_error_ = "cannot delete the written keys: " + cleaned.error().message;
     return cleaned_;
@@ -372,22 +373,25 @@ class Workload : public RunningWorkload {
   HistoryLog history_;
   std::atomic<std::uint64_t> flooded_ = 0;
 
-  mutable std::mutex mutex_;  // guards the members below
+  mutable Mutex mutex_;
   std::condition_variable_any changed_;
-  bool reading_ = false;
-  std::string untested_ = is_described() ? "it has not replied yet" : "", broken_;
-  std::vector<bool> acknowledged_;  // one entry per attempted write, by sequence number
-  std::uint64_t successes_ = 0;
-  std::uint64_t failed_ = 0, failed_in_a_row_ = 0;
-  std::deque<Acknowledged> recent_;  // the writes acknowledged in the last two seconds
-  std::string last_error_;
-  std::int64_t first_ack_ns_ = 0;
-  std::int64_t last_ack_ns_ = 0;
-  bool read_back_done_ = false;
-  std::uint64_t lost_ = 0;
-  std::uint64_t unexpected_ = 0;  // writes that were stored but not acknowledged; not an error
-  std::vector<std::string> lost_keys_;
-  bool cleaned_ = false, completion_reported_ = false;
+  bool reading_ ZQ_GUARDED_BY(mutex_) = false;
+  std::string untested_ ZQ_GUARDED_BY(mutex_) = is_described() ? "it has not replied yet" : "";
+  std::string broken_ ZQ_GUARDED_BY(mutex_);
+  std::vector<bool> acknowledged_ ZQ_GUARDED_BY(mutex_);  // one entry per attempted write, by sequence number
+  std::uint64_t successes_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::uint64_t failed_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::uint64_t failed_in_a_row_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::deque<Acknowledged> recent_ ZQ_GUARDED_BY(mutex_);  // the writes acknowledged in the last two seconds
+  std::string last_error_ ZQ_GUARDED_BY(mutex_);
+  std::int64_t first_ack_ns_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::int64_t last_ack_ns_ ZQ_GUARDED_BY(mutex_) = 0;
+  bool read_back_done_ ZQ_GUARDED_BY(mutex_) = false;
+  std::uint64_t lost_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::uint64_t unexpected_ ZQ_GUARDED_BY(mutex_) = 0;  // writes that were stored but not acknowledged; not an error
+  std::vector<std::string> lost_keys_ ZQ_GUARDED_BY(mutex_);
+  bool cleaned_ ZQ_GUARDED_BY(mutex_) = false;
+  bool completion_reported_ ZQ_GUARDED_BY(mutex_) = false;
 
   std::thread thread_;  // declared last, so that it starts after all members are initialised
 };

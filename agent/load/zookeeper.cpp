@@ -7,10 +7,10 @@
 #include <atomic>
 #include <condition_variable>
 #include <deque>
-#include <mutex>
 #include <optional>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "agent/base/url.h"
 #include "agent/load/write.h"
 #include "agent/os/unique_fd.h"
@@ -34,21 +34,21 @@ struct ZookeeperReply {
 class Pending {
  public:
   void set(ZookeeperReply reply) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     reply_ = std::move(reply);
     arrived_.notify_all();
   }
   // Returns the reply, or nullopt at the deadline or on a stop request.
   std::optional<ZookeeperReply> wait(MonoTime deadline, const std::stop_token& stop) {
-    std::unique_lock lock(mutex_);
-    arrived_.wait_until(lock, stop, deadline, [this] { return reply_.has_value(); });
+    MutexLock lock(mutex_);
+    arrived_.wait_until(lock, stop, deadline, [this]() ZQ_REQUIRES(mutex_) { return reply_.has_value(); });
     return reply_;
   }
 
  private:
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable_any arrived_;
-  std::optional<ZookeeperReply> reply_;
+  std::optional<ZookeeperReply> reply_ ZQ_GUARDED_BY(mutex_);
 };
 
 // Each call hands the library one heap-allocated reference, which its completion takes back. The
@@ -75,9 +75,9 @@ void on_children(int code, const String_vector* names, const void* data) {
 
 // The session's state, as the library reports it.
 struct Session {
-  std::mutex mutex;
+  Mutex mutex;
   std::condition_variable_any changed;
-  bool connected = false;
+  bool connected ZQ_GUARDED_BY(mutex) = false;
   std::atomic<bool> is_watching = false;  // a watch is set and has not fired
 };
 
@@ -87,7 +87,7 @@ void on_session(zhandle_t*, int type, int state, const char*, void* context) {
     session.is_watching = false;
     return;
   }
-  const std::lock_guard lock(session.mutex);
+  const MutexLock lock(session.mutex);
   session.connected = state == ZOO_CONNECTED_STATE;
   session.changed.notify_all();
 }
@@ -244,8 +244,10 @@ class ZooKeeperTarget : public WriteTarget {
       handle_.reset(zookeeper_init2(servers_.c_str(), on_session, kSessionMs, nullptr, &session_, 0, ignore_log));
       if (!handle_) return fail_errno(errno, fmt::format("cannot open a ZooKeeper session with {}", options_.endpoint));
     }
-    std::unique_lock lock(session_.mutex);
-    if (session_.changed.wait_until(lock, options_.stop, deadline, [this] { return session_.connected; })) return {};
+    MutexLock lock(session_.mutex);
+    if (session_.changed.wait_until(lock, options_.stop, deadline,
+                                    [this]() ZQ_REQUIRES(session_.mutex) { return session_.connected; }))
+      return {};
     return fail(ErrorCode::kUnavailable, "cannot connect to ZooKeeper at {}", options_.endpoint);
   }
 

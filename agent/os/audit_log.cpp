@@ -9,12 +9,12 @@
 #include <condition_variable>
 #include <deque>
 #include <filesystem>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <system_error>
 #include <thread>
 #include <utility>
 
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/os/unique_fd.h"
 
@@ -46,9 +46,9 @@ struct AuditLog::Writer {
   explicit Writer(std::string file) : path(std::move(file)) {}
 
   void run() {
-    std::unique_lock lock(mutex);
+    MutexLock lock(mutex);
     while (true) {
-      changed.wait(lock, [this] { return !lines.empty() || ended; });
+      changed.wait(lock, [this]() ZQ_REQUIRES(mutex) { return !lines.empty() || ended; });
       if (lines.empty()) return;
       const std::string line = lines.front();
       lock.unlock();
@@ -60,12 +60,12 @@ struct AuditLog::Writer {
   }
 
   const std::string path;
-  std::mutex mutex;
+  Mutex mutex;
   std::condition_variable changed;
-  std::deque<std::string> lines;  // log lines to write; the first one is being written
-  std::size_t left_out = 0;       // entries dropped since the last line
-  MonoTime spared_until;          // rate limiter of add_sparingly(): when its budget is full again
-  bool ended = false;
+  std::deque<std::string> lines ZQ_GUARDED_BY(mutex);  // log lines to write; the first one is being written
+  std::size_t left_out ZQ_GUARDED_BY(mutex) = 0;       // entries dropped since the last line
+  MonoTime spared_until ZQ_GUARDED_BY(mutex);          // rate limiter of add_sparingly(): when its budget is full again
+  bool ended ZQ_GUARDED_BY(mutex) = false;
 };
 
 AuditLog::AuditLog(std::string path) : writer_(std::make_shared<Writer>(std::move(path))) {
@@ -75,17 +75,17 @@ AuditLog::AuditLog(std::string path) : writer_(std::make_shared<Writer>(std::mov
 
 AuditLog::~AuditLog() {
   if (!writer_) return;
-  std::unique_lock lock(writer_->mutex);
+  MutexLock lock(writer_->mutex);
   writer_->ended = true;
   writer_->changed.notify_all();
-  writer_->changed.wait_for(lock, kLastLines, [this] { return writer_->lines.empty(); });
+  writer_->changed.wait_for(lock, kLastLines, [this]() ZQ_REQUIRES(writer_->mutex) { return writer_->lines.empty(); });
 }
 
 void AuditLog::add(const Entry& entry) const {
   nlohmann::ordered_json line{{"at", format_wall(wall_now_ns())}, {"who", entry.who}, {"what", entry.what}};
   if (!entry.run.empty()) line["run"] = entry.run;
   line["came_of_it"] = entry.came_of_it;
-  const std::lock_guard lock(writer_->mutex);
+  const MutexLock lock(writer_->mutex);
   if (writer_->lines.size() == kMostWaiting) {  // the disk hangs
     ++writer_->left_out;
     return;
@@ -97,7 +97,7 @@ void AuditLog::add(const Entry& entry) const {
 
 void AuditLog::add_sparingly(const Entry& entry) const {
   {
-    const std::lock_guard lock(writer_->mutex);
+    const MutexLock lock(writer_->mutex);
     const MonoTime now = mono_now();
     const MonoTime until = std::max(writer_->spared_until, now) + kSparingEach;
     if (until > now + kSparingBurst * kSparingEach) {

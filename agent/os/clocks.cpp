@@ -1,7 +1,8 @@
 #include "agent/os/clocks.h"
 
 #include <condition_variable>
-#include <mutex>
+
+#include "agent/base/mutex.h"
 
 namespace zq {
 namespace {
@@ -37,8 +38,8 @@ ClockReading read_clocks() {
 Nanos thread_cpu_time() { return read_clock(CLOCK_THREAD_CPUTIME_ID); }
 
 bool sleep_unless_stopped(Nanos time, const std::stop_token& stop) {
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
+  Mutex mutex;
+  MutexLock lock(mutex);
   std::condition_variable_any().wait_for(lock, stop, time, [] { return false; });
   return !stop.stop_requested();
 }

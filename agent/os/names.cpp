@@ -10,10 +10,10 @@
 #include <cctype>
 #include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <thread>
 #include <utility>
 
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/os/socket_address.h"
 
@@ -32,15 +32,15 @@ std::string canonical_name(std::string_view text) {
 
 // State shared with the resolver threads, which cannot be cancelled and may outlive the call that started them.
 struct NameSearch {
-  std::mutex mutex;
+  Mutex mutex;
   std::condition_variable changed;
-  std::vector<FoundName> names;
-  std::size_t next = 0;
-  std::size_t found = 0;
+  std::vector<FoundName> names ZQ_GUARDED_BY(mutex);
+  std::size_t next ZQ_GUARDED_BY(mutex) = 0;
+  std::size_t found ZQ_GUARDED_BY(mutex) = 0;
 };
 
 void search(const std::shared_ptr<NameSearch>& shared) {
-  std::unique_lock lock(shared->mutex);
+  MutexLock lock(shared->mutex);
   while (shared->next < shared->names.size()) {
     const std::size_t index = shared->next++;
     const std::string name = shared->names[index].name;
@@ -103,8 +103,9 @@ std::vector<FoundName> look_up_names(const std::vector<std::string>& names, Nano
   for (const std::string& name : names) shared->names.push_back({.name = name, .error = late});
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   for (std::size_t i = 0; i < std::min(names.size(), kMostAtOnce); ++i) std::thread(search, shared).detach();
-  std::unique_lock lock(shared->mutex);
-  shared->changed.wait_until(lock, deadline, [&] { return shared->found == names.size(); });
+  MutexLock lock(shared->mutex);
+  shared->changed.wait_until(lock, deadline,
+                             [&]() ZQ_REQUIRES(shared->mutex) { return shared->found == names.size(); });
   shared->next = names.size();  // keeps the threads from starting more lookups
   return shared->names;
 }

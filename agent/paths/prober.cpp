@@ -58,7 +58,7 @@ void PathProber::run(const std::stop_token& stop) {
 void PathProber::set_schedule(const FaultSchedule& schedule) { sender_->set_schedule(schedule); }
 
 void PathProber::begin_stage(std::uint32_t number) {
-  const std::lock_guard lock(stage_mutex_);
+  const MutexLock lock(stage_mutex_);
   if (number == 0) number = stage_ + 1;
   if (number <= stage_) return;
   stage_ = number;

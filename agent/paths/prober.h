@@ -15,7 +15,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -24,6 +23,7 @@
 #include "agent/api/arm_codec.h"
 #include "agent/base/error.h"
 #include "agent/base/ip.h"
+#include "agent/base/mutex.h"
 #include "agent/base/schedule.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/gate/probe_balance.h"
@@ -68,8 +68,8 @@ class PathProber {
   std::vector<PathSocket> sockets_;
   std::unique_ptr<PathSender> sender_;
   std::unique_ptr<PathReceiver> receiver_;  // calls sender_, so it must be destroyed first
-  std::mutex stage_mutex_;
-  std::uint32_t stage_ = 0;
+  Mutex stage_mutex_;
+  std::uint32_t stage_ ZQ_GUARDED_BY(stage_mutex_) = 0;
   std::jthread thread_;
 };
 

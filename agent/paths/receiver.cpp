@@ -44,7 +44,7 @@ PathReceiver::PathReceiver(const ArmOrder& order, const std::vector<PathSocket>&
 PathReceiver::~PathReceiver() = default;
 
 void PathReceiver::begin_stage(std::uint32_t number) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   stage_ = number;
   for (auto& senders : senders_) {
     for (auto& [name, sender] : senders.by_name) {
@@ -62,7 +62,7 @@ void PathReceiver::catch_up() {
 }
 
 void PathReceiver::measure(zonequake::PathsReply& counts) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const auto& senders : senders_) {
     for (const auto& [node, sender] : senders.by_name) {
       zonequake::PathReceived& received = *counts.add_received();
@@ -73,18 +73,18 @@ void PathReceiver::measure(zonequake::PathsReply& counts) {
 }
 
 std::map<IpAddress, ProbeTraffic> PathReceiver::traffic() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return traffic_;
 }
 
 void PathReceiver::note(const IpAddress& peer, std::uint64_t ProbeTraffic::*which) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto known = traffic_.find(peer);
   if (known != traffic_.end()) ++(known->second.*which);
 }
 
 std::size_t PathReceiver::drain(std::size_t socket) {
-  const std::lock_guard lock(reading_);
+  const MutexLock lock(reading_);
   Buffers& buffers = *buffers_;
   for (std::size_t i = 0; i < kBatch; ++i) {
     buffers.vectors[i] = {buffers.bytes[i].data(), buffers.bytes[i].size()};
@@ -124,7 +124,7 @@ void PathReceiver::take(std::size_t index, std::span<std::uint8_t> bytes, const 
   const PathPacket& packet = decoded->packet;
   if (decoded->damaged) {
     if (packet.echo || std::popcount(packet.run ^ run_) > 2) return;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto& known = senders_[index].by_address;
     if (const auto sender = known.find(from); sender != known.end()) {
       zonequake::PathReceived& counts = sender->second->counts;
@@ -139,7 +139,7 @@ void PathReceiver::take(std::size_t index, std::span<std::uint8_t> bytes, const 
   }
   if (packet.address != socket.own) return;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     count(senders_[index], packet, from, at_ns);
   }
   if (!packet.want_echo) return;

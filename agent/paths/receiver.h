@@ -4,10 +4,10 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "agent/paths/latency.h"
 #include "agent/paths/packet.h"
 #include "agent/paths/prober.h"
@@ -49,23 +49,22 @@ class PathReceiver {
   struct Buffers;
 
   std::size_t drain(std::size_t socket);  // reads one batch; returns the number of packets
-  void take(std::size_t socket, std::span<std::uint8_t> bytes, const msghdr& header);
+  void take(std::size_t socket, std::span<std::uint8_t> bytes, const msghdr& header) ZQ_REQUIRES(reading_);
   void take_echo_reply(const PathSocket& socket, std::span<std::uint8_t> message, const IpAddress& from,
                        std::int64_t at_ns);
   void note(const IpAddress& peer, std::uint64_t ProbeTraffic::*which);
-  // The caller holds mutex_.
-  void count(Senders& senders, const PathPacket& packet, const IpAddress& from, std::int64_t at_ns);
+  void count(Senders& senders, const PathPacket& packet, const IpAddress& from, std::int64_t at_ns) ZQ_REQUIRES(mutex_);
 
   const std::uint64_t run_;
   const std::vector<PathSocket>& sockets_;
   PathSender& sender_;
-  std::mutex reading_;  // taken before mutex_
-  const std::unique_ptr<Buffers> buffers_;
-  ReceiveClock clock_;  // guarded by reading_
-  std::mutex mutex_;
-  std::uint32_t stage_ = 0;
-  std::vector<Senders> senders_;  // by socket
-  std::map<IpAddress, ProbeTraffic> traffic_;
+  Mutex reading_;  // taken before mutex_
+  const std::unique_ptr<Buffers> buffers_ ZQ_GUARDED_BY(reading_);
+  ReceiveClock clock_ ZQ_GUARDED_BY(reading_);
+  Mutex mutex_;
+  std::uint32_t stage_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::vector<Senders> senders_ ZQ_GUARDED_BY(mutex_);  // by socket
+  std::map<IpAddress, ProbeTraffic> traffic_ ZQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace zq

@@ -111,15 +111,8 @@ PathSender::PathSender(const ArmOrder& order, std::string node, std::vector<Targ
 
 PathSender::~PathSender() = default;
 
-// The sending thread releases mutex_ only briefly and could starve other threads. A waiting thread holds entry_, so the
-// sending thread has to queue behind it.
-std::unique_lock<std::mutex> PathSender::enter() {
-  const std::lock_guard queue(entry_);
-  return std::unique_lock(mutex_);
-}
-
 void PathSender::set_schedule(const FaultSchedule& schedule) {
-  const auto lock = enter();
+  const MutexLock lock(mutex_, entry_);
   schedule_start_ = schedule.start;
   for (auto& target : targets_) {
     target.segments.clear();
@@ -132,14 +125,14 @@ void PathSender::set_schedule(const FaultSchedule& schedule) {
 }
 
 void PathSender::take_echo(const PathPacket& echo, const IpAddress& from, std::int64_t at_ns) {
-  const auto lock = enter();
+  const MutexLock lock(mutex_, entry_);
   if (echo.target >= targets_.size()) return;
   Target& target = targets_[echo.target];
   if (target.where.address == from && echo.node == node_) count_echo(target, echo, at_ns);
 }
 
 void PathSender::take_answer(const ConnectAnswer& answer, const IpAddress& from, std::int64_t at_ns) {
-  const auto lock = enter();
+  const MutexLock lock(mutex_, entry_);
   for (Target& target : targets_) {
     if (target.where.address != from || target.where.tcp_port != answer.port) continue;
     if (target.attempts.empty()) continue;
@@ -164,13 +157,13 @@ void PathSender::count_echo(Target& target, const PathPacket& echo, std::int64_t
 }
 
 void PathSender::begin_stage(std::uint32_t number) {
-  const auto lock = enter();
+  const MutexLock lock(mutex_, entry_);
   stage_ = number;
   for (auto& target : targets_) target.stage.clear();
 }
 
 void PathSender::measure(zonequake::PathsReply& counts) {
-  const auto lock = enter();
+  const MutexLock lock(mutex_, entry_);
   for (auto& target : targets_) {
     zonequake::PathSent& sent = *counts.add_sent();
     sent = target.counts;
@@ -185,7 +178,7 @@ void PathSender::measure(zonequake::PathsReply& counts) {
 }
 
 void PathSender::add_sent(std::map<IpAddress, ProbeTraffic>& traffic) {
-  const auto lock = enter();
+  const MutexLock lock(mutex_, entry_);
   for (const auto& target : targets_) {
     const auto of_target = traffic.find(target.where.address);
     if (of_target != traffic.end()) of_target->second.sent += target.counts.sent();
@@ -201,7 +194,7 @@ MonoTime PathSender::send_due() {
   while (due > 0) {
     const std::uint64_t burst = std::min(due, kLongestBurst);
     due -= burst;
-    const auto lock = enter();
+    const MutexLock lock(mutex_, entry_);
     for (std::uint64_t i = 0; i < burst; ++i) send_next();
   }
   return start_ + (elapsed / tick_ + 1) * tick_;

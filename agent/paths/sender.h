@@ -3,10 +3,10 @@
 
 #include <array>
 #include <memory>
-#include <mutex>
 #include <span>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "agent/paths/latency.h"
 #include "agent/paths/packet.h"
 #include "agent/paths/prober.h"
@@ -56,16 +56,13 @@ class PathSender {
 
   PathSender(const ArmOrder& order, std::string node, std::vector<Target> targets,
              const std::vector<PathSocket>& sockets);
-  // Locks mutex_ fairly, so that a busy sending thread cannot starve other callers.
-  [[nodiscard]] std::unique_lock<std::mutex> enter();
-  // The following functions require mutex_.
-  void send_next();
+  void send_next() ZQ_REQUIRES(mutex_);
   // Sends a padded copy of the probe for each fault that selects packets only by size. `now` is from the fault's start.
-  void send_large(Target& target, PathPacket packet, Nanos now);
+  void send_large(Target& target, PathPacket packet, Nanos now) ZQ_REQUIRES(mutex_);
   // Returns whether the kernel took the packet.
-  bool send(Target& target, const PathPacket& packet, std::span<const std::uint8_t> bytes);
-  void count_echo(Target& target, const PathPacket& echo, std::int64_t at_ns);
-  [[nodiscard]] std::span<const std::uint8_t> encode(Target& target, const PathPacket& packet);
+  bool send(Target& target, const PathPacket& packet, std::span<const std::uint8_t> bytes) ZQ_REQUIRES(mutex_);
+  void count_echo(Target& target, const PathPacket& echo, std::int64_t at_ns) ZQ_REQUIRES(mutex_);
+  [[nodiscard]] std::span<const std::uint8_t> encode(Target& target, const PathPacket& packet) ZQ_REQUIRES(mutex_);
 
   const std::uint64_t run_;
   const std::string node_;
@@ -74,13 +71,13 @@ class PathSender {
   const std::uint64_t echo_each_;  // every n-th probe to a target requests an echo
   const Nanos tick_;               // between two calls of send_due()
   const std::vector<PathSocket>& sockets_;
-  std::mutex entry_;  // held while waiting for mutex_, see enter()
-  std::mutex mutex_;  // held for a whole burst of probes; see PathProber::set_schedule
-  std::vector<Target> targets_;
-  MonoTime schedule_start_{};  // the targets' fault times are relative to this time
-  std::size_t next_target_ = 0;
-  std::uint32_t stage_ = 0;
-  std::array<std::uint8_t, kEchoHeaderSize + kPathPacketMax> buffer_{};
+  Mutex entry_;  // held while waiting for mutex_, so that the sending thread cannot starve others
+  Mutex mutex_;  // held for a whole burst of probes; see PathProber::set_schedule
+  std::vector<Target> targets_ ZQ_GUARDED_BY(mutex_);
+  MonoTime schedule_start_ ZQ_GUARDED_BY(mutex_){};  // the targets' fault times are relative to this time
+  std::size_t next_target_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::uint32_t stage_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::array<std::uint8_t, kEchoHeaderSize + kPathPacketMax> buffer_ ZQ_GUARDED_BY(mutex_){};
   const MonoTime start_ = mono_now();
   std::uint64_t accounted_ = 0;  // probes sent or skipped since start_
 };

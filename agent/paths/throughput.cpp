@@ -195,16 +195,16 @@ Throughput::Throughput(std::uint64_t run, std::vector<IpAddress> own, std::uint1
 Throughput::~Throughput() { stop(); }
 
 void Throughput::cancel() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   (void)::eventfd_write(cancelled_.get(), 1);
-  idle_.wait(lock, [this] { return under_way_.empty(); });
+  idle_.wait(lock, [this]() ZQ_REQUIRES(mutex_) { return under_way_.empty(); });
   eventfd_t count = 0;
   (void)::eventfd_read(cancelled_.get(), &count);
 }
 
 void Throughput::stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     ended_ = true;
   }
   cancel();
@@ -263,7 +263,7 @@ Result<Goodput> Throughput::measure(const IpAddress& peer, Nanos length) {
                 port_ == 0 ? "probe port" : "address of that IP family");
   }
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (ended_)
       return fail(ErrorCode::kCancelled, "cannot measure throughput to {}: the run is ending", peer.to_string());
     if (!under_way_.insert(peer).second) {
@@ -271,7 +271,7 @@ Result<Goodput> Throughput::measure(const IpAddress& peer, Nanos length) {
     }
   }
   auto result = send_to(peer, *from, length);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   under_way_.erase(peer);
   idle_.notify_all();
   if (!result) {

@@ -5,7 +5,6 @@
 #include <condition_variable>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
@@ -13,6 +12,7 @@
 
 #include "agent/base/error.h"
 #include "agent/base/ip.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/os/unique_fd.h"
 
@@ -58,10 +58,10 @@ class Throughput {
   const UniqueFd cancelled_;  // eventfd, for the threads in measure()
   UniqueFd netns_;
   std::vector<UniqueFd> listeners_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable idle_;
-  std::set<IpAddress> under_way_;
-  bool ended_ = false;
+  std::set<IpAddress> under_way_ ZQ_GUARDED_BY(mutex_);
+  bool ended_ ZQ_GUARDED_BY(mutex_) = false;
   std::jthread thread_;
 };
 

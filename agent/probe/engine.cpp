@@ -6,13 +6,13 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "agent/api/probe_times.h"
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/probe/attempt.h"
@@ -74,16 +74,16 @@ class ProbeEngine::Impl {
 
   void set_probes(const zonequake::ProbeSet& set) {
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       wanted_ = set;
     }
     http_.wake();
   }
 
   void stop() {
-    const std::lock_guard once(stop_mutex_);
+    const MutexLock once(stop_mutex_);
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       stopping_ = true;
     }
     http_.wake();
@@ -163,7 +163,7 @@ class ProbeEngine::Impl {
   bool take_orders() {
     std::optional<zonequake::ProbeSet> wanted;
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (stopping_) return false;
       wanted.swap(wanted_);
     }
@@ -340,17 +340,17 @@ class ProbeEngine::Impl {
   const std::stop_token no_workloads_;
   const std::stop_callback<std::function<void()>> end_of_workloads_;
 
-  std::mutex mutex_;  // guards the two below
-  std::optional<zonequake::ProbeSet> wanted_;
-  bool stopping_ = false;
+  Mutex mutex_;
+  std::optional<zonequake::ProbeSet> wanted_ ZQ_GUARDED_BY(mutex_);
+  bool stopping_ ZQ_GUARDED_BY(mutex_) = false;
 
   // Only the probe engine's thread uses the following members.
   std::map<std::string, Slot> slots_;
   std::vector<std::unique_ptr<WorkloadProcess>> retired_;
   MonoTime busy_until_;  // each stream event moves it ahead
 
-  std::mutex stop_mutex_;
-  std::thread thread_;  // declared last, so that all other members exist when it starts
+  Mutex stop_mutex_;
+  std::thread thread_ ZQ_GUARDED_BY(stop_mutex_);  // declared last, so that all other members exist when it starts
 };
 
 ProbeEngine::ProbeEngine(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_workloads)

@@ -37,8 +37,8 @@ Status ProcessControl::schedule(const std::vector<ProcessAction>& actions, const
 
 Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos time_limit, const UnitRule& rule) {
   ZQ_RETURN_IF_ERROR(add(actions, false, {}, rule));
-  std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, time_limit, [this] {
+  MutexLock lock(mutex_);
+  changed_.wait_for(lock, time_limit, [this]() ZQ_REQUIRES(mutex_) {
     return std::none_of(items_.begin(), items_.end(), [](const Item& item) {
       return item.result.action.at == MonoTime{} && item.result.done == MonoTime{};
     });
@@ -48,14 +48,14 @@ Status ProcessControl::act(const std::vector<ProcessAction>& actions, Nanos time
 
 Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool replace, const PowerLoss& power_loss,
                            const UnitRule& rule) {
-  const std::lock_guard acting(acting_);
+  const MutexLock acting(acting_);
   if (std::string why = actor_.guardian().intervention(); !why.empty()) {
     return fail(ErrorCode::kRefused, "cannot act on processes for the rest of the run: {}", why);
   }
   Items fresh;
   std::vector<PreparedAction> to_insure;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (ended_) return fail(ErrorCode::kRefused, "cannot act on processes: the run has ended");
     if (actions.empty() && items_.empty()) return {};
     for (const Item& item : items_) {
@@ -64,7 +64,7 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
   }
   for (const auto& action : actions) {
     const bool begun = replace && [&] {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       return std::any_of(items_.begin(), items_.end(),
                          [&](const Item& item) { return !item.waits() && item.result.action == action; });
     }();
@@ -79,7 +79,7 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
     to_insure.push_back(item.prepared);
   }
   ZQ_RETURN_IF_ERROR(actor_.record_undo(to_insure));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (replace) std::erase_if(items_, [](const Item& item) { return item.waits(); });
   items_.splice(items_.end(), fresh);
   update_guardian();
@@ -91,20 +91,20 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
 }
 
 std::vector<ProcessResult> ProcessControl::results() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<ProcessResult> results;
   for (const Item& item : items_) results.push_back(item.result);
   return results;
 }
 
 std::vector<std::string> ProcessControl::missing() {
-  const std::lock_guard acting(acting_);
+  const MutexLock acting(acting_);
   return actor_.missing();
 }
 
 std::vector<std::string> ProcessControl::violations() const {
   // Lock only mutex_: a process action that hangs may hold the actor's lock, but never mutex_.
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<std::string> violations = violations_;
   if (std::string why = actor_.guardian().intervention(); !why.empty()) {
     violations.insert(violations.begin(), std::move(why));
@@ -123,9 +123,9 @@ void ProcessControl::update_guardian() {
 }
 
 Status ProcessControl::undo() {
-  const std::lock_guard acting(acting_);
+  const MutexLock acting(acting_);
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (ended_) return {};
     ended_ = true;
     for (Item& item : items_) {
@@ -136,7 +136,7 @@ Status ProcessControl::undo() {
   hold_until(mono_now() + kUndoTimeout);
   auto undone = actor_.settle_all();
   hold_until(MonoTime::max());
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Status status;
   for (ProcessResult& result : undone) {
     if (!result.error.empty()) status = fail(ErrorCode::kUnavailable, "{}", result.error);
@@ -178,19 +178,23 @@ void ProcessControl::run(const std::stop_token& stop) {
   (void)run_in_real_time(Urgency::kProcessFaults);  // stays punctual on a busy machine
   (void)::prctl(PR_SET_TIMERSLACK, 1UL, 0UL, 0UL, 0UL);
   MonoTime tend_at = mono_now() + kTendEach;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (!stop.stop_requested()) {
     const MonoTime now = mono_now();
     Item* const next = first_waiting();
     if (next != nullptr && next->result.action.at <= now) {
-      begin(lock);
+      lock.unlock();
+      begin();
+      lock.lock();
       continue;
     }
     const MonoTime due = next != nullptr ? next->result.action.at : MonoTime::max();
     Item* const polled = first_to_poll();
     const bool quiet = due > now + kQuiet;
     if (polled != nullptr && polled->poll_at <= now && (quiet || polled->is_cheap())) {
-      poll_item(*polled, lock);
+      lock.unlock();
+      poll_item(*polled);
+      lock.lock();
       continue;
     }
     if (quiet && tend_at <= now) {
@@ -198,7 +202,7 @@ void ProcessControl::run(const std::stop_token& stop) {
       lock.unlock();
       std::vector<std::string> returned;
       {
-        const std::lock_guard acting(acting_);
+        const MutexLock acting(acting_);
         returned = actor_.tend();
       }
       lock.lock();
@@ -207,7 +211,7 @@ void ProcessControl::run(const std::stop_token& stop) {
     }
     MonoTime wake = std::min(due, quiet ? tend_at : MonoTime::max());
     if (polled != nullptr && (quiet || polled->is_cheap())) wake = std::min(wake, polled->poll_at);
-    changed_.wait_until(lock, stop, wake, [&] {
+    changed_.wait_until(lock, stop, wake, [&]() ZQ_REQUIRES(mutex_) {
       const Item* const first = first_waiting();
       return first != nullptr && first->result.action.at < due;
     });
@@ -215,10 +219,9 @@ void ProcessControl::run(const std::stop_token& stop) {
 }
 
 // Item pointers stay valid while the lock is released: a begun Item is never removed, and only this thread changes it.
-void ProcessControl::begin(std::unique_lock<std::mutex>& lock) {
-  lock.unlock();
-  std::unique_lock acting(acting_);
-  lock.lock();
+void ProcessControl::begin() {
+  MutexLock acting(acting_);
+  MutexLock lock(mutex_);
   const MonoTime began = mono_now();
   // Pick the next action only now: while this thread waited for the lock, the pending actions may have been replaced.
   Item* const first = first_waiting();
@@ -259,15 +262,14 @@ void ProcessControl::begin(std::unique_lock<std::mutex>& lock) {
   update_guardian();
 }
 
-void ProcessControl::poll_item(Item& item, std::unique_lock<std::mutex>& lock) {
-  lock.unlock();
+void ProcessControl::poll_item(Item& item) {
   Result<bool> done;
   {
-    const std::lock_guard acting(acting_);
+    const MutexLock acting(acting_);
     done = item.begun.progress();
     if (done && *done) actor_.finished(item.prepared);
   }
-  lock.lock();
+  const MutexLock lock(mutex_);
   const MonoTime now = mono_now();
   if (!done) {
     finish_failed(item, done.error().message);

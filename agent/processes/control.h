@@ -9,13 +9,13 @@
 #include <functional>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/base/process_action.h"
 #include "agent/base/time.h"
 #include "agent/processes/actor.h"
@@ -80,23 +80,23 @@ class ProcessControl {
   Status add(const std::vector<ProcessAction>& actions, bool replace, const PowerLoss& power_loss,
              const UnitRule& rule);
   void run(const std::stop_token& stop);
-  [[nodiscard]] Item* first_waiting();
-  [[nodiscard]] Item* first_to_poll();
+  [[nodiscard]] Item* first_waiting() ZQ_REQUIRES(mutex_);
+  [[nodiscard]] Item* first_to_poll() ZQ_REQUIRES(mutex_);
   // Begins the first due action. A kill begins together with all other kills scheduled for the same time.
-  void begin(std::unique_lock<std::mutex>& lock);
-  void poll_item(Item& item, std::unique_lock<std::mutex>& lock);
-  void finish(Item& item, std::string error);
-  void finish_failed(Item& item, const std::string& error);
+  void begin();
+  void poll_item(Item& item);
+  void finish(Item& item, std::string error) ZQ_REQUIRES(mutex_);
+  void finish_failed(Item& item, const std::string& error) ZQ_REQUIRES(mutex_);
   // Sets when the next resume or start action must have begun; after that the guardian process reverts the faults.
-  void update_guardian();
+  void update_guardian() ZQ_REQUIRES(mutex_);
 
-  std::mutex acting_;  // taken before mutex_; held while the actor acts
+  Mutex acting_;  // taken before mutex_; held while the actor acts, but its guardian needs no lock
   ProcessActor actor_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::condition_variable_any changed_;
-  Items items_;
-  std::vector<std::string> violations_;
-  bool ended_ = false;
+  Items items_ ZQ_GUARDED_BY(mutex_);
+  std::vector<std::string> violations_ ZQ_GUARDED_BY(mutex_);
+  bool ended_ ZQ_GUARDED_BY(mutex_) = false;
   std::jthread thread_;  // started with the first action
 };
 

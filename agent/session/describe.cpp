@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
-#include <mutex>
 
 #include "agent/api/address_codec.h"
 #include "agent/api/address_map_codec.h"
 #include "agent/base/capability.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/gate/capability_report.h"
 #include "agent/dataplane/gate/container_ports.h"
@@ -80,9 +80,9 @@ std::atomic<MonoTime> next_capability_test;
 // Caches the result, as testing capabilities starts a program and creates devices. Retests only while one is missing:
 // a kernel module or a package may have been added since.
 Abilities abilities(const std::string& load_program) {
-  static std::mutex mutex;
-  static Abilities known;
-  const std::lock_guard lock(mutex);
+  static Mutex mutex;
+  static Abilities known ZQ_GUARDED_BY(mutex);
+  const MutexLock lock(mutex);
   const bool complete = std::ranges::all_of(known.capabilities, &Capability::present);
   if (known.capabilities.empty() || (!complete && mono_now() > next_capability_test.load())) {
     known = try_all(load_program);

@@ -51,7 +51,7 @@ InventoryKeeper::InventoryKeeper(NetlinkSocket socket, Notices addresses, Notice
       own_(own) {}
 
 Result<std::shared_ptr<const Inventory>> InventoryKeeper::poll() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const MonoTime now = mono_now();
   ZQ_RETURN_IF_ERROR(take_notices());
   const bool with_containers = containers_changed_ && now >= read_containers_at_;
@@ -102,7 +102,7 @@ Result<std::shared_ptr<const Inventory>> InventoryKeeper::poll() {
 }
 
 std::set<unsigned> InventoryKeeper::container_ports() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return container_ports_;
 }
 
@@ -111,7 +111,7 @@ bool InventoryKeeper::leads_in(unsigned device) const {
 }
 
 void InventoryKeeper::set_seen(std::vector<SeenAddress> seen) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   own_changed_ = own_changed_ || seen != seen_;
   seen_ = std::move(seen);
 }

@@ -55,7 +55,7 @@ void LeaseKeeper::stop() {
 }
 
 std::optional<std::string> LeaseKeeper::failure() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return failure_;
 }
 
@@ -67,7 +67,7 @@ LeaseSettings LeaseKeeper::settings() const {
 }
 
 Status LeaseKeeper::renew(Nanos length) {
-  const std::lock_guard one_at_a_time(renewing_);
+  const MutexLock one_at_a_time(renewing_);
   const MonoTime before = mono_now();
   const MonoTime held_until = held_until_;
   const bool is_idle = idle_until_.load() == MonoTime::max();
@@ -102,7 +102,7 @@ void LeaseKeeper::run(const std::stop_token& stop) {
     }
     if (auto renewed = renew(*length); !renewed) {
       held_until_ = MonoTime{};
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       failure_ = std::move(renewed).error().message;
       return;
     }

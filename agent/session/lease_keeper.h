@@ -6,12 +6,12 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/gate/gate.h"
 
@@ -80,9 +80,9 @@ class LeaseKeeper {
   std::atomic<MonoTime> held_until_{};          // when faults end unless renewed; zero = no lease
   std::atomic<Nanos> longest_stall_{};
   std::atomic<MonoTime> idle_until_{};  // when tighten() was called; max() until then
-  std::mutex renewing_;
-  mutable std::mutex mutex_;
-  std::optional<std::string> failure_;
+  Mutex renewing_;
+  mutable Mutex mutex_;
+  std::optional<std::string> failure_ ZQ_GUARDED_BY(mutex_);
   std::jthread thread_;
 };
 

@@ -43,7 +43,7 @@ bool says_the_same(const zonequake::Observation& a, const zonequake::Observation
 Observer::Observer(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
 bool Observer::add(zonequake::Observation observation, ProbeNews news) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (news == ProbeNews::kAlive) {
     // If the probe that produced this stream event is not in probes_, the controller has removed it.
     if (const auto found = probes_.find(observation.probe()); found != probes_.end())
@@ -115,7 +115,7 @@ bool Observer::wait_with(Waiting waiter) {
 }
 
 void Observer::keep_all() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   keeps_all_ = true;
   for (auto& [id, probe] : probes_) {
     if (const std::int64_t at_ns = std::exchange(probe.confirmed_at_ns, 0); at_ns != 0) keep(id, probe, at_ns);
@@ -124,12 +124,12 @@ void Observer::keep_all() {
 }
 
 void Observer::add_paths(zonequake::PathsReply counts) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (keeps_all_) (void)wait_with(std::move(counts));
 }
 
 bool Observer::keeps_all() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return keeps_all_;
 }
 
@@ -145,7 +145,7 @@ void Observer::hand_on(Probe& probe, zonequake::Observation observation) {
 void Observer::keep_only(const zonequake::ProbeSet& set) {
   std::map<std::string, std::int64_t> pauses;
   for (const auto& probe : set.probes()) pauses[probe.id()] = stale_after(probe).count();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   pauses_ns_ = std::move(pauses);
   std::erase_if(probes_, [&](const auto& entry) {
     if (pauses_ns_.contains(entry.first)) return false;
@@ -156,9 +156,10 @@ void Observer::keep_only(const zonequake::ProbeSet& set) {
 
 zonequake::ObservationBatch Observer::take(const std::stop_token& stop) {
   zonequake::ObservationBatch batch;
-  std::unique_lock lock(mutex_);
-  if (!wake_.wait(lock, stop,
-                  [this] { return !waiting_.empty() || confirmations_ > 0 || dropped_ > 0 || keeps_all_; })) {
+  MutexLock lock(mutex_);
+  if (!wake_.wait(lock, stop, [this]() ZQ_REQUIRES(mutex_) {
+        return !waiting_.empty() || confirmations_ > 0 || dropped_ > 0 || keeps_all_;
+      })) {
     return batch;
   }
   std::set<std::string> confirmed;

@@ -7,13 +7,13 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <stop_token>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "agent.pb.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/probe/engine.h"
 
@@ -52,23 +52,23 @@ class Observer {
   };
   using Waiting = std::variant<zonequake::Observation, zonequake::Confirmation, zonequake::PathsReply>;
 
-  void confirm(Probe& probe, const zonequake::Observation& again);
-  void keep(const std::string& id, Probe& probe, std::int64_t at_ns);
-  void hand_on(Probe& probe, zonequake::Observation observation);
+  void confirm(Probe& probe, const zonequake::Observation& again) ZQ_REQUIRES(mutex_);
+  void keep(const std::string& id, Probe& probe, std::int64_t at_ns) ZQ_REQUIRES(mutex_);
+  void hand_on(Probe& probe, zonequake::Observation observation) ZQ_REQUIRES(mutex_);
   // Queues the message if it fits, and otherwise counts it as dropped.
-  bool wait_with(Waiting waiter);
-  void move_first(zonequake::ObservationBatch& batch);
+  bool wait_with(Waiting waiter) ZQ_REQUIRES(mutex_);
+  void move_first(zonequake::ObservationBatch& batch) ZQ_REQUIRES(mutex_);
 
   const std::size_t max_bytes_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::condition_variable_any wake_;
-  std::map<std::string, Probe> probes_;
-  std::map<std::string, std::int64_t> pauses_ns_;  // by probe: how long a result stays valid
-  std::deque<Waiting> waiting_;
-  std::size_t waiting_bytes_ = 0;
-  std::size_t confirmations_ = 0;  // probes with confirmed_at_ns
-  std::uint64_t dropped_ = 0;
-  bool keeps_all_ = false;
+  std::map<std::string, Probe> probes_ ZQ_GUARDED_BY(mutex_);
+  std::map<std::string, std::int64_t> pauses_ns_ ZQ_GUARDED_BY(mutex_);  // by probe: how long a result stays valid
+  std::deque<Waiting> waiting_ ZQ_GUARDED_BY(mutex_);
+  std::size_t waiting_bytes_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::size_t confirmations_ ZQ_GUARDED_BY(mutex_) = 0;  // probes with confirmed_at_ns
+  std::uint64_t dropped_ ZQ_GUARDED_BY(mutex_) = 0;
+  bool keeps_all_ ZQ_GUARDED_BY(mutex_) = false;
 };
 
 // The probes that one controller runs on this node. They outlive the gRPC stream during a planned disconnection.

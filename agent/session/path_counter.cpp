@@ -14,7 +14,7 @@ constexpr std::size_t kMostCounted = 4;  // the controller has no use for older 
 
 void PathCounter::answer(const zonequake::Beat& beat, zonequake::BeatReply& reply) {
   if (beat.count_from_mono_ns() == 0) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   latest_ = beat;
   for (zonequake::PathsReply& paths : counted_) *reply.add_paths() = std::move(paths);
   counted_.clear();
@@ -24,7 +24,7 @@ void PathCounter::answer(const zonequake::Beat& beat, zonequake::BeatReply& repl
 void PathCounter::count(const std::stop_token& stop) {
   zonequake::PathsRequest request;
   for (Nanos due{};;) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     *request.mutable_run() = latest_.run();
     // The origin moves a little, as the controller corrects for the drift of the clocks.
     const Nanos elapsed = mono_now() - mono_from_ns(latest_.count_from_mono_ns());

@@ -3,11 +3,11 @@
 
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <thread>
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 
 namespace zq {
 
@@ -24,9 +24,9 @@ class PathCounter {
   void count(const std::stop_token& stop);
 
   const Measure measure_;
-  std::mutex mutex_;
-  zonequake::Beat latest_;
-  std::deque<zonequake::PathsReply> counted_;
+  Mutex mutex_;
+  zonequake::Beat latest_ ZQ_GUARDED_BY(mutex_);
+  std::deque<zonequake::PathsReply> counted_ ZQ_GUARDED_BY(mutex_);
   std::jthread thread_;
 };
 

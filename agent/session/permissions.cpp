@@ -188,20 +188,20 @@ std::string Caller::to_string() const {
 }
 
 void Permissions::replace(NodeLimits limits) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   limits_ = std::make_shared<const NodeLimits>(std::move(limits));
   replaced_.notify_all();
 }
 
 std::shared_ptr<const NodeLimits> Permissions::await_limits(const std::shared_ptr<const NodeLimits>& known,
                                                             Nanos timeout, const std::stop_token& stop) const {
-  std::unique_lock lock(mutex_);
-  replaced_.wait_for(lock, stop, timeout, [&] { return limits_ != known; });
+  MutexLock lock(mutex_);
+  replaced_.wait_for(lock, stop, timeout, [&]() ZQ_REQUIRES(mutex_) { return limits_ != known; });
   return limits_;
 }
 
 std::shared_ptr<const NodeLimits> Permissions::limits() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return limits_;
 }
 

@@ -5,7 +5,6 @@
 
 #include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,6 +12,7 @@
 #include "agent.pb.h"
 #include "agent/api/arm_codec.h"
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/base/process_action.h"
 #include "agent/base/schedule.h"
 #include "agent/probe/http.h"
@@ -70,9 +70,9 @@ class Permissions {
                                                                Nanos timeout, const std::stop_token& stop) const;
 
  private:
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   mutable std::condition_variable_any replaced_;
-  std::shared_ptr<const NodeLimits> limits_;
+  std::shared_ptr<const NodeLimits> limits_ ZQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace zq

@@ -13,6 +13,7 @@
 #include "agent/api/protocol.h"
 #include "agent/api/tls.h"
 #include "agent/base/list.h"
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/clocks.h"
@@ -265,11 +266,11 @@ class AgentService final : public zonequake::Agent::Service {
     Observer& observer = (*probe_session)->observer;
     std::stop_source ended;
     Status refused;  // why the request-reading thread ended; set before it exits
-    std::mutex mutex;
+    Mutex mutex;
     zonequake::ProbeSet running;  // guarded by `mutex`
     std::jthread reader([&] {
       do {
-        const std::lock_guard lock(mutex);
+        const MutexLock lock(mutex);
         refused = may_observe(*context, set, share).map([](const Caller&) {});
         audit_probes(refused);
         if (!refused || set.hangs_up()) break;
@@ -282,7 +283,7 @@ class AgentService final : public zonequake::Agent::Service {
     // Rechecking permissions needs its own thread, because a client that does not read blocks this one in Write().
     const std::jthread warden([&] {
       watch_rights(*context, limits, ended.get_token(), [&](const Caller& now) {
-        const std::lock_guard lock(mutex);
+        const MutexLock lock(mutex);
         return now.identity == caller->identity && settings_.permissions->check(now, running);
       });
     });

@@ -107,14 +107,14 @@ Result<HeldRun*> Session::held_by(const zonequake::RunRef& ref) {
 }
 
 Status Session::begin_disconnection(const zonequake::RunRef& run, std::shared_ptr<ProbeSession> probe_session) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ZQ_TRY(HeldRun* const held, held_by(run));
   ZQ_RETURN_IF_ERROR(held->check_open(node_));
   return held->continue_disconnected(std::move(probe_session));
 }
 
 Result<std::shared_ptr<ProbeSession>> Session::end_disconnection(const zonequake::RunRef& run) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ZQ_TRY(HeldRun* const held, held_by(run));
   if (auto probe_session = held->give_probe_session()) return probe_session;
   return fail(ErrorCode::kRefused,
@@ -123,7 +123,7 @@ Result<std::shared_ptr<ProbeSession>> Session::end_disconnection(const zonequake
 }
 
 void Session::name_holder(zonequake::DescribeReply& reply) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   reply.set_holder(run_ ? last_->to_string() : "");
   reply.set_holder_run(run_ ? last_->run : "");
 }
@@ -145,9 +145,9 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   ZQ_TRY(auto order, read_arm(request));
   ZQ_RETURN_IF_ERROR(permissions_->check(order));
   if (control) order.exempt.push_back(*control);
-  const std::lock_guard turn(turn_);
+  const MutexLock turn(turn_);
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     ZQ_RETURN_IF_ERROR(check_fence(request.run()));
     if (is_halted()) {
       return fail(ErrorCode::kRefused, "node {} is {}; 'zonequake resume' allows runs again", node_,
@@ -180,7 +180,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   LastRun held{run->order.run, run->order.epoch, run->uplinks, "", by, {}, operator_name};
   if (last_) held = last_->followed_by(std::move(held));
   ZQ_RETURN_IF_ERROR(write_last_run(state_dir_, held, Durable::kYes));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   run_ = std::move(run);
   wake_.notify_all();
   release_at_ = {};
@@ -194,7 +194,7 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
 }
 
 Result<zonequake::AddressMapReply> Session::change_address_map(const zonequake::AddressMapRequest& request) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ZQ_TRY(HeldRun* const run, held_by(request.run()));
   ZQ_TRY(const AddressMapChange change, read_address_map_change(request, run->order.groups));
   ArmOrder changed;
@@ -209,8 +209,8 @@ Result<zonequake::AddressMapReply> Session::change_address_map(const zonequake::
 }
 
 Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request) {
-  const std::lock_guard loading(loading_);
-  std::unique_lock lock(mutex_);
+  const MutexLock loading(loading_);
+  MutexLock lock(mutex_);
   ZQ_TRY(HeldRun * run, held_by(request.run()));
   ZQ_TRY(auto schedule, read_schedule(request.schedule(), run->order.groups));
   ZQ_TRY(const auto actions, read_process_actions(request.processes()));
@@ -249,7 +249,7 @@ Result<zonequake::LoadReply> Session::load(const zonequake::LoadRequest& request
 
 Result<zonequake::BeatReply> Session::beat(const zonequake::Beat& beat, MonoTime received, bool may_hold) {
   ZQ_TRY(const auto inventory, inventory_->poll());
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ZQ_RETURN_IF_ERROR(check_fence(beat.run()));
   zonequake::BeatReply reply;
   reply.set_sequence(beat.sequence());
@@ -273,7 +273,7 @@ Result<zonequake::BeatReply> Session::beat(const zonequake::Beat& beat, MonoTime
 }
 
 Result<zonequake::PathsReply> Session::measure_paths(const zonequake::PathsRequest& request) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ZQ_TRY(HeldRun* const run, held_by(request.run()));
   if (!run->prober) {
     return fail(ErrorCode::kRefused, "run {} is ending and being cleaned up on node {}", run->order.run, node_);
@@ -288,7 +288,7 @@ Result<zonequake::ThroughputReply> Session::measure_throughput(const zonequake::
   ZQ_TRY(const IpAddress peer, read_address(request.address(), "throughput"));
   std::shared_ptr<Throughput> throughput;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     ZQ_TRY(HeldRun* const run, held_by(request.run()));
     throughput = run->throughput;
   }
@@ -304,7 +304,7 @@ Result<zonequake::ProcessReply> Session::control_processes(const zonequake::Proc
   ZQ_RETURN_IF_ERROR(permissions_->check({}, actions, /*power_is_lost=*/false));
   std::shared_ptr<ProcessControl> processes;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     ZQ_TRY(HeldRun* const run, held_by(request.run()));
     if (actions.empty()) return to_wire(run->processes->results());
     ZQ_RETURN_IF_ERROR(run->check_open(node_));
@@ -316,15 +316,15 @@ Result<zonequake::ProcessReply> Session::control_processes(const zonequake::Proc
 }
 
 Result<zonequake::EvidenceReply> Session::read_evidence(const zonequake::EvidenceRequest& request) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (is_over(request.run()) && last_remains_.evidence) return *last_remains_.evidence;
   ZQ_TRY(HeldRun* const run, held_by(request.run()));
   return make_evidence_reply(*run);
 }
 
 Result<zonequake::HealReply> Session::heal(const zonequake::HealRequest& request) {
-  const std::lock_guard turn(turn_);
-  const std::lock_guard lock(mutex_);
+  const MutexLock turn(turn_);
+  const MutexLock lock(mutex_);
   ZQ_RETURN_IF_ERROR(check_fence(request.run()));
   zonequake::HealReply reply;
   if (!run_) {  // without a run there is no fault to heal
@@ -340,8 +340,8 @@ Result<zonequake::HealReply> Session::heal(const zonequake::HealRequest& request
 }
 
 Result<zonequake::DisarmReply> Session::disarm(const zonequake::DisarmRequest& request) {
-  const std::lock_guard turn(turn_);
-  const std::lock_guard lock(mutex_);
+  const MutexLock turn(turn_);
+  const MutexLock lock(mutex_);
   ZQ_RETURN_IF_ERROR(check_fence(request.run()));
   if (run_) ZQ_RETURN_IF_ERROR(let_go(std::nullopt));
   zonequake::DisarmReply reply;
@@ -355,11 +355,11 @@ Result<zonequake::DisarmReply> Session::disarm(const zonequake::DisarmRequest& r
 }
 
 Result<zonequake::HaltReply> Session::halt(const std::string& why, const std::string& by) {
-  const std::lock_guard turn(turn_);
+  const MutexLock turn(turn_);
   zonequake::HaltReply reply;
   Status ended;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!is_halted()) halt_ = {why, by, wall_now_ns()};  // keep the first reason
     spdlog::warn("{}", halt_->to_string());
     probe_sessions_.end_workloads();
@@ -378,7 +378,8 @@ Result<zonequake::HaltReply> Session::halt(const std::string& why, const std::st
 }
 
 Result<zonequake::ResumeReply> Session::resume() {
-  const std::scoped_lock lock(turn_, mutex_);
+  const MutexLock turn(turn_);
+  const MutexLock lock(mutex_);
   zonequake::ResumeReply reply;
   if (!is_halted()) return reply;
   Halt lifted = *halt_;
@@ -404,21 +405,21 @@ Status Session::let_go(const std::optional<std::string>& why) {
 }
 
 void Session::release(const std::string& why) {
-  const std::lock_guard turn(turn_);
-  const std::lock_guard lock(mutex_);
+  const MutexLock turn(turn_);
+  const MutexLock lock(mutex_);
   if (!run_) return;
   if (auto released = let_go(why); !released) spdlog::error("{}", released.error().message);
 }
 
 void Session::watch(const std::stop_token& stop) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   MonoTime last = mono_now();
   while (true) {
     if (!run_) {
       lock.unlock();
       inventory_->set_seen({});
       lock.lock();
-      if (!wake_.wait(lock, stop, [this] { return run_ != nullptr; })) return;
+      if (!wake_.wait(lock, stop, [this]() ZQ_REQUIRES(mutex_) { return run_ != nullptr; })) return;
       last = mono_now();
     }
     // Leaving the idle state costs a CPU more than the checks do, so agents that share a machine wake together.

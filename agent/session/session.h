@@ -8,7 +8,6 @@
 #include <condition_variable>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +16,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/os/audit_log.h"
 #include "agent/session/held_run.h"
 #include "agent/session/inventory.h"
@@ -59,19 +59,19 @@ class Session {
   Result<zonequake::HaltReply> halt(const std::string& why, const std::string& by);
   Result<zonequake::ResumeReply> resume();
   [[nodiscard]] std::optional<Halt> last_halt() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return halt_;
   }
 
   // Checks that the run may use the node's probes: it holds the node, or no run does.
   Status may_observe(const zonequake::RunRef& run) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return check_fence(run);
   }
   // Registers the workloads of a ProbeSession, so that they stop when the agent ends the run or the node is halted,
   // even if the controller hangs. A Disarm request does not stop them; the controller decides then.
   void track_workloads(const zonequake::RunRef& run, const std::shared_ptr<ProbeSession>& probe_session) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     probe_sessions_.add(run.run(), probe_session);
     if (is_halted()) probe_session->workloads.request_stop();
   }
@@ -83,7 +83,7 @@ class Session {
   void name_holder(zonequake::DescribeReply& reply);
   // Returns the operator's name that arm() was given; nothing unless this run holds the node.
   [[nodiscard]] std::optional<std::string> armed_by(const std::string& run) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return run_ && last_->run == run ? std::optional(last_->operator_name) : std::nullopt;
   }
   // Returns the audit log. The session itself logs the end of each run that its controller did not end.
@@ -96,21 +96,22 @@ class Session {
  private:
   Session(std::string node, std::string state_dir, OwnNetwork network, std::shared_ptr<const Permissions> permissions,
           std::unique_ptr<InventoryKeeper> inventory);
-  // The caller holds mutex_.
-  [[nodiscard]] bool is_halted() const { return halt_ && !halt_->is_lifted; }
+  [[nodiscard]] bool is_halted() const ZQ_REQUIRES(mutex_) { return halt_ && !halt_->is_lifted; }
   // Returns whether this run was the last to hold the node and has ended.
-  [[nodiscard]] bool is_over(const zonequake::RunRef& ref) const { return !run_ && last_ && last_->run == ref.run(); }
-  Result<HeldRun*> held_by(const zonequake::RunRef& ref);
-  Status check_fence(const zonequake::RunRef& ref);
+  [[nodiscard]] bool is_over(const zonequake::RunRef& ref) const ZQ_REQUIRES(mutex_) {
+    return !run_ && last_ && last_->run == ref.run();
+  }
+  Result<HeldRun*> held_by(const zonequake::RunRef& ref) ZQ_REQUIRES(mutex_);
+  Status check_fence(const zonequake::RunRef& ref) ZQ_REQUIRES(mutex_);
   // Lets the controller process that sent `ref` take over the run if its epoch (creation time) is newer.
-  void take_over(const zonequake::RunRef& ref);
+  void take_over(const zonequake::RunRef& ref) ZQ_REQUIRES(mutex_);
   Status check_epoch(const zonequake::RunRef& ref, std::uint64_t newest) const;
   // Ends the run and frees the node for other runs. `why` is empty if the run's controller requested it.
-  Status let_go(const std::optional<std::string>& why);
-  void remember(LastRun run);
+  Status let_go(const std::optional<std::string>& why) ZQ_REQUIRES(mutex_);
+  void remember(LastRun run) ZQ_REQUIRES(mutex_);
   // Releases the run if its controller has been silent for the orphan timeout or is no longer authorised. `stalled` is
   // how late this check runs.
-  void check_controller(Nanos stalled);
+  void check_controller(Nanos stalled) ZQ_REQUIRES(mutex_);
 
   void watch(const std::stop_token& stop);
 
@@ -120,18 +121,18 @@ class Session {
   const OwnNetwork network_;
   const std::shared_ptr<const Permissions> permissions_;
   const std::unique_ptr<InventoryKeeper> inventory_;
-  std::mutex turn_;     // held while a run begins or ends; taken before mutex_
-  std::mutex loading_;  // serialises load(); taken before mutex_
-  // Guards the members below. Not held while arming or writing the process journal, so that heartbeats continue.
-  std::mutex mutex_;
+  Mutex turn_;     // held while a run begins or ends; taken before mutex_
+  Mutex loading_;  // serialises load(); taken before mutex_
+  // Not held while arming or writing the process journal, so that heartbeats continue.
+  Mutex mutex_;
   std::condition_variable_any wake_;
-  std::unique_ptr<HeldRun> run_;
-  MonoTime release_at_{};                   // earliest time to end a silent controller's run
-  std::optional<LastRun> last_;             // the current or the last run
-  std::optional<Halt> halt_;                // the last halt
-  zonequake::Disconnection disconnection_;  // the latest planned one; kept after the run ends
-  RunLeftovers last_remains_;               // of the newest run
-  ProbeSessions probe_sessions_;
+  std::unique_ptr<HeldRun> run_ ZQ_GUARDED_BY(mutex_);
+  MonoTime release_at_ ZQ_GUARDED_BY(mutex_){};                   // earliest time to end a silent controller's run
+  std::optional<LastRun> last_ ZQ_GUARDED_BY(mutex_);             // the current or the last run
+  std::optional<Halt> halt_ ZQ_GUARDED_BY(mutex_);                // the last halt
+  zonequake::Disconnection disconnection_ ZQ_GUARDED_BY(mutex_);  // the latest planned one; kept after the run ends
+  RunLeftovers last_remains_ ZQ_GUARDED_BY(mutex_);               // of the newest run
+  ProbeSessions probe_sessions_ ZQ_GUARDED_BY(mutex_);
   std::jthread watcher_;
 };
 

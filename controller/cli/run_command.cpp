@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <list>
-#include <mutex>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
@@ -11,6 +10,7 @@
 
 #include "agent/api/protocol.h"
 #include "agent/base/json.h"
+#include "agent/base/mutex.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -189,7 +189,7 @@ class ExperimentSeries {
   const RunOptions& options_;
   WebServer* const page_;
   const MonoTime began_ = mono_now();
-  std::mutex mutex_;  // guards the members below
+  Mutex mutex_;
   RunSeries runs_;
   int worst_ = kExitPassed;
   nlohmann::json results_ = nlohmann::json::array();
@@ -215,7 +215,7 @@ Status ExperimentSeries::run(std::list<Part>& parts) {
   auto next = parts.begin();
   const auto work = [&] {
     while (true) {
-      std::unique_lock lock(mutex_);
+      MutexLock lock(mutex_);
       if (!status || next == parts.end()) return;
       Part& part = *next++;
       lock.unlock();
@@ -272,7 +272,7 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
   end_abandoned(store, part.cluster, part.testbed.get(), printing_to(out));
   for (const Experiment* experiment : part.runs) {
     if (stop.stop_requested()) {  // the remaining runs are skipped
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       worst_ = worse_exit_code(worst_, kExitAborted);
       files_.add(
           Error{ErrorCode::kCancelled, fmt::format("stopped before all runs on {} had started", part.cluster.name)});
@@ -292,7 +292,7 @@ Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
 Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store& store, std::FILE* out) {
   std::string place;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     place = runs_.begin();
   }
   const MonoTime began = mono_now();
@@ -322,7 +322,7 @@ Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store
     ZQ_TRY(const std::string text, run_json(store, outcome.id));
     document = parse_json(text);
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (arguments_.json) results_.push_back(std::move(document));
   if (arguments_.variants.given()) return {};  // only their comparison passes or fails
   // Some catalogue experiments need other timeouts than this cluster has. Skipping them is not a failure.

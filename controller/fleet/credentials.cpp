@@ -10,10 +10,10 @@
 #include <filesystem>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <set>
 
 #include "agent/api/tls.h"
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/file.h"
@@ -83,8 +83,8 @@ grpc::ChannelArguments channel_arguments() {
 
 // The node name in an agent's certificate. gRPC's threads write it.
 struct ShownName {
-  std::mutex mutex;
-  std::string name;
+  Mutex mutex;
+  std::string name ZQ_GUARDED_BY(mutex);
 };
 
 // Accepts any agent certificate and records its node name. gRPC has already verified the signature of the CA.
@@ -98,7 +98,7 @@ class AnyAgent final : public grpc::experimental::ExternalCertificateVerifier {
     for (const grpc::string_ref& uri : request->uri_names()) {
       auto identity = read_identity({uri.data(), uri.size()});
       if (!identity || identity->role != Role::kAgent) continue;
-      const std::lock_guard lock(shown_->mutex);
+      const MutexLock lock(shown_->mutex);
       shown_->name = std::move(identity->name);
       *status = grpc::Status::OK;
     }
@@ -304,7 +304,7 @@ std::vector<std::string> names_of_agents(const std::vector<std::string>& address
            channels[i]->WaitForStateChange(state, deadline)) {
       state = channels[i]->GetState(true);
     }
-    const std::lock_guard lock(shown[i]->mutex);
+    const MutexLock lock(shown[i]->mutex);
     names[i] = shown[i]->name;
   }
   return names;

@@ -12,7 +12,7 @@ constexpr std::size_t kMostOpen = 8;  // bounds the memory while the snapshots a
 void PushedPaths::add(NodeId node, const zonequake::PathsReply& reply, const ClockEstimate& clock) {
   const MonoTime due = origin_ + Nanos{reply.due_ns()};
   const MonoTime at = mono_from_ns(reply.at_mono_ns()) - clock.offset;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (due <= taken_until_ || std::chrono::abs(at - due) > kLatestReading) return;
   open_[due].push_back({node, at, clock, reply.SerializeAsString()});
   if (open_.size() > kMostOpen) taken_until_ = open_.extract(open_.begin()).key();
@@ -21,7 +21,7 @@ void PushedPaths::add(NodeId node, const zonequake::PathsReply& reply, const Clo
 std::map<MonoTime, PathSnapshot> PushedPaths::take(MonoTime now, std::size_t agents) {
   std::map<MonoTime, PathSnapshot> taken;
   zonequake::PathsReply reply;
-  for (std::unique_lock lock(mutex_); !open_.empty(); lock.lock()) {
+  for (MutexLock lock(mutex_); !open_.empty(); lock.lock()) {
     const MonoTime due = open_.begin()->first;
     if (open_.begin()->second.size() < agents && now < due + longest_wait_) break;
     taken_until_ = due;

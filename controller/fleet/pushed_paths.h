@@ -2,8 +2,8 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 
+#include "agent/base/mutex.h"
 #include "controller/verify/path_matrix.h"
 
 namespace zq {
@@ -37,9 +37,9 @@ class PushedPaths {
   const NodeIndex nodes_;
   const MonoTime origin_;
   const Nanos longest_wait_;
-  std::mutex mutex_;
-  std::map<MonoTime, std::vector<Pushed>> open_;
-  MonoTime taken_until_ = origin_;
+  Mutex mutex_;
+  std::map<MonoTime, std::vector<Pushed>> open_ ZQ_GUARDED_BY(mutex_);
+  MonoTime taken_until_ ZQ_GUARDED_BY(mutex_) = origin_;
 };
 
 }  // namespace zq

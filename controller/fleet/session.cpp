@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <mutex>
 #include <set>
 #include <stop_token>
 #include <thread>
@@ -18,6 +17,7 @@
 #include "agent/api/arm_codec.h"
 #include "agent/api/protocol.h"
 #include "agent/base/capability.h"
+#include "agent/base/mutex.h"
 #include "agent/os/clocks.h"
 #include "agent/os/shortage.h"
 #include "agent/os/unix_socket.h"
@@ -167,7 +167,7 @@ class FleetSession::Streams final : public AgentStreams {
   }
 
   std::optional<ClockEstimate> clock(std::size_t node) const override {
-    const std::lock_guard calling(calling_back_);
+    const MutexLock calling(calling_back_);
     const auto& heartbeat = connections_[node].heartbeat;
     return heartbeat ? heartbeat->health().clock : std::nullopt;
   }
@@ -245,7 +245,7 @@ class FleetSession::Streams final : public AgentStreams {
       agent.heartbeat->wait_done();
       auto next = start_beating(agent, std::make_unique<HeartbeatStream>(settings_of(node), *agent.heartbeat));
       {
-        const std::lock_guard lock(calling_back_);
+        const MutexLock lock(calling_back_);
         std::swap(next, agent.heartbeat);
       }
       agent.observe->wait_done();
@@ -266,7 +266,7 @@ class FleetSession::Streams final : public AgentStreams {
       for (std::size_t step = 0; step < steps; ++step) {
         if (!sleep_unless_stopped(round + static_cast<int>(step) * each - mono_now(), stop)) return;
         for (std::size_t i = step; i < nodes && session_.decider_.are_fresh(); i += steps) {
-          const std::lock_guard calling(calling_back_);
+          const MutexLock calling(calling_back_);
           if (connections_[i].heartbeat) connections_[i].heartbeat->beat();
         }
       }
@@ -299,7 +299,7 @@ class FleetSession::Streams final : public AgentStreams {
 
   FleetSession& session_;
   std::vector<Connection>& connections_;
-  mutable std::mutex calling_back_;  // held while a heartbeat stream is replaced
+  mutable Mutex calling_back_;  // held while a heartbeat stream is replaced
   ObservationSink sink_;
   std::jthread beater_, closer_;
 };

@@ -8,12 +8,12 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 
 #include "agent.grpc.pb.h"
 #include "agent/api/address_map_codec.h"
+#include "agent/base/mutex.h"
 #include "controller/fleet/fleet.h"
 #include "controller/fleet/pushed_paths.h"
 #include "controller/verify/clock.h"
@@ -51,14 +51,14 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
   }
 
   void send(Request message) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (closing_ || has_last_) return;
     queue_.push_back(std::move(message));
     write_next();
   }
   // Queues a final message. The agent ends the stream after it has sent its remaining data.
   void send_last(Request message) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (closing_ || has_last_) return;
     has_last_ = true;
     queue_.push_back(std::move(message));
@@ -67,13 +67,13 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
 
   // Returns whether no message is queued or being written, which means that the agent keeps up.
   [[nodiscard]] bool idle() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return queue_.empty();
   }
 
   void cancel() {
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       closing_ = cancelled_ = true;
     }
     context_.TryCancel();
@@ -83,26 +83,26 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
   // still be running, as after a message that cannot be parsed.
   [[nodiscard]] bool is_broken() const {
     constexpr Nanos kHeartbeatErrorGrace = std::chrono::seconds(1);  // lets heartbeats fail first
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return read_ended_ && !cancelled_ && !has_last_ && mono_now() - *read_ended_ > kHeartbeatErrorGrace;
   }
 
   // Returns the stream's final status, or nothing while it is open.
   [[nodiscard]] std::optional<grpc::Status> end() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return end_;
   }
 
   // Waits until OnDone() has released the lock, which is gRPC's last access to this object.
   void wait_done() {
-    std::unique_lock lock(mutex_);
-    finished_.wait(lock, [this] { return end_.has_value(); });
+    MutexLock lock(mutex_);
+    finished_.wait(lock, [this]() ZQ_REQUIRES(mutex_) { return end_.has_value(); });
   }
 
   void OnReadDone(bool ok) override {
     if (!ok) {
       {
-        const std::lock_guard lock(mutex_);
+        const MutexLock lock(mutex_);
         closing_ = true;
         read_ended_ = mono_now();
       }
@@ -114,7 +114,7 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
   }
 
   void OnWriteDone(bool ok) override {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     writing_ = false;
     if (!queue_.empty()) queue_.pop_front();
     if (!ok) closing_ = true;
@@ -123,7 +123,7 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
 
   void OnDone(const grpc::Status& status) override {
     ended(status);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     end_ = status;
     finished_.notify_all();
   }
@@ -133,7 +133,7 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
   virtual void ended(const grpc::Status& status) = 0;
 
  private:
-  void write_next() {  // requires mutex_
+  void write_next() ZQ_REQUIRES(mutex_) {
     if (writing_ || queue_.empty() || closing_) return;
     writing_ = true;
     if (has_last_ && queue_.size() == 1) {
@@ -144,16 +144,16 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
   }
 
   grpc::ClientContext context_;
-  mutable std::mutex mutex_;
+  mutable Mutex mutex_;
   std::condition_variable finished_;
-  std::deque<Request> queue_;
+  std::deque<Request> queue_ ZQ_GUARDED_BY(mutex_);
   Reply incoming_;
-  bool writing_ = false;
-  bool closing_ = false;
-  bool cancelled_ = false;  // by the controller
-  std::optional<MonoTime> read_ended_;
-  bool has_last_ = false;  // the final message is queued or sent
-  std::optional<grpc::Status> end_;
+  bool writing_ ZQ_GUARDED_BY(mutex_) = false;
+  bool closing_ ZQ_GUARDED_BY(mutex_) = false;
+  bool cancelled_ ZQ_GUARDED_BY(mutex_) = false;  // by the controller
+  std::optional<MonoTime> read_ended_ ZQ_GUARDED_BY(mutex_);
+  bool has_last_ ZQ_GUARDED_BY(mutex_) = false;  // the final message is queued or sent
+  std::optional<grpc::Status> end_ ZQ_GUARDED_BY(mutex_);
 };
 
 class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::BeatReply> {
@@ -167,7 +167,7 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
   explicit HeartbeatStream(Settings settings) : settings_(std::move(settings)) {}
   // Continues an ended stream to the same agent, keeping its clock estimate and inventory.
   HeartbeatStream(Settings settings, const HeartbeatStream& before) : settings_(std::move(settings)) {
-    const std::lock_guard lock(before.state_mutex_);
+    const MutexLock lock(before.state_mutex_);
     clock_ = before.clock_;
     health_.inventory = before.health_.inventory;
     health_.clocks = before.health_.clocks;
@@ -179,7 +179,7 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
     zonequake::Beat beat;
     *beat.mutable_run() = settings_.run;
     {
-      const std::lock_guard lock(state_mutex_);
+      const MutexLock lock(state_mutex_);
       beat.set_sequence(++sequence_);
       if (health_.inventory) beat.set_inventory(health_.inventory->revision);
       if (const auto clock = clock_.estimate(mono_now()); clock && settings_.paths != nullptr)
@@ -190,7 +190,7 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
   }
 
   [[nodiscard]] AgentHealth health() const {
-    const std::lock_guard lock(state_mutex_);
+    const MutexLock lock(state_mutex_);
     AgentHealth result = health_;
     result.clock = clock_.estimate(mono_now());
     result.jumped = clock_.jumped();
@@ -201,7 +201,7 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
   void handle(const zonequake::BeatReply& reply) override {
     const MonoTime now = mono_now();
     {
-      const std::lock_guard lock(state_mutex_);
+      const MutexLock lock(state_mutex_);
       clock_.add({.sent_ns = reply.controller_mono_ns(),
                   .remote_received_ns = reply.received_mono_ns(),
                   .remote_sent_ns = reply.sent_mono_ns(),
@@ -218,13 +218,13 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
   }
 
   void ended(const grpc::Status& status) override {
-    const std::lock_guard lock(state_mutex_);
+    const MutexLock lock(state_mutex_);
     health_.error = status.ok() ? Error{ErrorCode::kUnavailable, "the agent closed the gRPC stream"}
                                 : Error{code_of(status), status.error_message()};
   }
 
  private:
-  void take_inventory(const zonequake::Inventory& message) {  // requires state_mutex_
+  void take_inventory(const zonequake::Inventory& message) ZQ_REQUIRES(state_mutex_) {
     if (health_.inventory && health_.inventory->revision == message.revision()) return;
     if (auto inventory = read_inventory(message)) {
       health_.inventory = std::make_shared<const Inventory>(std::move(*inventory));
@@ -234,10 +234,10 @@ class HeartbeatStream final : public BidiStream<zonequake::Beat, zonequake::Beat
   }
 
   const Settings settings_;
-  mutable std::mutex state_mutex_;
-  std::uint64_t sequence_ = 0;
-  ClockFilter clock_;
-  AgentHealth health_;
+  mutable Mutex state_mutex_;
+  std::uint64_t sequence_ ZQ_GUARDED_BY(state_mutex_) = 0;
+  ClockFilter clock_ ZQ_GUARDED_BY(state_mutex_);
+  AgentHealth health_ ZQ_GUARDED_BY(state_mutex_);
 };
 
 class ObserveStream final : public BidiStream<zonequake::ProbeSet, zonequake::ObservationBatch> {

@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
-#include <mutex>
 #include <set>
 #include <string_view>
 #include <thread>
 
+#include "agent/base/mutex.h"
 #include "agent/os/clocks.h"
 #include "controller/check/ports.h"
 #include "controller/check/rules.h"
@@ -35,7 +35,7 @@ class PortTrials {
  public:
   // Adds a probe for each port to its node's probe set. Call it before the sets are sent.
   void add(const std::vector<PortFacts>& ports, std::vector<zonequake::ProbeSet>& sets) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     for (const PortFacts& port : ports) {
       zonequake::Probe& probe = *sets[port.from].add_probes();
       probe.set_id(fmt::format("{}{}", kPortProbe, trials_.size()));
@@ -51,7 +51,7 @@ class PortTrials {
   void take(const zonequake::Observation& seen) {
     const std::string_view name = seen.probe();
     if (!name.starts_with(kPortProbe)) return;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     std::size_t number = trials_.size();
     std::from_chars(name.data() + kPortProbe.size(), name.data() + name.size(), number);
     if (number >= trials_.size()) return;
@@ -64,14 +64,14 @@ class PortTrials {
 
   // Returns whether every port has a result, except those of nodes in facts.unchecked.
   [[nodiscard]] bool complete(const Facts& facts) const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return std::ranges::all_of(
         trials_, [&facts](const Trial& trial) { return trial.tried || facts.unchecked.contains(trial.port.from); });
   }
 
   // Adds the tested ports to facts.ports and the others to facts.missing.
   void add_to(Facts& facts, const Cluster& cluster) const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     for (const auto& [port, tried] : trials_) {
       if (tried) {
         facts.ports.push_back(port);
@@ -87,8 +87,8 @@ class PortTrials {
     PortFacts port;
     bool tried = false;
   };
-  mutable std::mutex mutex_;
-  std::vector<Trial> trials_;  // indexed by the number in the probe's ID
+  mutable Mutex mutex_;
+  std::vector<Trial> trials_ ZQ_GUARDED_BY(mutex_);  // indexed by the number in the probe's ID
 };
 
 class Inspector {

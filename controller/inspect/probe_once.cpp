@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <condition_variable>
 #include <map>
-#include <mutex>
 
 #include "agent/base/list.h"
+#include "agent/base/mutex.h"
 #include "agent/os/names.h"
 #include "agent/probe/attempt.h"
 #include "controller/run/signals/names.h"
@@ -57,7 +57,7 @@ Status check_names(const NodeProbe& probe, const NameErrors& errors) {
 std::vector<Result<zonequake::Observation>> probe_once(
     FleetSession& fleet, const Cluster& cluster, const std::vector<NodeProbe>& probes, const std::stop_token& stop,
     const std::function<bool(const zonequake::Observation&)>& is_interim) {
-  std::mutex mutex;
+  Mutex mutex;
   std::condition_variable arrived;
   std::map<std::pair<std::size_t, std::string>, zonequake::Observation> answers;
   std::set<std::pair<std::size_t, std::string>> settled;
@@ -76,7 +76,7 @@ std::vector<Result<zonequake::Observation>> probe_once(
     ++requested;
   }
   const auto collect = [&](std::size_t node, const zonequake::ObservationBatch& batch) {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     for (const auto& observation : batch.observations()) {
       if (settled.contains({node, observation.probe()})) continue;
       answers[{node, observation.probe()}] = observation;
@@ -87,7 +87,7 @@ std::vector<Result<zonequake::Observation>> probe_once(
   fleet.streams().start_observing(std::move(sets), collect);
   {
     const MonoTime deadline = mono_now() + longest + kSlack;
-    std::unique_lock lock(mutex);
+    MutexLock lock(mutex);
     while (settled.size() < requested && mono_now() < deadline && !stop.stop_requested())
       arrived.wait_for(lock, kStopPollInterval);
   }

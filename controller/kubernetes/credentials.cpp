@@ -87,7 +87,7 @@ Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
     if (absl::Time end; absl::ParseTime(absl::RFC3339_full, status["expirationTimestamp"], &end, nullptr))
       wait = std::max(kShortestRenewal, absl::ToChronoNanoseconds(end - absl::Now()) / 2);
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (identity == identity_) return wait;
   if (!identity.token.empty()) remember_secret(identity.token);
   identity_ = std::move(identity);
@@ -102,12 +102,12 @@ void Credentials::keep_renewing(const std::stop_token& stop, Nanos first_wait) {
 }
 
 ClientIdentity Credentials::current() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return identity_;
 }
 
 void Credentials::attach(zonequake::HttpProbe& request) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!identity_.token.empty()) (*request.mutable_headers())["Authorization"] = "Bearer " + identity_.token;
   request.set_cert_pem(identity_.cert_pem);
   request.set_key_pem(identity_.key_pem);
@@ -117,7 +117,7 @@ void Credentials::attach(zonequake::HttpProbe& request) const {
 }
 
 std::uint64_t Credentials::revision() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return revision_;
 }
 

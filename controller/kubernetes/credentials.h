@@ -2,12 +2,12 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <thread>
 
 #include "agent.pb.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/kubernetes/kubeconfig.h"
 
@@ -34,9 +34,9 @@ class Credentials {
   void keep_renewing(const std::stop_token& stop, Nanos first_wait);
 
   const Context context_;
-  mutable std::mutex mutex_;
-  ClientIdentity identity_;
-  std::uint64_t revision_ = 0;
+  mutable Mutex mutex_;
+  ClientIdentity identity_ ZQ_GUARDED_BY(mutex_);
+  std::uint64_t revision_ ZQ_GUARDED_BY(mutex_) = 0;
   std::jthread renewer_;  // declared last, because it uses the other members
 };
 

@@ -8,7 +8,7 @@ Announcer::Announcer(RunListener& to) : to_(to), thread_([this] { work(); }) {}
 
 Announcer::~Announcer() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     ends_ = true;
     changed_.notify_all();
   }
@@ -16,16 +16,16 @@ Announcer::~Announcer() {
 }
 
 void Announcer::put(std::function<void()> deliver, bool is_tick) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (is_tick && !news_.empty() && news_.back().is_tick) news_.pop_back();
   news_.push_back({.deliver = std::move(deliver), .is_tick = is_tick});
   changed_.notify_all();
 }
 
 void Announcer::work() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return !news_.empty() || ends_; });
+    changed_.wait(lock, [this]() ZQ_REQUIRES(mutex_) { return !news_.empty() || ends_; });
     if (news_.empty()) return;
     const News next = std::move(news_.front());
     news_.pop_front();

@@ -5,11 +5,11 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "controller/run/runner.h"
 
 namespace zq {
@@ -43,10 +43,10 @@ class Announcer final : public RunListener {
   void work();
 
   RunListener& to_;
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
-  std::deque<News> news_;
-  bool ends_ = false;
+  std::deque<News> news_ ZQ_GUARDED_BY(mutex_);
+  bool ends_ ZQ_GUARDED_BY(mutex_) = false;
   std::thread thread_;  // declared last, because it uses the other members
 };
 

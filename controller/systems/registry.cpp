@@ -1,8 +1,8 @@
 #include "controller/systems/registry.h"
 
 #include <filesystem>
-#include <mutex>
 
+#include "agent/base/mutex.h"
 #include "agent/toml/hint.h"
 #include "controller/systems/described/system_file.h"
 #include "controller/systems/files.h"
@@ -43,20 +43,20 @@ class Registry {
   Result<const SystemKind*> add(const std::string& path) {
     const auto file = read_text_file(path).and_then(
         [&](std::string text) { return described::parse_system_file(std::move(text), path); });
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (file) files_.push_back(*file);
     return kinds_[std::filesystem::path(path).stem()] = file.map([](const auto& parsed) { return &parsed->kind; });
   }
 
   Kinds kinds() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return kinds_;
   }
 
  private:
-  std::mutex mutex_;
-  Kinds kinds_;
-  std::vector<std::shared_ptr<const described::SystemFile>> files_;  // also the replaced ones
+  Mutex mutex_;
+  Kinds kinds_ ZQ_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<const described::SystemFile>> files_ ZQ_GUARDED_BY(mutex_);  // also the replaced ones
 };
 
 Registry& registry() {

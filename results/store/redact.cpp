@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <functional>
-#include <mutex>
 #include <set>
 #include <utility>
 
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "experiments/format/inline_secrets.h"
 
@@ -14,9 +14,9 @@ namespace {
 
 constexpr std::size_t kShortestFragment = 4;  // shorter parts of a secret would match any text
 
-std::mutex remembered_mutex;
+Mutex remembered_mutex;
 // The size and value of each secret to mask. The longest come first, because one secret may contain another.
-std::set<std::pair<std::size_t, std::string>, std::greater<>> remembered_secrets;
+std::set<std::pair<std::size_t, std::string>, std::greater<>> remembered_secrets ZQ_GUARDED_BY(remembered_mutex);
 
 std::string redact_inline(std::string_view text, bool only_urls) {
   std::string masked;
@@ -32,13 +32,13 @@ std::string redact_inline(std::string_view text, bool only_urls) {
 }  // namespace
 
 void remember_secret(const std::string& value) {
-  const std::lock_guard lock(remembered_mutex);
+  const MutexLock lock(remembered_mutex);
   if (!value.empty()) remembered_secrets.emplace(value.size(), value);
 }
 
 std::string redact_line(std::string_view text) {
   std::string line(text);
-  const std::lock_guard lock(remembered_mutex);
+  const MutexLock lock(remembered_mutex);
   for (const auto& [whole, secret] : remembered_secrets) replace_all(line, secret, kRedacted);
   for (const auto& [whole, secret] : remembered_secrets) {
     for (std::size_t size = std::min(whole - 1, line.size()); size >= kShortestFragment; --size) {

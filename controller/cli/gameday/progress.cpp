@@ -45,7 +45,7 @@ void GameDayProgress::print(const std::string& line) {
 }
 
 void GameDayProgress::began(std::size_t experiment) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   experiment_ = experiment;
   waits_for_.clear();
 }
@@ -58,7 +58,7 @@ void GameDayProgress::ended(std::size_t /*experiment*/, const GameDayExperimentR
 
 void GameDayProgress::waits(const std::string& why, std::int64_t until_wall_ns) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     waits_for_ = why;
     until_wall_ns_ = until_wall_ns;
   }
@@ -86,7 +86,7 @@ Result<RunOutcome> GameDayProgress::follow(std::size_t experiment,
 }
 
 std::vector<std::string> GameDayProgress::lines() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const std::size_t experiment = experiment_;
   const std::string waits_for = waits_for_;
   const Nanos left{std::max<std::int64_t>(until_wall_ns_ - wall_now_ns(), 0)};

@@ -5,12 +5,12 @@
 #include <cstdio>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "controller/cli/gameday/planned.h"
 #include "controller/cli/live/runs.h"
 #include "controller/cli/live/screen.h"
@@ -46,10 +46,10 @@ class GameDayProgress final : public GameDayListener {
   const bool color_;
   LiveRuns& runs_;
   LiveStandings standings_;
-  std::mutex mutex_;  // guards the members below
-  std::size_t experiment_ = 0;
-  std::string waits_for_;  // what the game day is waiting for; empty while an experiment runs
-  std::int64_t until_wall_ns_ = 0;
+  Mutex mutex_;
+  std::size_t experiment_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::string waits_for_ ZQ_GUARDED_BY(mutex_);  // what the game day is waiting for; empty while an experiment runs
+  std::int64_t until_wall_ns_ ZQ_GUARDED_BY(mutex_) = 0;
   // Null without a terminal. Declared last because its thread uses the members above.
   std::unique_ptr<LiveScreen> screen_;
 };

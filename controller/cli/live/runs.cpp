@@ -36,18 +36,19 @@ std::vector<BegunFault> faults_in(const Experiment& experiment, const std::strin
 }  // namespace
 
 bool LiveRuns::show(const Moment& moment) {
-  const std::unique_lock lock(mutex_, std::try_to_lock);
-  if (lock) moments_[moment->run] = moment;
-  return lock.owns_lock();
+  if (!mutex_.try_lock()) return false;
+  const MutexLock lock(mutex_, std::adopt_lock);
+  moments_[moment->run] = moment;
+  return true;
 }
 
 void LiveRuns::end(const Moment& moment) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   moments_[moment->run] = moment;
 }
 
 std::vector<LiveRuns::Moment> LiveRuns::snapshots() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<Moment> all;
   for (const auto& [run, moment] : moments_) all.push_back(moment);
   return all;

@@ -3,11 +3,11 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/run/runner.h"
 
@@ -41,8 +41,8 @@ class LiveRuns {
   [[nodiscard]] std::vector<Moment> snapshots() const;  // ordered by run number
 
  private:
-  mutable std::mutex mutex_;
-  std::map<RunId, Moment> moments_;
+  mutable Mutex mutex_;
+  std::map<RunId, Moment> moments_ ZQ_GUARDED_BY(mutex_);
 };
 
 // Publishes snapshots of a run to LiveRuns, and forwards every call to the next listener.

@@ -188,7 +188,7 @@ void LiveScreen::paint() {
   std::string text(kCutLines);
   for (const std::string& line : lines) text += line + "\n";
   text += kWrapLines;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!can_paint(out_)) {
     painted_ = 0;  // in the background now: erasing the old lines would hit the shell's output
     return;
@@ -199,7 +199,7 @@ void LiveScreen::paint() {
 }
 
 void LiveScreen::print(std::string_view text) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   clear();
   std::fwrite(text.data(), 1, text.size(), out_);
   std::fflush(out_);

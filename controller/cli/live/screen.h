@@ -3,12 +3,12 @@
 
 #include <cstdio>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/cli/live/texts.h"
 
@@ -37,12 +37,12 @@ class LiveScreen {
 
  private:
   void paint();
-  void clear();
+  void clear() ZQ_REQUIRES(mutex_);
 
   std::FILE* const out_;
   const std::function<std::vector<std::string>()> lines_;
-  std::mutex mutex_;  // guards painted_ and the output
-  std::size_t painted_ = 0;
+  Mutex mutex_;  // guards painted_ and the output
+  std::size_t painted_ ZQ_GUARDED_BY(mutex_) = 0;
   std::jthread thread_;  // declared last, because the thread uses the fields above
 };
 

@@ -6,11 +6,11 @@
 #include <iostream>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <thread>
 #include <utility>
 
+#include "agent/base/mutex.h"
 #include "agent/base/shell_word.h"
 #include "agent/os/clocks.h"
 #include "agent/toml/hint.h"
@@ -101,7 +101,7 @@ class Waiting {
     print_merged(digest_, unprinted_);
   }
   void heard(const std::string& node, const zonequake::HaltReply& reply) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     silent_.erase(node);
     const NodeMessage message{fmt::format("{}: {}", node, what_was_halted(reply)), node, reply.run()};
     // No store records what a halt could not revert, so each such node keeps its line.
@@ -117,16 +117,16 @@ class Waiting {
 
   void print_pending(const std::stop_token& stop) {
     if (!sleep_unless_stopped(kMoment, stop)) return;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (silent_.empty()) return;
     print_merged(digest_, std::exchange(unprinted_, {}));
     fmt::print(stderr, "zonequake: no answer yet from {}\n", join_first({silent_.begin(), silent_.end()}, 5));
   }
 
   const Digest& digest_;
-  std::mutex mutex_;
-  std::set<std::string> silent_;
-  std::vector<NodeMessage> unprinted_;
+  Mutex mutex_;
+  std::set<std::string> silent_ ZQ_GUARDED_BY(mutex_);
+  std::vector<NodeMessage> unprinted_ ZQ_GUARDED_BY(mutex_);
   std::jthread printer_;
 };
 

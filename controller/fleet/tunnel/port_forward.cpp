@@ -11,10 +11,10 @@
 #include <boost/beast/websocket/ssl.hpp>
 #include <boost/beast/websocket/stream.hpp>
 #include <map>
-#include <mutex>
 #include <stdexcept>
 #include <thread>
 
+#include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 
@@ -95,13 +95,13 @@ struct PortForwarder::Impl {
   const std::function<kubernetes::ClientIdentity()> identity;
   const Url server = parse_url(context.server);
   std::string server_name = context.server_name.empty() ? server.host : context.server_name;
-  std::mutex mutex{};
-  std::map<std::string, std::string> failures{};  // by pod
+  Mutex mutex{};
+  std::map<std::string, std::string> failures ZQ_GUARDED_BY(mutex){};  // by pod
   asio::io_context io{};
   std::jthread thread{};
 
   void set_failure(const std::string& pod, const std::string& why) {
-    const std::lock_guard lock(mutex);
+    const MutexLock lock(mutex);
     failures[pod] = to_plain_text(trim(why));
   }
 
@@ -182,7 +182,7 @@ Result<std::string> PortForwarder::forward(const std::string& pod, std::uint16_t
 }
 
 std::string PortForwarder::failure(const std::string& pod) const {
-  const std::lock_guard lock(impl_->mutex);
+  const MutexLock lock(impl_->mutex);
   return impl_->failures[pod];
 }
 

@@ -5,9 +5,9 @@
 namespace zq {
 
 void AdapterQueue::post(Job job, std::size_t bytes) {
-  std::unique_lock lock(mutex_);
-  std::unique_lock round(adapters_, std::defer_lock);
-  if (done_ == 0 && jobs_.empty() && std::this_thread::get_id() == owner_ && round.try_lock()) {
+  MutexLock lock(mutex_);
+  if (done_ == 0 && jobs_.empty() && std::this_thread::get_id() == owner_ && adapters_.try_lock()) {
+    const MutexLock round(adapters_, std::adopt_lock);
     lock.unlock();
     job();
     return publish_();
@@ -20,17 +20,17 @@ void AdapterQueue::post(Job job, std::size_t bytes) {
 }
 
 void AdapterQueue::catch_up() {
-  std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this, posted = done_ + jobs_.size()] { return done_ >= posted; });
+  MutexLock lock(mutex_);
+  changed_.wait(lock, [this, posted = done_ + jobs_.size()]() ZQ_REQUIRES(mutex_) { return done_ >= posted; });
 }
 
 Nanos AdapterQueue::lag() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return jobs_.empty() ? Nanos{} : real_clock.now() - jobs_.front().since;
 }
 
 bool AdapterQueue::has_overflowed() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return has_overflowed_;
 }
 
@@ -38,11 +38,11 @@ void AdapterQueue::work(const std::stop_token& stop) {
   constexpr Nanos kLongestRound = std::chrono::milliseconds(200);
   // The pause lets jobs share one wake-up, and lets other threads lock the adapters.
   constexpr Nanos kBetweenRounds = std::chrono::milliseconds(20);
-  std::unique_lock lock(mutex_);
-  while (!stop.stop_requested() && changed_.wait(lock, stop, [this] { return !jobs_.empty(); })) {
+  MutexLock lock(mutex_);
+  while (!stop.stop_requested() && changed_.wait(lock, stop, [this]() ZQ_REQUIRES(mutex_) { return !jobs_.empty(); })) {
     const std::size_t waiting = jobs_.size();
     lock.unlock();
-    std::unique_lock round(adapters_);
+    MutexLock round(adapters_);
     std::size_t taken = 0;
     for (const MonoTime end = real_clock.now() + kLongestRound; taken < waiting && real_clock.now() < end;) {
       lock.lock();

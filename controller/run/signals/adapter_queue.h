@@ -5,9 +5,9 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <thread>
 
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 
 namespace zq {
@@ -18,7 +18,7 @@ class AdapterQueue {
   static constexpr std::size_t kMostBytes = std::size_t{512} << 20;
 
   // Jobs run in rounds. Each round holds `adapters`, and ends with a call of `publish`.
-  AdapterQueue(std::mutex& adapters, Job publish) : adapters_(adapters), publish_(std::move(publish)) {}
+  AdapterQueue(Mutex& adapters, Job publish) : adapters_(adapters), publish_(std::move(publish)) {}
 
   // Queues a job that holds `bytes` of memory. Until another thread has posted one, the thread that created the queue
   // runs its jobs at once, so that a run with one thread is deterministic.
@@ -39,14 +39,15 @@ class AdapterQueue {
   };
   void work(const std::stop_token& stop);
 
-  std::mutex& adapters_;
+  Mutex& adapters_;
   const Job publish_;
   const std::thread::id owner_ = std::this_thread::get_id();
-  mutable std::mutex mutex_;  // never held while a queued job runs
+  mutable Mutex mutex_;  // never held while a queued job runs
   std::condition_variable_any changed_;
-  std::deque<Waiting> jobs_;  // includes those of the current round
-  std::size_t bytes_ = 0, done_ = 0;
-  bool has_overflowed_ = false;
+  std::deque<Waiting> jobs_ ZQ_GUARDED_BY(mutex_);  // includes those of the current round
+  std::size_t bytes_ ZQ_GUARDED_BY(mutex_) = 0;
+  std::size_t done_ ZQ_GUARDED_BY(mutex_) = 0;
+  bool has_overflowed_ ZQ_GUARDED_BY(mutex_) = false;
   std::jthread thread_{[this](const std::stop_token& stop) { work(stop); }};
 };
 

@@ -37,7 +37,7 @@ LivenessLog::LivenessLog(const Experiment& experiment) {
 void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>& probes) {
   const auto kind = require_kind(system.kind);
   if (!has_process_faults_ || !kind) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const NodeProbe& probe : probes) {
     const std::string_view id = probe.probe.id();
     if (!contains((*kind)->liveness_probes, id.substr(id.find('/') + 1))) continue;
@@ -51,7 +51,7 @@ void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>&
 }
 
 void LivenessLog::take_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto add_query = [&](Followed& probe, std::int64_t at_ns, std::int64_t took_ns) {
     const MonoTime ended = mono_from_ns(at_ns) - offset;
     if (!probe.answered) return;
@@ -71,7 +71,7 @@ void LivenessLog::take_batch(NodeId node, const zonequake::ObservationBatch& bat
 
 void LivenessLog::take_paths(const std::vector<Sample>& samples) {
   if (!has_hooks_) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const Sample& sample : samples) {
     if (sample.signal != "net.reachable" || !sample.value) continue;
     const std::pair path(sample.labels.at("from"), sample.labels.at("to"));
@@ -85,7 +85,7 @@ void LivenessLog::take_paths(const std::vector<Sample>& samples) {
 }
 
 void LivenessLog::add_to(ProcessEvidence& evidence) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const auto& [key, probe] : followed_) evidence.probes.push_back(probe.log);
   evidence.silent_paths = silent_paths_;
 }

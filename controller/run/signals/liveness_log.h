@@ -3,13 +3,13 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "agent.pb.h"
+#include "agent/base/mutex.h"
 #include "controller/systems/adapter.h"
 #include "controller/verify/process_witness.h"
 
@@ -38,11 +38,11 @@ class LivenessLog {
   };
 
   bool has_process_faults_ = false, has_hooks_ = false;
-  mutable std::mutex mutex_;
-  std::map<std::pair<NodeId, std::string>, Followed> followed_;  // by the probe's id
-  std::vector<SilentPath> silent_paths_;
-  std::map<std::pair<std::string, std::string>, std::size_t>
-      still_silent_;  // index of each node pair's newest unreachable period
+  mutable Mutex mutex_;
+  std::map<std::pair<NodeId, std::string>, Followed> followed_ ZQ_GUARDED_BY(mutex_);  // by the probe's id
+  std::vector<SilentPath> silent_paths_ ZQ_GUARDED_BY(mutex_);
+  // The index of each node pair's newest unreachable period.
+  std::map<std::pair<std::string, std::string>, std::size_t> still_silent_ ZQ_GUARDED_BY(mutex_);
 };
 
 }  // namespace zq

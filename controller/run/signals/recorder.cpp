@@ -21,7 +21,7 @@ Recorder::~Recorder() { finish(); }
 
 void Recorder::put(Pending pending) {
   if (store_ == nullptr) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (pending_.empty()) writing_since_ = real_clock.now();
   pending_.push_back(std::move(pending));
   changed_.notify_all();
@@ -35,7 +35,7 @@ void Recorder::update_run(RunRecord record) {
 
 void Recorder::add_samples(SampleBatch batch) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (is_stalled()) batch.points = std::vector<SeriesPoint>();
   }
   // The store buffers samples that it could not write. Passing them again on a retry would break their order.
@@ -66,12 +66,13 @@ void Recorder::add_operations(std::vector<Operation> operations) {
 }
 
 bool Recorder::wait_written(Nanos time_limit) {
-  std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, time_limit, [this] { return pending_.empty(); }) && failed_.empty();
+  MutexLock lock(mutex_);
+  return changed_.wait_for(lock, time_limit, [this]() ZQ_REQUIRES(mutex_) { return pending_.empty(); }) &&
+         failed_.empty();
 }
 
 std::vector<std::string> Recorder::take_problems() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (is_stalled() && failed_.insert(kStalled).second) {
     problems_.push_back(
         fmt::format("{} could not be written for {}; check for a hung disk or another program locking the file",
@@ -83,7 +84,7 @@ std::vector<std::string> Recorder::take_problems() {
 void Recorder::finish() {
   if (!thread_.joinable()) return;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     give_up_at_ = real_clock.now() + time_limit_;
     changed_.notify_all();
   }
@@ -91,9 +92,9 @@ void Recorder::finish() {
 }
 
 void Recorder::work() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return !pending_.empty() || give_up_at_; });
+    changed_.wait(lock, [this]() ZQ_REQUIRES(mutex_) { return !pending_.empty() || give_up_at_; });
     if (pending_.empty()) return;
     Pending& next = pending_.front();  // push_back() on a deque keeps references valid
     lock.unlock();

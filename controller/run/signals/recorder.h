@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +18,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/base/operation.h"
 #include "agent/base/time.h"
 #include "results/records/records.h"
@@ -85,20 +85,20 @@ class Recorder {
   void put(Pending pending);
   Status write_samples(SampleBatch batch);
   void work();
-  [[nodiscard]] bool is_stalled() const;  // requires mutex_
+  [[nodiscard]] bool is_stalled() const ZQ_REQUIRES(mutex_);
 
   Store* const store_ = nullptr;
   const RunId run_ = 0;
   const Nanos time_limit_{};
   std::vector<TimedSample> series_;  // by number; only the writing thread uses it
-  std::mutex mutex_;
+  Mutex mutex_;
   std::condition_variable changed_;
-  std::deque<Pending> pending_;  // queued writes; the first is in progress
-  MonoTime writing_since_{};     // when the oldest queued write was first tried
-  std::vector<std::string> problems_;
-  std::set<std::string_view> failed_;   // kinds of records that could not be written
-  std::optional<MonoTime> give_up_at_;  // set by finish()
-  std::thread thread_;                  // declared last, because it uses the other members
+  std::deque<Pending> pending_ ZQ_GUARDED_BY(mutex_);  // queued writes; the first is in progress
+  MonoTime writing_since_ ZQ_GUARDED_BY(mutex_){};     // when the oldest queued write was first tried
+  std::vector<std::string> problems_ ZQ_GUARDED_BY(mutex_);
+  std::set<std::string_view> failed_ ZQ_GUARDED_BY(mutex_);   // kinds of records that could not be written
+  std::optional<MonoTime> give_up_at_ ZQ_GUARDED_BY(mutex_);  // set by finish()
+  std::thread thread_;                                        // declared last, because it uses the other members
 };
 
 }  // namespace zq

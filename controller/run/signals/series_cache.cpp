@@ -14,7 +14,7 @@ std::vector<SeriesPoint> SeriesCache::intern(std::span<const Sample> samples, Na
       key.append(name).push_back('\0');
       key.append(value).push_back('\0');
     }
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto [number, is_new] = numbers_.try_emplace(key, numbers_.size());
     if (is_new) arrived_.new_series.push_back({sample, stale_after});
     points.push_back({number->second, sample.at, sample.value, sample.took});
@@ -23,7 +23,7 @@ std::vector<SeriesPoint> SeriesCache::intern(std::span<const Sample> samples, Na
 }
 
 void SeriesCache::add(std::span<const SeriesPoint> points) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   arrived_.points.insert(arrived_.points.end(), points.begin(), points.end());
 }
 
@@ -33,7 +33,7 @@ SampleBatch SeriesCache::take_samples() {
 }
 
 const SeriesMemory& SeriesCache::updated() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   SampleBatch batch = std::exchange(arrived_, {});
   lock.unlock();
   for (TimedSample& series : batch.new_series) {

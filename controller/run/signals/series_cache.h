@@ -2,9 +2,9 @@
 // Threading: any thread may call intern() and add(). Call everything else from one thread.
 #pragma once
 
-#include <mutex>
 #include <unordered_map>
 
+#include "agent/base/mutex.h"
 #include "controller/run/signals/recorder.h"
 #include "controller/run/signals/series_memory.h"
 #include "controller/run/signals/slow_probes.h"
@@ -37,9 +37,9 @@ class SeriesCache {
   // Applies the samples that have arrived.
   const SeriesMemory& updated();
 
-  std::mutex mutex_;  // guards the next two
-  std::unordered_map<std::string, std::size_t> numbers_;
-  SampleBatch arrived_;
+  Mutex mutex_;
+  std::unordered_map<std::string, std::size_t> numbers_ ZQ_GUARDED_BY(mutex_);
+  SampleBatch arrived_ ZQ_GUARDED_BY(mutex_);
 
   SeriesMemory memory_;
   SlowProbes slow_;

@@ -34,6 +34,7 @@ Result<std::unique_ptr<SignalHub>> SignalHub::make(const Cluster& cluster, const
                                                    const std::string& run, const Site* testbed,
                                                    std::uint16_t probe_port, const MakeAdapter& adapter_for) {
   std::unique_ptr<SignalHub> hub(new SignalHub(cluster, experiment));
+  const MutexLock lock(hub->mutex_);
   for (const SystemSpec& spec : cluster.systems) {
     ZQ_TRY(std::shared_ptr<Adapter> adapter, adapter_for(cluster, with_dir(spec, testbed)));
     ZQ_TRY(const Access access, resolve_access(with_dir(spec, testbed)));
@@ -89,7 +90,7 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
     // The reason is published before the sample, which may abort the run.
     interpret = [this, prober](const Answer& answer) {
       std::vector<Sample> samples = prober->interpret(answer);
-      const std::lock_guard lock(published_mutex_);
+      const MutexLock lock(published_mutex_);
       own_troubles_.erase({prober->name(), answer.node});
       if (std::string trouble = prober->trouble(answer.node); !trouble.empty())
         own_troubles_[{prober->name(), answer.node}] = std::move(trouble);
@@ -109,7 +110,7 @@ void SignalHub::add_source(std::shared_ptr<Prober> prober, const Access& access,
 }
 
 std::vector<zonequake::ProbeSet> SignalHub::probe_sets(const zonequake::RunRef& run, bool read_back) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<zonequake::ProbeSet> sets(cluster_.nodes.size());
   for (zonequake::ProbeSet& set : sets) *set.mutable_run() = run;
   for (const Source& source : sources_) {
@@ -130,7 +131,7 @@ bool SignalHub::is_made_by_agent(const NodeProbe& probe) const {
 }
 
 std::vector<zonequake::Probe> SignalHub::own_probes() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<zonequake::Probe> probes;
   for (const Source& source : sources_) {
     for (const NodeProbe& probe : source.probes(false)) {
@@ -142,6 +143,7 @@ std::vector<zonequake::Probe> SignalHub::own_probes() const {
 }
 
 std::vector<std::set<SignalHub::UsedName>> SignalHub::used_names() const {
+  const MutexLock lock(mutex_);
   std::vector<std::set<UsedName>> names(cluster_.nodes.size());
   for (const Source& source : sources_) {
     if (source.user.empty()) continue;  // its probes use no host names
@@ -154,7 +156,7 @@ std::vector<std::set<SignalHub::UsedName>> SignalHub::used_names() const {
 }
 
 void SignalHub::seed(MonoTime now) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (auto& [key, state] : probes_) {
     Answer answer{.node = key.first, .probe = key.second, .at = now, .observation = {}};
     answer.observation.set_probe(key.second);
@@ -166,14 +168,14 @@ void SignalHub::seed(MonoTime now) {
 }
 
 void SignalHub::expect_fault(MonoTime at) {
-  queue_.post([this, at] {
+  queue_.post([this, at]() ZQ_REQUIRES(mutex_) {
     for (const auto& [signal, access] : own_) signal->expect_fault(at);
   });
 }
 
 void SignalHub::read_back() {
   if (workloads_.empty()) return;
-  queue_.post([this] {
+  queue_.post([this]() ZQ_REQUIRES(mutex_) {
     reads_back_ = true;
     for (const Source& source : sources_) publish_probes(source.probes(true), source.access);
   });
@@ -199,19 +201,19 @@ void SignalHub::publish_locked() {
     std::ranges::move(workload->take_operations(), std::back_inserter(operations));
     summary.workloads_complete = summary.workloads_complete && workload->complete();
   }
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   summary_ = std::move(summary);
   std::ranges::move(operations, std::back_inserter(operations_));
 }
 
 void SignalHub::publish_probes(std::vector<NodeProbe> probes, const Access& access) {
   for (NodeProbe& probe : probes) access.attach(probe.probe);
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   std::ranges::move(probes, std::back_inserter(changed_probes_));
 }
 
 std::vector<NodeProbe> SignalHub::take_changed_probes() {
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   return std::exchange(changed_probes_, {});
 }
 
@@ -223,20 +225,20 @@ Result<NodeId> SignalHub::leader(const std::string& system) const {
         "cannot determine the leader of {}: the controller is {} behind the agents' observations; give it more CPU",
         system, format_duration(lag));
   }
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   const auto& leaders = system == kSchedulerLeader ? summary_.scheduler_leaders : summary_.leaders;
   if (const std::optional<NodeId> node = leaders.at(spec->name)) return *node;
   return fail(ErrorCode::kUnavailable, "{} has no leader that a majority agrees on", system);
 }
 
 std::vector<Member> SignalHub::members(const std::string& system, bool waits) {
-  queue_.post([this, system] {
+  queue_.post([this, system]() ZQ_REQUIRES(mutex_) {
     auto listed = std::ranges::find(systems_, system, &System::name)->adapter->members();
-    const std::lock_guard lock(published_mutex_);
+    const MutexLock lock(published_mutex_);
     members_[system].swap(listed);
   });
   if (waits) queue_.catch_up();
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   return members_[system];
 }
 
@@ -262,7 +264,7 @@ void SignalHub::batch_locked(NodeId node, const zonequake::ObservationBatch& bat
     if (found == probes_.end()) continue;
     confirm_locked(found->second, confirmation, offset);
   }
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   for (zonequake::PathsReply counts : batch.paths()) {
     counts.set_at_mono_ns(counts.at_mono_ns() - offset.count());
     kept_paths_[node].push_back(std::move(counts));
@@ -287,7 +289,7 @@ void SignalHub::confirm_locked(ProbeState& state, const zonequake::Confirmation&
 }
 
 std::optional<SignalHub::KeptPaths> SignalHub::take_kept_paths(const std::set<NodeId>& nodes) {
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   if (!std::ranges::includes(caught_up_, nodes)) return std::nullopt;
   return std::exchange(kept_paths_, {});
 }
@@ -313,7 +315,7 @@ std::vector<SeriesPoint> SignalHub::add(const std::vector<Sample>& samples, Nano
 }
 
 std::vector<std::string> SignalHub::not_ready() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<std::string> found;
   for (const System& system : systems_) {
     if (system.adapter->ready()) continue;
@@ -330,7 +332,7 @@ std::vector<std::string> SignalHub::not_ready() const {
 }
 
 std::vector<SignalHub::Target> SignalHub::targets() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<Target> all;
   for (const System& system : systems_) {
     std::vector<NodeProbe> probes = system.adapter->probes();
@@ -353,7 +355,7 @@ std::vector<SignalHub::Target> SignalHub::targets() const {
 std::string SignalHub::own_troubles(const Expression& condition, const JudgeContext& context,
                                     std::span<const Series> series) const {
   const auto requested = used_own_signals(condition, context, series);
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   std::vector<std::string> troubles;
   for (const auto& [key, trouble] : own_troubles_) {
     const auto& [name, node] = key;
@@ -367,7 +369,7 @@ std::string SignalHub::own_troubles(const Expression& condition, const JudgeCont
 
 std::vector<std::pair<std::string, std::string>> SignalHub::own_signals(
     std::map<NodeId, std::string> (OwnSignal::*which)() const) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<std::pair<std::string, std::string>> all;
   for (const auto& [signal, access] : own_) {
     for (const auto& [node, why] : (signal.get()->*which)()) {
@@ -378,19 +380,19 @@ std::vector<std::pair<std::string, std::string>> SignalHub::own_signals(
 }
 
 Findings SignalHub::unfinished_read_backs() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Findings all;
   for (const auto& workload : workloads_) all.merge(workload->unfinished_read_backs());
   return all;
 }
 
 std::vector<Operation> SignalHub::take_operations() {
-  const std::lock_guard lock(published_mutex_);
+  const MutexLock lock(published_mutex_);
   return std::exchange(operations_, {});
 }
 
 SignalHub::Summary SignalHub::summary() const {
-  std::unique_lock lock(published_mutex_);
+  MutexLock lock(published_mutex_);
   Summary summary = summary_;
   lock.unlock();
   std::vector<ObserverProblem>& all = summary.problems;

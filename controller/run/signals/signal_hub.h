@@ -6,7 +6,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,6 +14,7 @@
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
+#include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "controller/run/signals/access.h"
 #include "controller/run/signals/adapter_queue.h"
@@ -147,39 +147,43 @@ class SignalHub {
 
   // Registers an adapter or workload, which must have probes() and interpret(), and keeps a reference to it.
   template <class Prober>
-  void add_source(std::shared_ptr<Prober> prober, const Access& access, const std::string& user);
+  void add_source(std::shared_ptr<Prober> prober, const Access& access, const std::string& user) ZQ_REQUIRES(mutex_);
   [[nodiscard]] bool is_made_by_agent(const NodeProbe& probe) const;
-  void batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty);
-  void publish_locked();
+  void batch_locked(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset, Nanos uncertainty)
+      ZQ_REQUIRES(mutex_);
+  void publish_locked() ZQ_REQUIRES(mutex_);
   void publish_probes(std::vector<NodeProbe> probes, const Access& access);
-  void confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation, Nanos offset);
-  void answer_locked(ProbeState& state, const Answer& answer);
+  void confirm_locked(ProbeState& state, const zonequake::Confirmation& confirmation, Nanos offset) ZQ_REQUIRES(mutex_);
+  void answer_locked(ProbeState& state, const Answer& answer) ZQ_REQUIRES(mutex_);
 
   const Cluster& cluster_;
   LivenessLog liveness_;
   SeriesCache series_;
-  std::vector<System> systems_;
+  std::vector<System> systems_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<WriteWorkload>> workloads_;
-  std::vector<std::pair<std::shared_ptr<OwnSignal>, Access>> own_;
-  std::vector<Source> sources_;
+  std::vector<std::pair<std::shared_ptr<OwnSignal>, Access>> own_ ZQ_GUARDED_BY(mutex_);
+  std::vector<Source> sources_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::vector<zonequake::HostName>> pinned_;  // resolved host names by node, if any
 
-  mutable std::mutex mutex_;  // guards the adapters, the workloads and the following
-  std::map<std::pair<NodeId, std::string>, ProbeState> probes_;
-  std::uint64_t dropped_ = 0;
-  bool reads_back_ = false;
+  mutable Mutex mutex_;  // also guards the adapters and the workloads
+  std::map<std::pair<NodeId, std::string>, ProbeState> probes_ ZQ_GUARDED_BY(mutex_);
+  std::uint64_t dropped_ ZQ_GUARDED_BY(mutex_) = 0;
+  bool reads_back_ ZQ_GUARDED_BY(mutex_) = false;
   const SystemsView view_{cluster_, systems_, mutex_};
 
-  mutable std::mutex published_mutex_;  // guards the following; never held while an adapter runs
-  Summary summary_;
-  std::map<std::string, std::vector<Member>> members_;                  // by system
-  std::map<std::pair<std::string, NodeId>, std::string> own_troubles_;  // by [[signal]] and node
-  std::vector<Operation> operations_;
-  std::vector<NodeProbe> changed_probes_;
-  KeptPaths kept_paths_;
-  std::set<NodeId> caught_up_;  // nodes that have sent all data buffered while disconnected
+  mutable Mutex published_mutex_;  // never held while an adapter runs
+  Summary summary_ ZQ_GUARDED_BY(published_mutex_);
+  std::map<std::string, std::vector<Member>> members_ ZQ_GUARDED_BY(published_mutex_);  // by system
+  // By [[signal]] and node.
+  std::map<std::pair<std::string, NodeId>, std::string> own_troubles_ ZQ_GUARDED_BY(published_mutex_);
+  std::vector<Operation> operations_ ZQ_GUARDED_BY(published_mutex_);
+  std::vector<NodeProbe> changed_probes_ ZQ_GUARDED_BY(published_mutex_);
+  KeptPaths kept_paths_ ZQ_GUARDED_BY(published_mutex_);
+  // The nodes that have sent all data that they buffered while disconnected.
+  std::set<NodeId> caught_up_ ZQ_GUARDED_BY(published_mutex_);
 
-  AdapterQueue queue_{mutex_, [this] { publish_locked(); }};  // last, because it uses the others
+  // Declared last, because it uses the other members.
+  AdapterQueue queue_{mutex_, std::bind_front(&SignalHub::publish_locked, this)};
 };
 
 }  // namespace zq

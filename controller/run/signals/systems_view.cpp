@@ -10,7 +10,7 @@
 namespace zq {
 
 std::map<std::string, Adapter::Bound> SystemsView::bounds() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::map<std::string, Adapter::Bound> result;
   for (const System& system : systems_) merge_cautiously(result, system.adapter->bounds());
   return result;
@@ -19,7 +19,7 @@ std::map<std::string, Adapter::Bound> SystemsView::bounds() const {
 std::map<std::string, double> SystemsView::variables() const {
   std::map<std::string, double> result;
   for (const auto& [name, bound] : bounds()) result.emplace(name, bound.seconds);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const System& system : systems_) {
     if (systems_.size() == 1) break;
     for (const auto& [name, bound] : system.adapter->bounds()) {
@@ -36,7 +36,7 @@ std::map<std::string, double> SystemsView::variables() const {
 }
 
 std::map<std::string, std::string> SystemsView::versions() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::map<std::string, std::string> result;
   for (const System& system : systems_) {
     if (std::string version = system.adapter->version(); !version.empty()) {
@@ -47,7 +47,7 @@ std::map<std::string, std::string> SystemsView::versions() const {
 }
 
 void SystemsView::add_facts(Facts& facts) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const System& system : systems_) {
     system.adapter->add_facts(facts);
     std::ranges::move(claims_of(system.name, system.adapter->members()), std::back_inserter(facts.topology_labels));
@@ -55,7 +55,7 @@ void SystemsView::add_facts(Facts& facts) const {
 }
 
 std::vector<TopologyClaim> SystemsView::topology_labels() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<TopologyClaim> all;
   for (const System& system : systems_) {
     std::ranges::move(claims_of(system.name, system.adapter->members()), std::back_inserter(all));
@@ -64,7 +64,7 @@ std::vector<TopologyClaim> SystemsView::topology_labels() const {
 }
 
 std::map<IpAddress, std::string> SystemsView::unlisted() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::map<IpAddress, std::string> all;
   for (const System& system : systems_) {
     for (const Member& member : system.adapter->members()) {
@@ -79,7 +79,7 @@ std::map<IpAddress, std::string> SystemsView::unlisted() const {
 }
 
 std::map<std::string, std::vector<Contact>> SystemsView::contacts() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::map<std::string, std::vector<Contact>> all;
   for (const System& system : systems_) all[system.name] = system.adapter->contacts();
   return all;

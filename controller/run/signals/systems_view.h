@@ -4,10 +4,10 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "agent/base/mutex.h"
 #include "controller/run/signals/access.h"
 #include "controller/systems/adapter.h"
 
@@ -22,7 +22,7 @@ class SystemsView {
     Access access;
   };
   // `mutex` guards the adapters. All arguments must outlive the view.
-  SystemsView(const Cluster& cluster, const std::vector<System>& systems, std::mutex& mutex)
+  SystemsView(const Cluster& cluster, const std::vector<System>& systems, Mutex& mutex)
       : cluster_(cluster), systems_(systems), mutex_(mutex) {}
 
   // Returns the time limits derived from all systems' timeouts. If two share a name, the more cautious value is used.
@@ -41,8 +41,8 @@ class SystemsView {
 
  private:
   const Cluster& cluster_;
-  const std::vector<System>& systems_;
-  std::mutex& mutex_;
+  const std::vector<System>& systems_ ZQ_GUARDED_BY(mutex_);
+  Mutex& mutex_;
 };
 
 }  // namespace zq

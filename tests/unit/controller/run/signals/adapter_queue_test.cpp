@@ -8,7 +8,7 @@ namespace zq {
 namespace {
 
 TEST(AdapterQueue, KeepsTheOrderAndAcceptsNoObservationAfterAGap) {
-  std::mutex adapters;
+  Mutex adapters;
   std::vector<int> done, published;
   std::latch release(1);
   AdapterQueue queue(adapters, [&] { published = done; });
