@@ -69,7 +69,7 @@ std::string configuration_path(const std::string& given) {
 
 Status run_clean(const std::string& state_dir, const std::string& netns) {
   ZQ_RETURN_IF_ERROR(enter_netns(netns));
-  const Cleaned cleaned = clean_node(state_dir);
+  const CleanupResult cleaned = clean_node(state_dir);
   for (const auto& line : cleaned.lines) fmt::print("{}\n", line);
   return cleaned.status;
 }

@@ -51,7 +51,7 @@ int serve_until_stopped(CanaryOptions options) {
 
   nlohmann::json whoami = introduce(options);
   std::uint64_t answered = 0;
-  const auto answer = [&](const HttpQueried& request) -> HttpAnswer {
+  const auto answer = [&](const IncomingRequest& request) -> HttpAnswer {
     if (request.path == "/healthz") return {.body = "ok\n"};
     if (request.path != "/whoami") return {.status = 404};
     whoami["answered"] = ++answered;

@@ -22,7 +22,7 @@ constexpr Nanos kFloodEach = 20ms;
 
 }  // namespace
 
-SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, Shared shared)
+SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, SharedState shared)
     : kind_(kind), target_(std::move(target)), shared_(std::move(shared)), thread_([this] {
         while (!stop_.stop_requested()) {
           if (kind_ == ClientKind::kRegisters) use_register();

@@ -17,7 +17,7 @@ inline constexpr int kFloodClients = 4;
 // Runs one client on a thread of its own. It never repeats a write, and every value that it writes is unique.
 class SharedClient {
  public:
-  struct Shared {
+  struct SharedState {
     HistoryLog& history;
     std::atomic<std::uint64_t>& flooded;           // acknowledged writes of the flood
     std::function<void(const Error&)> note_error;  // called on the client's thread
@@ -25,7 +25,7 @@ class SharedClient {
     Nanos interval;
   };
   // `target` has the key prefix that all nodes share.
-  SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, Shared shared);
+  SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, SharedState shared);
 
   void request_stop() { stop_.request_stop(); }
   // Waits for the operation in progress.
@@ -44,7 +44,7 @@ class SharedClient {
 
   const ClientKind kind_;
   const std::unique_ptr<WriteTarget> target_;
-  const Shared shared_;
+  const SharedState shared_;
   std::minstd_rand random_{std::random_device()()};
   std::uint64_t values_ = 0;
   std::stop_source stop_;

@@ -34,7 +34,7 @@ constexpr int kCleanTries = 3;
 constexpr Nanos kLastCleaning = std::chrono::seconds(2);
 
 // The time and the latency of an acknowledged write.
-struct Acknowledged {
+struct AcknowledgedWrite {
   MonoTime at;
   Nanos took;
 };
@@ -112,7 +112,7 @@ class Workload : public RunningWorkload {
     const MutexLock lock(mutex_);
     const MonoTime second_ago = mono_now() - std::chrono::seconds(1);
     std::vector<Nanos> recent;
-    for (const Acknowledged& write : recent_) {
+    for (const AcknowledgedWrite& write : recent_) {
       if (write.at > second_ago) recent.push_back(write.took);
     }
     json report = {
@@ -160,8 +160,8 @@ class Workload : public RunningWorkload {
   std::list<SharedClient> start_shared() {
     std::list<SharedClient> clients;
     const std::vector<std::string_view> path = split(options_.prefix, '/');
-    const SharedClient::Shared shared{history_, flooded_, std::bind_front(&Workload::note_error, this),
-                                      std::string(path[path.size() - 2]), options_.interval};
+    const SharedClient::SharedState shared{history_, flooded_, std::bind_front(&Workload::note_error, this),
+                                           std::string(path[path.size() - 2]), options_.interval};
     for (const ClientKind kind : options_.clients) {
       for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i)
         clients.emplace_back(kind, *open_target(options_, options_.shared_prefix, stop_.get_token()), shared);
@@ -382,7 +382,7 @@ class Workload : public RunningWorkload {
   std::uint64_t successes_ ZQ_GUARDED_BY(mutex_) = 0;
   std::uint64_t failed_ ZQ_GUARDED_BY(mutex_) = 0;
   std::uint64_t failed_in_a_row_ ZQ_GUARDED_BY(mutex_) = 0;
-  std::deque<Acknowledged> recent_ ZQ_GUARDED_BY(mutex_);  // the writes acknowledged in the last two seconds
+  std::deque<AcknowledgedWrite> recent_ ZQ_GUARDED_BY(mutex_);  // the writes acknowledged in the last two seconds
   std::string last_error_ ZQ_GUARDED_BY(mutex_);
   std::int64_t first_ack_ns_ ZQ_GUARDED_BY(mutex_) = 0;
   std::int64_t last_ack_ns_ ZQ_GUARDED_BY(mutex_) = 0;

@@ -31,7 +31,7 @@ struct ZookeeperReply {
 };
 
 // A future reply. It is shared with the library, because it may arrive after the caller has timed out.
-class Pending {
+class PendingReply {
  public:
   void set(ZookeeperReply reply) {
     const MutexLock lock(mutex_);
@@ -53,7 +53,7 @@ class Pending {
 
 // Each call hands the library one heap-allocated reference, which its completion takes back. The
 // library calls every completion once, at the latest when the handle is closed.
-using PendingRef = std::shared_ptr<Pending>;
+using PendingRef = std::shared_ptr<PendingReply>;
 
 void complete(const void* data, ZookeeperReply reply) {
   const std::unique_ptr<PendingRef> ref(static_cast<PendingRef*>(const_cast<void*>(data)));
@@ -254,7 +254,7 @@ class ZooKeeperTarget : public WriteTarget {
   // Starts an asynchronous call of the ZooKeeper client library.
   template <class Start>
   PendingRef begin(const Start& start) {
-    auto pending = std::make_shared<Pending>();
+    auto pending = std::make_shared<PendingReply>();
     auto ref = std::make_unique<PendingRef>(pending);
     const int code = start(ref.get());
     if (code == ZOK)
@@ -264,7 +264,7 @@ class ZooKeeperTarget : public WriteTarget {
     return pending;
   }
 
-  Result<ZookeeperReply> end(Pending& pending, MonoTime deadline) {
+  Result<ZookeeperReply> end(PendingReply& pending, MonoTime deadline) {
     std::optional<ZookeeperReply> reply = pending.wait(deadline, options_.stop);
     if (reply) return std::move(*reply);
     if (options_.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");

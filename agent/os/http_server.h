@@ -11,7 +11,7 @@
 
 namespace zq {
 
-struct HttpQueried {
+struct IncomingRequest {
   std::string path;                // including the query string
   std::string host;                // the Host header, such as "localhost:9000"
   std::string authorization = {};  // that header
@@ -24,7 +24,7 @@ struct HttpAnswer {
 
 class HttpServer {
  public:
-  using Answer = std::function<HttpAnswer(const HttpQueried&)>;
+  using Answer = std::function<HttpAnswer(const IncomingRequest&)>;
   // Where to listen. The server takes the first free port of the range; 0 to 0 means any port.
   struct Place {
     std::string address;  // IPv4 or IPv6

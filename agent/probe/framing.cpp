@@ -81,7 +81,7 @@ class Lines : public Framing {
   std::string line_;
 };
 
-class ServerSent : public Framing {
+class EventStreamFraming : public Framing {
  public:
   Status take(std::string_view bytes, const Sink& sink) override {
     while (!bytes.empty()) {
@@ -146,7 +146,7 @@ class ServerSent : public Framing {
 }  // namespace
 
 std::unique_ptr<Framing> make_record_io() { return std::make_unique<RecordIo>(); }
-std::unique_ptr<Framing> make_server_sent() { return std::make_unique<ServerSent>(); }
+std::unique_ptr<Framing> make_server_sent() { return std::make_unique<EventStreamFraming>(); }
 std::unique_ptr<Framing> make_lines() { return std::make_unique<Lines>(); }
 
 }  // namespace zq

@@ -32,7 +32,7 @@ std::vector<std::string> remove_empty_cgroups() {
 
 }  // namespace
 
-void Cleaned::add(Result<std::vector<std::string>> step) {
+void CleanupResult::add(Result<std::vector<std::string>> step) {
   if (step) {
     lines.insert(lines.end(), step->begin(), step->end());
   } else if (status) {
@@ -40,8 +40,8 @@ void Cleaned::add(Result<std::vector<std::string>> step) {
   }
 }
 
-Cleaned put_processes_back(const std::string& state_dir) {
-  Cleaned cleaned;
+CleanupResult put_processes_back(const std::string& state_dir) {
+  CleanupResult cleaned;
   if (std::error_code error; fs::exists(state_dir, error)) {
     cleaned.add(settle_process_journal(state_dir));
   }
@@ -54,7 +54,7 @@ Cleaned put_processes_back(const std::string& state_dir) {
   return cleaned;
 }
 
-Cleaned clean_node(const std::string& state_dir) {
+CleanupResult clean_node(const std::string& state_dir) {
   UniqueFd lock;
   if (std::error_code error; fs::exists(state_dir, error)) {
     auto locked = lock_state_dir(state_dir);
@@ -64,7 +64,7 @@ Cleaned clean_node(const std::string& state_dir) {
   // Remove leftover network faults first, because stopped units may need the network to start.
   auto by_journal = lock ? clean_leftovers(state_dir) : std::vector<std::string>{};
   auto orphans = remove_orphaned_gates();
-  Cleaned cleaned = put_processes_back(state_dir);
+  CleanupResult cleaned = put_processes_back(state_dir);
   cleaned.add(std::move(by_journal));
   cleaned.add(std::move(orphans));
   cleaned.add(remove_empty_cgroups());

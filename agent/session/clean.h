@@ -9,7 +9,7 @@
 namespace zq {
 
 // The result of a cleanup. A failed step does not prevent the other steps.
-struct Cleaned {
+struct CleanupResult {
   std::vector<std::string> lines;  // what was removed or restored
   Status status;                   // the first failure
 
@@ -20,9 +20,9 @@ struct Cleaned {
 // `state_dir`, and by the names and marks of objects that no running agent owns.
 
 // Resumes paused processes and starts stopped units. The caller must hold the lock of `state_dir` if that exists.
-[[nodiscard]] Cleaned put_processes_back(const std::string& state_dir);
+[[nodiscard]] CleanupResult put_processes_back(const std::string& state_dir);
 // Restores processes and removes all other leftovers. `state_dir` may be missing. Fails with kRefused if an agent
 // uses it.
-[[nodiscard]] Cleaned clean_node(const std::string& state_dir);
+[[nodiscard]] CleanupResult clean_node(const std::string& state_dir);
 
 }  // namespace zq

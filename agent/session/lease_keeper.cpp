@@ -23,7 +23,7 @@ MonoTime LeaseSettings::processes_until(MonoTime held_until) const {
   return disconnected_until && held_until >= *disconnected_until ? held_until + lease : held_until;
 }
 
-Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed,
+Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease, Nanos orphan, RenewalCallback renewed,
                                                         bool idle) {
   std::unique_ptr<LeaseKeeper> keeper(new LeaseKeeper(gate, lease, orphan, std::move(renewed)));
   if (idle) keeper->idle_until_ = MonoTime::max();
@@ -32,7 +32,7 @@ Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease,
   return keeper;
 }
 
-LeaseKeeper::LeaseKeeper(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed)
+LeaseKeeper::LeaseKeeper(Gate& gate, Nanos lease, Nanos orphan, RenewalCallback renewed)
     : gate_(gate), lease_(lease), orphan_(orphan), renewed_(std::move(renewed)), last_beat_(mono_now()) {}
 
 LeaseKeeper::~LeaseKeeper() { stop(); }

@@ -36,11 +36,11 @@ struct LeaseSettings {
 class LeaseKeeper {
  public:
   // Is called with LeaseSettings::processes_until() at each renewal. Must not block.
-  using Renewed = std::function<void(MonoTime until)>;
+  using RenewalCallback = std::function<void(MonoTime until)>;
   // Starts the keeper and renews the lease once; this counts as a heartbeat. `gate` must outlive the keeper. `idle`
   // means that there is no fault yet: until tighten(), the lease is longer by the orphan timeout and stalls are
   // ignored.
-  static Result<std::unique_ptr<LeaseKeeper>> start(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed = {},
+  static Result<std::unique_ptr<LeaseKeeper>> start(Gate& gate, Nanos lease, Nanos orphan, RenewalCallback renewed = {},
                                                     bool idle = false);
   ~LeaseKeeper();
   LeaseKeeper(const LeaseKeeper&) = delete;
@@ -66,7 +66,7 @@ class LeaseKeeper {
   [[nodiscard]] std::optional<std::string> failure() const;
 
  private:
-  LeaseKeeper(Gate& gate, Nanos lease, Nanos orphan, Renewed renewed);
+  LeaseKeeper(Gate& gate, Nanos lease, Nanos orphan, RenewalCallback renewed);
   [[nodiscard]] LeaseSettings settings() const;
   Status renew(Nanos length);
   void run(const std::stop_token& stop);
@@ -74,7 +74,7 @@ class LeaseKeeper {
   Gate& gate_;
   const Nanos lease_;
   const Nanos orphan_;
-  const Renewed renewed_;
+  const RenewalCallback renewed_;
   std::atomic<MonoTime> last_beat_;
   std::atomic<MonoTime> disconnected_until_{};  // zero = no planned disconnection
   std::atomic<MonoTime> held_until_{};          // when faults end unless renewed; zero = no lease

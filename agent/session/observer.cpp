@@ -103,7 +103,7 @@ void Observer::keep(const std::string& id, Probe& probe, std::int64_t at_ns) {
   probe.kept = wait_with(std::move(confirmation)) ? &std::get<zonequake::Confirmation>(waiting_.back()) : nullptr;
 }
 
-bool Observer::wait_with(Waiting waiter) {
+bool Observer::wait_with(QueuedMessage waiter) {
   const std::size_t size = std::visit([](const auto& message) { return size_of(message); }, waiter);
   if (waiting_bytes_ + size > max_bytes_) {
     ++dropped_;
@@ -165,7 +165,7 @@ zonequake::ObservationBatch Observer::take(const std::stop_token& stop) {
   std::set<std::string> confirmed;
   std::size_t bytes = 0;
   while (!waiting_.empty()) {
-    const Waiting& first = waiting_.front();
+    const QueuedMessage& first = waiting_.front();
     const std::size_t size = std::visit([](const auto& message) { return size_of(message); }, first);
     if (bytes > 0 && bytes + size > kBatchBytes) break;
     // The controller applies a batch's "result unchanged" messages last, so a newer result goes into the next batch.
@@ -199,7 +199,7 @@ zonequake::ObservationBatch Observer::take(const std::stop_token& stop) {
 }
 
 void Observer::move_first(zonequake::ObservationBatch& batch) {
-  Waiting& first = waiting_.front();
+  QueuedMessage& first = waiting_.front();
   if (auto* const seen = std::get_if<zonequake::Observation>(&first)) {
     *batch.add_observations() = std::move(*seen);
   } else if (auto* const again = std::get_if<zonequake::Confirmation>(&first)) {
@@ -218,12 +218,12 @@ ProbeSession::ProbeSession(const std::string& load_program, ConnectRule rule)
              load_program, std::move(rule), workloads.get_token()) {}
 
 void ProbeSessions::add(const std::string& run, const std::shared_ptr<ProbeSession>& probe_session) {
-  std::erase_if(known_, [](const Known& known) { return known.probe_session.expired(); });
+  std::erase_if(known_, [](const SessionEntry& known) { return known.probe_session.expired(); });
   known_.push_back({run, probe_session, probe_session->workloads});
 }
 
 void ProbeSessions::end_workloads(const std::string& run) {
-  for (Known& known : known_) {
+  for (SessionEntry& known : known_) {
     if (run.empty() || known.run == run) known.workloads.request_stop();
   }
 }

@@ -50,13 +50,13 @@ class Observer {
     // This probe's queued "result unchanged" message. Later equal results update it while no newer entry follows it.
     zonequake::Confirmation* kept = nullptr;
   };
-  using Waiting = std::variant<zonequake::Observation, zonequake::Confirmation, zonequake::PathsReply>;
+  using QueuedMessage = std::variant<zonequake::Observation, zonequake::Confirmation, zonequake::PathsReply>;
 
   void confirm(Probe& probe, const zonequake::Observation& again) ZQ_REQUIRES(mutex_);
   void keep(const std::string& id, Probe& probe, std::int64_t at_ns) ZQ_REQUIRES(mutex_);
   void hand_on(Probe& probe, zonequake::Observation observation) ZQ_REQUIRES(mutex_);
   // Queues the message if it fits, and otherwise counts it as dropped.
-  bool wait_with(Waiting waiter) ZQ_REQUIRES(mutex_);
+  bool wait_with(QueuedMessage waiter) ZQ_REQUIRES(mutex_);
   void move_first(zonequake::ObservationBatch& batch) ZQ_REQUIRES(mutex_);
 
   const std::size_t max_bytes_;
@@ -64,7 +64,7 @@ class Observer {
   std::condition_variable_any wake_;
   std::map<std::string, Probe> probes_ ZQ_GUARDED_BY(mutex_);
   std::map<std::string, std::int64_t> pauses_ns_ ZQ_GUARDED_BY(mutex_);  // by probe: how long a result stays valid
-  std::deque<Waiting> waiting_ ZQ_GUARDED_BY(mutex_);
+  std::deque<QueuedMessage> waiting_ ZQ_GUARDED_BY(mutex_);
   std::size_t waiting_bytes_ ZQ_GUARDED_BY(mutex_) = 0;
   std::size_t confirmations_ ZQ_GUARDED_BY(mutex_) = 0;  // probes with confirmed_at_ns
   std::uint64_t dropped_ ZQ_GUARDED_BY(mutex_) = 0;
@@ -89,12 +89,12 @@ class ProbeSessions {
   void end_workloads(const std::string& run = {});
 
  private:
-  struct Known {
+  struct SessionEntry {
     std::string run;
     std::weak_ptr<ProbeSession> probe_session;
     std::stop_source workloads;
   };
-  std::vector<Known> known_;
+  std::vector<SessionEntry> known_;
 };
 
 // Returns whether two results of a probe are equivalent, ignoring times and the wording of connection errors.

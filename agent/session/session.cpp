@@ -28,7 +28,7 @@ constexpr Nanos kReleaseRetry = std::chrono::seconds(5);
 Result<std::unique_ptr<Session>> Session::open(const std::string& node, const std::string& state_dir,
                                                OwnNetwork network, std::shared_ptr<const Permissions> permissions) {
   ZQ_TRY(auto removed, clean_leftovers(state_dir));
-  const Cleaned undone = put_processes_back(state_dir);
+  const CleanupResult undone = put_processes_back(state_dir);
   if (!undone.status) spdlog::error("cannot revert a previous agent's faults: {}", undone.status.error().message);
   removed.insert(removed.end(), undone.lines.begin(), undone.lines.end());
   for (const auto& line : removed) spdlog::warn("removed leftover of a previous agent: {}", line);

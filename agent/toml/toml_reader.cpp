@@ -309,7 +309,7 @@ std::vector<TomlNamedString> TomlTable::named_strings() {
 }
 
 void TomlTable::add_missing(std::string_view key, std::string_view expected) {
-  missing_.push_back(Missing{std::string(key), std::string(expected)});
+  missing_.push_back(MissingKey{std::string(key), std::string(expected)});
 }
 
 bool TomlTable::has_wrong_key() const {
@@ -319,7 +319,7 @@ bool TomlTable::has_wrong_key() const {
 }
 
 void TomlTable::finish() const {
-  std::vector<Missing> missing = missing_;
+  std::vector<MissingKey> missing = missing_;
   std::vector<std::string> absent;  // known keys that an unknown key may be a typo of
   std::copy_if(requested_.begin(), requested_.end(), std::back_inserter(absent),
                [&](const std::string& key) { return !has(key); });
@@ -331,11 +331,11 @@ void TomlTable::finish() const {
       continue;
     }
     const std::string meant(nearest_name(entry.key, absent));
-    std::erase_if(missing, [&](const Missing& candidate) { return candidate.key == meant; });
+    std::erase_if(missing, [&](const MissingKey& candidate) { return candidate.key == meant; });
     report_->add(entry.key_position, "unknown key '{}' in {}{}", entry.key, title_,
                  nearest_hint(entry.key, meant.empty() ? requested_ : std::vector{meant}, "known keys"));
   }
-  for (const Missing& candidate : missing) {
+  for (const MissingKey& candidate : missing) {
     report_->add(position(), "{} has no '{}'; expected {}", title_, candidate.key, candidate.expected);
   }
 }

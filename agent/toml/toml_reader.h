@@ -159,11 +159,11 @@ class TomlTable {
   TomlReport* report_;
   std::vector<std::string> requested_;  // the keys that were read, in order
   bool has_refused_ = false;
-  struct Missing {
+  struct MissingKey {
     std::string key;
     std::string expected;
   };
-  std::vector<Missing> missing_;
+  std::vector<MissingKey> missing_;
 };
 
 }  // namespace zq

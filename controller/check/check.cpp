@@ -259,7 +259,7 @@ Result<CheckReport> run_checks(const CheckInput& input, const std::set<std::stri
   report.warnings = warnings_for(input.topology);
   if (hides_masters(input.cluster))
     report.warnings.emplace_back("the control plane is hidden, so the topology is an assumption");
-  for (Misplaced& mismatch : find_misplaced(input.cluster, input.facts.topology_labels)) {
+  for (MisplacedNode& mismatch : find_misplaced(input.cluster, input.facts.topology_labels)) {
     report.misplaced.push_back(std::move(mismatch.text));
   }
   report.losses = predict_losses(input.cluster, input.facts);

@@ -15,7 +15,7 @@ namespace {
 
 constexpr double kSlack = 1e-9;  // tolerance for rounding errors in resource sums
 
-using Placed = std::vector<const MemberFacts*>;
+using UsedMembers = std::vector<const MemberFacts*>;
 
 unsigned whole(const std::string& text) {
   unsigned value = 0;
@@ -52,7 +52,7 @@ double weight(const Resources& want, const Resources& all) {
   return largest;
 }
 
-bool allows_one(const Cluster& cluster, const PlacementConstraint& constraint, const Placed& placed,
+bool allows_one(const Cluster& cluster, const PlacementConstraint& constraint, const UsedMembers& placed,
                 const MemberFacts& candidate) {
   const std::string own = field_of(cluster, candidate, constraint.field);
   std::map<std::string, unsigned> groups;
@@ -104,7 +104,7 @@ class Packing {
     for (const MemberFacts& member : facts.members) {
       const bool lost = zones.contains(zone_of_member(cluster, member));
       by_id_[{member.system, member.id}] = {&member, lost};
-      by_any_id_.emplace(member.id, Known{&member, lost});
+      by_any_id_.emplace(member.id, InstanceHost{&member, lost});
       if (lost || !member.active) continue;
       if (!member.unused) {
         result_.unknown.push_back(
@@ -126,7 +126,7 @@ class Packing {
   }
 
  private:
-  struct Known {
+  struct InstanceHost {
     const MemberFacts* member;
     bool lost;
   };
@@ -152,7 +152,7 @@ class Packing {
   // Sorts the app's instances into those that keep running and those that must be rescheduled.
   void collect(const AppFacts& app, std::vector<Instance>& moving) {
     AppPrediction& predicted = prediction(app);
-    Placed& placed = placed_[&app];
+    UsedMembers& placed = placed_[&app];
     for (const std::string& id : app.running_on) {
       const auto found = find(app, id);
       if (found.member == nullptr) {
@@ -176,20 +176,20 @@ class Packing {
   }
 
   // Finds node `id` in the app's own system, else in the others: Marathon apps run on agents that Mesos masters report.
-  Known find(const AppFacts& app, const std::string& id) const {
+  InstanceHost find(const AppFacts& app, const std::string& id) const {
     const auto own = by_id_.find({app.system, id});
     if (own != by_id_.end()) return own->second;
     const auto any = by_any_id_.find(id);
-    return any == by_any_id_.end() ? Known{nullptr, false} : any->second;
+    return any == by_any_id_.end() ? InstanceHost{nullptr, false} : any->second;
   }
 
   // Returns the members that may not get another instance, because of the app's spread limits or anyway.
-  std::set<std::string> closed_members(const AppFacts& app, const Placed& placed) const {
+  std::set<std::string> closed_members(const AppFacts& app, const UsedMembers& placed) const {
     std::set<std::string> closed = app.excluded;
     for (const SpreadLimit& rule : app.spread) {
       std::map<std::string, unsigned> domains;
       for (const std::string& id : rule.members) {
-        const Known known = find(app, id);
+        const InstanceHost known = find(app, id);
         if (known.member == nullptr || (known.lost && !rule.counts_lost)) continue;
         domains[attribute_of(*known.member, rule.field)] +=
             static_cast<unsigned>(std::ranges::count(placed, known.member));
@@ -206,7 +206,7 @@ class Packing {
 
   void place(const AppFacts& app) {
     AppPrediction& predicted = prediction(app);
-    Placed& placed = placed_[&app];
+    UsedMembers& placed = placed_[&app];
     const std::string home = home_region(facts_, app);
     const std::set<std::string> closed = closed_members(app, placed);
     bool allowed = false;
@@ -229,11 +229,11 @@ class Packing {
 
   const Cluster& cluster_;
   const Facts& facts_;
-  std::map<std::pair<std::string, std::string>, Known> by_id_;
-  std::map<std::string, Known> by_any_id_;
+  std::map<std::pair<std::string, std::string>, InstanceHost> by_id_;
+  std::map<std::string, InstanceHost> by_any_id_;
   std::vector<std::pair<const MemberFacts*, Resources>> room_;
   Resources all_;
-  std::map<const AppFacts*, Placed> placed_;
+  std::map<const AppFacts*, UsedMembers> placed_;
   Prediction result_;
 };
 
@@ -258,7 +258,7 @@ std::string field_of(const Cluster& cluster, const MemberFacts& member, const st
   return attribute_of(member, field);
 }
 
-bool allows(const Cluster& cluster, const AppFacts& app, const Placed& placed, const MemberFacts& candidate) {
+bool allows(const Cluster& cluster, const AppFacts& app, const UsedMembers& placed, const MemberFacts& candidate) {
   return std::ranges::all_of(app.constraints, [&](const PlacementConstraint& constraint) {
     return allows_one(cluster, constraint, placed, candidate);
   });

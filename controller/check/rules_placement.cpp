@@ -108,9 +108,9 @@ void zone_tags(const CheckInput& input, CheckResult& result) {
   for (const TopologyClaim& claim : input.facts.topology_labels) {
     if (!claim.where.zone.empty()) with_zone.emplace(claim.system, claim.node);
   }
-  const std::vector<Misplaced> misplaced = find_misplaced(input.cluster, input.facts.topology_labels);
+  const std::vector<MisplacedNode> misplaced = find_misplaced(input.cluster, input.facts.topology_labels);
   std::map<NodeOfSystem, const TopologyLabels*> wrong_zones;
-  for (const Misplaced& mismatch : misplaced) {
+  for (const MisplacedNode& mismatch : misplaced) {
     if (mismatch.what == "zone")
       wrong_zones.try_emplace({mismatch.claim.system, mismatch.claim.node}, &mismatch.claim.where);
   }

@@ -23,14 +23,14 @@ struct CanaryArguments {
   bool json = false;
 };
 
-struct Opened {
+struct CanaryContext {
   Cluster cluster;
   std::unique_ptr<Testbed> testbed;
   std::unique_ptr<Canaries> canaries;  // null on Kubernetes
 };
 
-Result<std::unique_ptr<Opened>> open(const CanaryArguments& arguments, bool to_remove = false) {
-  auto opened = std::make_unique<Opened>();
+Result<std::unique_ptr<CanaryContext>> open(const CanaryArguments& arguments, bool to_remove = false) {
+  auto opened = std::make_unique<CanaryContext>();
   ZQ_TRY(opened->cluster, find_cluster(arguments.cluster));
   ZQ_TRY(opened->testbed, running_testbed(opened->cluster));
   if (kubernetes::pod_system(opened->cluster) != nullptr) {

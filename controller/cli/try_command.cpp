@@ -35,7 +35,7 @@ struct TryArguments {
 };
 
 // What the command prints.
-struct Tried {
+struct TryReport {
   Cluster cluster;
   described::Trial trial = {};
   std::map<std::string, Adapter::Bound> bounds = {};
@@ -72,7 +72,7 @@ Result<std::vector<Answer>> query_once(const Cluster& cluster, const Testbed* te
   return answers;
 }
 
-Status test_client(Tried& tried, const Testbed* testbed, const SystemSpec& system) {
+Status test_client(TryReport& tried, const Testbed* testbed, const SystemSpec& system) {
   ZQ_TRY(const auto workload, make_write_workload(tried.cluster, system, "try", {.every = std::chrono::seconds(1)}));
   std::vector<NodeProbe> probes = workload->probes(false);
   for (NodeProbe& probe : probes) probe.probe.set_timeout_ms(kClientTestMs);
@@ -89,11 +89,11 @@ Status test_client(Tried& tried, const Testbed* testbed, const SystemSpec& syste
   return {};
 }
 
-Result<Tried> try_live(const TryArguments& arguments, const std::string& path) {
+Result<TryReport> try_live(const TryArguments& arguments, const std::string& path) {
   ZQ_TRY(Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const SystemKind* const kind, add_system_file(path));  // the cluster may have replaced it
   if (cluster.testbed) cluster.testbed->name = arguments.testbed_name;
-  Tried tried{std::move(cluster)};
+  TryReport tried{std::move(cluster)};
   ZQ_TRY(SystemSpec system, system_of(tried.cluster, *kind));
   ZQ_TRY(const std::unique_ptr<Testbed> testbed, running_testbed(tried.cluster));
   system = with_dir(system, testbed.get());
@@ -109,12 +109,12 @@ Result<Tried> try_live(const TryArguments& arguments, const std::string& path) {
   return tried;
 }
 
-Result<Tried> try_recorded(const std::string& path, const SystemKind& kind) {
+Result<TryReport> try_recorded(const std::string& path, const SystemKind& kind) {
   ZQ_TRY(const std::string text, read_text_file(path));
   ZQ_TRY(const described::TestCase test, described::parse_test_case(text, path));
   ZQ_TRY(const SystemSpec system, system_of(test.cluster, kind));
   ZQ_TRY(const auto adapter, DescribedAdapter::make(test.cluster, with_dir(system, nullptr)));
-  Tried tried{test.cluster, try_answers(*adapter, test.cluster, test.answers)};
+  TryReport tried{test.cluster, try_answers(*adapter, test.cluster, test.answers)};
   tried.bounds = adapter->bounds();
   tried.problems = differences(test, tried.trial);
   // Answers from during a fault may leave an expression without a value.
@@ -150,7 +150,7 @@ std::set<std::string> lacking_for(const Experiment& experiment, const described:
   return names;
 }
 
-Status compare_with_catalogue(Tried& tried, const SystemKind& kind) {
+Status compare_with_catalogue(TryReport& tried, const SystemKind& kind) {
   ZQ_TRY(const auto catalogue, read_catalogue({}, nullptr));
   for (const CatalogueEntry& entry : catalogue) {
     const std::vector<std::string>& needs = entry.experiment.needs.systems;
@@ -177,7 +177,7 @@ std::string result_text(const std::string& name, const json& result, const std::
   return series.empty() ? result.dump() : fmt::to_string(fmt::join(series, " "));
 }
 
-void print_answers(const Tried& tried, bool full) {
+void print_answers(const TryReport& tried, bool full) {
   const std::size_t width = terminal_width();
   const bool color = wants_color(STDOUT_FILENO);
   const auto row = [&](const std::string& name, const std::string& text, bool is_whole) {
@@ -204,7 +204,7 @@ void print_answers(const Tried& tried, bool full) {
   }
 }
 
-void print_summary(const Tried& tried) {
+void print_summary(const TryReport& tried) {
   const auto row = [](const std::string& name, const std::string& text) {
     fmt::print("{}", hanging(fmt::format("  {:<28}  ", name), text, terminal_width()));
   };
@@ -239,7 +239,8 @@ Result<int> try_system(const TryArguments& arguments) {
   const std::string path = named != nullptr && named->file != nullptr ? named->file->path : arguments.file;
   ZQ_TRY(const SystemKind* const kind, add_system_file(path));
   ZQ_RETURN_IF_ERROR(compile(*kind->file));
-  ZQ_TRY(Tried tried, arguments.answers.empty() ? try_live(arguments, path) : try_recorded(arguments.answers, *kind));
+  ZQ_TRY(TryReport tried,
+         arguments.answers.empty() ? try_live(arguments, path) : try_recorded(arguments.answers, *kind));
   ZQ_RETURN_IF_ERROR(compare_with_catalogue(tried, *kind));
   for (std::string& problem : tried.problems) problem = redact_line(problem);
   json document = test_case_json(tried.cluster, tried.trial);

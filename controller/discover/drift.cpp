@@ -26,7 +26,7 @@ class Comparer {
 
   std::vector<Drift> compare(const RollCall& roll) {
     for (const auto& [system, members] : roll.members) take_members(system, members);
-    for (const Misplaced& mismatch : find_misplaced(cluster_, roll.topology_labels())) {
+    for (const MisplacedNode& mismatch : find_misplaced(cluster_, roll.topology_labels())) {
       found_.push_back({std::string(mismatch.what), cluster_.nodes[mismatch.claim.node].name, mismatch.text});
     }
     for (NodeId id = 0; id < cluster_.nodes.size(); ++id) compare_addresses(id);

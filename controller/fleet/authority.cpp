@@ -75,14 +75,14 @@ Status add_extension(X509* certificate, X509* issuer, int nid, const std::string
   return done(extension && X509_add_ext(certificate, extension.get(), -1) == 1, value.c_str());
 }
 
-struct Wanted {
+struct CertificateRequest {
   std::string name;  // common name
   std::chrono::days valid;
   std::vector<std::pair<int, std::string>> extensions;
 };
 
 // Creates and signs a certificate. `issuer` is null for a self-signed one.
-Result<Cert> sign(const Wanted& wanted, const Key& subject_key, X509* issuer, const Key& key) {
+Result<Cert> sign(const CertificateRequest& wanted, const Key& subject_key, X509* issuer, const Key& key) {
   Cert certificate(X509_new());
   X509* const made = certificate.get();
   std::array<unsigned char, 16> serial{};
@@ -204,19 +204,19 @@ Result<std::string> issue_identity(const std::string& authority_pem, const Ident
   return pem;
 }
 
-Result<Authority::Issued> Authority::issue(const Identity& identity, std::chrono::days valid) const {
+Result<Authority::IssuedIdentity> Authority::issue(const Identity& identity, std::chrono::days valid) const {
   ZQ_TRY(const std::string authority_pem, read_file(path()));
   ZQ_TRY(const std::string pem, issue_identity(authority_pem, identity, valid));
   const std::string folder = folder_ + "/" + folder_of(identity.role);
   ZQ_RETURN_IF_ERROR(make_folder(folder));
-  Issued issued{.certificate = {}, .path = fmt::format("{}/{}.pem", folder, identity.name)};
+  IssuedIdentity issued{.certificate = {}, .path = fmt::format("{}/{}.pem", folder, identity.name)};
   ZQ_TRY(issued.certificate, read_certificate(pem));
   ZQ_RETURN_IF_ERROR(replace_file(issued.path, pem));
   return issued;
 }
 
-Result<std::vector<Authority::Issued>> Authority::issued() const {
-  std::vector<Issued> all;
+Result<std::vector<Authority::IssuedIdentity>> Authority::issued() const {
+  std::vector<IssuedIdentity> all;
   for (const std::string_view role : kRoles) {
     std::vector<std::string> paths;
     std::error_code error;

@@ -25,14 +25,14 @@ class Authority {
   // Opens an existing CA. Fails with kNotFound if the folder has none.
   static Result<Authority> open(const std::string& folder);
 
-  struct Issued {
+  struct IssuedIdentity {
     Certificate certificate;
     std::string path;  // the identity file
   };
   // Issues an identity and writes it to FOLDER/ROLES/NAME.pem, replacing an earlier file of the same name.
-  Result<Issued> issue(const Identity& identity, std::chrono::days valid) const;
+  Result<IssuedIdentity> issue(const Identity& identity, std::chrono::days valid) const;
   // Lists the identities in the folder, sorted by role and name. Fails if a file cannot be read.
-  [[nodiscard]] Result<std::vector<Issued>> issued() const;
+  [[nodiscard]] Result<std::vector<IssuedIdentity>> issued() const;
 
   enum class Old {
     kTrusted,  // old and new identities trust each other, so they can be replaced in any order

@@ -94,7 +94,7 @@ struct FleetSession::Connection {
   template <class Reply>
   static void call_some(std::span<const Connection> agents, std::span<const std::size_t> nodes, Rpc<Reply> rpc,
                         const RequestFor& request_for, CallOptions options, PerAgent<Reply>& results,
-                        const Answered<Reply>& answered = nullptr) {
+                        const ReplyCallback<Reply>& answered = nullptr) {
     struct Slot {
       grpc::ClientContext context;
       grpc::ByteBuffer request;
@@ -146,7 +146,7 @@ struct FleetSession::Connection {
   static PerAgent<Reply> call_all(std::span<const Connection> agents, Rpc<Reply> rpc, const RequestFor& request_for,
                                   const CallOptions& options,
                                   const std::function<bool(std::size_t)>& is_called = nullptr,
-                                  const Answered<Reply>& answered = nullptr) {
+                                  const ReplyCallback<Reply>& answered = nullptr) {
     std::vector<std::size_t> nodes;
     for (std::size_t i = 0; i < agents.size(); ++i) {
       if (!is_called || is_called(i)) nodes.push_back(i);

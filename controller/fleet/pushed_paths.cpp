@@ -25,10 +25,10 @@ std::map<MonoTime, PathSnapshot> PushedPaths::take(MonoTime now, std::size_t age
     const MonoTime due = open_.begin()->first;
     if (open_.begin()->second.size() < agents && now < due + longest_wait_) break;
     taken_until_ = due;
-    std::vector<Pushed> all = std::move(open_.extract(due).mapped());
+    std::vector<PushedReply> all = std::move(open_.extract(due).mapped());
     lock.unlock();  // heartbeats must not wait
-    std::ranges::sort(all, {}, &Pushed::node);
-    for (const Pushed& pushed : all) {
+    std::ranges::sort(all, {}, &PushedReply::node);
+    for (const PushedReply& pushed : all) {
       if (reply.ParseFromString(pushed.reply)) taken[due].add(nodes_, pushed.node, reply, pushed.at, pushed.clock);
     }
   }

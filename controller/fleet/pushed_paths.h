@@ -27,7 +27,7 @@ class PushedPaths {
 
  private:
   // Replies wait in serialised form, because building a snapshot in one pass is several times cheaper.
-  struct Pushed {
+  struct PushedReply {
     NodeId node;
     MonoTime at;
     ClockEstimate clock;
@@ -38,7 +38,7 @@ class PushedPaths {
   const MonoTime origin_;
   const Nanos longest_wait_;
   Mutex mutex_;
-  std::map<MonoTime, std::vector<Pushed>> open_ ZQ_GUARDED_BY(mutex_);
+  std::map<MonoTime, std::vector<PushedReply>> open_ ZQ_GUARDED_BY(mutex_);
   MonoTime taken_until_ ZQ_GUARDED_BY(mutex_) = origin_;
 };
 

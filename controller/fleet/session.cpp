@@ -603,7 +603,7 @@ PerAgent<zonequake::LookUpReply> FleetSession::look_up(const std::vector<std::ve
 }
 
 PerAgent<zonequake::HaltReply> FleetSession::halt(const std::string& why,
-                                                  const Answered<zonequake::HaltReply>& answered) {
+                                                  const ReplyCallback<zonequake::HaltReply>& answered) {
   zonequake::HaltRequest request;
   request.set_why(why);
   return noted("halt: " + why,

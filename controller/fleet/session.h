@@ -19,7 +19,7 @@ class PushedPaths;
 
 // A callback that receives each node's reply as it arrives. Several threads may call it.
 template <class Reply>
-using Answered = std::function<void(std::size_t node, const Reply& reply)>;
+using ReplyCallback = std::function<void(std::size_t node, const Reply& reply)>;
 
 class FleetSession final : public Fleet {
  public:
@@ -41,7 +41,7 @@ class FleetSession final : public Fleet {
   // Sends all further requests as another session, whose controller has exited. Agents obey, as this session is newer.
   void speak_for(const std::string& run) { run_.set_run(run); }
   // Ends the faults of any run on every node, and makes the agents reject runs until resume(). It does not need hold().
-  PerAgent<zonequake::HaltReply> halt(const std::string& why, const Answered<zonequake::HaltReply>& answered);
+  PerAgent<zonequake::HaltReply> halt(const std::string& why, const ReplyCallback<zonequake::HaltReply>& answered);
   PerAgent<zonequake::ResumeReply> resume(const std::string& why);
 
  private:

@@ -96,13 +96,13 @@ std::vector<std::string> expectations_with(const ReportModel& model, std::string
   return found;
 }
 
-struct Refuted {
+struct Refutations {
   std::vector<std::string> expectations;
   std::vector<std::string> by_known_bugs;  // these do not fail the run
 };
 
 // Returns the refuted expectations of a run; empty if there was no run or it cannot be loaded.
-Refuted refuted_in(const Store& store, std::optional<RunId> run) {
+Refutations refuted_in(const Store& store, std::optional<RunId> run) {
   if (!run) return {};
   const auto report = RunReport::load(store, *run);
   if (!report) return {};
@@ -124,7 +124,7 @@ Happening happening_of(const Store& store, const GameDayRecord& day, const GameD
     happening.style = style_of(*experiment.verdict);
   }
   if (experiment.verdict && says_something(*experiment.verdict)) {
-    Refuted refuted = refuted_in(store, experiment.run);
+    Refutations refuted = refuted_in(store, experiment.run);
     happening.why = std::move(refuted.expectations);
     for (const std::string& bug : refuted.by_known_bugs) {
       happening.why.push_back("refuted by a known bug: " + bug);
@@ -239,7 +239,7 @@ std::string next_steps(const GameDayRecord& day, const Invocation& invocation, s
 json game_day_json(const Store& store, const GameDayRecord& day) {
   json experiments = json::array(), events = json::array();
   for (const GameDayExperimentRecord& experiment : day.experiments) {
-    Refuted refuted = refuted_in(store, experiment.run);
+    Refutations refuted = refuted_in(store, experiment.run);
     experiments.push_back({{"name", experiment.name},
                            {"title", experiment.title},
                            {"caveat", experiment.caveat},

@@ -16,16 +16,16 @@ namespace {
 
 constexpr std::size_t kDifferencesShown = 3;
 
-struct Owned {
+struct OwnedPrefix {
   IpPrefix prefix;
   NodeId node = 0;
   std::uint8_t network = 0;
-  auto operator<=>(const Owned&) const = default;
+  auto operator<=>(const OwnedPrefix&) const = default;
 };
 
-std::vector<Owned> sorted_once_per_node(std::vector<Owned> list) {
+std::vector<OwnedPrefix> sorted_once_per_node(std::vector<OwnedPrefix> list) {
   std::ranges::sort(list);
-  const auto is_same = [](const Owned& first, const Owned& second) {
+  const auto is_same = [](const OwnedPrefix& first, const OwnedPrefix& second) {
     return first.prefix == second.prefix && first.node == second.node;
   };
   list.erase(std::unique(list.begin(), list.end(), is_same), list.end());
@@ -33,8 +33,8 @@ std::vector<Owned> sorted_once_per_node(std::vector<Owned> list) {
 }
 
 // Lists the nodes' prefixes from the cluster file, each after all prefixes that contain it.
-std::vector<Owned> list_claims(const Cluster& cluster) {
-  std::vector<Owned> claims;
+std::vector<OwnedPrefix> list_claims(const Cluster& cluster) {
+  std::vector<OwnedPrefix> claims;
   for (NodeId node = 0; node < cluster.nodes.size(); ++node) {
     const Node& owner = cluster.nodes[node];
     const std::vector<std::uint8_t> networks = owner.address_networks();
@@ -74,9 +74,9 @@ class DeviceNetworks {
 };
 
 // Lists the addresses that the agents report, sorted. A shared address appears once for each of its nodes.
-std::vector<Owned> list_held(const Cluster& cluster, const Attribution& reported) {
+std::vector<OwnedPrefix> list_held(const Cluster& cluster, const Attribution& reported) {
   const Inventories& inventories = reported.nodes;
-  std::vector<Owned> held;
+  std::vector<OwnedPrefix> held;
   for (NodeId node = 0; node < inventories.size(); ++node) {
     if (!inventories[node]) continue;
     const DeviceNetworks networks(cluster.nodes[node], *inventories[node]);
@@ -89,39 +89,40 @@ std::vector<Owned> list_held(const Cluster& cluster, const Attribution& reported
 
 // Lists the prefixes that are entirely local to a node and missing from the cluster file. It skips a prefix in which
 // another node has an address, because that prefix does not identify one node.
-std::vector<Owned> list_local_networks(const Attribution& reported, const std::vector<Owned>& claims,
-                                       const std::vector<Owned>& held) {
-  std::vector<Owned> networks;
+std::vector<OwnedPrefix> list_local_networks(const Attribution& reported, const std::vector<OwnedPrefix>& claims,
+                                             const std::vector<OwnedPrefix>& held) {
+  std::vector<OwnedPrefix> networks;
   for (NodeId node = 0; node < reported.nodes.size(); ++node) {
     if (!reported.nodes[node]) continue;
     for (const IpPrefix& network : reported.nodes[node]->local) networks.push_back({network, node});
   }
   if (networks.empty()) return networks;
-  std::vector<Owned> all = networks;
+  std::vector<OwnedPrefix> all = networks;
   all.insert(all.end(), claims.begin(), claims.end());
   all.insert(all.end(), held.begin(), held.end());
   std::ranges::sort(all);
   std::set<IpPrefix> shared;
-  std::vector<const Owned*> open;  // a stack of nested prefixes, widest first
-  for (const Owned& owned : all) {
+  std::vector<const OwnedPrefix*> open;  // a stack of nested prefixes, widest first
+  for (const OwnedPrefix& owned : all) {
     while (!open.empty() && !open.back()->prefix.overlaps(owned.prefix)) open.pop_back();
-    for (const Owned* around : open) {
+    for (const OwnedPrefix* around : open) {
       if (around->node != owned.node) shared.insert({around->prefix, owned.prefix});
     }
     if (!owned.prefix.is_host()) open.push_back(&owned);
   }
-  std::erase_if(networks, [&](const Owned& network) {
-    return shared.contains(network.prefix) || std::ranges::binary_search(claims, network.prefix, {}, &Owned::prefix);
+  std::erase_if(networks, [&](const OwnedPrefix& network) {
+    return shared.contains(network.prefix) ||
+           std::ranges::binary_search(claims, network.prefix, {}, &OwnedPrefix::prefix);
   });
   return networks;
 }
 
 // Splits the sorted list of reported addresses into one span per address, with an element for each node that has it.
-std::vector<std::span<const Owned>> by_address(const std::vector<Owned>& held) {
-  std::vector<std::span<const Owned>> parts;
+std::vector<std::span<const OwnedPrefix>> by_address(const std::vector<OwnedPrefix>& held) {
+  std::vector<std::span<const OwnedPrefix>> parts;
   for (auto first = held.begin(); first != held.end();) {
     const auto next =
-        std::find_if(first, held.end(), [&](const Owned& other) { return other.prefix != first->prefix; });
+        std::find_if(first, held.end(), [&](const OwnedPrefix& other) { return other.prefix != first->prefix; });
     parts.emplace_back(first, next);
     first = next;
   }
@@ -133,7 +134,8 @@ std::string place_of(const Cluster& cluster, NodeId id) {
   return fmt::format("{} (zone {}, {})", node.name, node.zone, node.position.to_string());
 }
 
-std::string describe_claim(const Cluster& cluster, const Attribution& reported, const Owned& claim, const Owned& held) {
+std::string describe_claim(const Cluster& cluster, const Attribution& reported, const OwnedPrefix& claim,
+                           const OwnedPrefix& held) {
   const IpAddress& address = held.prefix.address();
   const auto& own = reported.nodes[claim.node];
   const bool both = own && std::ranges::count(own->addresses, address, &LocalAddress::address) > 0;
@@ -146,16 +148,16 @@ std::string describe_claim(const Cluster& cluster, const Attribution& reported, 
 
 Status check_claims(const Cluster& cluster, const Attribution& reported) {
   // The prefixes of two nodes never overlap, so the widest one around an address identifies its node.
-  const std::vector<Owned> claims = list_claims(cluster);
+  const std::vector<OwnedPrefix> claims = list_claims(cluster);
   std::vector<IpPrefix> claimed;
   claimed.reserve(claims.size());
-  for (const Owned& claim : claims) claimed.push_back(claim.prefix);
+  for (const OwnedPrefix& claim : claims) claimed.push_back(claim.prefix);
   const PrefixSet widest(std::move(claimed));
   std::vector<std::string> wrong;
-  for (const Owned& held : list_held(cluster, reported)) {
+  for (const OwnedPrefix& held : list_held(cluster, reported)) {
     const IpPrefix* const around = widest.find(held.prefix.address());
     if (around == nullptr) continue;
-    const Owned& claim = *std::ranges::lower_bound(claims, *around, {}, &Owned::prefix);
+    const OwnedPrefix& claim = *std::ranges::lower_bound(claims, *around, {}, &OwnedPrefix::prefix);
     if (claim.node != held.node) wrong.push_back(describe_claim(cluster, reported, claim, held));
   }
   if (wrong.empty()) return {};
@@ -166,23 +168,23 @@ Status check_claims(const Cluster& cluster, const Attribution& reported) {
 }
 
 SharedAddresses find_shared_addresses(const Cluster& cluster, const Attribution& reported) {
-  const std::vector<Owned> held = list_held(cluster, reported);
+  const std::vector<OwnedPrefix> held = list_held(cluster, reported);
   SharedAddresses shared;
-  for (const std::span<const Owned> part : by_address(held)) {
+  for (const std::span<const OwnedPrefix> part : by_address(held)) {
     const IpAddress& address = part.front().prefix.address();
     if (part.size() == 1 || address.is_link_local()) continue;
-    for (const Owned& holder : part) shared[address].insert(holder.node);
+    for (const OwnedPrefix& holder : part) shared[address].insert(holder.node);
   }
   return shared;
 }
 
 std::vector<std::string> describe_differences(const Cluster& cluster, const Attribution& reported) {
-  const std::vector<Owned> held = list_held(cluster, reported);
+  const std::vector<OwnedPrefix> held = list_held(cluster, reported);
   std::vector<std::string> nowhere, shared;
-  for (const Owned& claim : list_claims(cluster)) {
+  for (const OwnedPrefix& claim : list_claims(cluster)) {
     const bool is_reported = claim.node < reported.nodes.size() && reported.nodes[claim.node] != nullptr;
     if (!is_reported || !claim.prefix.is_host()) continue;
-    if (std::ranges::binary_search(held, claim.prefix, {}, &Owned::prefix)) continue;
+    if (std::ranges::binary_search(held, claim.prefix, {}, &OwnedPrefix::prefix)) continue;
     nowhere.push_back(fmt::format("{} of {}", claim.prefix.to_string(), place_of(cluster, claim.node)));
   }
   for (const auto& [address, holders] : find_shared_addresses(cluster, reported)) {
@@ -213,13 +215,13 @@ std::vector<std::string> describe_differences(const Cluster& cluster, const Attr
 Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster, const std::vector<std::uint32_t>& group_of,
                                                    const Attribution& reported,
                                                    const std::vector<MappedPrefix>& external) {
-  const std::vector<Owned> claims = list_claims(cluster);
-  const std::vector<Owned> held = list_held(cluster, reported);
+  const std::vector<OwnedPrefix> claims = list_claims(cluster);
+  const std::vector<OwnedPrefix> held = list_held(cluster, reported);
   // In sorted order, an address prefix comes after all prefixes that contain it, which are then on the stack `open`.
-  std::vector<const Owned*> open;
+  std::vector<const OwnedPrefix*> open;
   std::vector<MappedPrefix> address_map;
   address_map.reserve(claims.size() + held.size());
-  for (const Owned& claim : claims) {
+  for (const OwnedPrefix& claim : claims) {
     while (!open.empty() && !open.back()->prefix.overlaps(claim.prefix)) open.pop_back();
     if (!open.empty() && open.back()->node != claim.node) {
       const Node& first = cluster.nodes[open.back()->node];
@@ -229,12 +231,12 @@ Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster, const
                   first.name);
     }
     open.push_back(&claim);
-    if (std::ranges::binary_search(held, claim.prefix, {}, &Owned::prefix)) continue;
+    if (std::ranges::binary_search(held, claim.prefix, {}, &OwnedPrefix::prefix)) continue;
     address_map.push_back({claim.prefix, group_of[claim.node], claim.network});
   }
-  for (const std::span<const Owned> part : by_address(held)) {
-    const Owned& owner = part.front();
-    const auto is_alike = [&](const Owned& other) {
+  for (const std::span<const OwnedPrefix> part : by_address(held)) {
+    const OwnedPrefix& owner = part.front();
+    const auto is_alike = [&](const OwnedPrefix& other) {
       return group_of[other.node] == group_of[owner.node] && other.network == owner.network;
     };
     // Link-local addresses are unique only per link, so a shared one identifies no node.
@@ -242,7 +244,7 @@ Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster, const
         part.size() == 1 || (!owner.prefix.address().is_link_local() && std::ranges::all_of(part, is_alike));
     if (is_one) address_map.push_back({owner.prefix, group_of[owner.node], owner.network});
   }
-  for (const Owned& network : list_local_networks(reported, claims, held)) {
+  for (const OwnedPrefix& network : list_local_networks(reported, claims, held)) {
     address_map.push_back({network.prefix, group_of[network.node], 0});
   }
   std::ranges::sort(address_map, {}, &MappedPrefix::prefix);

@@ -19,7 +19,7 @@ namespace {
 constexpr const char* kNetemOrLine = "netem and no delay-line";
 
 // Maps (missing capability, purpose) to the nodes that lack it.
-using Missing = std::map<std::pair<std::string, std::string>, std::vector<NodeId>>;
+using MissingCapabilities = std::map<std::pair<std::string, std::string>, std::vector<NodeId>>;
 
 // Explains the capabilities that an agent lacks because of how it is installed.
 const char* reason_for(const std::string& missing) {
@@ -130,7 +130,7 @@ class CapabilityCheck {
 
   const PlanInput& input_;
   const Plan& plan_;
-  Missing missing_;
+  MissingCapabilities missing_;
 };
 
 }  // namespace

@@ -14,7 +14,7 @@ constexpr Nanos kSampleEach = std::chrono::seconds(1);
 
 }  // namespace
 
-Result<std::vector<std::string>> Disconnected::leave_due(const Plan& plan, MonoTime fault_at) {
+Result<std::vector<std::string>> DisconnectedAgents::leave_due(const Plan& plan, MonoTime fault_at) {
   fault_at_ = fault_at;
   std::vector<std::string> left;
   for (const auto& [node, from] : plan.disconnected) {
@@ -40,7 +40,7 @@ Result<std::vector<std::string>> Disconnected::leave_due(const Plan& plan, MonoT
   return left;
 }
 
-PerAgent<zonequake::HealReply> Disconnected::call_back(Nanos timeout) {
+PerAgent<zonequake::HealReply> DisconnectedAgents::call_back(Nanos timeout) {
   // If the run ends at this moment, some agents are still closing their streams.
   const MonoTime deadline = clock_.now() + kGoodbye;
   while (!leaving_.empty() && clock_.now() < deadline) {
@@ -55,7 +55,7 @@ PerAgent<zonequake::HealReply> Disconnected::call_back(Nanos timeout) {
   return streams_.call_back(timeout);
 }
 
-std::vector<std::string> Disconnected::disconnected_nodes() const {
+std::vector<std::string> DisconnectedAgents::disconnected_nodes() const {
   std::vector<std::string> names;
   for (const NodeId node : silent_) {
     if (streams_.is_away(node)) names.push_back(cluster_.nodes[node].name);
@@ -63,7 +63,7 @@ std::vector<std::string> Disconnected::disconnected_nodes() const {
   return names;
 }
 
-std::vector<std::string> Disconnected::give_up() {
+std::vector<std::string> DisconnectedAgents::give_up() {
   std::vector<std::string> names = disconnected_nodes();
   std::erase_if(silent_, [&](NodeId node) {
     if (streams_.is_away(node)) streams_.let_go(node);
@@ -72,14 +72,14 @@ std::vector<std::string> Disconnected::give_up() {
   return names;
 }
 
-bool Disconnected::keep_stage(const PathStage& stage, const PathSnapshot& first, const PathSnapshot& last, Nanos from,
-                              Nanos until) {
+bool DisconnectedAgents::keep_stage(const PathStage& stage, const PathSnapshot& first, const PathSnapshot& last,
+                                    Nanos from, Nanos until) {
   if (silent_.empty()) return false;
   stages_.push_back({.stage = stage, .first = first, .last = last, .from = from, .until = until});
   return true;
 }
 
-bool Disconnected::take_in() {
+bool DisconnectedAgents::take_in() {
   if (silent_.empty()) return true;
   if (!disconnected_nodes().empty()) return false;
   const auto kept = hub_.take_kept_paths(silent_);
@@ -103,7 +103,7 @@ bool Disconnected::take_in() {
   return true;
 }
 
-void Disconnected::add_samples(const std::map<Nanos, PathSnapshot>& counted) {
+void DisconnectedAgents::add_samples(const std::map<Nanos, PathSnapshot>& counted) {
   const PathSnapshot* before = nullptr;
   for (const auto& [due, after] : counted) {
     const PathSnapshot* const earlier = std::exchange(before, &after);

@@ -12,10 +12,10 @@
 
 namespace zq {
 
-class Disconnected {
+class DisconnectedAgents {
  public:
   // `run` must outlive this object.
-  explicit Disconnected(const RunContext& run)
+  explicit DisconnectedAgents(const RunContext& run)
       : cluster_(run.cluster), clock_(run.clock), streams_(run.fleet.streams()), hub_(run.hub), paths_(run) {}
 
   // Closes the streams of agents whose faults are about to start, and returns the names of the newly disconnected

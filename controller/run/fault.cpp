@@ -40,9 +40,9 @@ constexpr Nanos kCountersTimeout = std::chrono::milliseconds(250);
 constexpr Nanos kRecordWait = std::chrono::milliseconds(30);
 
 // Runs the phases that have faults, in order.
-class Sustained {
+class FaultPhases {
  public:
-  Sustained(const RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault)
+  FaultPhases(const RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault)
       : run_(run),
         watch_(watch),
         preparation_(preparation),
@@ -143,7 +143,7 @@ class Sustained {
     for (std::size_t i = 0; i < replies.size(); ++i) {
       if (replies[i]) fault_.counters[static_cast<NodeId>(i)] = *replies[i];
     }
-    Counted(run_, plan_, fault_.counters).record(run_.recorder);
+    PacketCounters(run_, plan_, fault_.counters).record(run_.recorder);
     return {};
   }
 
@@ -444,7 +444,7 @@ FaultInForce set_fault(const RunContext& run, const Preparation& preparation, Ba
 }
 
 Status sustain_fault(const RunContext& run, Watch& watch, Preparation& preparation, FaultInForce& fault) {
-  Sustained sustained(run, watch, preparation, fault);
+  FaultPhases sustained(run, watch, preparation, fault);
   for (int postponed = 0;; ++postponed) {
     const Status loaded = sustained.load(fault.at, "the fault starts");
     if (loaded) break;

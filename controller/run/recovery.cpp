@@ -86,7 +86,7 @@ auto awaiting_steady(const RunContext& run, Watch& watch, const Plan& plan, Mono
 
 // Waits until all verdicts are decided or the phase ends.
 Status watch_phase(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
-                   const Healed& healed) {
+                   const HealResult& healed) {
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
   const MonoTime until = fault.at + phase.until;
@@ -142,7 +142,7 @@ std::string describe_deadline(const Clock& clock, MonoTime instant) {
 
 // Heals the nodes that the faults disconnected from the controller, and reports those that stay unreachable. Their
 // faults expire at `end`, the planned end.
-void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool completed, Healed& healed) {
+void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool completed, HealResult& healed) {
   const MonoTime began = run.clock.now();
   const MonoTime give_up = std::min(end + run.options.arm.orphan, began + kLongestWait);
   std::vector<std::string> late;
@@ -188,7 +188,7 @@ void call_disconnected(const RunContext& run, Watch& watch, MonoTime end, bool c
 
 }  // namespace
 
-Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed) {
+HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed) {
   Churn& churn = watch.churn();
   const MonoTime began = run.clock.now();
   std::optional<MonoTime> healed_at, drained_at;
@@ -218,9 +218,9 @@ Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultIn
     if (!again) break;
   }
   const MonoTime at = healed_at.value_or(run.clock.now());
-  Healed healed{.at = at,
-                .drained = std::max(drained_at.value_or(at), at),
-                .everywhere = std::ranges::all_of(unhealed, &std::string::empty)};
+  HealResult healed{.at = at,
+                    .drained = std::max(drained_at.value_or(at), at),
+                    .everywhere = std::ranges::all_of(unhealed, &std::string::empty)};
   for (std::size_t i = 0; i < unhealed.size(); ++i) {
     if (unhealed[i].empty()) continue;
     run.fleet.streams().let_go(i);  // without heartbeats, the agent heals the node
@@ -249,7 +249,7 @@ Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultIn
 }
 
 Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
-                      const Healed& healed) {
+                      const HealResult& healed) {
   const PlannedPhase& phase = preparation.plan.phases.back();
   const MonoTime from = fault.at + phase.from;
   ZQ_ASSERT(!run.fleet.faults().may_be_faulty());
@@ -261,7 +261,7 @@ Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& pr
   return status;
 }
 
-void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const Healed& healed) {
+void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const HealResult& healed) {
   const PlannedPhase& phase = plan.phases.back();
   run.listener.phase(phase.name, run.options.arm.lease + kReadBackAfter);
   run.log.event(EventKind::kPhase, phase.name);

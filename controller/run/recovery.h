@@ -8,7 +8,7 @@
 
 namespace zq {
 
-struct Healed {
+struct HealResult {
   MonoTime at;       // when the last node was healed
   MonoTime drained;  // when the last delayed packet was delivered
   bool everywhere;   // every node confirmed the heal
@@ -16,13 +16,13 @@ struct Healed {
 
 // Heals every node, however the run went. `fault` is null if the run ended before the fault was scheduled. `completed`
 // means that the fault phases lasted as planned.
-Healed heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed);
+HealResult heal(const RunContext& run, Watch& watch, const Plan& plan, const FaultInForce* fault, bool completed);
 
 // Runs the phase `recovery` until all verdicts are decided or its time is over.
 Status watch_recovery(const RunContext& run, Watch& watch, const Preparation& preparation, const FaultInForce& fault,
-                      const Healed& healed);
+                      const HealResult& healed);
 
 // Replaces watch_recovery() when the run ended early: verifies that traffic flows, without waiting for the cluster.
-void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const Healed& healed);
+void prove_healed(const RunContext& run, Watch& watch, const Plan& plan, const HealResult& healed);
 
 }  // namespace zq

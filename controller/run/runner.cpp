@@ -62,20 +62,20 @@ auto guarded(const Phase& phase) -> decltype(phase()) {
 }
 
 // Returns how the faults have ended, as far as the findings show so far.
-FaultUpdate::State state_after(const RunContext& run, const Healed& healed, bool ended_early) {
+FaultUpdate::State state_after(const RunContext& run, const HealResult& healed, bool ended_early) {
   const std::vector<FindingCode> codes = run.log.findings().codes();
   if (!healed.everywhere || contains(codes, FindingCode::kHealFailed) || contains(codes, FindingCode::kStepFailed))
     return FaultUpdate::State::kHealFailed;
   return ended_early ? FaultUpdate::State::kAborted : FaultUpdate::State::kEnded;
 }
 
-struct Conducted {
+struct RunProgress {
   bool has_signals = false;  // a fault was scheduled, so there are signals to evaluate
   std::optional<EarlyEnd> early;
 };
 
 // Runs all phases in order. Afterwards no node is armed.
-Conducted conduct(const RunContext& run, FaultNotices& notices) {
+RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   Watch watch(run);
   Result<Preparation> preparation = guarded([&]() -> Result<Preparation> {
     ZQ_TRY(LiveReading live, read_live(run, watch));
@@ -98,7 +98,7 @@ Conducted conduct(const RunContext& run, FaultNotices& notices) {
   std::optional<EarlyEnd> early;
   if (!sustained) early = end_early(run, sustained.error(), true, fault.has_value());
 
-  const Healed healed = heal(run, watch, preparation->plan, set, !early);
+  const HealResult healed = heal(run, watch, preparation->plan, set, !early);
   const auto notify_end = [&] {
     if (!fault) return;
     notices.healed(preparation->plan, fault->at, healed.at, state_after(run, healed, !sustained));
@@ -122,7 +122,7 @@ Conducted conduct(const RunContext& run, FaultNotices& notices) {
 }
 
 // Records the findings and the final state of the user's signals, and waits until the recorder has finished.
-void record_end(const RunContext& run, const Conducted& conducted) {
+void record_end(const RunContext& run, const RunProgress& conducted) {
   run.hub.catch_up();
   run.record_samples();
   if (const std::uint64_t dropped = run.hub.summary().dropped_observations; dropped > 0) {
@@ -156,7 +156,7 @@ void record_end(const RunContext& run, const Conducted& conducted) {
 }
 
 // Computes the run's verdict from the store.
-RunOutcome conclude(const RunContext& run, const Conducted& conducted, Store& store) {
+RunOutcome conclude(const RunContext& run, const RunProgress& conducted, Store& store) {
   const RunId id = run.records.run().id;
   const Findings& findings = run.log.findings();
   const auto store_failed = [&](std::string problem) {
@@ -240,7 +240,7 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   RunRecords records(*recorder, std::move(record));
   const RunContext run{world, experiment, cluster, options, stop, announcer, *recorder, *hub, log, records};
   FaultNotices notices(run, receivers);
-  const Conducted conducted = conduct(run, notices);
+  const RunProgress conducted = conduct(run, notices);
   fleet.close();
   notices.finish();
   record_end(run, conducted);

@@ -83,7 +83,7 @@ void take_evidence(const RunContext& run, Watch& watch, const Plan& plan, const 
   }
   settle_churn(run, watch, plan, unattributed);
   // For lost and halted nodes, use their last packet counters. Filter rules planned for after the heal prove nothing.
-  const Counted counted(run, plan, counters);
+  const PacketCounters counted(run, plan, counters);
   if (fault != nullptr && !counted.evidence.empty()) {
     counted.record(run.recorder);
     run.log.event(EventKind::kFault, fault_start(fault->at, counted.evidence).to_string());
@@ -160,7 +160,7 @@ void take_disconnected(const RunContext& run, Watch& watch, const Plan& plan, co
     run.log.add(
         {FindingCode::kObservationsLost, "some disconnected agents did not deliver all their buffered observations"});
   }
-  for (const Disconnected::KeptStage& kept : watch.disconnected().take_stages()) {
+  for (const DisconnectedAgents::KeptStage& kept : watch.disconnected().take_stages()) {
     run.take_stage(plan, fault.before.reference, kept.stage, kept.first, kept.last);
   }
 }
@@ -200,7 +200,8 @@ void disarm(const RunContext& run, Watch& watch) {
 
 }  // namespace
 
-Counted::Counted(const RunContext& run, const Plan& plan, const std::map<NodeId, zonequake::EvidenceReply>& replies) {
+PacketCounters::PacketCounters(const RunContext& run, const Plan& plan,
+                               const std::map<NodeId, zonequake::EvidenceReply>& replies) {
   for (const auto& [node, reply] : replies) {
     // The fault schedule was loaded with this clock offset, so the agent's times convert back exactly.
     const Nanos offset{run.records.nodes()[node].clock_offset_ns};
@@ -209,7 +210,7 @@ Counted::Counted(const RunContext& run, const Plan& plan, const std::map<NodeId,
   }
 }
 
-void Counted::record(Recorder& recorder) const {
+void PacketCounters::record(Recorder& recorder) const {
   recorder.put("evidence", &Store::put_evidence, evidence);
   recorder.put("queues", &Store::put_queues, queues);
 }

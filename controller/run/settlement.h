@@ -7,12 +7,12 @@
 namespace zq {
 
 // The packet counters of the nodes' gates (BPF filters) and traffic-shaping queues, as records for the run's database.
-struct Counted {
+struct PacketCounters {
   std::vector<FaultEvidenceRecord> evidence;
   std::vector<QueueRecord> queues;
 
   // Converts each node's reported packet counters to records, and their timestamps to the controller's clock.
-  Counted(const RunContext& run, const Plan& plan, const std::map<NodeId, zonequake::EvidenceReply>& replies);
+  PacketCounters(const RunContext& run, const Plan& plan, const std::map<NodeId, zonequake::EvidenceReply>& replies);
   void record(Recorder& recorder) const;
 };
 

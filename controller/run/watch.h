@@ -90,7 +90,7 @@ class Watch {
   }
   // Is empty before follow_addresses().
   [[nodiscard]] const std::optional<AddressFollower>& addresses() const { return addresses_; }
-  [[nodiscard]] Disconnected& disconnected() { return disconnected_; }
+  [[nodiscard]] DisconnectedAgents& disconnected() { return disconnected_; }
   [[nodiscard]] Churn& churn() { return churn_; }
 
   // Restarts the agents' heartbeat timeout, because they were allowed to be slow until now.
@@ -129,7 +129,7 @@ class Watch {
   std::optional<Error> found_in_poll_;  // an error for the next wait() to return
   std::optional<AddressFollower> addresses_;
   Churn churn_{run_};
-  Disconnected disconnected_{run_};
+  DisconnectedAgents disconnected_{run_};
   std::vector<zonequake::ProbeSet> probes_;  // by node
   std::vector<zonequake::Probe> own_probes_;
   MonoTime progress_due_;

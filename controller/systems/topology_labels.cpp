@@ -76,7 +76,7 @@ class Comparison {
   // Maps the system's names to the cluster file's. Call it after adding every node's reported zone.
   void settle() {
     std::vector<PlaceName> unknown;
-    Taken taken;
+    MatchedNames taken;
     for (const auto& [pair, count] : counts_) {
       const auto& [said, listed] = pair;
       if (const auto reported = options_.find(said.name); reported != options_.end()) {
@@ -94,13 +94,13 @@ class Comparison {
     if (!match_words(unknown, taken)) match_nodes(unknown, taken);
   }
 
-  [[nodiscard]] std::optional<Misplaced> judge(const TopologyClaim& claim) const {
+  [[nodiscard]] std::optional<MisplacedNode> judge(const TopologyClaim& claim) const {
     const PlaceName said = said_by(claim);
     if (said.name.empty()) return std::nullopt;
     const Node& node = cluster_.nodes[claim.node];
     const auto known = meaning_.find(said);
     if (known != meaning_.end() && known->second.contains(listed(claim))) return std::nullopt;
-    Misplaced result{.claim = claim, .what = level_.what, .text = {}, .hint = {}};
+    MisplacedNode result{.claim = claim, .what = level_.what, .text = {}, .hint = {}};
     result.text = fmt::format("{} says {} is in {} {}{}, {} says {}", claim.system, node.name, level_.what, said.name,
                               remark(said, listed(claim)), node.position.to_string(), listed(claim));
     if (!contains(known_, said.name)) result.hint = hint(said.name);
@@ -109,7 +109,7 @@ class Comparison {
 
  private:
   // For each zone or region name of the cluster file that is already matched: the system's name for it.
-  using Taken = std::map<std::string, std::string>;
+  using MatchedNames = std::map<std::string, std::string>;
 
   [[nodiscard]] PlaceName said_by(const TopologyClaim& claim) const {
     const bool is_zone = level_.said == &TopologyLabels::zone;
@@ -141,7 +141,7 @@ class Comparison {
   }
 
   // Matches names by suffix ("us-east-1a" to "a"). Succeeds only if every name gets a distinct match.
-  bool match_words(const std::vector<PlaceName>& unknown, Taken taken) {
+  bool match_words(const std::vector<PlaceName>& unknown, MatchedNames taken) {
     std::map<PlaceName, std::string> matches;
     for (const PlaceName& said : unknown) {
       std::string longest;
@@ -160,7 +160,7 @@ class Comparison {
   }
 
   // Maps each name that the system uses to the zone with most of its nodes, unless another name has more nodes there.
-  void match_nodes(const std::vector<PlaceName>& unknown, Taken taken) {
+  void match_nodes(const std::vector<PlaceName>& unknown, MatchedNames taken) {
     std::vector<std::pair<std::size_t, std::pair<PlaceName, std::string>>> most;
     for (const auto& [pair, count] : counts_) {
       if (contains(unknown, pair.first)) most.emplace_back(count, pair);
@@ -217,8 +217,8 @@ std::vector<TopologyClaim> claims_of(const std::string& system, const std::vecto
   return claims;
 }
 
-std::vector<Misplaced> find_misplaced(const Cluster& cluster, const std::vector<TopologyClaim>& claims) {
-  std::vector<Misplaced> misplaced;
+std::vector<MisplacedNode> find_misplaced(const Cluster& cluster, const std::vector<TopologyClaim>& claims) {
+  std::vector<MisplacedNode> misplaced;
   for (const Level& level : kLevels) {
     std::map<std::pair<std::string, std::string>, Comparison>
         comparisons;  // by system under test and kind of topology label
@@ -249,11 +249,11 @@ std::vector<Misplaced> find_misplaced(const Cluster& cluster, const std::vector<
 }
 
 Status check_topology_labels(const Cluster& cluster, const std::vector<TopologyClaim>& claims) {
-  const std::vector<Misplaced> misplaced = find_misplaced(cluster, claims);
+  const std::vector<MisplacedNode> misplaced = find_misplaced(cluster, claims);
   if (misplaced.empty()) return {};
   std::vector<std::string> texts;
   std::string hint;
-  for (const Misplaced& mismatch : misplaced) {
+  for (const MisplacedNode& mismatch : misplaced) {
     texts.push_back(mismatch.text);
     if (!hint.empty() || mismatch.hint.empty()) continue;
     hint = fmt::format(

@@ -18,14 +18,15 @@ namespace zq {
 // Returns the topology labels of the members that are nodes of the cluster file.
 [[nodiscard]] std::vector<TopologyClaim> claims_of(const std::string& system, const std::vector<Member>& members);
 
-struct Misplaced {
+struct MisplacedNode {
   TopologyClaim claim;
   std::string_view what;  // the level that differs: "zone" or "region"
   std::string text;       // "swarm says b1 is in zone b, cluster.toml:41:9 says c"
   std::string hint;       // option that would map the name; empty if none would
 };
 // Returns an entry for each reported zone or region in `claims` that differs from the cluster file, in their order.
-[[nodiscard]] std::vector<Misplaced> find_misplaced(const Cluster& cluster, const std::vector<TopologyClaim>& claims);
+[[nodiscard]] std::vector<MisplacedNode> find_misplaced(const Cluster& cluster,
+                                                        const std::vector<TopologyClaim>& claims);
 // Fails with kRefused, listing the first differences, if a reported zone or region differs from the cluster file.
 Status check_topology_labels(const Cluster& cluster, const std::vector<TopologyClaim>& claims);
 

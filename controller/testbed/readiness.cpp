@@ -118,10 +118,10 @@ Status probe(const ReadyCheck& check, const Layout& layout) {
 
 }  // namespace
 
-Status wait_ready(const std::vector<Started>& started, const Layout& layout, const std::stop_token& stop) {
+Status wait_ready(const std::vector<StartedProcess>& started, const Layout& layout, const std::stop_token& stop) {
   const MonoTime begin = mono_now();
-  std::vector<const Started*> waiting;
-  for (const Started& entry : started) {
+  std::vector<const StartedProcess*> waiting;
+  for (const StartedProcess& entry : started) {
     if (entry.launch->ready) waiting.push_back(&entry);
   }
   while (!waiting.empty()) {

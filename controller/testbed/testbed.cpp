@@ -28,7 +28,7 @@ namespace {
 
 using testbed::Launch;
 using testbed::Layout;
-using testbed::Started;
+using testbed::StartedProcess;
 using testbed::State;
 
 constexpr auto kDeathTimeout = std::chrono::seconds(10);
@@ -98,7 +98,7 @@ bool is_up(const State& state) {
   return state.complete && !state.netns.empty() && testbed::netns_exists(state.netns.front());
 }
 
-Result<Started> start(const Launch& launch, const Layout& layout) {
+Result<StartedProcess> start(const Launch& launch, const Layout& layout) {
   for (const auto& [path, content] : launch.files) ZQ_RETURN_IF_ERROR(testbed::write_file(path, content));
   auto child = testbed::spawn(launch.request);
   if (!child) {
@@ -107,17 +107,17 @@ Result<Started> start(const Launch& launch, const Layout& layout) {
   }
   const testbed::Identity identity = testbed::detach(std::move(*child));
   ZQ_RETURN_IF_ERROR(testbed::write_identity(launch.pid_file(layout), identity));
-  return Started{&launch, identity};
+  return StartedProcess{&launch, identity};
 }
 
 Status start_all(const std::vector<Launch>& launches, const Layout& layout, const TestbedOptions& options) {
   if (launches.empty()) return {};
   const MonoTime begin = mono_now();
-  std::vector<Started> started;
+  std::vector<StartedProcess> started;
   std::set<std::string> names;
   for (const Launch& launch : launches) {
     if (options.stop.stop_requested()) return fail(ErrorCode::kCancelled, "stopped");
-    ZQ_TRY(Started process, start(launch, layout));
+    ZQ_TRY(StartedProcess process, start(launch, layout));
     started.push_back(process);
     names.insert(launch.name);
   }

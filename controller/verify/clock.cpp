@@ -27,7 +27,7 @@ void ClockFilter::add(const ClockExchange& exchange) {
   const std::int64_t outside = exchange.received_ns - exchange.sent_ns;
   const std::int64_t inside = exchange.remote_sent_ns - exchange.remote_received_ns;
   if (outside < 0 || inside < 0 || inside > outside) return;  // inconsistent timestamps
-  const Measured measured{
+  const OffsetSample measured{
       .instant_ns = exchange.sent_ns + outside / 2,
       .offset_ns =
           ((exchange.remote_received_ns - exchange.sent_ns) + (exchange.remote_sent_ns - exchange.received_ns)) / 2,
@@ -44,7 +44,7 @@ void ClockFilter::add(const ClockExchange& exchange) {
   if (recent_.size() > kRecent) recent_.pop_front();
   // All exchanges age at the same rate, so the best one stays the best until the next is added.
   const Drift known = drift();
-  const Measured& best = *std::ranges::min_element(recent_, {}, [&](const Measured& sample) {
+  const OffsetSample& best = *std::ranges::min_element(recent_, {}, [&](const OffsetSample& sample) {
     const auto age = static_cast<double>(measured.instant_ns - sample.instant_ns);
     return static_cast<double>(sample.uncertainty_ns) + known.uncertainty * age;
   });
@@ -61,8 +61,9 @@ ClockFilter::Drift ClockFilter::drift() const {
   // The most precise exchanges of the two halves may be neighbours, whose noise would look like a large drift.
   for (const std::ptrdiff_t part : {std::ssize(recent_) / 2, std::ssize(recent_) / 4}) {
     if (part == 0) break;
-    const auto older = std::ranges::min_element(recent_.begin(), recent_.begin() + part, {}, &Measured::uncertainty_ns);
-    const auto newer = std::ranges::min_element(recent_.end() - part, recent_.end(), {}, &Measured::uncertainty_ns);
+    const auto older =
+        std::ranges::min_element(recent_.begin(), recent_.begin() + part, {}, &OffsetSample::uncertainty_ns);
+    const auto newer = std::ranges::min_element(recent_.end() - part, recent_.end(), {}, &OffsetSample::uncertainty_ns);
     const auto apart = static_cast<double>(newer->instant_ns - older->instant_ns);
     if (apart <= 0) continue;
     const Drift measured{.rate = static_cast<double>(newer->offset_ns - older->offset_ns) / apart,

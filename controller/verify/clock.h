@@ -49,7 +49,7 @@ class ClockFilter {
   [[nodiscard]] std::optional<ClockEstimate> estimate(MonoTime instant) const;
 
  private:
-  struct Measured {
+  struct OffsetSample {
     std::int64_t instant_ns;  // midway between request and reply, on the controller's clock
     std::int64_t offset_ns;
     std::int64_t uncertainty_ns;
@@ -60,7 +60,7 @@ class ClockFilter {
   };
   [[nodiscard]] Drift drift() const;
 
-  std::deque<Measured> recent_;
+  std::deque<OffsetSample> recent_;
   std::optional<ClockEstimate> best_;
   Nanos jumped_{};
 };

@@ -30,19 +30,19 @@ struct BoundarySegment {
 };
 
 // The packet counters of one filter rule, summed over all nodes at both ends.
-struct Seen {
+struct RuleCounters {
   const FaultSegment* segment = nullptr;
   std::uint64_t dropped = 0, impaired = 0;
   std::uint64_t gray = 0, spared = 0;  // connections that a gray failure hit and spared
 };
-using Boundaries = std::map<BoundarySegment, Seen>;
+using Boundaries = std::map<BoundarySegment, RuleCounters>;
 
 // The path probes between two node groups during the fault phases.
-struct Probed {
+struct ProbeCounters {
   bool in_window = false;  // a probe was sent during a fault window
   std::uint64_t sent = 0, received = 0;
 };
-using ProbedBoundaries = std::map<std::pair<GroupId, GroupId>, Probed>;
+using ProbedBoundaries = std::map<std::pair<GroupId, GroupId>, ProbeCounters>;
 
 BoundarySegment boundary_of(const Plan& plan, GroupId own, const ScheduleEntry& entry, const FaultSegment& segment) {
   const bool egress = entry.direction == Direction::kEgress;
@@ -74,7 +74,7 @@ std::vector<std::string> nodes_without_evidence(const Plan& plan, const Cluster&
         if (found == records.end()) complete = false;
         // Rules for multicast and broadcast are skipped: they may see no traffic, and prove nothing about unicast.
         if (entry.segments[i].to_many) continue;
-        Seen& seen = boundaries[boundary_of(plan, schedule.group, entry, entry.segments[i])];
+        RuleCounters& seen = boundaries[boundary_of(plan, schedule.group, entry, entry.segments[i])];
         seen.segment = &entry.segments[i];
         if (found == records.end()) continue;
         seen.dropped += found->second->reported.dropped_packets();
@@ -120,7 +120,7 @@ ProbedBoundaries probed_boundaries(const Plan& plan, const NodeIndex& nodes, con
   for (const PathRecord& path : paths) {
     const auto from = nodes.find(path.from), to = nodes.find(path.to);
     if (!from || !to || !path.stage.starts_with("during:")) continue;
-    Probed& boundary = probed[{plan.schedules[*from].group, plan.schedules[*to].group}];
+    ProbeCounters& boundary = probed[{plan.schedules[*from].group, plan.schedules[*to].group}];
     boundary.in_window = boundary.in_window || path.sent_in_window > 0;
     boundary.sent += path.sent;
     boundary.received += path.received;
@@ -131,7 +131,7 @@ ProbedBoundaries probed_boundaries(const Plan& plan, const NodeIndex& nodes, con
 // Returns whether the packets in this direction may all be responses to requests that the same fault dropped. That
 // applies to faults on specific ports, and to a node without an agent, which sends no path probes.
 bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries, const BoundarySegment& boundary,
-                           const Seen& seen) {
+                           const RuleCounters& seen) {
   const Scope& scope = seen.segment->scope;
   if (scope.ports.empty() && scope.source_ports.empty() && scope.destination_ports.empty() &&
       plan.has_agent(boundary.from)) {
@@ -146,7 +146,7 @@ bool requests_were_dropped(const Plan& plan, const Boundaries& boundaries, const
 }
 
 // External addresses and pods send no path probes.
-bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const Seen& seen) {
+bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const RuleCounters& seen) {
   return plan.is_external(std::max(boundary.from, boundary.to)) || seen.segment->scope.pod_set != 0;
 }
 
@@ -154,7 +154,7 @@ bool may_be_idle(const Plan& plan, const BoundarySegment& boundary, const Seen& 
 // also applies between two groups of nodes, where it is checked, or it hit a packet between any pair of its groups.
 // Two pairs belong to the same fault if they match the same packets at the same time and have a group in common.
 bool is_proven_elsewhere(const Plan& plan, const Boundaries& boundaries, const BoundarySegment& boundary,
-                         const Seen& seen) {
+                         const RuleCounters& seen) {
   const FaultSegment& segment = *seen.segment;
   return std::ranges::any_of(boundaries, [&](const auto& other) {
     const auto& [there, met] = other;
@@ -166,8 +166,8 @@ bool is_proven_elsewhere(const Plan& plan, const Boundaries& boundaries, const B
   });
 }
 
-void assess_boundary(const BoundarySegment& boundary, const Seen& seen, const Probed& probed, const std::string& from,
-                     const std::string& to, Findings& findings) {
+void assess_boundary(const BoundarySegment& boundary, const RuleCounters& seen, const ProbeCounters& probed,
+                     const std::string& from, const std::string& to, Findings& findings) {
   const FaultSegment& segment = *seen.segment;
   const auto add_unmatched = [&] {
     findings.add(
@@ -200,12 +200,12 @@ void assess_boundary(const BoundarySegment& boundary, const Seen& seen, const Pr
 
 // A gray failure hits a share of all connections. One pair of node groups may have few, so any pair may prove it.
 void assess_gray(const Plan& plan, const Boundaries& boundaries, Findings& findings) {
-  std::map<std::pair<Window, std::string>, Seen> failures;
+  std::map<std::pair<Window, std::string>, RuleCounters> failures;
   for (const auto& [boundary, seen] : boundaries) {
     const FaultSegment& segment = *seen.segment;
     if (segment.treatment != Treatment::kImpair) continue;
     if (plan.impairments[segment.impairment].gray == 0) continue;
-    Seen& all = failures[{boundary.window, boundary.what}];
+    RuleCounters& all = failures[{boundary.window, boundary.what}];
     all.gray += seen.gray;
     all.spared += seen.spared;
   }

@@ -14,7 +14,7 @@ constexpr std::size_t kExemptingNodesShown = 6;
 
 void ExemptedTraffic::add(const std::string& node, const zonequake::EvidenceReply& reply) {
   for (const zonequake::ExemptionEvidence& reported : reply.exemptions()) {
-    Passed& passed = passed_[reported.exemption()];
+    ExemptTraffic& passed = passed_[reported.exemption()];
     passed.packets += reported.packets();
     passed.nodes.push_back(node);
   }

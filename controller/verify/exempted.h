@@ -19,11 +19,11 @@ class ExemptedTraffic {
   [[nodiscard]] std::vector<std::string> lines(const Cluster& cluster) const;
 
  private:
-  struct Passed {
+  struct ExemptTraffic {
     std::uint64_t packets = 0;
     std::vector<std::string> nodes;
   };
-  std::map<std::uint32_t, Passed> passed_;  // by index in Cluster::exempt
+  std::map<std::uint32_t, ExemptTraffic> passed_;  // by index in Cluster::exempt
 };
 
 }  // namespace zq

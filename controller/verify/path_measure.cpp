@@ -295,11 +295,11 @@ bool ever_impaired(const Plan& plan, const PlannedPath& path, std::uint16_t port
 
 std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured, const Cluster& cluster,
                                                  const Plan& plan, const MeasureSettings& settings) {
-  struct Chosen {
+  struct ChosenPath {
     PlannedPath path;
     RequestedPath requested, back;
   };
-  std::vector<Chosen> chosen;
+  std::vector<ChosenPath> chosen;
   for (const PlannedPath& path : planned_paths(cluster, plan)) {
     RequestedPath requested = requested_in(measured.stage, plan, path);
     const bool about = measured.stage.window ? requested.impaired : ever_impaired(plan, path, measured.stage.port);
@@ -318,7 +318,7 @@ std::vector<MeasurementRecord> measure_requested(const MeasuredStage& measured, 
   if (chosen.empty()) return records;
   // The accepted probability of a false "out of tolerance" is divided among all paths (Bonferroni correction).
   const double error_rate = kErrorRate / static_cast<double>(chosen.size());
-  for (const Chosen& candidate : chosen) {
+  for (const ChosenPath& candidate : chosen) {
     Path path(measured, cluster, candidate.path, candidate.requested, candidate.back, settings, error_rate);
     std::ranges::move(path.records(), std::back_inserter(records));
   }

@@ -29,7 +29,7 @@ std::string some_places(std::vector<std::pair<std::uint64_t, std::string>> place
 
 }  // namespace
 
-void UnattributedTraffic::Counted::add(const std::string& place, std::uint64_t more) {
+void UnattributedTraffic::PacketTally::add(const std::string& place, std::uint64_t more) {
   if (more == 0) return;
   packets += more;
   const auto known = std::ranges::find(places, place, [](const auto& entry) { return entry.second; });
@@ -97,7 +97,7 @@ Findings UnattributedTraffic::findings(const Plan& plan, const Cluster& cluster,
   }
   findings.merge(find_multicast(plan, cluster, plan.untreated));
   const PrefixSet hidden_homes({left_out.begin(), left_out.end()});
-  std::map<IpPrefix, Counted> of_homes;
+  std::map<IpPrefix, PacketTally> of_homes;
   for (const auto& [address, counted] : undeclared_peers_) {
     const IpPrefix* const home = hidden_homes.find(address);
     if (home == nullptr) continue;
@@ -143,7 +143,7 @@ Findings UnattributedTraffic::find_multicast(const Plan& plan, const Cluster& cl
 
 std::vector<std::string> UnattributedTraffic::lines() const {
   if (of_undeclared_peers_ == 0) return {};
-  std::vector<std::pair<IpAddress, Counted>> most(undeclared_peers_.begin(), undeclared_peers_.end());
+  std::vector<std::pair<IpAddress, PacketTally>> most(undeclared_peers_.begin(), undeclared_peers_.end());
   std::ranges::stable_sort(most, std::ranges::greater{},
                            [](const auto& undeclared_peer) { return undeclared_peer.second.packets; });
   if (most.size() > kUndeclaredPeersShown) most.resize(kUndeclaredPeersShown);

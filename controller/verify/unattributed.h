@@ -32,7 +32,7 @@ class UnattributedTraffic {
   [[nodiscard]] std::vector<std::string> lines() const;
 
  private:
-  struct Counted {
+  struct PacketTally {
     std::uint64_t packets = 0;
     std::vector<std::pair<std::uint64_t, std::string>> places;  // "eth0 of a1"
 
@@ -40,15 +40,15 @@ class UnattributedTraffic {
   };
   void add_uplink(const std::string& node, const zonequake::Unattributed& reported);
 
-  std::map<std::uint32_t, Counted> unreadable_;  // by EtherType
-  std::map<std::uint32_t, Counted> hidden_;      // by IP protocol
+  std::map<std::uint32_t, PacketTally> unreadable_;  // by EtherType
+  std::map<std::uint32_t, PacketTally> hidden_;      // by IP protocol
   struct SentToMany {
     std::uint64_t packets = 0, routable = 0;
     std::set<GroupId> routed_groups;  // agentless node groups that are behind a router
   };
   std::map<std::string, SentToMany> to_many_;  // multicast and broadcast, by sending node
-  Counted tunnelled_;
-  std::map<IpAddress, Counted> undeclared_peers_;
+  PacketTally tunnelled_;
+  std::map<IpAddress, PacketTally> undeclared_peers_;
   std::uint64_t of_undeclared_peers_ = 0;
 };
 

@@ -113,7 +113,7 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
 // Returns the failures of a side, whose compared runs are `runs`. A violation of safety is a fact even in a run that
 // was aborted or short of CPU, so excluding that run must not hide it.
 Result<std::vector<Failure>> find_failures(const Store& store, const Side& side, std::vector<MeasuredRun> runs) {
-  for (const LeftOut& left_out : side.left_out) {
+  for (const ExcludedRuns& left_out : side.left_out) {
     for (const RunId id : left_out.runs) {
       ZQ_TRY(const RunReport report, RunReport::load(store, id));
       if (!says_something(report.run.verdict) && report.run.verdict != RunVerdict::kAborted) continue;
@@ -129,7 +129,7 @@ Result<std::vector<Failure>> find_failures(const Store& store, const Side& side,
 }
 
 void leave_out(Side& side, const std::string& why, RunId run) {
-  auto same = std::ranges::find(side.left_out, why, &LeftOut::why);
+  auto same = std::ranges::find(side.left_out, why, &ExcludedRuns::why);
   if (same == side.left_out.end()) same = side.left_out.insert(same, {.why = why, .runs = {}});
   same->runs.push_back(run);
 }
@@ -167,7 +167,7 @@ std::string missing(const Candidates& candidates, const std::vector<Side>& sides
   for (std::size_t i = 0; i < sides.size(); ++i) {
     if (!sides[i].runs.empty()) continue;
     std::vector<std::string> reasons;
-    for (const LeftOut& left_out : sides[i].left_out) {
+    for (const ExcludedRuns& left_out : sides[i].left_out) {
       reasons.push_back(fmt::format("{} {}", left_out.runs.size(), left_out.why));
     }
     parts.push_back(candidates.sides[i].empty()
@@ -276,9 +276,9 @@ Status refuse_shared_runs(std::span<const std::string> arguments, const std::vec
 // Adds an explanation where runs with the same title were not compared because their experiment files differ.
 void explain_texts(Comparison& comparison) {
   std::map<std::string, std::size_t> texts;
-  for (const NotCompared& skipped : comparison.not_compared) ++texts[skipped.title];
+  for (const SkippedExperiment& skipped : comparison.not_compared) ++texts[skipped.title];
   for (const ComparedExperiment& experiment : comparison.experiments) ++texts[experiment.title];
-  for (NotCompared& skipped : comparison.not_compared) {
+  for (SkippedExperiment& skipped : comparison.not_compared) {
     if (texts[skipped.title] > 1)
       skipped.why += "; runs of a different version of the experiment file are not comparable";
   }
@@ -386,7 +386,7 @@ std::vector<std::string> Comparison::doubts() const {
       all.push_back(fmt::format("{}: {}.", experiment.title, doubt));
     }
   }
-  for (const NotCompared& skipped : not_compared) {
+  for (const SkippedExperiment& skipped : not_compared) {
     if (!skipped.is_new) all.push_back(fmt::format("{}: {}.", skipped.title, skipped.why));
   }
   return all;

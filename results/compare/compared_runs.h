@@ -16,7 +16,7 @@
 namespace zq::comparison {
 
 // Runs of one side (the runs that one argument of `compare` selects) that are excluded for the same reason.
-struct LeftOut {
+struct ExcludedRuns {
   std::string why;  // "aborted", "short of CPU"
   std::vector<RunId> runs;
 };
@@ -24,7 +24,7 @@ struct LeftOut {
 // The runs of one experiment that one argument of `compare` selects.
 struct Side {
   std::vector<RunRecord> runs;  // the compared runs, oldest first, without file contents
-  std::vector<LeftOut> left_out;
+  std::vector<ExcludedRuns> left_out;
   // How many runs are excluded because abort_if or a game day's guard ended them. Those are the worst runs, so the
   // remaining ones give too good a picture.
   std::size_t ended_by_limit = 0;
@@ -43,7 +43,7 @@ struct ComparedExperiment {
 };
 
 // An experiment that cannot be compared, although at least one argument of `compare` selects runs of it.
-struct NotCompared {
+struct SkippedExperiment {
   std::string title, caveat;
   std::string why;      // a sentence without a final period
   bool is_new = false;  // only the last group of runs has it, so it cannot have regressed
@@ -53,7 +53,7 @@ struct Comparison {
   std::vector<std::string> arguments;  // each selects one group of runs, like "version=1.2"
   bool strict = false;
   std::vector<ComparedExperiment> experiments = {};
-  std::vector<NotCompared> not_compared = {};
+  std::vector<SkippedExperiment> not_compared = {};
   Family family = {};
   std::size_t ended_by_limit = 0;  // runs ended by abort_if or a guard, in all experiments
   // The last group's failures come first. They include those of experiments that are not compared, and violations of

@@ -16,7 +16,7 @@ using Groups = std::vector<std::vector<double>>;
 
 // Times until an event, such as an election, capped at one time limit for all groups of runs. An event that did not
 // happen counts as happening at the limit. It then ties with all later events, which is enough for a rank test.
-struct Capped {
+struct CappedTimes {
   Groups sides;
   Groups later;  // `sides` with capped times doubled, to find estimates that depend on the cap
   double limit = std::numeric_limits<double>::infinity();
@@ -26,7 +26,7 @@ bool says_something(const Value& value, bool with_ended) {
   return value.value || (value.not_within && (with_ended || !value.record_ended));
 }
 
-Capped cap(ComparedQuantity& compared) {
+CappedTimes cap(ComparedQuantity& compared) {
   const auto ended = std::ranges::count_if(std::views::join(compared.sides),
                                            [](const Value& value) { return !value.value && value.record_ended; });
   // Exclude a run that ended before the timed event, as it lowers the time limit. Keep several: they may be slow runs.
@@ -35,7 +35,7 @@ Capped cap(ComparedQuantity& compared) {
     if (!value.not_within || !says_something(value, with_ended)) continue;
     compared.limit = std::min(*value.not_within, compared.limit.value_or(*value.not_within));
   }
-  Capped capped;
+  CappedTimes capped;
   if (compared.limit) capped.limit = *compared.limit;
   for (const std::vector<Value>& side : compared.sides) {
     std::vector<double>& values = capped.sides.emplace_back();
@@ -87,7 +87,8 @@ Share refuted(const std::vector<double>& values) {
   return {static_cast<std::size_t>(std::ranges::count(values, 1.0)), values.size()};
 }
 
-Difference compare_two(const Quantity& quantity, const Capped& capped, std::size_t from, std::size_t to, bool strict) {
+Difference compare_two(const Quantity& quantity, const CappedTimes& capped, std::size_t from, std::size_t to,
+                       bool strict) {
   Difference difference{.from = from, .to = to};
   const std::vector<double>&a = capped.sides[from], &b = capped.sides[to];
   if (a.empty() || b.empty()) return difference;
@@ -111,7 +112,7 @@ Difference compare_two(const Quantity& quantity, const Capped& capped, std::size
   return difference;
 }
 
-Difference compare_all(const Quantity& quantity, const Capped& capped, const std::vector<std::size_t>& filled) {
+Difference compare_all(const Quantity& quantity, const CappedTimes& capped, const std::vector<std::size_t>& filled) {
   Difference difference = compare_two(quantity, capped, filled.front(), filled.back(), false);
   difference.trend = true;
   Groups groups;
@@ -205,7 +206,7 @@ bool ComparedQuantity::is_lost() const {
 
 ComparedQuantity compare_sides(QuantityValues values, bool strict) {
   ComparedQuantity compared{.quantity = std::move(values.quantity), .sides = std::move(values.sides)};
-  const Capped capped = cap(compared);
+  const CappedTimes capped = cap(compared);
   std::vector<std::size_t> filled;
   for (std::size_t side = 0; side < capped.sides.size(); ++side) {
     if (!capped.sides[side].empty()) filled.push_back(side);

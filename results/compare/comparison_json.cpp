@@ -26,7 +26,7 @@ json run_json(const RunRecord& run) {
 json side_json(const Side& side, std::size_t index) {
   json runs = json::array(), left_out = json::array();
   for (const RunRecord& run : side.runs) runs.push_back(run_json(run));
-  for (const LeftOut& omitted : side.left_out) left_out.push_back({{"why", omitted.why}, {"runs", omitted.runs}});
+  for (const ExcludedRuns& omitted : side.left_out) left_out.push_back({{"why", omitted.why}, {"runs", omitted.runs}});
   return {{"side", letter(index)}, {"runs", std::move(runs)}, {"left_out", std::move(left_out)}};
 }
 
@@ -115,7 +115,7 @@ std::string comparison_json(const Comparison& comparison) {
   for (const ComparedExperiment& experiment : comparison.experiments) {
     experiments.push_back(experiment_json(experiment));
   }
-  for (const NotCompared& skipped : comparison.not_compared) {
+  for (const SkippedExperiment& skipped : comparison.not_compared) {
     not_compared.push_back({{"title", skipped.title}, {"caveat", skipped.caveat}, {"why", skipped.why}});
   }
   json failures = json::array();

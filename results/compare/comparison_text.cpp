@@ -292,7 +292,7 @@ std::string render_side(const Comparison& comparison, const ComparedExperiment& 
     text += fmt::format("; {}", fmt::join(versions, ", "));
   }
   std::vector<std::string> left_out;
-  for (const LeftOut& omitted : side.left_out) {
+  for (const ExcludedRuns& omitted : side.left_out) {
     left_out.push_back(fmt::format("{} {}", omitted.runs.size(), omitted.why));
   }
   if (!left_out.empty()) text += fmt::format("; excluded: {}", fmt::join(left_out, ", "));
@@ -373,7 +373,7 @@ std::string render_comparison(const Comparison& comparison, std::size_t width, b
     }
     text += "\n";
   }
-  for (const NotCompared& skipped : comparison.not_compared) {
+  for (const SkippedExperiment& skipped : comparison.not_compared) {
     text += heading(skipped.title, skipped.caveat, width, color);
     text += paragraph(fmt::format("Not compared: {}.", skipped.why), width, Style::kWarning, color) + "\n";
   }

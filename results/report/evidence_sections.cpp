@@ -175,17 +175,17 @@ std::string render_evidence(const RunReport& report) {
 }
 
 std::string render_impairments(const RunReport& report) {
-  struct Impaired {
+  struct ImpairmentTotals {
     std::size_t nodes = 0, silent = 0;
     std::uint64_t packets = 0, segments = 0, lost = 0, duplicated = 0, held = 0;
     std::uint64_t dead = 0, connections = 0;  // connections that a gray failure broke, and all
     std::optional<std::int64_t> first, last, last_held;
   };
-  std::map<EvidenceKey, Impaired> boundaries;
+  std::map<EvidenceKey, ImpairmentTotals> boundaries;
   for (const FaultEvidenceRecord& evidence : report.evidence) {
     if (!evidence.impairs()) continue;
     const zonequake::WindowEvidence& reported = evidence.reported;
-    Impaired& boundary = boundaries[evidence_key(report, evidence)];
+    ImpairmentTotals& boundary = boundaries[evidence_key(report, evidence)];
     ++boundary.nodes;
     if (reported.impaired_packets() == 0) ++boundary.silent;
     boundary.packets += reported.impaired_packets();

@@ -47,7 +47,7 @@ std::string name_of(const std::string& quantity) {
 }
 
 // The measurements from one set of nodes to another. The node pair farthest from the requested value is shown.
-struct Requested {
+struct MeasurementGroup {
   const MeasurementRecord* worst = nullptr;
   double badness = -1;
   std::size_t pairs = 0, within = 0;
@@ -67,11 +67,11 @@ double badness_of(const MeasurementRecord& measurement) {
 std::string render_measurements(const RunReport& report) {
   if (report.measurements.empty()) return "";
   std::vector<std::string> stages;  // in the order of time
-  std::map<std::tuple<std::size_t, std::string, std::string, std::string, double>, Requested> boundaries;
+  std::map<std::tuple<std::size_t, std::string, std::string, std::string, double>, MeasurementGroup> boundaries;
   for (const MeasurementRecord& measurement : report.measurements) {
     auto stage = std::find(stages.begin(), stages.end(), measurement.stage);
     if (stage == stages.end()) stage = stages.insert(stages.end(), measurement.stage);
-    Requested& boundary =
+    MeasurementGroup& boundary =
         boundaries[{static_cast<std::size_t>(stage - stages.begin()), report.group_of(measurement.from),
                     report.group_of(measurement.to), measurement.quantity, measurement.requested}];
     ++boundary.pairs;

@@ -12,7 +12,7 @@ namespace zq {
 namespace {
 
 // Columns that get another value in the copy. An empty value lets SQLite assign the next id.
-using Replaced = std::map<std::string, std::optional<std::int64_t>>;
+using ColumnOverrides = std::map<std::string, std::optional<std::int64_t>>;
 
 void bind_as_it_is(SQLite::Statement& statement, int index, const SQLite::Column& value) {
   if (value.isInteger()) {
@@ -30,7 +30,7 @@ void bind_as_it_is(SQLite::Statement& statement, int index, const SQLite::Column
 
 // Copies the rows of `table` whose `key` is `value`. Both databases must have the newest schema.
 void copy_rows(SQLite::Database& from, SQLite::Database& to, const std::string& table, const std::string& key,
-               std::int64_t value, const Replaced& replaced) {
+               std::int64_t value, const ColumnOverrides& replaced) {
   SQLite::Statement select(from, fmt::format("SELECT * FROM \"{}\" WHERE \"{}\" = ?", table, key));
   bind_all(select, value);
   std::vector<std::string> columns, places;

@@ -70,7 +70,7 @@ Status SeriesWriter::add(RunId run, std::span<const Store::SeriesSample> samples
     known_runs_.insert(run);
   }
   for (const Store::SeriesSample& sample : samples) {
-    ZQ_TRY(Open * series, find(run, sample));
+    ZQ_TRY(OpenSeries * series, find(run, sample));
     // SQLite cannot store NaN, so it is stored as unknown.
     std::optional<double> value = sample.sample->value;
     if (value && std::isnan(*value)) value.reset();
@@ -80,10 +80,10 @@ Status SeriesWriter::add(RunId run, std::span<const Store::SeriesSample> samples
   return changed_ ? write(false) : flush_if_due();
 }
 
-Result<SeriesWriter::Open*> SeriesWriter::find(RunId run, const Store::SeriesSample& sample) {
+Result<SeriesWriter::OpenSeries*> SeriesWriter::find(RunId run, const Store::SeriesSample& sample) {
   make_key(key_, run, *sample.sample);
   if (const auto found = series_.find(key_); found != series_.end()) return found->second.get();
-  auto series = std::make_unique<Open>();
+  auto series = std::make_unique<OpenSeries>();
   series->run = run;
   series->signal = sample.sample->signal;
   series->labels = nlohmann::json(sample.sample->labels).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -93,7 +93,7 @@ Result<SeriesWriter::Open*> SeriesWriter::find(RunId run, const Store::SeriesSam
 }
 
 // Loads the series' id and newest segment (time range with one value) if the file has them, for example after forget().
-void SeriesWriter::load(Open& series) {
+void SeriesWriter::load(OpenSeries& series) {
   if (bind_all(find_series_, series.run, series.signal, series.labels).executeStep()) {
     Row row(find_series_);
     row.read(series.id);
@@ -112,7 +112,7 @@ void SeriesWriter::load(Open& series) {
   find_series_.reset();
 }
 
-void SeriesWriter::append(Open& series, Segment seen) {
+void SeriesWriter::append(OpenSeries& series, Segment seen) {
   if (series.newest) {
     Segment& newest = *series.newest;
     // In a gap longer than stale_after the value was unknown. Extending the last value's time range would hide that.
@@ -120,20 +120,20 @@ void SeriesWriter::append(Open& series, Segment seen) {
       if (seen.last <= newest.last) return;
       newest.last = seen.last;
       newest.took = seen.took;
-      if (series.saved == Saved::kYes) touch(series, Saved::kStale);
+      if (series.saved == SaveState::kYes) touch(series, SaveState::kStale);
       return;
     }
     // Samples of two probes may arrive out of order, and clock offsets are re-estimated. Clamp the time so that it
     // never runs backwards in a series.
     seen.from = seen.last = std::max(seen.last, newest.last + 1);
-    if (series.saved != Saved::kYes) closed_.push_back({&series, newest});
+    if (series.saved != SaveState::kYes) closed_.push_back({&series, newest});
   }
   series.newest = seen;
-  touch(series, Saved::kNo);
+  touch(series, SaveState::kNo);
   changed_ = true;
 }
 
-void SeriesWriter::touch(Open& series, Saved saved) {
+void SeriesWriter::touch(OpenSeries& series, SaveState saved) {
   series.saved = saved;
   if (series.listed) return;
   series.listed = true;
@@ -154,8 +154,8 @@ Status SeriesWriter::write(bool confirmations) {
   confirmations = confirmations || std::chrono::steady_clock::now() - written_ >= kConfirmEvery;
   // Nothing in memory is marked as written before the commit, so that a failure (a full disk, a
   // locked file) is repaired by the next call.
-  std::vector<Open*> inserted;
-  const auto insert_if_new = [&](Open& series) {
+  std::vector<OpenSeries*> inserted;
+  const auto insert_if_new = [&](OpenSeries& series) {
     if (series.id != 0) return;
     execute(insert_series_, series.run, series.signal, series.labels, series.stale_after);
     series.id = database_.getLastInsertRowid();
@@ -163,28 +163,28 @@ Status SeriesWriter::write(bool confirmations) {
   };
   try {
     SQLite::Transaction transaction(database_, SQLite::TransactionBehavior::IMMEDIATE);
-    for (const Closed& closed : closed_) {
+    for (const ClosedSegment& closed : closed_) {
       insert_if_new(*closed.series);
       save(*closed.series, closed.segment);
     }
-    for (Open* series : touched_) {
-      if (series->saved != Saved::kNo && !confirmations) continue;
+    for (OpenSeries* series : touched_) {
+      if (series->saved != SaveState::kNo && !confirmations) continue;
       insert_if_new(*series);
       save(*series, *series->newest);
     }
     transaction.commit();
   } catch (const std::exception& exception) {
-    for (Open* series : inserted) series->id = 0;
+    for (OpenSeries* series : inserted) series->id = 0;
     return sqlite_error(exception, "cannot store samples");
   }
   closed_.clear();
   changed_ = false;
-  std::vector<Open*> waiting;
-  for (Open* series : touched_) {
-    if (series->saved == Saved::kStale && !confirmations) {
+  std::vector<OpenSeries*> waiting;
+  for (OpenSeries* series : touched_) {
+    if (series->saved == SaveState::kStale && !confirmations) {
       waiting.push_back(series);
     } else {
-      series->saved = Saved::kYes;
+      series->saved = SaveState::kYes;
       series->listed = false;
     }
   }
@@ -193,13 +193,13 @@ Status SeriesWriter::write(bool confirmations) {
   return {};
 }
 
-void SeriesWriter::save(const Open& series, const Segment& segment) {
+void SeriesWriter::save(const OpenSeries& series, const Segment& segment) {
   execute(upsert_segment_, series.id, segment.from, segment.last, segment.value, segment.took);
 }
 
 void SeriesWriter::forget(RunId run) {
   std::erase_if(series_,
-                [&](const auto& entry) { return entry.second->run == run && entry.second->saved == Saved::kYes; });
+                [&](const auto& entry) { return entry.second->run == run && entry.second->saved == SaveState::kYes; });
   known_runs_.erase(run);
 }
 

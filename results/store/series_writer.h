@@ -38,36 +38,36 @@ class SeriesWriter {
     std::optional<double> value;
     std::int64_t took = 0;
   };
-  enum class Saved { kNo, kStale, kYes };  // kStale: only Segment::last (end time) is unsaved
-  struct Open {
+  enum class SaveState { kNo, kStale, kYes };  // kStale: only Segment::last (end time) is unsaved
+  struct OpenSeries {
     RunId run = 0;
     std::string signal, labels;
     std::int64_t stale_after = 0;
     std::int64_t id = 0;  // 0: the series is not in the database yet
     std::optional<Segment> newest;
-    Saved saved = Saved::kYes;
+    SaveState saved = SaveState::kYes;
     bool listed = false;  // in touched_
   };
-  struct Closed {
-    Open* series;
+  struct ClosedSegment {
+    OpenSeries* series;
     Segment segment;
   };
 
-  Result<Open*> find(RunId run, const Store::SeriesSample& sample);
-  void load(Open& series);
-  void append(Open& series, Segment seen);
-  void touch(Open& series, Saved saved);
+  Result<OpenSeries*> find(RunId run, const Store::SeriesSample& sample);
+  void load(OpenSeries& series);
+  void append(OpenSeries& series, Segment seen);
+  void touch(OpenSeries& series, SaveState saved);
   Status write(bool confirmations);
-  void save(const Open& series, const Segment& segment);
+  void save(const OpenSeries& series, const Segment& segment);
 
   SQLite::Database& database_;
   SQLite::Statement run_exists_, find_series_, newest_segment_, insert_series_, upsert_segment_;
-  std::unordered_map<std::string, std::unique_ptr<Open>> series_;
+  std::unordered_map<std::string, std::unique_ptr<OpenSeries>> series_;
   std::unordered_set<RunId> known_runs_;
-  std::string key_;             // reused to avoid an allocation per sample
-  std::vector<Open*> touched_;  // time series whose newest samples are unsaved
-  std::vector<Closed> closed_;  // unsaved time ranges of values that have since changed
-  bool changed_ = false;        // a series has a new value that is not saved yet
+  std::string key_;                    // reused to avoid an allocation per sample
+  std::vector<OpenSeries*> touched_;   // time series whose newest samples are unsaved
+  std::vector<ClosedSegment> closed_;  // unsaved time ranges of values that have since changed
+  bool changed_ = false;               // a series has a new value that is not saved yet
   std::chrono::steady_clock::time_point written_;
   std::vector<zq::Segment> collected_;  // filled by the SQL aggregate that read() uses
 };

@@ -160,9 +160,9 @@ Status set_inner(int outer_fd, std::uint32_t slot, int inner_fd, const char* wha
 
 }  // namespace
 
-Result<KernelSchedule::Linked> KernelSchedule::link(const FaultSchedule& schedule, const QueueIds& queues,
-                                                    std::uint32_t slot) const {
-  Linked linked{.entries = {}, .start = schedule.start, .load = linked_.load + 1};
+Result<KernelSchedule::LinkedSchedule> KernelSchedule::link(const FaultSchedule& schedule, const QueueIds& queues,
+                                                            std::uint32_t slot) const {
+  LinkedSchedule linked{.entries = {}, .start = schedule.start, .load = linked_.load + 1};
   std::vector<std::uint32_t> keys;
   std::vector<zq_probability> loss_models;
   for (const ScheduleEntry& entry : schedule.entries) {
@@ -249,7 +249,7 @@ Result<std::vector<zq_evidence>> KernelSchedule::hand_over(const FaultSchedule& 
   return result;
 }
 
-Status KernelSchedule::put(const Linked& linked, std::uint32_t slot, MonoTime end) {
+Status KernelSchedule::put(const LinkedSchedule& linked, std::uint32_t slot, MonoTime end) {
   std::vector<zq_schedule_key> keys;
   std::vector<zq_schedule_entry> entries;
   std::array<std::uint8_t, ZQ_SCHEDULE_FLAGS> scheduled{};

@@ -47,20 +47,20 @@ class KernelSchedule {
     ScheduleEntry entry;
     std::vector<SegmentLinks> links;
   };
-  struct Linked {
+  struct LinkedSchedule {
     std::vector<LinkedEntry> entries;
     MonoTime start{};        // the time that the faults' time windows are relative to
     std::uint32_t load = 0;  // sequence number of this load of a fault schedule
   };
   // Writes the loss settings of each schedule entry's impairments into half `slot` (0 or 1) of BPF map zq_loss_models.
-  Result<Linked> link(const FaultSchedule& schedule, const QueueIds& queues, std::uint32_t slot) const;
+  Result<LinkedSchedule> link(const FaultSchedule& schedule, const QueueIds& queues, std::uint32_t slot) const;
   // Returns the packet counters that each fault window of an updated schedule inherits from the active schedule.
   [[nodiscard]] Result<std::vector<zq_evidence>> hand_over(const FaultSchedule& schedule) const;
   // Activates the schedule's entries, which count packets in BPF map `slot` (0 or 1). No fault window lasts past `end`.
-  Status put(const Linked& linked, std::uint32_t slot, MonoTime end);
+  Status put(const LinkedSchedule& linked, std::uint32_t slot, MonoTime end);
 
   Maps maps_;
-  Linked linked_;
+  LinkedSchedule linked_;
   UniqueFd evidence_;
   std::vector<zq_evidence> earlier_;  // per fault: packet counts before a schedule update
   bool healed_ = false;

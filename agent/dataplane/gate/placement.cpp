@@ -198,19 +198,19 @@ class Placement {
   }
 
   // Inside a container, its own interfaces and the ports of nested containers are all veths, and only routes
-  // distinguish them: host routes and routes through a bridge lead to nested containers. Routed holds both kinds,
-  // with each bridge, bond or VLAN replaced by the devices beneath it.
-  struct Routed {
+  // distinguish them: host routes and routes through a bridge lead to nested containers. RoutedDevices holds both
+  // kinds, with each bridge, bond or VLAN replaced by the devices beneath it.
+  struct RoutedDevices {
     std::set<unsigned> nics, containers;
   };
-  [[nodiscard]] Routed routed() const {
+  [[nodiscard]] RoutedDevices routed() const {
     std::set<std::pair<unsigned, bool>> devices;  // ifindex; whether it leads to containers
     for (const Route& route : around_.routes) {
       if (!devices_.contains(route.device)) continue;
       const bool joined = !devices_.at(base_of(route.device)).members.empty();
       devices.emplace(route.device, joined || route.one_host);
     }
-    Routed found;
+    RoutedDevices found;
     for (const auto& [device, to_containers] : devices) {
       (to_containers ? found.containers : found.nics).merge(bottoms_of(device));
     }

@@ -16,7 +16,7 @@ LiveStandings::LiveStandings(std::string db, std::vector<Deviation> deviations)
     : db_(std::move(db)), deviations_(std::move(deviations)) {}
 
 const std::vector<Standing>& LiveStandings::of(const LiveMoment& moment) {
-  Judged& judged = judged_[moment.run];
+  CachedStandings& judged = judged_[moment.run];
   const MonoTime began = mono_now();
   if (moment.phase.empty() || began < judged.again_at) return judged.standings;
   if (!store_) {

@@ -25,7 +25,7 @@ class LiveStandings {
   const std::vector<Standing>& of(const LiveMoment& moment);
 
  private:
-  struct Judged {
+  struct CachedStandings {
     std::vector<Standing> standings;
     MonoTime again_at{};
   };
@@ -33,7 +33,7 @@ class LiveStandings {
   const std::string db_;
   const std::vector<Deviation> deviations_;
   std::optional<Store> store_;
-  std::map<RunId, Judged> judged_;
+  std::map<RunId, CachedStandings> judged_;
 };
 
 }  // namespace zq

@@ -134,7 +134,7 @@ WebServer::~WebServer() {
   if (server_) server_->stop();
 }
 
-HttpAnswer WebServer::answer(const HttpQueried& requested) {
+HttpAnswer WebServer::answer(const IncomingRequest& requested) {
   // A token also stops DNS rebinding, so with one the server may have any name.
   if (token_.empty() && !is_own_host(requested.host)) {
     return {.status = 421, .body = "Unexpected Host header. Use this machine's IP address or host name.\n"};

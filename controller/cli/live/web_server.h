@@ -47,12 +47,12 @@ class WebServer {
   WebServer(std::string db, std::vector<Deviation> deviations);
 
   // These methods run on the HTTP server's thread.
-  HttpAnswer answer(const HttpQueried& requested);
+  HttpAnswer answer(const IncomingRequest& requested);
   Result<std::string> page(const std::string& name, std::string_view query) const;
   Result<std::string> live(std::optional<RunId> run);
   [[nodiscard]] std::string metrics();
 
-  struct Cached {
+  struct CachedAnswer {
     std::string text;
     MonoTime until;
   };
@@ -62,7 +62,7 @@ class WebServer {
   std::string token_, url_;
   LiveStandings standings_;
   LiveRuns runs_;
-  std::map<std::optional<RunId>, Cached> live_;
+  std::map<std::optional<RunId>, CachedAnswer> live_;
   std::atomic<MonoTime> polled_at_{};
   std::atomic<bool> is_closing_ = false;
   std::optional<HttpServer> server_;

@@ -88,15 +88,15 @@ std::string what_was_halted(const zonequake::HaltReply& reply) {
 
 // Prints the replies to a halt; in a large cluster, together after one second and at the end.
 // After that second, it also prints the nodes that have not responded yet, because their timeout can be long.
-class Waiting {
+class HaltProgress {
  public:
-  Waiting(const Cluster& cluster, const Digest& digest) : digest_(digest) {
+  HaltProgress(const Cluster& cluster, const Digest& digest) : digest_(digest) {
     for (const Node& node : cluster.nodes) {
       if (node.has_agent()) silent_.insert(node.name);
     }
     printer_ = std::jthread([this](const std::stop_token& stop) { print_pending(stop); });
   }
-  ~Waiting() {
+  ~HaltProgress() {
     printer_ = {};
     print_merged(digest_, unprinted_);
   }
@@ -136,7 +136,7 @@ Result<int> halt(const HaltArguments& arguments) {
   FleetSession fleet(cluster, agent_addresses(cluster, testbed.get()), "halt");
   const auto began = std::chrono::system_clock::now();
   const Digest digest = arguments.digest(cluster);
-  auto waiting = std::make_unique<Waiting>(cluster, digest);
+  auto waiting = std::make_unique<HaltProgress>(cluster, digest);
   // Take each reply as it arrives, so that unreachable nodes do not delay the others.
   const auto replies = fleet.halt(arguments.why, [&](std::size_t node, const zonequake::HaltReply& reply) {
     waiting->heard(cluster.nodes[node].name, reply);

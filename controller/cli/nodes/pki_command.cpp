@@ -26,7 +26,7 @@ struct PkiArguments {
   bool drop_old = false;
 };
 
-void print_issued(const std::vector<Authority::Issued>& all) {
+void print_issued(const std::vector<Authority::IssuedIdentity>& all) {
   Table table;
   for (const auto& [certificate, path] : all) {
     const int days = certificate.days_left();
@@ -75,7 +75,7 @@ Result<int> issue(const PkiArguments& arguments) {
   }
   if (names.empty()) return fail(ErrorCode::kInput, "pass the names to certify, or --cluster FILE for agents");
   ZQ_TRY(const Authority authority, Authority::open(arguments.folder));
-  std::vector<Authority::Issued> all;
+  std::vector<Authority::IssuedIdentity> all;
   for (const std::string& name : names) {
     ZQ_TRY(auto issued, authority.issue({*role, name}, std::chrono::days(arguments.days)));
     all.push_back(std::move(issued));
@@ -101,7 +101,7 @@ Result<int> rotate(const PkiArguments& arguments) {
   ZQ_TRY(Authority authority, Authority::open(arguments.folder));
   ZQ_TRY(const auto before, authority.issued());
   ZQ_RETURN_IF_ERROR(authority.rotate(arguments.drop_old ? Authority::Old::kDropped : Authority::Old::kTrusted));
-  std::vector<Authority::Issued> all;
+  std::vector<Authority::IssuedIdentity> all;
   for (const auto& old : before) {
     ZQ_TRY(auto issued, authority.issue(old.certificate.identity, std::chrono::days(arguments.days)));
     all.push_back(std::move(issued));

@@ -36,7 +36,7 @@ class FaultNotices {
     // The latest delivery, which waits for the one before it. Its value is the first problem so far, or empty.
     std::future<std::string> latest = {};
   };
-  struct Reported {
+  struct FaultReport {
     MonoTime at;
     bool is_over = false, is_in_doubt = false;
   };
@@ -44,7 +44,7 @@ class FaultNotices {
 
   const RunContext& run_;
   std::list<Channel> channels_;
-  std::map<std::size_t, Reported> reported_;  // by index into Plan::faults
+  std::map<std::size_t, FaultReport> reported_;  // by index into Plan::faults
 };
 
 }  // namespace zq

@@ -32,7 +32,7 @@ class AdapterQueue {
   [[nodiscard]] bool has_overflowed() const;
 
  private:
-  struct Waiting {
+  struct QueuedJob {
     Job job;
     std::size_t bytes = 0;
     MonoTime since;
@@ -44,7 +44,7 @@ class AdapterQueue {
   const std::thread::id owner_ = std::this_thread::get_id();
   mutable Mutex mutex_;  // never held while a queued job runs
   std::condition_variable_any changed_;
-  std::deque<Waiting> jobs_ ZQ_GUARDED_BY(mutex_);  // includes those of the current round
+  std::deque<QueuedJob> jobs_ ZQ_GUARDED_BY(mutex_);  // includes those of the current round
   std::size_t bytes_ ZQ_GUARDED_BY(mutex_) = 0;
   std::size_t done_ ZQ_GUARDED_BY(mutex_) = 0;
   bool has_overflowed_ ZQ_GUARDED_BY(mutex_) = false;

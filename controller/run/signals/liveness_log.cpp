@@ -52,7 +52,7 @@ void LivenessLog::follow(const SystemSpec& system, const std::vector<NodeProbe>&
 
 void LivenessLog::take_batch(NodeId node, const zonequake::ObservationBatch& batch, Nanos offset) {
   const MutexLock lock(mutex_);
-  const auto add_query = [&](Followed& probe, std::int64_t at_ns, std::int64_t took_ns) {
+  const auto add_query = [&](FollowedProbe& probe, std::int64_t at_ns, std::int64_t took_ns) {
     const MonoTime ended = mono_from_ns(at_ns) - offset;
     if (!probe.answered) return;
     probe.log.queries.push_back({ended - Nanos{took_ns}, ended, *probe.answered});

@@ -31,7 +31,7 @@ class LivenessLog {
   void add_to(ProcessEvidence& evidence) const;
 
  private:
-  struct Followed {
+  struct FollowedProbe {
     LivenessProbe log;
     bool is_command = false;
     std::optional<bool> answered = {};  // whether the process answered the latest probe, if known
@@ -39,7 +39,7 @@ class LivenessLog {
 
   bool has_process_faults_ = false, has_hooks_ = false;
   mutable Mutex mutex_;
-  std::map<std::pair<NodeId, std::string>, Followed> followed_ ZQ_GUARDED_BY(mutex_);  // by the probe's id
+  std::map<std::pair<NodeId, std::string>, FollowedProbe> followed_ ZQ_GUARDED_BY(mutex_);  // by the probe's id
   std::vector<SilentPath> silent_paths_ ZQ_GUARDED_BY(mutex_);
   // The index of each node pair's newest unreachable period.
   std::map<std::pair<std::string, std::string>, std::size_t> still_silent_ ZQ_GUARDED_BY(mutex_);

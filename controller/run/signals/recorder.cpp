@@ -19,7 +19,7 @@ Recorder::Recorder(Store& store, RunId run, Nanos time_limit)
 
 Recorder::~Recorder() { finish(); }
 
-void Recorder::put(Pending pending) {
+void Recorder::put(PendingWrite pending) {
   if (store_ == nullptr) return;
   const MutexLock lock(mutex_);
   if (pending_.empty()) writing_since_ = real_clock.now();
@@ -96,7 +96,7 @@ void Recorder::work() {
   while (true) {
     changed_.wait(lock, [this]() ZQ_REQUIRES(mutex_) { return !pending_.empty() || give_up_at_; });
     if (pending_.empty()) return;
-    Pending& next = pending_.front();  // push_back() on a deque keeps references valid
+    PendingWrite& next = pending_.front();  // push_back() on a deque keeps references valid
     lock.unlock();
     const Status written = next.write();
     lock.lock();

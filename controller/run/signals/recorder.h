@@ -78,11 +78,11 @@ class Recorder {
   static constexpr Nanos kTimeLimit = std::chrono::seconds(30);
 
  private:
-  struct Pending {
+  struct PendingWrite {
     const char* what;  // the kind of record, for error messages
     std::function<Status()> write;
   };
-  void put(Pending pending);
+  void put(PendingWrite pending);
   Status write_samples(SampleBatch batch);
   void work();
   [[nodiscard]] bool is_stalled() const ZQ_REQUIRES(mutex_);
@@ -93,8 +93,8 @@ class Recorder {
   std::vector<TimedSample> series_;  // by number; only the writing thread uses it
   Mutex mutex_;
   std::condition_variable changed_;
-  std::deque<Pending> pending_ ZQ_GUARDED_BY(mutex_);  // queued writes; the first is in progress
-  MonoTime writing_since_ ZQ_GUARDED_BY(mutex_){};     // when the oldest queued write was first tried
+  std::deque<PendingWrite> pending_ ZQ_GUARDED_BY(mutex_);  // queued writes; the first is in progress
+  MonoTime writing_since_ ZQ_GUARDED_BY(mutex_){};          // when the oldest queued write was first tried
   std::vector<std::string> problems_ ZQ_GUARDED_BY(mutex_);
   std::set<std::string_view> failed_ ZQ_GUARDED_BY(mutex_);   // kinds of records that could not be written
   std::optional<MonoTime> give_up_at_ ZQ_GUARDED_BY(mutex_);  // set by finish()

@@ -41,11 +41,11 @@ constexpr const char* kKubeletHealth = "http://127.0.0.1:10248/healthz";
 constexpr const char* kCoordination = "coordination.k8s.io/v1";
 
 // A process on each master of which one instance leads. Its lease is named "kube-NAME".
-struct Elected {
+struct ElectedComponent {
   std::string_view name, signal, url;
 };
-constexpr Elected kManager{"controller-manager", "master", "https://127.0.0.1:10257"};
-constexpr Elected kScheduler{"scheduler", "scheduler", "https://127.0.0.1:10259"};
+constexpr ElectedComponent kManager{"controller-manager", "master", "https://127.0.0.1:10257"};
+constexpr ElectedComponent kScheduler{"scheduler", "scheduler", "https://127.0.0.1:10259"};
 
 std::optional<double> value_if(bool known, bool value) { return known ? std::optional<double>(value) : std::nullopt; }
 
@@ -66,7 +66,7 @@ struct Server {
   SystemNode place;
   ApiView view = {};
   std::vector<std::string> streams = {};  // the names of its stream probes
-  // By Elected::name: the holder of the lease, and whether the local process was a standby when last seen.
+  // By ElectedComponent::name: the holder of the lease, and whether the local process was a standby when last seen.
   std::map<std::string_view, const SystemNode*> holders = {};
   std::map<std::string_view, bool> was_standby = {};
   std::optional<ManagerSettings> manager = {};
@@ -221,7 +221,7 @@ class KubernetesAdapter final : public SystemAdapter {
   }
 
   void add_component_probes(Server& server) {
-    for (const Elected* const component : {&kManager, &kScheduler}) {
+    for (const ElectedComponent* const component : {&kManager, &kScheduler}) {
       const auto get = [&](const char* suffix, const char* path, Nanos interval, auto take) -> zonequake::HttpProbe& {
         auto& probe = poll(server.place, fmt::format("{}{}", component->name, suffix), interval, kTimeout,
                            std::bind_front(take, this, std::ref(server), std::cref(*component)));
@@ -282,12 +282,12 @@ class KubernetesAdapter final : public SystemAdapter {
     return series_.settle(answer, process_series(place, listens(answer.observation)));
   }
 
-  Samples take_health(Server& server, const Elected& component, const Answer& answer) {
+  Samples take_health(Server& server, const ElectedComponent& component, const Answer& answer) {
     if (&component != &kScheduler) return {};
     return make_samples(answer, server.place, {{"scheduler.up", answers(answer.observation)}});
   }
 
-  Samples take_config(Server& server, const Elected& component, const Answer& answer) {
+  Samples take_config(Server& server, const ElectedComponent& component, const Answer& answer) {
     if (&component == &kManager) {
       ++server.config_attempts;
       if (auto settings = read_answer(answer, parse_manager_settings)) server.manager = settings;
@@ -297,7 +297,7 @@ class KubernetesAdapter final : public SystemAdapter {
     return {};
   }
 
-  Samples take_belief(Server& server, const Elected& component, const Answer& answer) {
+  Samples take_belief(Server& server, const ElectedComponent& component, const Answer& answer) {
     const zonequake::Observation& seen = answer.observation;
     std::optional<double> leads =
         value_if(is_ok(seen) || seen.outcome() == zonequake::Observation::REFUSED, !seen.body().empty());
@@ -334,7 +334,7 @@ class KubernetesAdapter final : public SystemAdapter {
     return samples;
   }
 
-  SeriesValues lease_series(Server& server, const Elected& component, const Answer& answer) {
+  SeriesValues lease_series(Server& server, const ElectedComponent& component, const Answer& answer) {
     const std::string name = LeaseState::parse(parse_json(answer.observation.body())).holder;
     const SystemNode* const holder = server.holders[component.name] = place_of(name);
     SeriesValues values;
@@ -526,7 +526,7 @@ class KubernetesAdapter final : public SystemAdapter {
     return known != nullptr ? known : members_.find(host);
   }
 
-  std::optional<NodeId> holder_of(const Elected& component) const {
+  std::optional<NodeId> holder_of(const ElectedComponent& component) const {
     std::map<NodeId, NodeId> beliefs;
     for (const Server& server : servers_) {
       const auto holder = server.holders.find(component.name);

@@ -17,7 +17,7 @@ constexpr double kMillisecondsPerSecond = 1000;
 // These variables of expressions are counts. All others are time limits (bounds), in seconds.
 constexpr std::array<std::string_view, 2> kCounts{"replicas", "predicted_waiting"};
 
-struct Measured {
+struct ExprWithUnit {
   ExprPtr node;
   Unit unit = Unit::kNone;
 };
@@ -32,8 +32,8 @@ ExprPtr scaled(const ExprPtr& number, ArithmeticOp op) {
 }
 
 // Converts seconds to milliseconds if any of the operands is in milliseconds.
-void align(std::vector<Measured>& numbers) {
-  if (!std::ranges::count(numbers, Unit::kMilliseconds, &Measured::unit)) return;
+void align(std::vector<ExprWithUnit>& numbers) {
+  if (!std::ranges::count(numbers, Unit::kMilliseconds, &ExprWithUnit::unit)) return;
   for (auto& [node, unit] : numbers) {
     if (unit != Unit::kSeconds) continue;
     const auto* literal = std::get_if<NumberExpr>(&node->value);
@@ -54,15 +54,15 @@ bool has_bare_baseline(const ExprPtr& root) {
 
 // Converts units below `node`. `baseline` is the unit of a bare `baseline`, which is that of the comparison's other
 // side.
-Measured measure(const ExprPtr& node, Unit baseline);
+ExprWithUnit measure(const ExprPtr& node, Unit baseline);
 
-Measured measure_arithmetic(const ExprPtr& node, const ArithmeticExpr& arithmetic, Unit baseline) {
-  std::vector<Measured> operands;
+ExprWithUnit measure_arithmetic(const ExprPtr& node, const ArithmeticExpr& arithmetic, Unit baseline) {
+  std::vector<ExprWithUnit> operands;
   for (const ExprPtr& operand : arithmetic.operands) operands.push_back(measure(operand, baseline));
   if (arithmetic.op != ArithmeticOp::kMultiply) align(operands);
   Unit unit = Unit::kNone;
   ArithmeticExpr aligned{arithmetic.op, {}};
-  for (const Measured& operand : operands) {
+  for (const ExprWithUnit& operand : operands) {
     unit = std::max(unit, operand.unit);
     aligned.operands.push_back(operand.node);
   }
@@ -71,16 +71,16 @@ Measured measure_arithmetic(const ExprPtr& node, const ArithmeticExpr& arithmeti
 }
 
 ExprPtr measure_comparison(const ExprPtr& node, const CompareExpr& comparison) {
-  std::vector<Measured> sides(2);
+  std::vector<ExprWithUnit> sides(2);
   const bool baseline_first = has_bare_baseline(comparison.left);
-  Measured& plain = sides[baseline_first ? 1 : 0];
+  ExprWithUnit& plain = sides[baseline_first ? 1 : 0];
   plain = measure(baseline_first ? comparison.right : comparison.left, Unit::kNone);
   sides[baseline_first ? 0 : 1] = measure(baseline_first ? comparison.left : comparison.right, plain.unit);
   align(sides);
   return node_at(node, CompareExpr{comparison.op, sides[0].node, sides[1].node});
 }
 
-Measured measure(const ExprPtr& node, Unit baseline) {
+ExprWithUnit measure(const ExprPtr& node, Unit baseline) {
   const auto all = [](std::vector<ExprPtr> conditions) {
     for (ExprPtr& condition : conditions) condition = measure(condition, Unit::kNone).node;
     return conditions;
@@ -97,7 +97,7 @@ Measured measure(const ExprPtr& node, Unit baseline) {
   }
   if (const auto* earlier = std::get_if<BaselineExpr>(&node->value)) {
     if (!earlier->of) return {node, baseline};
-    Measured of = measure(earlier->of, baseline);
+    ExprWithUnit of = measure(earlier->of, baseline);
     return {node_at(node, BaselineExpr{std::move(of.node)}), of.unit};
   }
   if (const auto* arithmetic = std::get_if<ArithmeticExpr>(&node->value)) {
@@ -246,7 +246,7 @@ Unit unit_of_signal(std::string_view signal) {
 }
 
 ExprPtr in_matching_units(const ExprPtr& root) {
-  const Measured whole = measure(root, Unit::kNone);
+  const ExprWithUnit whole = measure(root, Unit::kNone);
   const bool convert = whole.unit == Unit::kMilliseconds;
   return convert ? scaled(whole.node, ArithmeticOp::kDivide) : whole.node;
 }

@@ -143,9 +143,9 @@ Search search_transient(const Timeline& timeline, const Expectation& expectation
 }
 
 // Judges an expectation by comparing the instant at which it was met with its deadline (`within`).
-class Bounded {
+class DeadlineJudge {
  public:
-  Bounded(const Timeline& timeline, const Expectation& expectation, Nanos within)
+  DeadlineJudge(const Timeline& timeline, const Expectation& expectation, Nanos within)
       : timeline_(timeline),
         narrator_(timeline.narrator()),
         window_(timeline.window()),
@@ -334,7 +334,7 @@ class Bounded {
 }  // namespace
 
 Verdict judge_bounded(const Timeline& timeline, const Expectation& expectation, Nanos within) {
-  return Bounded(timeline, expectation, within).judge();
+  return DeadlineJudge(timeline, expectation, within).judge();
 }
 
 }  // namespace zq

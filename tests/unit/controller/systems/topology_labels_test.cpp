@@ -44,7 +44,7 @@ class TopologyLabelsTest : public ::testing::Test {
   }
   [[nodiscard]] std::vector<std::string> misplaced(const std::vector<std::string>& zones) const {
     std::vector<std::string> names;
-    for (const Misplaced& mismatch : find_misplaced(cluster_, say(zones))) {
+    for (const MisplacedNode& mismatch : find_misplaced(cluster_, say(zones))) {
       names.push_back(cluster_.nodes[mismatch.claim.node].name);
     }
     return names;

@@ -812,7 +812,7 @@ TEST(BlockedAdapter, DelaysNeitherTheMonitorsNorTheHeal) {
   // The guard's signal becomes unknown, which ends the fault.
   EXPECT_FALSE(sustain_fault(run, watch, preparation, fault));
   EXPECT_THAT(log.take_end_causes().codes(), Contains(kGuardBroken));
-  const Healed healed = heal(run, watch, preparation.plan, &fault, /*completed=*/false);
+  const HealResult healed = heal(run, watch, preparation.plan, &fault, /*completed=*/false);
   EXPECT_TRUE(healed.everywhere);
   EXPECT_LT(s.healed_after(), 10s);
   prove_healed(run, watch, preparation.plan, healed);
