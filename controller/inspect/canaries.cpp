@@ -61,34 +61,34 @@ Status Canaries::check_agents() {
 Status Canaries::add_system(const SystemSpec& spec) {
   auto system = std::make_unique<System>();
   system->name = spec.name;
-  ZQ_TRY(const std::vector<SystemNode> places, nodes_with_endpoints(cluster_, spec));
-  for (const SystemNode& place : places) {
-    if (!cluster_.nodes[place.id].has_agent()) continue;  // API requests go through an agent
-    ZQ_TRY(HttpEndpoint endpoint, parse_http_endpoint(spec, place.endpoint));
-    system->places.push_back(place);
+  ZQ_TRY(const std::vector<SystemNode> nodes, nodes_with_endpoints(cluster_, spec));
+  for (const SystemNode& node : nodes) {
+    if (!cluster_.nodes[node.id].has_agent()) continue;  // API requests go through an agent
+    ZQ_TRY(HttpEndpoint endpoint, parse_http_endpoint(spec, node.endpoint));
+    system->nodes.push_back(node);
     system->endpoints.push_back(std::move(endpoint));
   }
   ZQ_TRY(system->access, resolve_access(spec));
   const System* const raw = system.get();
-  ZQ_TRY(system->scheduler, make_scheduler(cluster_, *cluster_.find_system(spec.name), system->places.size(),
-                                           [this, raw](std::size_t place, const zonequake::HttpProbe& request) {
-                                             return send_request(*raw, place, request);
+  ZQ_TRY(system->scheduler, make_scheduler(cluster_, *cluster_.find_system(spec.name), system->nodes.size(),
+                                           [this, raw](std::size_t node_index, const zonequake::HttpProbe& request) {
+                                             return send_request(*raw, node_index, request);
                                            }));
   systems_[spec.name] = std::move(system);
   return {};
 }
 
-Result<SchedulerAnswer> Canaries::send_request(const System& system, std::size_t place,
+Result<SchedulerAnswer> Canaries::send_request(const System& system, std::size_t node_index,
                                                const zonequake::HttpProbe& request) {
-  NodeProbe probe = new_probe(system.places[place], "canary/request", kRequestTimeout, kRequestTimeout);
+  NodeProbe probe = new_probe(system.nodes[node_index], "canary/request", kRequestTimeout, kRequestTimeout);
   zonequake::HttpProbe& http = *probe.probe.mutable_http();
   http = request;
-  http.set_url(system.endpoints[place].base + request.url());
-  http.set_unix_socket(system.endpoints[place].unix_socket);
+  http.set_url(system.endpoints[node_index].base + request.url());
+  http.set_unix_socket(system.endpoints[node_index].unix_socket);
   system.access.attach(http);
   ZQ_TRY(const zonequake::Observation seen, std::move(probe_once(fleet_, cluster_, {probe}, stop_).front()));
   if (seen.outcome() != zonequake::Observation::ANSWER) {
-    return fail(ErrorCode::kUnavailable, "{} on {}: {}", system.name, system.places[place].name, seen.error());
+    return fail(ErrorCode::kUnavailable, "{} on {}: {}", system.name, system.nodes[node_index].name, seen.error());
   }
   return SchedulerAnswer{.status = seen.status(), .body = seen.body()};
 }
@@ -114,9 +114,9 @@ Result<CanaryState> Canaries::inspect(const AppSpec& app) {
   std::vector<NodeProbe> probes;
   for (NodeId id = 0; id < cluster_.nodes.size(); ++id) {
     if (!cluster_.nodes[id].has_agent()) continue;
-    SystemNode place;
-    place.id = id;
-    NodeProbe probe = new_probe(place, "canary/" + app.name, kCanaryTimeout, kCanaryTimeout);
+    SystemNode node;
+    node.id = id;
+    NodeProbe probe = new_probe(node, "canary/" + app.name, kCanaryTimeout, kCanaryTimeout);
     zonequake::CanaryProbe& canary = *probe.probe.mutable_canary();
     canary.set_host("127.0.0.1");
     canary.set_port_first(app.port_first);

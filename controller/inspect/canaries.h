@@ -45,7 +45,7 @@ class Canaries {
  private:
   struct System {
     std::string name;
-    std::vector<SystemNode> places;
+    std::vector<SystemNode> nodes;
     std::vector<HttpEndpoint> endpoints;
     Access access;
     std::unique_ptr<Scheduler> scheduler;
@@ -57,7 +57,8 @@ class Canaries {
         stop_(std::move(stop)) {}
   Status check_agents();
   Status add_system(const SystemSpec& spec);
-  Result<SchedulerAnswer> send_request(const System& system, std::size_t place, const zonequake::HttpProbe& request);
+  Result<SchedulerAnswer> send_request(const System& system, std::size_t node_index,
+                                       const zonequake::HttpProbe& request);
 
   const Cluster& cluster_;
   FleetSession fleet_;

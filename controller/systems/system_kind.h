@@ -29,9 +29,10 @@ struct PeerPort {
 // Creates the adapter. Fails with kInput if the [[system]] is invalid.
 using MakeAdapter = Result<std::unique_ptr<Adapter>>(const Cluster& cluster, const SystemSpec& system,
                                                      const Options& options);
-// Creates the client that deploys test apps. `places` is the system's node count. The cluster must outlive the client.
-using MakeScheduler = std::unique_ptr<Scheduler>(const Cluster& cluster, const SystemSpec& system, std::size_t places,
-                                                 SendToScheduler send);
+// Creates the client that deploys test apps. `node_count` is the system's node count. The cluster must outlive the
+// client.
+using MakeScheduler = std::unique_ptr<Scheduler>(const Cluster& cluster, const SystemSpec& system,
+                                                 std::size_t node_count, SendToScheduler send);
 // The write workload of one node.
 struct WriteClient {
   SystemNode node;

@@ -17,11 +17,11 @@ constexpr auto kCanaryTimeout = std::chrono::seconds(1);
 
 class CanaryAdapter final : public SystemAdapter {
  public:
-  CanaryAdapter(AppSpec app, std::vector<SystemNode> places)
-      : SystemAdapter(app.system, std::move(places)), app_(std::move(app)) {
-    for (const SystemNode& place : places_) {
+  CanaryAdapter(AppSpec app, std::vector<SystemNode> nodes)
+      : SystemAdapter(app.system, std::move(nodes)), app_(std::move(app)) {
+    for (const SystemNode& node : nodes_) {
       zonequake::CanaryProbe& canary =
-          *add_probe(place, "canary/" + app_.name, kCanaryInterval, kCanaryTimeout, &CanaryAdapter::answers)
+          *add_probe(node, "canary/" + app_.name, kCanaryInterval, kCanaryTimeout, &CanaryAdapter::answers)
                .mutable_canary();
       canary.set_host("127.0.0.1");
       canary.set_port_first(app_.port_first);
@@ -35,11 +35,11 @@ class CanaryAdapter final : public SystemAdapter {
   std::optional<NodeId> leader() const override { return std::nullopt; }
 
  private:
-  std::vector<Sample> answers(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> answers(const Answer& answer, const SystemNode& node) {
     const auto found = instances(answer.observation);
     const auto series = [&](const std::string& instance) {
       return SeriesId{"app.answers",
-                      Labels{{"app", app_.name}, {"instance", instance}, {"node", place.name}, {"zone", place.zone}}};
+                      Labels{{"app", app_.name}, {"instance", instance}, {"node", node.name}, {"zone", node.zone}}};
     };
     // Add a placeholder series with an empty instance label: 0 if the probe worked, unknown if it failed. A sum of
     // app.answers is then 0 for a node without instances, and unknown for a node that could not be probed.
@@ -75,15 +75,15 @@ std::unique_ptr<Adapter> make_canary_adapter(const Cluster& cluster, const AppSp
   const SystemSpec* const system = cluster.find_system(app.system);
   if (system == nullptr) return std::make_unique<CanaryAdapter>(app, std::vector<SystemNode>());
   // Probe all of the system's nodes, not only those with the role agent: a misplaced instance must be counted too.
-  std::vector<SystemNode> places = system_nodes(cluster, *system);
+  std::vector<SystemNode> nodes = system_nodes(cluster, *system);
   const SystemKind* const kind = find_kind(system->kind);
   for (const SystemSpec& other : cluster.systems) {
     if (kind == nullptr || other.kind != kind->apps_run_on) continue;
-    std::ranges::move(system_nodes(cluster, other), std::back_inserter(places));
+    std::ranges::move(system_nodes(cluster, other), std::back_inserter(nodes));
   }
-  std::ranges::sort(places, {}, &SystemNode::id);
-  places.erase(std::ranges::unique(places, {}, &SystemNode::id).begin(), places.end());
-  return std::make_unique<CanaryAdapter>(app, std::move(places));
+  std::ranges::sort(nodes, {}, &SystemNode::id);
+  nodes.erase(std::ranges::unique(nodes, {}, &SystemNode::id).begin(), nodes.end());
+  return std::make_unique<CanaryAdapter>(app, std::move(nodes));
 }
 
 }  // namespace zq

@@ -5,12 +5,12 @@
 
 namespace zq {
 
-Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t places,
+Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t node_count,
                                     const zonequake::HttpProbe& request) {
   Result<SchedulerAnswer> last =
       fail(ErrorCode::kUnavailable, "the scheduler's [[system]] in the cluster file has no nodes");
-  for (std::size_t place = 0; place < places; ++place) {
-    Result<SchedulerAnswer> answer = send(place, request);
+  for (std::size_t node_index = 0; node_index < node_count; ++node_index) {
+    Result<SchedulerAnswer> answer = send(node_index, request);
     if (!answer && answer.error().code == ErrorCode::kCancelled) return answer;
     if (answer && answer->status < 500) return answer;
     // Prefer a server error to a connection error: it is more informative.
@@ -41,11 +41,11 @@ tl::unexpected<Error> not_ours(const AppSpec& app, const std::string& name) {
               app.position.to_string(), name, kCanaryLabel, kCanaryLabelValue);
 }
 
-Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places,
-                                                  SendToScheduler send) {
+Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system,
+                                                  std::size_t node_count, SendToScheduler send) {
   const SystemKind* const kind = find_kind(system.kind);
   if (kind != nullptr && kind->make_scheduler != nullptr)
-    return kind->make_scheduler(cluster, system, places, std::move(send));
+    return kind->make_scheduler(cluster, system, node_count, std::move(send));
   std::vector<std::string> able;
   for (const SystemKind* const other : system_kinds()) {
     if (other->make_scheduler != nullptr) able.emplace_back(other->name);

@@ -33,8 +33,10 @@ struct SchedulerAnswer {
   int status = 0;
   std::string body;
 };
-// Sends a request to the system's node with index `place`. Only transport failures are errors; HTTP statuses are not.
-using SendToScheduler = std::function<Result<SchedulerAnswer>(std::size_t place, const zonequake::HttpProbe& request)>;
+// Sends a request to the system's node with index `node_index`. Only transport failures are errors; HTTP statuses are
+// not.
+using SendToScheduler =
+    std::function<Result<SchedulerAnswer>(std::size_t node_index, const zonequake::HttpProbe& request)>;
 
 class Scheduler {
  public:
@@ -52,13 +54,13 @@ class Scheduler {
   virtual Result<bool> tidy() { return true; }
 };
 
-// Returns the client for the system's scheduler, or kInput if its kind does not support canaries. `places` is the
+// Returns the client for the system's scheduler, or kInput if its kind does not support canaries. `node_count` is the
 // number of the system's nodes. The cluster must outlive the client.
-Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places,
-                                                  SendToScheduler send);
+Result<std::unique_ptr<Scheduler>> make_scheduler(const Cluster& cluster, const SystemSpec& system,
+                                                  std::size_t node_count, SendToScheduler send);
 
 // Sends the request to one node after another until one responds with a status below 500.
-Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t places,
+Result<SchedulerAnswer> send_to_any(const SendToScheduler& send, std::size_t node_count,
                                     const zonequake::HttpProbe& request);
 zonequake::HttpProbe scheduler_request(const std::string& method, const std::string& path,
                                        const std::string& body = "");

@@ -11,14 +11,14 @@ std::string without_domain(const std::string& name) { return name.substr(0, name
 
 }  // namespace
 
-MemberNodes::MemberNodes(const std::vector<SystemNode>& places) {
-  for (const SystemNode& place : places) {
-    by_name_.emplace(place.name, &place);
-    if (const std::string name = without_domain(place.name); name != place.name) {
-      const auto [known, first] = by_short_name_.emplace(name, &place);
+MemberNodes::MemberNodes(const std::vector<SystemNode>& nodes) {
+  for (const SystemNode& node : nodes) {
+    by_name_.emplace(node.name, &node);
+    if (const std::string name = without_domain(node.name); name != node.name) {
+      const auto [known, first] = by_short_name_.emplace(name, &node);
       if (!first) known->second = nullptr;
     }
-    for (const IpAddress& address : place.addresses) by_address_.emplace(address, &place);
+    for (const IpAddress& address : node.addresses) by_address_.emplace(address, &node);
   }
 }
 
@@ -45,8 +45,8 @@ Member MemberNodes::member(const std::vector<std::string>& hosts, std::vector<st
     } else if (member.name.empty()) {
       member.name = host;
     }
-    const SystemNode* const place = member.node ? nullptr : find(host);
-    if (place != nullptr) member.node = place->id;
+    const SystemNode* const node = member.node ? nullptr : find(host);
+    if (node != nullptr) member.node = node->id;
   }
   return member;
 }
@@ -55,8 +55,8 @@ void MemberNodes::learn(const std::string& id, std::initializer_list<std::string
   if (nodes_.contains(id)) return;
   for (const std::string& host : hosts) {
     if (host.empty()) continue;
-    if (const SystemNode* const place = find(host)) {
-      nodes_[id] = place;
+    if (const SystemNode* const node = find(host)) {
+      nodes_[id] = node;
       return;
     }
   }

@@ -12,7 +12,7 @@ namespace zq {
 
 class MemberNodes {
  public:
-  explicit MemberNodes(const std::vector<SystemNode>& places);
+  explicit MemberNodes(const std::vector<SystemNode>& nodes);
 
   // Finds a node by address or name. Returns null if it is not in the cluster file. "db1.example" matches "db1" and
   // vice versa, unless several nodes share the short name.
@@ -22,7 +22,7 @@ class MemberNodes {
   // Maps a member id to the node of the first host that is in the cluster file. Keeps an existing mapping.
   void learn(const std::string& id, std::initializer_list<std::string> hosts);
   // Maps a member id to the node on which that member answered a probe.
-  void learn(const std::string& id, const SystemNode& place) { nodes_[id] = &place; }
+  void learn(const std::string& id, const SystemNode& node) { nodes_[id] = &node; }
   // Returns the node of a member id, or null if the id is not mapped.
   [[nodiscard]] const SystemNode* of(const std::string& id) const;
 

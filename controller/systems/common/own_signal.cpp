@@ -69,9 +69,9 @@ zonequake::Probe OwnSignal::probe_of(NodeId node, const std::string& query) cons
     return probe;
   }
   if (!spec_.tcp.empty()) {
-    const HostPort place = split_host_port(filled(spec_.tcp)).value_or(HostPort{});
-    probe.mutable_tcp()->set_host(place.host);
-    probe.mutable_tcp()->set_port(place.port);
+    const HostPort target = split_host_port(filled(spec_.tcp)).value_or(HostPort{});
+    probe.mutable_tcp()->set_host(target.host);
+    probe.mutable_tcp()->set_port(target.port);
     return probe;
   }
   zonequake::HttpProbe& request = *probe.mutable_http();

@@ -12,39 +12,39 @@ bool SystemNode::has_role(std::string_view role) const {
 
 std::vector<SystemNode> system_nodes(const Cluster& cluster, const SystemSpec& system) {
   const auto nodes = system.nodes.resolve(cluster, {}, nullptr);
-  std::vector<SystemNode> places;
-  if (!nodes) return places;
+  std::vector<SystemNode> selected;
+  if (!nodes) return selected;
   for (const NodeId id : *nodes) {
     const Node& node = cluster.nodes.at(id);
-    SystemNode place{id, node.name, node.zone, node.roles, {}, {}};
+    SystemNode system_node{id, node.name, node.zone, node.roles, {}, {}};
     for (const IpPrefix& prefix : node.addresses) {
-      if (prefix.is_host()) place.addresses.push_back(prefix.address());
+      if (prefix.is_host()) system_node.addresses.push_back(prefix.address());
     }
-    places.push_back(std::move(place));
+    selected.push_back(std::move(system_node));
   }
-  return places;
+  return selected;
 }
 
 Result<std::vector<SystemNode>> nodes_with_endpoints(const Cluster& cluster, const SystemSpec& system) {
   ZQ_RETURN_IF_ERROR(system.nodes.resolve(cluster, {}, nullptr));
-  std::vector<SystemNode> places = system_nodes(cluster, system);
-  for (SystemNode& place : places) {
-    ZQ_TRY(place.endpoint, expand_endpoint(system, cluster.nodes.at(place.id)));
+  std::vector<SystemNode> nodes = system_nodes(cluster, system);
+  for (SystemNode& node : nodes) {
+    ZQ_TRY(node.endpoint, expand_endpoint(system, cluster.nodes.at(node.id)));
   }
-  if (places.empty()) {
+  if (nodes.empty()) {
     return fail(ErrorCode::kInput, "{}: system '{}' has no nodes: the selector '{}' matches none",
                 system.position.to_string(), system.name, system.nodes.text());
   }
-  return places;
+  return nodes;
 }
 
-const SystemNode* find_node(const std::vector<SystemNode>& places, NodeId id) {
-  const auto found = std::ranges::lower_bound(places, id, {}, &SystemNode::id);
-  return found == places.end() || found->id != id ? nullptr : &*found;
+const SystemNode* find_node(const std::vector<SystemNode>& nodes, NodeId id) {
+  const auto found = std::ranges::lower_bound(nodes, id, {}, &SystemNode::id);
+  return found == nodes.end() || found->id != id ? nullptr : &*found;
 }
 
-SeriesId node_series(const std::string& signal, const SystemNode& place, const std::string& system) {
-  return {signal, Labels{{"node", place.name}, {"zone", place.zone}, {"system", system}}};
+SeriesId node_series(const std::string& signal, const SystemNode& node, const std::string& system) {
+  return {signal, Labels{{"node", node.name}, {"zone", node.zone}, {"system", system}}};
 }
 
 std::vector<std::string> apps_of(const Cluster& cluster, const SystemSpec& system) {
@@ -55,9 +55,9 @@ std::vector<std::string> apps_of(const Cluster& cluster, const SystemSpec& syste
   return names;
 }
 
-std::size_t count_of(const std::vector<SystemNode>& places, std::string_view role) {
+std::size_t count_of(const std::vector<SystemNode>& nodes, std::string_view role) {
   return static_cast<std::size_t>(
-      std::ranges::count_if(places, [&](const SystemNode& place) { return place.has_role(role); }));
+      std::ranges::count_if(nodes, [&](const SystemNode& node) { return node.has_role(role); }));
 }
 
 std::optional<NodeId> leader_of_most(const std::map<NodeId, NodeId>& beliefs, std::size_t voters) {
@@ -69,12 +69,12 @@ std::optional<NodeId> leader_of_most(const std::map<NodeId, NodeId>& beliefs, st
   return std::nullopt;
 }
 
-NodeProbe new_probe(const SystemNode& place, const std::string& id, Nanos interval, Nanos timeout) {
+NodeProbe new_probe(const SystemNode& node, const std::string& id, Nanos interval, Nanos timeout) {
   const auto milliseconds = [](Nanos time) {
     return static_cast<std::uint32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(time).count());
   };
   NodeProbe result;
-  result.node = place.id;
+  result.node = node.id;
   result.probe.set_id(id);
   result.probe.set_interval_ms(milliseconds(interval));
   result.probe.set_timeout_ms(milliseconds(timeout));

@@ -30,29 +30,29 @@ template <class Endpoint>
 Result<std::vector<Endpoint>> endpoints_of(const Cluster& cluster, SystemSpec system, const std::string& endpoint,
                                            Result<Endpoint> (*parse)(const SystemSpec&, const std::string&)) {
   system.endpoint = endpoint;
-  ZQ_TRY(const std::vector<SystemNode> places, nodes_with_endpoints(cluster, system));
+  ZQ_TRY(const std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, system));
   std::vector<Endpoint> endpoints;
-  for (const SystemNode& place : places) {
-    ZQ_TRY(Endpoint parsed, parse(system, place.endpoint));
+  for (const SystemNode& node : nodes) {
+    ZQ_TRY(Endpoint parsed, parse(system, node.endpoint));
     endpoints.push_back(std::move(parsed));
   }
   return endpoints;
 }
-// Returns the node with that id, or null. `places` must be in file order, as system_nodes() returns them.
-[[nodiscard]] const SystemNode* find_node(const std::vector<SystemNode>& places, NodeId id);
+// Returns the node with that id, or null. `nodes` must be in file order, as system_nodes() returns them.
+[[nodiscard]] const SystemNode* find_node(const std::vector<SystemNode>& nodes, NodeId id);
 
-[[nodiscard]] SeriesId node_series(const std::string& signal, const SystemNode& place, const std::string& system);
+[[nodiscard]] SeriesId node_series(const std::string& signal, const SystemNode& node, const std::string& system);
 
 // Returns the names of the cluster file's apps that run on the system.
 [[nodiscard]] std::vector<std::string> apps_of(const Cluster& cluster, const SystemSpec& system);
 
 // Returns the number of nodes that have the role.
-[[nodiscard]] std::size_t count_of(const std::vector<SystemNode>& places, std::string_view role);
+[[nodiscard]] std::size_t count_of(const std::vector<SystemNode>& nodes, std::string_view role);
 
 // Returns the leader that more than half of `voters` report. `beliefs` maps each node to the leader that it reports.
 [[nodiscard]] std::optional<NodeId> leader_of_most(const std::map<NodeId, NodeId>& beliefs, std::size_t voters);
 
 // Returns a probe with id, interval and timeout. The caller sets the request.
-[[nodiscard]] NodeProbe new_probe(const SystemNode& place, const std::string& id, Nanos interval, Nanos timeout);
+[[nodiscard]] NodeProbe new_probe(const SystemNode& node, const std::string& id, Nanos interval, Nanos timeout);
 
 }  // namespace zq

@@ -66,18 +66,18 @@ void SystemAdapter::leave_out(std::string_view name) {
   std::erase_if(probes_, [&](const NodeProbe& probe) { return probe.probe.id() == id; });
 }
 
-void SystemAdapter::add_tcp_rto_probes(const std::vector<SystemNode>& places) {
-  for (const SystemNode& place : places) {
-    set_command(add_probe(place, "tcp", std::chrono::seconds(30), std::chrono::seconds(3), &SystemAdapter::tcp),
+void SystemAdapter::add_tcp_rto_probes(const std::vector<SystemNode>& nodes) {
+  for (const SystemNode& node : nodes) {
+    set_command(add_probe(node, "tcp", std::chrono::seconds(30), std::chrono::seconds(3), &SystemAdapter::tcp),
                 {"/bin/cat", "/proc/sys/net/ipv4/tcp_rto_max_ms"});
   }
 }
 
-std::vector<Sample> SystemAdapter::tcp(const Answer& answer, const SystemNode& place) {
+std::vector<Sample> SystemAdapter::tcp(const Answer& answer, const SystemNode& node) {
   if (answer.observation.outcome() != Outcome::ANSWER) return {};
   // Kernels without this sysctl use the constant TCP_RTO_MAX.
   const auto milliseconds = read_answer(answer, parse_whole_number, 0);
-  rto_max_[place.id] = milliseconds ? *milliseconds / 1000 : kTcpRtoMax;
+  rto_max_[node.id] = milliseconds ? *milliseconds / 1000 : kTcpRtoMax;
   return {};
 }
 
@@ -90,25 +90,25 @@ std::optional<double> SystemAdapter::rto_max() const {
 }
 
 std::vector<Sample> SystemAdapter::make_samples(
-    const Answer& answer, const SystemNode& place,
+    const Answer& answer, const SystemNode& node,
     std::initializer_list<std::pair<const char*, std::optional<double>>> signals, SeriesValues others,
     Unnamed unnamed) {
-  for (const auto& [signal, value] : signals) others[node_series(signal, place, system_)] = value;
+  for (const auto& [signal, value] : signals) others[node_series(signal, node, system_)] = value;
   return series_.settle(answer, others, unnamed);
 }
 
-SeriesValues SystemAdapter::process_series(const SystemNode& place, std::optional<double> up) {
-  ServerProcess& process = processes_[place.id];
+SeriesValues SystemAdapter::process_series(const SystemNode& node, std::optional<double> up) {
+  ServerProcess& process = processes_[node.id];
   if (up == 1 && process.is_down) ++process.restarts;
   if (up == 0) process.identity.clear();  // or identify_process() counts the same restart again
   if (up) process.is_down = *up == 0;
-  return {{node_series("process.up", place, system_), up},
-          {node_series("process.restarts", place, system_), up ? std::optional(process.restarts) : std::nullopt}};
+  return {{node_series("process.up", node, system_), up},
+          {node_series("process.restarts", node, system_), up ? std::optional(process.restarts) : std::nullopt}};
 }
 
-void SystemAdapter::identify_process(const SystemNode& place, const std::string& identity) {
+void SystemAdapter::identify_process(const SystemNode& node, const std::string& identity) {
   if (identity.empty()) return;
-  ServerProcess& process = processes_[place.id];
+  ServerProcess& process = processes_[node.id];
   if (!process.identity.empty() && process.identity != identity) ++process.restarts;
   process.identity = identity;
 }

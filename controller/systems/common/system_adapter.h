@@ -35,16 +35,16 @@ class SystemAdapter : public Adapter {
   using Handler = std::function<std::vector<Sample>(const Answer&)>;
   using Unnamed = SeriesTracker::Unnamed;
 
-  SystemAdapter(std::string system, std::vector<SystemNode> places)
-      : system_(std::move(system)), places_(std::move(places)) {}
+  SystemAdapter(std::string system, std::vector<SystemNode> nodes)
+      : system_(std::move(system)), nodes_(std::move(nodes)) {}
 
-  // Adds the probe "SYSTEM/NAME" on the node `place`, which must live as long as the adapter. The caller fills in the
+  // Adds the probe "SYSTEM/NAME" on the node `node`, which must live as long as the adapter. The caller fills in the
   // request. `take` is the member function that converts the probe's answers to samples.
   template <class Self>
-  zonequake::Probe& add_probe(const SystemNode& place, std::string_view name, Nanos interval, Nanos timeout,
+  zonequake::Probe& add_probe(const SystemNode& node, std::string_view name, Nanos interval, Nanos timeout,
                               std::vector<Sample> (Self::*take)(const Answer&, const SystemNode&)) {
-    return add(new_probe(place, fmt::format("{}/{}", system_, name), interval, timeout),
-               [this, take, &place](const Answer& answer) { return (static_cast<Self*>(this)->*take)(answer, place); });
+    return add(new_probe(node, fmt::format("{}/{}", system_, name), interval, timeout),
+               [this, take, &node](const Answer& answer) { return (static_cast<Self*>(this)->*take)(answer, node); });
   }
   zonequake::Probe& add(NodeProbe probe, Handler take);
   // Returns the node's probe "SYSTEM/NAME" for the caller to change its request. The agent then restarts the probe.
@@ -54,21 +54,21 @@ class SystemAdapter : public Adapter {
 
   // Adds probes that read each node's maximum TCP retransmission timeout. This kernel setting accounts for much of the
   // recovery time after a partition heals.
-  void add_tcp_rto_probes(const std::vector<SystemNode>& places);
+  void add_tcp_rto_probes(const std::vector<SystemNode>& nodes);
   // Returns the nodes' largest maximum TCP retransmission timeout in seconds, or nullopt until a node has reported one.
   [[nodiscard]] std::optional<double> rto_max() const;
 
-  // Returns the samples for an answer: `signals`, labelled with the node `place`, and the series in `others`.
-  std::vector<Sample> make_samples(const Answer& answer, const SystemNode& place,
+  // Returns the samples for an answer: `signals`, labelled with the node `node`, and the series in `others`.
+  std::vector<Sample> make_samples(const Answer& answer, const SystemNode& node,
                                    std::initializer_list<std::pair<const char*, std::optional<double>>> signals,
                                    SeriesValues others = {}, Unnamed unnamed = Unnamed::kUnknown);
 
   // Returns the node's process.up and process.restarts series. Call it from only one probe per node. `up` is the result
   // of listens(). A server has restarted if it listens again after being down, or if its identity has changed.
-  [[nodiscard]] SeriesValues process_series(const SystemNode& place, std::optional<double> up);
+  [[nodiscard]] SeriesValues process_series(const SystemNode& node, std::optional<double> up);
   // Records a value that changes when the node's server restarts, such as its start time, so that a restart between two
   // polls is counted too. An empty identity is ignored.
-  void identify_process(const SystemNode& place, const std::string& identity);
+  void identify_process(const SystemNode& node, const std::string& identity);
 
   // These return the ids of series reported by the node `seen_by`: a member's state, an app's instances in a zone
   // ("" if unknown), and an app's unscheduled instances. `source` is "scheduler", "master" or "node".
@@ -82,13 +82,13 @@ class SystemAdapter : public Adapter {
   void note_contact(const Contact& contact);
 
   const std::string system_;
-  const std::vector<SystemNode> places_;
+  const std::vector<SystemNode> nodes_;
   SeriesTracker series_;
   std::set<std::string> versions_;
   std::map<NodeId, double> rto_max_;  // seconds
 
  private:
-  std::vector<Sample> tcp(const Answer& answer, const SystemNode& place);
+  std::vector<Sample> tcp(const Answer& answer, const SystemNode& node);
 
   struct ServerProcess {
     std::string identity;

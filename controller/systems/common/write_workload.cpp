@@ -52,14 +52,14 @@ class SystemWorkload final : public WriteWorkload {
   std::vector<Sample> interpret(const Answer& answer) override {
     const auto writer = writers_.find(answer.node);
     if (writer == writers_.end() || answer.probe != system_ + "/write") return {};
-    const SystemNode* const place = &writer->second.client.node;
+    const SystemNode* const node = &writer->second.client.node;
     const bool is_report = answer.observation.outcome() == zonequake::Observation::ANSWER;
     const json root = is_report ? parse_json(answer.observation.body()) : json();
     take_history(writer->second, root, answer);
     check_client(writer->second, root, answer.observation);
     std::optional<double> attempted, acknowledged, latency, lost, read_back;
     if (root.contains("broken")) {
-      done_.insert(place->id);
+      done_.insert(node->id);
     } else if (is_report) {
       attempted = json_number(root, {"attempted"});
       acknowledged = json_number(root, {"acknowledged"});
@@ -68,17 +68,17 @@ class SystemWorkload final : public WriteWorkload {
       if (json_bool(root, {"read_back"}).value_or(false)) lost = json_number(root, {"lost"});
       if (attempted) read_back = lost ? 1 : 0;
       // The workload deletes its keys after reading them back, and the run must wait for that.
-      if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(place->id);
+      if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(node->id);
     }
     writer->second.owes_read_back = read_back == 0;
-    SeriesValues values{{node_series("write.attempted", *place, system_), attempted},
-                        {node_series("write.acknowledged", *place, system_), acknowledged},
-                        {node_series("write.latency_ms", *place, system_), latency},
-                        {node_series("write.succeeds", *place, system_), json_bool(root, {"succeeds"})},
-                        {node_series("write.read_back", *place, system_), read_back},
-                        {node_series("write.lost", *place, system_), lost}};
+    SeriesValues values{{node_series("write.attempted", *node, system_), attempted},
+                        {node_series("write.acknowledged", *node, system_), acknowledged},
+                        {node_series("write.latency_ms", *node, system_), latency},
+                        {node_series("write.succeeds", *node, system_), json_bool(root, {"succeeds"})},
+                        {node_series("write.read_back", *node, system_), read_back},
+                        {node_series("write.lost", *node, system_), lost}};
     if (contains(settings_.clients, ClientKind::kFlood))
-      values[node_series("write.flooded", *place, system_)] = json_number(root, {"flooded"});
+      values[node_series("write.flooded", *node, system_)] = json_number(root, {"flooded"});
     return series_.settle(answer, values);
   }
 

@@ -64,7 +64,7 @@ bool reads_status(const Reading& reading, const ProbeSpec& probe, int status) {
 Result<std::unique_ptr<DescribedAdapter>> DescribedAdapter::make(const Cluster& cluster, const SystemSpec& system) {
   ZQ_TRY(Evaluator evaluator, Evaluator::make(cluster, system));
   std::unique_ptr<DescribedAdapter> adapter(new DescribedAdapter(std::move(evaluator), apps_of(cluster, system)));
-  for (const SystemNode& node : adapter->places_) ZQ_RETURN_IF_ERROR(adapter->add_probes_on(node));
+  for (const SystemNode& node : adapter->nodes_) ZQ_RETURN_IF_ERROR(adapter->add_probes_on(node));
   return adapter;
 }
 
@@ -72,9 +72,9 @@ DescribedAdapter::DescribedAdapter(Evaluator evaluator, std::vector<std::string>
     : SystemAdapter(evaluator.system.name, evaluator.nodes),
       evaluator_(std::move(evaluator)),
       apps_(std::move(apps)),
-      nodes_(places_) {
+      member_nodes_(nodes_) {
   for (const BoundSpec& bound : evaluator_.file.bounds) needs_rto_ |= contains(bound.time.variables(), kTcpRtoMaxName);
-  if (needs_rto_) add_tcp_rto_probes(places_);
+  if (needs_rto_) add_tcp_rto_probes(nodes_);
 }
 
 Status DescribedAdapter::add_probes_on(const SystemNode& node) {
@@ -186,7 +186,7 @@ Status DescribedAdapter::take(const Reading& reading, const json& result, Turn& 
       identify_process(turn.node, result.dump());
       break;
     case Use::kMemberId:
-      nodes_.learn(result.dump(), turn.node);
+      member_nodes_.learn(result.dump(), turn.node);
       break;
     case Use::kTimeout:
       if (!result.is_number() || result < 0 || result > kLongestTimeout)
@@ -228,7 +228,7 @@ Status DescribedAdapter::take_list(const SignalInfo& signal, const json& list, T
   SeriesValues& previous = lists_[{turn.node.id, signal.name}];
   SeriesValues values = previous;
   // These series always exist, so that an aggregate does not take missing data for zero.
-  for (const SystemNode& node : places_) {
+  for (const SystemNode& node : nodes_) {
     for (const std::string& app : of_apps ? apps_ : std::vector<std::string>{""})
       values[series(node, {{"app", app}, {"state", "running"}, {"source", "scheduler"}})];
   }
@@ -253,9 +253,9 @@ Status DescribedAdapter::take_list(const SignalInfo& signal, const json& list, T
 }
 
 const SystemNode* DescribedAdapter::node_in(const json& entry) const {
-  if (const SystemNode* const node = nodes_.of(id_in(entry))) return node;
-  const std::optional<NodeId> id = nodes_.member(hosts_in(entry, "node"), {}).node;
-  return id ? find_node(places_, *id) : nullptr;
+  if (const SystemNode* const node = member_nodes_.of(id_in(entry))) return node;
+  const std::optional<NodeId> id = member_nodes_.member(hosts_in(entry, "node"), {}).node;
+  return id ? find_node(nodes_, *id) : nullptr;
 }
 
 Status DescribedAdapter::take_members(const json& list, const Turn& turn) {
@@ -264,7 +264,7 @@ Status DescribedAdapter::take_members(const json& list, const Turn& turn) {
   for (const json& entry : list) {
     const std::vector<std::string> hosts = hosts_in(entry, "node");
     if (hosts.empty()) return wrong_form(entry, "objects with a 'node'");
-    Member member = nodes_.member(hosts, {});
+    Member member = member_nodes_.member(hosts, {});
     for (const json& role : json_list(entry, {"roles"})) {
       if (role.is_string()) member.roles.push_back(role);
     }
@@ -273,7 +273,7 @@ Status DescribedAdapter::take_members(const json& list, const Turn& turn) {
                                json_string(entry, {"region"}).value_or("")};
     if (!where.zone.empty() || !where.region.empty()) member.where = {where};
     all.push_back({std::move(member), id_in(entry), json_bool(entry, {"votes"}).value_or(true),
-                   nodes_.member(hosts_in(entry, "advertises"), {}).addresses});
+                   member_nodes_.member(hosts_in(entry, "advertises"), {}).addresses});
   }
   listed_[{turn.node.id, &turn.probe}] = std::move(all);
   return {};
@@ -297,7 +297,7 @@ std::vector<DescribedAdapter::ListedMember> DescribedAdapter::listed_members() c
   std::vector<ListedMember> all;
   for (const auto& [source, list] : listed_) all.insert(all.end(), list.begin(), list.end());
   for (ListedMember& listed : all) {
-    if (const SystemNode* const node = nodes_.of(listed.id)) listed.member.node = node->id;
+    if (const SystemNode* const node = member_nodes_.of(listed.id)) listed.member.node = node->id;
   }
   return all;
 }
@@ -320,7 +320,7 @@ std::vector<VoterFacts> DescribedAdapter::voters() const {
   const Voters rule = evaluator_.file.kind.traits.voters;
   const std::vector<ListedMember> entries = listed_members();
   std::vector<VoterFacts> all;
-  for (const SystemNode& node : places_) {
+  for (const SystemNode& node : nodes_) {
     bool votes = rule == Voters::kAll || (rule == Voters::kMasters && node.has_role("master"));
     if (!votes) continue;
     VoterFacts voter;
@@ -346,7 +346,7 @@ std::optional<NodeId> DescribedAdapter::leader() const {
   if (claims.size() != 1) return std::nullopt;
   // This is called often, and voters() copies all member lists.
   const bool all_vote = evaluator_.file.kind.traits.voters == Voters::kAll;
-  const std::size_t most_voters = all_vote ? places_.size() : count_of(places_, "master");
+  const std::size_t most_voters = all_vote ? nodes_.size() : count_of(nodes_, "master");
   if (2 * known <= most_voters && 2 * known <= voters().size()) return std::nullopt;
   return claims.front();
 }

@@ -66,7 +66,7 @@ class DescribedAdapter final : public SystemAdapter {
   using NodeProbeKey = std::pair<NodeId, const ProbeSpec*>;
   Evaluator evaluator_;
   const std::vector<std::string> apps_;
-  MemberNodes nodes_;
+  MemberNodes member_nodes_;
   bool needs_rto_ = false;
   std::map<const Reading*, Progress> progress_;
   std::set<std::string> exceeded_;  // the errors of expressions that exceeded a limit

@@ -12,8 +12,8 @@ using nlohmann::json;
 
 class CanaryClient final : public Scheduler {
  public:
-  CanaryClient(Result<Evaluator> evaluator, std::size_t places, SendToScheduler send)
-      : evaluator_(std::move(evaluator)), places_(places), send_(std::move(send)) {}
+  CanaryClient(Result<Evaluator> evaluator, std::size_t node_count, SendToScheduler send)
+      : evaluator_(std::move(evaluator)), node_count_(node_count), send_(std::move(send)) {}
 
   Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
     ZQ_RETURN_IF_ERROR(count(app));
@@ -64,11 +64,11 @@ class CanaryClient final : public Scheduler {
     replace_all(http.body, "{app}", app.name);
     for (auto& [name, value] : http.headers) replace_all(value, "{app}", app.name);
     ZQ_TRY(const auto request, evaluator_->relative_request(http, evaluator_->nodes.front(), input_for(app, options)));
-    return send_to_any(send_, places_, request);
+    return send_to_any(send_, node_count_, request);
   }
 
   Result<Evaluator> evaluator_;
-  const std::size_t places_;
+  const std::size_t node_count_;
   const SendToScheduler send_;
 };
 
@@ -121,11 +121,11 @@ Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const Sys
               system.position.to_string(), system.name, role);
 }
 
-std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system, std::size_t node_count,
                                               SendToScheduler send) {
   SystemSpec without_endpoint = system;  // `send` chooses it
   without_endpoint.endpoint.clear();
-  return std::make_unique<CanaryClient>(Evaluator::make(cluster, without_endpoint), places, std::move(send));
+  return std::make_unique<CanaryClient>(Evaluator::make(cluster, without_endpoint), node_count, std::move(send));
 }
 
 }  // namespace zq::described

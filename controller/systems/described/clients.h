@@ -7,7 +7,7 @@ namespace zq::described {
 
 // These are SystemKind::write_clients and SystemKind::make_scheduler.
 Result<std::vector<WriteClient>> write_clients(const Cluster& cluster, const SystemSpec& system);
-std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+std::unique_ptr<Scheduler> make_canary_client(const Cluster& cluster, const SystemSpec& system, std::size_t node_count,
                                               SendToScheduler send);
 
 }  // namespace zq::described

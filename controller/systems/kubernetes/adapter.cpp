@@ -63,7 +63,7 @@ struct ReadTime {
 
 // An API server, and the other components on its node.
 struct Server {
-  SystemNode place;
+  SystemNode node;
   ApiView view = {};
   std::vector<std::string> streams = {};  // the names of its stream probes
   // By ElectedComponent::name: the holder of the lease, and whether the local process was a standby when last seen.
@@ -77,26 +77,26 @@ struct Server {
   std::map<NodeId, std::pair<NodeValues, MonoTime>> reported = {};
   ReadTime last_read = {};  // of the state
 
-  bool is_remote() const { return place.id == kController; }
+  bool is_remote() const { return node.id == kController; }
 };
 
 class KubernetesAdapter final : public SystemAdapter {
  public:
   KubernetesAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
                     const std::vector<SystemNode>& servers)
-      : SystemAdapter(system.name, system_nodes(cluster, system)), options_(options), members_(places_) {
+      : SystemAdapter(system.name, system_nodes(cluster, system)), options_(options), members_(nodes_) {
     for (const AppSpec& app : cluster.apps) {
       if (app.system == system.name) apps_.push_back(app);
     }
-    for (const SystemNode& place : servers) {
-      Server& server = servers_.emplace_back(Server{.place = place});
+    for (const SystemNode& node : servers) {
+      Server& server = servers_.emplace_back(Server{.node = node});
       add_api_probes(server);
       add_watches(server);
       if (!server.is_remote()) add_component_probes(server);
     }
-    for (const SystemNode& place : places_) {
-      zones_[place.zone] += 1;
-      if (cluster.nodes[place.id].has_agent()) add_node_probes(place);
+    for (const SystemNode& node : nodes_) {
+      zones_[node.zone] += 1;
+      if (cluster.nodes[node.id].has_agent()) add_node_probes(node);
     }
   }
 
@@ -152,21 +152,21 @@ class KubernetesAdapter final : public SystemAdapter {
     for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
     for (const Server& server : servers_) {
       for (const char* const name : {"kube-controller-manager", "kube-scheduler"})
-        facts.schedulers.push_back({system_, name, server.place.name, server.place.id, true, {}, {}, {}, {}});
+        facts.schedulers.push_back({system_, name, server.node.name, server.node.id, true, {}, {}, {}, {}});
     }
   }
 
  private:
-  zonequake::Probe& poll(const SystemNode& place, std::string_view name, Nanos interval, Nanos timeout, Handler take) {
-    return add(new_probe(place, fmt::format("{}/{}", system_, name), interval, timeout), std::move(take));
+  zonequake::Probe& poll(const SystemNode& node, std::string_view name, Nanos interval, Nanos timeout, Handler take) {
+    return add(new_probe(node, fmt::format("{}/{}", system_, name), interval, timeout), std::move(take));
   }
 
   void add_api_probes(Server& server) {
-    const SystemNode& place = server.place;
+    const SystemNode& node = server.node;
     const auto get = [&](const char* name, const std::string& path, Nanos interval, Nanos timeout,
                          auto take) -> zonequake::Probe& {
-      auto& probe = poll(place, name, interval, timeout, std::bind_front(take, this, std::ref(server)));
-      probe.mutable_http()->set_url(place.endpoint + path);
+      auto& probe = poll(node, name, interval, timeout, std::bind_front(take, this, std::ref(server)));
+      probe.mutable_http()->set_url(node.endpoint + path);
       return probe;
     };
     const std::string leases = collection_path(kCoordination, "kube-system", "leases");
@@ -195,8 +195,8 @@ class KubernetesAdapter final : public SystemAdapter {
     };
     const auto watch = [&](const std::string& name, const std::string& path, const Handler& take,
                            const std::string& filter = "") {
-      auto& stream = *poll(server.place, name, kHealthInterval, kListTimeout, take).mutable_stream();
-      stream.mutable_request()->set_url(fmt::format("{}{}?{}", server.place.endpoint, path, filter));
+      auto& stream = *poll(server.node, name, kHealthInterval, kListTimeout, take).mutable_stream();
+      stream.mutable_request()->set_url(fmt::format("{}{}?{}", server.node.endpoint, path, filter));
       stream.set_framing(zonequake::StreamProbe::LIST_AND_WATCH);
       stream.set_silence_ms(kWatchSilence.count());
       server.streams.push_back(name);
@@ -223,7 +223,7 @@ class KubernetesAdapter final : public SystemAdapter {
   void add_component_probes(Server& server) {
     for (const ElectedComponent* const component : {&kManager, &kScheduler}) {
       const auto get = [&](const char* suffix, const char* path, Nanos interval, auto take) -> zonequake::HttpProbe& {
-        auto& probe = poll(server.place, fmt::format("{}{}", component->name, suffix), interval, kTimeout,
+        auto& probe = poll(server.node, fmt::format("{}{}", component->name, suffix), interval, kTimeout,
                            std::bind_front(take, this, std::ref(server), std::cref(*component)));
         probe.set_timed(true);
         probe.mutable_http()->set_url(fmt::format("{}{}", component->url, path));
@@ -238,19 +238,19 @@ class KubernetesAdapter final : public SystemAdapter {
     }
   }
 
-  void add_node_probes(const SystemNode& place) {
-    targets_[place.id];
-    if (place.has_role("agent")) {
-      add_probe(place, "kubelet", kHealthInterval, kTimeout, &KubernetesAdapter::take_kubelet)
+  void add_node_probes(const SystemNode& node) {
+    targets_[node.id];
+    if (node.has_role("agent")) {
+      add_probe(node, "kubelet", kHealthInterval, kTimeout, &KubernetesAdapter::take_kubelet)
           .mutable_http()
           ->set_url(kKubeletHealth);
     }
     // One client in each zone keeps the load on the user's Service independent of the cluster's size.
-    const bool is_client = place.has_role("agent") && clients_.emplace(place.zone, place.id).second;
+    const bool is_client = node.has_role("agent") && clients_.emplace(node.zone, node.id).second;
     for (const AppSpec& app : apps_) {
       const auto query = [&](const char* prefix, auto take) {
-        auto& probe = poll(place, prefix + app.name, kStateInterval, from_seconds(options_.seconds("pod_timeout_ms")),
-                           std::bind_front(take, this, std::cref(place), app.name));
+        auto& probe = poll(node, prefix + app.name, kStateInterval, from_seconds(options_.seconds("pod_timeout_ms")),
+                           std::bind_front(take, this, std::cref(node), app.name));
         probe.mutable_instances();
         probe.set_timed(true);
         probe.set_backs_off(false);  // waiting for a dead pod puts no load on the node
@@ -264,27 +264,27 @@ class KubernetesAdapter final : public SystemAdapter {
   Samples take_version(Server& server, const Answer& answer) {
     const auto text = json_string(parse_json(answer.observation.body()), {"gitVersion"});
     if (text && text->starts_with('v')) versions_.insert(text->substr(1));
-    return make_samples(answer, server.place, {{"master.up", answers(answer.observation)}},
-                        process_series(server.place, listens(answer.observation)));
+    return make_samples(answer, server.node, {{"master.up", answers(answer.observation)}},
+                        process_series(server.node, listens(answer.observation)));
   }
 
   Samples take_readyz(Server& server, const Answer& answer) {
-    return make_samples(answer, server.place, {{"master.serves", is_served(answer.observation)}});
+    return make_samples(answer, server.node, {{"master.serves", is_served(answer.observation)}});
   }
 
   Samples take_update(Server& server, const Answer& answer) {
     const std::optional<double> accepts = is_served(answer.observation);
-    return make_samples(answer, server.place, {{"master.accepts", accepts}, {"scheduler.accepts", accepts}});
+    return make_samples(answer, server.node, {{"master.accepts", accepts}, {"scheduler.accepts", accepts}});
   }
 
-  Samples take_kubelet(const Answer& answer, const SystemNode& place) {
-    if (place.has_role("master")) return {};  // there, process.up is about the API server
-    return series_.settle(answer, process_series(place, listens(answer.observation)));
+  Samples take_kubelet(const Answer& answer, const SystemNode& node) {
+    if (node.has_role("master")) return {};  // there, process.up is about the API server
+    return series_.settle(answer, process_series(node, listens(answer.observation)));
   }
 
   Samples take_health(Server& server, const ElectedComponent& component, const Answer& answer) {
     if (&component != &kScheduler) return {};
-    return make_samples(answer, server.place, {{"scheduler.up", answers(answer.observation)}});
+    return make_samples(answer, server.node, {{"scheduler.up", answers(answer.observation)}});
   }
 
   Samples take_config(Server& server, const ElectedComponent& component, const Answer& answer) {
@@ -305,10 +305,10 @@ class KubernetesAdapter final : public SystemAdapter {
     // while the lease names another node.
     bool& was_standby = server.was_standby[component.name];
     const std::optional<NodeId> holder = holder_of(component);
-    if (leads || holder == server.place.id) was_standby = leads == 0;
+    if (leads || holder == server.node.id) was_standby = leads == 0;
     if (was_standby && holder) leads = 0;
     return series_.settle(answer,
-                          {{node_series(fmt::format("{}.leads", component.signal), server.place, system_), leads}});
+                          {{node_series(fmt::format("{}.leads", component.signal), server.node, system_), leads}});
   }
 
   Samples take_scheduler_lease(Server& server, const Answer& answer) {
@@ -320,7 +320,7 @@ class KubernetesAdapter final : public SystemAdapter {
     if (server.view.take_quorum_read(answer.observation)) {
       // An agent restarts a probe whose definition changes.
       for (const std::string& name : server.streams) {
-        auto& request = *change_probe(server.place.id, name).mutable_stream()->mutable_request();
+        auto& request = *change_probe(server.node.id, name).mutable_stream()->mutable_request();
         (*request.mutable_headers())["Zonequake-List"] = std::to_string(++restarts_);
       }
     }
@@ -336,12 +336,12 @@ class KubernetesAdapter final : public SystemAdapter {
 
   SeriesValues lease_series(Server& server, const ElectedComponent& component, const Answer& answer) {
     const std::string name = LeaseState::parse(parse_json(answer.observation.body())).holder;
-    const SystemNode* const holder = server.holders[component.name] = place_of(name);
+    const SystemNode* const holder = server.holders[component.name] = node_of(name);
     SeriesValues values;
-    for (const SystemNode& place : places_) {
-      if (!place.has_role("master")) continue;
-      values[member_series(fmt::format("{}.lease", component.signal), place, server.place)] =
-          value_if(holder != nullptr, holder == &place);
+    for (const SystemNode& node : nodes_) {
+      if (!node.has_role("master")) continue;
+      values[member_series(fmt::format("{}.lease", component.signal), node, server.node)] =
+          value_if(holder != nullptr, holder == &node);
     }
     return values;
   }
@@ -351,7 +351,7 @@ class KubernetesAdapter final : public SystemAdapter {
     if (!id) return;
     server.listed[*id].erase(node.hosts.front());
     if (sign < 0) return;
-    for (const std::string& host : node.hosts) members_.learn(host, *find_node(places_, *id));
+    for (const std::string& host : node.hosts) members_.learn(host, *find_node(nodes_, *id));
     server.listed[*id][node.hosts.front()] = &node;
     registered_.insert(*id);
   }
@@ -359,33 +359,33 @@ class KubernetesAdapter final : public SystemAdapter {
   void add_node_samples(Server& server, ReadTime read, Samples& samples) const {
     const ReadTime previous = std::exchange(server.last_read, read);
     // After a late read, the reported values may be too old to be extended.
-    const bool may_skip = places_.size() > kManyNodes && read.at - previous.at < 2 * kStateInterval;
+    const bool may_skip = nodes_.size() > kManyNodes && read.at - previous.at < 2 * kStateInterval;
     const bool known = server.view.is_fresh(server.view.nodes);
     // A cloud controller deletes the Node of a machine that is gone.
     const NodeState deleted{.hosts = {}, .labels = {}, .ready = "Unknown", .taint_effects = {}};
-    for (const SystemNode& place : places_) {
-      const bool was_listed = registered_.contains(place.id);
-      if (!was_listed && !place.has_role("agent")) continue;  // a master without a kubelet
-      const auto& listed = server.listed[place.id];
-      const NodeState& node = listed.empty() ? deleted : *listed.rbegin()->second;
-      const NodeValues now{value_if(known, node.ready == "True"),
-                           value_if(known && was_listed, node.ready == "Unknown"),
-                           value_if(known, node.taint_effects.contains("NoSchedule")),
-                           value_if(known, node.taint_effects.contains("NoExecute"))};
-      const auto [entry, is_new] = server.reported.try_emplace(place.id, now, previous.at);
+    for (const SystemNode& node : nodes_) {
+      const bool was_listed = registered_.contains(node.id);
+      if (!was_listed && !node.has_role("agent")) continue;  // a master without a kubelet
+      const auto& listed = server.listed[node.id];
+      const NodeState& state = listed.empty() ? deleted : *listed.rbegin()->second;
+      const NodeValues now{value_if(known, state.ready == "True"),
+                           value_if(known && was_listed, state.ready == "Unknown"),
+                           value_if(known, state.taint_effects.contains("NoSchedule")),
+                           value_if(known, state.taint_effects.contains("NoExecute"))};
+      const auto [entry, is_new] = server.reported.try_emplace(node.id, now, previous.at);
       const auto& [before, reported_at] = entry->second;
       const bool goes_on = may_skip && !is_new && now == before;
       if (goes_on && read.at - reported_at < kRepeatInterval) continue;
       // With the last skipped read, the stored series is the same as if none had been skipped.
-      if (!goes_on && reported_at < previous.at) add_values(server, place, before, previous, samples);
-      add_values(server, place, now, read, samples);
+      if (!goes_on && reported_at < previous.at) add_values(server, node, before, previous, samples);
+      add_values(server, node, now, read, samples);
       entry->second = {now, read.at};
     }
   }
 
-  void add_values(const Server& server, const SystemNode& place, const NodeValues& values, ReadTime read,
+  void add_values(const Server& server, const SystemNode& node, const NodeValues& values, ReadTime read,
                   Samples& samples) const {
-    Labels labels = member_series("", place, server.place).second;
+    Labels labels = member_series("", node, server.node).second;
     samples.push_back({"member.state", labels, read.at, values.ready, read.took});
     samples.push_back({"member.unreachable", labels, read.at, values.unreachable, read.took});
     labels["effect"] = "NoSchedule";
@@ -398,9 +398,9 @@ class KubernetesAdapter final : public SystemAdapter {
     const ApiView& view = server.view;
     const AppView& app = view.apps.at(name);
     const bool known = view.is_fresh(app.pods) && view.is_fresh(view.nodes);
-    const SeriesId waiting = waiting_series(name, server.place);
+    const SeriesId waiting = waiting_series(name, server.node);
     const auto instances = [&](const std::string& zone, const std::string& state) -> auto& {
-      return values[instance_series(name, zone, state, "scheduler", server.place)];
+      return values[instance_series(name, zone, state, "scheduler", server.node)];
     };
     const auto endpoints = [&](const std::string& zone) -> auto& {
       Labels labels = waiting.second;
@@ -420,9 +420,9 @@ class KubernetesAdapter final : public SystemAdapter {
     values[waiting] = app.unschedulable;
     std::map<std::string, AppView::OnNode> by_zone;
     for (const auto& [host, pods] : app.nodes) {
-      const SystemNode* const place = place_of(host);
-      if (place == nullptr) continue;
-      AppView::OnNode& sum = by_zone[place->zone];
+      const SystemNode* const node = node_of(host);
+      if (node == nullptr) continue;
+      AppView::OnNode& sum = by_zone[node->zone];
       for (const auto& [state, count] : pods.in_state) sum.in_state[state] += count;
       sum.ready_endpoints += pods.ready_endpoints;
     }
@@ -451,14 +451,14 @@ class KubernetesAdapter final : public SystemAdapter {
   }
 
   void update_targets_on(const std::string& host, AppView::OnNode& pods, const std::string& name, const AppView& app) {
-    const SystemNode* const place = place_of(host);
-    const bool has_agent = place != nullptr && targets_.contains(place->id);
+    const SystemNode* const node = node_of(host);
+    const bool has_agent = node != nullptr && targets_.contains(node->id);
     if ((has_agent ? pods.without_query : pods.with_address) > 0) hidden_apps_.insert(name);
     if (!has_agent) return;
     bool has_news = false;
     for (const std::string& pod : std::exchange(pods.changed, {}))
-      has_news |= targets_.at(place->id).learn(name, app.pods.objects().at(pod));
-    if (has_news) send_targets(place->id);
+      has_news |= targets_.at(node->id).learn(name, app.pods.objects().at(pod));
+    if (has_news) send_targets(node->id);
   }
 
   void send_targets(NodeId node) {
@@ -476,16 +476,16 @@ class KubernetesAdapter final : public SystemAdapter {
            (std::ranges::any_of(servers_, lists_pods) || std::ranges::all_of(servers_, is_down));
   }
 
-  Samples take_answers(const SystemNode& place, const std::string& app, const Answer& answer) {
+  Samples take_answers(const SystemNode& node, const std::string& app, const Answer& answer) {
     const nlohmann::json statuses = parse_json(answer.observation.body());
     const auto series = [&](const std::string& pod) {
-      return SeriesId{"app.answers", {{"app", app}, {"instance", pod}, {"node", place.name}, {"zone", place.zone}}};
+      return SeriesId{"app.answers", {{"app", app}, {"instance", pod}, {"node", node.name}, {"zone", node.zone}}};
     };
     // The series without an instance stands for the pods that are not queried, as that of a canary does.
     SeriesValues values{{series(""), zero_if(statuses.is_object() && queries_all_pods(app))}};
-    std::optional<double>& running = values[instance_series(app, place.zone, "running", "node", place)];
+    std::optional<double>& running = values[instance_series(app, node.zone, "running", "node", node)];
     if (!statuses.is_object()) return series_.settle(answer, values);
-    const std::map<std::string, bool> pods = targets_.at(place.id).read(app, statuses);
+    const std::map<std::string, bool> pods = targets_.at(node.id).read(app, statuses);
     if (queries_all_pods(app)) running = static_cast<double>(pods.size());
     for (const auto& [pod, is_healthy] : pods) {
       if (is_healthy) values[series(pod)] = 1;
@@ -495,13 +495,13 @@ class KubernetesAdapter final : public SystemAdapter {
         return server.view.apps.at(app).pods.objects().contains(pod);
       });
     };
-    if (targets_.at(place.id).forget(app, is_gone)) send_targets(place.id);
+    if (targets_.at(node.id).forget(app, is_gone)) send_targets(node.id);
     return series_.settle(answer, values, Unnamed::kGone);
   }
 
-  Samples take_service(const SystemNode& place, const std::string& app, const Answer& answer) {
+  Samples take_service(const SystemNode& node, const std::string& app, const Answer& answer) {
     const nlohmann::json statuses = parse_json(answer.observation.body());
-    const SeriesId id{"app.reachable", {{"app", app}, {"node", place.name}, {"zone", place.zone}}};
+    const SeriesId id{"app.reachable", {{"app", app}, {"node", node.name}, {"zone", node.zone}}};
     return series_.settle(answer,
                           {{id, value_if(statuses.is_object() && with_service_.contains(app), !statuses.empty())}});
   }
@@ -510,18 +510,18 @@ class KubernetesAdapter final : public SystemAdapter {
   // nodes that reach it.
   Samples take_node_lease(Server& server, const Answer& answer) {
     const LeaseState* const renewed = server.view.node_leases.take(answer.observation);
-    const SystemNode* const place = renewed == nullptr ? nullptr : place_of(renewed->holder);
-    if (place == nullptr) return {};
+    const SystemNode* const node = renewed == nullptr ? nullptr : node_of(renewed->holder);
+    if (node == nullptr) return {};
     if (!server.is_remote()) {
-      note_contact({place->id, server.place.id, answer.at, answer.at});
+      note_contact({node->id, server.node.id, answer.at, answer.at});
       return {};
     }
-    for (const auto& [zone, other] : last_renewals_) note_contact({place->id, other.first, other.second, answer.at});
-    last_renewals_[place->zone] = {place->id, answer.at};
+    for (const auto& [zone, other] : last_renewals_) note_contact({node->id, other.first, other.second, answer.at});
+    last_renewals_[node->zone] = {node->id, answer.at};
     return {};
   }
 
-  const SystemNode* place_of(const std::string& host) const {
+  const SystemNode* node_of(const std::string& host) const {
     const SystemNode* const known = members_.of(host);
     return known != nullptr ? known : members_.find(host);
   }
@@ -530,7 +530,7 @@ class KubernetesAdapter final : public SystemAdapter {
     std::map<NodeId, NodeId> beliefs;
     for (const Server& server : servers_) {
       const auto holder = server.holders.find(component.name);
-      if (holder != server.holders.end() && holder->second != nullptr) beliefs[server.place.id] = holder->second->id;
+      if (holder != server.holders.end() && holder->second != nullptr) beliefs[server.node.id] = holder->second->id;
     }
     return leader_of_most(beliefs, beliefs.size());  // each of these reads had etcd's quorum
   }
@@ -581,9 +581,8 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   SystemSpec masters = system;
   if (masters.endpoint.empty()) masters.endpoint = kMasterEndpoint;
   ZQ_TRY(std::vector<SystemNode> servers, nodes_with_endpoints(cluster, masters));
-  std::erase_if(servers, [&](const SystemNode& place) {
-    return !place.has_role("master") || !cluster.nodes[place.id].has_agent();
-  });
+  std::erase_if(
+      servers, [&](const SystemNode& node) { return !node.has_role("master") || !cluster.nodes[node.id].has_agent(); });
   for (SystemNode& server : servers) {
     ZQ_TRY(const HttpEndpoint endpoint, parse_http_endpoint(masters, server.endpoint));
     server.endpoint = endpoint.base;

@@ -206,8 +206,8 @@ class FactReader {
 }  // namespace
 
 std::vector<Member> node_members(const Cluster& cluster, const SystemSpec& system, const json& nodes) {
-  const std::vector<SystemNode> places = system_nodes(cluster, system);
-  const MemberNodes known(places);
+  const std::vector<SystemNode> all_nodes = system_nodes(cluster, system);
+  const MemberNodes known(all_nodes);
   const auto options = Options::of(system);
   std::vector<Member> members;
   for (const json& node : nodes) {

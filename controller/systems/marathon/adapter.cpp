@@ -56,18 +56,18 @@ class MarathonAdapter final : public SystemAdapter {
         options_(options),
         registration_pause_(registration_pause),
         apps_(AppNames::of_scheduler(cluster, system)),
-        host_places_(std::move(hosts)),
-        schedulers_(places_),
-        hosts_(host_places_),
+        host_nodes_(std::move(hosts)),
+        schedulers_(nodes_),
+        hosts_(host_nodes_),
         zookeeper_(std::move(zookeeper)) {
-    for (const SystemNode& place : host_places_) {
-      if (place.has_role("agent")) app_zones_.insert(place.zone);
+    for (const SystemNode& node : host_nodes_) {
+      if (node.has_role("agent")) app_zones_.insert(node.zone);
     }
-    add_tcp_rto_probes(host_places_);
+    add_tcp_rto_probes(host_nodes_);
     for (NodeProbe& probe : zookeeper_.probes()) {
       add(std::move(probe), [this](const Answer& answer) { return zookeeper_.learn(answer); });
     }
-    for (std::size_t i = 0; i < places_.size(); ++i) add_scheduler_probes(places_[i], endpoints[i]);
+    for (std::size_t i = 0; i < nodes_.size(); ++i) add_scheduler_probes(nodes_[i], endpoints[i]);
   }
 
   std::map<std::string, Bound> bounds() const override {
@@ -85,20 +85,20 @@ class MarathonAdapter final : public SystemAdapter {
            std::ranges::none_of(apps_.paths(), [this](const std::string& path) { return deploying_.contains(path); });
   }
 
-  std::optional<NodeId> leader() const override { return leader_of_most(believed_leader_, places_.size()); }
+  std::optional<NodeId> leader() const override { return leader_of_most(believed_leader_, nodes_.size()); }
 
   std::vector<Member> members() const override {
-    return members_of(places_, answering_, all_.value_or(std::vector<MarathonApp>()), hosts_);
+    return members_of(nodes_, answering_, all_.value_or(std::vector<MarathonApp>()), hosts_);
   }
 
   void add_facts(Facts& facts) const override {
-    for (const SystemNode& place : places_) {
+    for (const SystemNode& node : nodes_) {
       SchedulerFacts& scheduler = facts.schedulers.emplace_back();
       scheduler.system = system_;
       scheduler.name = system_;
-      scheduler.where = place.name;
-      scheduler.node = place.id;
-      scheduler.leads = leader() == place.id;
+      scheduler.where = node.name;
+      scheduler.node = node.id;
+      scheduler.leads = leader() == node.id;
       if (info_ && scheduler.leads) {
         scheduler.checkpoint = info_->checkpoint;
         scheduler.failover_timeout_s = info_->failover_timeout;
@@ -109,7 +109,7 @@ class MarathonAdapter final : public SystemAdapter {
   }
 
  private:
-  void add_scheduler_probes(const SystemNode& place, const HttpEndpoint& endpoint) {
+  void add_scheduler_probes(const SystemNode& node, const HttpEndpoint& endpoint) {
     using Self = MarathonAdapter;
     const auto address = [&](zonequake::HttpProbe& request, const std::string& path) -> zonequake::HttpProbe& {
       address_to(request, endpoint, path).add_want_headers("X-Marathon-Via");
@@ -117,10 +117,10 @@ class MarathonAdapter final : public SystemAdapter {
       return request;
     };
     const auto get = [&](const char* name, const char* path, Nanos interval, auto take) {
-      address(*add_probe(place, name, interval, kTimeout, take).mutable_http(), path);
+      address(*add_probe(node, name, interval, kTimeout, take).mutable_http(), path);
     };
     const Url url = parse_url(endpoint.base);
-    zonequake::TcpProbe& server = *add_probe(place, "port", kLeaderInterval, kTimeout, &Self::port).mutable_tcp();
+    zonequake::TcpProbe& server = *add_probe(node, "port", kLeaderInterval, kTimeout, &Self::port).mutable_tcp();
     server.set_host(url.host);
     server.set_port(url.port);
     get("leader", "/v2/leader", kLeaderInterval, &Self::leadership);
@@ -130,58 +130,58 @@ class MarathonAdapter final : public SystemAdapter {
     get("deployments", "/v2/deployments", kQueueInterval, &Self::deployments);
 
     zonequake::StreamProbe& events =
-        *add_probe(place, "events", kStateInterval, kTimeout, &Self::events).mutable_stream();
+        *add_probe(node, "events", kStateInterval, kTimeout, &Self::events).mutable_stream();
     (*address(*events.mutable_request(), kEvents).mutable_headers())["Accept"] = "text/event-stream";
     events.set_framing(zonequake::StreamProbe::SERVER_SENT);
     events.set_silence_ms(kStreamSilenceMs);
 
     for (std::size_t i = 0; i < apps_.apps().size(); ++i) {
       const std::string& name = apps_.apps()[i];
-      zonequake::Probe& probe = add(new_probe(place, fmt::format("{}/app/{}", system_, name), kStateInterval, kTimeout),
-                                    [this, &place, &name](const Answer& answer) { return app(answer, place, name); });
+      zonequake::Probe& probe = add(new_probe(node, fmt::format("{}/app/{}", system_, name), kStateInterval, kTimeout),
+                                    [this, &node, &name](const Answer& answer) { return app(answer, node, name); });
       address(*probe.mutable_http(), "/v2/apps" + apps_.paths()[i] + "?embed=app.tasks");
     }
     if (apps_.apps().empty() || !options_.flag("accepts")) return;
     // Test whether Marathon accepts writes, with a no-op update of the first app.
     const std::string& app = apps_.paths().front();
     zonequake::HttpProbe& update =
-        *add_probe(place, "accepts", kWriteInterval, kWriteTimeout, &Self::accepts).mutable_http();
+        *add_probe(node, "accepts", kWriteInterval, kWriteTimeout, &Self::accepts).mutable_http();
     post_json(address(update, "/v2/apps" + app), fmt::format(R"({{"id":"{}"}})", app));
     update.set_method("PUT");
   }
 
   std::string zone_of(const std::string& host) const {
-    const SystemNode* const place = hosts_.find(host);
-    return place == nullptr ? "" : place->zone;
+    const SystemNode* const node = hosts_.find(host);
+    return node == nullptr ? "" : node->zone;
   }
 
-  std::vector<Sample> port(const Answer& answer, const SystemNode& place) {
-    return make_samples(answer, place, {{"scheduler.up", answers(answer.observation)}});
+  std::vector<Sample> port(const Answer& answer, const SystemNode& node) {
+    return make_samples(answer, node, {{"scheduler.up", answers(answer.observation)}});
   }
 
-  std::vector<Sample> leadership(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> leadership(const Answer& answer, const SystemNode& node) {
     std::optional<double> leads;
     const zonequake::Observation& seen = answer.observation;
-    believed_leader_.erase(place.id);
+    believed_leader_.erase(node.id);
     // A standby hangs while it proxies to a partitioned leader, so a timeout leaves `leads` unknown.
     if (seen.outcome() == Outcome::REFUSED) leads = 0;
     if (seen.outcome() == Outcome::ANSWER) {
-      if (seen.status() == 404 && says_there_is_no_leader(seen.body())) answering_.insert(place.id);
+      if (seen.status() == 404 && says_there_is_no_leader(seen.body())) answering_.insert(node.id);
       // 404 means that this Marathon knows no leader; 502 and 503 mean that it cannot reach the leader.
       if (seen.status() == 404 || seen.status() >= 500) leads = 0;
       if (const auto leader = read_answer(answer, parse_marathon_leader)) {
-        answering_.insert(place.id);
+        answering_.insert(node.id);
         const SystemNode* const named = schedulers_.find(host_of_address(*leader));
-        const bool itself = named == nullptr || named->id == place.id;
+        const bool itself = named == nullptr || named->id == node.id;
         leads = itself && !is_proxied(seen) ? 1 : 0;
-        if (named != nullptr) believed_leader_[place.id] = named->id;
+        if (named != nullptr) believed_leader_[node.id] = named->id;
       }
     }
     const std::optional<double> up = leads ? listens(seen) : std::nullopt;
-    return make_samples(answer, place, {{"scheduler.leads", leads}}, process_series(place, up));
+    return make_samples(answer, node, {{"scheduler.leads", leads}}, process_series(node, up));
   }
 
-  std::vector<Sample> app(const Answer& answer, const SystemNode& place, const std::string& name) {
+  std::vector<Sample> app(const Answer& answer, const SystemNode& node, const std::string& name) {
     const zonequake::Observation& seen = answer.observation;
     const auto app = read_own(answer, parse_marathon_app);
     const bool absent = seen.outcome() == Outcome::ANSWER && seen.status() == 404 && !is_proxied(seen);
@@ -189,21 +189,21 @@ class MarathonAdapter final : public SystemAdapter {
     if (app) watched_[name] = app;
     SeriesValues values;
     for (const std::string& zone : app_zones_) {
-      values[instance_series(name, zone, "running", "scheduler", place)] = zero_if(app || absent);
+      values[instance_series(name, zone, "running", "scheduler", node)] = zero_if(app || absent);
     }
     if (app) {
       for (const MarathonTask& task : app->tasks) {
-        add_one(values, instance_series(name, zone_of(task.host), task.state, "scheduler", place));
+        add_one(values, instance_series(name, zone_of(task.host), task.state, "scheduler", node));
       }
     }
     return series_.settle(answer, values, app || absent ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
-  std::vector<Sample> queue(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> queue(const Answer& answer, const SystemNode& node) {
     const auto waiting = read_own(answer, parse_marathon_queue);
     SeriesValues values;
     for (std::size_t i = 0; i < apps_.apps().size(); ++i) {
-      std::optional<double>& value = values[waiting_series(apps_.apps()[i], place)];
+      std::optional<double>& value = values[waiting_series(apps_.apps()[i], node)];
       if (!waiting) continue;
       const auto found = waiting->find(apps_.paths()[i]);
       value = found == waiting->end() ? 0 : found->second;
@@ -212,8 +212,8 @@ class MarathonAdapter final : public SystemAdapter {
   }
 
   // Counts the instances that became UnreachableInactive after the event stream opened. The stream omits earlier ones.
-  std::vector<Sample> events(const Answer& answer, const SystemNode& place) {
-    Inactive& inactive = inactive_[place.id];
+  std::vector<Sample> events(const Answer& answer, const SystemNode& node) {
+    Inactive& inactive = inactive_[node.id];
     const auto event = read_own(answer, parse_marathon_event);
     if (event && event->type == "instance_changed_event") {
       inactive.erase(event->instance);
@@ -225,18 +225,18 @@ class MarathonAdapter final : public SystemAdapter {
     SeriesValues values;
     for (const std::string& app : apps_.apps()) {
       for (const std::string& zone : app_zones_) {
-        values[instance_series(app, zone, "unreachable_inactive", "scheduler", place)] = zero_if(event.has_value());
+        values[instance_series(app, zone, "unreachable_inactive", "scheduler", node)] = zero_if(event.has_value());
       }
     }
     if (!event) return series_.settle(answer, values);
     for (const auto& [id, where] : inactive) {
-      add_one(values, instance_series(where.first, where.second, "unreachable_inactive", "scheduler", place));
+      add_one(values, instance_series(where.first, where.second, "unreachable_inactive", "scheduler", node));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
 
   // Reports scheduler.accepts. A proxied response counts too, because clients of the standby are served.
-  std::vector<Sample> accepts(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> accepts(const Answer& answer, const SystemNode& node) {
     std::optional<double> accepts;
     const zonequake::Observation& seen = answer.observation;
     if (seen.outcome() == Outcome::REFUSED || seen.outcome() == Outcome::TIMED_OUT) accepts = 0;
@@ -245,11 +245,11 @@ class MarathonAdapter final : public SystemAdapter {
       // 409 (a deployment locks the app) and other client errors leave the result unknown.
       if (seen.status() >= 500) accepts = 0;
     }
-    return make_samples(answer, place, {{"scheduler.accepts", accepts}});
+    return make_samples(answer, node, {{"scheduler.accepts", accepts}});
   }
 
   // Stores the leader's configuration. A response that a standby proxied is equally valid.
-  std::vector<Sample> info(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> info(const Answer& answer, const SystemNode& /*node*/) {
     if (auto info = read_answer(answer, parse_marathon_info)) {
       versions_.insert(info->version);
       info_ = std::move(info);
@@ -257,12 +257,12 @@ class MarathonAdapter final : public SystemAdapter {
     return {};
   }
 
-  std::vector<Sample> deployments(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> deployments(const Answer& answer, const SystemNode& /*node*/) {
     if (auto paths = read_answer(answer, parse_marathon_deployments)) deploying_ = std::move(*paths);
     return {};
   }
 
-  std::vector<Sample> apps(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> apps(const Answer& answer, const SystemNode& /*node*/) {
     if (auto apps = read_answer(answer, parse_marathon_apps)) all_ = std::move(apps);
     return {};
   }
@@ -303,7 +303,7 @@ class MarathonAdapter final : public SystemAdapter {
   const Options options_;
   const double registration_pause_;  // Mesos agents' maximum registration backoff, in seconds
   const AppNames apps_;
-  const std::vector<SystemNode> host_places_;
+  const std::vector<SystemNode> host_nodes_;
   const MemberNodes schedulers_, hosts_;
   ZooKeeperSettings zookeeper_;
   std::set<std::string> app_zones_;
@@ -330,9 +330,9 @@ Result<std::unique_ptr<Adapter>> make_adapter(const Cluster& cluster, const Syst
   std::vector<SystemNode> hosts = system_nodes(cluster, system);
   if (partner != nullptr) {
     mesos = *partner;
-    for (SystemNode& place : system_nodes(cluster, mesos)) {
-      const bool known = std::ranges::find(hosts, place.id, &SystemNode::id) != hosts.end();
-      if (place.has_role("agent") && !known) hosts.push_back(std::move(place));
+    for (SystemNode& node : system_nodes(cluster, mesos)) {
+      const bool known = std::ranges::find(hosts, node.id, &SystemNode::id) != hosts.end();
+      if (node.has_role("agent") && !known) hosts.push_back(std::move(node));
     }
   }
   ZQ_TRY(const Options of_mesos, Options::of(mesos));

@@ -4,13 +4,13 @@
 
 namespace zq::marathon {
 
-std::vector<Member> members_of(const std::vector<SystemNode>& places, const std::set<NodeId>& schedulers,
+std::vector<Member> members_of(const std::vector<SystemNode>& nodes, const std::set<NodeId>& schedulers,
                                const std::vector<MarathonApp>& apps, const MemberNodes& hosts) {
   std::vector<Member> members;
-  for (const SystemNode& place : places) {
-    if (!schedulers.contains(place.id)) continue;
+  for (const SystemNode& node : nodes) {
+    if (!schedulers.contains(node.id)) continue;
     members.push_back(
-        {.node = place.id, .name = place.name, .addresses = place.addresses, .roles = {"scheduler"}, .where = {}});
+        {.node = node.id, .name = node.name, .addresses = node.addresses, .roles = {"scheduler"}, .where = {}});
   }
   std::set<std::string> known;
   for (const MarathonApp& app : apps) {

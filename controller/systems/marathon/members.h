@@ -9,9 +9,9 @@
 
 namespace zq::marathon {
 
-// Returns the nodes of `places` that are in `schedulers` (those that respond), and the hosts of the tasks of `apps`,
+// Returns the nodes of `nodes` that are in `schedulers` (those that respond), and the hosts of the tasks of `apps`,
 // with the region and zone of their Mesos fault domains.
-[[nodiscard]] std::vector<Member> members_of(const std::vector<SystemNode>& places, const std::set<NodeId>& schedulers,
+[[nodiscard]] std::vector<Member> members_of(const std::vector<SystemNode>& nodes, const std::set<NodeId>& schedulers,
                                              const std::vector<MarathonApp>& apps, const MemberNodes& hosts);
 
 }  // namespace zq::marathon

@@ -54,22 +54,22 @@ class MesosAdapter final : public SystemAdapter {
                ZooKeeperSettings zookeeper)
       : SystemAdapter(system.name, system_nodes(cluster, system)),
         apps_(AppNames::of_all_schedulers(cluster)),
-        members_(places_),
+        members_(nodes_),
         labels_(options, "attribute"),
         zookeeper_(std::move(zookeeper)) {
     settings_.pause = options.seconds("registration_pause_ms");
     settings_.start = options.seconds("start_ms");
-    for (const SystemNode& place : places_) {
-      if (!place.has_role("agent")) continue;
-      settings_.largest_zone = std::max(settings_.largest_zone, ++agents_in_[place.zone]);
+    for (const SystemNode& node : nodes_) {
+      if (!node.has_role("agent")) continue;
+      settings_.largest_zone = std::max(settings_.largest_zone, ++agents_in_[node.zone]);
     }
-    add_tcp_rto_probes(places_);
+    add_tcp_rto_probes(nodes_);
     for (NodeProbe& probe : zookeeper_.probes()) {
       add(std::move(probe), [this](const Answer& answer) { return zookeeper_.learn(answer); });
     }
-    for (std::size_t i = 0; i < places_.size(); ++i) {
-      if (places_[i].has_role("master")) add_master_probes(places_[i], masters[i]);
-      if (places_[i].has_role("agent")) add_agent_probes(places_[i], agents[i]);
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
+      if (nodes_[i].has_role("master")) add_master_probes(nodes_[i], masters[i]);
+      if (nodes_[i].has_role("agent")) add_agent_probes(nodes_[i], agents[i]);
     }
     leave_out(options.flag("poll") ? "events" : "tasks");
     if (!options.flag("accepts")) leave_out("accepts");
@@ -88,14 +88,14 @@ class MesosAdapter final : public SystemAdapter {
   std::optional<NodeId> leader() const override {
     // The leader must be followed by a majority of the masters, must report itself as leader, and must be the most
     // recently elected of those that do.
-    const auto leader = leader_of_most(believed_leader_, count_of(places_, "master"));
+    const auto leader = leader_of_most(believed_leader_, count_of(nodes_, "master"));
     if (!leader || !elected_at_.contains(*leader)) return std::nullopt;
     const auto is_newer = [&](const auto& entry) { return entry.second > elected_at_.at(*leader); };
     return std::ranges::none_of(elected_at_, is_newer) ? leader : std::nullopt;
   }
 
   std::vector<Member> members() const override {
-    return members_of(known_agents_, settings_, places_, members_, labels_);
+    return members_of(known_agents_, settings_, nodes_, members_, labels_);
   }
 
   void add_facts(Facts& facts) const override {
@@ -104,20 +104,20 @@ class MesosAdapter final : public SystemAdapter {
   }
 
  private:
-  void add_master_probes(const SystemNode& place, const HttpEndpoint& endpoint) {
+  void add_master_probes(const SystemNode& node, const HttpEndpoint& endpoint) {
     using Self = MesosAdapter;
     const auto get = [&](const char* name, const char* path, Nanos interval, auto take) {
-      set_http_request(add_probe(place, name, interval, kTimeout, take), endpoint, path);
+      set_http_request(add_probe(node, name, interval, kTimeout, take), endpoint, path);
     };
     // The response grows with the number of agents, so larger clusters are polled less often.
     const auto get_list = [&](const char* name, const char* path, Nanos interval, auto take) {
-      const std::size_t agents = std::max(count_of(places_, "agent"), kLargeCluster);
+      const std::size_t agents = std::max(count_of(nodes_, "agent"), kLargeCluster);
       get(name, path, interval * agents / kLargeCluster, take);
     };
     const auto post = [&](const char* name, std::string_view body, Nanos interval, Nanos timeout,
                           auto take) -> zonequake::HttpProbe& {
       zonequake::HttpProbe& request =
-          set_http_request(add_probe(place, name, interval, timeout, take), endpoint, "/api/v1");
+          set_http_request(add_probe(node, name, interval, timeout, take), endpoint, "/api/v1");
       post_json(request, body);
       return request;
     };
@@ -127,46 +127,46 @@ class MesosAdapter final : public SystemAdapter {
     get_list("registry", "/registrar(1)/registry", kStateInterval, &Self::registry);
     get("metrics", "/metrics/snapshot?timeout=2secs", kMetricsInterval, &Self::metrics);
     get("version", "/version", kFactsInterval, &Self::versions);
-    set_http_request(add_probe(place, "master-flags", kMasterFlagsInterval, kFlagsTimeout, &Self::master_flags),
+    set_http_request(add_probe(node, "master-flags", kMasterFlagsInterval, kFlagsTimeout, &Self::master_flags),
                      endpoint, "/flags");
     post("frameworks", kGetFrameworks, kFactsInterval, kTimeout, &Self::frameworks);
     post("accepts", kNoWeights, kWriteInterval, kWriteTimeout, &Self::accepts);
     get_list("tasks", "/state", 2 * kStateInterval, &Self::tasks);
     zonequake::StreamProbe& events =
-        *add_probe(place, "events", kStateInterval, kTimeout, &Self::events).mutable_stream();
+        *add_probe(node, "events", kStateInterval, kTimeout, &Self::events).mutable_stream();
     post_json(address_to(*events.mutable_request(), endpoint, "/api/v1"), kSubscribe);
     events.set_framing(zonequake::StreamProbe::RECORD_IO);
     events.set_silence_ms(kStreamSilenceMs);
   }
 
-  void add_agent_probes(const SystemNode& place, const HttpEndpoint& endpoint) {
+  void add_agent_probes(const SystemNode& node, const HttpEndpoint& endpoint) {
     const auto post = [&](const char* name, std::string_view body, Nanos interval, auto take) {
-      post_json(set_http_request(add_probe(place, name, interval, kTimeout, take), endpoint, "/api/v1"), body);
+      post_json(set_http_request(add_probe(node, name, interval, kTimeout, take), endpoint, "/api/v1"), body);
     };
     post("state", kGetTasks, kStateInterval, &MesosAdapter::state);
     post("agent-id", kGetAgent, kFactsInterval, &MesosAdapter::agent_id);
-    set_http_request(add_probe(place, "agent-flags", kAgentFlagsInterval, kFlagsTimeout, &MesosAdapter::agent_flags),
+    set_http_request(add_probe(node, "agent-flags", kAgentFlagsInterval, kFlagsTimeout, &MesosAdapter::agent_flags),
                      endpoint, "/flags");
   }
 
   // Returns whether the bounds can be derived. The flags of a majority of the masters and of one agent are enough.
   bool knows_settings() const {
-    return zookeeper_.timing() && rto_max() && 2 * settings_.masters.size() > count_of(places_, "master") &&
+    return zookeeper_.timing() && rto_max() && 2 * settings_.masters.size() > count_of(nodes_, "master") &&
            (agents_in_.empty() || !settings_.agents.empty());
   }
 
-  std::vector<Sample> master_flags(const Answer& answer, const SystemNode& place) {
-    if (auto flags = read_answer(answer, parse_mesos_flags)) settings_.masters[place.id] = *flags;
+  std::vector<Sample> master_flags(const Answer& answer, const SystemNode& node) {
+    if (auto flags = read_answer(answer, parse_mesos_flags)) settings_.masters[node.id] = *flags;
     return {};
   }
 
-  std::vector<Sample> agent_flags(const Answer& answer, const SystemNode& place) {
-    if (auto flags = read_answer(answer, parse_mesos_flags)) settings_.agents[place.id] = *flags;
+  std::vector<Sample> agent_flags(const Answer& answer, const SystemNode& node) {
+    if (auto flags = read_answer(answer, parse_mesos_flags)) settings_.agents[node.id] = *flags;
     return {};
   }
 
-  std::vector<Sample> agent_id(const Answer& answer, const SystemNode& place) {
-    if (const auto id = read_answer(answer, parse_mesos_agent_id)) members_.learn(*id, place);
+  std::vector<Sample> agent_id(const Answer& answer, const SystemNode& node) {
+    if (const auto id = read_answer(answer, parse_mesos_agent_id)) members_.learn(*id, node);
     return {};
   }
 
@@ -176,16 +176,16 @@ class MesosAdapter final : public SystemAdapter {
            (answer.observation.status() == 404 && has_api_.contains(answer.node));
   }
 
-  std::vector<Sample> health(const Answer& answer, const SystemNode& place) {
-    return make_samples(answer, place, {{"master.up", answers(answer.observation)}},
-                        process_series(place, listens(answer.observation)));
+  std::vector<Sample> health(const Answer& answer, const SystemNode& node) {
+    return make_samples(answer, node, {{"master.up", answers(answer.observation)}},
+                        process_series(node, listens(answer.observation)));
   }
 
-  std::vector<Sample> leadership(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> leadership(const Answer& answer, const SystemNode& node) {
     std::optional<double> serves, leads;
     const zonequake::Observation& seen = answer.observation;
-    believed_leader_.erase(place.id);
-    elected_at_.erase(place.id);
+    believed_leader_.erase(node.id);
+    elected_at_.erase(node.id);
     if (is_down(answer)) serves = leads = 0;
     if (seen.outcome() == Outcome::TIMED_OUT) serves = 0;
     if (is_ok(seen)) {
@@ -193,11 +193,11 @@ class MesosAdapter final : public SystemAdapter {
         // If the response describes another master, a proxy forwarded the request to that one.
         const SystemNode* named = members_.find(master->host);
         if (named == nullptr) named = members_.find(master->hostname);
-        const bool itself = named == nullptr || named->id == place.id;
+        const bool itself = named == nullptr || named->id == node.id;
         serves = 1;
         leads = itself ? 1 : 0;
-        believed_leader_[place.id] = itself ? place.id : named->id;
-        if (itself) elected_at_[place.id] = master->elected_time;
+        believed_leader_[node.id] = itself ? node.id : named->id;
+        if (itself) elected_at_[node.id] = master->elected_time;
       }
     } else if (seen.outcome() == Outcome::ANSWER) {
       if (seen.status() == 307) {
@@ -212,8 +212,8 @@ class MesosAdapter final : public SystemAdapter {
         leads = seen.body().find("not finished recovery") == std::string::npos ? 0 : 1;
       }
     }
-    if (leads && seen.outcome() == Outcome::ANSWER) has_api_.insert(place.id);
-    return make_samples(answer, place, {{"master.serves", serves}, {"master.leads", leads}});
+    if (leads && seen.outcome() == Outcome::ANSWER) has_api_.insert(node.id);
+    return make_samples(answer, node, {{"master.serves", serves}, {"master.leads", leads}});
   }
 
   void believe_redirect(const Answer& answer) {
@@ -226,22 +226,22 @@ class MesosAdapter final : public SystemAdapter {
 
   void put_agents(SeriesValues& values, const std::string& signal, const SystemNode& seen_by,
                   std::optional<double> value) const {
-    for (const SystemNode& place : places_) {
-      if (place.has_role("agent")) values[member_series(signal, place, seen_by)] = value;
+    for (const SystemNode& node : nodes_) {
+      if (node.has_role("agent")) values[member_series(signal, node, seen_by)] = value;
     }
   }
 
-  std::vector<Sample> agents(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> agents(const Answer& answer, const SystemNode& node) {
     SeriesValues values;
     std::optional<std::vector<MesosAgent>> list = read_answer(answer, parse_mesos_agents);
     // Non-leading masters redirect, so their view of the agents is unknown.
-    put_agents(values, "member.state", place, zero_if(list.has_value()));
+    put_agents(values, "member.state", node, zero_if(list.has_value()));
     if (!list) return series_.settle(answer, values);
     for (const MesosAgent& agent : *list) {
       members_.learn(agent.id, {agent.host, agent.hostname});
       const SystemNode* const member = members_.of(agent.id);
       if (member == nullptr || (!agent.active && !agent.recovered)) continue;
-      const auto found = values.find(member_series("member.state", *member, place));
+      const auto found = values.find(member_series("member.state", *member, node));
       if (found == values.end() || found->second == 1.0) continue;
       // The state of an agent that has not yet reregistered with a new leader is unknown.
       found->second = agent.active ? std::optional<double>(1.0) : std::nullopt;
@@ -251,10 +251,10 @@ class MesosAdapter final : public SystemAdapter {
     return series_.settle(answer, values);
   }
 
-  std::vector<Sample> registry(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> registry(const Answer& answer, const SystemNode& node) {
     SeriesValues values;
     const auto registry = read_answer(answer, parse_mesos_registry);
-    put_agents(values, "member.unreachable", place, zero_if(registry.has_value()));
+    put_agents(values, "member.unreachable", node, zero_if(registry.has_value()));
     if (!registry) return series_.settle(answer, values);
     std::set<const SystemNode*> admitted;
     for (const auto& [id, hostname] : registry->admitted) {
@@ -266,25 +266,25 @@ class MesosAdapter final : public SystemAdapter {
         const SystemNode* const member = members_.of(id);
         // Ignore the old id of a node that has registered again under a new one.
         if (member == nullptr || admitted.contains(member)) continue;
-        const auto found = values.find(member_series("member.unreachable", *member, place));
+        const auto found = values.find(member_series("member.unreachable", *member, node));
         if (found != values.end()) found->second = 1;
       }
     }
     return series_.settle(answer, values);
   }
 
-  std::vector<Sample> events(const Answer& answer, const SystemNode& place) {
-    return count_tasks(answer, place, &MesosTasks::take_event);
+  std::vector<Sample> events(const Answer& answer, const SystemNode& node) {
+    return count_tasks(answer, node, &MesosTasks::take_event);
   }
 
-  std::vector<Sample> tasks(const Answer& answer, const SystemNode& place) {
-    return count_tasks(answer, place, &MesosTasks::take_state);
+  std::vector<Sample> tasks(const Answer& answer, const SystemNode& node) {
+    return count_tasks(answer, node, &MesosTasks::take_state);
   }
 
-  std::vector<Sample> count_tasks(const Answer& answer, const SystemNode& place,
+  std::vector<Sample> count_tasks(const Answer& answer, const SystemNode& node,
                                   bool (MesosTasks::*take)(const std::string& body)) {
     const auto app_of = [this](const std::string& id, const std::string& name) { return apps_.app_of_task(id, name); };
-    MesosTasks& known = tasks_.try_emplace(place.id, app_of).first->second;
+    MesosTasks& known = tasks_.try_emplace(node.id, app_of).first->second;
     if (is_ok(answer.observation)) {
       (known.*take)(answer.observation.body());
     } else {
@@ -293,7 +293,7 @@ class MesosAdapter final : public SystemAdapter {
     SeriesValues values;
     for (const std::string& app : apps_.apps()) {
       for (const auto& [zone, agents] : agents_in_) {
-        values[instance_series(app, zone, "running", "master", place)] = zero_if(known.known());
+        values[instance_series(app, zone, "running", "master", node)] = zero_if(known.known());
       }
     }
     if (!known.known()) return series_.settle(answer, values);
@@ -307,12 +307,12 @@ class MesosAdapter final : public SystemAdapter {
     }
     for (const auto& [what, count] : counts) {
       const auto& [app, zone, state] = what;
-      values[instance_series(app, zone, state, "master", place)] = count;
+      values[instance_series(app, zone, state, "master", node)] = count;
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
 
-  std::vector<Sample> accepts(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> accepts(const Answer& answer, const SystemNode& node) {
     std::optional<double> accepts;
     const zonequake::Observation& seen = answer.observation;
     if (seen.outcome() == Outcome::TIMED_OUT || is_down(answer)) accepts = 0;
@@ -321,38 +321,38 @@ class MesosAdapter final : public SystemAdapter {
       // This master is not the leader, or leads but cannot write. Client errors leave the result unknown.
       if (seen.status() == 307 || seen.status() >= 500) accepts = 0;
     }
-    return make_samples(answer, place, {{"master.accepts", accepts}});
+    return make_samples(answer, node, {{"master.accepts", accepts}});
   }
 
-  std::vector<Sample> state(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> state(const Answer& answer, const SystemNode& node) {
     const auto state = read_answer(answer, parse_mesos_agent_tasks);
     SeriesValues values;
     for (const std::string& app : apps_.apps()) {
-      values[instance_series(app, place.zone, "running", "node", place)] = zero_if(state.has_value());
+      values[instance_series(app, node.zone, "running", "node", node)] = zero_if(state.has_value());
     }
     // If the Mesos agent is down or hangs, its tasks are unknown: they can outlive it.
     if (!state) return series_.settle(answer, values);
     for (const MesosTask& task : *state) {
       const auto app = apps_.app_of_task(task.id, task.name);
       if (!app) continue;
-      add_one(values, instance_series(*app, place.zone, task.state, "node", place));
+      add_one(values, instance_series(*app, node.zone, task.state, "node", node));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
 
-  std::vector<Sample> versions(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> versions(const Answer& answer, const SystemNode& /*node*/) {
     if (const auto version = read_answer(answer, parse_mesos_version)) versions_.insert(*version);
     return {};
   }
 
-  std::vector<Sample> frameworks(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> frameworks(const Answer& answer, const SystemNode& /*node*/) {
     if (auto reported = read_answer(answer, parse_mesos_frameworks)) frameworks_ = std::move(*reported);
     return {};
   }
 
-  std::vector<Sample> metrics(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> metrics(const Answer& answer, const SystemNode& node) {
     const auto recovered = read_answer(answer, parse_mesos_log_recovered);
-    if (recovered) log_recovered_[place.id] = *recovered;
+    if (recovered) log_recovered_[node.id] = *recovered;
     return {};
   }
 

@@ -43,8 +43,8 @@ class MesosLaunches final : public LaunchWorkload {
 
 std::vector<NodeProbe> MesosLaunches::probes() const {
   std::vector<NodeProbe> probes;
-  for (const SystemNode& place : from_) {
-    NodeProbe& probe = probes.emplace_back(new_probe(place, system_ + "/launch", every_, kLaunchTimeout));
+  for (const SystemNode& launcher : from_) {
+    NodeProbe& probe = probes.emplace_back(new_probe(launcher, system_ + "/launch", every_, kLaunchTimeout));
     zonequake::WorkloadProbe& launch = *probe.probe.mutable_workload();
     const std::vector<std::string> arguments{"launch", fmt::format("--name={}", kName),
                                              fmt::format("--task-seconds={}", kTaskSeconds),
@@ -58,14 +58,14 @@ std::vector<NodeProbe> MesosLaunches::probes() const {
     int agents = 0;
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
       const SystemNode& node = nodes_[i];
-      if (!node.has_role("agent") || node.zone != place.zone || agents == kMostAgents) continue;
+      if (!node.has_role("agent") || node.zone != launcher.zone || agents == kMostAgents) continue;
       ++agents;
       launch.add_arguments("--agent=" + hosts_of(node));
       post_json(address_to(*launch.add_requests(), agents_[i], "/api/v1"), kGetTasks);
     }
     // List the nearest master first: during a partition it may be the only reachable one.
     const auto distance = [&](const SystemNode& node) {
-      return node.id == place.id ? 0 : node.zone == place.zone ? 1 : 2;
+      return node.id == launcher.id ? 0 : node.zone == launcher.zone ? 1 : 2;
     };
     for (int far = 0; far <= 2; ++far) {
       for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -79,8 +79,8 @@ std::vector<NodeProbe> MesosLaunches::probes() const {
 }
 
 std::vector<Sample> MesosLaunches::interpret(const Answer& answer) {
-  const SystemNode* const place = find_node(from_, answer.node);
-  if (place == nullptr || answer.probe != system_ + "/launch") return {};
+  const SystemNode* const node = find_node(from_, answer.node);
+  if (node == nullptr || answer.probe != system_ + "/launch") return {};
   std::optional<double> accepts, started, untracked;
   if (answer.observation.outcome() == zonequake::Observation::ANSWER) {
     const nlohmann::json root = parse_json(answer.observation.body());
@@ -88,9 +88,9 @@ std::vector<Sample> MesosLaunches::interpret(const Answer& answer) {
     started = json_number(root, {"started"});
     untracked = json_number(root, {"untracked"});
   }
-  return series_.settle(answer, {{node_series("launch.accepts", *place, system_), accepts},
-                                 {node_series("launch.started", *place, system_), started},
-                                 {node_series("launch.untracked", *place, system_), untracked}});
+  return series_.settle(answer, {{node_series("launch.accepts", *node, system_), accepts},
+                                 {node_series("launch.started", *node, system_), started},
+                                 {node_series("launch.untracked", *node, system_), untracked}});
 }
 
 }  // namespace
@@ -101,7 +101,7 @@ Result<std::unique_ptr<LaunchWorkload>> make_launches(const Cluster& cluster, co
   ZQ_TRY(const Options options, Options::of(system));
   ZQ_TRY(auto masters, endpoints_of(cluster, system, system.endpoint, parse_http_endpoint));
   ZQ_TRY(auto agents, endpoints_of(cluster, system, options.text("agent_endpoint"), parse_http_endpoint));
-  std::vector<SystemNode> places;
+  std::vector<SystemNode> launchers;
   for (const NodeId id : from) {
     const Node& node = cluster.nodes.at(id);
     const bool has_agent = std::ranges::any_of(
@@ -111,10 +111,10 @@ Result<std::unique_ptr<LaunchWorkload>> make_launches(const Cluster& cluster, co
                   "{}: Mesos cluster '{}' has no agent in zone '{}', but the workload on node '{}' launches its tasks "
                   "in that zone; remove the node from the workload's 'from'",
                   system.position.to_string(), system.name, node.zone, node.name);
-    places.push_back({id, node.name, node.zone, node.roles, {}, {}});
+    launchers.push_back({id, node.name, node.zone, node.roles, {}, {}});
   }
   return std::make_unique<MesosLaunches>(system, std::move(nodes), std::move(masters), std::move(agents),
-                                         std::move(places), every);
+                                         std::move(launchers), every);
 }
 
 }  // namespace zq::mesos

@@ -31,13 +31,13 @@ void add_domain(const MesosDomain& domain, Member& member) {
 }  // namespace
 
 std::vector<Member> members_of(const std::vector<MesosAgent>& agents, const MesosSettings& settings,
-                               const std::vector<SystemNode>& places, const MemberNodes& nodes,
+                               const std::vector<SystemNode>& all_nodes, const MemberNodes& nodes,
                                const ZoneLabels& labels) {
   std::vector<Member> members;
   std::set<std::string> reported;  // masters added so far; a proxy may return one's flags for all
   for (const auto& [node, flags] : settings.masters) {
     const std::string ip = flag_of(flags, "ip"), hostname = flag_of(flags, "hostname");
-    const SystemNode& probed = *find_node(places, node);
+    const SystemNode& probed = *find_node(all_nodes, node);
     Member member = ip.empty() && hostname.empty()
                         ? nodes.member({probed.name, probed.addresses.front().to_string()}, {"master"})
                         : nodes.member({ip, hostname}, {"master"});
@@ -59,7 +59,7 @@ std::vector<Member> members_of(const std::vector<MesosAgent>& agents, const Meso
   }
   for (const auto& [node, flags] : settings.agents) {
     if (listed.contains(node)) continue;
-    const SystemNode& probed = *find_node(places, node);
+    const SystemNode& probed = *find_node(all_nodes, node);
     Member& member = members.emplace_back(nodes.member({probed.name, probed.addresses.front().to_string()}, {"agent"}));
     labels.read(attributes_in(flag_of(flags, "attributes")), member);
     add_domain(flags.domain(), member);
@@ -73,7 +73,7 @@ void add_member_facts(const std::string& system, const std::vector<MesosAgent>& 
     MemberFacts& member = facts.members.emplace_back();
     member.system = system;
     member.id = agent.id;
-    if (const SystemNode* const place = nodes.of(agent.id)) member.node = place->id;
+    if (const SystemNode* const node = nodes.of(agent.id)) member.node = node->id;
     member.hostname = agent.hostname;
     member.attributes = agent.attributes;
     member.zone = agent.domain.zone;
@@ -101,9 +101,9 @@ void add_member_facts(const std::string& system, const std::vector<MesosAgent>& 
     scheduler.system = system;
     scheduler.name = framework.name;
     scheduler.where = framework.hostname.empty() ? framework.host : framework.hostname;
-    const SystemNode* place = nodes.find(framework.hostname);
-    if (place == nullptr) place = nodes.find(framework.host);
-    if (place != nullptr) scheduler.node = place->id;
+    const SystemNode* node = nodes.find(framework.hostname);
+    if (node == nullptr) node = nodes.find(framework.host);
+    if (node != nullptr) scheduler.node = node->id;
     scheduler.leads = framework.active;
     scheduler.checkpoint = framework.checkpoint;
     scheduler.partition_aware = framework.capabilities.contains("PARTITION_AWARE");

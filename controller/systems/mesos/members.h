@@ -13,7 +13,7 @@ namespace zq::mesos {
 // Returns the masters and agents. `agents` is the leader's list, which may be empty. An agent that is not in this list
 // is described by its own flags in `settings`.
 [[nodiscard]] std::vector<Member> members_of(const std::vector<MesosAgent>& agents, const MesosSettings& settings,
-                                             const std::vector<SystemNode>& places, const MemberNodes& nodes,
+                                             const std::vector<SystemNode>& all_nodes, const MemberNodes& nodes,
                                              const ZoneLabels& labels);
 
 // Adds the agents, masters and frameworks of the system to the facts that `zonequake check` judges.

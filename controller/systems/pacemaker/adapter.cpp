@@ -27,11 +27,11 @@ class PacemakerAdapter final : public SystemAdapter {
  public:
   PacemakerAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
                    const std::vector<CommandEndpoint>& endpoints)
-      : SystemAdapter(system.name, system_nodes(cluster, system)), apps_(apps_of(cluster, system)), members_(places_) {
+      : SystemAdapter(system.name, system_nodes(cluster, system)), apps_(apps_of(cluster, system)), members_(nodes_) {
     using Self = PacemakerAdapter;
-    for (std::size_t i = 0; i < places_.size(); ++i) {
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
       const auto run = [&](const char* name, Nanos interval, auto take, const std::vector<std::string>& arguments) {
-        set_command(add_probe(places_[i], name, interval, kTimeout, take), arguments, endpoints[i]);
+        set_command(add_probe(nodes_[i], name, interval, kTimeout, take), arguments, endpoints[i]);
       };
       run("state", kStateInterval, &Self::state, {"/usr/sbin/crm_mon", "--one-shot", "--output-as=xml"});
       run("totem", kConfigInterval, &Self::totem, {"/usr/sbin/corosync-cmapctl", "runtime.config.totem."});
@@ -45,7 +45,7 @@ class PacemakerAdapter final : public SystemAdapter {
   std::map<std::string, Bound> bounds() const override;
   bool ready() const override { return settings_ && !versions_.empty(); }
 
-  std::optional<NodeId> leader() const override { return leader_of_most(believed_dc_, places_.size()); }
+  std::optional<NodeId> leader() const override { return leader_of_most(believed_dc_, nodes_.size()); }
 
   std::vector<Member> members() const override {
     std::vector<Member> members;
@@ -56,17 +56,17 @@ class PacemakerAdapter final : public SystemAdapter {
   }
 
  private:
-  std::vector<Sample> update(const Answer& answer, const SystemNode& place) {
-    return make_samples(answer, place, {{"scheduler.accepts", succeeds(answer.observation)}});
+  std::vector<Sample> update(const Answer& answer, const SystemNode& node) {
+    return make_samples(answer, node, {{"scheduler.accepts", succeeds(answer.observation)}});
   }
 
-  std::vector<Sample> totem(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> totem(const Answer& answer, const SystemNode& /*node*/) {
     if (answer.observation.outcome() != Outcome::ANSWER) return {};
     if (const auto settings = parse_corosync_totem(answer.observation.body())) settings_ = settings;
     return {};
   }
 
-  std::vector<Sample> state(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> state(const Answer& answer, const SystemNode& seen_by) {
     const Outcome& seen = answer.observation;
     const auto reported = read_answer(answer, parse_crm_mon, 0);
     std::optional<double> serves, leads;
@@ -74,12 +74,12 @@ class PacemakerAdapter final : public SystemAdapter {
     const bool down = seen.outcome() == Outcome::ANSWER && seen.status() != 0;
     if (down) serves = leads = 0;
     if (seen.outcome() == Outcome::TIMED_OUT) serves = 0;
-    believed_dc_.erase(place.id);
+    believed_dc_.erase(seen_by.id);
     SeriesValues values;
-    for (const SystemNode& member : places_) {
-      values[member_series("member.state", member, place)] = zero_if(reported.has_value());
+    for (const SystemNode& member : nodes_) {
+      values[member_series("member.state", member, seen_by)] = zero_if(reported.has_value());
     }
-    seed_instances(values, place, reported.has_value());
+    seed_instances(values, seen_by, reported.has_value());
     if (reported) {
       serves = reported->quorum ? 1 : 0;
       leads = 0;
@@ -88,47 +88,49 @@ class PacemakerAdapter final : public SystemAdapter {
       for (const PacemakerNode& node : reported->nodes) {
         const SystemNode* const member = members_.find(node.name);
         if (member == nullptr) continue;
-        values[member_series("member.state", *member, place)] = node.online ? 1 : 0;
+        values[member_series("member.state", *member, seen_by)] = node.online ? 1 : 0;
         // A Designated Controller (DC) without a quorum leads a partition, not the cluster.
         if (!node.leads || !reported->quorum) continue;
-        believed_dc_[place.id] = member->id;
-        if (member == &place) leads = 1;
+        believed_dc_[seen_by.id] = member->id;
+        if (member == &seen_by) leads = 1;
       }
-      add_instances(values, *reported, place);
+      add_instances(values, *reported, seen_by);
     }
-    for (const SystemNode& member : places_) {
-      const auto healthy = values.at(member_series("member.state", member, place));
-      values[member_series("member.unreachable", member, place)] = healthy ? std::optional(1 - *healthy) : std::nullopt;
+    for (const SystemNode& member : nodes_) {
+      const auto healthy = values.at(member_series("member.state", member, seen_by));
+      values[member_series("member.unreachable", member, seen_by)] =
+          healthy ? std::optional(1 - *healthy) : std::nullopt;
     }
-    return make_samples(answer, place, {{"master.leads", leads}, {"scheduler.leads", leads}, {"master.serves", serves}},
+    return make_samples(answer, seen_by,
+                        {{"master.leads", leads}, {"scheduler.leads", leads}, {"master.serves", serves}},
                         std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
   // Counts the app instances that the node's partition reports, and separately those that run on the node itself.
-  void add_instances(SeriesValues& values, const PacemakerState& reported, const SystemNode& place) const {
+  void add_instances(SeriesValues& values, const PacemakerState& reported, const SystemNode& node) const {
     for (const PacemakerResource& resource : reported.resources) {
       for (const std::string& app : apps_) {
         if (!is_instance_of(resource.id, app)) continue;
         const auto add = [&](const std::string& zone, const char* source) {
-          add_one(values, instance_series(app, zone, resource.state, source, place));
+          add_one(values, instance_series(app, zone, resource.state, source, node));
         };
         if (resource.nodes.empty()) add("", "scheduler");
         for (const std::string& name : resource.nodes) {
           const SystemNode* const where = members_.find(name);
           add(where == nullptr ? "" : where->zone, "scheduler");
-          if (where == &place) add(place.zone, "node");
+          if (where == &node) add(node.zone, "node");
         }
       }
     }
   }
 
-  void seed_instances(SeriesValues& values, const SystemNode& place, bool known) const {
+  void seed_instances(SeriesValues& values, const SystemNode& node, bool known) const {
     const std::optional<double> value = zero_if(known);
     for (const std::string& app : apps_) {
-      for (const SystemNode& other : places_) {
-        values[instance_series(app, other.zone, "running", "scheduler", place)] = value;
+      for (const SystemNode& other : nodes_) {
+        values[instance_series(app, other.zone, "running", "scheduler", node)] = value;
       }
-      values[instance_series(app, place.zone, "running", "node", place)] = value;
+      values[instance_series(app, node.zone, "running", "node", node)] = value;
     }
   }
 

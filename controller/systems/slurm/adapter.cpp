@@ -134,19 +134,19 @@ class SlurmAdapter final : public SystemAdapter {
  public:
   SlurmAdapter(const Cluster& cluster, const SystemSpec& system, const Options& options,
                const std::vector<CommandEndpoint>& endpoints)
-      : SystemAdapter(system.name, system_nodes(cluster, system)), apps_(apps_of(cluster, system)), members_(places_) {
+      : SystemAdapter(system.name, system_nodes(cluster, system)), apps_(apps_of(cluster, system)), members_(nodes_) {
     using Self = SlurmAdapter;
-    for (std::size_t i = 0; i < places_.size(); ++i) {
-      const SystemNode& place = places_[i];
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
+      const SystemNode& node = nodes_[i];
       const auto run = [&](const char* name, Nanos interval, Nanos timeout, auto take,
                            const std::vector<std::string>& arguments) {
-        set_command(add_probe(place, name, interval, timeout, take), arguments, endpoints[i]);
+        set_command(add_probe(node, name, interval, timeout, take), arguments, endpoints[i]);
       };
-      if (place.has_role("agent")) {
-        run("jobs", kStateInterval, kTimeout, &Self::jobs, {"/bin/sh", "-c", kLocalJobsScript, "sh", place.name});
+      if (node.has_role("agent")) {
+        run("jobs", kStateInterval, kTimeout, &Self::jobs, {"/bin/sh", "-c", kLocalJobsScript, "sh", node.name});
       }
-      if (!place.has_role("master")) continue;
-      const std::string host = fmt::format("{}({})", place.name, place.addresses.front().to_string());
+      if (!node.has_role("master")) continue;
+      const std::string host = fmt::format("{}({})", node.name, node.addresses.front().to_string());
       run("view", kStateInterval, kTimeout, &Self::view, {"/bin/sh", "-c", kLocalControllerScript, "sh", host});
       run("client", kStateInterval, kClientTimeout, &Self::client, {"/usr/bin/sinfo", "--noheader", "--format=%D"});
       run("config", kConfigInterval, kClientTimeout, &Self::config, {"/usr/bin/scontrol", "show", "config"});
@@ -181,18 +181,17 @@ class SlurmAdapter final : public SystemAdapter {
 
  private:
   // Reports master.serves from an ordinary client command, which goes to whichever slurmctld is active.
-  std::vector<Sample> client(const Answer& answer, const SystemNode& place) {
-    return make_samples(answer, place, {{"master.serves", succeeds(answer.observation)}});
+  std::vector<Sample> client(const Answer& answer, const SystemNode& node) {
+    return make_samples(answer, node, {{"master.serves", succeeds(answer.observation)}});
   }
 
-  std::vector<Sample> update(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> update(const Answer& answer, const SystemNode& node) {
     // If no job has that name, scontrol sends no update, so the result is unknown.
     const bool requested = answer.observation.body().find("No jobs with name") == std::string::npos;
-    return make_samples(answer, place,
-                        {{"scheduler.accepts", requested ? succeeds(answer.observation) : std::nullopt}});
+    return make_samples(answer, node, {{"scheduler.accepts", requested ? succeeds(answer.observation) : std::nullopt}});
   }
 
-  std::vector<Sample> config(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> config(const Answer& answer, const SystemNode& /*node*/) {
     if (answer.observation.outcome() != Outcome::ANSWER) return {};
     if (auto settings = parse_slurm_config(answer.observation.body())) {
       versions_ = {settings->version};
@@ -201,7 +200,7 @@ class SlurmAdapter final : public SystemAdapter {
     return {};
   }
 
-  std::vector<Sample> view(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> view(const Answer& answer, const SystemNode& node) {
     const Outcome& seen = answer.observation;
     const auto reported = read_answer(answer, parse_slurm_view, 0);
     std::optional<double> up, leads;
@@ -216,19 +215,19 @@ class SlurmAdapter final : public SystemAdapter {
     } else if (seen.outcome() == Outcome::TIMED_OUT || seen.body().find("timed out") != std::string::npos) {
       up = 0;  // `leads` stays unknown: a slurmctld that timed out may still be the active one
     }
-    leading_.erase(place.id);
-    if (leads == 1) leading_.insert(place.id);
+    leading_.erase(node.id);
+    if (leads == 1) leading_.insert(node.id);
 
     SeriesValues values;
-    add_members(values, reported, place);
-    add_instances(values, reported, place);
-    return make_samples(answer, place,
+    add_members(values, reported, node);
+    add_instances(values, reported, node);
+    return make_samples(answer, node,
                         {{"master.up", up}, {"master.leads", leads}, {"scheduler.up", up}, {"scheduler.leads", leads}},
                         std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
   void add_members(SeriesValues& values, const std::optional<SlurmView>& reported, const SystemNode& seen_by) const {
-    for (const SystemNode& member : places_) {
+    for (const SystemNode& member : nodes_) {
       if (!member.has_role("agent")) continue;
       std::optional<double> healthy, down;
       if (reported) {
@@ -243,27 +242,27 @@ class SlurmAdapter final : public SystemAdapter {
 
   void add_instances(SeriesValues& values, const std::optional<SlurmView>& reported, const SystemNode& seen_by) const {
     for (const std::string& app : apps_) {
-      for (const SystemNode& place : places_) {
-        if (!place.has_role("agent")) continue;
-        values[instance_series(app, place.zone, "running", "scheduler", seen_by)] = zero_if(reported.has_value());
+      for (const SystemNode& node : nodes_) {
+        if (!node.has_role("agent")) continue;
+        values[instance_series(app, node.zone, "running", "scheduler", seen_by)] = zero_if(reported.has_value());
       }
       if (!reported) continue;
       for (const SlurmJob& job : reported->jobs) {
         if (job.name != app) continue;
-        const auto where = std::ranges::find(places_, job.node, &SystemNode::name);
-        const std::string zone = where == places_.end() ? "" : where->zone;
+        const auto where = std::ranges::find(nodes_, job.node, &SystemNode::name);
+        const std::string zone = where == nodes_.end() ? "" : where->zone;
         add_one(values, instance_series(app, zone, job.state, "scheduler", seen_by));
       }
     }
   }
 
-  std::vector<Sample> jobs(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> jobs(const Answer& answer, const SystemNode& node) {
     const Outcome& seen = answer.observation;
     std::optional<std::vector<std::string>> names;
     if (seen.outcome() == Outcome::ANSWER) names = parse_slurm_local_jobs(seen.body());
     SeriesValues values;
     for (const std::string& app : apps_) {
-      auto& count = values[instance_series(app, place.zone, "running", "node", place)];
+      auto& count = values[instance_series(app, node.zone, "running", "node", node)];
       if (names) count = static_cast<double>(std::ranges::count(*names, app));
     }
     return series_.settle(answer, values);

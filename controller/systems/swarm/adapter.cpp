@@ -36,23 +36,23 @@ class SwarmAdapter final : public SystemAdapter {
   // `client` is the path of the docker CLI. If it is empty, scheduler.accepts is not measured.
   SwarmAdapter(const Cluster& cluster, const SystemSpec& system, const std::string& client, ZoneLabels labels,
                const std::vector<HttpEndpoint>& endpoints)
-      : SystemAdapter(system.name, system_nodes(cluster, system)), labels_(std::move(labels)), members_(places_) {
+      : SystemAdapter(system.name, system_nodes(cluster, system)), labels_(std::move(labels)), members_(nodes_) {
     for (const std::string& app : apps_of(cluster, system)) apps_.insert(app);
-    for (std::size_t i = 0; i < places_.size(); ++i) {
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
       const auto get = [&](const char* name, const char* path, Nanos interval, auto take) {
-        set_http_request(add_probe(places_[i], name, interval, kTimeout, take), endpoints[i], path);
+        set_http_request(add_probe(nodes_[i], name, interval, kTimeout, take), endpoints[i], path);
       };
-      if (places_[i].has_role("agent")) {
-        app_zones_.insert(places_[i].zone);
+      if (nodes_[i].has_role("agent")) {
+        app_zones_.insert(nodes_[i].zone);
         get("containers", kContainersPath, kTaskInterval, &SwarmAdapter::containers);
       }
-      if (!places_[i].has_role("master")) continue;
+      if (!nodes_[i].has_role("master")) continue;
       get("ping", "/_ping", kStateInterval, &SwarmAdapter::ping);
       get("nodes", "/nodes", kStateInterval, &SwarmAdapter::nodes);
       get("tasks", kTasksPath, kTaskInterval, &SwarmAdapter::tasks);
       get("services", "/services", kConfigInterval, &SwarmAdapter::services);
       get("info", "/info", kConfigInterval, &SwarmAdapter::info);
-      if (!client.empty()) add_update_probe(places_[i], client, endpoints[i]);
+      if (!client.empty()) add_update_probe(nodes_[i], client, endpoints[i]);
     }
   }
 
@@ -69,9 +69,7 @@ class SwarmAdapter final : public SystemAdapter {
 
   bool ready() const override { return spec_ && services_ && !versions_.empty() && listed_; }
 
-  std::optional<NodeId> leader() const override {
-    return leader_of_most(believed_leader_, count_of(places_, "master"));
-  }
+  std::optional<NodeId> leader() const override { return leader_of_most(believed_leader_, count_of(nodes_, "master")); }
 
   std::vector<Member> members() const override {
     const auto nodes = parse_swarm_nodes(best_bodies().nodes).value_or(std::vector<SwarmMember>());
@@ -96,8 +94,8 @@ class SwarmAdapter final : public SystemAdapter {
     add_swarm_facts(
         system_, best_bodies(),
         [this](const std::string& hostname, const std::vector<IpAddress>& addresses) {
-          const SystemNode* const place = find_member(hostname, addresses);
-          return place == nullptr ? std::nullopt : std::optional(place->id);
+          const SystemNode* const node = find_member(hostname, addresses);
+          return node == nullptr ? std::nullopt : std::optional(node->id);
         },
         facts);
     for (const auto& [name, bound] : bounds()) facts.bounds[{system_, name}] = bound.seconds;
@@ -117,18 +115,18 @@ class SwarmAdapter final : public SystemAdapter {
 
   // Adds a probe that makes a no-op update of the manager's own node. swarmkit still commits it through raft, so it
   // succeeds only where app updates would. Each manager updates only itself, so that the updates never conflict.
-  void add_update_probe(const SystemNode& place, const std::string& client, const HttpEndpoint& endpoint) {
+  void add_update_probe(const SystemNode& node, const std::string& client, const HttpEndpoint& endpoint) {
     const std::string host = endpoint.unix_socket.empty() ? "tcp://" + endpoint.base.substr(sizeof("http://") - 1)
                                                           : "unix://" + endpoint.unix_socket;
-    set_command(add_probe(place, "update", kUpdateInterval, kTimeout, &SwarmAdapter::update),
-                {client, "-H", host, "node", "update", place.name});
+    set_command(add_probe(node, "update", kUpdateInterval, kTimeout, &SwarmAdapter::update),
+                {client, "-H", host, "node", "update", node.name});
   }
 
-  std::vector<Sample> ping(const Answer& answer, const SystemNode& place) {
-    return make_samples(answer, place, {{"master.up", answers(answer.observation)}});
+  std::vector<Sample> ping(const Answer& answer, const SystemNode& node) {
+    return make_samples(answer, node, {{"master.up", answers(answer.observation)}});
   }
 
-  std::vector<Sample> nodes(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> nodes(const Answer& answer, const SystemNode& node) {
     keep(&SwarmBodies::nodes, answer);
     const auto outcome = answer.observation.outcome();
     const auto members = read_answer(answer, parse_swarm_nodes);
@@ -138,23 +136,23 @@ class SwarmAdapter final : public SystemAdapter {
     if (outcome == Outcome::REFUSED || (outcome == Outcome::ANSWER && answer.observation.status() != 200)) {
       serves = leads = 0;
     }
-    believed_leader_.erase(place.id);
+    believed_leader_.erase(node.id);
     SeriesValues values;
     // A node that the manager does not list counts as unhealthy.
-    for (const SystemNode& other : places_) {
-      values[member_series("member.state", other, place)] = zero_if(members.has_value());
+    for (const SystemNode& other : nodes_) {
+      values[member_series("member.state", other, node)] = zero_if(members.has_value());
     }
     if (members) {
       listed_ = true;
-      leads = believe(*members, place);
-      for (const SwarmMember& member : *members) add_member(values, member, place);
+      leads = believe(*members, node);
+      for (const SwarmMember& member : *members) add_member(values, member, node);
     }
     // member.unreachable is the inverse of member.state, because Swarm has no state between healthy and unreachable.
-    for (const SystemNode& other : places_) {
-      const auto state = values.at(member_series("member.state", other, place));
-      values[member_series("member.unreachable", other, place)] = state ? std::optional(1 - *state) : std::nullopt;
+    for (const SystemNode& other : nodes_) {
+      const auto state = values.at(member_series("member.state", other, node));
+      values[member_series("member.unreachable", other, node)] = state ? std::optional(1 - *state) : std::nullopt;
     }
-    return make_samples(answer, place, {{"master.serves", serves}, {"master.leads", leads}, {"scheduler.leads", leads}},
+    return make_samples(answer, node, {{"master.serves", serves}, {"master.leads", leads}, {"scheduler.leads", leads}},
                         std::move(values));
   }
 
@@ -163,25 +161,25 @@ class SwarmAdapter final : public SystemAdapter {
   std::optional<double> believe(const std::vector<SwarmMember>& members, const SystemNode& manager) {
     std::optional<double> leads;
     for (const SwarmMember& member : members) {
-      const SystemNode* const place = place_of(member);
-      node_ids_[member.id] = place;
-      if (place == nullptr) continue;
-      if (place->id == manager.id) leads = std::max(leads.value_or(0), member.leader ? 1.0 : 0.0);
-      if (member.leader) believed_leader_[manager.id] = place->id;
+      const SystemNode* const node = node_of(member);
+      node_ids_[member.id] = node;
+      if (node == nullptr) continue;
+      if (node->id == manager.id) leads = std::max(leads.value_or(0), member.leader ? 1.0 : 0.0);
+      if (member.leader) believed_leader_[manager.id] = node->id;
     }
     return leads;
   }
 
   // A node that left and rejoined is listed twice. Of its two states, healthy wins, then unknown.
   void add_member(SeriesValues& values, const SwarmMember& member, const SystemNode& manager) const {
-    const SystemNode* const place = place_of(member);
-    if (place == nullptr) return;
-    std::optional<double>& value = values[member_series("member.state", *place, manager)];
+    const SystemNode* const node = node_of(member);
+    if (node == nullptr) return;
+    std::optional<double>& value = values[member_series("member.state", *node, manager)];
     if (value == 1.0 || member.healthy == false) return;
     value = member.healthy ? std::optional<double>(1.0) : std::nullopt;
   }
 
-  const SystemNode* place_of(const SwarmMember& member) const { return find_member(member.hostname, member.addresses); }
+  const SystemNode* node_of(const SwarmMember& member) const { return find_member(member.hostname, member.addresses); }
 
   // Finds the member's node by host name, or else by address, since host names may differ from the cluster file.
   const SystemNode* find_member(const std::string& hostname, const std::vector<IpAddress>& addresses) const {
@@ -192,22 +190,22 @@ class SwarmAdapter final : public SystemAdapter {
     return found;
   }
 
-  std::vector<Sample> tasks(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> tasks(const Answer& answer, const SystemNode& node) {
     keep(&SwarmBodies::tasks, answer);
     const auto counts = count_tasks(answer);
     SeriesValues values;
     for (const std::string& app : apps_) {
       for (const std::string& zone : app_zones_) {
-        values[instance_series(app, zone, "running", "scheduler", place)] = zero_if(counts.has_value());
+        values[instance_series(app, zone, "running", "scheduler", node)] = zero_if(counts.has_value());
       }
-      values[waiting_series(app, place)] = zero_if(counts.has_value());
+      values[waiting_series(app, node)] = zero_if(counts.has_value());
     }
     if (!counts) return series_.settle(answer, values);
     for (const auto& [key, count] : *counts) {
       const auto& [app, zone, state] = key;
-      values[instance_series(app, zone, state, "scheduler", place)] = count;
+      values[instance_series(app, zone, state, "scheduler", node)] = count;
       // A pending task without a node is one that the scheduler cannot place.
-      if (zone.empty() && state == "pending") values[waiting_series(app, place)] = count;
+      if (zone.empty() && state == "pending") values[waiting_series(app, node)] = count;
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
@@ -240,7 +238,7 @@ class SwarmAdapter final : public SystemAdapter {
     return counts;
   }
 
-  std::vector<Sample> update(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> update(const Answer& answer, const SystemNode& node) {
     std::optional<double> accepts;
     const zonequake::Observation& seen = answer.observation;
     if (seen.outcome() == Outcome::TIMED_OUT) accepts = 0;
@@ -256,31 +254,31 @@ class SwarmAdapter final : public SystemAdapter {
         accepts = 0;
       }
     }
-    return make_samples(answer, place, {{"scheduler.accepts", accepts}});
+    return make_samples(answer, node, {{"scheduler.accepts", accepts}});
   }
 
-  std::vector<Sample> containers(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> containers(const Answer& answer, const SystemNode& node) {
     const auto list = read_answer(answer, parse_swarm_containers);
-    SeriesValues values = process_series(place, list ? std::optional(1.0) : zero_if(listens(answer.observation) == 0));
+    SeriesValues values = process_series(node, list ? std::optional(1.0) : zero_if(listens(answer.observation) == 0));
     for (const std::string& app : apps_) {
-      values[instance_series(app, place.zone, "running", "node", place)] = zero_if(list.has_value());
+      values[instance_series(app, node.zone, "running", "node", node)] = zero_if(list.has_value());
     }
     // If dockerd is down or hangs, its containers are unknown: they can outlive it.
     if (!list) return series_.settle(answer, values);
     for (const SwarmContainer& container : *list) {
       if (!apps_.contains(container.service)) continue;
-      add_one(values, instance_series(container.service, place.zone, container.state, "node", place));
+      add_one(values, instance_series(container.service, node.zone, container.state, "node", node));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
 
-  std::vector<Sample> services(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> services(const Answer& answer, const SystemNode& /*node*/) {
     keep(&SwarmBodies::services, answer);
     if (auto services = read_answer(answer, parse_swarm_services)) services_ = std::move(services);
     return {};
   }
 
-  std::vector<Sample> info(const Answer& answer, const SystemNode& /*place*/) {
+  std::vector<Sample> info(const Answer& answer, const SystemNode& /*node*/) {
     const auto info = read_answer(answer, parse_swarm_info);
     if (!info) return {};
     versions_.insert(info->version);

@@ -22,7 +22,7 @@ constexpr std::int64_t kRestartDelayNs = 500'000'000;
 
 class SwarmScheduler final : public Scheduler {
  public:
-  SwarmScheduler(std::size_t places, SendToScheduler send) : places_(places), send_(std::move(send)) {}
+  SwarmScheduler(std::size_t node_count, SendToScheduler send) : node_count_(node_count), send_(std::move(send)) {}
 
   Result<std::string> deploy(const AppSpec& app, const DeployOptions& options) override {
     ZQ_TRY(const auto before, find(app));
@@ -33,7 +33,7 @@ class SwarmScheduler final : public Scheduler {
       path = fmt::format("/services/{}/update?version={:.0f}", json_string(*before, {"ID"}).value_or(""),
                          json_number(*before, {"Version", "Index"}).value_or(0));
     }
-    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, places_, scheduler_request("POST", path, body)));
+    ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("POST", path, body)));
     if (answer.status != 200 && answer.status != 201) return unexpected_answer("POST " + path, answer);
     return std::string();
   }
@@ -42,7 +42,7 @@ class SwarmScheduler final : public Scheduler {
     ZQ_TRY(const auto before, find(app));
     if (before) {
       const std::string path = "/services/" + json_string(*before, {"ID"}).value_or("");
-      ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, places_, scheduler_request("DELETE", path)));
+      ZQ_TRY(const SchedulerAnswer answer, send_to_any(send_, node_count_, scheduler_request("DELETE", path)));
       if (answer.status != 200 && answer.status != 404) return unexpected_answer("DELETE " + path, answer);
     }
     return before.has_value();
@@ -56,7 +56,7 @@ class SwarmScheduler final : public Scheduler {
     const std::string filter =
         json{{"service", json::array({app.name})}, {"desired-state", json::array({"running"})}}.dump();
     ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, places_, scheduler_request("GET", "/tasks?filters=" + percent_encoded(filter))));
+           send_to_any(send_, node_count_, scheduler_request("GET", "/tasks?filters=" + percent_encoded(filter))));
     const json tasks = parse_json(answer.body);
     if (answer.status != 200 || !tasks.is_array()) return unexpected_answer("GET /tasks", answer);
     for (const json& task : tasks) count.running += json_string(task, {"Status", "State"}) == "running" ? 1U : 0U;
@@ -66,11 +66,11 @@ class SwarmScheduler final : public Scheduler {
   Result<bool> tidy() override {
     const std::string image = std::string("/images/") + kImage;
     bool gone = true;
-    for (std::size_t place = 0; place < places_; ++place) {
-      ZQ_TRY(const SchedulerAnswer there, send_(place, scheduler_request("GET", image + "/json")));
+    for (std::size_t node_index = 0; node_index < node_count_; ++node_index) {
+      ZQ_TRY(const SchedulerAnswer there, send_(node_index, scheduler_request("GET", image + "/json")));
       const json root = parse_json(there.body);
       if (there.status != 200 || json_string(root, {"Config", "Labels", kCanaryLabel}) != kCanaryLabelValue) continue;
-      ZQ_TRY(const SchedulerAnswer removed, send_(place, scheduler_request("DELETE", image)));
+      ZQ_TRY(const SchedulerAnswer removed, send_(node_index, scheduler_request("DELETE", image)));
       gone = gone && (removed.status == 200 || removed.status == 404);
     }
     return gone;
@@ -81,7 +81,7 @@ class SwarmScheduler final : public Scheduler {
   Result<std::optional<json>> find(const AppSpec& app) const {
     const std::string filter = json{{"name", json::array({app.name})}}.dump();
     ZQ_TRY(const SchedulerAnswer answer,
-           send_to_any(send_, places_, scheduler_request("GET", "/services?filters=" + percent_encoded(filter))));
+           send_to_any(send_, node_count_, scheduler_request("GET", "/services?filters=" + percent_encoded(filter))));
     const json services = parse_json(answer.body);
     if (answer.status != 200 || !services.is_array()) return unexpected_answer("GET /services", answer);
     for (const json& service : services) {
@@ -95,13 +95,13 @@ class SwarmScheduler final : public Scheduler {
 
   // Imports the image on every node, because a registry may be unreachable and tasks can run on any node.
   Status import_everywhere() const {
-    for (std::size_t place = 0; place < places_; ++place) {
+    for (std::size_t node_index = 0; node_index < node_count_; ++node_index) {
       ZQ_TRY(const SchedulerAnswer there,
-             send_(place, scheduler_request("GET", std::string("/images/") + kImage + "/json")));
+             send_(node_index, scheduler_request("GET", std::string("/images/") + kImage + "/json")));
       if (there.status == 200) continue;
       zonequake::HttpProbe import = scheduler_request("POST", kImport, link_image());
       (*import.mutable_headers())["Content-Type"] = "application/x-tar";
-      ZQ_TRY(const SchedulerAnswer made, send_(place, import));
+      ZQ_TRY(const SchedulerAnswer made, send_(node_index, import));
       if (made.status != 200 || made.body.find("\"error\"") != std::string::npos)
         return unexpected_answer("importing the canary's image", made);
     }
@@ -148,15 +148,15 @@ class SwarmScheduler final : public Scheduler {
     return service;
   }
 
-  std::size_t places_;
+  std::size_t node_count_;
   SendToScheduler send_;
 };
 
 }  // namespace
 
-std::unique_ptr<Scheduler> make_scheduler(const Cluster& /*cluster*/, const SystemSpec& /*system*/, std::size_t places,
-                                          SendToScheduler send) {
-  return std::make_unique<SwarmScheduler>(places, std::move(send));
+std::unique_ptr<Scheduler> make_scheduler(const Cluster& /*cluster*/, const SystemSpec& /*system*/,
+                                          std::size_t node_count, SendToScheduler send) {
+  return std::make_unique<SwarmScheduler>(node_count, std::move(send));
 }
 
 }  // namespace zq::swarm

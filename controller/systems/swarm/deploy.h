@@ -7,7 +7,7 @@
 
 namespace zq::swarm {
 
-std::unique_ptr<Scheduler> make_scheduler(const Cluster& cluster, const SystemSpec& system, std::size_t places,
+std::unique_ptr<Scheduler> make_scheduler(const Cluster& cluster, const SystemSpec& system, std::size_t node_count,
                                           SendToScheduler send);
 
 }  // namespace zq::swarm

@@ -29,11 +29,11 @@ class ZooKeeperAdapter final : public SystemAdapter {
                    const std::vector<HostPort>& servers, const std::vector<HttpEndpoint>& exhibitors)
       : SystemAdapter(system.name, system_nodes(cluster, system)),
         max_notification_(options.seconds("max_notification_ms")),
-        members_(places_) {
-    add_tcp_rto_probes(places_);
-    for (std::size_t i = 0; i < places_.size(); ++i) {
+        members_(nodes_) {
+    add_tcp_rto_probes(nodes_);
+    for (std::size_t i = 0; i < nodes_.size(); ++i) {
       const auto add_four_letter_probe = [&](const char* name, Nanos interval, auto take) {
-        zonequake::FourLetterProbe& word = *add_probe(places_[i], name, interval, kTimeout, take).mutable_four_letter();
+        zonequake::FourLetterProbe& word = *add_probe(nodes_[i], name, interval, kTimeout, take).mutable_four_letter();
         word.set_host(servers[i].host);
         word.set_port(servers[i].port);
         word.set_word(name);
@@ -43,7 +43,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
         add_four_letter_probe("srvr", kStateInterval, &ZooKeeperAdapter::srvr);
       } else {
         // Let Exhibitor forward `srvr` to its local server, because Exhibitor's own cluster status can be 30 s old.
-        set_http_request(add_probe(places_[i], "exhibitor", kStateInterval, kTimeout, &ZooKeeperAdapter::exhibitor),
+        set_http_request(add_probe(nodes_[i], "exhibitor", kStateInterval, kTimeout, &ZooKeeperAdapter::exhibitor),
                          exhibitors[i], "/exhibitor/v1/cluster/4ltr/srvr");
       }
     }
@@ -52,7 +52,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
   std::map<std::string, Bound> bounds() const override;
 
   bool ready() const override {
-    return 2 * confs_.size() > places_.size() && 2 * rto_max_.size() > places_.size() && !versions_.empty();
+    return 2 * confs_.size() > nodes_.size() && 2 * rto_max_.size() > nodes_.size() && !versions_.empty();
   }
 
   // Followers do not report their leader, so this requires exactly one leader and a majority of serving voters.
@@ -73,15 +73,15 @@ class ZooKeeperAdapter final : public SystemAdapter {
     std::set<std::string> listed;  // the first host of each server added so far
     for (const auto& [id, server] : servers()) {
       if (server.hosts.empty()) {
-        if (server.place != nullptr) members.push_back(member_at(*server.place));
+        if (server.node != nullptr) members.push_back(member_at(*server.node));
       } else if (listed.insert(server.hosts.front()).second) {
         members.push_back(members_.member(server.hosts, {"coordinator"}));
-        if (server.place != nullptr) members.back().node = server.place->id;
+        if (server.node != nullptr) members.back().node = server.node->id;
       }
     }
     // A standalone server lists no servers, not even itself.
     for (const auto& [node, conf] : confs_) {
-      if (conf.servers.empty()) members.push_back(member_at(*find_node(places_, node)));
+      if (conf.servers.empty()) members.push_back(member_at(*find_node(nodes_, node)));
     }
     return members;
   }
@@ -100,7 +100,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
     }
     for (const auto& [id, server] : servers()) {
       // Report the voters that appear in other servers' configuration but not in the cluster file.
-      if (!server.votes || server.place != nullptr || server.hosts.empty()) continue;
+      if (!server.votes || server.node != nullptr || server.hosts.empty()) continue;
       if (members_.member(server.hosts, {}).node) continue;
       facts.missing.push_back(
           fmt::format("{}: its server {} matches no node of the cluster file", system_, server.hosts.front()));
@@ -111,7 +111,7 @@ class ZooKeeperAdapter final : public SystemAdapter {
  private:
   struct Server {
     std::vector<std::string> hosts = {};  // its addresses in any server's configuration
-    const SystemNode* place = nullptr;    // node on which this server answered, or null
+    const SystemNode* node = nullptr;     // node on which this server answered, or null
     bool votes = false;
   };
   // Returns the configured servers by id. Skips wildcard addresses, which servers often list for themselves.
@@ -128,64 +128,64 @@ class ZooKeeperAdapter final : public SystemAdapter {
     }
     for (const auto& [node, conf] : confs_) {
       const auto itself = servers.find(conf.own_id);
-      if (itself != servers.end()) itself->second.place = find_node(places_, node);
+      if (itself != servers.end()) itself->second.node = find_node(nodes_, node);
     }
     return servers;
   }
 
-  static Member member_at(const SystemNode& place) {
-    return {.node = place.id, .name = place.name, .addresses = place.addresses, .roles = {"coordinator"}, .where = {}};
+  static Member member_at(const SystemNode& node) {
+    return {.node = node.id, .name = node.name, .addresses = node.addresses, .roles = {"coordinator"}, .where = {}};
   }
 
   // Returns the nodes that vote, which are all except observers.
   std::vector<NodeId> voters() const {
     std::vector<NodeId> ids;
-    for (const SystemNode& place : places_) {
-      const auto mode = modes_.find(place.id);
-      if (mode == modes_.end() || mode->second != ZooKeeperMode::kObserver) ids.push_back(place.id);
+    for (const SystemNode& node : nodes_) {
+      const auto mode = modes_.find(node.id);
+      if (mode == modes_.end() || mode->second != ZooKeeperMode::kObserver) ids.push_back(node.id);
     }
     return ids;
   }
 
-  std::vector<Sample> conf(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> conf(const Answer& answer, const SystemNode& node) {
     if (answer.observation.outcome() != Outcome::ANSWER) return {};
-    if (auto conf = parse_zookeeper_conf(answer.observation.body())) confs_[place.id] = *conf;
+    if (auto conf = parse_zookeeper_conf(answer.observation.body())) confs_[node.id] = *conf;
     return {};
   }
 
-  std::vector<Sample> srvr(const Answer& answer, const SystemNode& place) {
+  std::vector<Sample> srvr(const Answer& answer, const SystemNode& node) {
     std::optional<double> serves, leads;
     const auto outcome = answer.observation.outcome();
     if (outcome == Outcome::REFUSED) serves = leads = 0;
     if (outcome == Outcome::TIMED_OUT) serves = 0;
     const bool answers = outcome == Outcome::ANSWER;
-    return take_state(answer, place, answers ? parse_zookeeper_srvr(answer.observation.body()) : std::nullopt, serves,
+    return take_state(answer, node, answers ? parse_zookeeper_srvr(answer.observation.body()) : std::nullopt, serves,
                       leads, listens(answer.observation));
   }
 
   // If Exhibitor does not respond, the server's state is unknown.
-  std::vector<Sample> exhibitor(const Answer& answer, const SystemNode& place) {
-    return take_state(answer, place, read_answer(answer, parse_exhibitor_srvr), {}, {}, {});
+  std::vector<Sample> exhibitor(const Answer& answer, const SystemNode& node) {
+    return take_state(answer, node, read_answer(answer, parse_exhibitor_srvr), {}, {}, {});
   }
 
   // Returns the samples for a server's state. `serves`, `leads` and `up` are the values to report if `state` is unset.
-  std::vector<Sample> take_state(const Answer& answer, const SystemNode& place,
+  std::vector<Sample> take_state(const Answer& answer, const SystemNode& node,
                                  const std::optional<ZooKeeperState>& state, std::optional<double> serves,
                                  std::optional<double> leads, std::optional<double> up) {
     // Keep an observer's mode while it does not respond; otherwise voters() would change with every fault.
-    if (modes_[place.id] != ZooKeeperMode::kObserver) modes_[place.id] = std::nullopt;
+    if (modes_[node.id] != ZooKeeperMode::kObserver) modes_[node.id] = std::nullopt;
     if (state) {
       serves = state->mode ? 1 : 0;
       leads = state->mode == ZooKeeperMode::kLeader ? 1 : 0;
       if (state->mode) up = 1;
-      if (state->mode) modes_[place.id] = state->mode;
+      if (state->mode) modes_[node.id] = state->mode;
       if (!state->version.empty()) versions_.insert(state->version);
     }
-    return make_samples(answer, place,
+    return make_samples(answer, node,
                         {{"coordinator.serves", serves},
                          {"coordinator.leads", leads},
                          {"coordinator.term", state ? state->epoch : std::nullopt}},
-                        process_series(place, up));
+                        process_series(node, up));
   }
 
   const double max_notification_;

@@ -42,18 +42,18 @@ Result<ZooKeeperSettings> ZooKeeperSettings::make(const Cluster& cluster, const 
   settings.stated_.init_limit = options.number("zk_init_limit");
   ZQ_TRY(const SystemSpec* const ensemble, find_partner(cluster, system, options, "zookeeper"));
   if (ensemble == nullptr) return settings;
-  ZQ_TRY(std::vector<SystemNode> places, nodes_with_endpoints(cluster, *ensemble));
-  for (SystemNode& place : places) {
-    ZQ_TRY(HostPort endpoint, parse_host_port(*ensemble, place.endpoint));
-    settings.servers_.emplace_back(std::move(place), std::move(endpoint));
+  ZQ_TRY(std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, *ensemble));
+  for (SystemNode& node : nodes) {
+    ZQ_TRY(HostPort endpoint, parse_host_port(*ensemble, node.endpoint));
+    settings.servers_.emplace_back(std::move(node), std::move(endpoint));
   }
   return settings;
 }
 
 std::vector<NodeProbe> ZooKeeperSettings::probes() const {
   std::vector<NodeProbe> probes;
-  for (const auto& [place, endpoint] : servers_) {
-    NodeProbe probe = new_probe(place, id_, std::chrono::seconds(15), std::chrono::seconds(3));
+  for (const auto& [node, endpoint] : servers_) {
+    NodeProbe probe = new_probe(node, id_, std::chrono::seconds(15), std::chrono::seconds(3));
     probe.probe.mutable_four_letter()->set_host(endpoint.host);
     probe.probe.mutable_four_letter()->set_port(endpoint.port);
     probe.probe.mutable_four_letter()->set_word("conf");

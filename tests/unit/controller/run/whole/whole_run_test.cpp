@@ -758,7 +758,7 @@ class BlockingAdapter final : public SystemAdapter {
  public:
   BlockingAdapter(const Cluster& cluster, const SystemSpec& system)
       : SystemAdapter(system.name, system_nodes(cluster, system)) {
-    add_probe(places_[0], "blocks", 1s, 1s, &BlockingAdapter::take).mutable_tcp();
+    add_probe(nodes_[0], "blocks", 1s, 1s, &BlockingAdapter::take).mutable_tcp();
   }
   std::map<std::string, Bound> bounds() const override { return {}; }
   bool ready() const override { return true; }
