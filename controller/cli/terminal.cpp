@@ -63,24 +63,25 @@ SignalCounts count_signals(const std::vector<Series>& series, MonoTime now) {
   // Listing a system's leading scheduler beside its leading master would look like a split brain.
   std::vector<std::string> with_masters;
   for (const Series& time_series : series) {
-    if (time_series.signal == "master.leads") add_once(with_masters, label_of(time_series, "system"));
+    if (time_series.signal == signals::kMasterLeads) add_once(with_masters, label_of(time_series, "system"));
   }
   SignalCounts counts;
   for (const Series& time_series : series) {
-    if (time_series.signal == "scheduler.leads" && contains(with_masters, label_of(time_series, "system"))) continue;
+    if (time_series.signal == signals::kSchedulerLeads && contains(with_masters, label_of(time_series, "system")))
+      continue;
     const auto value = time_series.at(now);
-    if (time_series.signal == "app.answers") {
+    if (time_series.signal == signals::kAppAnswers) {
       SignalCounts::Count& count = counts.answers[label_of(time_series, "zone")];
       count.sum += value.value_or(0);
       count.unknown = count.unknown || !value;
-    } else if (time_series.signal.ends_with(".leads") && value.value_or(0) > 0) {
+    } else if (signals::is_leadership(time_series.signal) && value.value_or(0) > 0) {
       add_once(counts.leaders[label_of(time_series, "system")],
                fmt::format("{} in {}", label_of(time_series, "node"), label_of(time_series, "zone")));
-    } else if (time_series.signal == "write.acknowledged" && value) {
+    } else if (time_series.signal == signals::kWriteAcknowledged && value) {
       counts.written[label_of(time_series, "zone")] += *value;
-    } else if (time_series.signal == "launch.started" && value) {
+    } else if (time_series.signal == signals::kLaunchStarted && value) {
       counts.launched[label_of(time_series, "zone")] += *value;
-    } else if (own_signal(time_series.signal) && time_series.signal.ends_with(".ok")) {
+    } else if (signals::is_health_check(time_series.signal)) {
       auto& [good, all] = counts.own[time_series.signal];
       good += value == 1 ? 1 : 0;
       ++all;

@@ -133,7 +133,7 @@ std::set<std::string> lacking_for(const Experiment& experiment, const described:
   for (const Expression& condition : conditions) {
     for (const std::string& signal : condition.signals()) {
       if (contains(described::signals_of_probes(), signal)) names.insert(signal);
-      if (signal == "process.restarts") names.insert("process.up");
+      if (signal == signals::kProcessRestarts) names.insert(signals::kProcessUp);
     }
   }
   for (const Workload& workload : experiment.workloads) {

@@ -54,18 +54,19 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::
       signals.insert(time_series.signal);
   }
   std::vector<std::string> steady{fmt::format("count({} == 1) == 1", subject.leads())};
-  for (const char* signal : {"coordinator.serves", "master.serves", "scheduler.accepts"}) {
+  for (const char* signal : {signals::kCoordinatorServes, signals::kMasterServes, signals::kSchedulerAccepts}) {
     if (signals.contains(signal)) subject.serves = steady.emplace_back(fmt::format("min({}) == 1", signal));
   }
   if (subject.traits.writes) subject.serves = "min(write.succeeds) == 1";
-  if (signals.contains("member.state")) steady.emplace_back("min(known member.state) == 1");
+  if (signals.contains(signals::kMemberState)) steady.emplace_back("min(known member.state) == 1");
   // Otherwise a fault on one node could break the quorum of those that are left from the previous trial.
-  if (signals.contains("member.voters")) steady.push_back(fmt::format("min(member.voters) >= {}", subject.voters));
+  if (signals.contains(signals::kMemberVoters))
+    steady.push_back(fmt::format("min(member.voters) >= {}", subject.voters));
   if (subject.bounds.contains("replicas")) steady.emplace_back("sum(app.answers) == replicas");
   for (const std::string& signal : signals) {
-    if (own_signal(signal) && signal.ends_with(".ok")) steady.push_back(fmt::format("min({}) == 1", signal));
+    if (signals::is_health_check(signal)) steady.push_back(fmt::format("min({}) == 1", signal));
   }
-  subject.sees_crashes = signals.contains("process.up") && !subject.traits.promises.exits_by_design;
+  subject.sees_crashes = signals.contains(signals::kProcessUp) && !subject.traits.promises.exits_by_design;
   if (subject.steady.empty()) subject.steady = std::move(steady);
   return {};
 }

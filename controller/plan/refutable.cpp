@@ -86,7 +86,7 @@ Status check_pace(const Expectation& expectation, const ExpectedWindow& window, 
 Status check_reachability(const Expectation& expectation, const ExpectedWindow& window) {
   constexpr Nanos kResolution = std::chrono::seconds(2);
   if (window.shortest_fault >= kResolution || expectation.condition.empty() ||
-      !contains(expectation.condition.signals(), "net.reachable")) {
+      !contains(expectation.condition.signals(), signals::kNetReachable)) {
     return {};
   }
   return fail(ErrorCode::kInput,

@@ -283,7 +283,7 @@ class FaultPhases {
     }
     Nanos latest{};
     for (const Series& series : *history) {
-      if (series.signal != kProbeLatency) latest = std::max(latest, series.stale_after);
+      if (series.signal != signals::kProbeLatency) latest = std::max(latest, series.stale_after);
     }
     return latest;
   }
@@ -375,7 +375,7 @@ class FaultPhases {
         return;
       }
       total += *bps;
-      samples.push_back({"net.throughput_mbps",
+      samples.push_back({signals::kNetThroughput,
                          {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
                          run_.clock.now(),
                          *bps / 1e6});

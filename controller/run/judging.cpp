@@ -69,15 +69,14 @@ std::string definition(const Expectation& expectation) {
 
 bool is_about_writes(const Expectation& expectation) {
   const std::vector<std::string> signals = expectation.condition.signals();
-  return std::ranges::all_of(signals, [](const std::string& signal) { return signal.starts_with("write."); });
+  return std::ranges::all_of(signals, [](const std::string& signal) { return signals::kWriteFamily.has(signal); });
 }
 
 // Returns whether the expectation uses a counter that accumulates over the run, as user-defined values may.
 bool counts_work(const Expectation& expectation) {
   const std::vector<std::string> signals = expectation.condition.signals();
   return std::ranges::any_of(signals, [](const std::string& signal) {
-    return signal.starts_with("write.") || signal.starts_with("launch.") ||
-           (own_signal(signal) && signal.ends_with(".value"));
+    return signals::kWriteFamily.has(signal) || signals::kLaunchFamily.has(signal) || signals::is_own_value(signal);
   });
 }
 
@@ -110,12 +109,12 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record, con
 // Reads only the series that can affect the expectations' verdicts, which are few of those of a large cluster.
 Result<std::vector<Series>> series_to_judge(const Store& store, RunId run, const Experiment& experiment,
                                             const JudgeContext& context) {
-  std::vector<std::string> signals{std::string(kCpuWait)};
+  std::vector<std::string> signals{signals::kCpuWait};
   const auto add = [&](const Expectation& expectation) {
     for (const std::string& signal : expectation.condition.signals()) {
       signals.push_back(signal);
       // find_unhealthy_checks() needs the check's own result.
-      if (const auto check = own_signal(signal)) signals.push_back(fmt::format("{}.ok", *check));
+      if (const auto check = own_signal(signal)) signals.push_back(std::string(*check) + signals::kOwnOk);
     }
     if (expectation.within) std::ranges::copy(expectation.within->signals(), std::back_inserter(signals));
   };

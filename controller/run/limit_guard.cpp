@@ -16,8 +16,6 @@ namespace zq {
 namespace {
 
 constexpr std::size_t kSilentShown = 3;
-constexpr const char* kReachable = "net.reachable";
-constexpr const char* kLoss = "net.loss";
 
 // Returns the series that the path probes would produce in the window: 0 for partitioned paths and `others_reachable`
 // for the rest. Disconnected nodes report nothing, so their paths are omitted.
@@ -43,8 +41,8 @@ std::vector<Series> series_of_paths(const Cluster& cluster, const Plan& plan, co
                      .stale_after = {},
                      .segments = {{.from = MonoTime{window.begin}, .last = MonoTime{window.end}, .value = value}}});
     };
-    add(kReachable, reachable);
-    add(kLoss, reachable ? std::optional(1 - *reachable) : std::nullopt);
+    add(signals::kNetReachable, reachable);
+    add(signals::kNetLoss, reachable ? std::optional(1 - *reachable) : std::nullopt);
   }
   return all;
 }
@@ -86,7 +84,7 @@ std::string LimitGuard::describe_delay(Nanos foreseen) {
 
 std::optional<Nanos> LimitGuard::foresee(const Cluster& cluster, const Plan& plan) const {
   const std::vector<std::string> signals = condition_.signals();
-  if (!contains(signals, kReachable) && !contains(signals, kLoss)) return std::nullopt;
+  if (!contains(signals, signals::kNetReachable) && !contains(signals, signals::kNetLoss)) return std::nullopt;
   const std::vector<PlannedPath> paths = planned_paths(cluster, plan);
   const JudgeContext selections = selections_of(cluster, plan);
   const auto is_beyond = [&](const PlannedPhase& phase, const MeasureWindow& window) {

@@ -48,10 +48,10 @@ bool is_steady(const RunContext& run, const Plan& plan, MonoTime healed) {
   std::map<std::string, double> leaders;
   for (const Series& time_series : series) {
     // A short fault may not have shown in the signals yet.
-    if (time_series.signal.ends_with(".serves") && time_series.at(now) && time_series.segments.back().last < healed)
+    if (signals::is_service(time_series.signal) && time_series.at(now) && time_series.segments.back().last < healed)
       return false;
     // A node that does not answer may also be a leader.
-    if (time_series.signal == "coordinator.leads")
+    if (time_series.signal == signals::kCoordinatorLeads)
       leaders[time_series.labels.at("system")] += time_series.at(now).value_or(2);
   }
   const JudgeContext context = run.judge_context(plan);

@@ -317,7 +317,7 @@ void Watch::sample_paths(PathSnapshot snapshot, MonoTime at) {
   if (!last_poll_.paths().empty())
     path_signals_.add(path_values(last_poll_, snapshot, disconnected_.silent()), at, at - last_poll_at_);
   if (const auto waited = run_.site.cpu_wait()) {
-    run_.hub.add({{std::string(kCpuWait), {}, run_.clock.now(), to_seconds(*waited)}}, 3 * kPollInterval);
+    run_.hub.add({{signals::kCpuWait, {}, run_.clock.now(), to_seconds(*waited)}}, 3 * kPollInterval);
   }
   last_poll_ = std::move(snapshot);
   last_poll_at_ = at;

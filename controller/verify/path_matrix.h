@@ -139,7 +139,8 @@ struct PathValue {
   enum Signal : std::uint8_t { kReachable, kLoss, kRtt } signal = kReachable;
   std::optional<double> value;
 };
-inline constexpr std::array<const char*, 3> kPathSignals = {"net.reachable", "net.loss", "net.rtt_ms"};
+inline constexpr std::array<const char*, 3> kPathSignals = {signals::kNetReachable, signals::kNetLoss,
+                                                            signals::kNetRtt};
 // Returns the values between two snapshots, sorted. `elsewhere` lists the agents whose
 // counters are in other snapshots because a fault disconnected them. Paths to these agents are skipped. Paths from them
 // show whether probes arrive, but not how many are lost.

@@ -359,7 +359,7 @@ Result<std::string> why_left_out(const Store& store, const RunRecord& run) {
   ZQ_TRY(const std::vector<EventRecord> events, store.events(run.id));
   if (findings_in(events).has(FindingEffect::kUnproven)) return "with a fault that is not proven";
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(run.id));
-  ZQ_TRY(const auto waits, store.series(run.id, std::vector{std::string(kCpuWait)}));
+  ZQ_TRY(const auto waits, store.series(run.id, std::vector<std::string>{signals::kCpuWait}));
   return ran_short_of_cpu(run, phases, waits) ? "short of CPU" : "";
 }
 

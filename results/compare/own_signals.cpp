@@ -14,9 +14,9 @@ namespace {
 
 constexpr double kLeastMilliseconds = 1;  // smaller latency differences between runs are ignored
 
-std::string latency_of(const std::string& signal) { return signal + ".latency_ms"; }
+std::string latency_of(const std::string& signal) { return signal + signals::kOwnLatency; }
 
-std::string number_of(const std::string& signal) { return signal + ".value"; }
+std::string number_of(const std::string& signal) { return signal + signals::kOwnValue; }
 
 std::string unhealthy_in_fault(const std::string& signal) {
   return fmt::format("min({}.ok{{zone!=isolated}}) == 0", signal);

@@ -124,8 +124,8 @@ Value lost_writes(std::span<const Series> series) {
   double lost = 0;
   bool requested = false;
   for (const Series& time_series : series) {
-    const bool read_back = time_series.signal == "write.read_back";
-    if ((!read_back && time_series.signal != "write.lost") || time_series.segments.empty()) continue;
+    const bool read_back = time_series.signal == signals::kWriteReadBack;
+    if ((!read_back && time_series.signal != signals::kWriteLost) || time_series.segments.empty()) continue;
     const std::optional<double> last = time_series.segments.back().value;
     if (!last || (read_back && *last != 1)) return {};
     if (read_back) {
@@ -221,8 +221,8 @@ std::optional<QuantityValues> worst_values(const VerdictRecord& example, Sides s
 bool measures_zonequake(const VerdictRecord& verdict) {
   const std::vector<std::string> signals = condition_of(verdict.condition).signals();
   return !signals.empty() && std::ranges::all_of(signals, [](const std::string& signal) {
-    return signal == "write.attempted" || signal == "write.read_back" || signal == kCpuWait ||
-           signal == kProbeLatency || signal.starts_with("net.");
+    return signal == signals::kWriteAttempted || signal == signals::kWriteReadBack || signal == signals::kCpuWait ||
+           signal == signals::kProbeLatency || signals::kNetFamily.has(signal);
   });
 }
 
@@ -351,7 +351,7 @@ Value seconds_in_which(std::string_view condition, const JudgeContext& context, 
 }
 
 std::vector<std::string> general_signals() {
-  std::vector<std::string> signals{std::string(kCpuWait), "write.lost", "write.read_back"};
+  std::vector<std::string> signals{signals::kCpuWait, signals::kWriteLost, signals::kWriteReadBack};
   for (const Recipe& recipe : kRecipes) {
     for (const std::string& signal : condition_of(recipe.condition).signals()) add_once(signals, signal);
   }

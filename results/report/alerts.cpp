@@ -19,7 +19,7 @@ using AlertState = AlertResult::State;
 AlertResult follow_alert(const RunReport& report, const Series& firing, MonoTime from, MonoTime until) {
   Labels labels = firing.labels;
   AlertResult alert{std::string(*own_signal(firing.signal)), labels["alertname"], labels["severity"]};
-  const std::string preexisting = alert.signal + kAlertPreexisting;
+  const std::string preexisting = alert.signal + signals::kAlertPreexisting;
   const auto predates = [&](const Series& series) {
     return series.signal == preexisting && series.labels == firing.labels && !series.segments.empty() &&
            series.segments.back().value == 1;
@@ -73,7 +73,7 @@ std::string summarise_alerts(const std::vector<AlertResult>& rules, std::string_
 }  // namespace
 
 bool is_alert_signal(std::string_view signal) {
-  return own_signal(signal) && (signal.ends_with(kAlertFiring) || signal.ends_with(kAlertPreexisting));
+  return signal.ends_with(signals::kAlertFiring) || signal.ends_with(signals::kAlertPreexisting);
 }
 
 Alerts find_alerts(const RunReport& report, const std::vector<FaultProof>& faults) {
@@ -89,7 +89,7 @@ Alerts find_alerts(const RunReport& report, const std::vector<FaultProof>& fault
   }
   Alerts alerts;
   for (const Series& series : report.series) {
-    if (own_signal(series.signal) && series.signal.ends_with(kAlertFiring))
+    if (series.signal.ends_with(signals::kAlertFiring))
       alerts.rules.push_back(follow_alert(report, series, from, until));
   }
   std::ranges::stable_sort(alerts.rules, {},

@@ -17,15 +17,15 @@ struct Transition {
   std::string_view rose, fell;
 };
 constexpr Transition kTransitions[] = {
-    {"coordinator.leads", "leads {system}", "became the leader of {system}", "stopped leading {system}"},
-    {"master.leads", "leads {system}", "became the leader of {system}", "stopped leading {system}"},
-    {"scheduler.leads", "leads the schedulers of {system}", "became the leading scheduler of {system}",
+    {signals::kCoordinatorLeads, "leads {system}", "became the leader of {system}", "stopped leading {system}"},
+    {signals::kMasterLeads, "leads {system}", "became the leader of {system}", "stopped leading {system}"},
+    {signals::kSchedulerLeads, "leads the schedulers of {system}", "became the leading scheduler of {system}",
      "stopped leading the schedulers of {system}"},
-    {"member.unreachable", "is marked unreachable by {seen_by} in {system}",
+    {signals::kMemberUnreachable, "is marked unreachable by {seen_by} in {system}",
      "marked unreachable by {seen_by} in {system}", "no longer marked unreachable by {seen_by} in {system}"},
-    {"app.answers", "", "instance {instance} of {app} started answering",
+    {signals::kAppAnswers, "", "instance {instance} of {app} started answering",
      "instance {instance} of {app} stopped answering"},
-    {"process.up", "", "{system} started listening", "{system} stopped listening"},
+    {signals::kProcessUp, "", "{system} started listening", "{system} stopped listening"},
 };
 
 ClusterEvent event_of(const Series& series, MonoTime at, std::string_view text) {
@@ -65,8 +65,9 @@ void add_terms(const Series& series, std::vector<ClusterEvent>& events) {
 
 // A master that is also the scheduler reports one fact twice.
 bool repeats_master(const RunReport& report, const Series& series) {
-  return series.signal == "scheduler.leads" && std::ranges::any_of(report.series, [&](const Series& other) {
-           return other.signal == "master.leads" && other.labels == series.labels && other.segments == series.segments;
+  return series.signal == signals::kSchedulerLeads && std::ranges::any_of(report.series, [&](const Series& other) {
+           return other.signal == signals::kMasterLeads && other.labels == series.labels &&
+                  other.segments == series.segments;
          });
 }
 
@@ -100,7 +101,7 @@ std::vector<ClusterEvent> cluster_events(const RunReport& report) {
     const auto* texts = std::ranges::find(kTransitions, series.signal, &Transition::signal);
     if (texts != std::end(kTransitions) && !repeats_master(report, series))
       add_transitions(report, series, *texts, events);
-    if (series.signal == "coordinator.term") add_terms(series, events);
+    if (series.signal == signals::kCoordinatorTerm) add_terms(series, events);
   }
   std::ranges::stable_sort(events, {}, &ClusterEvent::at);
   if (const Digest digest(report.nodes); digest.is_large()) events = merge_waves(report, digest, events);

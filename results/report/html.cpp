@@ -84,9 +84,10 @@ void condense(const Digest& digest, RunReport& report, ReportModel& model) {
 
 // Returns whether the report draws this signal. Omitting the others removes most of a run's samples.
 bool is_drawn(const std::string& signal, bool impaired) {
-  if (signal == "app.instances" || signal == "net.reachable") return false;
-  if (signal == "probe.latency_ms" || signal == "process.up" || signal == "process.restarts") return false;
-  return impaired || (signal != "net.rtt_ms" && signal != "net.loss");
+  if (signal == signals::kAppInstances || signal == signals::kNetReachable) return false;
+  if (signal == signals::kProbeLatency || signal == signals::kProcessUp || signal == signals::kProcessRestarts)
+    return false;
+  return impaired || (signal != signals::kNetRtt && signal != signals::kNetLoss);
 }
 
 // Encodes each segment (time range with one value) as three numbers: milliseconds since the previous one's end (or

@@ -79,7 +79,7 @@ Result<RunReport> RunReport::load(const Store& store, RunId run) {
   ZQ_TRY(std::vector<std::string> signals, store.signals(run));
   std::erase_if(signals,
                 [](const std::string& name) { return !is_used_by_invariants(name) && !is_alert_signal(name); });
-  signals.emplace_back(kCpuWait);
+  signals.emplace_back(signals::kCpuWait);
   ZQ_TRY(report.series, store.series(run, signals));
   if (report.run.goes_on()) {
     report.recorded_until_mono_ns = to_ns(mono_now());

@@ -44,11 +44,10 @@ std::optional<Comparison> comparison_of(const VerdictRecord& verdict) {
   const CompareOp op = turned ? mirrored(compared->op) : compared->op;
   comparison.op = never ? opposite(op) : op;
   if (observed != nullptr && observed->op != AggregateOp::kCount) {
-    if (observed->signal.ends_with("_ms")) comparison.unit = "ms";
-    if (observed->signal.ends_with("_mbps")) comparison.unit = "Mbit/s";
-    comparison.counts = observed->signal.starts_with("write.") && comparison.unit.empty() &&
-                        observed->signal != "write.lost" && observed->function == SeriesFunction::kValue;
-    comparison.is_check = observed->signal.ends_with(".ok") && observed->op == AggregateOp::kMin;
+    comparison.unit = signals::unit_symbol(observed->signal);
+    comparison.counts = signals::kWriteFamily.has(observed->signal) && comparison.unit.empty() &&
+                        observed->signal != signals::kWriteLost && observed->function == SeriesFunction::kValue;
+    comparison.is_check = signals::is_health_check(observed->signal) && observed->op == AggregateOp::kMin;
   }
   return comparison;
 }

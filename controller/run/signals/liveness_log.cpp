@@ -73,7 +73,7 @@ void LivenessLog::take_paths(const std::vector<Sample>& samples) {
   if (!has_hooks_) return;
   const MutexLock lock(mutex_);
   for (const Sample& sample : samples) {
-    if (sample.signal != "net.reachable" || !sample.value) continue;
+    if (sample.signal != signals::kNetReachable || !sample.value) continue;
     const std::pair path(sample.labels.at("from"), sample.labels.at("to"));
     if (*sample.value == 0) {
       still_silent_.insert_or_assign(path, silent_paths_.size());

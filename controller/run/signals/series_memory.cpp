@@ -37,7 +37,7 @@ std::set<std::string> signals_to_await(const Experiment& experiment) {
   for (const Expectation& expectation : experiment.expectations) {
     for (const std::string& signal : expectation.condition.signals()) {
       if (expectation.has_bound()) signals.insert(signal);
-      if (const auto own = own_signal(signal)) signals.insert(fmt::format("{}.ok", *own));
+      if (const auto own = own_signal(signal)) signals.insert(std::string(*own) + signals::kOwnOk);
     }
   }
   return signals;

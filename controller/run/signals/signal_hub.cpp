@@ -302,7 +302,7 @@ void SignalHub::answer_locked(ProbeState& state, const Answer& answer) {
   state.addresses.insert(answer.observation.addresses().begin(), answer.observation.addresses().end());
   const Nanos took{answer.observation.took_ns()};
   state.has_latency = state.latency && took > Nanos{0};
-  if (state.has_latency) samples.push_back({std::string(kProbeLatency), *state.latency, answer.at, latency_ms(took)});
+  if (state.has_latency) samples.push_back({signals::kProbeLatency, *state.latency, answer.at, latency_ms(took)});
   state.newest = series_.intern(samples, state.stale_after);
   series_.add(state.newest);
 }

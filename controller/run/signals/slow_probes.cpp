@@ -55,14 +55,14 @@ double latency_ms(Nanos took) {
 }
 
 bool SlowProbes::needs(std::string_view signal, std::optional<double> value, bool has_changed) {
-  return (value >= to_seconds(kSlowProbe) * 1000 && signal == kProbeLatency) ||
-         (has_changed && value && signal == "member.unreachable");
+  return (value >= to_seconds(kSlowProbe) * 1000 && signal == signals::kProbeLatency) ||
+         (has_changed && value && signal == signals::kMemberUnreachable);
 }
 
 void SlowProbes::add(const Sample& sample) {
   if (!needs(sample.signal, sample.value, /*has_changed=*/true)) return;
   const Member member{sample.labels.at("system"), sample.labels.at("node")};
-  if (sample.signal == kProbeLatency) {
+  if (sample.signal == signals::kProbeLatency) {
     last_slow_[member] = sample;
     return;
   }

@@ -59,8 +59,8 @@ std::vector<Sample> AlertRules::interpret(const std::string& name, const Answer&
     }
     // It is unknown whether the fault would have raised an alert that was active anyway.
     if (!is_before && firing == 1 && rule.preexisting != 0) firing.reset();
-    samples.push_back({name + kAlertFiring, labels, answer.at, firing});
-    samples.push_back({name + kAlertPreexisting, labels, answer.at, rule.preexisting});
+    samples.push_back({name + signals::kAlertFiring, labels, answer.at, firing});
+    samples.push_back({name + signals::kAlertPreexisting, labels, answer.at, rule.preexisting});
   }
   return samples;
 }

@@ -43,7 +43,7 @@ std::vector<Sample> BulkTraffic::interpret(const Answer& answer) const {
       mbps = json_number(parse_json(answer.observation.body()), {"mbps"});
     const Node& from = cluster_.nodes[flow.from];
     const Node& to = cluster_.nodes[flow.to];
-    samples.push_back({"net.throughput_mbps",
+    samples.push_back({signals::kNetThroughput,
                        {{"from", from.name}, {"to", to.name}, {"from_zone", from.zone}, {"to_zone", to.zone}},
                        answer.at,
                        mbps});

@@ -38,7 +38,7 @@ class CanaryAdapter final : public SystemAdapter {
   std::vector<Sample> answers(const Answer& answer, const SystemNode& node) {
     const auto found = instances(answer.observation);
     const auto series = [&](const std::string& instance) {
-      return SeriesId{"app.answers",
+      return SeriesId{signals::kAppAnswers,
                       Labels{{"app", app_.name}, {"instance", instance}, {"node", node.name}, {"zone", node.zone}}};
     };
     // Add a placeholder series with an empty instance label: 0 if the probe worked, unknown if it failed. A sum of

@@ -117,17 +117,17 @@ std::vector<Sample> OwnSignal::interpret(const Answer& answer) {
   }
   std::vector<Sample> samples;
   if (!spec_.is_measurement) {
-    samples.push_back({spec_.name + ".ok", labels, answer.at, reading.ok});
+    samples.push_back({spec_.name + signals::kOwnOk, labels, answer.at, reading.ok});
   } else if (!spec_.has_value()) {
-    samples.push_back({spec_.name + ".value", labels, answer.at, reading.ok});
+    samples.push_back({spec_.name + signals::kOwnValue, labels, answer.at, reading.ok});
   }
   if (spec_.has_value()) {
-    samples.push_back({spec_.name + ".value", labels, answer.at, reading.value});
+    samples.push_back({spec_.name + signals::kOwnValue, labels, answer.at, reading.value});
   } else {
     // Round to 10 us: smaller differences are caused by the agent, not the service.
     std::optional<double> latency;
     if (seen.outcome() == Observation::ANSWER) latency = std::round(static_cast<double>(seen.took_ns()) / 1e4) / 100;
-    samples.push_back({spec_.name + ".latency_ms", labels, answer.at, latency});
+    samples.push_back({spec_.name + signals::kOwnLatency, labels, answer.at, latency});
   }
   // A Prometheus answer is as old as the oldest scrape in it, and confirms nothing about the time after that.
   if (const auto since = targets_[answer.node].scraped_since()) {

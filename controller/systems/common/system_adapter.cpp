@@ -102,8 +102,8 @@ SeriesValues SystemAdapter::process_series(const SystemNode& node, std::optional
   if (up == 1 && process.is_down) ++process.restarts;
   if (up == 0) process.identity.clear();  // or identify_process() counts the same restart again
   if (up) process.is_down = *up == 0;
-  return {{node_series("process.up", node, system_), up},
-          {node_series("process.restarts", node, system_), up ? std::optional(process.restarts) : std::nullopt}};
+  return {{node_series(signals::kProcessUp, node, system_), up},
+          {node_series(signals::kProcessRestarts, node, system_), up ? std::optional(process.restarts) : std::nullopt}};
 }
 
 void SystemAdapter::identify_process(const SystemNode& node, const std::string& identity) {
@@ -122,16 +122,16 @@ SeriesId SystemAdapter::member_series(const std::string& signal, const SystemNod
 
 SeriesId SystemAdapter::instance_series(const std::string& app, const std::string& zone, const std::string& state,
                                         const std::string& source, const SystemNode& seen_by) const {
-  return {"app.instances", Labels{{"app", app},
-                                  {"zone", zone},
-                                  {"state", state},
-                                  {"source", source},
-                                  {"system", system_},
-                                  {"seen_by", seen_by.name}}};
+  return {signals::kAppInstances, Labels{{"app", app},
+                                         {"zone", zone},
+                                         {"state", state},
+                                         {"source", source},
+                                         {"system", system_},
+                                         {"seen_by", seen_by.name}}};
 }
 
 SeriesId SystemAdapter::waiting_series(const std::string& app, const SystemNode& seen_by) const {
-  return {"app.waiting", Labels{{"app", app}, {"system", system_}, {"seen_by", seen_by.name}}};
+  return {signals::kAppWaiting, Labels{{"app", app}, {"system", system_}, {"seen_by", seen_by.name}}};
 }
 
 zonequake::HttpProbe& address_to(zonequake::HttpProbe& request, const HttpEndpoint& endpoint, std::string_view path) {

@@ -71,14 +71,14 @@ class SystemWorkload final : public WriteWorkload {
       if (lost && json_bool(root, {"cleaned"}).value_or(false)) done_.insert(node->id);
     }
     writer->second.owes_read_back = read_back == 0;
-    SeriesValues values{{node_series("write.attempted", *node, system_), attempted},
-                        {node_series("write.acknowledged", *node, system_), acknowledged},
-                        {node_series("write.latency_ms", *node, system_), latency},
-                        {node_series("write.succeeds", *node, system_), json_bool(root, {"succeeds"})},
-                        {node_series("write.read_back", *node, system_), read_back},
-                        {node_series("write.lost", *node, system_), lost}};
+    SeriesValues values{{node_series(signals::kWriteAttempted, *node, system_), attempted},
+                        {node_series(signals::kWriteAcknowledged, *node, system_), acknowledged},
+                        {node_series(signals::kWriteLatency, *node, system_), latency},
+                        {node_series(signals::kWriteSucceeds, *node, system_), json_bool(root, {"succeeds"})},
+                        {node_series(signals::kWriteReadBack, *node, system_), read_back},
+                        {node_series(signals::kWriteLost, *node, system_), lost}};
     if (contains(settings_.clients, ClientKind::kFlood))
-      values[node_series("write.flooded", *node, system_)] = json_number(root, {"flooded"});
+      values[node_series(signals::kWriteFlooded, *node, system_)] = json_number(root, {"flooded"});
     return series_.settle(answer, values);
   }
 

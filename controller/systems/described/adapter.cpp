@@ -48,7 +48,7 @@ std::vector<std::string> hosts_in(const json& entry, const char* key) {
 std::string id_in(const json& entry) { return entry.contains("id") ? entry["id"].dump() : ""; }
 
 bool is_zero_in_silence(const Reading& reading) {
-  return reading.name.ends_with(".up") || reading.name.ends_with(".serves");
+  return signals::is_liveness(reading.name) || signals::is_service(reading.name);
 }
 
 // An error's body lacks the fields that an expression compares, which would turn "unknown" into "false". Rejected
@@ -56,7 +56,7 @@ bool is_zero_in_silence(const Reading& reading) {
 bool reads_status(const Reading& reading, const ProbeSpec& probe, int status) {
   if (probe.http.path.empty() ? status == 0 : status / 100 == 2) return true;
   if (status == 401 || status == 403) return false;
-  return is_zero_in_silence(reading) || reading.name.ends_with(".accepts");
+  return is_zero_in_silence(reading) || signals::is_acceptance(reading.name);
 }
 
 }  // namespace
@@ -162,7 +162,7 @@ Result<json> DescribedAdapter::result_of(const Reading& reading, const Turn& tur
   if (refused || seen.outcome() == Observation::TIMED_OUT) {
     const JqText& own = refused ? reading.refused : reading.timed_out;
     if (!own.value.empty()) return evaluate(own, input);
-    if (is_zero_in_silence(reading) && (listens(seen) == 0 || reading.name != "process.up")) return json(false);
+    if (is_zero_in_silence(reading) && (listens(seen) == 0 || reading.name != signals::kProcessUp)) return json(false);
   }
   return fail(ErrorCode::kUnavailable, "no answer: {}", first_line(seen.error()));
 }
@@ -210,9 +210,11 @@ Status DescribedAdapter::take_signal(const SignalInfo& signal, const json& resul
   SeriesId id = node_series(std::string(signal.name), turn.node, system_);
   if (contains(signal.labels, "component")) id.second["component"] = turn.probe.name;
   turn.values[id] = value;
-  if (signal.name == "process.up") turn.values.merge(process_series(turn.node, value));
+  if (signal.name == signals::kProcessUp) turn.values.merge(process_series(turn.node, value));
   const SystemTraits& traits = evaluator_.file.kind.traits;
-  if (signal.name == (traits.masters ? "master.leads" : traits.scheduler ? "scheduler.leads" : "coordinator.leads"))
+  if (signal.name == (traits.masters     ? signals::kMasterLeads
+                      : traits.scheduler ? signals::kSchedulerLeads
+                                         : signals::kCoordinatorLeads))
     leads_[turn.node.id] = value;
   return {};
 }

@@ -391,8 +391,8 @@ class SystemFileReader {
 Names signals_of_probes() {
   Names names;
   for (const SignalInfo& signal : known_signals()) {
-    const bool is_measured = signal.name.starts_with("write.") || signal.name.starts_with("launch.") ||
-                             signal.name == kProbeLatency || signal.name == "process.restarts";
+    const bool is_measured = signals::kWriteFamily.has(signal.name) || signals::kLaunchFamily.has(signal.name) ||
+                             signal.name == signals::kProbeLatency || signal.name == signals::kProcessRestarts;
     if (contains(signal.labels, "system") && !is_measured) names.emplace_back(signal.name);
   }
   return names;

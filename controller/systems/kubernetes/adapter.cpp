@@ -42,10 +42,14 @@ constexpr const char* kCoordination = "coordination.k8s.io/v1";
 
 // A process on each master of which one instance leads. Its lease is named "kube-NAME".
 struct ElectedComponent {
-  std::string_view name, signal, url;
+  std::string_view name, url;
+  const char* leads_signal;
+  const char* lease_signal;
 };
-constexpr ElectedComponent kManager{"controller-manager", "master", "https://127.0.0.1:10257"};
-constexpr ElectedComponent kScheduler{"scheduler", "scheduler", "https://127.0.0.1:10259"};
+constexpr ElectedComponent kManager{"controller-manager", "https://127.0.0.1:10257", signals::kMasterLeads,
+                                    signals::kMasterLease};
+constexpr ElectedComponent kScheduler{"scheduler", "https://127.0.0.1:10259", signals::kSchedulerLeads,
+                                      signals::kSchedulerLease};
 
 std::optional<double> value_if(bool known, bool value) { return known ? std::optional<double>(value) : std::nullopt; }
 
@@ -264,17 +268,18 @@ class KubernetesAdapter final : public SystemAdapter {
   Samples take_version(Server& server, const Answer& answer) {
     const auto text = json_string(parse_json(answer.observation.body()), {"gitVersion"});
     if (text && text->starts_with('v')) versions_.insert(text->substr(1));
-    return make_samples(answer, server.node, {{"master.up", answers(answer.observation)}},
+    return make_samples(answer, server.node, {{signals::kMasterUp, answers(answer.observation)}},
                         process_series(server.node, listens(answer.observation)));
   }
 
   Samples take_readyz(Server& server, const Answer& answer) {
-    return make_samples(answer, server.node, {{"master.serves", is_served(answer.observation)}});
+    return make_samples(answer, server.node, {{signals::kMasterServes, is_served(answer.observation)}});
   }
 
   Samples take_update(Server& server, const Answer& answer) {
     const std::optional<double> accepts = is_served(answer.observation);
-    return make_samples(answer, server.node, {{"master.accepts", accepts}, {"scheduler.accepts", accepts}});
+    return make_samples(answer, server.node,
+                        {{signals::kMasterAccepts, accepts}, {signals::kSchedulerAccepts, accepts}});
   }
 
   Samples take_kubelet(const Answer& answer, const SystemNode& node) {
@@ -284,7 +289,7 @@ class KubernetesAdapter final : public SystemAdapter {
 
   Samples take_health(Server& server, const ElectedComponent& component, const Answer& answer) {
     if (&component != &kScheduler) return {};
-    return make_samples(answer, server.node, {{"scheduler.up", answers(answer.observation)}});
+    return make_samples(answer, server.node, {{signals::kSchedulerUp, answers(answer.observation)}});
   }
 
   Samples take_config(Server& server, const ElectedComponent& component, const Answer& answer) {
@@ -307,8 +312,7 @@ class KubernetesAdapter final : public SystemAdapter {
     const std::optional<NodeId> holder = holder_of(component);
     if (leads || holder == server.node.id) was_standby = leads == 0;
     if (was_standby && holder) leads = 0;
-    return series_.settle(answer,
-                          {{node_series(fmt::format("{}.leads", component.signal), server.node, system_), leads}});
+    return series_.settle(answer, {{node_series(component.leads_signal, server.node, system_), leads}});
   }
 
   Samples take_scheduler_lease(Server& server, const Answer& answer) {
@@ -340,8 +344,7 @@ class KubernetesAdapter final : public SystemAdapter {
     SeriesValues values;
     for (const SystemNode& node : nodes_) {
       if (!node.has_role("master")) continue;
-      values[member_series(fmt::format("{}.lease", component.signal), node, server.node)] =
-          value_if(holder != nullptr, holder == &node);
+      values[member_series(component.lease_signal, node, server.node)] = value_if(holder != nullptr, holder == &node);
     }
     return values;
   }
@@ -386,12 +389,12 @@ class KubernetesAdapter final : public SystemAdapter {
   void add_values(const Server& server, const SystemNode& node, const NodeValues& values, ReadTime read,
                   Samples& samples) const {
     Labels labels = member_series("", node, server.node).second;
-    samples.push_back({"member.state", labels, read.at, values.ready, read.took});
-    samples.push_back({"member.unreachable", labels, read.at, values.unreachable, read.took});
+    samples.push_back({signals::kMemberState, labels, read.at, values.ready, read.took});
+    samples.push_back({signals::kMemberUnreachable, labels, read.at, values.unreachable, read.took});
     labels["effect"] = "NoSchedule";
-    samples.push_back({"member.tainted", labels, read.at, values.no_schedule, read.took});
+    samples.push_back({signals::kMemberTainted, labels, read.at, values.no_schedule, read.took});
     labels["effect"] = "NoExecute";
-    samples.push_back({"member.tainted", std::move(labels), read.at, values.no_execute, read.took});
+    samples.push_back({signals::kMemberTainted, std::move(labels), read.at, values.no_execute, read.took});
   }
 
   void add_app_series(const Server& server, const std::string& name, SeriesValues& values) const {
@@ -405,7 +408,7 @@ class KubernetesAdapter final : public SystemAdapter {
     const auto endpoints = [&](const std::string& zone) -> auto& {
       Labels labels = waiting.second;
       labels["zone"] = zone;
-      return values[{"app.endpoints", labels}];
+      return values[{signals::kAppEndpoints, labels}];
     };
     for (const auto& [zone, size] : zones_) {
       for (const char* const state : {"running", "unready", "pending", "terminating"})
@@ -413,7 +416,7 @@ class KubernetesAdapter final : public SystemAdapter {
       endpoints(zone) = zero_if(known && view.is_fresh(app.slices));
     }
     values[waiting] = zero_if(known);
-    values[{"app.blocked", waiting.second}] = value_if(
+    values[{signals::kAppBlocked, waiting.second}] = value_if(
         view.is_fresh(app.replica_sets) && !app.replica_sets.objects().empty(),
         std::ranges::any_of(app.replica_sets.objects(), [](const auto& set) { return set.second.cannot_create_pods; }));
     if (!known) return;
@@ -479,7 +482,8 @@ class KubernetesAdapter final : public SystemAdapter {
   Samples take_answers(const SystemNode& node, const std::string& app, const Answer& answer) {
     const nlohmann::json statuses = parse_json(answer.observation.body());
     const auto series = [&](const std::string& pod) {
-      return SeriesId{"app.answers", {{"app", app}, {"instance", pod}, {"node", node.name}, {"zone", node.zone}}};
+      return SeriesId{signals::kAppAnswers,
+                      {{"app", app}, {"instance", pod}, {"node", node.name}, {"zone", node.zone}}};
     };
     // The series without an instance stands for the pods that are not queried, as that of a canary does.
     SeriesValues values{{series(""), zero_if(statuses.is_object() && queries_all_pods(app))}};
@@ -501,7 +505,7 @@ class KubernetesAdapter final : public SystemAdapter {
 
   Samples take_service(const SystemNode& node, const std::string& app, const Answer& answer) {
     const nlohmann::json statuses = parse_json(answer.observation.body());
-    const SeriesId id{"app.reachable", {{"app", app}, {"node", node.name}, {"zone", node.zone}}};
+    const SeriesId id{signals::kAppReachable, {{"app", app}, {"node", node.name}, {"zone", node.zone}}};
     return series_.settle(answer,
                           {{id, value_if(statuses.is_object() && with_service_.contains(app), !statuses.empty())}});
   }

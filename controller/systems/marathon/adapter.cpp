@@ -156,7 +156,7 @@ class MarathonAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> port(const Answer& answer, const SystemNode& node) {
-    return make_samples(answer, node, {{"scheduler.up", answers(answer.observation)}});
+    return make_samples(answer, node, {{signals::kSchedulerUp, answers(answer.observation)}});
   }
 
   std::vector<Sample> leadership(const Answer& answer, const SystemNode& node) {
@@ -178,7 +178,7 @@ class MarathonAdapter final : public SystemAdapter {
       }
     }
     const std::optional<double> up = leads ? listens(seen) : std::nullopt;
-    return make_samples(answer, node, {{"scheduler.leads", leads}}, process_series(node, up));
+    return make_samples(answer, node, {{signals::kSchedulerLeads, leads}}, process_series(node, up));
   }
 
   std::vector<Sample> app(const Answer& answer, const SystemNode& node, const std::string& name) {
@@ -245,7 +245,7 @@ class MarathonAdapter final : public SystemAdapter {
       // 409 (a deployment locks the app) and other client errors leave the result unknown.
       if (seen.status() >= 500) accepts = 0;
     }
-    return make_samples(answer, node, {{"scheduler.accepts", accepts}});
+    return make_samples(answer, node, {{signals::kSchedulerAccepts, accepts}});
   }
 
   // Stores the leader's configuration. A response that a standby proxied is equally valid.

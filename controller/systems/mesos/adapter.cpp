@@ -177,7 +177,7 @@ class MesosAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> health(const Answer& answer, const SystemNode& node) {
-    return make_samples(answer, node, {{"master.up", answers(answer.observation)}},
+    return make_samples(answer, node, {{signals::kMasterUp, answers(answer.observation)}},
                         process_series(node, listens(answer.observation)));
   }
 
@@ -213,7 +213,7 @@ class MesosAdapter final : public SystemAdapter {
       }
     }
     if (leads && seen.outcome() == Outcome::ANSWER) has_api_.insert(node.id);
-    return make_samples(answer, node, {{"master.serves", serves}, {"master.leads", leads}});
+    return make_samples(answer, node, {{signals::kMasterServes, serves}, {signals::kMasterLeads, leads}});
   }
 
   void believe_redirect(const Answer& answer) {
@@ -235,13 +235,13 @@ class MesosAdapter final : public SystemAdapter {
     SeriesValues values;
     std::optional<std::vector<MesosAgent>> list = read_answer(answer, parse_mesos_agents);
     // Non-leading masters redirect, so their view of the agents is unknown.
-    put_agents(values, "member.state", node, zero_if(list.has_value()));
+    put_agents(values, signals::kMemberState, node, zero_if(list.has_value()));
     if (!list) return series_.settle(answer, values);
     for (const MesosAgent& agent : *list) {
       members_.learn(agent.id, {agent.host, agent.hostname});
       const SystemNode* const member = members_.of(agent.id);
       if (member == nullptr || (!agent.active && !agent.recovered)) continue;
-      const auto found = values.find(member_series("member.state", *member, node));
+      const auto found = values.find(member_series(signals::kMemberState, *member, node));
       if (found == values.end() || found->second == 1.0) continue;
       // The state of an agent that has not yet reregistered with a new leader is unknown.
       found->second = agent.active ? std::optional<double>(1.0) : std::nullopt;
@@ -254,7 +254,7 @@ class MesosAdapter final : public SystemAdapter {
   std::vector<Sample> registry(const Answer& answer, const SystemNode& node) {
     SeriesValues values;
     const auto registry = read_answer(answer, parse_mesos_registry);
-    put_agents(values, "member.unreachable", node, zero_if(registry.has_value()));
+    put_agents(values, signals::kMemberUnreachable, node, zero_if(registry.has_value()));
     if (!registry) return series_.settle(answer, values);
     std::set<const SystemNode*> admitted;
     for (const auto& [id, hostname] : registry->admitted) {
@@ -266,7 +266,7 @@ class MesosAdapter final : public SystemAdapter {
         const SystemNode* const member = members_.of(id);
         // Ignore the old id of a node that has registered again under a new one.
         if (member == nullptr || admitted.contains(member)) continue;
-        const auto found = values.find(member_series("member.unreachable", *member, node));
+        const auto found = values.find(member_series(signals::kMemberUnreachable, *member, node));
         if (found != values.end()) found->second = 1;
       }
     }
@@ -321,7 +321,7 @@ class MesosAdapter final : public SystemAdapter {
       // This master is not the leader, or leads but cannot write. Client errors leave the result unknown.
       if (seen.status() == 307 || seen.status() >= 500) accepts = 0;
     }
-    return make_samples(answer, node, {{"master.accepts", accepts}});
+    return make_samples(answer, node, {{signals::kMasterAccepts, accepts}});
   }
 
   std::vector<Sample> state(const Answer& answer, const SystemNode& node) {

@@ -88,9 +88,9 @@ std::vector<Sample> MesosLaunches::interpret(const Answer& answer) {
     started = json_number(root, {"started"});
     untracked = json_number(root, {"untracked"});
   }
-  return series_.settle(answer, {{node_series("launch.accepts", *node, system_), accepts},
-                                 {node_series("launch.started", *node, system_), started},
-                                 {node_series("launch.untracked", *node, system_), untracked}});
+  return series_.settle(answer, {{node_series(signals::kLaunchAccepts, *node, system_), accepts},
+                                 {node_series(signals::kLaunchStarted, *node, system_), started},
+                                 {node_series(signals::kLaunchUntracked, *node, system_), untracked}});
 }
 
 }  // namespace

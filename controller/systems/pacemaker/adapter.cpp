@@ -57,7 +57,7 @@ class PacemakerAdapter final : public SystemAdapter {
 
  private:
   std::vector<Sample> update(const Answer& answer, const SystemNode& node) {
-    return make_samples(answer, node, {{"scheduler.accepts", succeeds(answer.observation)}});
+    return make_samples(answer, node, {{signals::kSchedulerAccepts, succeeds(answer.observation)}});
   }
 
   std::vector<Sample> totem(const Answer& answer, const SystemNode& /*node*/) {
@@ -77,7 +77,7 @@ class PacemakerAdapter final : public SystemAdapter {
     believed_dc_.erase(seen_by.id);
     SeriesValues values;
     for (const SystemNode& member : nodes_) {
-      values[member_series("member.state", member, seen_by)] = zero_if(reported.has_value());
+      values[member_series(signals::kMemberState, member, seen_by)] = zero_if(reported.has_value());
     }
     seed_instances(values, seen_by, reported.has_value());
     if (reported) {
@@ -88,7 +88,7 @@ class PacemakerAdapter final : public SystemAdapter {
       for (const PacemakerNode& node : reported->nodes) {
         const SystemNode* const member = members_.find(node.name);
         if (member == nullptr) continue;
-        values[member_series("member.state", *member, seen_by)] = node.online ? 1 : 0;
+        values[member_series(signals::kMemberState, *member, seen_by)] = node.online ? 1 : 0;
         // A Designated Controller (DC) without a quorum leads a partition, not the cluster.
         if (!node.leads || !reported->quorum) continue;
         believed_dc_[seen_by.id] = member->id;
@@ -97,13 +97,14 @@ class PacemakerAdapter final : public SystemAdapter {
       add_instances(values, *reported, seen_by);
     }
     for (const SystemNode& member : nodes_) {
-      const auto healthy = values.at(member_series("member.state", member, seen_by));
-      values[member_series("member.unreachable", member, seen_by)] =
+      const auto healthy = values.at(member_series(signals::kMemberState, member, seen_by));
+      values[member_series(signals::kMemberUnreachable, member, seen_by)] =
           healthy ? std::optional(1 - *healthy) : std::nullopt;
     }
-    return make_samples(answer, seen_by,
-                        {{"master.leads", leads}, {"scheduler.leads", leads}, {"master.serves", serves}},
-                        std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
+    return make_samples(
+        answer, seen_by,
+        {{signals::kMasterLeads, leads}, {signals::kSchedulerLeads, leads}, {signals::kMasterServes, serves}},
+        std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
   // Counts the app instances that the node's partition reports, and separately those that run on the node itself.

@@ -182,13 +182,14 @@ class SlurmAdapter final : public SystemAdapter {
  private:
   // Reports master.serves from an ordinary client command, which goes to whichever slurmctld is active.
   std::vector<Sample> client(const Answer& answer, const SystemNode& node) {
-    return make_samples(answer, node, {{"master.serves", succeeds(answer.observation)}});
+    return make_samples(answer, node, {{signals::kMasterServes, succeeds(answer.observation)}});
   }
 
   std::vector<Sample> update(const Answer& answer, const SystemNode& node) {
     // If no job has that name, scontrol sends no update, so the result is unknown.
     const bool requested = answer.observation.body().find("No jobs with name") == std::string::npos;
-    return make_samples(answer, node, {{"scheduler.accepts", requested ? succeeds(answer.observation) : std::nullopt}});
+    return make_samples(answer, node,
+                        {{signals::kSchedulerAccepts, requested ? succeeds(answer.observation) : std::nullopt}});
   }
 
   std::vector<Sample> config(const Answer& answer, const SystemNode& /*node*/) {
@@ -222,7 +223,10 @@ class SlurmAdapter final : public SystemAdapter {
     add_members(values, reported, node);
     add_instances(values, reported, node);
     return make_samples(answer, node,
-                        {{"master.up", up}, {"master.leads", leads}, {"scheduler.up", up}, {"scheduler.leads", leads}},
+                        {{signals::kMasterUp, up},
+                         {signals::kMasterLeads, leads},
+                         {signals::kSchedulerUp, up},
+                         {signals::kSchedulerLeads, leads}},
                         std::move(values), reported ? Unnamed::kGone : Unnamed::kUnknown);
   }
 
@@ -235,8 +239,8 @@ class SlurmAdapter final : public SystemAdapter {
         healthy = found != reported->nodes.end() && found->healthy ? 1 : 0;
         down = found == reported->nodes.end() || found->down ? 1 : 0;
       }
-      values[member_series("member.state", member, seen_by)] = healthy;
-      values[member_series("member.unreachable", member, seen_by)] = down;
+      values[member_series(signals::kMemberState, member, seen_by)] = healthy;
+      values[member_series(signals::kMemberUnreachable, member, seen_by)] = down;
     }
   }
 

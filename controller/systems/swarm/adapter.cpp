@@ -123,7 +123,7 @@ class SwarmAdapter final : public SystemAdapter {
   }
 
   std::vector<Sample> ping(const Answer& answer, const SystemNode& node) {
-    return make_samples(answer, node, {{"master.up", answers(answer.observation)}});
+    return make_samples(answer, node, {{signals::kMasterUp, answers(answer.observation)}});
   }
 
   std::vector<Sample> nodes(const Answer& answer, const SystemNode& node) {
@@ -140,7 +140,7 @@ class SwarmAdapter final : public SystemAdapter {
     SeriesValues values;
     // A node that the manager does not list counts as unhealthy.
     for (const SystemNode& other : nodes_) {
-      values[member_series("member.state", other, node)] = zero_if(members.has_value());
+      values[member_series(signals::kMemberState, other, node)] = zero_if(members.has_value());
     }
     if (members) {
       listed_ = true;
@@ -149,11 +149,14 @@ class SwarmAdapter final : public SystemAdapter {
     }
     // member.unreachable is the inverse of member.state, because Swarm has no state between healthy and unreachable.
     for (const SystemNode& other : nodes_) {
-      const auto state = values.at(member_series("member.state", other, node));
-      values[member_series("member.unreachable", other, node)] = state ? std::optional(1 - *state) : std::nullopt;
+      const auto state = values.at(member_series(signals::kMemberState, other, node));
+      values[member_series(signals::kMemberUnreachable, other, node)] =
+          state ? std::optional(1 - *state) : std::nullopt;
     }
-    return make_samples(answer, node, {{"master.serves", serves}, {"master.leads", leads}, {"scheduler.leads", leads}},
-                        std::move(values));
+    return make_samples(
+        answer, node,
+        {{signals::kMasterServes, serves}, {signals::kMasterLeads, leads}, {signals::kSchedulerLeads, leads}},
+        std::move(values));
   }
 
   // Records the node ids and the leader that `manager` reports. Returns 1 if `manager` is the leader, 0 if it is not,
@@ -174,7 +177,7 @@ class SwarmAdapter final : public SystemAdapter {
   void add_member(SeriesValues& values, const SwarmMember& member, const SystemNode& manager) const {
     const SystemNode* const node = node_of(member);
     if (node == nullptr) return;
-    std::optional<double>& value = values[member_series("member.state", *node, manager)];
+    std::optional<double>& value = values[member_series(signals::kMemberState, *node, manager)];
     if (value == 1.0 || member.healthy == false) return;
     value = member.healthy ? std::optional<double>(1.0) : std::nullopt;
   }
@@ -254,7 +257,7 @@ class SwarmAdapter final : public SystemAdapter {
         accepts = 0;
       }
     }
-    return make_samples(answer, node, {{"scheduler.accepts", accepts}});
+    return make_samples(answer, node, {{signals::kSchedulerAccepts, accepts}});
   }
 
   std::vector<Sample> containers(const Answer& answer, const SystemNode& node) {

@@ -182,9 +182,9 @@ class ZooKeeperAdapter final : public SystemAdapter {
       if (!state->version.empty()) versions_.insert(state->version);
     }
     return make_samples(answer, node,
-                        {{"coordinator.serves", serves},
-                         {"coordinator.leads", leads},
-                         {"coordinator.term", state ? state->epoch : std::nullopt}},
+                        {{signals::kCoordinatorServes, serves},
+                         {signals::kCoordinatorLeads, leads},
+                         {signals::kCoordinatorTerm, state ? state->epoch : std::nullopt}},
                         process_series(node, up));
   }
 

@@ -47,7 +47,7 @@ class SignalReader {
   SignalSpec read(UniqueNames& names) {
     spec_.position = table_.position();
     spec_.name = read_name(table_, "name", NameRule::kSignal, "signal", names);
-    if (!spec_.name.empty() && !own_signal(spec_.name + ".ok")) {
+    if (!spec_.name.empty() && !own_signal(spec_.name + signals::kOwnOk)) {
       report().add(table_.value_position("name"), "'{}' is the prefix of built-in signals; choose another name",
                    spec_.name);
     }

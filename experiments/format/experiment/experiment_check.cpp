@@ -12,6 +12,7 @@
 #include "experiments/format/experiment/process_target.h"
 #include "experiments/format/experiment/workload_nodes.h"
 #include "experiments/format/expression/label_check.h"
+#include "experiments/format/expression/signal_names.h"
 
 namespace zq {
 namespace {
@@ -267,10 +268,10 @@ class Checker {
     for_each_node(expression.root(), [&](const ExprNode& node) {
       const auto* aggregate = std::get_if<AggregateExpr>(&node.value);
       if (aggregate == nullptr) return;
-      for (const auto& [prefix, kind, name] : {std::tuple("write.", WorkloadKind::kWrites, "writes"),
-                                               std::tuple("launch.", WorkloadKind::kLaunches, "launches")}) {
-        if (!aggregate->signal.starts_with(prefix) ||
-            std::ranges::count(experiment_.workloads, kind, &Workload::kind) > 0)
+      for (const auto& [family, kind, name] :
+           {std::tuple(signals::kWriteFamily, WorkloadKind::kWrites, "writes"),
+            std::tuple(signals::kLaunchFamily, WorkloadKind::kLaunches, "launches")}) {
+        if (!family.has(aggregate->signal) || std::ranges::count(experiment_.workloads, kind, &Workload::kind) > 0)
           continue;
         report_.add_in({expression.text(), expression.position()}, node.column - 1,
                        "signal '{}' has no source; add a [[workload]] of kind \"{}\"", aggregate->signal, name);

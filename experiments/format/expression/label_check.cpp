@@ -13,15 +13,16 @@
 namespace zq {
 namespace {
 
-// A prefix of signals that only systems with a certain trait report.
-struct Family {
-  std::string_view prefix;
+// A family of signals that only systems with a certain trait report.
+struct FamilySource {
+  signals::Family family;
   bool SystemTraits::*trait;
   std::string_view of;
 };
-constexpr std::array<Family, 3> kFamilies{{{"master.", &SystemTraits::masters, "masters"},
-                                           {"scheduler.", &SystemTraits::scheduler, "a scheduler"},
-                                           {"coordinator.", &SystemTraits::coordinator, "coordinators"}}};
+constexpr std::array<FamilySource, 3> kFamilySources{
+    {{signals::kMasterFamily, &SystemTraits::masters, "masters"},
+     {signals::kSchedulerFamily, &SystemTraits::scheduler, "a scheduler"},
+     {signals::kCoordinatorFamily, &SystemTraits::coordinator, "coordinators"}}};
 
 class LabelChecker {
  public:
@@ -37,16 +38,16 @@ class LabelChecker {
     }
     const auto* aggregate = std::get_if<AggregateExpr>(&node.value);
     if (aggregate == nullptr) return;
-    if (aggregate->signal.starts_with("app.") && cluster_.apps.empty()) {
+    if (signals::kAppFamily.has(aggregate->signal) && cluster_.apps.empty()) {
       add(at, "signal '{}' needs an app, but cluster '{}' has no [[app]]", aggregate->signal, cluster_.name);
       return;
     }
-    for (const Family& family : kFamilies) {
-      if (!aggregate->signal.starts_with(family.prefix) ||
-          std::ranges::any_of(cluster_.systems, [&](const SystemSpec& system) { return system.traits.*family.trait; }))
+    for (const FamilySource& source : kFamilySources) {
+      if (!source.family.has(aggregate->signal) ||
+          std::ranges::any_of(cluster_.systems, [&](const SystemSpec& system) { return system.traits.*source.trait; }))
         continue;
       add(at, "signal '{}' has no source: cluster '{}' has no system with {}", aggregate->signal, cluster_.name,
-          family.of);
+          source.of);
       return;
     }
     const SignalSpec* own = nullptr;
@@ -89,9 +90,9 @@ class LabelChecker {
           nearest_hint(name, names_of(cluster_.signals), "there are"));
       return nullptr;
     }
-    std::vector<std::string> offered{fmt::format("{}.{}", name, found->is_measurement ? "value" : "ok")};
-    add_once(offered, fmt::format("{}.{}", name, found->has_value() ? "value" : "latency_ms"));
-    if (found->is_alerts) offered = {found->name + kAlertFiring, found->name + kAlertPreexisting};
+    std::vector<std::string> offered{found->name + (found->is_measurement ? signals::kOwnValue : signals::kOwnOk)};
+    add_once(offered, found->name + (found->has_value() ? signals::kOwnValue : signals::kOwnLatency));
+    if (found->is_alerts) offered = {found->name + signals::kAlertFiring, found->name + signals::kAlertPreexisting};
     if (contains(offered, fmt::format("{}{}", name, end))) return &*found;
     add(at, "the [[signal]] '{0}' of cluster '{1}' has no {0}{2}; it has {3}", name, cluster_.name, end,
         fmt::join(offered, " and "));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "agent/base/time.h"
+#include "experiments/format/expression/signal_names.h"
 
 namespace zq {
 
@@ -59,15 +60,8 @@ struct SignalInfo {
   std::string_view meaning;
   double most = std::numeric_limits<double>::infinity();  // the maximum value
 };
-// The signal for how long a testbed waited for CPU. The evaluator uses it to detect that the machine was overloaded.
-inline constexpr std::string_view kCpuWait = "testbed.cpu_wait";
-// The signal for how long zonequake's query of a system took; see controller/run/signals/slow_probes.h.
-inline constexpr std::string_view kProbeLatency = "probe.latency_ms";
 // The placeholder in known_signals() for the name of a [[signal]] from the cluster file.
 inline constexpr std::string_view kOwnSignal = "SIGNAL";
-// The suffixes of the signals of a [[signal]] with kind = "alerts".
-inline constexpr const char* kAlertFiring = ".firing";
-inline constexpr const char* kAlertPreexisting = ".preexisting";
 [[nodiscard]] std::span<const SignalInfo> known_signals();
 // Returns the signal's description, or null. For a user-defined "shop.ok" it returns that of "SIGNAL.ok".
 [[nodiscard]] const SignalInfo* find_signal(std::string_view name);

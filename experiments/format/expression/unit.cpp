@@ -198,7 +198,7 @@ std::string why_empty(const ExprPtr& observed, CompareOp op, const ExprPtr& othe
   if (number == nullptr) return {};
   // The value of a user-defined [[signal]] may be in seconds, so it may be compared with a duration.
   const bool may_be_time =
-      is_time(observed) || (aggregate->signal.ends_with(".value") && aggregate->op != AggregateOp::kCount);
+      is_time(observed) || (signals::is_own_value(aggregate->signal) && aggregate->op != AggregateOp::kCount);
   if (number->is_duration && !may_be_time) {
     return fmt::format("{} of {} is not a time, but is compared with a duration",
                        aggregate->op == AggregateOp::kCount ? "a count" : "a value", aggregate->signal);
@@ -241,8 +241,8 @@ const ExprNode* find_conversion(const ExprPtr& root) {
 }
 
 Unit unit_of_signal(std::string_view signal) {
-  if (signal == kCpuWait) return Unit::kSeconds;
-  return signal.ends_with("_ms") ? Unit::kMilliseconds : Unit::kNone;
+  if (signal == signals::kCpuWait) return Unit::kSeconds;
+  return signals::is_in_milliseconds(signal) ? Unit::kMilliseconds : Unit::kNone;
 }
 
 ExprPtr in_matching_units(const ExprPtr& root) {

@@ -82,7 +82,8 @@ void use_own_bounds(const Expression& condition, std::span<const Series> series,
   for_each_node(condition.root(), [&](const ExprNode& node) {
     const auto* const aggregate = std::get_if<AggregateExpr>(&node.value);
     if (aggregate == nullptr) return;
-    only_coordinators &= aggregate->signal.starts_with("coordinator.") || aggregate->signal.starts_with("write.");
+    only_coordinators &=
+        signals::kCoordinatorFamily.has(aggregate->signal) || signals::kWriteFamily.has(aggregate->signal);
     for (const std::size_t index : matching_series(*aggregate, context, series)) {
       if (series[index].labels.contains("system")) systems.insert(series[index].labels.at("system"));
     }
@@ -289,7 +290,7 @@ std::vector<std::string> checks_never_healthy(const Experiment& experiment, std:
                                               MonoTime since, MonoTime until) {
   std::map<std::string, bool> was_healthy;  // per health check, keyed by its signal NAME.ok
   for (const Series& time_series : series) {
-    if (!own_signal(time_series.signal) || !time_series.signal.ends_with(".ok")) continue;
+    if (!signals::is_health_check(time_series.signal)) continue;
     bool& healthy = was_healthy[time_series.signal];
     for (std::size_t i = 0; i < time_series.segments.size() && !healthy; ++i) {
       const Segment& segment = time_series.segments[i];
@@ -300,7 +301,7 @@ std::vector<std::string> checks_never_healthy(const Experiment& experiment, std:
   for (const Expectation& expectation : experiment.expectations) {
     for (const std::string& signal : expectation.condition.signals()) {
       const std::string name(own_signal(signal).value_or(""));
-      const auto found = was_healthy.find(name + ".ok");
+      const auto found = was_healthy.find(name + signals::kOwnOk);
       if (found != was_healthy.end() && !found->second) add_once(names, name);
     }
   }

@@ -145,7 +145,7 @@ void excuse_by_cpu(Verdict& verdict, Nanos waited) {
 }
 
 Nanos waited_for_cpu(std::span<const Series> all, MonoTime from, MonoTime until) {
-  const auto series = std::ranges::find(all, kCpuWait, &Series::signal);
+  const auto series = std::ranges::find(all, signals::kCpuWait, &Series::signal);
   if (series == all.end() || series->segments.empty()) return Nanos{};
   const auto& segments = series->segments;
   // The CPU wait counter is sampled, so use the last sample before the time range and the first after it.

@@ -53,14 +53,14 @@ class Availability {
       const std::string node = label_of(series, "node");
       if (at > run_.whole.from && !was_ended_by_fault(node, at)) crashed.emplace(node, at);
     };
-    for (const Series* series : own({"process.up"})) {
+    for (const Series* series : own({signals::kProcessUp})) {
       const Stretches up = where(*series, is_up, run_.whole);
       run_.observed(Invariant::kProcessCrashed, !up.empty() && up.back().until == run_.whole.until);
       const Stretches down = where(*series, is_down, run_.whole);
       const auto after_up = [&](const Stretch& stretch) { return !up.empty() && up.front().from < stretch.from; };
       if (!std::ranges::all_of(down, after_up)) continue;  // it was not running at the start
       for (const Stretch& stretch : down) add(*series, stretch.from);
-      if (const Series* restarts = on_node("process.restarts", label_of(*series, "node"))) {
+      if (const Series* restarts = on_node(signals::kProcessRestarts, label_of(*series, "node"))) {
         for (const MonoTime at : rises(*restarts)) add(*series, at);
       }
     }
@@ -76,7 +76,8 @@ class Availability {
     const std::vector<Series> clients = client_results();
     Group serving;
     for (const Series& client : clients) serving.push_back(&client);
-    if (serving.empty()) serving = own({"scheduler.accepts", "master.serves", "coordinator.serves"});
+    if (serving.empty())
+      serving = own({signals::kSchedulerAccepts, signals::kMasterServes, signals::kCoordinatorServes});
     if (serving.empty() || !is_up(TallyLine(serving, false).at(before_faults()))) return;
     // In some systems only the leader serves.
     const bool all_serve = !is_down(TallyLine(serving, false).at(before_faults()));
@@ -118,7 +119,7 @@ class Availability {
   }
 
   void check_elections(Nanos election) {
-    const Group leaders = own({"coordinator.leads", "master.leads"});
+    const Group leaders = own({signals::kCoordinatorLeads, signals::kMasterLeads});
     if (leaders.empty()) return;
     const TallyLine any(leaders, false);
     run_.observed(Invariant::kNeedlessElection,
@@ -141,12 +142,13 @@ class Availability {
     const MonoTime end = run_.whole.until - 1ms;
     const bool is_due =
         std::ranges::all_of(run_.faults, [&](const auto& fault) { return lingering(fault).until < end; });
-    for (const auto& [group, verb] : {std::pair{own({"coordinator.serves", "master.serves"}), "served clients"},
-                                      {own({"coordinator.leads", "master.leads"}), "led"}}) {
+    for (const auto& [group, verb] :
+         {std::pair{own({signals::kCoordinatorServes, signals::kMasterServes}), "served clients"},
+          {own({signals::kCoordinatorLeads, signals::kMasterLeads}), "led"}}) {
       const TallyLine line(group, false);
       const int before = line.at(before_faults()).positive, after = line.at(end).positive;
       if (before == 0) continue;
-      const bool must_equal = group.front()->signal.ends_with(".leads");
+      const bool must_equal = signals::is_leadership(group.front()->signal);
       const auto differs = [&](const Tally& now) {
         return now.positive + now.unknown < before || (must_equal && now.positive > before);
       };
@@ -228,7 +230,7 @@ class Availability {
 
   [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
     const auto reaches = [&](const std::string& voter) {
-      const Series* up = on_node("process.up", voter);
+      const Series* up = on_node(signals::kProcessUp, voter);
       if (up != nullptr && !where(*up, is_down, time).empty()) return false;
       return std::ranges::none_of(run_.faults, [&](const FaultProof& fault) {
         return lingering(fault).from < time.until && time.from < lingering(fault).until &&
@@ -246,7 +248,7 @@ class Availability {
         leads.segments, [&](const Segment& segment) { return segment.from >= led.until && segment.value; });
     const MonoTime known = std::min(run_.whole.until, next == leads.segments.end() ? MonoTime::max() : next->from);
     const auto kept_majority = [&](MonoTime at) { return has_quorum(node, {std::min(at, led.until) - election, at}); };
-    const Series* terms = on_node("coordinator.term", node);
+    const Series* terms = on_node(signals::kCoordinatorTerm, node);
     if (known > led.until && kept_majority(known)) {
       run_.observed(Invariant::kNeedlessElection,
                     terms != nullptr && terms->at(known) && terms->at(known) == terms->at(led.until - 1ms));
@@ -266,7 +268,7 @@ class Availability {
     std::set<MonoTime> edges{before_faults(), run_.whole.until};
     for (const FaultProof& fault : run_.faults)
       edges.insert({in_force(fault).from, in_force(fault).until, lingering(fault).until});
-    for (const Series* up : own({"process.up"})) {
+    for (const Series* up : own({signals::kProcessUp})) {
       for (const Stretch& down : where(*up, is_down, {before_faults(), run_.whole.until}))
         edges.insert({down.from, down.until});
     }

@@ -17,7 +17,7 @@ std::string label_of(const Series& series, const char* name) {
   return found == series.labels.end() ? "" : found->second;
 }
 
-bool is_health_check(std::string_view signal) { return own_signal(signal) && signal.ends_with(".ok"); }
+bool is_health_check(std::string_view signal) { return signals::is_health_check(signal); }
 
 Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> planned, Stretch length)
     : report(recorded), whole(length), faulty(length) {

@@ -107,9 +107,10 @@ const InvariantViolation* Invariants::find(Invariant code) const {
 }
 
 bool is_used_by_invariants(std::string_view signal) {
-  return invariants::is_health_check(signal) || signal == "write.lost" || signal == "app.answers" ||
-         signal.starts_with("member.") || signal.starts_with("master.") || signal.starts_with("process.") ||
-         signal.starts_with("scheduler.") || signal.starts_with("coordinator.");
+  return invariants::is_health_check(signal) || signal == signals::kWriteLost || signal == signals::kAppAnswers ||
+         signals::kMemberFamily.has(signal) || signals::kMasterFamily.has(signal) ||
+         signals::kProcessFamily.has(signal) || signals::kSchedulerFamily.has(signal) ||
+         signals::kCoordinatorFamily.has(signal);
 }
 
 Invariants check_invariants(const RunReport& report, std::span<const FaultProof> faults) {
@@ -122,7 +123,7 @@ Invariants check_invariants(const RunReport& report, std::span<const FaultProof>
   if (!whole) return {};
   Evaluation run(report, faults, *whole);
   const std::vector<RecordedSystem> systems = recorded_systems(report.run);
-  for (const auto& [name, writers] : run.by("write.lost", "system")) {
+  for (const auto& [name, writers] : run.by(signals::kWriteLost, "system")) {
     const auto system = std::ranges::find(systems, name, &RecordedSystem::name);
     check_history(run, system == systems.end() ? RecordedSystem{name} : *system, writers);
   }

@@ -68,7 +68,7 @@ class SignalChecks {
   }
 
   void instances() {
-    const Group all = run_.by("app.answers", "")[""];
+    const Group all = run_.by(signals::kAppAnswers, "")[""];
     const TallyLine everywhere(all, true), outside(spared(all), true);
     const Tally before = outside.at(run_.faulty.from - 1ms);
     const auto below = [&](double least) {
@@ -156,9 +156,9 @@ class SignalChecks {
   }
 
   void members() {
-    auto nodes = run_.by("member.unreachable", "node");
+    auto nodes = run_.by(signals::kMemberUnreachable, "node");
     const bool is_marked = !nodes.empty();  // the system explicitly marks nodes as unreachable
-    if (!is_marked) nodes = run_.by("member.state", "node");
+    if (!is_marked) nodes = run_.by(signals::kMemberState, "node");
     std::vector<std::pair<std::string, Stretches>> each;
     bool was_observed = false;
     for (const auto& entry : nodes) {
@@ -198,7 +198,7 @@ class SignalChecks {
   void leaders() {
     std::set<std::string> systems;  // each is reported once, whichever *.leads signals it has
     bool was_observed = false, may_overlap = false;
-    for (const char* signal : {"master.leads", "scheduler.leads", "coordinator.leads"}) {
+    for (const char* signal : {signals::kMasterLeads, signals::kSchedulerLeads, signals::kCoordinatorLeads}) {
       for (const auto& [system, group] : run_.by(signal, "system")) {
         const TallyLine line(group, false);
         was_observed = was_observed || line.at(run_.faulty.from).known() > 0;
@@ -241,9 +241,9 @@ class SignalChecks {
   }
 
   static constexpr std::pair<const char*, const char*> kServiceSignals[] = {
-      {"scheduler.accepts", "accepted changes"}, {"master.serves", "served clients"},
-      {"coordinator.serves", "served clients"},  {"master.leads", "was the leader"},
-      {"scheduler.leads", "was the leader"},     {"coordinator.leads", "was the leader"}};
+      {signals::kSchedulerAccepts, "accepted changes"}, {signals::kMasterServes, "served clients"},
+      {signals::kCoordinatorServes, "served clients"},  {signals::kMasterLeads, "was the leader"},
+      {signals::kSchedulerLeads, "was the leader"},     {signals::kCoordinatorLeads, "was the leader"}};
 
   Evaluation& run_;
   std::set<std::string> hit_;

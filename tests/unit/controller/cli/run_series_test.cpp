@@ -67,7 +67,7 @@ TEST(RunSeries, ResumesAfterRunsOfExactlyThisThatSaidSomething) {
   ASSERT_TRUE(store->put_phases(
       6, std::vector<PhaseRecord>{{"baseline", -kTen, 0, 0, kTen}, {"recovery", 0, kTen, kTen, 2 * kTen}}));
   for (const double second : {10.0, 20.0}) {
-    const Sample waited{std::string(kCpuWait), {}, MonoTime{from_seconds(second)}, second};
+    const Sample waited{signals::kCpuWait, {}, MonoTime{from_seconds(second)}, second};
     ASSERT_TRUE(store->add_samples(6, std::vector<Store::SeriesSample>{{&waited, Nanos{kTen}}}));
   }
   RunRecord edited = same;

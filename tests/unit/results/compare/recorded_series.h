@@ -56,7 +56,7 @@ class RecordedSeries : public ResultsTest {
                                       {"cut", 0, 20 * kSecond, 10 * kSecond, 30 * kSecond},
                                       {"recovery", 20 * kSecond, 30 * kSecond, 30 * kSecond, 40 * kSecond}}));
     for (const double at : {10.0, 40.0}) {
-      const Sample waited{std::string(kCpuWait), {}, MonoTime{from_seconds(at)}, at * as.cpu_wait};
+      const Sample waited{signals::kCpuWait, {}, MonoTime{from_seconds(at)}, at * as.cpu_wait};
       ASSERT_TRUE(add(*id, waited, std::chrono::hours(1)));
     }
     if (as.shop_gone > 0) {

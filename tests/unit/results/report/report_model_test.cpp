@@ -146,7 +146,7 @@ TEST_F(ModelTest, EveryFormatHasTheCodesAndWhatQualifiesAPass) {
   EXPECT_THAT(all_formats(), Each(AllOf(Not(HasSubstr("DEVIATION")), Not(HasSubstr("CPU")))));
   run_.verdicts[0].verdict = "known-deviation";
   run_.verdicts[0].deviation = "etcd-no-prevote";
-  observe(std::string(kCpuWait), {}, {{0, 0}, {90, 80}});
+  observe(signals::kCpuWait, {}, {{0, 0}, {90, 80}});
   observe("write.lost", {}, {{70, 451}});
   EXPECT_THAT(all_formats(), Each(AllOf(HasSubstr("KNOWN DEVIATION etcd-no-prevote"), HasSubstr("short of CPU"),
                                         HasSubstr("451 acknowledged writes were lost"))));

@@ -12,7 +12,7 @@ class SlowProbesTest : public ::testing::Test {
  protected:
   static MonoTime second(int count) { return MonoTime{std::chrono::seconds(count)}; }
   void probe_took(const std::string& node, int at, int milliseconds) {
-    slow_.add({std::string(kProbeLatency),
+    slow_.add({signals::kProbeLatency,
                {{"node", node}, {"system", "mesos"}, {"probe", "state"}},
                second(at),
                latency_ms(std::chrono::milliseconds(milliseconds))});

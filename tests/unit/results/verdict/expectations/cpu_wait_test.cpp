@@ -12,9 +12,8 @@ using testing::HasSubstr;
 // 8.7 s, of which `for` forgives 8.
 TEST(CpuWait, ExcusesWhatForDoesNotForgive) {
   const auto judged = [](double waited, double hold) {
-    return judge(always("sum(app.answers) == 1", hold),
-                 {instance("1", "a1", {{0, 1}, {20, 0}, {28.7, 1}}),
-                  series(std::string(kCpuWait), {}, {{0, 50}, {29, 50 + waited}})});
+    return judge(always("sum(app.answers) == 1", hold), {instance("1", "a1", {{0, 1}, {20, 0}, {28.7, 1}}),
+                                                         series(signals::kCpuWait, {}, {{0, 50}, {29, 50 + waited}})});
   };
   const Verdict starved = judged(0.8, 8);
   EXPECT_EQ(starved.kind, VerdictKind::kInconclusive);
@@ -28,7 +27,7 @@ TEST(CpuWait, ExcusesWhatForDoesNotForgive) {
 TEST(CpuWait, ExcusesWhatCameNoMoreThanThatLate) {
   const auto judged = [](const Points& waited) {
     std::vector<Series> all = holds_from(60);
-    all.push_back(series(std::string(kCpuWait), {}, waited));
+    all.push_back(series(signals::kCpuWait, {}, waited));
     return judge(through_recovery(eventually("sum(app.answers) >= 1", "40s")), all);
   };
   const Verdict starved = judged({{0, 5}, {9, 7}, {30, 12}, {60.5, 17}});
@@ -42,7 +41,7 @@ TEST(CpuWait, ExcusesWhatCameNoMoreThanThatLate) {
 TEST(CpuWait, ExcusesWhatNeverCameFromHalfOfTheTimeOn) {
   const auto judged = [](double waited) {
     std::vector<Series> all = holds_from(60);
-    all.push_back(series(std::string(kCpuWait), {}, {{0, 5}, {10, 7}, {99, 7 + waited}}));
+    all.push_back(series(signals::kCpuWait, {}, {{0, 5}, {10, 7}, {99, 7 + waited}}));
     return judge(through_recovery(eventually("sum(app.answers) >= 2", "10s")), all);
   };
   const Verdict starved = judged(45);
@@ -54,9 +53,8 @@ TEST(CpuWait, ExcusesWhatNeverCameFromHalfOfTheTimeOn) {
 
 TEST(CpuWait, ExcusesALongViolationFromHalfOfTheTimeOn) {
   const auto judged = [](double waited, double hold) {
-    return judge(always("sum(app.answers) == 1", hold),
-                 {instance("1", "a1", {{0, 1}, {12, 0}, {27, 1}}),
-                  series(std::string(kCpuWait), {}, {{0, 50}, {28, 50 + waited}})});
+    return judge(always("sum(app.answers) == 1", hold), {instance("1", "a1", {{0, 1}, {12, 0}, {27, 1}}),
+                                                         series(signals::kCpuWait, {}, {{0, 50}, {28, 50 + waited}})});
   };
   EXPECT_EQ(judged(7.5, 2).kind, VerdictKind::kInconclusive);
   EXPECT_EQ(judged(7.4, 2).kind, VerdictKind::kRefuted);
@@ -67,7 +65,7 @@ TEST(CpuWait, ExcusesALongViolationFromHalfOfTheTimeOn) {
 TEST(CpuWait, ExcusesATotalThatIsOverItsLimitByNoMore) {
   const auto code = [](const Expectation& expectation, double waited) {
     return judge(tolerating(5, expectation), {instance("1", "a1", {{0, 1}, {20, 0}, {23, 1}, {30, 0}, {33, 1}}),
-                                              series(std::string(kCpuWait), {}, {{0, 0}, {25, 0}, {34, waited}})})
+                                              series(signals::kCpuWait, {}, {{0, 0}, {25, 0}, {34, waited}})})
         .code;
   };
   EXPECT_EQ(code(always("sum(app.answers) == 1"), 1), VerdictCode::kShortOfCpu);
@@ -79,7 +77,7 @@ TEST(CpuWait, ExcusesATotalThatIsOverItsLimitByNoMore) {
 TEST(CpuWait, HidesNoKnownDeviation) {
   const Expectation expectation = eventually("sum(app.answers) >= 1", "10s");
   std::vector<Series> all = holds_from(21);
-  all.push_back(series(std::string(kCpuWait), {}, {{0, 0}, {22, 5}}));
+  all.push_back(series(signals::kCpuWait, {}, {{0, 0}, {22, 5}}));
   EXPECT_EQ(judge(expectation, all).kind, VerdictKind::kInconclusive);
   JudgeContext around = context();
   around.known_deviations = {{"late", expectation.id, eventually("sum(app.answers) >= 1", "12s")}};
