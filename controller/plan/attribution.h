@@ -7,8 +7,7 @@
 //     other nodes. Its addresses are omitted, unless the cluster file lists an address of the node in it. An unused
 //     bridge network does not affect wider or narrower networks of other nodes.
 //   - In a large cluster, a prefix that the cluster file lists for a node stands for its containers in that prefix.
-//   Only
-//     the first of them is kept, so that the other nodes check their routes to the prefix.
+//     Only the first of them is kept, so that the other nodes check their routes to the prefix.
 #pragma once
 
 #include <map>

@@ -124,9 +124,10 @@ TEST_F(Kubeconfig, APluginGetsTheClusterAsForGke) {
 }
 
 TEST_F(Kubeconfig, APluginMayPrintALoginPromptAsForAks) {
-  EXPECT_TRUE(with_plugin(
-      R"(echo 'sign in' >&2; echo '{"status": {"token": "aks.example", "expirationTimestamp": "9999-01-01T00:00:00Z"}}')",
-      "env: null, interactiveMode: IfAvailable"));
+  EXPECT_TRUE(
+      with_plugin(R"(echo 'sign in' >&2; )"
+                  R"(echo '{"status": {"token": "aks.example", "expirationTimestamp": "9999-01-01T00:00:00Z"}}')",
+                  "env: null, interactiveMode: IfAvailable"));
 }
 
 TEST_F(Kubeconfig, APluginMayReturnACertificate) {

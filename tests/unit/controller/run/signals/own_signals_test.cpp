@@ -25,7 +25,8 @@ name = "a"
 node = [{ name = "a1", addresses = ["10.66.1.1"], agent = "unix:/a1" }]
 [[region.zone]]
 name = "b"
-node = [{ name = "b1", addresses = ["10.66.2.1"], agent = "unix:/b1" }, { name = "b2", addresses = ["10.66.2.2"], agent = "none" }]
+node = [{ name = "b1", addresses = ["10.66.2.1"], agent = "unix:/b1" },
+        { name = "b2", addresses = ["10.66.2.2"], agent = "none" }]
 [[signal]]
 name = "shop"
 http = "http://shop.example/health"

@@ -154,12 +154,12 @@ void SimulatedFleet::observe(std::size_t node) {
       seen.set_error("connection refused");
     } else if (probe.has_http()) {
       seen.set_status(200);
-      seen.set_body(
-          !probe.id().ends_with("/status")
-              ? R"({"health": "true"})"
-              : fmt::format(
-                    R"({{"header": {{"member_id": "{}"}}, "leader": "{}", "raftTerm": "2", "raftIndex": "{}", "version": "3.4.23{}"}})",
-                    node + 1, does_.leader + 1, here.raft_index, std::string(std::exchange(does_.padding, 0), 'x')));
+      seen.set_body(!probe.id().ends_with("/status")
+                        ? R"({"health": "true"})"
+                        : fmt::format(R"({{"header": {{"member_id": "{}"}}, "leader": "{}", "raftTerm": "2", )"
+                                      R"("raftIndex": "{}", "version": "3.4.23{}"}})",
+                                      node + 1, does_.leader + 1, here.raft_index,
+                                      std::string(std::exchange(does_.padding, 0), 'x')));
     }
   }
   // A disconnected agent keeps its path counters of each second, and of the instants that it was sent.

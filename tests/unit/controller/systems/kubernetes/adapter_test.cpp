@@ -370,7 +370,8 @@ TEST_F(Kubernetes, RejectsWrongOptionsOfACanary) {
 
 TEST(KubernetesApp, AForgottenSelectorDoesNotMakeItACanary) {
   const std::string canary = R"(name = "c"
-region = [{name = "r", zone = [{name = "a", node = [{name = "a1", roles = ["agent"], addresses = ["10.66.1.1"], agent = "none"}]}]}]
+region = [{name = "r", zone = [{name = "a", node = [
+  {name = "a1", roles = ["agent"], addresses = ["10.66.1.1"], agent = "none"}]}]}]
 system = [{name = "k", kind = "kubernetes", nodes = "all", options = {namespace = "chaos"}}]
 [[app]]
 name = "shop"

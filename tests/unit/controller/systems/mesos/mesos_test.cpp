@@ -175,7 +175,8 @@ TEST_F(MesosTest, TasksFollowTheStream) {
   EXPECT_EQ(value_of(samples, "app.instances", pa31), 1);
   const std::string update =
       R"({"type":"TASK_UPDATED","task_updated":{"framework_id":{"value":"8c072a58-d167-4e91-9d6a-26b47af3da9f-0003"},)"
-      R"("status":{"task_id":{"value":"pa-31"},"state":"TASK_UNREACHABLE","reason":"REASON_AGENT_REMOVED"},"state":"TASK_UNREACHABLE"}})";
+      R"("status":{"task_id":{"value":"pa-31"},"state":"TASK_UNREACHABLE","reason":"REASON_AGENT_REMOVED"},)"
+      R"("state":"TASK_UNREACHABLE"}})";
   samples = ask(kM1, "events", update);
   EXPECT_EQ(value_of(samples, "app.instances", pa31), 0);
   EXPECT_EQ(value_of(samples, "app.instances", {{"app", "pa-31"}, {"zone", "a"}, {"state", "unreachable"}}), 1);
