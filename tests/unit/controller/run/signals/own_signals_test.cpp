@@ -72,7 +72,7 @@ TEST_F(OwnSignals, AreQueriedByEveryAgentWithItsCredentials) {
   const auto names = hub_->used_names();
   ASSERT_THAT(names[0], SizeIs(1)) << "pinned before the fault";
   EXPECT_EQ(names[0].begin()->name, "shop.example");
-  EXPECT_EQ(names[0].begin()->user, "own.toml:10:1: signal 'shop'");
+  EXPECT_EQ(names[0].begin()->user, "own.toml:11:1: signal 'shop'");
 }
 
 TEST_F(OwnSignals, OfTheControllersMachineAreQueriedThere) {
