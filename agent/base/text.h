@@ -11,6 +11,13 @@
 
 namespace zq {
 
+// Classes of ASCII characters. Unlike those of <cctype>, they ignore the locale and accept any char.
+constexpr bool is_digit(char c) { return c >= '0' && c <= '9'; }
+constexpr bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
+constexpr bool is_name_character(char c) { return is_letter(c) || is_digit(c) || c == '-' || c == '_' || c == '.'; }
+// Returns whether a byte of UTF-8 belongs to the same character as the byte before it.
+constexpr bool continues_code_point(char byte) { return (static_cast<unsigned char>(byte) & 0xc0U) == 0x80U; }
+
 // Replaces every occurrence of `what`, which must not be empty, by `by`. Inserted text is not searched again.
 void replace_all(std::string& text, std::string_view what, std::string_view by);
 

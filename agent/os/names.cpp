@@ -82,8 +82,6 @@ FoundName look_up_name(const std::string& name) {
 bool is_host_name(std::string_view text) {
   if (text.ends_with('.')) text.remove_suffix(1);
   if (text.empty() || text.size() > kLongestName) return false;
-  const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
-  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
   bool has_letter = false;  // without a letter in the last label, the text could be an address
   char before = '.';
   for (const char c : text) {

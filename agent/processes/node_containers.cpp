@@ -25,8 +25,8 @@ bool is_below(const std::string& path, const std::string& top) { return path == 
 // Returns whether `text` has 64 consecutive hexadecimal digits: a container ID of Docker, containerd, CRI-O or Podman.
 bool has_container_id(std::string_view text) {
   constexpr std::ptrdiff_t kDigits = 64;
-  const auto is_digit = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
-  return std::search_n(text.begin(), text.end(), kDigits, true, [&](char c, bool) { return is_digit(c); }) !=
+  const auto is_hex_digit = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
+  return std::search_n(text.begin(), text.end(), kDigits, true, [&](char c, bool) { return is_hex_digit(c); }) !=
          text.end();
 }
 

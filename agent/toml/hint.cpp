@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "agent/base/text.h"
+
 namespace zq {
 namespace {
 
@@ -35,15 +37,13 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
   return last[b.size()];
 }
 
-bool is_inside_character(char byte) { return (static_cast<unsigned char>(byte) & 0xc0U) == 0x80U; }
-
 // Shortens a text above `longest` bytes to "beginning...end", without splitting a UTF-8 character.
 std::string without_middle(std::string_view text, std::size_t longest) {
   if (text.size() <= longest) return std::string(text);
   std::size_t begin = longest / 2;
   std::size_t end = text.size() - longest / 2;
-  while (begin > 0 && is_inside_character(text[begin])) --begin;
-  while (end < text.size() && is_inside_character(text[end])) ++end;
+  while (begin > 0 && continues_code_point(text[begin])) --begin;
+  while (end < text.size() && continues_code_point(text[end])) ++end;
   return fmt::format("{}...{}", text.substr(0, begin), text.substr(end));
 }
 

@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <cctype>
 
+#include "agent/base/text.h"
+
 namespace zq {
 namespace {
 
-bool is_letter(char c) { return c >= 'a' && c <= 'z'; }
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
+bool is_lower_case(char c) { return c >= 'a' && c <= 'z'; }
 constexpr std::size_t kLongestHost = 63, kLongestOther = 40;
 
 }  // namespace
@@ -16,12 +17,12 @@ bool is_name(std::string_view text, NameRule rule) {
   if (text.empty() || text.size() > (rule == NameRule::kHost ? kLongestHost : kLongestOther)) return false;
   const bool starts_with_letter = rule == NameRule::kWord || rule == NameRule::kSignal;
   const auto inside = [&](char c) {
-    return is_letter(c) || is_digit(c) || (c == '-' && rule != NameRule::kSignal) ||
+    return is_lower_case(c) || is_digit(c) || (c == '-' && rule != NameRule::kSignal) ||
            (c == '.' && rule == NameRule::kHost) || (c == '_' && starts_with_letter);
   };
   if (!std::all_of(text.begin(), text.end(), inside)) return false;
-  const auto at_end = [](char c) { return is_letter(c) || is_digit(c); };
-  return starts_with_letter ? is_letter(text.front()) : at_end(text.front()) && at_end(text.back());
+  const auto at_end = [](char c) { return is_lower_case(c) || is_digit(c); };
+  return starts_with_letter ? is_lower_case(text.front()) : at_end(text.front()) && at_end(text.back());
 }
 
 std::string_view describe(NameRule rule) {

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/toml/hint.h"
 
@@ -16,13 +17,11 @@ constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 constexpr std::uint32_t kBetweenMarks = 64;
 constexpr std::size_t kDeepest = 256;  // maximum nesting depth of tables and arrays
 
-bool is_continuation(char byte) { return (static_cast<unsigned char>(byte) & 0xc0U) == 0x80U; }
-
 // Advances `place`, which must not be at the end of the text, by one character. Returns its size in bytes.
 std::size_t advance(std::string_view text, TextPlace& place) {
   const bool newline = text[place.offset] == '\n';
   std::size_t bytes = 1;
-  while (place.offset + bytes < text.size() && is_continuation(text[place.offset + bytes])) ++bytes;
+  while (place.offset + bytes < text.size() && continues_code_point(text[place.offset + bytes])) ++bytes;
   place.offset += bytes;
   place.line += newline ? 1 : 0;
   place.column = newline ? 1 : place.column + 1;

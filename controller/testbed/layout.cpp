@@ -3,15 +3,13 @@
 #include <algorithm>
 #include <map>
 
+#include "agent/base/text.h"
+
 namespace zq::testbed {
 namespace {
 
 // Limits the length of names, so that the path of a node's unix socket stays within the kernel's 107 bytes.
 constexpr std::size_t kMaxName = 24;
-
-bool is_name_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-}
 
 std::string at(const Position& position) { return position.line == 0 ? std::string() : position.to_string() + ": "; }
 

@@ -22,8 +22,6 @@ constexpr std::size_t kLongestName = 40;   // words up to this length stay whole
 constexpr std::size_t kLongestRule = 80;   // longest line under a column title
 constexpr std::size_t kUnknownWidth = 80;  // for a terminal that reports no usable width
 
-bool continues_code_point(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80U; }
-
 // Returns the size in bytes of the first `count` code points.
 std::size_t bytes_of(std::string_view text, std::size_t count) {
   std::size_t at = 0;

@@ -62,7 +62,7 @@ std::string mail_text(std::string text) {
   while (!text.empty()) {
     std::size_t size = std::min(text.size(), kPart);
     // Do not split a UTF-8 sequence, which has at most four bytes.
-    for (int back = 0; back < 3 && size < text.size() && (text[size] & 0xc0) == 0x80; ++back) --size;
+    for (int back = 0; back < 3 && size < text.size() && continues_code_point(text[size]); ++back) --size;
     encoded += (encoded.empty() ? "=?UTF-8?B?" : "\n =?UTF-8?B?") + to_base64(text.substr(0, size)) + "?=";
     text.erase(0, size);
   }

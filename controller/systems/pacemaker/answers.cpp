@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "agent/base/text.h"
 #include "controller/systems/common/text.h"
 #include "controller/systems/common/xml.h"
 
@@ -85,7 +86,7 @@ bool is_instance_of(const std::string& resource, const std::string& app) {
   if (resource.size() == app.size()) return true;
   const std::string rest = resource.substr(app.size() + 1);
   return (resource[app.size()] == '-' || resource[app.size()] == ':') && !rest.empty() &&
-         std::ranges::all_of(rest, [](char letter) { return letter >= '0' && letter <= '9'; });
+         std::ranges::all_of(rest, is_digit);
 }
 
 }  // namespace zq

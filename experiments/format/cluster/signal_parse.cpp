@@ -32,12 +32,7 @@ bool is_http_url(std::string_view text) {
   return url.port != 0 && (address || is_host_name(url.host));
 }
 
-bool is_http_word(std::string_view text) {
-  return !text.empty() && std::ranges::all_of(text, [](char letter) {
-    return (letter >= 'a' && letter <= 'z') || (letter >= 'A' && letter <= 'Z') || (letter >= '0' && letter <= '9') ||
-           letter == '-' || letter == '_' || letter == '.';
-  });
-}
+bool is_http_word(std::string_view text) { return !text.empty() && std::ranges::all_of(text, is_name_character); }
 
 class SignalReader {
  public:

@@ -3,14 +3,13 @@
 #include <charconv>
 #include <cstdint>
 
+#include "agent/base/text.h"
 #include "agent/base/time.h"
 
 namespace zq {
 namespace {
 
 // The functions of <cctype> depend on the locale, and are undefined for negative chars.
-bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_space(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
 bool in_word(char c) { return is_letter(c) || is_digit(c) || c == '_' || c == '.'; }
 bool in_bare_value(char c) { return in_word(c) || c == '-' || c == ':' || c == '/'; }

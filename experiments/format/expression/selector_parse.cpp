@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 
 namespace zq {
@@ -25,10 +26,6 @@ struct Token {
   [[nodiscard]] bool is(std::string_view symbol) const { return kind == Kind::kSymbol && text == symbol; }
   [[nodiscard]] std::string describe() const { return kind == Kind::kEnd ? "the end" : fmt::format("'{}'", text); }
 };
-
-bool is_name_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
-}
 
 const std::vector<std::string>& kinds() {
   static const std::vector<std::string> kKinds{"zone", "region", "role", "node"};
@@ -84,7 +81,7 @@ class SelectorParser {
     } else {
       token_.kind = Token::Kind::kSymbol;
       // Consume a whole UTF-8 character, so that messages can quote it.
-      while (at_ + length < text_.size() && (static_cast<unsigned char>(text_[at_ + length]) & 0xc0U) == 0x80U) {
+      while (at_ + length < text_.size() && continues_code_point(text_[at_ + length])) {
         ++length;
       }
     }
