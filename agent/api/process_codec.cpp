@@ -65,14 +65,4 @@ zonequake::ProcessReply to_wire(const std::vector<ProcessResult>& results) {
   return reply;
 }
 
-Result<std::vector<ProcessResult>> read_process_results(const zonequake::ProcessReply& reply) {
-  std::vector<ProcessResult> results;
-  for (const auto& message : reply.results()) {
-    ZQ_TRY(auto action, read_action(message.action()));
-    results.push_back({std::move(action), mono_from_ns(message.began_mono_ns()), mono_from_ns(message.done_mono_ns()),
-                       message.error(), message.processes()});
-  }
-  return results;
-}
-
 }  // namespace zq

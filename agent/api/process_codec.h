@@ -17,6 +17,5 @@ Result<std::vector<ProcessAction>> read_process_actions(const ProcessActions& me
 
 // Builds the reply to process actions. Its `done_mono_ns` is the time when the last undelayed action finished.
 [[nodiscard]] zonequake::ProcessReply to_wire(const std::vector<ProcessResult>& results);
-Result<std::vector<ProcessResult>> read_process_results(const zonequake::ProcessReply& reply);
 
 }  // namespace zq

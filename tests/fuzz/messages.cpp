@@ -63,8 +63,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (kind == 4) {
     zonequake::ProcessRequest request;
     if (request.ParseFromString(bytes)) (void)read_process_actions(request.actions());
-    zonequake::ProcessReply reply;
-    if (reply.ParseFromString(bytes)) (void)read_process_results(reply);
   }
   if (kind == 5) {
     check_stored<zonequake::WindowEvidence>(bytes);

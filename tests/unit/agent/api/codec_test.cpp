@@ -145,7 +145,17 @@ TEST(ProcessCodec, ReadsWhatItWrites) {
                          .processes = dice.roll(0, 100)});
     }
     ASSERT_EQ(value(read_process_actions(sent(request).actions())), actions);
-    ASSERT_EQ(value(read_process_results(sent(to_wire(results)))), results);
+    const zonequake::ProcessReply reply = sent(to_wire(results));
+    ASSERT_EQ(reply.results_size(), request.actions_size());
+    for (int i = 0; i < reply.results_size(); ++i) {
+      const zonequake::ProcessResult& message = reply.results(i);
+      const ProcessResult& result = results[static_cast<std::size_t>(i)];
+      EXPECT_EQ(message.action().SerializeAsString(), request.actions(i).SerializeAsString());
+      EXPECT_EQ(message.began_mono_ns(), to_ns(result.began));
+      EXPECT_EQ(message.done_mono_ns(), to_ns(result.done));
+      EXPECT_EQ(message.error(), result.error);
+      EXPECT_EQ(message.processes(), result.processes);
+    }
   }
 }
 
