@@ -12,6 +12,8 @@
 
 namespace zq {
 
+struct RunReport;  // results/report/run_report.h
+
 // What one alerting rule did between the start of the first fault and the end of the run.
 struct AlertResult {
   enum class State { kFired, kPreexisting, kUnknown, kQuiet };

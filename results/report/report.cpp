@@ -209,10 +209,6 @@ std::string render_section(const RunReport& report, Section section) {
 
 }  // namespace
 
-bool says_something(RunVerdict verdict) {
-  return verdict == RunVerdict::kPassed || verdict == RunVerdict::kFailed || verdict == RunVerdict::kInconclusive;
-}
-
 Style style_of(RunVerdict verdict) {
   if (verdict == RunVerdict::kPassed) return Style::kGood;
   return verdict == RunVerdict::kFailed ? Style::kBad : Style::kWarning;

@@ -35,7 +35,4 @@ Result<std::string> render_run(const Store& store, RunId run, const std::set<Sec
 // Returns the run's verdict as text, or "unfinished" in a backup that was made while the run was in progress.
 [[nodiscard]] std::string_view verdict_word(const RunRecord& run);
 
-// Returns whether the verdict is a result about the cluster: passed, failed or inconclusive.
-[[nodiscard]] bool says_something(RunVerdict verdict);
-
 }  // namespace zq

@@ -12,7 +12,6 @@
 #include "agent/base/list.h"
 #include "results/report/alerts.h"
 #include "results/report/table.h"
-#include "results/store/operations.h"
 #include "results/verdict/invariants/invariants.h"
 
 namespace zq {
@@ -35,19 +34,6 @@ void name_groups(RunReport& report) {
   }
 }
 
-// Truncates the phases where the run's recording ends. A phase is stored with its planned end until it is over.
-void end_phases(RunReport& report) {
-  const std::int64_t end = report.recorded_until_mono_ns;
-  for (PhaseRecord& phase : report.phases) {
-    if (phase.from_mono_ns && *phase.from_mono_ns > end) phase.from_mono_ns.reset();
-    if (!phase.from_mono_ns) {
-      phase.until_mono_ns.reset();
-    } else if (phase.until_mono_ns) {
-      phase.until_mono_ns = std::min(*phase.until_mono_ns, end);
-    }
-  }
-}
-
 // Older runs did not store an expectation's phase, so this derives it from the time that decided the expectation.
 void name_phases(RunReport& report) {
   constexpr std::int64_t kRounding = 1'000'000;  // ns
@@ -64,30 +50,12 @@ void name_phases(RunReport& report) {
 }  // namespace
 
 Result<RunReport> RunReport::load(const Store& store, RunId run) {
+  const auto is_needed = [](const std::string& signal) {
+    return is_used_by_invariants(signal) || is_alert_signal(signal);
+  };
   RunReport report;
-  ZQ_TRY(report.run, store.run(run));
-  ZQ_TRY(report.phases, store.phases(run));
-  ZQ_TRY(report.nodes, store.nodes(run));
-  ZQ_TRY(report.verdicts, store.verdicts(run));
-  ZQ_TRY(report.evidence, store.evidence(run));
-  ZQ_TRY(report.paths, store.paths(run));
-  ZQ_TRY(report.measurements, store.measurements(run));
-  ZQ_TRY(report.queues, store.queues(run));
-  ZQ_TRY(report.processes, store.processes(run));
-  ZQ_TRY(report.events, store.events(run));
-  ZQ_TRY(report.operations, recorded_operations(store, run));
-  ZQ_TRY(std::vector<std::string> signals, store.signals(run));
-  std::erase_if(signals,
-                [](const std::string& name) { return !is_used_by_invariants(name) && !is_alert_signal(name); });
-  signals.emplace_back(signals::kCpuWait);
-  ZQ_TRY(report.series, store.series(run, signals));
-  if (report.run.goes_on()) {
-    report.recorded_until_mono_ns = to_ns(mono_now());
-  } else if (report.run.is_cut_short()) {
-    ZQ_TRY(const auto last, store.last_recorded_mono_ns(run));
-    report.recorded_until_mono_ns = last.value_or(report.run.started_mono_ns);
-  }
-  end_phases(report);
+  RecordedRun& recorded = report;
+  ZQ_TRY(recorded, RecordedRun::load(store, run, is_needed));
   name_phases(report);
   name_groups(report);
   return report;
@@ -96,12 +64,6 @@ Result<RunReport> RunReport::load(const Store& store, RunId run) {
 std::string signed_duration(std::int64_t ns) { return (ns < 0 ? "-" : "+") + format_duration(Nanos{std::abs(ns)}); }
 
 std::string around_fault(std::int64_t ns) { return ns == 0 ? "T" : "T" + signed_duration(ns); }
-
-std::int64_t RunReport::healed_mono_ns() const {
-  // The heal is the actual start of the last, fault-free phase. That is earlier than planned if a phase ended early.
-  if (phases.empty()) return recorded_until_mono_ns;
-  return phases.back().from_mono_ns.value_or(recorded_until_mono_ns);
-}
 
 std::string RunReport::instant(std::int64_t mono_ns) const {
   if (!run.fault_mono_ns) return signed_duration(mono_ns - run.started_mono_ns);

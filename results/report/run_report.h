@@ -2,38 +2,20 @@
 #pragma once
 
 #include <cstdint>
-#include <limits>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "agent/base/operation.h"
-#include "results/records/gate_records.h"
-#include "results/records/records.h"
-#include "results/store/store.h"
+#include "results/store/recorded_run.h"
 
 namespace zq {
 
-struct RunReport {
-  // Loads a run. Returns kNotFound if it does not exist.
+struct RunReport : RecordedRun {
+  // Loads a run with the series that make_report_model() needs. Returns kNotFound if it does not exist.
   static Result<RunReport> load(const Store& store, RunId run);
 
-  RunRecord run;
-  std::vector<PhaseRecord> phases;
-  std::vector<NodeRecord> nodes;
-  std::vector<VerdictRecord> verdicts;
-  std::vector<FaultEvidenceRecord> evidence;
-  std::vector<PathRecord> paths;
-  std::vector<MeasurementRecord> measurements;
-  std::vector<QueueRecord> queues;
-  std::vector<ProcessRecord> processes;
-  std::vector<EventRecord> events;
-  std::vector<Operation> operations;
-  std::vector<Series> series;  // Only the time series that make_report_model() needs.
-  // When the recording of an unfinished run ends. Its phases are truncated here, as later times are only planned.
-  std::int64_t recorded_until_mono_ns = std::numeric_limits<std::int64_t>::max();
   std::size_t width = 100;
   bool color = false;
 
@@ -41,8 +23,6 @@ struct RunReport {
   std::map<std::uint32_t, std::string> group_names;
   std::map<std::string, std::string> group_of_node;
 
-  // Returns the instant from which no fault was in force, as far as the run was recorded.
-  [[nodiscard]] std::int64_t healed_mono_ns() const;
   // Formats a time as "T+1.5s" from the fault's start, or as "+1.5s" from the run's start if there was no fault.
   [[nodiscard]] std::string instant(std::int64_t mono_ns) const;
   [[nodiscard]] std::string instant_or_never(const std::optional<std::int64_t>& mono_ns) const;

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "results/records/rounded.h"
 #include "results/report/table.h"
 #include "results/store/store.h"
 
@@ -26,8 +27,5 @@ struct VerdictDisplay {
 
 // Returns the unit of the values of an `always` or `never` expectation: "ms", "Mbit/s", or "" for a count.
 [[nodiscard]] std::string unit_of_amounts(const VerdictRecord& verdict);
-
-// Formats a duration to about two digits, such as "0.4 s", "29 s" or "1m24s".
-[[nodiscard]] std::string rounded(Nanos duration);
 
 }  // namespace zq

@@ -32,4 +32,8 @@ std::optional<RunVerdict> parse_run_verdict(std::string_view text) {
   return std::nullopt;
 }
 
+bool says_something(RunVerdict verdict) {
+  return verdict == RunVerdict::kPassed || verdict == RunVerdict::kFailed || verdict == RunVerdict::kInconclusive;
+}
+
 }  // namespace zq

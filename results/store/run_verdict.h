@@ -10,4 +10,7 @@ enum class RunVerdict { kRunning, kPassed, kFailed, kInconclusive, kInvalid, kAb
 [[nodiscard]] std::string_view to_string(RunVerdict verdict);
 [[nodiscard]] std::optional<RunVerdict> parse_run_verdict(std::string_view text);
 
+// Returns whether the verdict is a result about the cluster: passed, failed or inconclusive.
+[[nodiscard]] bool says_something(RunVerdict verdict);
+
 }  // namespace zq

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "results/report/verdict_text.h"
+#include "results/records/rounded.h"
 
 namespace zq::invariants {
 namespace {
@@ -41,7 +41,7 @@ bool separates(const FaultProof& fault, const std::string& first, const std::str
 class Availability {
  public:
   Availability(Evaluation& run, const RecordedSystem& system) : run_(run), system_(system) {
-    for (const Series& series : run.report.series) {
+    for (const Series& series : run.recorded.series) {
       if (label_of(series, "system") == system.name)
         by_node_.try_emplace({series.signal, label_of(series, "node")}, &series);
     }
@@ -165,7 +165,7 @@ class Availability {
 
  private:
   [[nodiscard]] MonoTime before_faults() const {
-    const auto& first = run_.report.run.fault_mono_ns;
+    const auto& first = run_.recorded.run.fault_mono_ns;
     return first ? mono_from_ns(*first) - 1ms : run_.whole.from;
   }
 
@@ -188,7 +188,7 @@ class Availability {
   [[nodiscard]] std::vector<Series> client_results() const {
     std::vector<Series> all;
     const Operation* previous = nullptr;
-    for (const Operation& operation : run_.report.operations) {
+    for (const Operation& operation : run_.recorded.operations) {
       if (operation.system != system_.name || operation.client != ClientKind::kWrites ||
           operation.kind != OperationKind::kWrite || !operation.end_mono_ns)
         continue;
@@ -286,13 +286,13 @@ class Availability {
 
 void check_availability(Evaluation& run, const RecordedSystem& system) {
   Availability availability(run, system);
-  if (!system.promises.exits_by_design && !run.report.run.versions.contains(kOldAgentProtocol))
+  if (!system.promises.exits_by_design && !run.recorded.run.versions.contains(kOldAgentProtocol))
     availability.check_crashes();
   const auto election = run.bound(system, "election_max");
   if (!election || system.voters.empty()) return;
   availability.check_outages(*election);
   availability.check_elections(*election);
-  if (!run.report.run.goes_on()) availability.check_recovery(*election);
+  if (!run.recorded.run.goes_on()) availability.check_recovery(*election);
 }
 
 }  // namespace zq::invariants

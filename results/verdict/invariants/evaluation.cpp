@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "results/report/verdict_text.h"
+#include "results/records/rounded.h"
 
 namespace zq::invariants {
 
@@ -19,8 +19,8 @@ std::string label_of(const Series& series, const char* name) {
 
 bool is_health_check(std::string_view signal) { return signals::is_health_check(signal); }
 
-Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> planned, Stretch length)
-    : report(recorded), whole(length), faulty(length) {
+Evaluation::Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length)
+    : recorded(run), whole(length), faulty(length) {
   std::ranges::copy_if(planned, std::back_inserter(faults), &FaultProof::began);
   if (!faults.empty()) faulty = in_force(faults.front());
   for (FaultProof& fault : faults) {
@@ -33,7 +33,7 @@ Evaluation::Evaluation(const RunReport& recorded, std::span<const FaultProof> pl
 
 std::map<std::string, Group> Evaluation::by(std::string_view signal, const char* label) const {
   std::map<std::string, Group> groups;
-  for (const Series& series : report.series) {
+  for (const Series& series : recorded.series) {
     if (series.signal == signal) groups[label_of(series, label)].push_back(&series);
   }
   return groups;
@@ -41,8 +41,8 @@ std::map<std::string, Group> Evaluation::by(std::string_view signal, const char*
 
 std::optional<Nanos> Evaluation::bound(const RecordedSystem& system, const char* name) const {
   for (const std::string& variable : {system.name + "." + name, std::string(name)}) {
-    const auto found = report.run.variables.find(variable);
-    if (found != report.run.variables.end()) return from_seconds(found->second);
+    const auto found = recorded.run.variables.find(variable);
+    if (found != recorded.run.variables.end()) return from_seconds(found->second);
   }
   return std::nullopt;
 }

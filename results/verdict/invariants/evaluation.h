@@ -3,9 +3,9 @@
 
 #include <map>
 
-#include "results/report/run_report.h"
-#include "results/report/tally.h"
+#include "results/store/recorded_run.h"
 #include "results/verdict/invariants/invariants.h"
+#include "results/verdict/invariants/tally.h"
 
 namespace zq::invariants {
 
@@ -21,7 +21,7 @@ struct RecordedSystem {
 
 class Evaluation {
  public:
-  Evaluation(const RunReport& recorded, std::span<const FaultProof> planned, Stretch length);
+  Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length);
 
   // Returns the series of a signal by the value of a label; all under "" if they lack the label.
   [[nodiscard]] std::map<std::string, Group> by(std::string_view signal, const char* label) const;
@@ -38,7 +38,7 @@ class Evaluation {
   void observed(Invariant code, bool was_observed);
   [[nodiscard]] Invariants result() &&;
 
-  const RunReport& report;
+  const RecordedRun& recorded;
   const Stretch whole;
   Stretch faulty;                  // From the first fault to the last heal; the whole run if there was no fault.
   std::vector<FaultProof> faults;  // Those that began, with sorted lists of nodes.

@@ -62,7 +62,7 @@ ReadBack read_back_of(const Group& writers) {
 void check_history(Evaluation& run, const RecordedSystem& system, const Group& writers) {
   std::vector<std::string> nodes;
   for (const Series* series : writers) nodes.push_back(label_of(*series, "node"));
-  std::vector<Operation> all = run.report.operations;
+  std::vector<Operation> all = run.recorded.operations;
   std::erase_if(all, [&](const Operation& operation) { return operation.system != system.name; });
   all = history::while_all_recorded(std::move(all), nodes);
   const ReadBack read_back = read_back_of(writers);
@@ -113,16 +113,16 @@ bool is_used_by_invariants(std::string_view signal) {
          signals::kCoordinatorFamily.has(signal);
 }
 
-Invariants check_invariants(const RunReport& report, std::span<const FaultProof> faults) {
+Invariants check_invariants(const RecordedRun& recorded, std::span<const FaultProof> faults) {
   using namespace invariants;
   std::optional<Stretch> whole;
-  for (const PhaseRecord& phase : report.phases) {
+  for (const PhaseRecord& phase : recorded.phases) {
     if (!phase.from_mono_ns || !phase.until_mono_ns) continue;
     whole = Stretch{whole ? whole->from : mono_from_ns(*phase.from_mono_ns), mono_from_ns(*phase.until_mono_ns)};
   }
   if (!whole) return {};
-  Evaluation run(report, faults, *whole);
-  const std::vector<RecordedSystem> systems = recorded_systems(report.run);
+  Evaluation run(recorded, faults, *whole);
+  const std::vector<RecordedSystem> systems = recorded_systems(recorded.run);
   for (const auto& [name, writers] : run.by(signals::kWriteLost, "system")) {
     const auto system = std::ranges::find(systems, name, &RecordedSystem::name);
     check_history(run, system == systems.end() ? RecordedSystem{name} : *system, writers);

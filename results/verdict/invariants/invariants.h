@@ -41,10 +41,10 @@ struct Invariants {
   [[nodiscard]] const InvariantViolation* find(Invariant code) const;
 };
 
-// Returns whether check_invariants() needs the series of this signal in RunReport::series.
+// Returns whether check_invariants() needs the series of this signal in RecordedRun::series.
 [[nodiscard]] bool is_used_by_invariants(std::string_view signal);
 // It has no side effects.
-[[nodiscard]] Invariants check_invariants(const RunReport& report, std::span<const FaultProof> faults);
+[[nodiscard]] Invariants check_invariants(const RecordedRun& recorded, std::span<const FaultProof> faults);
 // Returns an element of "violations" in results/run.schema.json.
 [[nodiscard]] nlohmann::json violation_json(const InvariantViolation& violation);
 

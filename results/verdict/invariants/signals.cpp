@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "agent/toml/hint.h"
-#include "results/report/verdict_text.h"
+#include "results/records/rounded.h"
 
 namespace zq::invariants {
 namespace {
@@ -29,8 +29,8 @@ class SignalChecks {
  public:
   explicit SignalChecks(Evaluation& run) : run_(run) {
     for (const FaultProof& fault : run_.faults) hit_.insert(fault.hit.begin(), fault.hit.end());
-    if (hit_.size() >= run_.report.nodes.size()) hit_.clear();  // No node is free of faults, so check all nodes.
-    has_end_ = !run_.report.run.goes_on() && !run_.report.run.is_cut_short() &&
+    if (hit_.size() >= run_.recorded.nodes.size()) hit_.clear();  // No node is free of faults, so check all nodes.
+    has_end_ = !run_.recorded.run.goes_on() && !run_.recorded.run.is_cut_short() &&
                (run_.faults.empty() || run_.faulty.until + 5s < run_.whole.until);
   }
 
@@ -90,9 +90,9 @@ class SignalChecks {
     const auto fewer = [&](const Tally& now) { return now.sum < std::max(before.sum, 1.0); };
     run_.observed(Invariant::kFewerInstances,
                   outside.where(fewer, {run_.faulty.from, run_.whole.until}, kShortestDip).empty());
-    const auto replicas = run_.report.run.variables.find("replicas");
+    const auto replicas = run_.recorded.run.variables.find("replicas");
     const double wanted =
-        replicas != run_.report.run.variables.end() ? replicas->second : everywhere.at(run_.faulty.from - 1ms).sum;
+        replicas != run_.recorded.run.variables.end() ? replicas->second : everywhere.at(run_.faulty.from - 1ms).sum;
     const Tally last = everywhere.at(run_.whole.until - 10ms);
     const bool is_known = has_end_ && !all.empty() && last.unknown == 0;
     if (is_known && last.sum != wanted) {
@@ -107,7 +107,7 @@ class SignalChecks {
   [[nodiscard]] std::string logged(EventKind kind) const {
     std::vector<std::string> causes;
     std::set<std::string_view> known;
-    for (const EventRecord& event : run_.report.events) {
+    for (const EventRecord& event : run_.recorded.events) {
       if (event.kind == kind && known.insert(event.text).second) causes.push_back(event.text);
     }
     return causes.empty() ? "" : join_first(std::move(causes), 2);
@@ -116,7 +116,7 @@ class SignalChecks {
   void health_checks() {
     std::vector<std::pair<std::string, Stretches>> silent, without_fault, at_end;
     bool always_healthy = true;
-    for (const Series& series : run_.report.series) {
+    for (const Series& series : run_.recorded.series) {
       if (!is_health_check(series.signal)) continue;
       const std::string node = label_of(series, "node");
       const std::string name = fmt::format("{}{}{}", *own_signal(series.signal), node.empty() ? "" : " on ", node);

@@ -11,7 +11,7 @@
 
 namespace zq {
 
-struct RunReport;  // results/report/run_report.h
+struct RecordedRun;  // results/store/recorded_run.h
 
 enum class ProofStatus {
   kProven,
@@ -40,6 +40,6 @@ struct FaultProof {
 };
 
 // Returns a proof for each planned fault, in the plan's order. It has no side effects.
-[[nodiscard]] std::vector<FaultProof> prove_faults(const RunReport& report);
+[[nodiscard]] std::vector<FaultProof> prove_faults(const RecordedRun& recorded);
 
 }  // namespace zq

@@ -1,4 +1,4 @@
-#include "results/report/tally.h"
+#include "results/verdict/invariants/tally.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,0 +1,13 @@
+// Durations in the sentences of verdicts and reports.
+#pragma once
+
+#include <string>
+
+#include "agent/base/time.h"
+
+namespace zq {
+
+// Formats a duration to about two digits, such as "0.4 s", "29 s" or "1m24s".
+[[nodiscard]] std::string rounded(Nanos duration);
+
+}  // namespace zq

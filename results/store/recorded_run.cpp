@@ -1,0 +1,59 @@
+#include "results/store/recorded_run.h"
+
+#include <algorithm>
+
+#include "results/store/operations.h"
+
+namespace zq {
+namespace {
+
+// Truncates the phases where the run's recording ends. A phase is stored with its planned end until it is over.
+void end_phases(RecordedRun& recorded) {
+  const std::int64_t end = recorded.recorded_until_mono_ns;
+  for (PhaseRecord& phase : recorded.phases) {
+    if (phase.from_mono_ns && *phase.from_mono_ns > end) phase.from_mono_ns.reset();
+    if (!phase.from_mono_ns) {
+      phase.until_mono_ns.reset();
+    } else if (phase.until_mono_ns) {
+      phase.until_mono_ns = std::min(*phase.until_mono_ns, end);
+    }
+  }
+}
+
+}  // namespace
+
+Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
+                                      const std::function<bool(const std::string&)>& is_needed) {
+  RecordedRun recorded;
+  ZQ_TRY(recorded.run, store.run(run));
+  ZQ_TRY(recorded.phases, store.phases(run));
+  ZQ_TRY(recorded.nodes, store.nodes(run));
+  ZQ_TRY(recorded.verdicts, store.verdicts(run));
+  ZQ_TRY(recorded.evidence, store.evidence(run));
+  ZQ_TRY(recorded.paths, store.paths(run));
+  ZQ_TRY(recorded.measurements, store.measurements(run));
+  ZQ_TRY(recorded.queues, store.queues(run));
+  ZQ_TRY(recorded.processes, store.processes(run));
+  ZQ_TRY(recorded.events, store.events(run));
+  ZQ_TRY(recorded.operations, recorded_operations(store, run));
+  ZQ_TRY(std::vector<std::string> signals, store.signals(run));
+  std::erase_if(signals, std::not_fn(is_needed));
+  signals.emplace_back(signals::kCpuWait);
+  ZQ_TRY(recorded.series, store.series(run, signals));
+  if (recorded.run.goes_on()) {
+    recorded.recorded_until_mono_ns = to_ns(mono_now());
+  } else if (recorded.run.is_cut_short()) {
+    ZQ_TRY(const auto last, store.last_recorded_mono_ns(run));
+    recorded.recorded_until_mono_ns = last.value_or(recorded.run.started_mono_ns);
+  }
+  end_phases(recorded);
+  return recorded;
+}
+
+std::int64_t RecordedRun::healed_mono_ns() const {
+  // The heal is the actual start of the last, fault-free phase. That is earlier than planned if a phase ended early.
+  if (phases.empty()) return recorded_until_mono_ns;
+  return phases.back().from_mono_ns.value_or(recorded_until_mono_ns);
+}
+
+}  // namespace zq

@@ -1,0 +1,36 @@
+// A run as the store has it: the input of its verdict and of its reports.
+#pragma once
+
+#include <limits>
+
+#include "agent/base/operation.h"
+#include "results/records/gate_records.h"
+#include "results/store/store.h"
+
+namespace zq {
+
+struct RecordedRun {
+  // Loads a run, with the series of the signals that `is_needed` accepts. Returns kNotFound if it does not exist.
+  static Result<RecordedRun> load(const Store& store, RunId run,
+                                  const std::function<bool(const std::string&)>& is_needed);
+
+  RunRecord run;
+  std::vector<PhaseRecord> phases;
+  std::vector<NodeRecord> nodes;
+  std::vector<VerdictRecord> verdicts;
+  std::vector<FaultEvidenceRecord> evidence;
+  std::vector<PathRecord> paths;
+  std::vector<MeasurementRecord> measurements;
+  std::vector<QueueRecord> queues;
+  std::vector<ProcessRecord> processes;
+  std::vector<EventRecord> events;
+  std::vector<Operation> operations;
+  std::vector<Series> series;  // Only those of the signals that load() was asked for.
+  // When the recording of an unfinished run ends. Its phases are truncated here, as later times are only planned.
+  std::int64_t recorded_until_mono_ns = std::numeric_limits<std::int64_t>::max();
+
+  // Returns the instant from which no fault was in force, as far as the run was recorded.
+  [[nodiscard]] std::int64_t healed_mono_ns() const;
+};
+
+}  // namespace zq
