@@ -1,5 +1,5 @@
 find_package(SQLiteCpp REQUIRED)
-zq_library(zq_records DIRS records LINK zq_base zq_api)
+zq_library(zq_records DIRS records LINK zq_base zq_api zq_experiments)
 zq_library(zq_judge DIRS verdict/expectations verdict/history LINK zq_base zq_experiments absl::flat_hash_map)
 target_compile_options(zq_judge PRIVATE $<$<CONFIG:Release>:-O2>)  # its inner loops visit every sample
 zq_library(zq_results DIRS store compare report verdict/invariants verdict/proofs

@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <nlohmann/json.hpp>
 #include <set>
 
-#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal.h"
@@ -16,43 +14,6 @@
 
 namespace zq {
 namespace {
-
-// Parses selections such as {"cut": ["b1", "b2"]}.
-SelectedNames read_names(const nlohmann::json& selections, const std::vector<NodeRecord>& nodes) {
-  SelectedNames names;
-  for (const auto& [name, members] : selections.items()) {
-    std::set<std::string>& zones = names.zones[name];
-    for (const auto& member : members) {
-      const std::string node = member.get<std::string>();
-      names.nodes[name].insert(node);
-      const auto known = std::ranges::find(nodes, node, &NodeRecord::name);
-      if (known != nodes.end()) zones.insert(known->zone);
-    }
-  }
-  return names;
-}
-
-// Reads the selections of the stored plan: those of the whole run, and those that differ in a phase.
-Status read_selections(const RunRecord& record, const std::vector<NodeRecord>& nodes, JudgeContext& context) {
-  if (record.plan_json.empty()) return {};
-  const auto plan = parse_json(record.plan_json);
-  if (plan.is_discarded()) {
-    return fail(ErrorCode::kInternal, "run {}: its stored plan is not valid JSON", record.id);
-  }
-  const auto selections = plan.find("selections");
-  if (selections == plan.end()) return {};
-  SelectedNames names = read_names(*selections, nodes);
-  context.selected_zones = std::move(names.zones);
-  context.selected_nodes = std::move(names.nodes);
-  const auto phases = plan.find("phases");
-  if (phases == plan.end()) return {};
-  for (const auto& phase : *phases) {
-    const auto others = phase.find("selections");
-    if (others == phase.end()) continue;
-    context.selected_in[phase.at("name").get<std::string>()] = read_names(*others, nodes);
-  }
-  return {};
-}
 
 std::string definition(const Expectation& expectation) {
   if (!expectation.among.empty()) {
@@ -99,7 +60,7 @@ Result<JudgeContext> context_of(const Store& store, const RunRecord& record, con
   ZQ_TRY(const std::vector<NodeRecord> nodes, store.nodes(record.id));
   ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(record.id));
   JudgeContext context = recorded_context(record, phases);
-  ZQ_RETURN_IF_ERROR(read_selections(record, nodes, context));
+  add_selections(RecordedPlan::parse(record.plan_json), nodes, context);
   ZQ_TRY(const auto events, store.events(record.id));
   context.lost_nodes = findings_in(events).nodes(FindingCode::kNodeLost);
   ZQ_TRY(context.known_deviations, deviations_of(record, experiment, deviations));

@@ -4,10 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <set>
 
-#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "results/compare/own_signals.h"
@@ -80,14 +78,6 @@ Result<std::vector<Candidates>> group(const Store& store, const std::vector<std:
   return result;
 }
 
-std::set<std::string> zones_cut(const RunRecord& run) {
-  const auto plan = parse_json(run.plan_json);
-  if (!plan.is_object()) return {};
-  const auto blast = plan.find("blast");
-  if (blast == plan.end() || !blast->contains("zones_cut")) return {};
-  return blast->at("zones_cut").get<std::set<std::string>>();
-}
-
 Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
   const RunRecord& run = report.run;
   std::vector<std::string> signals = general_signals();
@@ -95,7 +85,7 @@ Result<MeasuredRun> measure(const Store& store, const RunReport& report) {
   std::ranges::copy_if(recorded, std::back_inserter(signals),
                        [](const std::string& name) { return own_signal(name).has_value(); });
   ZQ_TRY(const std::vector<Series> series, store.series(run.id, signals));
-  MeasuredRun measured = measure_run(recorded_context(run, report.phases), zones_cut(run), report.nodes, series);
+  MeasuredRun measured = measure_run(recorded_context(run, report.phases), report.plan.zones_cut, report.nodes, series);
   if (!measured.own.empty()) measured.more_is_worse = own_directions(run.cluster_text);
   measured.id = run.id;
   measured.invariants = check_invariants(report, prove_faults(report));

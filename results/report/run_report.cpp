@@ -5,10 +5,8 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <nlohmann/json.hpp>
 #include <set>
 
-#include "agent/base/json.h"
 #include "agent/base/list.h"
 #include "results/report/alerts.h"
 #include "results/report/table.h"
@@ -23,28 +21,7 @@ void name_groups(RunReport& report) {
     if (name.empty()) name = place_name(report.nodes, {node.group});
     report.group_of_node[node.name] = name;
   }
-  const nlohmann::json plan = parse_json(report.run.plan_json);
-  if (!plan.is_object()) return;
-  for (const nlohmann::json& external : plan.value("external_groups", nlohmann::json::array())) {
-    if (!external.is_object()) continue;
-    const nlohmann::json group = external.value("group", nlohmann::json());
-    const nlohmann::json name = external.value("name", nlohmann::json());
-    if (!group.is_number_unsigned() || !name.is_string()) continue;
-    report.group_names[group.get<std::uint32_t>()] = name.get<std::string>();
-  }
-}
-
-// Older runs did not store an expectation's phase, so this derives it from the time that decided the expectation.
-void name_phases(RunReport& report) {
-  constexpr std::int64_t kRounding = 1'000'000;  // ns
-  for (VerdictRecord& verdict : report.verdicts) {
-    if (!verdict.during.empty() || !verdict.at_mono_ns) continue;
-    const double took = verdict.unit == "s" ? verdict.measured.value_or(0) : 0;
-    const std::int64_t began = *verdict.at_mono_ns - from_seconds(took).count() + kRounding;
-    for (const PhaseRecord& phase : report.phases) {
-      if (phase.from_mono_ns && *phase.from_mono_ns <= began) verdict.during = phase.name;
-    }
-  }
+  for (const auto& [group, name] : report.plan.external_groups) report.group_names[group] = name;
 }
 
 }  // namespace
@@ -56,7 +33,6 @@ Result<RunReport> RunReport::load(const Store& store, RunId run) {
   RunReport report;
   RecordedRun& recorded = report;
   ZQ_TRY(recorded, RecordedRun::load(store, run, is_needed));
-  name_phases(report);
   name_groups(report);
   return report;
 }

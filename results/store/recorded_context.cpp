@@ -1,6 +1,20 @@
 #include "results/store/recorded_context.h"
 
 namespace zq {
+namespace {
+
+SelectedNames with_zones(const RecordedPlan::Selections& selections, std::span<const NodeRecord> nodes) {
+  SelectedNames names{.zones = {}, .nodes = selections};
+  for (const auto& [name, members] : selections) {
+    std::set<std::string>& zones = names.zones[name];
+    for (const NodeRecord& node : nodes) {
+      if (members.contains(node.name)) zones.insert(node.zone);
+    }
+  }
+  return names;
+}
+
+}  // namespace
 
 JudgeContext recorded_context(const RunRecord& run, std::span<const PhaseRecord> phases) {
   JudgeContext context;
@@ -12,6 +26,12 @@ JudgeContext recorded_context(const RunRecord& run, std::span<const PhaseRecord>
         {.name = phase.name, .from = mono_from_ns(*phase.from_mono_ns), .until = mono_from_ns(*phase.until_mono_ns)});
   }
   return context;
+}
+
+void add_selections(const RecordedPlan& plan, std::span<const NodeRecord> nodes, JudgeContext& context) {
+  context.selected_nodes = plan.selections;
+  context.selected_zones = with_zones(plan.selections, nodes).zones;
+  for (const auto& [phase, selections] : plan.selections_in) context.selected_in[phase] = with_zones(selections, nodes);
 }
 
 bool ran_short_of_cpu(const RunRecord& run, std::span<const PhaseRecord> phases, std::span<const Series> series) {

@@ -3,6 +3,7 @@
 
 #include <span>
 
+#include "results/records/recorded_plan.h"
 #include "results/store/store.h"
 #include "results/verdict/expectations/judge.h"
 
@@ -10,6 +11,9 @@ namespace zq {
 
 // Returns a context with the run's variables, clock uncertainty and actual phases, but no [select] zones or nodes.
 [[nodiscard]] JudgeContext recorded_context(const RunRecord& run, std::span<const PhaseRecord> phases);
+
+// Adds the zones and nodes of [select] to the context.
+void add_selections(const RecordedPlan& plan, std::span<const NodeRecord> nodes, JudgeContext& context);
 
 // Returns whether a testbed's processes waited for a CPU for so much of the time from the first fault
 // on that the run's times say nothing about the system. `series` must include kCpuWait.

@@ -26,6 +26,7 @@ Result<RecordedRun> RecordedRun::load(const Store& store, RunId run,
                                       const std::function<bool(const std::string&)>& is_needed) {
   RecordedRun recorded;
   ZQ_TRY(recorded.run, store.run(run));
+  recorded.plan = RecordedPlan::parse(recorded.run.plan_json);
   ZQ_TRY(recorded.phases, store.phases(run));
   ZQ_TRY(recorded.nodes, store.nodes(run));
   ZQ_TRY(recorded.verdicts, store.verdicts(run));

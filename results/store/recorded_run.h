@@ -5,6 +5,7 @@
 
 #include "agent/base/operation.h"
 #include "results/records/gate_records.h"
+#include "results/records/recorded_plan.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -15,6 +16,7 @@ struct RecordedRun {
                                   const std::function<bool(const std::string&)>& is_needed);
 
   RunRecord run;
+  RecordedPlan plan;
   std::vector<PhaseRecord> phases;
   std::vector<NodeRecord> nodes;
   std::vector<VerdictRecord> verdicts;

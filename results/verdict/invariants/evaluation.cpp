@@ -7,6 +7,19 @@
 #include "results/records/rounded.h"
 
 namespace zq::invariants {
+namespace {
+
+// Returns why the manual of the version that the run found admits this violation, or an empty text.
+std::string documented_reason(const RunRecord& run, const RecordedSystem& system, Invariant code) {
+  const std::string version = run.versions.contains(system.name) ? run.versions.at(system.name) : "";
+  for (const DocumentedWeakness& weakness : system.documented) {
+    const bool is_affected = weakness.versions.ranges.empty() || weakness.versions.contains(version);
+    if (weakness.invariant == code && is_affected) return weakness.reason;
+  }
+  return "";
+}
+
+}  // namespace
 
 Stretch in_force(const FaultProof& fault) {
   return {mono_from_ns(fault.from_mono_ns), mono_from_ns(fault.until_mono_ns)};
@@ -16,8 +29,6 @@ std::string label_of(const Series& series, const char* name) {
   const auto found = series.labels.find(name);
   return found == series.labels.end() ? "" : found->second;
 }
-
-bool is_health_check(std::string_view signal) { return signals::is_health_check(signal); }
 
 Evaluation::Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length)
     : recorded(run), whole(length), faulty(length) {
@@ -64,7 +75,7 @@ InvariantViolation& Evaluation::add(Invariant code, std::string text, const Stre
                                     const RecordedSystem& system) {
   violations_.push_back({code, std::move(text), to_ns(std::ranges::min(all, {}, &Stretch::from).from),
                          to_ns(std::ranges::max(all, {}, &Stretch::until).until), system.name,
-                         system.documented.contains(code) ? system.documented.at(code) : ""});
+                         documented_reason(recorded.run, system, code)});
   observed(code, false);
   return violations_.back();
 }

@@ -11,14 +11,6 @@ namespace zq::invariants {
 
 using Group = std::vector<const Series*>;
 
-// A system as the stored plan describes it.
-struct RecordedSystem {
-  std::string name;
-  std::vector<std::string> voters = {};
-  Promises promises = {};                            // without `documented`
-  std::map<Invariant, std::string> documented = {};  // the reasons that apply to its version
-};
-
 class Evaluation {
  public:
   Evaluation(const RecordedRun& run, std::span<const FaultProof> planned, Stretch length);
@@ -50,6 +42,5 @@ class Evaluation {
 
 [[nodiscard]] Stretch in_force(const FaultProof& fault);
 [[nodiscard]] std::string label_of(const Series& series, const char* name);
-[[nodiscard]] bool is_health_check(std::string_view signal);
 
 }  // namespace zq::invariants

@@ -4,7 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "agent/base/json.h"
 #include "results/verdict/history/checkers.h"
 #include "results/verdict/invariants/availability.h"
 #include "results/verdict/invariants/evaluation.h"
@@ -14,35 +13,7 @@ namespace zq {
 namespace invariants {
 namespace {
 
-// Returns none for a run of an older version of zonequake, or with a damaged plan.
-std::vector<RecordedSystem> recorded_systems(const RunRecord& run) try {
-  const auto index_of = [](const auto& names, const std::string& name) {
-    return std::ranges::find(names, name) - names.begin();
-  };
-  std::vector<RecordedSystem> systems;
-  const nlohmann::json plan = parse_json(run.plan_json);
-  for (const nlohmann::json& planned : plan.at("systems")) {
-    RecordedSystem system{.name = planned.at("name"), .voters = planned.at("voters")};
-    system.promises = {.consistency = static_cast<Consistency>(index_of(kConsistencyNames, planned.at("consistency"))),
-                       .watches = static_cast<Watches>(index_of(kWatchesNames, planned.at("watches"))),
-                       .exits_by_design = planned.at("exits_by_design")};
-    const std::string version = run.versions.contains(system.name) ? run.versions.at(system.name) : "";
-    for (const nlohmann::json& weakness : planned.at("documented")) {
-      AffectedVersions versions;
-      for (const nlohmann::json& range : weakness.at("versions"))
-        versions.ranges.push_back({range.at("from"), range.at("until")});
-      const auto code = find_invariant(weakness.at("code").get<std::string>());
-      if (code && (versions.ranges.empty() || versions.contains(version)))
-        system.documented[*code] = weakness.at("reason");
-    }
-    systems.push_back(std::move(system));
-  }
-  return systems;
-} catch (const nlohmann::json::exception&) {
-  return {};
-}
-
-// The workloads' own counts. Runs of older versions have these, but no history.
+// The workloads' own counts.
 struct ReadBack {
   std::size_t lost = 0;
   bool is_complete = true;  // every workload worked to its end
@@ -107,7 +78,7 @@ const InvariantViolation* Invariants::find(Invariant code) const {
 }
 
 bool is_used_by_invariants(std::string_view signal) {
-  return invariants::is_health_check(signal) || signal == signals::kWriteLost || signal == signals::kAppAnswers ||
+  return signals::is_health_check(signal) || signal == signals::kWriteLost || signal == signals::kAppAnswers ||
          signals::kMemberFamily.has(signal) || signals::kMasterFamily.has(signal) ||
          signals::kProcessFamily.has(signal) || signals::kSchedulerFamily.has(signal) ||
          signals::kCoordinatorFamily.has(signal);
@@ -122,7 +93,7 @@ Invariants check_invariants(const RecordedRun& recorded, std::span<const FaultPr
   }
   if (!whole) return {};
   Evaluation run(recorded, faults, *whole);
-  const std::vector<RecordedSystem> systems = recorded_systems(recorded.run);
+  const std::vector<RecordedSystem>& systems = recorded.plan.systems;
   for (const auto& [name, writers] : run.by(signals::kWriteLost, "system")) {
     const auto system = std::ranges::find(systems, name, &RecordedSystem::name);
     check_history(run, system == systems.end() ? RecordedSystem{name} : *system, writers);

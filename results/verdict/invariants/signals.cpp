@@ -117,7 +117,7 @@ class SignalChecks {
     std::vector<std::pair<std::string, Stretches>> silent, without_fault, at_end;
     bool always_healthy = true;
     for (const Series& series : run_.recorded.series) {
-      if (!is_health_check(series.signal)) continue;
+      if (!signals::is_health_check(series.signal)) continue;
       const std::string node = label_of(series, "node");
       const std::string name = fmt::format("{}{}{}", *own_signal(series.signal), node.empty() ? "" : " on ", node);
       const TallyLine line({&series}, false);

@@ -4,10 +4,8 @@
 
 #include <algorithm>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 
-#include "agent/base/json.h"
 #include "results/store/recorded_run.h"
 
 namespace zq {
@@ -15,33 +13,6 @@ namespace {
 
 // A node's times differ from the planned ones by the clocks' uncertainty, which is less than this.
 constexpr std::int64_t kClockSlackNs = 20'000'000;
-
-// Reads the plan's faults, timed from the start of the first fault phase. Returns none for a damaged plan.
-std::vector<FaultProof> planned_faults(const std::string& plan_json) {
-  std::vector<FaultProof> faults;
-  try {
-    const nlohmann::json plan = parse_json(plan_json);
-    if (!plan.contains("faults")) return faults;
-    for (const nlohmann::json& planned : plan.at("faults")) {
-      FaultProof& fault = faults.emplace_back();
-      const auto read = [&](const char* key, auto& value) { planned.at(key).get_to(value); };
-      read("kind", fault.kind);
-      read("phase", fault.phase);
-      read("index", fault.index);
-      read("packets", fault.packets);
-      read("processes", fault.processes);
-      read("nodes", fault.nodes);
-      read("hit", fault.hit);
-      if (planned.contains("sides")) read("sides", fault.sides);
-      read("requests", fault.requests);
-      read("from_ns", fault.from_mono_ns);
-      read("until_ns", fault.until_mono_ns);
-    }
-  } catch (const nlohmann::json::exception&) {
-    return {};
-  }
-  return faults;
-}
 
 // Returns the steps that injected a process fault: on each node those that are planned during the
 // fault, or else the last one before, because a fault that continues from the previous phase is not injected again.
@@ -133,13 +104,14 @@ std::string_view to_string(ProofStatus status) {
 std::string FaultProof::name() const { return fmt::format("{} in phase '{}'", kind, phase); }
 
 std::vector<FaultProof> prove_faults(const RecordedRun& recorded) {
-  std::vector<FaultProof> faults = planned_faults(recorded.run.plan_json);
+  std::vector<FaultProof> faults;
+  for (const RecordedFault& planned : recorded.plan.faults) faults.push_back({planned});
   if (!recorded.run.fault_mono_ns) return faults;
   const Findings findings = findings_in(recorded.events);
   const std::int64_t healed = recorded.healed_mono_ns();
   for (FaultProof& fault : faults) {
-    fault.from_mono_ns += *recorded.run.fault_mono_ns;
-    fault.until_mono_ns += *recorded.run.fault_mono_ns;
+    fault.from_mono_ns = *recorded.run.fault_mono_ns + fault.from_ns;
+    fault.until_mono_ns = *recorded.run.fault_mono_ns + fault.until_ns;
     if (fault.from_mono_ns >= healed) continue;
     fault.until_mono_ns = std::min(fault.until_mono_ns, healed);
     std::int64_t since = fault.from_mono_ns;

@@ -1,13 +1,13 @@
 // Decides for each planned fault of a recorded run whether it is proven to have been in force.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "results/records/findings.h"
+#include "results/records/recorded_plan.h"
 
 namespace zq {
 
@@ -22,17 +22,12 @@ enum class ProofStatus {
 };
 [[nodiscard]] std::string_view to_string(ProofStatus status);
 
-// A fault of the stored plan (see PlannedFault), and its proof.
-struct FaultProof {
-  std::string kind, phase;
-  std::size_t index = 0;
-  bool packets = false, processes = false;
-  std::vector<std::string> nodes = {}, hit = {}, requests = {};
+// A fault of the stored plan, and its proof.
+struct FaultProof : RecordedFault {
   // When the fault was in force, on the controller's clock. A run that ends early shortens this time range.
   std::int64_t from_mono_ns = 0, until_mono_ns = 0;
   ProofStatus status = ProofStatus::kNotInjected;
   Findings findings = {};  // These count against it.
-  std::vector<std::vector<std::string>> sides = {};
 
   [[nodiscard]] bool began() const { return status != ProofStatus::kNotInjected; }
   // Returns "kill in phase 'crash'".

@@ -155,9 +155,11 @@ TEST_F(SummaryTest, OnlyWhatWasMeasuredDuringAnImpairmentCounts) {
   run.evidence[0].requested = "delay 50ms +-5ms normal, loss 1%, rate 8Mbit/s";
   run.evidence[0].reported.set_treatment(zonequake::IMPAIR);
   run.evidence[0].reported.set_impaired_packets(12);
-  run.run.plan_json = R"({"faults": [{"kind": "impair", "phase": "partition", "index": 0,
-      "packets": true, "processes": false, "nodes": [], "hit": [], "from_ns": 0,
-      "until_ns": 60000000000, "requests": ["delay", "loss", "rate"]}]})";
+  run.plan.faults = {{.kind = "impair",
+                      .phase = "partition",
+                      .packets = true,
+                      .requests = {"delay", "loss", "rate"},
+                      .until_ns = 60'000'000'000}};
   run.measurements = {measured("before", "delay_ms", "yes"), measured("after", "loss", "yes"),
                       measured("during:partition", "loss", "unknown")};
   EXPECT_THAT(fault_summary_of(run),

@@ -39,17 +39,15 @@ class ModelTest : public test::SummaryTest {
   }
 
   void plan(const std::string& kind, const std::string& hit, int from) {
-    faults_.push_back({{"kind", kind},
-                       {"phase", "partition"},
-                       {"index", faults_.size()},
-                       {"packets", kind == "partition"},
-                       {"processes", kind != "partition"},
-                       {"nodes", {hit}},
-                       {"hit", {hit}},
-                       {"requests", nlohmann::json::array()},
-                       {"from_ns", from * kSecond},
-                       {"until_ns", 60 * kSecond}});
-    run_.run.plan_json = nlohmann::json{{"faults", faults_}}.dump();
+    run_.plan.faults.push_back({.kind = kind,
+                                .phase = "partition",
+                                .index = run_.plan.faults.size(),
+                                .packets = kind == "partition",
+                                .processes = kind != "partition",
+                                .nodes = {hit},
+                                .hit = {hit},
+                                .from_ns = from * kSecond,
+                                .until_ns = 60 * kSecond});
     if (kind == "partition") return;
     run_.processes.push_back(
         {.node = hit, .step = kind, .target = "x", .planned_mono_ns = kFault + from * kSecond, .done_mono_ns = kFault});
@@ -92,7 +90,6 @@ class ModelTest : public test::SummaryTest {
   }
 
   RunReport run_;
-  nlohmann::json faults_ = nlohmann::json::array();
 };
 
 TEST_F(ModelTest, AFindingCountsAgainstTheFaultsThatItNames) {

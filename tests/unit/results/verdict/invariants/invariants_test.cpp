@@ -2,9 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include <nlohmann/json.hpp>
-
-#include "results/report/run_report.h"
+#include "results/store/recorded_run.h"
 
 namespace zq {
 namespace {
@@ -19,15 +17,15 @@ class InvariantsTest : public testing::Test {
   static std::int64_t ns(double second) { return from_seconds(1000 + second).count(); }
 
   void fault(const char* kind, const std::vector<Names>& sides, double from = 0, double until = 30) {
-    FaultProof proof{.kind = kind,
-                     .phase = "",
-                     .processes = sides.size() == 1,
-                     .from_mono_ns = ns(from),
-                     .until_mono_ns = ns(until),
-                     .status = ProofStatus::kProven,
-                     .sides = sides};
-    for (const Names& side : sides) proof.nodes.insert(proof.nodes.end(), side.begin(), side.end());
-    faults_.push_back(proof);
+    RecordedFault planned{.kind = kind, .phase = "", .processes = sides.size() == 1, .sides = sides};
+    for (const Names& side : sides) planned.nodes.insert(planned.nodes.end(), side.begin(), side.end());
+    planned.hit = sides.front();
+    faults_.push_back({planned, ns(from), ns(until), ProofStatus::kProven});
+    if (!planned.processes) return;
+    steps_.push_back({.pauses = planned.kind == "pause",
+                      .nodes = {planned.nodes.begin(), planned.nodes.end()},
+                      .at_ns = ns(from) - ns(0),
+                      .undo_at_ns = ns(until) - ns(0)});
   }
 
   // Sets the signal on the nodes with these letters. Each value lasts from its second to the next.
@@ -44,16 +42,17 @@ class InvariantsTest : public testing::Test {
   }
 
   std::string state_of(Invariant code) {
-    RunReport report;
-    report.run.verdict = RunVerdict::kPassed;
-    report.run.fault_mono_ns = ns(0);
-    report.run.variables = {{"election_max", 5}, {"reregister_max", 10}, {"start_max", 10}};
-    report.run.versions = versions_;
-    report.run.plan_json = nlohmann::json{{"systems", nlohmann::json::array({system_})}}.dump();
-    report.phases = {{"all", 0, 0, ns(-10), ns(100)}};
-    report.operations = operations_;
-    for (const auto& [name, series] : series_) report.series.push_back(series);
-    const Invariants found = check_invariants(report, faults_);
+    RecordedRun recorded;
+    recorded.run.verdict = RunVerdict::kPassed;
+    recorded.run.fault_mono_ns = ns(0);
+    recorded.run.variables = {{"election_max", 5}, {"reregister_max", 10}, {"start_max", 10}};
+    recorded.run.versions = versions_;
+    recorded.plan.systems = {system_};
+    recorded.plan.steps = steps_;
+    recorded.phases = {{"all", 0, 0, ns(-10), ns(99)}, {"recovery", 0, 0, ns(99), ns(100)}};
+    recorded.operations = operations_;
+    for (const auto& [name, series] : series_) recorded.series.push_back(series);
+    const Invariants found = check_invariants(recorded, faults_);
     if (const auto* violation = found.find(code)) return violation->documented.empty() ? "violated" : "documented";
     return found.held.contains(code) ? "held" : "undecided";
   }
@@ -61,9 +60,8 @@ class InvariantsTest : public testing::Test {
   static constexpr const char* kServes = "coordinator.serves";
   static constexpr const char* kLeads = "coordinator.leads";
   std::map<std::string, std::string> versions_{{"s", "4.2"}};
-  nlohmann::json system_ =
-      R"({"name": "s", "voters": ["a", "b", "c"], "consistency": "durable", "watches": "none",
-                               "exits_by_design": false, "documented": []})"_json;
+  RecordedSystem system_{.name = "s", .voters = {"a", "b", "c"}};
+  std::vector<RecordedStep> steps_;
   std::vector<FaultProof> faults_;
   std::vector<Operation> operations_;
   std::map<std::string, Series> series_;
@@ -172,12 +170,12 @@ TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
   versions_[kOldAgentProtocol] = "9";
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
   versions_.erase(kOldAgentProtocol);
-  system_["exits_by_design"] = true;
+  system_.promises.exits_by_design = true;
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
 }
 
 TEST_F(InvariantsTest, AHistoryHoldsOnlyIfItsWorkloadsWorkedToTheEnd) {
-  system_["consistency"] = "linearizable";
+  system_.promises.consistency = Consistency::kLinearizable;
   for (int second = 0; second < 4; ++second) {
     operations_.push_back({.system = "s",
                            .node = "a",
@@ -196,10 +194,10 @@ TEST_F(InvariantsTest, AHistoryHoldsOnlyIfItsWorkloadsWorkedToTheEnd) {
 
 TEST_F(InvariantsTest, AWeaknessIsDocumentedOnlyForItsVersions) {
   set("write.lost", "a", 3);
-  system_["documented"] =
-      R"([{"code": "writes-lost", "reason": "w=1", "versions": [{"from": [], "until": [5]}]}])"_json;
+  system_.documented = {{.invariant = kWritesLost, .reason = "w=1"}};
+  system_.documented[0].versions.ranges = {{.from = {}, .until = {5}}};
   EXPECT_EQ(state_of(kWritesLost), "documented");
-  system_["documented"][0]["versions"][0]["until"][0] = 4;
+  system_.documented[0].versions.ranges[0].until = {4};
   EXPECT_EQ(state_of(kWritesLost), "violated");
 }
 

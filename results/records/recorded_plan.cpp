@@ -1,0 +1,124 @@
+#include "results/records/recorded_plan.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "agent/base/json.h"
+#include "agent/base/process_action.h"
+
+namespace zq {
+namespace {
+
+// An object of the plan. Reading a key that is missing or malformed adds it to `unreadable`.
+struct PlanObject {
+  const nlohmann::json& object;
+  std::set<std::string>& unreadable;
+
+  template <class Value>
+  void read(const char* key, Value& value) const {
+    try {
+      object.at(key).get_to(value);
+    } catch (const nlohmann::json::exception&) {
+      unreadable.insert(key);
+    }
+  }
+
+  template <class Value = std::string>
+  [[nodiscard]] Value get(const char* key) const {
+    Value value{};
+    read(key, value);
+    return value;
+  }
+
+  // `rows` has a row for each enumerator.
+  template <class Enum, class Name = std::identity>
+  void read_enum(const char* key, Enum& value, const auto& rows, Name name = {}) const {
+    const auto row = std::ranges::find(rows, get(key), name);
+    if (row == rows.end()) {
+      unreadable.insert(key);
+    } else {
+      value = static_cast<Enum>(row - rows.begin());
+    }
+  }
+
+  [[nodiscard]] std::vector<PlanObject> list(const char* key) const {
+    if (!object.contains(key) || !object.at(key).is_array()) {
+      unreadable.insert(key);
+      return {};
+    }
+    std::vector<PlanObject> elements;
+    for (const nlohmann::json& element : object.at(key)) elements.push_back({element, unreadable});
+    return elements;
+  }
+};
+
+RecordedFault read_fault(const PlanObject& stored) {
+  RecordedFault fault;
+  stored.read("kind", fault.kind);
+  stored.read("phase", fault.phase);
+  stored.read("index", fault.index);
+  stored.read("packets", fault.packets);
+  stored.read("processes", fault.processes);
+  stored.read("nodes", fault.nodes);
+  stored.read("hit", fault.hit);
+  stored.read("requests", fault.requests);
+  stored.read("sides", fault.sides);
+  stored.read("from_ns", fault.from_ns);
+  stored.read("until_ns", fault.until_ns);
+  return fault;
+}
+
+RecordedStep read_step(const PlanObject& stored) {
+  RecordedStep step{.pauses = find_process_verb(stored.get("what")) == ProcessVerb::kPause};
+  stored.read("nodes", step.nodes);
+  stored.read("system", step.system);
+  stored.read("at_ns", step.at_ns);
+  stored.read("undo_at_ns", step.undo_at_ns);
+  return step;
+}
+
+DocumentedWeakness read_weakness(const PlanObject& stored) {
+  DocumentedWeakness weakness{.reason = stored.get("reason")};
+  stored.read_enum("code", weakness.invariant, invariant_types(), &InvariantType::name);
+  for (const PlanObject& versions : stored.list("versions")) {
+    VersionRange& range = weakness.versions.ranges.emplace_back();
+    versions.read("from", range.from);
+    versions.read("until", range.until);
+  }
+  return weakness;
+}
+
+RecordedSystem read_system(const PlanObject& stored) {
+  RecordedSystem system{.name = stored.get("name")};
+  stored.read("voters", system.voters);
+  stored.read_enum("consistency", system.promises.consistency, kConsistencyNames);
+  stored.read_enum("watches", system.promises.watches, kWatchesNames);
+  stored.read("exits_by_design", system.promises.exits_by_design);
+  for (const PlanObject& weakness : stored.list("documented")) system.documented.push_back(read_weakness(weakness));
+  return system;
+}
+
+}  // namespace
+
+RecordedPlan RecordedPlan::parse(const std::string& text) {
+  RecordedPlan plan;
+  const nlohmann::json document = parse_json(text);
+  const PlanObject stored{document, plan.unreadable};
+  for (const PlanObject& fault : stored.list("faults")) plan.faults.push_back(read_fault(fault));
+  for (const PlanObject& step : stored.list("processes")) plan.steps.push_back(read_step(step));
+  for (const PlanObject& system : stored.list("systems")) plan.systems.push_back(read_system(system));
+  stored.read("selections", plan.selections);
+  for (const PlanObject& phase : stored.list("phases")) {
+    if (phase.object.contains("selections")) phase.read("selections", plan.selections_in[phase.get("name")]);
+  }
+  for (const PlanObject& external : stored.list("external_groups")) {
+    external.read("name", plan.external_groups[external.get<std::uint32_t>("group")]);
+  }
+  const nlohmann::json blast = stored.get<nlohmann::json::object_t>("blast");
+  PlanObject{blast, plan.unreadable}.read("zones_cut", plan.zones_cut);
+  // A system would be blamed for what the unread faults did, or for what it never promised.
+  if (!plan.unreadable.empty()) plan.systems.clear();
+  return plan;
+}
+
+}  // namespace zq

@@ -1,0 +1,57 @@
+// The parts of a run's stored plan that verdicts and reports use. controller/plan/plan_json.h writes that plan.
+// Nodes are given by name, and times count from T, the start of the first fault phase.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "agent/base/time.h"
+#include "experiments/format/cluster/promises.h"
+
+namespace zq {
+
+// See PlannedFault.
+struct RecordedFault {
+  std::string kind, phase;
+  std::size_t index = 0;
+  bool packets = false, processes = false;
+  std::vector<std::string> nodes = {}, hit = {}, requests = {};
+  std::vector<std::vector<std::string>> sides = {};
+  std::int64_t from_ns = 0, until_ns = 0;
+};
+
+// A kill, stop, restart, pause or hook; see ProcessStep.
+struct RecordedStep {
+  bool pauses = false;
+  std::set<std::string> nodes = {};
+  std::string system = {};  // empty = all
+  std::int64_t at_ns = 0, undo_at_ns = 0;
+};
+
+struct RecordedSystem {
+  std::string name;
+  std::vector<std::string> voters = {};
+  Promises promises = {};                           // without `documented`
+  std::vector<DocumentedWeakness> documented = {};  // those that apply to its options
+};
+
+struct RecordedPlan {
+  using Selections = std::map<std::string, std::set<std::string>>;  // the nodes of each name in [select]
+
+  // Reads as much as it can, so that any run can be shown, and lists the rest in `unreadable`.
+  [[nodiscard]] static RecordedPlan parse(const std::string& text);
+
+  // The keys that are missing or malformed. A run with any must not be judged, since each may call for a check.
+  std::set<std::string> unreadable;
+  std::vector<RecordedFault> faults;
+  std::vector<RecordedStep> steps;
+  std::vector<RecordedSystem> systems;  // empty if any key is unreadable
+  Selections selections;
+  std::map<std::string, Selections> selections_in;       // by phase: those that differ there
+  std::map<std::uint32_t, std::string> external_groups;  // their names
+  std::set<std::string> zones_cut;
+};
+
+}  // namespace zq
