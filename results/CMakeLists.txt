@@ -4,6 +4,7 @@ zq_library(zq_judge DIRS verdict/expectations verdict/history LINK zq_base zq_ex
 target_compile_options(zq_judge PRIVATE $<$<CONFIG:Release>:-O2>)  # its inner loops visit every sample
 zq_library(zq_results DIRS store compare report verdict/invariants verdict/proofs
            LINK zq_base zq_experiments zq_judge zq_records PkgConfig::SQLITE SQLiteCpp nlohmann_json::nlohmann_json)
+target_sources(zq_results PRIVATE verdict/verdict.cpp)
 # A separate library, so that only the zonequake command links libpq.
 zq_library(zq_server DIRS server LINK zq_results PkgConfig::PQ)
 

@@ -97,7 +97,7 @@ Result<int> print_export(const ResultsArguments& arguments) {
 
 // Re-evaluation replaces the verdicts, so this event records the experiment file used and the previous verdict.
 EventRecord judged_event(const RunRecord& before, const Experiment& experiment, RunVerdict verdict,
-                         const Judged& judged) {
+                         const Judgement& judged) {
   EventRecord event;
   // Event times are on the run's monotonic clock. After a reboot that clock is reset, so use the wall clock.
   const auto self = own_identity();
@@ -123,7 +123,7 @@ struct NewVerdict {
 // Re-evaluates the run, stores the new verdicts, and returns the run's verdict.
 Result<NewVerdict> judge_in(Store store, const RunRecord& record, const Experiment& experiment) {
   ZQ_TRY(const std::vector<Deviation> deviations, known_deviations());
-  ZQ_TRY(const Judged judged, judge_recorded(store, record.id, experiment, deviations));
+  ZQ_TRY(const Judgement judged, judge_recorded(store, record.id, experiment, deviations));
   // An invalid or aborted run says nothing about the cluster, however it is judged.
   const bool counts = says_something(record.verdict);
   const RunVerdict verdict = counts ? judged.verdict : record.verdict;

@@ -1,7 +1,6 @@
-// Computes verdicts from the results store, for a run that has just ended or for an old one.
+// Feeds results/verdict from the store, and says how the expectations stand while a run goes on.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -10,23 +9,14 @@
 #include "agent/base/error.h"
 #include "experiments/format/experiment/deviations.h"
 #include "experiments/format/experiment/experiment.h"
-#include "results/records/findings.h"
 #include "results/store/store.h"
-#include "results/verdict/expectations/judge.h"
+#include "results/verdict/verdict.h"
 
 namespace zq {
 
-struct Judged {
-  std::vector<Verdict> verdicts;
-  RunVerdict verdict = RunVerdict::kInconclusive;
-  std::string reason;
-  std::vector<VerdictRecord> records = {};  // the verdicts as store records
-};
-
-// Evaluates `experiment` against the recorded signals, with the run's own phases, bounds and selections. Fails with
-// kInput if the experiment needs others. Applies the `deviations` (known bugs) of the system versions the run found.
-Result<Judged> judge_recorded(const Store& store, RunId run, const Experiment& experiment,
-                              std::span<const Deviation> deviations);
+// Loads a run, and calls judge_run() with those `deviations` (known bugs) that the versions of its systems have.
+Result<Judgement> judge_recorded(const Store& store, RunId run, const Experiment& experiment,
+                                 std::span<const Deviation> deviations);
 
 // The provisional state of an expectation during a run.
 enum class Standing {
@@ -47,14 +37,6 @@ Result<std::vector<Standing>> judge_so_far(const Store& store, RunId run, const 
 // kInput if some match the name and the recorded cluster file cannot be parsed.
 Result<std::vector<KnownDeviation>> deviations_of(const RunRecord& record, const Experiment& experiment,
                                                   std::span<const Deviation> deviations);
-
-// Returns a finding if an expectation uses a health check that was never healthy on any node during the baseline.
-[[nodiscard]] std::optional<RunFinding> find_unhealthy_checks(const Experiment& experiment,
-                                                              std::span<const Series> series,
-                                                              const PhaseWindow& baseline);
-
-// Combines verdicts into passed, failed or inconclusive. Known deviations and an empty list count as passed.
-[[nodiscard]] Judged summarise(std::vector<Verdict> verdicts);
 
 // A phase ends early only when each of its `eventually` conditions has held for this long, or for its `for`.
 inline constexpr Nanos kEarlyEndHold = std::chrono::seconds(10);

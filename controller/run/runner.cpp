@@ -23,12 +23,8 @@ namespace {
 // The reasons why a run ended early.
 struct EarlyEnd {
   Findings causes;  // At least one; the first is what ended the run.
-  std::string reason;
 
   [[nodiscard]] FindingCode cause() const { return causes.all().front().code; }
-  [[nodiscard]] RunVerdict verdict() const {
-    return causes.has(FindingEffect::kAborted) ? RunVerdict::kAborted : RunVerdict::kInvalid;
-  }
 };
 
 // Returns the finding code to report as the cause when a run ends with an error that has no such code.
@@ -41,12 +37,12 @@ FindingCode cause_of(const Error& error, bool is_planned, bool fault_was_set) {
 
 EarlyEnd end_early(const RunContext& run, const Error& error, bool is_planned, bool fault_was_set) {
   // Healing may add findings, which must not replace the finding that ended the run.
-  EarlyEnd early{.causes = run.log.take_end_causes(), .reason = error.message};
+  EarlyEnd early{.causes = run.log.take_end_causes()};
   if (early.causes.all().empty() || error.code == ErrorCode::kCancelled) {
     early.causes = {};
     early.causes.add({cause_of(error, is_planned, fault_was_set), error.message});
   }
-  run.log.event(early.verdict() == RunVerdict::kAborted ? EventKind::kAbort : EventKind::kViolation, error.message);
+  run.log.event(early.causes.has(FindingEffect::kAborted) ? EventKind::kAbort : EventKind::kViolation, error.message);
   run.listener.trouble(error.message);
   return early;
 }
@@ -121,6 +117,13 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   return {.has_signals = fault.has_value(), .early = std::move(early)};
 }
 
+// Returns the run's findings, beginning with those that ended it.
+Findings all_findings(const RunContext& run, const RunProgress& conducted) {
+  Findings all = conducted.early ? conducted.early->causes : Findings{};
+  all.merge(run.log.findings());
+  return all;
+}
+
 // Records the findings and the final state of the user's signals, and waits until the recorder has finished.
 void record_end(const RunContext& run, const RunProgress& conducted) {
   run.hub.catch_up();
@@ -134,9 +137,8 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
   }
   // Until the read-back ends, lost writes go unnoticed.
   if (!conducted.early) run.log.merge(run.hub.unfinished_read_backs());
-  // The findings are stored as events, so that judging the run again finds them.
-  Findings all = conducted.early ? conducted.early->causes : Findings{};
-  all.merge(run.log.findings());
+  // The verdict reads the findings from these events.
+  const Findings all = all_findings(run, conducted);
   for (const RunFinding& finding : all.all()) run.recorder.add_event(finding_event(to_ns(run.clock.now()), finding));
   if (conducted.has_signals) {
     for (const auto& [node, why] : run.hub.own_signals(&OwnSignal::silent)) {
@@ -155,6 +157,13 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
   run.recorder.finish();
 }
 
+Result<Judgement> judge_and_store(const RunContext& run, Store& store) {
+  const RunId id = run.records.run().id;
+  ZQ_TRY(Judgement judgement, judge_recorded(store, id, run.experiment, run.options.deviations));
+  ZQ_RETURN_IF_ERROR(store.put_verdicts(id, judgement.records));
+  return judgement;
+}
+
 // Computes the run's verdict from the store.
 RunOutcome conclude(const RunContext& run, const RunProgress& conducted, Store& store) {
   const RunId id = run.records.run().id;
@@ -169,36 +178,20 @@ RunOutcome conclude(const RunContext& run, const RunProgress& conducted, Store& 
     store_failed(std::move(problem));
   }
 
-  RunOutcome outcome{.id = id,
-                     .verdict = RunVerdict::kPassed,
-                     .reason = {},
-                     .guard = run.log.obstacle().guard,
-                     .not_allowed = run.log.obstacle().not_allowed};
-  if (conducted.has_signals) {
-    const auto judged = judge_recorded(store, id, run.experiment, run.options.deviations);
-    const Status stored = judged ? store.put_verdicts(id, judged->records) : tl::unexpected(judged.error());
-    if (stored) {
-      outcome.verdict = judged->verdict;
-      outcome.reason = judged->reason;
-    } else {
-      store_failed("cannot compute or store the verdicts: " + stored.error().message);
-    }
-  }
-  std::vector<std::string> reasons = run.log.digest().texts(findings, FindingEffect::kInvalid);
-  if (!reasons.empty()) outcome.verdict = RunVerdict::kInvalid;
-  if (const auto& early = conducted.early) {
-    // The reason also lists later findings, so that a node that could not be healed or restored is not hidden.
-    reasons.insert(reasons.begin(), early->reason);
-    outcome.verdict = early->verdict();
-    outcome.unfit = early->cause() == FindingCode::kExperimentUnfit;
-  }
-  if (!reasons.empty()) {
-    outcome.reason = fmt::format("{}", fmt::join(reasons, "; "));
-  }
-  if (Status finished = store.finish_run(outcome.id, outcome.verdict, outcome.reason); !finished) {
+  const Result<Judgement> stored = judge_and_store(run, store);
+  if (!stored) store_failed("cannot compute or store the verdicts: " + stored.error().message);
+  Judgement judgement = stored.value_or(Judgement{});
+  // A store that has failed may lack the findings that say so.
+  disqualify(judgement, all_findings(run, conducted), run.log.digest());
+  if (Status finished = store.finish_run(id, judgement.verdict, judgement.reason); !finished) {
     run.listener.trouble("cannot store the run's result: " + finished.error().message);
   }
-  return outcome;
+  return {.id = id,
+          .verdict = judgement.verdict,
+          .reason = judgement.reason,
+          .unfit = run.records.run().end_cause == FindingCode::kExperimentUnfit,
+          .guard = run.log.obstacle().guard,
+          .not_allowed = run.log.obstacle().not_allowed};
 }
 
 }  // namespace

@@ -36,8 +36,8 @@ std::map<std::string_view, OperationList> by_key(Operations operations, ClientKi
 }
 
 // Null entries and duplicates in `witness` are left out.
-Checked violated(std::string text, const OperationList& witness) {
-  Checked checked{.holds = Holds::kNo, .text = std::move(text)};
+CheckResult violated(std::string text, const OperationList& witness) {
+  CheckResult checked{.holds = Holds::kNo, .text = std::move(text)};
   OperationList unique;
   for (const Operation* operation : witness) {
     if (operation != nullptr) add_once(unique, operation);
@@ -47,10 +47,10 @@ Checked violated(std::string text, const OperationList& witness) {
   return checked;
 }
 
-Checked held_if(bool was_observed) { return {was_observed ? Holds::kYes : Holds::kUnknown}; }
+CheckResult held_if(bool was_observed) { return {was_observed ? Holds::kYes : Holds::kUnknown}; }
 
 // Checks a register, or a lock as a register that holds the name of its holder.
-Checked linearize(const OperationList& operations) {
+CheckResult linearize(const OperationList& operations) {
   absl::flat_hash_map<std::string, ValueId> ids;  // cache misses here dominate a long history
   ids.reserve(static_cast<std::size_t>(std::ranges::count(operations, OperationKind::kWrite, &Operation::kind)));
   const auto id_of = [&ids](const std::optional<std::string>& value) {
@@ -95,7 +95,7 @@ struct Tenure {
   }
 };
 
-Checked check_lock(const OperationList& operations) {
+CheckResult check_lock(const OperationList& operations) {
   std::vector<Tenure> tenures;
   std::map<std::optional<std::string>, std::size_t> by_holder;
   for (const Operation* operation : operations) {
@@ -134,11 +134,11 @@ Checked check_lock(const OperationList& operations) {
 }
 
 // Returns the first violation of any key, or else the weakest result.
-Checked check_each_key(Operations operations, ClientKind client, Checked (*check)(const OperationList&)) {
+CheckResult check_each_key(Operations operations, ClientKind client, CheckResult (*check)(const OperationList&)) {
   const auto keys = by_key(operations, client);
   bool all_hold = !keys.empty();
   for (const auto& [key, list] : keys) {
-    Checked checked = check(list);
+    CheckResult checked = check(list);
     if (checked.holds == Holds::kNo) return checked;
     all_hold = all_hold && checked.holds == Holds::kYes;
   }
@@ -149,7 +149,7 @@ bool has_read_a_value(const OperationList& operations) {
   return std::ranges::any_of(operations, [](const auto* operation) { return is_read(*operation) && operation->value; });
 }
 
-Checked check_sessions(const OperationList& operations) {
+CheckResult check_sessions(const OperationList& operations) {
   std::map<std::optional<std::string>, const Operation*> writes;
   for (const Operation* operation : operations) {
     if (may_write(*operation)) writes[operation->value] = operation;
@@ -198,18 +198,18 @@ std::vector<Operation> while_all_recorded(std::vector<Operation> operations, std
   return operations;
 }
 
-Checked check_linearizable(Operations operations) {
+CheckResult check_linearizable(Operations operations) {
   return check_each_key(operations, ClientKind::kRegisters, [](const OperationList& list) {
-    const Checked checked = linearize(list);
+    const CheckResult checked = linearize(list);
     return checked.holds == Holds::kYes ? held_if(has_read_a_value(list)) : checked;
   });
 }
 
-Checked check_session_order(Operations operations) {
+CheckResult check_session_order(Operations operations) {
   return check_each_key(operations, ClientKind::kRegisters, check_sessions);
 }
 
-Checked check_watches(Operations operations, bool complete) {
+CheckResult check_watches(Operations operations, bool complete) {
   auto registers = by_key(operations, ClientKind::kRegisters);
   bool was_observed = false;
   for (const auto& [key, events] : by_key(operations, ClientKind::kWatches)) {
@@ -250,9 +250,9 @@ Checked check_watches(Operations operations, bool complete) {
   return held_if(was_observed);
 }
 
-Checked check_locks(Operations operations) { return check_each_key(operations, ClientKind::kLocks, check_lock); }
+CheckResult check_locks(Operations operations) { return check_each_key(operations, ClientKind::kLocks, check_lock); }
 
-Checked check_lost_writes(Operations operations) {
+CheckResult check_lost_writes(Operations operations) {
   std::size_t acknowledged = 0, found = 0, lost = 0;
   OperationList witness;
   for (const auto& [key, list] : by_key(operations, ClientKind::kWrites)) {

@@ -15,7 +15,7 @@ namespace zq::history {
 using Operations = std::span<const Operation>;
 
 // The result is kUnknown if the history has nothing that could have shown a violation, or if a search gave up.
-struct Checked {
+struct CheckResult {
   Holds holds = Holds::kUnknown;
   std::string text = {};                // for kNo: a sentence without a final period
   std::vector<Operation> witness = {};  // for kNo: the deciding operations, by their start
@@ -27,16 +27,16 @@ struct Checked {
                                                         std::span<const std::string> nodes);
 
 // Each register is linearizable.
-[[nodiscard]] Checked check_linearizable(Operations operations);
+[[nodiscard]] CheckResult check_linearizable(Operations operations);
 // No session reads a value that is older than one that it has read or written. Reads may be stale, but a write
 // that starts after another has ended must be the newer one, as in ZooKeeper.
-[[nodiscard]] Checked check_session_order(Operations operations);
+[[nodiscard]] CheckResult check_session_order(Operations operations);
 // The revisions of each watch increase, and its values are the written ones. If `complete`, it skips no write.
-[[nodiscard]] Checked check_watches(Operations operations, bool complete);
+[[nodiscard]] CheckResult check_watches(Operations operations, bool complete);
 // A lock has one holder at a time, stays with it for its lease, and has increasing fencing tokens (revisions).
-[[nodiscard]] Checked check_locks(Operations operations);
+[[nodiscard]] CheckResult check_locks(Operations operations);
 // Every acknowledged write of the client kWrites was read back.
-[[nodiscard]] Checked check_lost_writes(Operations operations);
+[[nodiscard]] CheckResult check_lost_writes(Operations operations);
 
 // Returns "3 acknowledged writes were lost".
 [[nodiscard]] std::string describe_loss(std::size_t writes);

@@ -85,7 +85,7 @@ void Evaluation::observed(Invariant code, bool was_observed) {
 }
 
 Invariants Evaluation::result() && {
-  Invariants all{std::move(violations_), {}};
+  Invariants all{std::move(violations_), {}, std::move(decided_clients)};
   std::ranges::stable_sort(all.violations, {}, [](const InvariantViolation& violation) {
     return std::pair(!violation.fails_run(), violation.code);
   });

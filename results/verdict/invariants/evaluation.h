@@ -34,6 +34,7 @@ class Evaluation {
   const Stretch whole;
   Stretch faulty;                  // From the first fault to the last heal; the whole run if there was no fault.
   std::vector<FaultProof> faults;  // Those that began, with sorted lists of nodes.
+  std::multiset<ClientKind> decided_clients;  // See Invariants.
 
  private:
   std::vector<InvariantViolation> violations_;

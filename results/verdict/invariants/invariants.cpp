@@ -37,8 +37,10 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
   std::erase_if(all, [&](const Operation& operation) { return operation.system != system.name; });
   all = history::while_all_recorded(std::move(all), nodes);
   const ReadBack read_back = read_back_of(writers);
-  const auto take = [&](Invariant code, history::Checked checked) {
-    run.observed(code, checked.holds == history::Holds::kYes && read_back.is_complete);
+  const auto take = [&](ClientKind client, Invariant code, history::CheckResult checked) {
+    const bool holds = checked.holds == history::Holds::kYes && read_back.is_complete;
+    run.observed(code, holds);
+    if (holds || checked.holds == history::Holds::kNo) run.decided_clients.insert(client);
     if (checked.holds != history::Holds::kNo) return;
     Stretch time = run.faulty;
     if (code != Invariant::kWritesLost) {
@@ -48,21 +50,22 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
     run.add(code, checked.text, {time}, system).witness = std::move(checked.witness);
   };
   const auto has = [&](ClientKind client) { return std::ranges::count(all, client, &Operation::client) > 0; };
-  history::Checked lost = history::check_lost_writes(all);
+  history::CheckResult lost = history::check_lost_writes(all);
   if (lost.holds != history::Holds::kNo) {
     lost = {read_back.lost == 0 ? history::Holds::kYes : history::Holds::kNo, history::describe_loss(read_back.lost)};
   }
-  take(Invariant::kWritesLost, std::move(lost));
+  take(ClientKind::kWrites, Invariant::kWritesLost, std::move(lost));
   if (has(ClientKind::kRegisters)) {
     if (system.promises.consistency == Consistency::kLinearizable) {
-      take(Invariant::kNotLinearizable, history::check_linearizable(all));
+      take(ClientKind::kRegisters, Invariant::kNotLinearizable, history::check_linearizable(all));
     } else {
-      take(Invariant::kSessionOrder, history::check_session_order(all));
+      take(ClientKind::kRegisters, Invariant::kSessionOrder, history::check_session_order(all));
     }
   }
   if (has(ClientKind::kWatches))
-    take(Invariant::kWatchOrder, history::check_watches(all, system.promises.watches == Watches::kComplete));
-  if (has(ClientKind::kLocks)) take(Invariant::kLockBroken, history::check_locks(all));
+    take(ClientKind::kWatches, Invariant::kWatchOrder,
+         history::check_watches(all, system.promises.watches == Watches::kComplete));
+  if (has(ClientKind::kLocks)) take(ClientKind::kLocks, Invariant::kLockBroken, history::check_locks(all));
 }
 
 }  // namespace

@@ -32,10 +32,12 @@ struct InvariantViolation {
   [[nodiscard]] std::string full_text() const;
 };
 
-// An invariant that is in neither member was not observed well enough to decide it.
+// An invariant that is neither violated nor held was not observed well enough to decide it.
 struct Invariants {
   std::vector<InvariantViolation> violations;  // The most important one comes first.
   std::set<Invariant> held;
+  // A client is listed once for each system on which its history was decided, either way.
+  std::multiset<ClientKind> decided_clients = {};
 
   // Returns a violation of this invariant, an undocumented one if possible, or null.
   [[nodiscard]] const InvariantViolation* find(Invariant code) const;

@@ -48,6 +48,10 @@ inline std::string whole_report(const Store& store, RunId run, std::size_t width
   return text ? *text : text.error().message;
 }
 
+// The least that a run needs to be judged.
+inline constexpr const char* kPlanWithoutFaults = R"({"faults": [], "processes": [], "systems": [], "selections": {},
+    "phases": [], "external_groups": [], "blast": {"zones_cut": []}})";
+
 class ResultsTest : public testing::Test {
  protected:
   void SetUp() override { reopen(); }

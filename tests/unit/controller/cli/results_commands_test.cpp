@@ -55,6 +55,7 @@ class ResultsCommands : public test::WholeRun {
   RunId failed_run() {
     RunRecord as = record();
     as.experiment_text = expecting("always = \"sum(app.answers) >= 1\"");
+    as.plan_json = test::kPlanWithoutFaults;
     as.cluster_text = kCluster;
     const RunId run = store().begin_run(as).value_or(0);
     constexpr std::int64_t kPlanned = 5'000'000'000;

@@ -24,13 +24,20 @@ during = "recovery"
 always = "sum(app.answers) >= 1"
 )";
 
-class Judging : public test::ResultsTest {};
+class Judging : public test::ResultsTest {
+ protected:
+  RunId begin_planned() {
+    RunRecord run = record();
+    run.plan_json = test::kPlanWithoutFaults;
+    return store().begin_run(run).value();
+  }
+};
 
 // Nothing proves that there was a fault: the cluster is not to blame.
 TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
   const auto experiment = parse_experiment(kExperiment, "x.toml");
   ASSERT_TRUE(experiment) << experiment.error().message;
-  const RunId run = begin();
+  const RunId run = begin_planned();
   const std::vector<PhaseRecord> phases{{"baseline", -5'000'000'000, 0, 1'000'000'000, 6'000'000'000},
                                         {"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
   ASSERT_TRUE(store().put_phases(run, phases));
@@ -40,18 +47,18 @@ TEST_F(Judging, WhatIsNotProvenIsNotRefuted) {
   EXPECT_EQ(failed->verdict, RunVerdict::kFailed);
   const auto again_with = [&](FindingCode code, const std::string& text) {
     EXPECT_TRUE(store().add_event(run, finding_event(7'000'000'000, {code, text})));
-    return judge_recorded(store(), run, *experiment, {}).value_or(Judged{});
+    return judge_recorded(store(), run, *experiment, {}).value_or(Judgement{});
   };
   EXPECT_EQ(again_with(FindingCode::kObservationsLost, "an answer was late").verdict, RunVerdict::kFailed)
       << "what was seen is certain";
-  const Judged open = again_with(FindingCode::kFaultNotHit, "no packet matched the fault");
+  const Judgement open = again_with(FindingCode::kFaultNotHit, "no packet matched the fault");
   EXPECT_EQ(open.verdict, RunVerdict::kInconclusive);
   EXPECT_EQ(open.records.front().code, "fault-unproven");
   EXPECT_EQ(open.records.front().temporal, "always");
   EXPECT_EQ(open.records.front().rules, kJudgeRules);
   EXPECT_EQ(open.reason, "no packet matched the fault");
-  EXPECT_EQ(open.verdicts.front().kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(open.verdicts.front().evidence, testing::HasSubstr("cannot attribute that to the fault"));
+  EXPECT_EQ(open.records.front().verdict, "inconclusive");
+  EXPECT_THAT(open.records.front().evidence, testing::HasSubstr("cannot attribute that to the fault"));
 }
 
 TEST_F(Judging, ACheckThatWasNeverHealthyConfirmsNothing) {
@@ -62,7 +69,7 @@ TEST_F(Judging, ACheckThatWasNeverHealthyConfirmsNothing) {
   const std::vector<PhaseRecord> phases{{"baseline", -5'000'000'000, 0, 1'000'000'000, 6'000'000'000},
                                         {"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
   for (const bool was_healthy : {true, false}) {
-    const RunId run = begin();
+    const RunId run = begin_planned();
     ASSERT_TRUE(store().put_phases(run, phases));
     for (int second = 1; second < 12; ++second) {
       Sample health = sample(second, was_healthy && second < 3 ? 1 : 0);
@@ -74,11 +81,26 @@ TEST_F(Judging, ACheckThatWasNeverHealthyConfirmsNothing) {
   }
 }
 
+TEST_F(Judging, EachWorkloadMustDecideItsOwnHistory) {
+  const auto experiment = parse_experiment(
+      std::string(kExperiment) + "[[workload]]\nsystem = 'first'\n[[workload]]\nsystem = 'second'", "x.toml");
+  ASSERT_TRUE(experiment) << experiment.error().message;
+  const RunId run = begin_planned();
+  const std::vector<PhaseRecord> phases{{"recovery", 0, 5'000'000'000, 6'000'000'000, 11'000'000'000}};
+  ASSERT_TRUE(store().put_phases(run, phases));
+  for (int second = 1; second < 12; ++second) ASSERT_TRUE(add(run, sample(second, 1)));
+  for (const char* system : {"first", "second"}) {
+    EXPECT_EQ(judge_recorded(store(), run, *experiment, {})->reason, "inconclusive: writes-lost");
+    ASSERT_TRUE(add(run, {"write.lost", {{"system", system}}, mono_from_ns(10'000'000'000), 0}));
+  }
+  EXPECT_EQ(judge_recorded(store(), run, *experiment, {})->verdict, RunVerdict::kPassed);
+}
+
 // The reports would print "Not proven" under PASSED.
 TEST_F(Judging, ARunDoesNotPassWithAFaultThatNothingShows) {
   const auto experiment = parse_experiment(kExperiment, "x.toml");
   ASSERT_TRUE(experiment) << experiment.error().message;
-  const RunId run = begin();
+  const RunId run = begin_planned();
   const std::vector<PhaseRecord> phases{{"baseline", -5'000'000'000, 0, 1'000'000'000, 4'000'000'000},
                                         {"recovery", 2'000'000'000, 7'000'000'000, 6'000'000'000, 11'000'000'000}};
   ASSERT_TRUE(store().put_phases(run, phases));
@@ -87,9 +109,9 @@ TEST_F(Judging, ARunDoesNotPassWithAFaultThatNothingShows) {
   EXPECT_EQ(verdict().verdict, RunVerdict::kPassed);
   RunRecord record = store().run(run).value();
   record.fault_mono_ns = 4'000'000'000;
-  record.plan_json = R"({"faults": [{"kind": "kill", "phase": "off", "index": 0, "packets": false,
+  record.plan_json.insert(record.plan_json.find(']'), R"({"kind": "kill", "phase": "off", "index": 0, "packets": false,
       "processes": true, "nodes": ["b1"], "hit": [], "requests": [], "from_ns": 0,
-      "until_ns": 2000000000}]})";
+      "until_ns": 2000000000, "sides": []})");
   ASSERT_TRUE(store().update_run(record));
   EXPECT_EQ(verdict().verdict, RunVerdict::kInconclusive);
   EXPECT_THAT(verdict().reason, testing::HasSubstr("kill in phase 'off'"));

@@ -48,13 +48,13 @@ Ops operator+(Ops all, const Op& op) {
 }
 
 // Returns "yes", "unknown" or the text of the violation.
-std::string verdict(const Checked& checked) {
+std::string verdict(const CheckResult& checked) {
   EXPECT_EQ(checked.witness.empty(), checked.holds != Holds::kNo);
   if (checked.holds == Holds::kNo) return checked.text;
   return checked.holds == Holds::kYes ? "yes" : "unknown";
 }
 
-std::vector<std::string> witness_of(const Checked& checked) {
+std::vector<std::string> witness_of(const CheckResult& checked) {
   std::vector<std::string> texts;
   for (const Operation& operation : checked.witness) texts.push_back(describe(operation));
   return texts;
@@ -142,7 +142,7 @@ Ops recorded_history(const std::string& name) {
 TEST(Registers, RecordedHistoriesHaveTheirKnownVerdicts) {
   for (const char* name : {"etcd-flapping-ok", "etcd-prevote-ok", "etcd-slow-ok"})
     EXPECT_EQ(registers(recorded_history(name)), "yes") << name;
-  const Checked stale = check_linearizable(recorded_history("etcd-serializable-bad"));
+  const CheckResult stale = check_linearizable(recorded_history("etcd-serializable-bad"));
   EXPECT_EQ(stale.holds, Holds::kNo);
   EXPECT_EQ(check_linearizable(stale.witness).holds, Holds::kNo);
 }
