@@ -34,6 +34,7 @@ struct ResultsArguments {
   std::string database = default_db();
   std::string run = "last";
   std::string experiment;  // if set, judge by this experiment, not the run's own
+  bool save = false;       // store the new verdict
   std::vector<std::string> labels;
   std::string caveat;
   std::size_t limit = 50;
@@ -96,8 +97,7 @@ Result<int> print_export(const ResultsArguments& arguments) {
 }
 
 // Re-evaluation replaces the verdicts, so this event records the experiment file used and the previous verdict.
-EventRecord judged_event(const RunRecord& before, const Experiment& experiment, RunVerdict verdict,
-                         const Judgement& judged) {
+EventRecord judged_event(const RunRecord& before, const Experiment& experiment, RunVerdict verdict) {
   EventRecord event;
   // Event times are on the run's monotonic clock. After a reboot that clock is reset, so use the wall clock.
   const auto self = own_identity();
@@ -108,49 +108,30 @@ EventRecord judged_event(const RunRecord& before, const Experiment& experiment, 
   event.text =
       fmt::format("judged again under {}: {} -> {}", experiment.path, to_string(before.verdict), to_string(verdict));
   event.detail = "sha256 " + sha256(experiment.text);
-  if (verdict != judged.verdict) {
-    event.text += fmt::format(" (by its expectations only: {})", to_string(judged.verdict));
-  }
   return event;
 }
 
-// A run's new verdict and the store that contains it.
-struct NewVerdict {
-  RunVerdict verdict;
-  Store store;
-};
-
-// Re-evaluates the run, stores the new verdicts, and returns the run's verdict.
-Result<NewVerdict> judge_in(Store store, const RunRecord& record, const Experiment& experiment) {
-  ZQ_TRY(const std::vector<Deviation> deviations, known_deviations());
-  ZQ_TRY(const Judgement judged, judge_recorded(store, record.id, experiment, deviations));
-  // An invalid or aborted run says nothing about the cluster, however it is judged.
-  const bool counts = says_something(record.verdict);
-  const RunVerdict verdict = counts ? judged.verdict : record.verdict;
-  const auto write = [&]() -> Status {
-    ZQ_RETURN_IF_ERROR(store.put_verdicts(record.id, judged.records));
-    ZQ_RETURN_IF_ERROR(store.add_event(record.id, judged_event(record, experiment, verdict, judged)));
-    return counts ? store.finish_run(record.id, verdict, judged.reason) : Status{};
-  };
-  ZQ_RETURN_IF_ERROR(store.write_at_once(write));
-  return NewVerdict{verdict, std::move(store)};
+Status replace_verdict(Store& store, const RunRecord& before, const Experiment& experiment,
+                       const Judgement& judgement) {
+  return store.write_at_once([&]() -> Status {
+    ZQ_RETURN_IF_ERROR(store.put_verdicts(before.id, judgement.records));
+    ZQ_RETURN_IF_ERROR(store.add_event(before.id, judged_event(before, experiment, judgement.verdict)));
+    return says_something(before.verdict) ? store.finish_run(before.id, judgement.verdict, judgement.reason) : Status{};
+  });
 }
 
-Result<NewVerdict> judge_recorded_run(const std::string& db, const RunRecord& record, const Experiment& experiment) {
+Status save_verdict(const std::string& db, const RunRecord& before, const Experiment& experiment,
+                    const Judgement& judgement) {
+  if (!judgement.damage.empty()) {
+    return fail(ErrorCode::kInput, "cannot save a verdict for run {}: it was not evaluated", before.id);
+  }
   if (ResultsServer::is_address(db)) {
     return fail(ErrorCode::kInput,
-                "cannot change a run on a PostgreSQL server; run 'zonequake judge' on the SQLite file that recorded "
-                "it, then 'zonequake push'");
+                "cannot change a run on a PostgreSQL server; judge it in the SQLite file that recorded it, and push "
+                "that again");
   }
   ZQ_TRY(Store store, Store::open(db));
-  return judge_in(std::move(store), record, experiment);
-}
-
-// Re-evaluates an in-memory copy of the run, so the new verdict is not saved.
-Result<NewVerdict> judge_copy(const Store& recorded, const RunRecord& record, const Experiment& experiment) {
-  ZQ_TRY(Store copy, Store::in_memory());
-  ZQ_RETURN_IF_ERROR(copy_run(recorded, record.id, copy, record.id));
-  return judge_in(std::move(copy), record, experiment);
+  return replace_verdict(store, before, experiment, judgement);
 }
 
 bool uses_own_signal(const Expectation& expectation) {
@@ -199,20 +180,22 @@ Result<int> judge_again(const ResultsArguments& arguments) {
     }
     ZQ_RETURN_IF_ERROR(check_refutable_by(*recorded, record, experiment));
   }
-  // Close the read connection first: while another process writes, SQLite does not let a reader start writing.
-  if (!ResultsServer::is_address(db)) recorded.reset();
-  Result<NewVerdict> judged = judge_recorded_run(db, record, experiment);
-  if (!judged) {
-    // Without write permission or disk space, still show the verdict.
-    const Error why = judged.error();
-    if (!recorded) {
-      ZQ_TRY(recorded, Store::open_to_read(db));
-    }
-    ZQ_TRY(judged, judge_copy(*recorded, record, experiment));
-    fmt::print(stderr, "zonequake: this verdict is not recorded: {}\n", why.message);
+  ZQ_TRY(const std::vector<Deviation> deviations, known_deviations());
+  ZQ_TRY(const Judgement judgement, judge_recorded(*recorded, id, experiment, deviations));
+  // Reports read a store, so the new verdict is shown from a copy in memory.
+  ZQ_TRY(Store copy, Store::in_memory());
+  ZQ_RETURN_IF_ERROR(copy_run(*recorded, id, copy, id));
+  ZQ_RETURN_IF_ERROR(replace_verdict(copy, record, experiment, judgement));
+  ZQ_RETURN_IF_ERROR(print_run(copy, id, arguments));
+  if (!judgement.damage.empty())
+    fmt::print(stderr, "zonequake: cannot evaluate run {} again: {}\n", id, judgement.damage);
+  if (arguments.save) {
+    recorded.reset();  // while another process writes, SQLite does not let a reader start writing
+    ZQ_RETURN_IF_ERROR(save_verdict(db, record, experiment, judgement));
+  } else if (judgement.verdict != record.verdict && judgement.damage.empty()) {
+    fmt::print(stderr, "The stored verdict is still '{}'; --save replaces it.\n", to_string(record.verdict));
   }
-  ZQ_RETURN_IF_ERROR(print_run(judged->store, id, arguments));
-  return exit_code_of(judged->verdict);
+  return exit_code_of(judgement.verdict);
 }
 
 }  // namespace
@@ -270,15 +253,15 @@ void add_results_commands(CLI::App& app, int& exit_code) {
 
   CLI::App* judge = add("judge", "Re-evaluate the expectations of a recorded run", judge_again);
   judge->footer(
-      "Replaces the run's verdicts, and records the experiment file used and the previous verdict. An invalid, "
-      "aborted or interrupted run keeps that verdict. If the results are read-only, the new verdict is shown but "
-      "not saved.\n"
+      "Changes nothing without --save. An invalid, aborted or interrupted run keeps that verdict. A run whose record "
+      "is damaged is not evaluated: it stays failed, or else it is inconclusive.\n"
       "Exit code: 0 passed, 1 failed, 2 invalid or inconclusive, 3 aborted or interrupted, 64 bad input, 70 "
       "internal error.");
   judge->add_option("run", arguments->run, "Number of the run, or 'last'")->required();
   judge->add_option(
       "--experiment", arguments->experiment,
       "Use the expectations of this experiment file or catalogue name; its phases and faults must match the run");
+  judge->add_flag("--save", arguments->save, "Store the new verdict, and log the experiment file and the old verdict");
   judge->add_flag("--json", arguments->json, "Print the run as JSON, like show --json");
 }
 

@@ -86,7 +86,7 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
     return entry.at("signal") == "net.reachable" && !entry.at("segments").empty();
   }));
 
-  const auto same = on_results(work, {"judge", "1"});
+  const auto same = on_results(work, {"judge", "1", "--save"});
   EXPECT_EQ(same.exit_code, 0) << same.out << same.err;
   EXPECT_EQ(value_of(work.store().run(1)).verdict, RunVerdict::kPassed);
   ASSERT_EQ(judged_events(work).size(), 1U);
@@ -94,7 +94,7 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
 
   const std::string stricter =
       work.file("stricter.toml", edited(experiment, "{from!=cut, to!=cut}) == 1", "{from=cut, to!=cut}) == 1"));
-  const auto refuted = on_results(work, {"judge", "1", "--experiment", stricter});
+  const auto refuted = on_results(work, {"judge", "1", "--save", "--experiment", stricter});
   EXPECT_EQ(refuted.exit_code, 1) << refuted.out << refuted.err;
   EXPECT_THAT(refuted.out, StartsWith("FAILED"));
   EXPECT_THAT(refuted.out, HasSubstr("Was judged again under"));
@@ -105,12 +105,12 @@ TEST(Cli, WhatARunLeavesCanBeShownExportedAndJudgedAgain) {
 
   // A verdict is about what was done.
   const std::string other = work.file("other.toml", edited(experiment, "zone:b", "zone:c"));
-  const auto refused = on_results(work, {"judge", "1", "--experiment", other});
+  const auto refused = on_results(work, {"judge", "1", "--save", "--experiment", other});
   EXPECT_EQ(refused.exit_code, 64) << refused.out << refused.err;
   EXPECT_THAT(refused.err, HasSubstr("this differs from the experiment of run 1"));
   EXPECT_EQ(judged_events(work).size(), 2U);
 
-  const auto back = on_results(work, {"judge", "last", "--json"});
+  const auto back = on_results(work, {"judge", "last", "--save", "--json"});
   EXPECT_EQ(back.exit_code, 0) << back.err;
   EXPECT_EQ(parsed(back).at("run").at("verdict"), "passed");
   EXPECT_NE(judged_events(work).back().find(": failed -> passed"), std::string::npos);

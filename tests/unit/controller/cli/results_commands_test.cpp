@@ -16,7 +16,6 @@ namespace {
 
 using test::Called;
 using testing::HasSubstr;
-using testing::Not;
 
 constexpr const char* kCluster = R"(
 name = "one"
@@ -84,19 +83,36 @@ TEST_F(ResultsCommands, ExportRefusesAFolderThatCannotBeMade) {
   EXPECT_THAT(done.err, HasSubstr("cannot write "));
 }
 
+TEST_F(ResultsCommands, JudgeStoresNothingUnasked) {
+  const RunId run = failed_run();
+  const std::string before = export_json(store(), run).value();
+  EXPECT_EQ(test::call_command(add_results_commands, {"judge", "last", "--db", path()}).exit_code, kExitUndecided);
+  EXPECT_EQ(export_json(store(), run).value(), before);
+}
+
+TEST_F(ResultsCommands, ARunWithAnUnreadablePlanKeepsItsStoredVerdict) {
+  const RunId run = failed_run();
+  store().database().exec("UPDATE runs SET verdict = 'passed', plan_json = json_remove(plan_json, '$.systems')");
+  EXPECT_EQ(test::call_command(add_results_commands, {"judge", "last", "--save", "--db", path()}).exit_code,
+            kExitBadInput);
+  EXPECT_EQ(store().run(run)->verdict, RunVerdict::kPassed);
+  EXPECT_EQ(test::call_command(add_results_commands, {"show", "last", "--db", path()}).exit_code, kExitPassed);
+}
+
 TEST_F(ResultsCommands, JudgeAnswersAlsoWhereNothingCanBeRecorded) {
   const RunId run = failed_run();
-  const auto judge = [&] { return test::call_command(add_results_commands, {"judge", "last", "--db", path()}); };
+  const auto judge = [&] {
+    return test::call_command(add_results_commands, {"judge", "last", "--save", "--db", path()});
+  };
   store().database().exec("CREATE TRIGGER full BEFORE INSERT ON events BEGIN SELECT RAISE(ABORT, 'no room'); END");
   const Called answered = judge();
-  EXPECT_EQ(answered.exit_code, kExitUndecided) << answered.err;
+  EXPECT_GE(answered.exit_code, kExitBadInput) << answered.err;
   EXPECT_THAT(answered.out, HasSubstr("INCONCLUSIVE"));
-  EXPECT_THAT(answered.err, HasSubstr("this verdict is not recorded"));
   EXPECT_THAT(answered.err, HasSubstr("no room"));
   EXPECT_EQ(store().run(run)->verdict, RunVerdict::kFailed);
 
   store().database().exec("DROP TRIGGER full");
-  EXPECT_THAT(judge().err, Not(HasSubstr("not recorded")));
+  EXPECT_THAT(judge().err, testing::IsEmpty());
   EXPECT_EQ(store().run(run)->verdict, RunVerdict::kInconclusive);
 }
 
@@ -105,7 +121,7 @@ TEST_F(ResultsCommands, JudgeRefusesExpectationsThatTheRunCouldNotRefute) {
   const auto judge = [&](const std::string& statement) {
     const std::string file = path() + ".toml";
     std::ofstream(file) << expecting(statement);
-    return test::call_command(add_results_commands, {"judge", "last", "--experiment", file, "--db", path()});
+    return test::call_command(add_results_commands, {"judge", "last", "--save", "--experiment", file, "--db", path()});
   };
   for (const auto& [statement, why] :
        {std::pair{"always = \"sum(app.answers) >= 1\"\nfor = \"5s\"", "could never be refuted"},
@@ -129,7 +145,8 @@ TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
       return document;
     };
     const auto before = recorded();
-    EXPECT_THAT(test::call_command(add_results_commands, {"judge", "last", "--db", path()}).err, testing::IsEmpty());
+    EXPECT_THAT(test::call_command(add_results_commands, {"judge", "last", "--save", "--db", path()}).err,
+                testing::IsEmpty());
     EXPECT_EQ(store().verdicts(run)->size(), 1U);
     EXPECT_EQ(recorded(), before) << to_string(end);
   }
@@ -138,9 +155,10 @@ TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {
 TEST_F(ResultsCommands, JudgeRecordsItsVerdictWhileAnotherRunGoesOn) {
   const RunId run = failed_run();
   while_another_records([&] {
-    const Called judged = test::call_command(add_results_commands, {"judge", std::to_string(run), "--db", path()});
+    const Called judged =
+        test::call_command(add_results_commands, {"judge", std::to_string(run), "--save", "--db", path()});
     EXPECT_EQ(judged.exit_code, kExitUndecided) << judged.err;
-    EXPECT_THAT(judged.err, Not(HasSubstr("not recorded")));
+    EXPECT_THAT(judged.err, testing::IsEmpty());
   });
   reopen();
   EXPECT_EQ(store().run(run)->verdict, RunVerdict::kInconclusive);
