@@ -7,6 +7,7 @@
 #include "agent/base/list.h"
 #include "controller/systems/files.h"
 #include "experiments/format/expression/signal.h"
+#include "results/store/inventory.h"
 #include "results/store/recorded_context.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/invariants/invariants.h"
@@ -126,6 +127,7 @@ Result<Judgement> judge_recorded(const Store& store, RunId run, const Experiment
     return contains(used, signal) || is_used_by_invariants(signal);
   };
   ZQ_TRY(RecordedRun recorded, RecordedRun::load(store, run, is_needed));
+  ZQ_TRY(recorded.missing, missing_data(store, run));
   // A run is judged before its end is stored. Mark it as ended, or its faults would be reported as not yet verified.
   if (recorded.run.goes_on()) recorded.run.verdict = RunVerdict::kInconclusive;
   return judge_run(recorded, experiment, known);

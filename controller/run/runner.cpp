@@ -16,6 +16,7 @@
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
 #include "results/store/identity.h"
+#include "results/store/inventory.h"
 
 namespace zq {
 namespace {
@@ -161,6 +162,7 @@ Result<Judgement> judge_and_store(const RunContext& run, Store& store) {
   const RunId id = run.records.run().id;
   ZQ_TRY(Judgement judgement, judge_recorded(store, id, run.experiment, run.options.deviations));
   ZQ_RETURN_IF_ERROR(store.put_verdicts(id, judgement.records));
+  ZQ_RETURN_IF_ERROR(take_inventory(store, id));
   return judgement;
 }
 

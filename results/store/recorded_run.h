@@ -28,6 +28,8 @@ struct RecordedRun {
   std::vector<EventRecord> events;
   std::vector<Operation> operations;
   std::vector<Series> series;  // Only those of the signals that load() was asked for.
+  // The result of missing_data(). That counts every sample, so load() leaves it to the callers that judge the run.
+  std::vector<std::string> missing;
   // When the recording of an unfinished run ends. Its phases are truncated here, as later times are only planned.
   std::int64_t recorded_until_mono_ns = std::numeric_limits<std::int64_t>::max();
 

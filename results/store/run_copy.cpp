@@ -7,6 +7,7 @@
 #include <map>
 
 #include "results/store/database.h"
+#include "results/store/inventory.h"
 
 namespace zq {
 namespace {
@@ -52,17 +53,6 @@ void copy_rows(SQLite::Database& from, SQLite::Database& to, const std::string& 
     }
     insert.exec();
   }
-}
-
-// Finds the tables by their `run` column, so that tables added by later migrations are copied too.
-std::vector<std::string> tables_of_runs(SQLite::Database& database) {
-  SQLite::Statement select(database,
-                           "SELECT tables.name FROM sqlite_schema AS tables, "
-                           "pragma_table_info(tables.name) AS columns "
-                           "WHERE tables.type = 'table' AND columns.name = 'run' ORDER BY 1");
-  std::vector<std::string> names;
-  while (select.executeStep()) names.push_back(select.getColumn(0).getString());
-  return names;
 }
 
 // Segments (the stored samples) refer to their time series, not to the run, so their copies need the series' new id.

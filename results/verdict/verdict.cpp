@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "agent/base/list.h"
+#include "agent/toml/hint.h"
 #include "results/store/recorded_context.h"
 #include "results/store/recorded_run.h"
 #include "results/verdict/invariants/invariants.h"
@@ -100,7 +101,8 @@ class RunJudge {
   }
 
   Judgement judge() && {
-    for (const Expectation& expectation : experiment_.expectations) add_expectation(expectation);
+    const std::vector<Verdict> verdicts = judge_all(experiment_, context_, recorded_.series);
+    for (std::size_t i = 0; i < verdicts.size(); ++i) add_expectation(experiment_.expectations[i], verdicts[i]);
     for (const Invariant code : required_invariants()) add_invariant(code);
 
     if (ids_.contains(VerdictKind::kRefuted)) return {RunVerdict::kFailed, list(VerdictKind::kRefuted), records_};
@@ -157,8 +159,7 @@ class RunJudge {
     return required;
   }
 
-  void add_expectation(const Expectation& expectation) {
-    Verdict verdict = judge_expectation(expectation, context_, recorded_.series);
+  void add_expectation(const Expectation& expectation, Verdict verdict) {
     if (verdict.kind == VerdictKind::kRefuted && !unproven_.empty()) {
       verdict.kind = VerdictKind::kInconclusive;
       verdict.code = VerdictCode::kFaultUnproven;
@@ -219,7 +220,8 @@ std::string damage_of(const RecordedRun& recorded) {
     return fmt::format("its plan is damaged or from an older version of zonequake (unreadable keys: {})",
                        fmt::join(recorded.plan.unreadable, ", "));
   }
-  return "";
+  constexpr std::size_t kPartsNamed = 4;
+  return recorded.missing.empty() ? "" : "its record has lost " + join_first(recorded.missing, kPartsNamed);
 }
 
 // Missing data can fake a failure as well as hide one, so only what was refuted while the record was whole counts.

@@ -1,5 +1,6 @@
 // Whole runs on a fake clock: the real run loop, planner, verification, judge and store, with simulated agents.
 #include <SQLiteCpp/Database.h>
+#include <SQLiteCpp/Transaction.h>
 #include <gmock/gmock.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include "agent/base/json.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
+#include "controller/run/judging.h"
 #include "controller/run/recovery.h"
 #include "controller/run/runner.h"
 #include "controller/systems/common/system_adapter.h"
@@ -634,6 +636,69 @@ TEST(WholeRun, IsInconclusiveIfObservationsAreLost) {
   ASSERT_NO_FATAL_FAILURE(s.run());
   EXPECT_EQ(s.outcome.verdict, RunVerdict::kInconclusive) << s.outcome.reason;
   EXPECT_THAT(s.findings, testing::ElementsAre(kObservationsLost));
+}
+
+// Returns statements that each remove one thing: a table's rows, a series, its last change, or a key of the plan.
+std::vector<std::string> all_damages(SQLite::Database& database) {
+  SQLite::Statement select(database, R"sql(
+      SELECT 'DELETE FROM ' || name FROM sqlite_schema
+        WHERE type = 'table' AND name NOT IN ('runs', 'verdicts', 'sqlite_sequence')
+      UNION SELECT 'DELETE FROM series WHERE id = ' || id FROM series
+      UNION SELECT printf('DELETE FROM segments WHERE series = %d AND from_ns = %d', series, max(from_ns))
+        FROM segments GROUP BY series HAVING count(*) > 1
+      UNION SELECT printf('UPDATE runs SET plan_json = json_remove(plan_json, %Q)', fullkey)
+        FROM runs, json_tree(plan_json) WHERE typeof(key) = 'text'
+      UNION SELECT 'UPDATE runs SET plan_json = substr(plan_json, 1, 100)')sql");
+  std::vector<std::string> statements;
+  while (select.executeStep()) statements.push_back(select.getColumn(0).getString());
+  return statements;
+}
+
+Judgement judged_again(const Scenario& s) {
+  const Experiment experiment = parse_experiment(s.record.experiment_text, "experiment.toml").value();
+  return judge_recorded(s.store, s.record.id, experiment, {}).value();
+}
+
+TEST(DamagedRun, NeverPassesAndKeepsItsFailure) {
+  const std::pair<RunVerdict, void (*)(Scenario&)> cases[] = {
+      {RunVerdict::kPassed, [](Scenario& s) { s.fault = kPauseB; }},
+      {RunVerdict::kFailed, [](Scenario& s) { s.does.later = [&s] { s.does.etcd_is_down = true; }; }},
+      {RunVerdict::kFailed, [](Scenario& s) { s.expects = "always = 'min(net.reachable{from_zone=a}) == 1'"; }},
+      {RunVerdict::kInconclusive, [](Scenario& s) { s.does.dropped_observations = 1; }},
+      {RunVerdict::kInconclusive, [](Scenario& s) { s.fault += "protocol = 'tcp'\nside_ports = ['2380', '']"; }},
+      {RunVerdict::kInvalid, [](Scenario& s) { s.does.etcd_has_relay = true; }},
+      {RunVerdict::kAborted, [](Scenario& s) { s.does.later = [&s] { s.stop.request_stop(); }; }}};
+  for (const auto& [verdict, prepare] : cases) {
+    Scenario s;
+    prepare(s);
+    ASSERT_NO_FATAL_FAILURE(s.run());
+    ASSERT_EQ(s.outcome.verdict, verdict) << s.outcome.reason;
+    EXPECT_EQ(judged_again(s).verdict, verdict);
+    EXPECT_EQ(judged_again(s).reason, s.outcome.reason);
+    EXPECT_EQ(judged_again(s).damage, "");
+    const std::vector<std::string> damages = all_damages(s.store.database());
+    EXPECT_GT(damages.size(), 100U);
+    for (const std::string& damage : damages) {
+      const SQLite::Transaction rolled_back(s.store.database());
+      if (s.store.database().exec(damage) == 0) continue;  // an empty table
+      const Judgement judgement = judged_again(s);
+      ASSERT_NE(judgement.damage, "") << damage;
+      ASSERT_EQ(judgement.verdict, verdict == RunVerdict::kPassed ? RunVerdict::kInconclusive : verdict) << damage;
+    }
+  }
+}
+
+// The inventory cannot notice a renamed key or value.
+TEST(DamagedRun, WithAnUnknownWordInItsPlanStaysFailed) {
+  Scenario s;
+  s.does.later = [&s] { s.does.etcd_is_down = true; };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  for (const char* word : {"exits_by_design", "systems", "faults", "sides", "linearizable", "complete"}) {
+    const SQLite::Transaction rolled_back(s.store.database());
+    s.store.database().exec(fmt::format("UPDATE runs SET plan_json = replace(plan_json, '{}', 'other')", word));
+    EXPECT_EQ(judged_again(s).verdict, RunVerdict::kFailed) << word;
+    EXPECT_NE(judged_again(s).damage, "") << word;
+  }
 }
 
 TEST(WholeRun, AnAbortedPhaseEndsWithTheFirstHealAndNotTheLast) {
