@@ -171,6 +171,8 @@ std::vector<ProcessRecord> process_records(const std::string& node, const zonequ
     ProcessRecord& record = records.emplace_back();
     record.node = node;
     record.step = action.verb();
+    const std::optional<ProcessVerb> verb = find_process_verb(action.verb());
+    record.heals = verb && undoes(*verb);
     record.target = action.unit().empty() ? action.cgroup() : action.unit();
     if (!action.pod().empty()) record.target = "pod " + action.pod();
     if (record.target.empty()) record.target = "the node's containers";

@@ -102,15 +102,15 @@ class ProcessScheduler {
     };
     add_command(hook->run, "", false);
     add_command(hook->witness, ProcessRecord::kHookWitness, false);
-    add_command(hook->undo, ProcessRecord::kHookUndo, true);
+    add_command(hook->undo, " undo", true);
     if (hook->witness.empty()) return {};
-    add_command(hook->witness, ProcessRecord::kHookPrecheck, false);
+    add_command(hook->witness, " precheck", false);
     ControllerStep& precheck = schedule_.controller.back();
     precheck.undoes.reset();
     precheck.at -= kTrialLead;
     precheck.trial = {.until = step.at, .succeeds = false};
     if (hook->undo.empty()) return {};
-    add_command(hook->witness, ProcessRecord::kHookRecheck, false);
+    add_command(hook->witness, " recheck", false);
     ControllerStep& recheck = schedule_.controller.back();
     recheck.at = step.undo_at - std::min(kTrialLead, (step.undo_at - step.at) / 3);
     recheck.trial = {.until = step.undo_at, .succeeds = true};

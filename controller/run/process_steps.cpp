@@ -57,6 +57,7 @@ void ProcessSteps::add(std::vector<ControllerStep> steps) {
     State& state = states_.emplace_back();
     state.record.node = cluster_.nodes[step.node].name;
     state.record.step = step.name;
+    state.record.heals = step.undo;
     state.record.target = !step.verb ? command_line(step) : std::string("the testbed's processes");
     state.step = std::move(step);
   }

@@ -237,7 +237,7 @@ std::vector<std::string> may_be_stopped(const std::vector<AgentStep>& steps, Nod
 std::vector<std::string> not_back_yet(const std::vector<ProcessRecord>& steps) {
   std::vector<std::string> targets;
   for (const ProcessRecord& step : steps) {
-    if (step.undoes() && step.began_mono_ns && !step.done_mono_ns) add_once(targets, step.target);
+    if (step.heals && step.began_mono_ns && !step.done_mono_ns) add_once(targets, step.target);
   }
   return targets;
 }

@@ -341,11 +341,11 @@ Findings assess_steps(const std::vector<ProcessRecord>& steps) {
     } else if (const Nanos late{*step.began_mono_ns - step.planned_mono_ns}; late > kLateStep) {
       findings.add(
           {FindingCode::kStepLate, fmt::format("{} began {} too late", what, format_duration(late)), step.node});
-    } else if (!step.done_mono_ns && !step.undoes()) {
+    } else if (!step.done_mono_ns && !step.heals) {
       findings.add({FindingCode::kStepFailed, what + " had not finished when the run ended", step.node});
     } else if (step.step == to_string(ProcessVerb::kStop)) {
       const auto start = std::ranges::find_if(steps, [&](const ProcessRecord& other) {
-        return other.undoes() && other.target == step.target && other.planned_mono_ns > step.planned_mono_ns;
+        return other.heals && other.target == step.target && other.planned_mono_ns > step.planned_mono_ns;
       });
       if (start == steps.end()) continue;
       const Nanos took{*step.done_mono_ns - step.planned_mono_ns};

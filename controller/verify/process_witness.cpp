@@ -218,7 +218,7 @@ class WitnessSearch {
     std::vector<const ProcessRecord*> records = records_[cluster_.nodes[node].name];
     std::erase_if(records, [&](const ProcessRecord* record) {
       const Nanos off = mono_from_ns(record->planned_mono_ns) - (evidence_.fault_at + step.at);
-      return record->undoes() || std::chrono::abs(off) > kOffsetDrift;
+      return record->heals || std::chrono::abs(off) > kOffsetDrift;
     });
     return records;
   }

@@ -8,8 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "agent/base/process_action.h"
-
 namespace zq {
 
 // The probe results of one directed path between two nodes before the faults, during one phase, or after the heal.
@@ -58,16 +56,9 @@ struct ProcessRecord {
   std::uint32_t processes = 0;
   std::string error = {}, output = {};
   std::string undo = {};  // the command line that reverts this step
+  bool heals = false;     // it is a start, a resume or the undo of a hook
 
-  static constexpr std::string_view kHookUndo = " undo";          // suffix of a hook's undo step
-  static constexpr std::string_view kHookWitness = " witness";    // step checking a hook's effect
-  static constexpr std::string_view kHookPrecheck = " precheck";  // effect check before a hook
-  static constexpr std::string_view kHookRecheck = " recheck";    // effect check before an undo
-  // Returns whether this step heals a fault.
-  [[nodiscard]] bool undoes() const {
-    const auto verb = find_process_verb(step);
-    return verb ? zq::undoes(*verb) : step.ends_with(kHookUndo);
-  }
+  static constexpr std::string_view kHookWitness = " witness";  // ends the name of a step that checks a hook's effect
 };
 
 }  // namespace zq

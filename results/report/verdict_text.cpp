@@ -80,7 +80,7 @@ bool begins_with_heal(const RunReport& report, const std::string& name) {
     }
   }
   for (const ProcessRecord& process : report.processes) {
-    if (!process.undoes()) continue;
+    if (!process.heals) continue;
     if (process.planned_mono_ns > from + kSameInstant) return false;
     ended = ended || process.planned_mono_ns > from - kSameInstant;
   }
@@ -98,8 +98,8 @@ std::optional<std::int64_t> fault_of(const RunReport& report, const PhaseRecord&
     is_faulty = is_faulty || (evidence.reported.from_mono_ns() <= start && evidence.reported.until_mono_ns() > start);
   }
   for (const ProcessRecord& process : report.processes) {
-    if (!process.undoes()) begins.insert(process.planned_mono_ns);
-    is_faulty = is_faulty || (process.undoes() && process.planned_mono_ns > start);
+    if (!process.heals) begins.insert(process.planned_mono_ns);
+    is_faulty = is_faulty || (process.heals && process.planned_mono_ns > start);
   }
   if (begins.empty()) return report.run.fault_mono_ns;
   const auto next = begins.upper_bound(start);

@@ -135,7 +135,8 @@ struct RecordTable<ProcessRecord> {
                                        Column{"processes", &R::processes},
                                        Column{"error", &R::error},
                                        Column{"output", &R::output},
-                                       Column{"undo", &R::undo}};
+                                       Column{"undo", &R::undo},
+                                       Column{"heals", &R::heals}};
 };
 
 template <>

@@ -26,14 +26,14 @@ std::vector<const ProcessRecord*> steps_of(const RecordedRun& recorded, const Fa
     if (!nodes.contains(step.node)) continue;
     if (step.planned_mono_ns < fault.from_mono_ns - kClockSlackNs) {
       earlier[step.node] = &step;
-    } else if (!step.undoes() && step.planned_mono_ns < std::max(fault.until_mono_ns - kClockSlackNs,
-                                                                 fault.from_mono_ns + kClockSlackNs)) {
+    } else if (!step.heals && step.planned_mono_ns <
+                                  std::max(fault.until_mono_ns - kClockSlackNs, fault.from_mono_ns + kClockSlackNs)) {
       steps.push_back(&step);
       injected.insert(step.node);
     }
   }
   for (const auto& [node, step] : earlier) {
-    if (!injected.contains(node) && !step->undoes()) steps.push_back(step);
+    if (!injected.contains(node) && !step->heals) steps.push_back(step);
   }
   return steps;
 }

@@ -54,6 +54,7 @@ TEST(ProcessResults, FailedLateAndForgottenStepsMakeTheRunInvalid) {
   ASSERT_THAT(records, SizeIs(4));
   EXPECT_EQ(records[0].planned_mono_ns, 4'000'000'000);
   EXPECT_EQ(records[0].step, "pause");
+  EXPECT_FALSE(records[0].heals);
   EXPECT_TRUE(records[0].by_agent);
   EXPECT_THAT(assess_steps(records).texts(FindingEffect::kInvalid),
               ElementsAre(HasSubstr("no such cgroup"), HasSubstr("began 1s too late"), HasSubstr("never started")));
@@ -67,7 +68,8 @@ ProcessRecord step(const std::string& verb, int at, std::optional<int> done) {
           .target = "app.service",
           .planned_mono_ns = ns(at),
           .began_mono_ns = ns(at),
-          .done_mono_ns = done ? std::optional(ns(*done)) : std::nullopt};
+          .done_mono_ns = done ? std::optional(ns(*done)) : std::nullopt,
+          .heals = undoes(find_process_verb(verb).value())};
 }
 
 TEST(ProcessResults, AFaultThatNeverTookEffectMakesTheRunInvalid) {

@@ -318,6 +318,7 @@ TEST_F(Hooks, RunWithTheNodesNamesAndAreUndoneEarlyToo) {
   EXPECT_EQ(reported_[1].error, "");
   hooks->undo_all();
   ASSERT_THAT(reported_, SizeIs(4));
+  EXPECT_TRUE(reported_[3].heals);
   EXPECT_EQ(reported_[3].step, "hook power undo");
   EXPECT_EQ(reported_[3].output, "on a1");
   EXPECT_THAT(hooks->take_problems(), IsEmpty());

@@ -114,7 +114,7 @@ TEST_F(ModelTest, AFaultThatContinuesAnotherSharesItsStepAndItsFindings) {
   run_.processes.pop_back();
   EXPECT_EQ(statuses(), "proven proven proven");
   EXPECT_EQ(statuses({{FindingCode::kSlowStop, "", "a2", "baseline"}}), "proven unproven unproven");
-  run_.processes.push_back({.node = "a2", .step = "start", .target = "x", .planned_mono_ns = kFault});
+  run_.processes.push_back({.node = "a2", .step = "start", .target = "x", .planned_mono_ns = kFault, .heals = true});
   EXPECT_EQ(statuses(), "proven proven unproven");
 }
 

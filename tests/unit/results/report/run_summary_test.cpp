@@ -107,8 +107,9 @@ TEST_F(SummaryTest, TimesAfterAFaultCountFromItsHeal) {
   EXPECT_EQ(describe_verdict(run, back).measured, "4.3 s after the heal");
   // That processes run again is one too.
   run.evidence.clear();
-  run.processes = {{.node = "b1", .step = "kill", .target = "x", .planned_mono_ns = kFault},
-                   {.node = "b1", .step = "start", .target = "x", .planned_mono_ns = kFault + 60 * kSecond}};
+  run.processes = {
+      {.node = "b1", .step = "kill", .target = "x", .planned_mono_ns = kFault},
+      {.node = "b1", .step = "start", .target = "x", .planned_mono_ns = kFault + 60 * kSecond, .heals = true}};
   EXPECT_EQ(describe_verdict(run, back).measured, "4.3 s after the heal");
   EXPECT_EQ(describe_verdict(run, back).bound, "at most 31 s");
 }
