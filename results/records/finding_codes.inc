@@ -183,11 +183,8 @@ ZQ_FINDING(kSystemNotReady, "system-not-ready", kInvalid, kRun,
 ZQ_FINDING(kRunError, "run-error", kInvalid, kFaults,
   "A step of the run failed, such as reaching the agents, querying a system or installing a node's packet filter.",
   "See the finding's message. `zonequake doctor` checks the agents and their nodes.")
-ZQ_FINDING(kOtherUnproven, "other-unproven", kUnproven, kFaults,
+ZQ_FINDING(kUnknownFinding, "unknown-finding", kUnproven, kFaults,
   "Another version of zonequake recorded a finding for which this version has no code.",
-  "See the finding's message.")
-ZQ_FINDING(kOtherInconclusive, "other-inconclusive", kInconclusive, kRun,
-  "An earlier version of zonequake recorded a gap in the observations without a code.",
   "See the finding's message.")
 ZQ_FINDING(kStopped, "stopped", kAborted, kRun,
   "A user stopped the run with Ctrl-C, a signal or `zonequake halt`.",

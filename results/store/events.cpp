@@ -46,7 +46,7 @@ void read_stored(std::string_view name, EventKind& kind) {
 }
 
 void read_stored(std::string_view name, FindingCode& code) {
-  code = parse_finding_code(name).value_or(FindingCode::kOtherUnproven);
+  code = parse_finding_code(name).value_or(FindingCode::kUnknownFinding);
 }
 
 }  // namespace zq

@@ -54,7 +54,7 @@ struct EventRecord {
 [[nodiscard]] Findings findings_in(std::span<const EventRecord> events);
 [[nodiscard]] bool has_event(std::span<const EventRecord> events, EventKind kind);
 
-// Parse stored names. A kind that only a newer version knows becomes kNote. An unknown code becomes kOtherUnproven,
+// Parse stored names. A kind that only a newer version knows becomes kNote. An unknown code becomes kUnknownFinding,
 // which keeps the run from passing if it is judged again.
 void read_stored(std::string_view name, EventKind& kind);
 void read_stored(std::string_view name, FindingCode& code);

@@ -58,8 +58,8 @@ TEST(Migration, SentencesBecomeValuesAndVerdictsStay) {
   EXPECT_EQ(faults[1].at("kind").dump() + faults[1].at("phase").dump(), R"("kill""slow")");
 
   const std::vector<EventRecord> events = store->events(1).value();
-  EXPECT_THAT(findings_in(events).codes(), ElementsAre(FindingCode::kFaultNotHit, FindingCode::kOtherUnproven,
-                                                       FindingCode::kOtherInconclusive, FindingCode::kProbeLeak));
+  EXPECT_THAT(findings_in(events).codes(), ElementsAre(FindingCode::kFaultNotHit, FindingCode::kUnknownFinding,
+                                                       FindingCode::kUnknownFinding, FindingCode::kProbeLeak));
   EXPECT_EQ(events.back().text, "judged again under a.toml: a -> b");
   EXPECT_EQ(events.back().detail, "sha256 " + std::string(64, '0'));
 
