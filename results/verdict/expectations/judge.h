@@ -90,8 +90,9 @@ enum class VerdictKind { kConfirmed, kRefuted, kInconclusive, kKnownDeviation, k
 [[nodiscard]] std::string_view to_string(VerdictKind kind);
 
 // The version of the rules above, which is stored with each verdict. In version 1, `eventually` was confirmed by
-// any moment at which the condition held, also by an answer from before its phase.
-inline constexpr int kJudgeRules = 2;
+// any moment at which the condition held, also by an answer from before its phase. In version 2, a kill or a known
+// deviation excused the rest of the run, and a watch could fall silent.
+inline constexpr int kJudgeRules = 3;
 
 // The reason for a verdict.
 enum class VerdictCode {

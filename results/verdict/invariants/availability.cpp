@@ -13,24 +13,6 @@ namespace {
 using namespace std::chrono_literals;
 using std::ranges::binary_search;
 
-bool is_up(const Tally& now) { return now.positive > 0; }
-bool is_down(const Tally& now) { return now.zero > 0; }
-
-Stretches where(const Series& series, bool (*test)(const Tally&), Stretch within) {
-  return TallyLine({&series}, false).where(test, within, {});
-}
-
-// Returns the instants at which a counter was first seen with a higher value.
-std::vector<MonoTime> rises(const Series& series) {
-  std::vector<MonoTime> all;
-  std::optional<double> last;
-  for (const Segment& segment : series.segments) {
-    if (last && segment.value > last) all.push_back(segment.from);
-    last = std::max(last, segment.value);
-  }
-  return all;
-}
-
 bool separates(const FaultProof& fault, const std::string& first, const std::string& second) {
   if (fault.processes) return binary_search(fault.nodes, first) || binary_search(fault.nodes, second);
   if (first == second || !binary_search(fault.nodes, first) || !binary_search(fault.nodes, second)) return false;
@@ -44,31 +26,6 @@ class Availability {
     for (const Series& series : run.recorded.series) {
       if (label_of(series, "system") == system.name)
         by_node_.try_emplace({series.signal, label_of(series, "node")}, &series);
-    }
-  }
-
-  void check_crashes() {
-    std::map<std::string, MonoTime> crashed;
-    const auto add = [&](const Series& series, MonoTime at) {
-      const std::string node = label_of(series, "node");
-      if (at > run_.whole.from && !was_ended_by_fault(node, at)) crashed.emplace(node, at);
-    };
-    for (const Series* series : own({signals::kProcessUp})) {
-      const Stretches up = where(*series, is_up, run_.whole);
-      run_.observed(Invariant::kProcessCrashed, !up.empty() && up.back().until == run_.whole.until);
-      const Stretches down = where(*series, is_down, run_.whole);
-      const auto after_up = [&](const Stretch& stretch) { return !up.empty() && up.front().from < stretch.from; };
-      if (!std::ranges::all_of(down, after_up)) continue;  // it was not running at the start
-      for (const Stretch& stretch : down) add(*series, stretch.from);
-      if (const Series* restarts = on_node(signals::kProcessRestarts, label_of(*series, "node"))) {
-        for (const MonoTime at : rises(*restarts)) add(*series, at);
-      }
-    }
-    for (const auto& [node, at] : crashed) {
-      run_.add(Invariant::kProcessCrashed,
-               fmt::format("The server of {} on {} exited by itself, {}", system_.name, node, run_.when(at)),
-               {{at, at}}, system_)
-          .node = node;
     }
   }
 
@@ -211,22 +168,7 @@ class Availability {
 
   [[nodiscard]] MonoTime last_heal() const { return run_.faults.empty() ? before_faults() : run_.faulty.until; }
 
-  // Without a bound, a fault's effect may last for the rest of the run.
-  [[nodiscard]] Stretch lingering(const FaultProof& fault) const {
-    const Nanos rest = run_.whole.until - run_.whole.from;
-    Stretch time = in_force(fault);
-    time.until += run_.bound(system_, "reregister_max").value_or(rest);
-    if (fault.processes) time.until += run_.bound(system_, "start_max").value_or(rest);
-    return time;
-  }
-
-  // A server that a fault has ended may need several attempts to start. A paused one has no reason to exit.
-  [[nodiscard]] bool was_ended_by_fault(const std::string& node, MonoTime at) const {
-    return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
-      return fault.processes && binary_search(fault.nodes, node) && at >= in_force(fault).from - 1s &&
-             (fault.kind != "pause" || at <= in_force(fault).until);
-    });
-  }
+  [[nodiscard]] Stretch lingering(const FaultProof& fault) const { return run_.lingering(fault, system_); }
 
   [[nodiscard]] bool has_quorum(const std::string& node, Stretch time) const {
     const auto reaches = [&](const std::string& voter) {
@@ -286,8 +228,6 @@ class Availability {
 
 void check_availability(Evaluation& run, const RecordedSystem& system) {
   Availability availability(run, system);
-  if (!system.promises.exits_by_design && !run.recorded.run.versions.contains(kOldAgentProtocol))
-    availability.check_crashes();
   const auto election = run.bound(system, "election_max");
   if (!election || system.voters.empty()) return;
   availability.check_outages(*election);

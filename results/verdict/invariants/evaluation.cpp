@@ -58,6 +58,16 @@ std::optional<Nanos> Evaluation::bound(const RecordedSystem& system, const char*
   return std::nullopt;
 }
 
+Nanos Evaluation::time_to_rejoin(const RecordedSystem& system, bool must_start) const {
+  constexpr Nanos kUnstatedBound = std::chrono::minutes(2);  // TCP's longest pause between two retransmissions
+  const Nanos start = must_start ? bound(system, "start_max").value_or(kUnstatedBound) : Nanos{};
+  return start + bound(system, "reregister_max").value_or(kUnstatedBound);
+}
+
+Stretch Evaluation::lingering(const FaultProof& fault, const RecordedSystem& system) const {
+  return {in_force(fault).from, in_force(fault).until + time_to_rejoin(system, fault.processes)};
+}
+
 std::string Evaluation::when(MonoTime at) const {
   if (faults.empty()) return rounded(at - whole.from) + " into the run";
   if (at < faulty.from) return rounded(faulty.from - at) + " before the fault";

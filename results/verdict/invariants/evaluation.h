@@ -19,6 +19,10 @@ class Evaluation {
   [[nodiscard]] std::map<std::string, Group> by(std::string_view signal, const char* label) const;
   // Returns one of the system's bounds, such as "election_max", if the run knew it.
   [[nodiscard]] std::optional<Nanos> bound(const RecordedSystem& system, const char* name) const;
+  // Returns how long the system may need to get over a healed fault, which may have ended its servers.
+  [[nodiscard]] Nanos time_to_rejoin(const RecordedSystem& system, bool must_start) const;
+  // Returns the time for which a fault is an excuse: until time_to_rejoin() after its heal.
+  [[nodiscard]] Stretch lingering(const FaultProof& fault, const RecordedSystem& system) const;
   // Returns "3 s into the fault" or the like.
   [[nodiscard]] std::string when(MonoTime at) const;
   // Returns " for 7 s, 3 s into the fault" or " 2 times for 9 s in total, first ...".

@@ -6,6 +6,7 @@
 
 #include "results/verdict/history/checkers.h"
 #include "results/verdict/invariants/availability.h"
+#include "results/verdict/invariants/crashes.h"
 #include "results/verdict/invariants/evaluation.h"
 #include "results/verdict/invariants/signals.h"
 
@@ -101,7 +102,10 @@ Invariants check_invariants(const RecordedRun& recorded, std::span<const FaultPr
     const auto system = std::ranges::find(systems, name, &RecordedSystem::name);
     check_history(run, system == systems.end() ? RecordedSystem{name} : *system, writers);
   }
-  for (const RecordedSystem& system : systems) check_availability(run, system);
+  for (const RecordedSystem& system : systems) {
+    check_crashes(run, system);
+    check_availability(run, system);
+  }
   check_signals(run);
   return std::move(run).result();
 }

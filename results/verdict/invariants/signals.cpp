@@ -161,6 +161,7 @@ class SignalChecks {
     if (!is_marked) nodes = run_.by(signals::kMemberState, "node");
     std::vector<std::pair<std::string, Stretches>> each;
     bool was_observed = false;
+    const Nanos time_to_notice = run_.bound({}, "unreachable_max").value_or(Nanos{});
     for (const auto& entry : nodes) {
       const TallyLine line(spared(entry.second, "seen_by"), false);
       // A node's state counts only while all unaffected nodes that report on it agree.
@@ -173,6 +174,7 @@ class SignalChecks {
       was_observed = was_observed || !all_say(!is_marked, run_.whole, {}).empty();
       std::erase_if(gone, [&](const Stretch& stretch) {
         return std::ranges::any_of(run_.faults, [&](const FaultProof& fault) {
+          if (stretch.from > run_.lingering(fault, {}).until + time_to_notice) return false;
           return std::ranges::binary_search(fault.hit, entry.first) && in_force(fault).from < stretch.until &&
                  all_say(!is_marked, {in_force(fault).until, stretch.from}, kRejoinTime).empty();
         });

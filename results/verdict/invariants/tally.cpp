@@ -80,4 +80,21 @@ Stretches TallyLine::where(const std::function<bool(const Tally&)>& test, Stretc
   return found;
 }
 
+bool is_up(const Tally& now) { return now.positive > 0; }
+bool is_down(const Tally& now) { return now.zero > 0; }
+
+Stretches where(const Series& series, bool (*test)(const Tally&), Stretch within) {
+  return TallyLine({&series}, false).where(test, within, {});
+}
+
+std::vector<MonoTime> rises(const Series& series) {
+  std::vector<MonoTime> all;
+  std::optional<double> last;
+  for (const Segment& segment : series.segments) {
+    if (last && segment.value > last) all.push_back(segment.from);
+    last = std::max(last, segment.value);
+  }
+  return all;
+}
+
 }  // namespace zq

@@ -39,4 +39,12 @@ class TallyLine {
   std::map<MonoTime, Tally> steps_;  // Each tally holds until the next key's time.
 };
 
+// These return whether any series is positive, or zero.
+[[nodiscard]] bool is_up(const Tally& now);
+[[nodiscard]] bool is_down(const Tally& now);
+// Returns the stretches inside `within` in which one series passes the test.
+[[nodiscard]] Stretches where(const Series& series, bool (*test)(const Tally&), Stretch within);
+// Returns the instants at which a counter was first seen with a higher value.
+[[nodiscard]] std::vector<MonoTime> rises(const Series& series);
+
 }  // namespace zq

@@ -601,6 +601,16 @@ TEST(WholeRun, FailsOnACrashWithoutAnExpectation) {
   EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
 }
 
+TEST(WholeRun, FailsIfAKilledServerCrashesAfterItHasRecovered) {
+  Scenario s;
+  s.in_testbed = true;
+  s.fault = "kind = 'kill'\nnodes = 'zone:b'";
+  s.does.later_by = 13s;
+  s.does.later = [&s] { EXPECT_TRUE(static_cast<Site&>(*s.fleet).kill({"b1"})); };
+  ASSERT_NO_FATAL_FAILURE(s.run());
+  EXPECT_EQ(s.outcome.reason, "refuted: process-crashed");
+}
+
 TEST(WholeRun, AnOutageCountsOnlyIfItsInvariantIsExpected) {
   for (const auto& [expected, verdict] : {std::pair{"process-crashed", RunVerdict::kPassed},
                                           {"needless-election", RunVerdict::kFailed},

@@ -174,6 +174,69 @@ TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
 }
 
+TEST_F(InvariantsTest, AKillExcusesExitsOnlyUntilTheServerServesAgain) {
+  fault("kill", {{"a"}});
+  set(kServes, "a", 1, {{0, 0}, {38, 1}});
+  set("process.up", "a", 1, {{0, 0}, {31, 1}, {35, 0}, {36, 1}});
+  set("process.restarts", "a", 0, {{31, 1}, {36, 2}});
+  EXPECT_EQ(state_of(kProcessCrashed), "held") << "it needed two attempts";
+  set("process.restarts", "a", 0, {{31, 1}, {36, 2}, {40, 3}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  set("process.restarts", "a", 0, {{31, 1}});
+  for (const double crash : {40, 90}) {
+    set("process.up", "a", 1, {{0, 0}, {31, 1}, {crash, 0}});
+    EXPECT_EQ(state_of(kProcessCrashed), "violated") << crash;
+  }
+}
+
+TEST_F(InvariantsTest, AServerThatNeverServesAgainIsExcusedUntilItShouldHaveRejoined) {
+  fault("kill", {{"a"}});
+  set(kServes, "a", 1, {{0, 0}});
+  set("process.up", "a", 1, {{0, 0}, {60, std::nullopt}, {62, 0}, {70, 1}});
+  set("process.restarts", "a", 0, {{70, 1}});
+  EXPECT_EQ(state_of(kProcessCrashed), "held") << "a slow start is no exit";
+  set("process.up", "a", 1, {{0, 0}, {31, 1}, {55, 0}, {70, 1}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  fault("kill", {{"b", "c"}}, 0, 60);
+  EXPECT_EQ(state_of(kProcessCrashed), "held") << "it had no peers to join";
+}
+
+TEST_F(InvariantsTest, AFaultExcusesOnlyItsOwnSystemAndNothingBeforeIt) {
+  fault("kill", {{"a"}}, 10, 30);
+  set("process.up", "a", 1, {{5, 0}, {31, 1}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+  set("process.up", "a", 1, {{10, 0}, {31, 1}});
+  steps_.back().system = "s";
+  EXPECT_EQ(state_of(kProcessCrashed), "held");
+  steps_.back().system = "another";
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+}
+
+TEST_F(InvariantsTest, AQuickRestartIsExcusedOnceAlthoughItIsSeenLate) {
+  fault("restart", {{"a"}}, 0, 0);
+  set("process.up", "a", 1);
+  set("process.restarts", "a", 0, {{5, 1}});
+  EXPECT_EQ(state_of(kProcessCrashed), "held");
+  set("process.restarts", "a", 0, {{5, 1}, {10, 2}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+}
+
+TEST_F(InvariantsTest, AServerThatStartsLateCanStillCrash) {
+  set("process.up", "a", 0, {{5, 1}});
+  set("process.restarts", "a", 0, {{5, 1}});
+  EXPECT_EQ(state_of(kProcessCrashed), "held");
+  set("process.up", "a", 0, {{5, 1}, {50, 0}});
+  EXPECT_EQ(state_of(kProcessCrashed), "violated");
+}
+
+TEST_F(InvariantsTest, AFaultDoesNotExcuseAFlappingMemberForEver) {
+  fault("partition", {{"a"}, {"b", "c"}});
+  set("member.unreachable", "a", 0, {{5, 1}, {32, 0}, {36, 1}, {42, 0}});
+  EXPECT_EQ(state_of(kHealthyNodeUnreachable), "held");
+  set("member.unreachable", "a", 0, {{5, 1}, {32, 0}, {36, 1}, {42, 0}, {48, 1}});
+  EXPECT_EQ(state_of(kHealthyNodeUnreachable), "violated");
+}
+
 TEST_F(InvariantsTest, AHistoryHoldsOnlyIfItsWorkloadsWorkedToTheEnd) {
   system_.promises.consistency = Consistency::kLinearizable;
   for (int second = 0; second < 4; ++second) {

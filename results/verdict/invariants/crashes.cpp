@@ -1,0 +1,129 @@
+#include "results/verdict/invariants/crashes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace zq::invariants {
+namespace {
+
+// A node's times differ from the planned ones by less than this.
+constexpr Nanos kStepSlack = std::chrono::seconds(1);
+
+// What a run recorded about the system's server on one node.
+struct ServerRecord {
+  const Series* up = nullptr;
+  const Series* restarts = nullptr;
+  const Series* serves = nullptr;  // only if it served before the faults, which a standby may not
+  std::vector<const ProcessRecord*> steps;
+};
+
+// An observation that a server has exited between two instants.
+struct ServerExit {
+  MonoTime last_up, seen;
+  bool is_back = false;  // it was seen as a restart, and not as downtime
+};
+
+std::map<std::string, ServerRecord> servers_of(const Evaluation& run, const RecordedSystem& system) {
+  std::map<std::string, ServerRecord> servers;
+  for (const Series& series : run.recorded.series) {
+    if (label_of(series, "system") != system.name) continue;
+    ServerRecord& server = servers[label_of(series, "node")];
+    if (series.signal == signals::kProcessUp) server.up = &series;
+    if (series.signal == signals::kProcessRestarts) server.restarts = &series;
+    const bool is_service = series.signal == signals::kCoordinatorServes || series.signal == signals::kMasterServes;
+    if (is_service && series.at(run.faulty.from - kStepSlack) > 0.0) server.serves = &series;
+  }
+  for (const ProcessRecord& step : run.recorded.processes) servers[step.node].steps.push_back(&step);
+  std::erase_if(servers, [](const auto& entry) { return entry.second.up == nullptr; });
+  return servers;
+}
+
+// Returns the exits in the order in which they were seen. A server that has never been up has not exited.
+std::vector<ServerExit> exits_of(const ServerRecord& server, Stretch whole) {
+  const Stretches up = where(*server.up, is_up, whole);
+  std::vector<ServerExit> exits;
+  const auto add = [&](MonoTime seen, bool is_back) {
+    const auto later = std::ranges::lower_bound(up, seen, {}, &Stretch::from);
+    if (later != up.begin()) exits.push_back({std::min(std::prev(later)->until, seen), seen, is_back});
+  };
+  for (const Stretch& down : where(*server.up, is_down, whole)) add(down.from, false);
+  if (server.restarts != nullptr) {
+    for (const MonoTime seen : rises(*server.restarts)) add(seen, true);
+  }
+  std::ranges::sort(exits, {}, &ServerExit::seen);
+  return exits;
+}
+
+// Returns when a server must have started. It may need its peers for that, so faults that begin meanwhile add time.
+MonoTime start_deadline(const Evaluation& run, const RecordedSystem& system, MonoTime healed) {
+  const Nanos allowed = run.time_to_rejoin(system, /*must_start=*/true);
+  for (const FaultProof& fault : run.faults) {
+    if (in_force(fault).from < healed + allowed) healed = std::max(healed, in_force(fault).until);
+  }
+  return healed + allowed;
+}
+
+// Returns when the server was healthy again after a fault, or else `deadline`.
+MonoTime healthy_again(const ServerRecord& server, Stretch fault, MonoTime deadline) {
+  // The old process may answer until a slow stop or restart is done, and its last answer counts for a while.
+  MonoTime done = fault.until;
+  for (const ProcessRecord* step : server.steps) {
+    if (step->done_mono_ns && mono_from_ns(step->planned_mono_ns) <= fault.until + kStepSlack)
+      done = std::max(done, mono_from_ns(*step->done_mono_ns));
+  }
+  const Series& health = server.serves != nullptr ? *server.serves : *server.up;
+  const Stretches healthy = where(health, is_up, {done + std::max(health.stale_after, kStepSlack), deadline});
+  return healthy.empty() ? deadline : healthy.front().from;
+}
+
+// Returns the time in which a kill, stop, restart or hook excuses the server's exits.
+Stretch excused_time(const ServerRecord& server, std::span<const ServerExit> exits, Stretch fault, MonoTime deadline) {
+  Stretch excused{fault.from, healthy_again(server, fault, deadline)};
+  // A restart between two polls shows only when a slower probe finds the new process.
+  const auto first = std::ranges::lower_bound(exits, fault.from, {}, &ServerExit::seen);
+  if (first != exits.end() && first->is_back && first->seen <= deadline)
+    excused.until = std::max(excused.until, first->seen);
+  return excused;
+}
+
+std::vector<ServerExit> crashes_of(const Evaluation& run, const RecordedSystem& system, const std::string& node,
+                                   const ServerRecord& server) {
+  const std::vector<ServerExit> exits = exits_of(server, run.whole);
+  std::vector<ServerExit> crashes = exits;
+  if (!run.recorded.run.fault_mono_ns) return crashes;
+  const MonoTime start = mono_from_ns(*run.recorded.run.fault_mono_ns);
+  const MonoTime healed = mono_from_ns(run.recorded.healed_mono_ns());
+  for (const RecordedStep& step : run.recorded.plan.steps) {
+    const bool is_target = step.nodes.contains(node) && (step.system.empty() || step.system == system.name);
+    const Stretch fault{start + Nanos{step.at_ns} - kStepSlack, std::min(start + Nanos{step.undo_at_ns}, healed)};
+    if (!is_target || fault.from >= healed) continue;
+    if (step.pauses) {
+      // A watchdog may replace a paused server, but one that is resumed has no reason to exit.
+      std::erase_if(crashes,
+                    [&](const ServerExit& exit) { return fault.from <= exit.seen && exit.seen <= fault.until; });
+    } else {
+      const Stretch excused = excused_time(server, exits, fault, start_deadline(run, system, fault.until));
+      std::erase_if(crashes,
+                    [&](const ServerExit& exit) { return excused.from <= exit.seen && exit.last_up <= excused.until; });
+    }
+  }
+  return crashes;
+}
+
+}  // namespace
+
+void check_crashes(Evaluation& run, const RecordedSystem& system) {
+  if (system.promises.exits_by_design || run.recorded.run.versions.contains(kOldAgentProtocol)) return;
+  for (const auto& [node, server] : servers_of(run, system)) {
+    run.observed(Invariant::kProcessCrashed, server.up->at(run.whole.until - Nanos{1}) > 0.0);
+    const std::vector<ServerExit> crashes = crashes_of(run, system, node, server);
+    if (crashes.empty()) continue;
+    const MonoTime at = crashes.front().seen;
+    const std::string text =
+        fmt::format("The server of {} on {} exited by itself, {}", system.name, node, run.when(at));
+    run.add(Invariant::kProcessCrashed, text, {{at, at}}, system).node = node;
+  }
+}
+
+}  // namespace zq::invariants
