@@ -153,6 +153,33 @@ Verdict judge_statement(const Expectation& expectation, const JudgeContext& cont
   return verdict;
 }
 
+// Returns when a known deviation stops being an excuse: at the bound of its confirmed `instead`, or with its phases.
+MonoTime end_of_deviation(const Expectation& instead, const Verdict& confirmed, const JudgeContext& context) {
+  if (!instead.has_bound()) return find_phase(context, instead.last_phase())->until;
+  return find_phase(context, instead.during)->from + from_seconds(*confirmed.bound) + instead.hold;
+}
+
+// Returns whether the condition holds at some time after `since`, and is then violated for longer than it tolerates.
+bool fails_anew(const Expectation& expectation, const JudgeContext& of_run, std::span<const Series> series,
+                MonoTime since) {
+  if (expectation.temporal == Temporal::kOnce) return false;  // its condition need not last
+  JudgeContext context = of_run.in_phase(expectation.during);
+  use_own_bounds(expectation.condition, series, context);
+  const PhaseWindow* const last = find_phase(context, expectation.last_phase());
+  const MonoTime until = (last == nullptr ? context.phases.back() : *last).until;
+  const WindowSeries read = series_in_window(expectation.condition, series, since, context.phases.back().until);
+  const auto compiled = compile(expectation.condition, expectation.temporal == Temporal::kNever, context, read.all);
+  if (!compiled) return true;
+  bool has_held = false;
+  Nanos violated{};
+  for (const TruthSpan& span : truth_spans(*compiled, since, until)) {
+    if (span.first.truth == Truth::kTrue) has_held = true;
+    if (span.first.truth == Truth::kFalse && has_held) violated += span.length();
+  }
+  const Nanos tolerated = expectation.tolerate.of(until - find_phase(context, expectation.during)->from);
+  return violated > tolerated + context.uncertainty;
+}
+
 // Calls `visit` with each aggregate over a user-defined signal and the indices of its series.
 template <class Visitor>
 void for_each_own(const Expression& condition, const JudgeContext& context, std::span<const Series> series,
@@ -228,6 +255,10 @@ Verdict judge_expectation(const Expectation& expectation, const JudgeContext& co
     if (deviation.expectation != expectation.id) continue;
     const Verdict instead = judge_statement(deviation.instead, context, series);
     if (instead.kind != VerdictKind::kConfirmed) continue;
+    if (fails_anew(expectation, context, series, end_of_deviation(deviation.instead, instead, context))) {
+      verdict.evidence += fmt::format("; it also failed after the known deviation {} had ended", deviation.id);
+      continue;
+    }
     verdict.kind = VerdictKind::kKnownDeviation;
     verdict.deviation = deviation.id;
     // Say first what the system does instead, because summaries truncate the evidence text.

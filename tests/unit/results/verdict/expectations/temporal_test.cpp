@@ -327,6 +327,21 @@ TEST(KnownDeviation, IsWhatFailsExactlyAsRecorded) {
             VerdictKind::kConfirmed);
 }
 
+TEST(KnownDeviation, ExcusesNoViolationThatBeginsAfterItsEnd) {
+  for (const Expectation& instead : {eventually("sum(app.answers) >= 1", "10s"), once("sum(app.answers) == 2", "10s"),
+                                     always("sum(app.answers) >= 1")}) {
+    JudgeContext around = context();
+    around.known_deviations = {{"BUG-7", "it", instead}};
+    for (const char* text : {"sum(app.answers) == 1", "max(changes(app.answers)) == 0"}) {
+      const Expectation expected = through_recovery(always(text));
+      Points points{{0, 1}, {12, 2}, {15, 1}};
+      EXPECT_EQ(judge(expected, {instance("1", "a1", points)}, around).kind, VerdictKind::kKnownDeviation) << text;
+      points.emplace_back(70, 2);
+      EXPECT_EQ(judge(expected, {instance("1", "a1", points)}, around).kind, VerdictKind::kRefuted) << text;
+    }
+  }
+}
+
 TEST(Verdicts, HaveNames) {
   EXPECT_EQ(to_string(VerdictKind::kConfirmed), "confirmed");
   EXPECT_EQ(to_string(VerdictKind::kRefuted), "refuted");
