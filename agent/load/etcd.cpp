@@ -239,8 +239,11 @@ class EtcdTarget : public WriteTarget {
                            .revision = resume_at_ - 1});
       }
       if (!result.value("canceled", false) && !result.contains("compact_revision")) continue;
-      stream.transfer.reset();  // etcd has said that events may be missing
-      resume_at_ = 0;
+      stream.transfer.reset();
+      // Only a compaction excuses a gap, and only up to its revision. Any other cancelled watch resumes where it was.
+      const std::int64_t compacted = number_at(result, "/compact_revision");
+      if (compacted <= std::max(revision, resume_at_)) continue;
+      resume_at_ = compacted;
       ++watch_session_;
     }
   }

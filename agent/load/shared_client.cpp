@@ -19,8 +19,21 @@ constexpr Nanos kRequestedLease = 3s;  // short enough to expire during most fau
 constexpr Nanos kRenewEach = 500ms;
 constexpr int kRenewals = 2;
 constexpr Nanos kFloodEach = 20ms;
+constexpr Nanos kWatchTimeout = 10s;  // see kLongestWatchLagNs in results/verdict/history
 
 }  // namespace
+
+void WatchProgress::await_watch(const std::stop_token& stop) const {
+  const MonoTime deadline = mono_now() + kWatchTimeout;
+  const auto await_revision = [&](const std::atomic<std::int64_t>& current, std::int64_t wanted) {
+    while (current < wanted && mono_now() < deadline) {
+      if (!sleep_unless_stopped(kStopCheck, stop)) return;
+    }
+  };
+  if (written == 0) return;  // the store does not number its writes
+  await_revision(written, written + 1);
+  await_revision(reported, written);
+}
 
 SharedClient::SharedClient(ClientKind kind, std::unique_ptr<WriteTarget> target, SharedState shared)
     : kind_(kind), target_(std::move(target)), shared_(std::move(shared)), thread_([this] {
@@ -57,7 +70,8 @@ void SharedClient::use_register() {
                .old = read.value});
     }
   } else if (choice <= 2) {
-    perform({.kind = OperationKind::kWrite, .key = kRegisterKey, .value = new_value()});
+    const Operation write = perform({.kind = OperationKind::kWrite, .key = kRegisterKey, .value = new_value()});
+    if (write.outcome == OperationOutcome::kOk && write.revision) shared_.progress.written = *write.revision;
   }
   // Each round reads, because a node whose writes time out would otherwise rarely get to it.
   if (!stop_.stop_requested()) perform({.kind = OperationKind::kRead, .key = kRegisterKey});
@@ -69,11 +83,13 @@ void SharedClient::watch() {
   const Status done = target_->perform(event);
   if (!done) shared_.note_error(done.error());
   if (!done || !event.revision) {
-    pause_until(mono_now() + shared_.interval);
+    // A long interval must not make the watch look slow.
+    pause_until(mono_now() + (done ? std::min(shared_.interval, kStopCheck) : shared_.interval));
     return;
   }
   shared_.history.begin(event);
   shared_.history.finish(event, done);
+  shared_.progress.reported = *event.revision;
 }
 
 void SharedClient::use_lock() {

@@ -14,11 +14,21 @@ namespace zq {
 // The flood needs several clients, because each waits for the commit of its write.
 inline constexpr int kFloodClients = 4;
 
+// The last revision of the watched register that this node has written, and that its watch has reported; 0 = none.
+struct WatchProgress {
+  std::atomic<std::int64_t> written = 0, reported = 0;
+
+  // Waits, while the clients go on, until the watch has reported a write that is newer than this call. It gives up
+  // after a time that lets the history tell a silent watch from a slow one.
+  void await_watch(const std::stop_token& stop) const;
+};
+
 // Runs one client on a thread of its own. It never repeats a write, and every value that it writes is unique.
 class SharedClient {
  public:
   struct SharedState {
     HistoryLog& history;
+    WatchProgress& progress;
     std::atomic<std::uint64_t>& flooded;           // acknowledged writes of the flood
     std::function<void(const Error&)> note_error;  // called on the client's thread
     std::string node;                              // begins each value

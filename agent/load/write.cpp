@@ -141,6 +141,7 @@ class Workload : public RunningWorkload {
     std::list<SharedClient> shared = start_shared();
     for (MonoTime next = mono_now(); wait_until(next, true); next = std::max(next + options_.interval, mono_now()))
       write_one();
+    if (contains(options_.clients, ClientKind::kWatches)) watch_progress_.await_watch(stop_.get_token());
     std::ranges::for_each(shared, &SharedClient::request_stop);
     shared.clear();
     // A new process cannot answer the reads from what it remembers of the writes.
@@ -160,8 +161,12 @@ class Workload : public RunningWorkload {
   std::list<SharedClient> start_shared() {
     std::list<SharedClient> clients;
     const std::vector<std::string_view> path = split(options_.prefix, '/');
-    const SharedClient::SharedState shared{history_, flooded_, std::bind_front(&Workload::note_error, this),
-                                           std::string(path[path.size() - 2]), options_.interval};
+    const SharedClient::SharedState shared{history_,
+                                           watch_progress_,
+                                           flooded_,
+                                           std::bind_front(&Workload::note_error, this),
+                                           std::string(path[path.size() - 2]),
+                                           options_.interval};
     for (const ClientKind kind : options_.clients) {
       for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i)
         clients.emplace_back(kind, *open_target(options_, options_.shared_prefix, stop_.get_token()), shared);
@@ -371,6 +376,7 @@ class Workload : public RunningWorkload {
   const std::string own_start_;  // unique start of this workload's key names
   std::stop_source stop_;
   HistoryLog history_;
+  WatchProgress watch_progress_;
   std::atomic<std::uint64_t> flooded_ = 0;
 
   mutable Mutex mutex_;

@@ -16,7 +16,7 @@ constexpr auto kInvariantTypes = std::to_array<InvariantType>({
      "A session read a value that was older than one that it had already read or written.",
      "See the deciding operations in the report, and the log of the server that answered."},
     {"watch-order", InvariantClass::kSafety, "the watches were in order",
-     "A watch repeated, skipped or reordered changes.",
+     "A watch repeated, skipped or reordered changes, or fell silent.",
      "Read the log of the watched server, for example for a snapshot that it restored."},
     {"lock-broken", InvariantClass::kSafety, "the lock kept its promises",
      "A lock had two holders, or was taken from a holder before its lease had expired.",

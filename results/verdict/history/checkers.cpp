@@ -181,6 +181,41 @@ CheckResult check_sessions(const OperationList& operations) {
   return held_if(has_read_a_value(operations));
 }
 
+// A watch may lag while its server is down, paused or partitioned, so this counts only time in which the server
+// answered. It is half of what a workload waits for its watch before it stops.
+constexpr std::int64_t kLongestWatchLagNs = 5'000'000'000;
+// A longer time between two answers may have been an outage.
+constexpr std::int64_t kLongestAnswerGapNs = 1'000'000'000;
+
+// Checks the end of one node's watch. `accesses` are those of all nodes to the watched key. `last_event` may be null.
+CheckResult check_watch_end(const std::string& node, const Operation* last_event, const OperationList& accesses) {
+  const auto is_unreported = [&](const Operation* access) {
+    const bool has_written = may_write(*access) && is_ok(*access) && access->revision;
+    return has_written && (last_event == nullptr || access->revision > last_event->revision);
+  };
+  OperationList own = accesses;
+  std::erase_if(own, [&](const Operation* access) { return access->node != node; });
+  const std::int64_t end = earliest(*own.back());
+  std::erase_if(own, [&](const Operation* access) {
+    return !is_ok(*access) || (last_event != nullptr && access->start_mono_ns < last_event->start_mono_ns);
+  });
+
+  // The node's server certainly knows a write that it has acknowledged itself.
+  const auto missed = std::ranges::find_if(own, is_unreported);
+  std::int64_t answered_ns = 0;
+  for (auto access = missed; own.end() - access > 1; ++access) {
+    answered_ns += std::min(access[1]->start_mono_ns - access[0]->start_mono_ns, kLongestAnswerGapNs);
+  }
+  if (answered_ns > kLongestWatchLagNs) {
+    return violated(fmt::format("A watch on {} fell silent and never reached revision {}", node, *(*missed)->revision),
+                    {last_event, *missed, own.back()});
+  }
+  const bool is_behind = std::ranges::any_of(accesses, [&](const Operation* access) {
+    return is_unreported(access) && latest(*access) < end - kLongestWatchLagNs;
+  });
+  return held_if(last_event != nullptr && !is_behind);
+}
+
 }  // namespace
 
 std::vector<Operation> while_all_recorded(std::vector<Operation> operations, std::span<const std::string> nodes) {
@@ -226,18 +261,20 @@ CheckResult check_watches(Operations operations, bool complete) {
     }
     std::map<SessionKey, const Operation*> last;
     for (const Operation* event : events) {
-      if (!is_ok(*event) || !event->revision) {
-        last.erase({event->node, event->session});  // the gap is not the store's
-        continue;
-      }
+      if (!event->revision) continue;
+      // An event that while_all_recorded() has discarded may be of an unknown write or a deletion. It still shows a
+      // gap.
       const std::string watch = "A watch on " + event->node;
-      const Operation* const same = writes.at(*event->revision);
-      if (same->value != event->value || (event->value && !values.contains(event->value)))
-        return violated(watch + " reported a wrong value", {same, event});
+      if (is_ok(*event)) {
+        const Operation* const same = writes.at(*event->revision);
+        if (same->value != event->value || (event->value && !values.contains(event->value)))
+          return violated(watch + " reported a wrong value", {same, event});
+      }
       const Operation* const before = std::exchange(last[{event->node, event->session}], event);
       if (before == nullptr) continue;
-      was_observed = true;
-      if (event->revision <= before->revision) {
+      const bool both_count = is_ok(*before) && is_ok(*event);
+      was_observed = was_observed || both_count;
+      if (both_count && event->revision <= before->revision) {
         return violated(fmt::format("{} went from revision {} back to {}", watch, *before->revision, *event->revision),
                         {before, event});
       }
@@ -248,6 +285,23 @@ CheckResult check_watches(Operations operations, bool complete) {
     }
   }
   return held_if(was_observed);
+}
+
+CheckResult check_watch_progress(Operations operations) {
+  auto registers = by_key(operations, ClientKind::kRegisters);
+  std::set<Holds> results;
+  for (const auto& [key, events] : by_key(operations, ClientKind::kWatches)) {
+    std::map<std::string, const Operation*> last_events;
+    for (const Operation* event : events) last_events[event->node] = event;
+    std::set<std::string> nodes;
+    for (const Operation* access : registers[key]) nodes.insert(access->node);
+    for (const std::string& node : nodes) {
+      CheckResult result = check_watch_end(node, last_events[node], registers[key]);
+      if (result.holds == Holds::kNo) return result;
+      results.insert(result.holds);
+    }
+  }
+  return held_if(results == std::set{Holds::kYes});
 }
 
 CheckResult check_locks(Operations operations) { return check_each_key(operations, ClientKind::kLocks, check_lock); }

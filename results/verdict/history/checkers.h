@@ -33,6 +33,10 @@ struct CheckResult {
 [[nodiscard]] CheckResult check_session_order(Operations operations);
 // The revisions of each watch increase, and its values are the written ones. If `complete`, it skips no write.
 [[nodiscard]] CheckResult check_watches(Operations operations, bool complete);
+// Each node that uses a watched register has a watch that reaches the last revisions, however often it was replaced.
+// One that stays behind is a violation only if its server kept answering. This needs the end of each node's history, so
+// do not apply while_all_recorded().
+[[nodiscard]] CheckResult check_watch_progress(Operations operations);
 // A lock has one holder at a time, stays with it for its lease, and has increasing fencing tokens (revisions).
 [[nodiscard]] CheckResult check_locks(Operations operations);
 // Every acknowledged write of the client kWrites was read back.

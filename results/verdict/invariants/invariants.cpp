@@ -36,6 +36,7 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
   for (const Series* series : writers) nodes.push_back(label_of(*series, "node"));
   std::vector<Operation> all = run.recorded.operations;
   std::erase_if(all, [&](const Operation& operation) { return operation.system != system.name; });
+  const history::CheckResult progress = history::check_watch_progress(all);
   all = history::while_all_recorded(std::move(all), nodes);
   const ReadBack read_back = read_back_of(writers);
   const auto take = [&](ClientKind client, Invariant code, history::CheckResult checked) {
@@ -63,9 +64,11 @@ void check_history(Evaluation& run, const RecordedSystem& system, const Group& w
       take(ClientKind::kRegisters, Invariant::kSessionOrder, history::check_session_order(all));
     }
   }
-  if (has(ClientKind::kWatches))
-    take(ClientKind::kWatches, Invariant::kWatchOrder,
-         history::check_watches(all, system.promises.watches == Watches::kComplete));
+  if (has(ClientKind::kWatches)) {
+    const history::CheckResult order = history::check_watches(all, system.promises.watches == Watches::kComplete);
+    const bool order_decides = order.holds == history::Holds::kNo || progress.holds == history::Holds::kYes;
+    take(ClientKind::kWatches, Invariant::kWatchOrder, order_decides ? order : progress);
+  }
   if (has(ClientKind::kLocks)) take(ClientKind::kLocks, Invariant::kLockBroken, history::check_locks(all));
 }
 

@@ -228,6 +228,11 @@ TEST(WatchOrder, ADiscardedEventWasNotSkipped) {
   EXPECT_EQ(watches(while_all_recorded(all, {})), "unknown");
 }
 
+TEST(WatchOrder, ADiscardedEventStillShowsAGap) {
+  const Ops all = wrote_x_y_z() + event("x", 1, 60) + event("z", 3, 90) + Op("a", kRead, "z", 70, 71);
+  EXPECT_EQ(check_watches(while_all_recorded(all, {}), true).holds, Holds::kNo);
+}
+
 Ops a_has_lock() { return {Op("a", kLock, "A", 0, 10).lease(100).revision(5)}; }
 Op b_locks(int end) { return Op("b", kLock, "B", end - 5, end).lease(100); }
 constexpr const char* kTwoHolders = "b got a lock that a still held";

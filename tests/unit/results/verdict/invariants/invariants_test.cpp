@@ -255,6 +255,38 @@ TEST_F(InvariantsTest, AHistoryHoldsOnlyIfItsWorkloadsWorkedToTheEnd) {
   EXPECT_EQ(state_of(kNotLinearizable), "undecided");
 }
 
+TEST_F(InvariantsTest, EveryWatchMustReachTheLastRevisions) {
+  set("write.lost", "ab", 0);
+  // Both nodes write once a second for 30 s. The watch of b, and its server, work until these seconds.
+  const auto state_with = [&](int watches_until, int serves_until) {
+    operations_.clear();
+    for (const std::string node : {"a", "b"}) {
+      for (int second = 0; second < 30; ++second) {
+        const int revision = 2 * second + (node == "a" ? 1 : 2);
+        const bool is_served = node == "a" || second < serves_until;
+        Operation operation{.system = "s",
+                            .node = node,
+                            .value = std::to_string(revision),
+                            .outcome = is_served ? OperationOutcome::kOk : OperationOutcome::kUnknown,
+                            .start_mono_ns = ns(second),
+                            .end_mono_ns = ns(second + 0.1),
+                            .client = ClientKind::kRegisters,
+                            .revision = revision};
+        operations_.push_back(operation);
+        operation.kind = OperationKind::kEvent;
+        operation.client = ClientKind::kWatches;
+        if (node == "a" || second < watches_until) operations_.push_back(operation);
+      }
+    }
+    return state_of(kWatchOrder);
+  };
+  EXPECT_EQ(state_with(30, 30), "held");
+  EXPECT_EQ(state_with(28, 30), "held") << "the last events were under way";
+  EXPECT_EQ(state_with(10, 30), "violated");
+  EXPECT_EQ(state_with(0, 30), "violated");
+  EXPECT_EQ(state_with(10, 12), "undecided");
+}
+
 TEST_F(InvariantsTest, AWeaknessIsDocumentedOnlyForItsVersions) {
   set("write.lost", "a", 3);
   system_.documented = {{.invariant = kWritesLost, .reason = "w=1"}};
