@@ -294,17 +294,21 @@ class DeadlineJudge {
     std::string text = fmt::format("the condition {} the end of '{}', at {}; its time limit was {}",
                                    is_once_ ? fmt::format("did not become true{} by", for_hold()) : "did not hold at",
                                    window_.name, narrator_.instant(window_.until), bound_);
+    const TruthSpan* last = nullptr;
     const Evaluation* nearest = nullptr;
     for (const TruthSpan& span : timeline_.spans()) {
       if (!is(span, Truth::kFalse)) continue;
+      last = &span;
       if (nearest == nullptr || span.best.measure->margin > nearest->measure->margin) {
         nearest = &span.best;
       }
     }
     if (nearest == nullptr) return text;
-    verdict_.deciding_series = narrator_.deciding_series(*nearest);
-    return fmt::format("{}; the closest value was {} at {}: {}", text, narrator_.statement(*nearest),
-                       narrator_.instant(nearest->at), narrator_.cause(*nearest));
+    // Series that have recovered since the closest value are not to blame.
+    const Evaluation end = timeline_.at_end_of(*last);
+    verdict_.deciding_series = narrator_.deciding_series(end);
+    return fmt::format("{}; the closest value was {} at {}; it stayed false because {}", text,
+                       narrator_.statement(*nearest), narrator_.instant(nearest->at), narrator_.cause(end));
   }
 
   // Returns a text like "sum(app.answers) = 3 (expected >= 3) from +12.3s in 'partition'".

@@ -281,12 +281,12 @@ std::vector<Verdict> judge_all(const Experiment& experiment, const JudgeContext&
 Result<std::optional<bool>> evaluate_condition(const Expression& condition, const JudgeContext& context,
                                                std::span<const Series> series, MonoTime at) {
   ZQ_TRY(const CompiledExpression compiled, compile(condition, false, context, refs_to(series)));
-  Truth truth = truth_at(compiled, at);
+  Truth truth = evaluation_at(compiled, at).truth;
   if (truth == Truth::kUnknown && !context.lost_nodes.empty()) {
     SeriesRefs remaining = refs_to(series);
     std::erase_if(remaining, [&](const Series* time_series) { return has_departed(*time_series, context, at); });
     ZQ_TRY(const CompiledExpression without, compile(condition, false, context, remaining));
-    truth = truth_at(without, at);
+    truth = evaluation_at(without, at).truth;
   }
   if (truth == Truth::kUnknown) return std::optional<bool>{};
   return std::optional<bool>{truth == Truth::kTrue};

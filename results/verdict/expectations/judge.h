@@ -136,7 +136,7 @@ struct Verdict {
   std::optional<double> watched;
   std::optional<MonoTime> at;  // the deciding instant
   std::string evidence;        // a sentence that describes the deciding observation
-  // The series whose change decided the verdict, as "app.answers{node=b1,zone=b}"; empty if there is none.
+  // The first series that the evidence names, as "app.answers{node=b1,zone=b}"; empty if there is none.
   std::string deciding_series = {};
   // The total length and the number of violations, excused or not. For `eventually`, only those after it was met.
   double violated_seconds = 0;

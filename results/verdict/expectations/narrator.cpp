@@ -89,9 +89,11 @@ std::optional<Change> last_change(const Series& series, MonoTime time) {
   return std::nullopt;
 }
 
+using SeriesChanges = std::vector<std::pair<const Series*, Change>>;
+
 // Returns those of the series that changed last at or before `time`, each with its change.
-std::vector<std::pair<const Series*, Change>> latest_changes(const std::vector<const Series*>& all, MonoTime time) {
-  std::vector<std::pair<const Series*, Change>> changes;
+SeriesChanges latest_changes(const std::vector<const Series*>& all, MonoTime time) {
+  SeriesChanges changes;
   for (const Series* series : all) {
     const auto change = last_change(*series, time);
     if (!change || (!changes.empty() && change->at < changes.front().second.at)) continue;
@@ -99,6 +101,44 @@ std::vector<std::pair<const Series*, Change>> latest_changes(const std::vector<c
     changes.emplace_back(series, *change);
   }
   return changes;
+}
+
+// Returns whether a series, after this change, is on the wrong side of a false comparison of its aggregate.
+bool violates(const Change& change, const CompiledAggregate& aggregate, CompareOp op, const Measure& measure) {
+  const bool is_too_low = op == CompareOp::kGreater || measure.measured < measure.bound;
+  // With `known`, a series lowers the aggregate by losing its value.
+  if (!change.after) return aggregate.known && is_too_low && aggregate.op != AggregateOp::kMin && change.before > 0.0;
+  const double value = *change.after;
+  const bool is_counted = !aggregate.filter || compare(aggregate.filter->first, value, aggregate.filter->second);
+  switch (aggregate.op) {
+    case AggregateOp::kCount:
+      return is_too_low ? !is_counted : is_counted;
+    case AggregateOp::kSum:
+      return is_too_low ? value == 0 || change.before > value : is_counted && value > 0;
+    case AggregateOp::kMin:
+    case AggregateOp::kMax:
+      break;
+  }
+  const bool is_on_that_side = is_too_low ? value <= measure.bound : value >= measure.bound;
+  return is_counted && is_on_that_side && !compare(op, value, measure.bound);
+}
+
+// Returns the series that violate a false comparison, the last to change first. Where none can be singled out, as in
+// arithmetic or a true comparison, it returns those of `members` that changed last.
+SeriesChanges deciding_changes(const CompiledExpression& compiled, const Evaluation& evaluation,
+                               const SeriesRefs& members) {
+  const CompiledComparison& comparison = compiled.comparisons[evaluation.comparison];
+  const auto* const measured = std::get_if<AggregateRef>(&compiled.numbers[comparison.measured]);
+  if (evaluation.truth != Truth::kFalse || measured == nullptr) return latest_changes(members, evaluation.at);
+  const CompiledAggregate& aggregate = compiled.aggregates[measured->index];
+  SeriesChanges changes;
+  for (const Series* series : aggregate.members) {
+    const auto change = last_change(*series, evaluation.at);
+    if (change && violates(*change, aggregate, comparison.op, *evaluation.measure))
+      changes.emplace_back(series, *change);
+  }
+  std::ranges::stable_sort(changes, std::greater{}, [](const auto& entry) { return entry.second.at; });
+  return changes.empty() ? latest_changes(members, evaluation.at) : changes;
 }
 
 }  // namespace
@@ -171,21 +211,23 @@ std::vector<const Series*> Narrator::members(const Evaluation& evaluation) const
 }
 
 std::string Narrator::deciding_series(const Evaluation& evaluation) const {
-  const auto changes = latest_changes(members(evaluation), evaluation.at);
+  const auto changes = deciding_changes(compiled_, evaluation, members(evaluation));
   return changes.empty() ? "" : describe(*changes.front().first);
 }
 
 std::string Narrator::cause(const Evaluation& evaluation) const {
-  const auto changes = latest_changes(members(evaluation), evaluation.at);
+  const auto changes = deciding_changes(compiled_, evaluation, members(evaluation));
   if (changes.empty()) return "no series changed";
+  const bool at_once = changes.front().second.at == changes.back().second.at;
   std::vector<std::string> texts;
   texts.reserve(changes.size());
   for (const auto& [series, change] : changes) {
     texts.push_back(change.first ? fmt::format("{} began with {}", describe(*series), describe_value(change.after))
                                  : fmt::format("{} went from {} to {}", describe(*series),
                                                describe_value(change.before), describe_value(change.after)));
+    if (!at_once) texts.back() += " at " + instant(change.at);
   }
-  return fmt::format("{} at {}", name_some(texts), instant(changes.front().second.at));
+  return at_once ? fmt::format("{} at {}", name_some(texts), instant(changes.front().second.at)) : name_some(texts);
 }
 
 std::string Narrator::why_unknown(const Evaluation& evaluation) const {

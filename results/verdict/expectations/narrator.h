@@ -31,6 +31,7 @@ class Narrator {
   // Returns the deciding comparison, such as "sum(app.answers) = 2 (expected >= 3)".
   [[nodiscard]] std::string statement(const Evaluation& evaluation) const;
   // Returns the change that caused the evaluation's result, such as "app.answers{...} went from 1 to 0 at +1.2s".
+  // For a false result, these are the last changes of the series that violate the condition.
   [[nodiscard]] std::string cause(const Evaluation& evaluation) const;
   // Returns the first series that cause() names, or an empty text.
   [[nodiscard]] std::string deciding_series(const Evaluation& evaluation) const;

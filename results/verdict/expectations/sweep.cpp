@@ -326,7 +326,7 @@ class Sweep {
 
 }  // namespace
 
-Truth truth_at(const CompiledExpression& compiled, MonoTime at) { return Sweep(compiled, at).evaluate().truth; }
+Evaluation evaluation_at(const CompiledExpression& compiled, MonoTime at) { return Sweep(compiled, at).evaluate(); }
 
 Interval number_at(const CompiledExpression& compiled, MonoTime at) { return Sweep(compiled, at).number(); }
 

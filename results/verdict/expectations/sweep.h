@@ -32,7 +32,7 @@ struct Evaluation {
 };
 
 // Evaluate a condition or a numeric expression at one instant.
-[[nodiscard]] Truth truth_at(const CompiledExpression& compiled, MonoTime at);
+[[nodiscard]] Evaluation evaluation_at(const CompiledExpression& compiled, MonoTime at);
 [[nodiscard]] Interval number_at(const CompiledExpression& compiled, MonoTime at);
 
 // Returns the expression's series that have a segment that begins at the instant.

@@ -38,7 +38,7 @@ Timeline::Timeline(const CompiledExpression& compiled, std::span<const Series> s
       narrator_(compiled, window.from),
       spans_(truth_spans(compiled, window.from, window.until, window.from)) {}
 
-Truth Timeline::truth_before() const { return truth_at(compiled_, window_.from - Nanos{1}); }
+Truth Timeline::truth_before() const { return evaluation_at(compiled_, window_.from - Nanos{1}).truth; }
 
 bool Timeline::is_at_edge(const TruthSpan& span) const {
   return span.until - window_.from <= uncertainty_ || window_.until - span.from <= uncertainty_;

@@ -27,6 +27,10 @@ class Timeline {
 
   // Returns the condition's truth just before the expectation's first phase.
   [[nodiscard]] Truth truth_before() const;
+  // Evaluates the condition at the last instant of the span.
+  [[nodiscard]] Evaluation at_end_of(const TruthSpan& span) const {
+    return evaluation_at(compiled_, span.until - Nanos{1});
+  }
   // Returns whether the time span may lie outside of the expectation's phases, given the clocks' uncertainty.
   [[nodiscard]] bool is_at_edge(const TruthSpan& span) const;
   // Returns whether the time span may not have existed: different nodes observed the changes that start and end it,

@@ -305,6 +305,25 @@ TEST(Among, FindsTheFirstPhaseInWhichItDidNotHoldAndNeverFails) {
   EXPECT_THAT(blind.evidence, AllOf(HasSubstr("unknown in partition: "), HasSubstr("did not hold in recovery: ")));
 }
 
+TEST(Failure, NamesTheSeriesThatViolateTheCondition) {
+  // b1 and c1 stay down. a1 changes last, and recovers before the phase or in it.
+  const auto expect_blame = [](const Expectation& expectation, double recovers) {
+    const Verdict verdict =
+        judge(expectation, {instance("1", "a1", {{0, 1}, {7, 0}, {recovers, 1}}), instance("2", "b1", {{0, 1}, {6, 0}}),
+                            instance("3", "c1", {{0, 1}, {5, 0}})});
+    EXPECT_EQ(verdict.kind, VerdictKind::kRefuted);
+    EXPECT_THAT(verdict.deciding_series, HasSubstr("node=b1"));
+    EXPECT_THAT(verdict.evidence,
+                AllOf(HasSubstr("node=b1"), HasSubstr("node=c1"), testing::Not(HasSubstr("node=a1"))));
+  };
+  for (const char* text : {"min(app.answers) == 1", "0 < min(app.answers)", "sum(app.answers) >= 3",
+                           "count(app.answers == 1) == 3", "count(app.answers == 0) < 1"}) {
+    expect_blame(always(text), 8);
+    expect_blame(eventually(text, "20s"), 15);
+  }
+  expect_blame(never("min(app.answers) == 0"), 8);
+}
+
 // ---- known deviations
 
 TEST(KnownDeviation, IsWhatFailsExactlyAsRecorded) {
