@@ -33,7 +33,7 @@ std::vector<std::string> recorded_experiments() {
 class SoundRun : public testing::TestWithParam<std::string> {};
 
 TEST_P(SoundRun, IsConfirmedThroughout) {
-  const RecordedRun run = RecordedRun::load(GetParam());
+  const CalibrationRun run = CalibrationRun::load(GetParam());
   EXPECT_FALSE(run.experiment.expectations.empty());
   EXPECT_EQ(run.with_verdict(VerdictKind::kConfirmed).size(), run.experiment.expectations.size());
 }
@@ -54,7 +54,7 @@ class DefectTable : public testing::TestWithParam<Defect> {};
 
 TEST_P(DefectTable, IsRefutedByWhatIsAboutIt) {
   const Defect& defect = GetParam();
-  RecordedRun run = RecordedRun::load(defect.experiment);
+  CalibrationRun run = CalibrationRun::load(defect.experiment);
   for (const Change& change : defect.changes) change(run);
   EXPECT_THAT(run.with_verdict(VerdictKind::kRefuted), UnorderedElementsAreArray(defect.refuted));
   EXPECT_THAT(run.with_verdict(VerdictKind::kInconclusive), IsEmpty());
@@ -218,7 +218,7 @@ INSTANTIATE_TEST_SUITE_P(OfThePlatform, DefectTable, testing::ValuesIn(kPlatform
 INSTANTIATE_TEST_SUITE_P(OfSchedulers, DefectTable, testing::ValuesIn(kSchedulers), test_name);
 
 TEST(Defects, MissingDataNeitherRefutesNorConfirms) {
-  RecordedRun run = RecordedRun::load(kZoneCut);
+  CalibrationRun run = CalibrationRun::load(kZoneCut);
   becomes(kCutApps, "partition", 20, std::nullopt)(run);
   EXPECT_THAT(run.with_verdict(VerdictKind::kRefuted), IsEmpty());
   EXPECT_THAT(run.with_verdict(VerdictKind::kInconclusive),

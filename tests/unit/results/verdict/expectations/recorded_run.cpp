@@ -36,7 +36,7 @@ Series read_series(const json& root) {
   return series;
 }
 
-std::vector<std::size_t> matching(const RecordedRun& run, const Which& which) {
+std::vector<std::size_t> matching(const CalibrationRun& run, const Which& which) {
   const Expression parsed =
       value_or_throw(Expression::parse_condition("count(" + which.selector + ") >= 0", {"a test", 1, 1}));
   const auto& comparison = std::get<CompareExpr>(parsed.root().value);
@@ -71,13 +71,13 @@ Series another(const Series& instance, MonoTime from, MonoTime until) {
 
 }  // namespace
 
-RecordedRun RecordedRun::load(const std::string& experiment) {
+CalibrationRun CalibrationRun::load(const std::string& experiment) {
   const std::string root = ZQ_SOURCE_DIR;
   const std::string path = root + "/tests/unit/results/verdict/expectations/recorded/" + experiment + ".json";
   std::ifstream file(path);
   if (!file) throw std::runtime_error("cannot read " + path);
   const json recorded = json::parse(file);
-  RecordedRun run;
+  CalibrationRun run;
   run.experiment = value_or_throw(load_experiment(root + "/experiments/catalogue/" + experiment + ".toml"));
   run.context.variables = recorded.at("variables");
   run.context.selected_nodes = recorded.at("nodes");
@@ -96,13 +96,13 @@ RecordedRun RecordedRun::load(const std::string& experiment) {
   return run;
 }
 
-MonoTime RecordedRun::at(const std::string& phase, double seconds) const {
+MonoTime CalibrationRun::at(const std::string& phase, double seconds) const {
   const auto found = std::ranges::find(context.phases, phase, &PhaseWindow::name);
   if (found == context.phases.end()) throw std::runtime_error("no phase was named " + phase);
   return found->from + from_seconds(seconds);
 }
 
-std::vector<std::string> RecordedRun::with_verdict(VerdictKind kind) const {
+std::vector<std::string> CalibrationRun::with_verdict(VerdictKind kind) const {
   std::vector<std::string> ids;
   for (const Verdict& verdict : judge_all(experiment, context, series)) {
     if (verdict.kind == kind) ids.push_back(verdict.expectation);
@@ -111,7 +111,7 @@ std::vector<std::string> RecordedRun::with_verdict(VerdictKind kind) const {
 }
 
 Change becomes(Which which, const char* phase, double seconds, std::optional<double> value) {
-  return [=](RecordedRun& run) {
+  return [=](CalibrationRun& run) {
     for (const std::size_t index : matching(run, which)) {
       set_from(run.series[index], run.at(phase, seconds), run.end(), value);
     }
@@ -119,7 +119,7 @@ Change becomes(Which which, const char* phase, double seconds, std::optional<dou
 }
 
 Change stays(Which which, const char* phase, double seconds) {
-  return [=](RecordedRun& run) {
+  return [=](CalibrationRun& run) {
     const MonoTime from = run.at(phase, seconds);
     for (const std::size_t index : matching(run, which)) {
       Series& series = run.series[index];
@@ -129,7 +129,7 @@ Change stays(Which which, const char* phase, double seconds) {
 }
 
 Change begins_later(Which which, double seconds) {
-  return [=](RecordedRun& run) {
+  return [=](CalibrationRun& run) {
     for (const std::size_t index : matching(run, which)) {
       std::vector<Segment>& segments = run.series[index].segments;
       const MonoTime begin = segments.front().from + from_seconds(seconds);
@@ -143,7 +143,7 @@ Change begins_later(Which which, double seconds) {
 Change never_begins(Which which) { return begins_later(std::move(which), 1e6); }
 
 Change restarts(Which which, const char* phase, double seconds, double pause) {
-  return [=](RecordedRun& run) {
+  return [=](CalibrationRun& run) {
     const MonoTime end = run.at(phase, seconds);
     for (const std::size_t index : matching(run, which)) {
       if (run.series[index].at(end) != 1) continue;
@@ -154,7 +154,7 @@ Change restarts(Which which, const char* phase, double seconds, double pause) {
 }
 
 Change doubles(Which which, const char* phase, double seconds) {
-  return [=](RecordedRun& run) {
+  return [=](CalibrationRun& run) {
     const MonoTime from = run.at(phase, seconds);
     for (const std::size_t index : matching(run, which)) {
       if (run.series[index].at(from) != 1) continue;

@@ -10,13 +10,13 @@
 
 namespace zq::test {
 
-struct RecordedRun {
+struct CalibrationRun {
   Experiment experiment;  // as the catalogue has it today
   JudgeContext context;
   std::vector<Series> series;
 
   // Throws when recorded/EXPERIMENT.json or the experiment cannot be read.
-  static RecordedRun load(const std::string& experiment);
+  static CalibrationRun load(const std::string& experiment);
 
   // An instant, in seconds after the start of a phase.
   [[nodiscard]] MonoTime at(const std::string& phase, double seconds) const;
@@ -34,7 +34,7 @@ struct Which {
   const char* begun_in;
 };
 
-using Change = std::function<void(RecordedRun&)>;
+using Change = std::function<void(CalibrationRun&)>;
 
 // Sets the series to `value` from that instant up to the end of the record.
 Change becomes(Which which, const char* phase, double seconds, std::optional<double> value);
