@@ -56,7 +56,7 @@ Result<std::string> find_experiment(const std::string& name) {
 
 Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed) {
   ZQ_TRY(const std::string path, find_experiment(name));
-  ZQ_TRY(Experiment experiment, load_with_warnings(path));
+  ZQ_TRY(Experiment experiment, load_experiment(path));
   if (seed) set_seed(experiment, *seed);
   return experiment;
 }
@@ -115,14 +115,6 @@ Result<std::vector<Deviation>> known_deviations() {
   std::error_code error;
   if (!fs::exists(file, error)) return std::vector<Deviation>{};
   return load_deviations(file.string());
-}
-
-Result<Experiment> load_with_warnings(const std::string& path) {
-  ZQ_TRY(Experiment experiment, load_experiment(path));
-  for (const std::string& warning : warnings_about(experiment)) {
-    fmt::print(stderr, "zonequake: warning: {}\n", warning);
-  }
-  return experiment;
 }
 
 std::string default_db() {

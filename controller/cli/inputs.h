@@ -25,8 +25,6 @@ namespace zq {
 // Returns the path of an experiment. `name` is a path, a catalogue name ("t1-c2-agent-zone-partitioned") or a unique
 // substring of one. Fails with kInput and lists the candidates.
 Result<std::string> find_experiment(const std::string& name);
-// Loads an experiment file, and prints the warnings about it to standard error.
-Result<Experiment> load_with_warnings(const std::string& path);
 // Finds and reads an experiment. `seed`, the value of --seed, replaces the experiment's own.
 Result<Experiment> read_experiment(const std::string& name, std::optional<std::uint32_t> seed);
 inline constexpr const char* kSeedHelp = "Seed of random() in selectors, to select the same nodes again";

@@ -41,19 +41,13 @@ std::vector<ExpectedWindow> windows_of(const Experiment& experiment, const Expec
   return windows;
 }
 
-// Returns for how long a condition can be violated without a refutation.
-Nanos tolerated_in(const Expectation& expectation, Nanos lasts) {
-  return expectation.tolerate.of(lasts) + (expectation.has_bound() ? Nanos{} : expectation.hold);
-}
-
 Status check_tolerance(const Expectation& expectation, const ExpectedWindow& window) {
-  const Nanos excused = tolerated_in(expectation, window.lasts);
+  const Nanos excused = expectation.tolerate.of(window.lasts);
   if (excused <= Nanos{} || excused < window.lasts) return {};
-  const bool tolerates = expectation.tolerate.of(window.lasts) > Nanos{};
-  return fail(ErrorCode::kInput, "{}: '{}' could never be refuted: {} {}, and phase '{}' lasts {}",
-              expectation.position.to_string(), expectation.id,
-              tolerates ? "`tolerate` allows violations of" : "`for` ignores violations shorter than",
-              format_duration(excused), window.name, format_duration(window.lasts));
+  return fail(ErrorCode::kInput,
+              "{}: '{}' could never be refuted: `tolerate` allows violations of {}, and phase '{}' lasts {}",
+              expectation.position.to_string(), expectation.id, format_duration(excused), window.name,
+              format_duration(window.lasts));
 }
 
 // Rejects a [[signal]] that is checked too rarely to detect a failure within the phase or the fault.
@@ -62,7 +56,7 @@ Status check_pace(const Expectation& expectation, const ExpectedWindow& window, 
                        std::ranges::any_of(expectation.condition.signals(),
                                            [&](const auto& name) { return own_signal(name) == signal.name; });
   const Nanos late = signal.every + signal.timeout;
-  const Nanos excused = tolerated_in(expectation, window.lasts);
+  const Nanos excused = expectation.tolerate.of(window.lasts);
   if (!is_used) return {};
   if (late + excused <= window.lasts) {
     if (signal.every <= window.shortest_fault) return {};

@@ -103,7 +103,7 @@ Result<PlannedGameDay> plan_game_day(const std::string& file) {
   for (const GameDayExperiment& listed : day.experiments) {
     const std::string place = listed.position.to_string();
     ZQ_TRY(const std::string path, referred_from(place, find_experiment(seen_from(day, listed.run))));
-    ZQ_TRY(Experiment experiment, load_with_warnings(path));
+    ZQ_TRY(Experiment experiment, load_experiment(path));
     ZQ_TRY(CatalogueEntry entry, referred_from(place, plan_entry(std::move(experiment), planned.cluster)));
     ZQ_RETURN_IF_ERROR(foresee_guards(planned, entry));
     planned.lasts += entry.lasts + listed.pause;

@@ -223,7 +223,7 @@ struct Cluster {
   std::vector<SignalSpec> signals;
   std::vector<NoticeSpec> notices = {};
   std::optional<TestbedSpec> testbed;
-  std::vector<std::string> warnings = {};  // one per deprecated name in the file
+  std::vector<std::string> warnings = {};  // about the nodes that `nodes_from` found
 
   [[nodiscard]] const Node* find_node(const std::string& name) const;
   [[nodiscard]] const SystemSpec* find_system(const std::string& name) const;

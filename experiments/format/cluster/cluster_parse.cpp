@@ -19,7 +19,6 @@
 #include "experiments/format/cluster/notice_parse.h"
 #include "experiments/format/cluster/signal_parse.h"
 #include "experiments/format/expression/toml_language.h"
-#include "experiments/format/renames.h"
 
 namespace zq {
 namespace {
@@ -433,8 +432,7 @@ Result<Cluster> parse_cluster(std::string text, const std::string& path, const K
   Cluster cluster;
   cluster.path = path;
   cluster.text = std::move(text);
-  ZQ_TRY(TomlValue document, parse_toml(cluster.text, path));
-  cluster.warnings = apply_renames(FileFormat::kCluster, document);
+  ZQ_TRY(const TomlValue document, parse_toml(cluster.text, path));
   TomlReport report(cluster.text);
   ClusterReader(cluster, kinds, look_up, report).read(TomlTable(document, "the cluster file", report));
   ZQ_RETURN_IF_ERROR(report.status());

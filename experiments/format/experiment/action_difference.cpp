@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "agent/toml/toml_document.h"
-#include "experiments/format/renames.h"
 
 namespace zq {
 namespace {
@@ -59,7 +58,6 @@ TomlEntries actions_of(std::string_view text) {
   TomlEntries result;
   auto document = parse_toml(text, {});
   if (!document) return result;  // unreachable: the text was parsed before
-  apply_renames(FileFormat::kExperiment, *document);
   for (const TomlEntry& entry : std::get<TomlEntries>(document->data)) {
     if (entry.key == "control" || entry.key == "workload" || entry.key == "phase") result.push_back(entry);
     if (entry.key != "select") continue;

@@ -117,8 +117,7 @@ struct Expectation {
   Expression condition;
   // Required for kEventually and kOnce, not allowed elsewhere. A deadline from the start of the phase `during`.
   std::optional<Expression> within;
-  // The key `for`. kEventually and kOnce: the condition must be observed to hold for at least this
-  // long. kAlways and kNever: each violation that is shorter is ignored.
+  // The key `for` of kEventually and kOnce: the condition must be observed to hold for at least this long.
   Nanos hold{};
   Position position;
   ViolationBudget tolerate = {};  // not for kOnce
@@ -205,7 +204,6 @@ struct Experiment {
   std::vector<Workload> workloads;
   std::vector<Phase> phases;  // "baseline" first; "recovery" last; faults only in between
   std::vector<Expectation> expectations;
-  std::vector<std::string> renamed = {};   // a warning per deprecated name in the file
   std::vector<Invariant> invariants = {};  // those that an [[expect]] names
 
   [[nodiscard]] const Phase* find_phase(const std::string& phase) const {

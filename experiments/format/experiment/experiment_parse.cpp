@@ -21,7 +21,6 @@
 #include "experiments/format/experiment/workload_parse.h"
 #include "experiments/format/expression/toml_language.h"
 #include "experiments/format/inline_secrets.h"
-#include "experiments/format/renames.h"
 
 namespace zq {
 namespace {
@@ -47,12 +46,6 @@ void read_tolerate(TomlTable& table, Expectation& expectation) {
     table.refuse("tolerate",
                  "'tolerate' does not apply to 'once', whose condition only has to become true, not to stay true; "
                  "remove 'tolerate'");
-    return;
-  }
-  if (!expectation.has_bound() && table.has("for")) {
-    table.refuse("tolerate",
-                 "'for' and 'tolerate' both allow violations of this [[expect]]'s condition; keep only 'tolerate', "
-                 "which limits their total time");
     return;
   }
   const auto text = table.string("tolerate");
@@ -402,33 +395,21 @@ void read_statement(TomlTable& table, Expectation& expectation) {
   if (expectation.has_bound()) {
     const auto text = table.required_string("within", "a bound, like \"unreachable_max + 10s\"");
     if (text) expectation.within = read_seconds(*text, "within", report);
+    if (const auto hold = table.duration("for")) expectation.hold = *hold;
   } else {
     table.refuse("within",
                  "'within' applies only to 'eventually' and 'once'; 'always' and 'never' hold "
                  "for the whole phase");
+    table.refuse("for", "'for' applies only to 'eventually' and 'once'; use 'tolerate' to allow short violations");
   }
-  if (const auto hold = table.duration("for")) expectation.hold = *hold;
   read_tolerate(table, expectation);
-}
-
-std::vector<std::string> warnings_about(const Experiment& experiment) {
-  std::vector<std::string> warnings = experiment.renamed;
-  for (const Expectation& expectation : experiment.expectations) {
-    if (expectation.has_bound() || expectation.hold <= Nanos{}) continue;
-    warnings.push_back(
-        fmt::format("{0}: 'for' lets '{1}' ignore any number of violations shorter than {2}; write tolerate = "
-                    "\"{2}\" to limit their total",
-                    expectation.position.to_string(), expectation.id, format_duration(expectation.hold)));
-  }
-  return warnings;
 }
 
 Result<Experiment> parse_experiment(std::string text, const std::string& path, const KnownKinds& kinds) {
   Experiment experiment;
   experiment.path = path;
   experiment.text = std::move(text);
-  ZQ_TRY(TomlValue document, parse_toml(experiment.text, path));
-  experiment.renamed = apply_renames(FileFormat::kExperiment, document);
+  ZQ_TRY(const TomlValue document, parse_toml(experiment.text, path));
   TomlReport report(experiment.text);
   ExperimentReader(experiment, kinds, report).read(TomlTable(document, "the experiment file", report));
   ZQ_RETURN_IF_ERROR(report.status());

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "agent/base/error.h"
 #include "agent/toml/toml_reader.h"
@@ -15,9 +14,6 @@ namespace zq {
 Result<Experiment> load_experiment(const std::string& path, const KnownKinds& kinds);
 
 Result<Experiment> parse_experiment(std::string text, const std::string& path, const KnownKinds& kinds);
-
-// Returns a "FILE:LINE:COLUMN: message" for each deprecated name and each likely mistake in the file.
-[[nodiscard]] std::vector<std::string> warnings_about(const Experiment& experiment);
 
 // Reads an expectation's temporal operator and condition, with `within`, `for` and `tolerate`.
 void read_statement(TomlTable& table, Expectation& expectation);

@@ -11,32 +11,19 @@
 namespace zq {
 namespace {
 
-// An outage is a sequence of adjacent time spans in which the expectation's condition is not known to hold.
-using Outage = std::vector<const TruthSpan*>;
-
 class Always {
  public:
   Always(const Timeline& timeline, const Expectation& expectation)
       : timeline_(timeline),
         narrator_(timeline.narrator()),
         length_(timeline.window().until - timeline.window().from),
-        ignored_(expectation.hold),
         tolerated_(expectation.tolerate.of(length_)) {}
 
   Verdict judge() && {
-    Outage outage;
     for (const TruthSpan& span : timeline_.spans()) {
-      if (span.first.waiting) continue;
-      if (span.first.truth != Truth::kTrue) {
-        outage.push_back(&span);
-        continue;
-      }
-      held_ = true;
-      note_worst(span);
-      take(std::exchange(outage, {}));
+      if (!span.first.waiting) take(span);
     }
-    take(outage);
-    verdict_.violated_seconds = to_seconds(violated_ + ignored_total_);
+    verdict_.violated_seconds = to_seconds(violated_);
     if (!refute()) confirm_or_doubt();
     if (worst_) {
       verdict_.measured = worst_->measure->measured;
@@ -54,46 +41,31 @@ class Always {
     std::string evidence;
   };
 
-  void take(const Outage& outage) {
-    if (outage.empty()) return;
-    const Nanos length = outage.back()->until - outage.front()->from;
-    const bool is_ignored = reach(length, ignored_, timeline_.uncertainty()) == Reach::kBelow;
-    for (const TruthSpan* span : outage) {
-      if (span->first.truth == Truth::kFalse) {
-        take_violation(*span);
-      } else if (!is_ignored || ignored_ > length_) {
-        // Only the first doubt is reported, and describing a gap visits every series.
-        doubt(*span, VerdictCode::kNoData, doubt_ ? "" : timeline_.gap(*span));
-      }
+  void take(const TruthSpan& span) {
+    if (span.first.truth == Truth::kTrue) {
+      held_ = true;
+      note_worst(span);
+    } else if (span.first.truth == Truth::kFalse) {
+      take_violation(span);
+    } else {
+      // Only the first doubt is reported, and describing a gap visits every series.
+      doubt(span, VerdictCode::kNoData, doubt_ ? "" : timeline_.gap(span));
     }
   }
 
   void take_violation(const TruthSpan& span) {
     ++verdict_.violations;
-    const Reach lasting = reach(span.length(), ignored_, timeline_.uncertainty());
     const auto stated = [&] { return fmt::format("{} {}", narrator_.statement(span.first), timeline_.stretch(span)); };
-    if (lasting == Reach::kBelow) {
-      ignored_total_ += span.length();
-      if (ignored_ <= length_) return;
-      return doubt(
-          span, VerdictCode::kPhaseTooShort,
-          fmt::format(
-              "{}, but the expectation's `for` ignores violations of up to {}, which is longer than '{}' lasted",
-              stated(), format_duration(ignored_), timeline_.window().name));
-    }
     if (timeline_.may_be_empty(span)) {
       return doubt(span, VerdictCode::kClockUncertainty,
                    stated() +
                        ", but different nodes observed its start and its end, and their timing is too imprecise to "
                        "show that it happened at all");
     }
-    const char* near = nullptr;
-    if (lasting == Reach::kTooClose) near = "the violation length that the expectation's `for` ignores";
-    if (timeline_.is_at_edge(span)) near = "the start or end of the phase";
-    if (near != nullptr) {
+    if (timeline_.is_at_edge(span)) {
       return doubt(span, VerdictCode::kClockUncertainty,
-                   fmt::format("{}, but that is within the clock uncertainty ({}) of {}", stated(),
-                               format_duration(timeline_.uncertainty()), near));
+                   fmt::format("{}, but that is within the clock uncertainty ({}) of the start or end of the phase",
+                               stated(), format_duration(timeline_.uncertainty())));
     }
     violations_.push_back(&span);
     violated_ += span.length();
@@ -116,9 +88,7 @@ class Always {
     const Nanos blur = tolerated_ > Nanos{} ? timeline_.uncertainty() + shorter_ : Nanos{};
     if (violated_ <= tolerated_ + blur) return false;
     for (const TruthSpan* span : violations_) note_worst(*span);
-    const auto inexcusable =
-        std::ranges::find_if_not(violations_, [&](const TruthSpan* span) { return cpu_explains(*span); });
-    const TruthSpan& first = **(inexcusable == violations_.end() ? violations_.begin() : inexcusable);
+    const TruthSpan& first = *violations_.front();
     verdict_.at = first.from;
     verdict_.deciding_series = narrator_.deciding_series(first.first);
     std::string evidence = timeline_.violation(first);
@@ -129,19 +99,14 @@ class Always {
     decide(verdict_, tolerated_ > Nanos{} ? VerdictCode::kOverTolerance : VerdictCode::kViolated, std::move(evidence));
     Nanos waited{};
     for (const TruthSpan* span : violations_) waited += cpu_wait(*span);
+    // A CPU shortage can lengthen a violation, so it explains one only if the expectation allows short violations.
     const bool over_by_cpu = tolerated_ > Nanos{} && (violated_ - waited <= tolerated_ || is_stall(waited, violated_));
-    if (over_by_cpu || inexcusable == violations_.end()) excuse_by_cpu(verdict_, waited);
+    if (over_by_cpu) excuse_by_cpu(verdict_, waited);
     return true;
   }
 
   [[nodiscard]] Nanos cpu_wait(const TruthSpan& span) const {
     return std::min(timeline_.cpu_wait(span.from, span.until), span.length());
-  }
-
-  // A CPU shortage can lengthen a violation, so it explains one only if the expectation allows short violations.
-  [[nodiscard]] bool cpu_explains(const TruthSpan& span) const {
-    const Nanos waited = cpu_wait(span);
-    return ignored_ > Nanos{} && (span.length() - waited < ignored_ || is_stall(waited, span.length()));
   }
 
   void confirm_or_doubt() {
@@ -177,12 +142,7 @@ class Always {
     std::string evidence =
         fmt::format("{} was the closest to the limit, at {}; the condition held throughout '{}' ({})",
                     narrator_.statement(*worst_), narrator_.instant(worst_->at), window.name, format_duration(length_));
-    if (ignored_total_ > Nanos{}) {
-      evidence += fmt::format(", except for {} shorter than {} each, {} in total", violations(),
-                              format_duration(ignored_), format_duration(ignored_total_));
-    } else if (violated_ > Nanos{}) {
-      evidence += fmt::format(", except that {}", total());
-    }
+    if (violated_ > Nanos{}) evidence += fmt::format(", except that {}", total());
     decide(verdict_, VerdictCode::kHeld, std::move(evidence));
   }
 
@@ -199,18 +159,16 @@ class Always {
   const Timeline& timeline_;
   const Narrator& narrator_;
   const Nanos length_;
-  const Nanos ignored_;    // the key `for`: each violation that is shorter does not count
   const Nanos tolerated_;  // the key `tolerate`
 
   Verdict verdict_;
   bool held_ = false;                         // the condition was observed to hold at least once
   std::optional<Evaluation> worst_;           // closest to or farthest past the condition's limit
-  std::vector<const TruthSpan*> violations_;  // definite violations that `for` does not excuse
+  std::vector<const TruthSpan*> violations_;  // the definite ones
   Nanos violated_{};                          // their total length
   Nanos earlier_{}, shorter_{};               // unseen time between queries, before violations' starts and ends
-  Nanos ignored_total_{};
-  std::optional<Doubt> doubt_;  // the first span that may or may not be a violation
-  Nanos doubtful_{};            // total length of the spans that may be violations
+  std::optional<Doubt> doubt_;                // the first span that may or may not be a violation
+  Nanos doubtful_{};                          // total length of the spans that may be violations
 };
 
 }  // namespace

@@ -12,7 +12,7 @@
 // answers to queries that began in the window count. The wait for the first of them is not judged.
 //
 //   always      The condition holds throughout the window. `tolerate` bounds the total of the violations, and
-//               of the time without data. `for` instead ignores each violation that is shorter.
+//               of the time without data.
 //   never       `always` of the opposite.
 //   eventually  From some instant within the bound the condition holds to the end of the window, apart from
 //               what `tolerate` allows. That must be observed for at least `for`, and for two probe periods.

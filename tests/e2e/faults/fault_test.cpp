@@ -121,7 +121,7 @@ command = ["/usr/bin/test", "-e", "{0}"]
 id     = "stays-whole"
 during = "recovery"
 always = "min(net.reachable) == 1"
-for    = "3s"
+tolerate = "3s"
 )";
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(90));
   EXPECT_TRUE(std::filesystem::remove(mark));
@@ -164,7 +164,7 @@ always = "min(net.reachable{from_zone=c}) == 1"
 id = "the-other-way-stays-whole"
 during = "one-way"
 always = "min(net.reachable{from_zone=a}) == 1"
-for = "2s"
+tolerate = "2s"
 )";
   const auto done = run_to_end(work.run_command(work.file("e.toml", experiment)), seconds(90));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;

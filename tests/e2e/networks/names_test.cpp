@@ -108,7 +108,7 @@ lasts = "5s"
 id     = "the-others-serve"
 during = "cut"
 always = "min(coordinator.serves{zone!=cut}) == 1"
-for    = "5s"
+tolerate = "5s"
 )toml";
   const std::vector<std::string> run{zonequake(), "run",    work.file("e.toml", text), "--cluster", work.cluster_file(),
                                      "--db",      work.db()};

@@ -124,14 +124,14 @@ TEST_F(ResultsCommands, JudgeRefusesExpectationsThatTheRunCouldNotRefute) {
     return test::call_command(add_results_commands, {"judge", "last", "--save", "--experiment", file, "--db", path()});
   };
   for (const auto& [statement, why] :
-       {std::pair{"always = \"sum(app.answers) >= 1\"\nfor = \"5s\"", "could never be refuted"},
+       {std::pair{"always = \"sum(app.answers) >= 1\"\ntolerate = \"5s\"", "could never be refuted"},
         {"always = \"min(shop.ok) == 1\"", "to show a failure"}}) {
     const Called refused = judge(statement);
     EXPECT_EQ(refused.exit_code, kExitBadInput) << refused.out;
     EXPECT_THAT(refused.err, HasSubstr(why));
     EXPECT_EQ(store().run(run)->verdict, RunVerdict::kFailed);
   }
-  EXPECT_EQ(judge("always = \"sum(app.answers) >= 1\"\nfor = \"4s\"").exit_code, kExitUndecided);
+  EXPECT_EQ(judge("always = \"sum(app.answers) >= 1\"\ntolerate = \"4s\"").exit_code, kExitUndecided);
 }
 
 TEST_F(ResultsCommands, JudgeChangesNothingOfTheRecordItself) {

@@ -162,7 +162,7 @@ TEST(Plan, RefusesWhatCannotBePlanned) {
   Experiment forgiving = experiment({phase("x", "5s")});
   Expectation& expectation = forgiving.expectations.emplace_back();
   expectation.during = "x";
-  expectation.hold = 5_sec;
+  expectation.tolerate.time = 5_sec;
   const std::vector<Case> cases{
       {experiment({phase("x", "5s", {fault(FaultKind::kPartition, "zone:a", "!zone:b")})}),
        {"experiment.toml:20:1", "share a1, a2"}},
@@ -175,7 +175,7 @@ TEST(Plan, RefusesWhatCannotBePlanned) {
        {"phase 'x'", "experiment.toml:9:10", "no_such_timer", "reschedule_max"}},
       {experiment({phase("x", "5s - 5s")}), {"phase 'x'", "0 s"}},
       {experiment({phase("x", "8000h + 8000h")}), {"phase 'x'", "less than a year"}},
-      {forgiving, {"could never be refuted", "shorter than 5s", "phase 'x' lasts 5s"}},
+      {forgiving, {"could never be refuted", "violations of 5s", "phase 'x' lasts 5s"}},
       {experiment({phase("x", "5s", {fault(ProcessVerb::kKill, "zone:a", {}, 5_sec)})}),
        {"lasts only 5s", "phase 'x'"}},
   };
@@ -199,9 +199,9 @@ TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
   good.condition = Expression::parse_condition("min(shop.ok) == 1", {}).value();
   const auto said = [&] { return message_of(plan_of(cluster, cut)); };
   EXPECT_EQ(said(), "planned");
-  good.hold = 7_sec;
+  good.tolerate.time = 7_sec;
   EXPECT_THAT(said(), HasSubstr("violations of 7s are tolerated"));
-  good.hold = {};
+  good.tolerate = {};
   good.tolerate.share = 0.9;
   EXPECT_THAT(said(), HasSubstr("violations of 7.2s are tolerated"));
   good.tolerate = {.time = 8_sec};

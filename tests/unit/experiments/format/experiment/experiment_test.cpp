@@ -132,7 +132,7 @@ TEST(ExperimentFile, Expectations) {
   EXPECT_EQ(always.during, "partition");
   EXPECT_EQ(always.temporal, Temporal::kAlways);
   EXPECT_TRUE(always.condition.uses_baseline());
-  EXPECT_EQ(always.hold, 1s);
+  EXPECT_EQ(always.tolerate.time, 1s);
   EXPECT_FALSE(always.within);
   const Expectation& eventually = experiment.expectations[1];
   EXPECT_EQ(eventually.temporal, Temporal::kEventually);

@@ -9,11 +9,12 @@ namespace {
 using testing::AllOf;
 using testing::HasSubstr;
 
-// 8.7 s, of which `for` forgives 8.
-TEST(CpuWait, ExcusesWhatForDoesNotForgive) {
-  const auto judged = [](double waited, double hold) {
-    return judge(always("sum(app.answers) == 1", hold), {instance("1", "a1", {{0, 1}, {20, 0}, {28.7, 1}}),
-                                                         series(signals::kCpuWait, {}, {{0, 50}, {29, 50 + waited}})});
+// 8.7 s, of which 8 s are tolerated.
+TEST(CpuWait, ExcusesWhatIsNotTolerated) {
+  const auto judged = [](double waited, double tolerated) {
+    return judge(tolerating(tolerated, always("sum(app.answers) == 1")),
+                 {instance("1", "a1", {{0, 1}, {20, 0}, {28.7, 1}}),
+                  series(signals::kCpuWait, {}, {{0, 50}, {29, 50 + waited}})});
   };
   const Verdict starved = judged(0.8, 8);
   EXPECT_EQ(starved.kind, VerdictKind::kInconclusive);
@@ -52,9 +53,10 @@ TEST(CpuWait, ExcusesWhatNeverCameFromHalfOfTheTimeOn) {
 }
 
 TEST(CpuWait, ExcusesALongViolationFromHalfOfTheTimeOn) {
-  const auto judged = [](double waited, double hold) {
-    return judge(always("sum(app.answers) == 1", hold), {instance("1", "a1", {{0, 1}, {12, 0}, {27, 1}}),
-                                                         series(signals::kCpuWait, {}, {{0, 50}, {28, 50 + waited}})});
+  const auto judged = [](double waited, double tolerated) {
+    return judge(
+        tolerating(tolerated, always("sum(app.answers) == 1")),
+        {instance("1", "a1", {{0, 1}, {12, 0}, {27, 1}}), series(signals::kCpuWait, {}, {{0, 50}, {28, 50 + waited}})});
   };
   EXPECT_EQ(judged(7.5, 2).kind, VerdictKind::kInconclusive);
   EXPECT_EQ(judged(7.4, 2).kind, VerdictKind::kRefuted);

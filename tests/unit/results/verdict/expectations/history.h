@@ -45,26 +45,26 @@ inline Expression number(std::string_view text) {
   return result ? *result : Expression{};
 }
 
-inline Expectation always(std::string_view text, double hold = 0) {
+inline Expectation always(std::string_view text) {
   Expectation result;
   result.id = "it";
   result.during = "partition";
   result.temporal = Temporal::kAlways;
   result.condition = condition(text);
-  result.hold = from_seconds(hold);
   return result;
 }
 
-inline Expectation never(std::string_view text, double hold = 0) {
-  Expectation result = always(text, hold);
+inline Expectation never(std::string_view text) {
+  Expectation result = always(text);
   result.temporal = Temporal::kNever;
   return result;
 }
 
 inline Expectation eventually(std::string_view text, std::string_view within, double hold = 0) {
-  Expectation result = always(text, hold);
+  Expectation result = always(text);
   result.temporal = Temporal::kEventually;
   result.within = number(within);
+  result.hold = from_seconds(hold);
   return result;
 }
 

@@ -285,16 +285,6 @@ std::vector<Cell> cells_of(const Expression& statement, const JudgeContext& arou
   return cells;
 }
 
-// Returns whether consecutive cells that all fit last for `hold`.
-bool exists(const std::vector<Cell>& cells, Nanos hold, const std::function<bool(const Cell&)>& fits) {
-  for (std::size_t i = 0; i < cells.size(); ++i) {
-    for (std::size_t j = i; j < cells.size() && fits(cells[j]); ++j) {
-      if (cells[j].until - cells[i].from >= hold) return true;
-    }
-  }
-  return false;
-}
-
 TEST(Property, AlwaysAndNeverAgreeWithTheGrid) {
   const JudgeContext around = milliseconds_context();
   std::map<VerdictKind, int> seen;
@@ -303,13 +293,12 @@ TEST(Property, AlwaysAndNeverAgreeWithTheGrid) {
     const std::vector<Series> all = random_history(random);
     Expectation expectation =
         random.probability(50) ? always(random_condition(random, 1)) : never(random_condition(random, 1));
-    expectation.hold = random.probability(40) ? Nanos{} : milliseconds(1 + random.below(8));
     const bool wanted = expectation.temporal == Temporal::kAlways;
     const auto cells = cells_of(expectation.condition, around, all, 10, 40);
     VerdictKind naive = VerdictKind::kConfirmed;
-    if (exists(cells, expectation.hold, [&](const Cell& cell) { return cell.truth == !wanted; })) {
+    if (std::ranges::any_of(cells, [&](const Cell& cell) { return cell.truth == !wanted; })) {
       naive = VerdictKind::kRefuted;
-    } else if (exists(cells, expectation.hold, [&](const Cell& cell) { return cell.truth != wanted; })) {
+    } else if (std::ranges::any_of(cells, [&](const Cell& cell) { return cell.truth != wanted; })) {
       naive = VerdictKind::kInconclusive;
     }
     const Verdict verdict = judge_expectation(expectation, around, all);

@@ -51,37 +51,6 @@ TEST(Always, LooksOnlyAtItsPhase) {
   EXPECT_THAT(verdict.evidence, HasSubstr("began with 0 at -10s"));
 }
 
-TEST(Always, ForgivesWhatIsShorterThanFor) {
-  const std::vector<Series> all{instance("1", "a1", {{0, 1}, {20, 0}, {24, 1}, {40, 0}, {42, 1}})};
-  const Verdict forgiven = judge(always("sum(app.answers) == 1", 5), all);
-  EXPECT_EQ(forgiven.kind, VerdictKind::kConfirmed);
-  EXPECT_EQ(forgiven.margin, 0);
-  EXPECT_THAT(forgiven.evidence, HasSubstr("except for 2 violations shorter than 5s each, 6s in total"));
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 4), all).kind, VerdictKind::kRefuted);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 3), all).at, at(20));
-}
-
-TEST(Always, IsInconclusiveWhenItsPhaseWasShorterThanWhatForForgives) {
-  const std::vector<Series> fails{instance("1", "a1", {{0, 1}, {20, 0}, {49, 1}})};
-  const Verdict verdict = judge(always("sum(app.answers) == 1", 41), fails);
-  EXPECT_EQ(verdict.kind, VerdictKind::kInconclusive);
-  EXPECT_THAT(verdict.evidence, HasSubstr("up to 41s, which is longer than 'partition' lasted"));
-  const std::vector<Series> silent{instance("1", "a1", {{0, 1}, {20, {}}, {49, 1}})};
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 41), silent).kind, VerdictKind::kInconclusive);
-  const std::vector<Series> holds{instance("1", "a1", {{0, 1}})};
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 41), holds).kind, VerdictKind::kConfirmed);
-}
-
-TEST(Always, IsInconclusiveWhenForIsMetWithinUncertainty) {
-  const std::vector<Series> all{instance("1", "a1", {{0, 1}, {20, 0}, {24, 1}})};
-  JudgeContext around = context();
-  around.uncertainty = from_seconds(0.5);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 3.6), all, around).kind, VerdictKind::kInconclusive);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 4.4), all, around).kind, VerdictKind::kInconclusive);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 3.5), all, around).kind, VerdictKind::kRefuted);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 4.5), all, around).kind, VerdictKind::kConfirmed);
-}
-
 TEST(Never, OverlapThatTwoClocksReportedIsNoneWithinTheirUncertainty) {
   const auto leader = [](const std::string& node, const Points& points) {
     return series("master.leads", {{"node", node}}, points);
@@ -159,9 +128,9 @@ TEST(Always, IsRefutedInSpiteOfBlindness) {
 TEST(Always, AddsUpViolationAndBlindness) {
   // 3 s of violation and 3 s of blindness may have been 6 s of violation.
   const std::vector<Series> all{instance("1", "a1", {{0, 1}, {20, 0}, {23, std::nullopt}, {26, 1}})};
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 5), all).kind, VerdictKind::kInconclusive);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 7), all).kind, VerdictKind::kConfirmed);
-  EXPECT_EQ(judge(always("sum(app.answers) == 1", 2), all).kind, VerdictKind::kRefuted);
+  EXPECT_EQ(judge(tolerating(5, always("sum(app.answers) == 1")), all).kind, VerdictKind::kInconclusive);
+  EXPECT_EQ(judge(tolerating(7, always("sum(app.answers) == 1")), all).kind, VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(tolerating(2, always("sum(app.answers) == 1")), all).kind, VerdictKind::kRefuted);
 }
 
 TEST(Always, TakesUnknownMembersForWhatTheyMayBe) {
@@ -266,7 +235,7 @@ TEST(Never, IsTheDualOfAlways) {
   EXPECT_EQ(twice.margin, -1);
   EXPECT_THAT(twice.evidence, HasSubstr("sum(master.leads) = 2 (expected <= 1) from +17s to +20s (3s): "
                                         "master.leads{node=b1} went from 0 to 1 at +17s"));
-  EXPECT_EQ(judge(never("sum(master.leads) > 1", 4), all).kind, VerdictKind::kConfirmed);
+  EXPECT_EQ(judge(tolerating(4, never("sum(master.leads) > 1")), all).kind, VerdictKind::kConfirmed);
   EXPECT_EQ(judge(never("sum(master.leads) > 2"), all).kind, VerdictKind::kConfirmed);
   const std::vector<Series> blind{series("master.leads", {{"node", "a1"}}, {{0, 1}}),
                                   series("master.leads", {{"node", "b1"}}, {{0, 0}}, 20)};
@@ -286,7 +255,7 @@ TEST(Never, NamesTheNumberAndNotTheFlagBesideIt) {
 // ---- phases searched
 
 TEST(Among, FindsTheFirstPhaseInWhichItDidNotHoldAndNeverFails) {
-  Expectation expectation = always("count(master.leads == 1) == 1", 3);
+  Expectation expectation = tolerating(3, always("count(master.leads == 1) == 1"));
   expectation.during.clear();
   expectation.among = {"baseline", "partition", "recovery"};
   const auto leads = [](const Points& points) {
