@@ -7,6 +7,7 @@
 
 #include "agent/base/json.h"
 #include "agent/base/list.h"
+#include "agent/base/template.h"
 #include "agent/base/text.h"
 #include "agent/jq/expressions.h"
 #include "agent/os/file.h"
@@ -154,12 +155,12 @@ class TemplateClient final : public DescribedClient {
       return fail(ErrorCode::kInternal, "there is no template for '{}'", op);
     const zonequake::Client::Template& form = spec().templates(index);
     zonequake::HttpProbe http = options_.given.requests(index);
-    for (const std::string name : {"key", "value", "old"}) {
-      const auto fill = [&](std::string& text) { replace_all(text, "{" + name + "}", request.value(name, "")); };
-      fill(*http.mutable_url());
-      fill(*http.mutable_body());
-      for (auto& [header, text] : *http.mutable_headers()) fill(text);
-    }
+    PlaceholderValues values;
+    for (const char* name : {"key", "value", "old"}) values[name] = request.value(name, "");
+    const auto fill = [&](std::string& text) { text = expand_template(text, values, TemplatePass::kPartial); };
+    fill(*http.mutable_url());
+    fill(*http.mutable_body());
+    for (auto& [header, text] : *http.mutable_headers()) fill(text);
     if (const json context = parse_json(spec().context()); context.is_object()) request.update(context);
     if (!form.json().empty()) {
       ZQ_TRY(const json body, evaluate(form.json(), request));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/base/template.h"
 #include "agent/base/text.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
@@ -84,7 +85,8 @@ std::unique_ptr<Attempt> run_command(const std::vector<std::string>& command_lin
 
 std::unique_ptr<Attempt> run_command_at(const zonequake::ExecProbe& probe, const IpAddress& address) {
   std::vector<std::string> command_line{probe.argv().begin(), probe.argv().end()};
-  for (std::string& word : command_line) replace_all(word, "{address}", address.to_string());
+  const PlaceholderValues values{{"address", address.to_string()}};
+  for (std::string& word : command_line) word = expand_template(word, values, TemplatePass::kPartial);
   return run_command(command_line);
 }
 

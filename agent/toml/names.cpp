@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cctype>
 
+#include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/toml/hint.h"
 
 namespace zq {
 namespace {
@@ -75,6 +77,28 @@ std::string read_name(TomlTable& table, std::string_view key, NameRule rule, std
   check_name(*name, rule, what, table.report());
   if (name->value != kToFillIn) unique.add(*name, table.report());
   return name->value;
+}
+
+bool check_placeholders(const TomlString& text, const std::vector<std::string>& known, TomlReport& report) {
+  bool all_known = true;
+  expand_template(text.value, [&](const Placeholder& placeholder) {
+    if (!contains(known, placeholder.name)) {
+      all_known = false;
+      report.add_in(text, placeholder.offset, "{}", describe_unknown(placeholder, known));
+    }
+    return "";
+  });
+  return all_known;
+}
+
+std::string describe_unknown(const Placeholder& placeholder, const std::vector<std::string>& known) {
+  if (placeholder.name.empty()) return "a '{' without its '}'; write a literal brace twice";
+  // The message does not quote what is more than a name, as that may be a program's input with a password in it.
+  if (placeholder.name.find_first_of("\"' =") != std::string_view::npos) {
+    return "a '{' before a letter starts a placeholder; write literal braces twice";
+  }
+  return fmt::format("unknown placeholder '{}'{}", placeholder.text,
+                     nearest_hint(placeholder.name, known, "known placeholders"));
 }
 
 }  // namespace zq

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "agent/base/template.h"
 #include "agent/toml/toml_reader.h"
 
 namespace zq {
@@ -43,5 +44,10 @@ class UniqueNames {
 // Reads the required key as a name, checks it, and adds it to `unique`. Returns "" if the key is missing.
 std::string read_name(TomlTable& table, std::string_view key, NameRule rule, std::string_view what,
                       UniqueNames& unique);
+
+// Reports each placeholder (see agent/base/template.h) whose name is not in `known`. Returns whether all are known.
+bool check_placeholders(const TomlString& text, const std::vector<std::string>& known, TomlReport& report);
+// Returns the message that check_placeholders() reports.
+[[nodiscard]] std::string describe_unknown(const Placeholder& placeholder, const std::vector<std::string>& known);
 
 }  // namespace zq

@@ -40,7 +40,7 @@ Result<Client> Client::connect(const Cluster& cluster, const Site* site) {
     return fail(ErrorCode::kInput, "cluster '{}' has no [[system]] of kind kubernetes", cluster.name);
   const bool is_testbed = site != nullptr && site->is_testbed();
   std::string kubeconfig = system->access.kubeconfig;
-  if (is_testbed) replace_all(kubeconfig, "{cluster_data}", site->cluster_data());
+  if (is_testbed) kubeconfig = expand_template(kubeconfig, {{"cluster_data", site->cluster_data()}});
   ZQ_TRY(Client client, connect(kubeconfig, system->access.context));
   if (is_testbed) client.netns_ = site->netns(cluster.nodes.front().name);
   return client;

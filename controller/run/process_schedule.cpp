@@ -191,15 +191,10 @@ class ProcessScheduler {
 
 std::vector<std::string> hook_command(const std::vector<std::string>& command, const Cluster& cluster,
                                       const Node& node) {
-  std::vector<std::string> result = command;
-  auto address = node.host(true);
-  if (!address) address = node.host(false);
-  for (std::string& word : result) {
-    replace_all(word, "{cluster}", cluster.testbed_name());
-    replace_all(word, "{name}", node.name);
-    replace_all(word, "{zone}", node.zone);
-    if (address) replace_all(word, "{ip}", address->to_string());
-  }
+  PlaceholderValues values = node.placeholders();
+  values["cluster"] = cluster.testbed_name();
+  std::vector<std::string> result;
+  for (const std::string& word : command) result.push_back(expand_template(word, values));
   return result;
 }
 

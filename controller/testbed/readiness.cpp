@@ -24,10 +24,7 @@ tl::unexpected<Error> not_ready(std::string message) {
 // Parses "10.66.1.1:2379" or "[fd66::1]:2379" into the host and port of a probe.
 template <class Probe>
 Status read_endpoint(std::string_view target, Probe& probe) {
-  auto endpoint = split_host_port(target);
-  // A recipe's "{ip}:PORT" has no brackets on an IPv6 node.
-  if (const auto colon = target.rfind(':'); !endpoint && colon != target.npos)
-    endpoint = split_host_port(fmt::format("[{}]{}", target.substr(0, colon), target.substr(colon)));
+  const auto endpoint = split_host_port(target);
   if (!endpoint) return fail(ErrorCode::kInput, "'{}' is not ADDRESS:PORT", target);
   ZQ_TRY(const IpAddress address, IpAddress::parse(endpoint->host));
   probe.set_host(address.to_string());

@@ -88,10 +88,11 @@ class Reader {
 
   // Replaces the placeholders that depend on no cluster. They can therefore be part of selectors.
   [[nodiscard]] TemplateText filled(TemplateText text) const {
+    PlaceholderValues values{{"recipe_dir", folder_}};
     for (const auto& [key, value] : draft_.values) {
-      replace_all(text.value, fmt::format("{{param:{}}}", key), value);
+      values["param:" + key] = expand_template(value, {{"recipe_dir", folder_}}, TemplatePass::kPartial);
     }
-    replace_all(text.value, "{recipe_dir}", folder_);
+    text.value = expand_template(text.value, values, TemplatePass::kPartial);
     return text;
   }
 

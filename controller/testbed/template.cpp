@@ -7,6 +7,7 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
+#include "agent/toml/names.h"
 #include "controller/testbed/spawn.h"
 
 namespace zq::testbed {
@@ -25,28 +26,14 @@ class Expander {
       : position_(position), context_(context), layout_{context.cluster->testbed_name()} {}
 
   Result<std::string> expand(std::string_view text) const {
-    std::string out;
-    for (std::size_t at = 0; at < text.size();) {
-      const char c = text[at];
-      if (c != '{' && c != '}') {
-        out += c;
-        ++at;
-      } else if (at + 1 < text.size() && text[at + 1] == c) {
-        out += c;
-        at += 2;
-      } else if (c == '}') {
-        return error("unmatched '}}'; write a literal brace twice");
-      } else {
-        const auto end = closing_brace(text, at);
-        if (end == std::string_view::npos) {
-          return error("unmatched '{{'; write a literal brace twice");
-        }
-        ZQ_TRY(const std::string value, evaluate(text.substr(at + 1, end - at - 1)));
-        out += value;
-        at = end + 1;
-      }
-    }
-    return out;
+    Status status;
+    std::string expanded = expand_template(text, [&](const Placeholder& placeholder) {
+      const Result<std::string> value = evaluate(placeholder);
+      if (status && !value) status = tl::unexpected(value.error());
+      return value.value_or("");
+    });
+    ZQ_RETURN_IF_ERROR(status);
+    return expanded;
   }
 
  private:
@@ -55,16 +42,8 @@ class Expander {
     return fail(ErrorCode::kInput, "{}: {}", position_.to_string(), fmt::format(format, std::forward<Args>(args)...));
   }
 
-  static std::size_t closing_brace(std::string_view text, std::size_t open) {
-    int depth = 0;
-    for (std::size_t at = open; at < text.size(); ++at) {
-      if (text[at] == '{') ++depth;
-      if (text[at] == '}' && --depth == 0) return at;
-    }
-    return std::string_view::npos;
-  }
-
-  Result<std::string> evaluate(std::string_view inside) const {
+  Result<std::string> evaluate(const Placeholder& placeholder) const {
+    const std::string_view inside = placeholder.name;
     if (const auto rest = after_word(inside, "each")) return each(*rest);
     if (const auto rest = after_word(inside, "first")) return first(*rest);
     if (const auto rest = after_word(inside, "count")) {
@@ -80,7 +59,7 @@ class Expander {
     if (inside.starts_with("label:")) return label(std::string(inside.substr(6)));
     if (inside.starts_with("bin:")) return program(std::string(inside.substr(4)));
     if (inside.starts_with("var:")) return variable(std::string(inside.substr(4)));
-    return plain(std::string(inside));
+    return plain(placeholder);
   }
 
   static std::optional<std::string_view> after_word(std::string_view text, std::string_view word) {
@@ -167,7 +146,8 @@ class Expander {
     return error("no earlier step captures '{}'{}", name, nearest_hint(name, known, "captured"));
   }
 
-  Result<std::string> plain(const std::string& name) const {
+  Result<std::string> plain(const Placeholder& placeholder) const {
+    const std::string name(placeholder.name);
     if (name == "cluster") return context_.cluster->testbed_name();
     if (name == "core_netns") return layout_.core_netns();
     if (name == "cluster_data") return layout_.shared_dir();
@@ -176,7 +156,7 @@ class Expander {
     if (name == "agent_dir") return binary.substr(0, binary.rfind('/'));
 
     static constexpr std::array kOfApp{"app", "replicas", "port_first", "port_last"};
-    static constexpr std::array kOfNode{"node",  "zone", "region", "ip",    "host",  "ip6",
+    static constexpr std::array kOfNode{"name",  "zone", "region", "ip",    "host",  "ip6",
                                         "index", "dir",  "data",   "netns", "cgroup"};
     if (contains(kOfApp, name)) {
       if (context_.app == nullptr)
@@ -191,7 +171,7 @@ class Expander {
     std::vector<std::string> known{"cluster", "cluster_data", "agent_binary", "agent_dir", "core_netns"};
     known.insert(known.end(), kOfNode.begin(), kOfNode.end());
     known.insert(known.end(), kOfApp.begin(), kOfApp.end());
-    return error("unknown variable {{{}}}{}", name, nearest_hint(name, known, "known"));
+    return error("{}", describe_unknown(placeholder, known));
   }
 
   static std::string of_app(const std::string& name, const AppSpec& app) {
@@ -201,9 +181,7 @@ class Expander {
   }
 
   Result<std::string> of_node(const std::string& name, const Node& node) const {
-    if (name == "node") return node.name;
-    if (name == "zone") return node.zone;
-    if (name == "region") return node.region;
+    if (const PlaceholderValues common = node.placeholders(); common.contains(name)) return common.at(name);
     if (name == "dir") return layout_.node_dir(node.name);
     if (name == "data") return layout_.node_data_dir(node.name);
     if (name == "netns") return layout_.node_netns(node.name);

@@ -15,8 +15,10 @@
 namespace zq {
 
 SystemSpec with_dir(SystemSpec spec, const Site* testbed) {
-  replace_all(spec.endpoint, "{dir}", testbed == nullptr ? "" : testbed->node_dir("{name}"));
-  if (testbed != nullptr) replace_all(spec.access.kubeconfig, "{cluster_data}", testbed->cluster_data());
+  const std::string dir = testbed == nullptr ? "" : testbed->node_dir("{name}");
+  spec.endpoint = expand_template(spec.endpoint, {{"dir", dir}}, TemplatePass::kPartial);
+  std::string& kubeconfig = spec.access.kubeconfig;
+  if (testbed != nullptr) kubeconfig = expand_template(kubeconfig, {{"cluster_data", testbed->cluster_data()}});
   return spec;
 }
 

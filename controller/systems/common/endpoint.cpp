@@ -1,6 +1,6 @@
 #include "controller/systems/common/endpoint.h"
 
-#include "agent/base/text.h"
+#include "agent/base/template.h"
 
 namespace zq {
 namespace {
@@ -11,30 +11,18 @@ std::string where(const SystemSpec& system) {
 
 }  // namespace
 
-std::string fill_in_node(std::string text, const Node& node) {
-  replace_all(text, "{name}", node.name);
-  if (const auto v4 = node.host(true)) replace_all(text, "{ip}", v4->to_string());
-  if (const auto v6 = node.host(false)) replace_all(text, "{ip}", "[" + v6->to_string() + "]");
-  return text;
-}
-
 Result<std::string> expand_endpoint(const SystemSpec& system, const Node& node) {
-  std::string endpoint = fill_in_node(system.endpoint, node);
-  if (endpoint.find("{ip}") != std::string::npos) {
-    return fail(ErrorCode::kInput,
-                "{}: cannot expand {{ip}} in the endpoint '{}': node '{}' has only address "
-                "prefixes; give the node a host address",
-                where(system), system.endpoint, node.name);
-  }
-  if (const auto open = endpoint.find('{'); open != std::string::npos) {
-    const auto close = endpoint.find('}', open);
-    const std::string left = endpoint.substr(open, close == std::string::npos ? close : close - open + 1);
-    return fail(ErrorCode::kInput,
-                "{}: unknown placeholder '{}' in the endpoint '{}'; use {{name}}, {{ip}} or, on a "
-                "testbed, {{dir}}",
-                where(system), left, system.endpoint);
-  }
-  return endpoint;
+  const PlaceholderValues values = node.placeholders();
+  std::string_view missing;
+  std::string endpoint = expand_template(system.endpoint, [&](const Placeholder& placeholder) {
+    if (const auto found = values.find(placeholder.name); found != values.end()) return found->second;
+    missing = placeholder.text;
+    return std::string();
+  });
+  if (missing.empty()) return endpoint;
+  return fail(ErrorCode::kInput, "{}: cannot expand '{}' in the endpoint '{}' for node '{}'; {}", where(system),
+              missing, system.endpoint, node.name,
+              missing == "{ip}" ? "give the node a host address" : "use {name}, {ip} or, on a testbed, {dir}");
 }
 
 Result<HostPort> parse_host_port(const SystemSpec& system, const std::string& endpoint) {

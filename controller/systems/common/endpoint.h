@@ -9,12 +9,8 @@
 
 namespace zq {
 
-// Replaces "{name}" by the node's name and "{ip}" by its host address, if it has one. An IPv6 address
-// is put in brackets.
-[[nodiscard]] std::string fill_in_node(std::string text, const Node& node);
-
-// Returns the system's endpoint for `node`, expanded by fill_in_node(). Fails with kInput if the endpoint has an
-// unknown placeholder, or needs a host address that the node lacks.
+// Returns the system's endpoint for `node`. Fails with kInput if the endpoint has an unknown placeholder, or needs a
+// host address that the node lacks.
 Result<std::string> expand_endpoint(const SystemSpec& system, const Node& node);
 
 // Parses an endpoint such as "10.66.1.1:2181", "[fd66::1]:2181" or "localhost:2181".

@@ -56,7 +56,7 @@ NodeSet OwnSignal::probing_nodes() const { return spec_.from.empty() ? NodeSet{k
 
 zonequake::Probe OwnSignal::probe_of(NodeId node, const std::string& query) const {
   const auto filled = [&](const std::string& text) {
-    return node == kController ? text : fill_in_node(text, cluster_.nodes[node]);
+    return expand_template(text, node == kController ? PlaceholderValues{} : cluster_.nodes[node].placeholders());
   };
   zonequake::Probe probe;
   probe.set_id("[[signal]]/" + spec_.name);  // no system's probe ids have this prefix

@@ -60,9 +60,12 @@ class CanaryClient final : public Scheduler {
   Result<SchedulerAnswer> call(HttpTemplate CanarySpec::*which, const AppSpec& app, const DeployOptions& options = {}) {
     if (!evaluator_) return tl::unexpected(evaluator_.error());
     HttpTemplate http = evaluator_->file.canary.*which;
-    replace_all(http.path, "{app}", app.name);
-    replace_all(http.body, "{app}", app.name);
-    for (auto& [name, value] : http.headers) replace_all(value, "{app}", app.name);
+    const auto fill = [&](std::string& text) {
+      text = expand_template(text, {{"app", app.name}}, TemplatePass::kPartial);
+    };
+    fill(http.path);
+    fill(http.body);
+    for (auto& [name, value] : http.headers) fill(value);
     ZQ_TRY(const auto request, evaluator_->relative_request(http, evaluator_->nodes.front(), input_for(app, options)));
     return send_to_any(send_, node_count_, request);
   }

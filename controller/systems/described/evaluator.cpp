@@ -27,6 +27,12 @@ std::string ip_of(const SystemNode& node) {
   return (v4 == node.addresses.end() ? node.addresses.front() : *v4).to_string();
 }
 
+std::string ips_of(const std::vector<SystemNode>& nodes) {
+  std::vector<std::string> all;
+  for (const SystemNode& node : nodes) all.push_back(ip_of(node));
+  return fmt::to_string(fmt::join(all, ","));
+}
+
 std::string bracketed(const std::string& host) { return contains(host, ':') ? "[" + host + "]" : host; }
 
 }  // namespace
@@ -75,26 +81,23 @@ Result<json> Evaluator::evaluate(const JqText& expression, const std::string& in
   });
 }
 
-std::string Evaluator::expand(std::string text, const SystemNode& node) const {
-  for (const Option& option : file.options)
-    replace_all(text, fmt::format("{{option:{}}}", option.key), options.text(option.key));
-  if (text.find("{ips}") != std::string::npos) {
-    std::vector<std::string> all;
-    for (const SystemNode& other : nodes) all.push_back(ip_of(other));
-    replace_all(text, "{ips}", fmt::to_string(fmt::join(all, ",")));
-  }
-  const Url url = parse_url(node.endpoint);
-  const std::string endpoint = node.endpoint.substr(0, node.endpoint.find_last_not_of('/') + 1);
-  for (const auto& [placeholder, value] :
-       {std::pair{"{name}", node.name},
-        {"{zone}", node.zone},
-        {"{ip}", bracketed(ip_of(node))},
-        {"{endpoint}", endpoint},
-        {"{host}", bracketed(url.host)},
-        {"{port}", std::to_string(url.port)},
-        {"{file_dir}", std::filesystem::absolute(file.path).lexically_normal().parent_path()}})
-    replace_all(text, placeholder, value);
-  return text;
+std::string Evaluator::expand(const std::string& text, const SystemNode& node) const {
+  // The options come first, because their values may contain other placeholders.
+  PlaceholderValues of_options;
+  for (const Option& option : file.options) of_options[fmt::format("option:{}", option.key)] = options.text(option.key);
+  const auto value_of = [&](const Placeholder& placeholder) -> std::optional<std::string> {
+    const std::string_view name = placeholder.name;
+    if (name == "name") return node.name;
+    if (name == "zone") return node.zone;
+    if (name == "ip") return ip_of(node);
+    if (name == "ips") return ips_of(nodes);
+    if (name == "endpoint") return node.endpoint.substr(0, node.endpoint.find_last_not_of('/') + 1);
+    if (name == "host") return bracketed(parse_url(node.endpoint).host);
+    if (name == "port") return std::to_string(parse_url(node.endpoint).port);
+    if (name == "file_dir") return std::filesystem::absolute(file.path).lexically_normal().parent_path().string();
+    return std::nullopt;  // the node fills in the others
+  };
+  return expand_template(expand_template(text, of_options, TemplatePass::kPartial), value_of);
 }
 
 Result<zonequake::HttpProbe> Evaluator::relative_request(const HttpTemplate& http, const SystemNode& node,

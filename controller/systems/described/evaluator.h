@@ -26,7 +26,7 @@ class Evaluator {
   // Like Jq::evaluate(), with the expression's position in an error. An empty expression gives null.
   Result<nlohmann::json> evaluate(const JqText& expression, const std::string& input);
   // Replaces the placeholders that all texts may have.
-  [[nodiscard]] std::string expand(std::string text, const SystemNode& node) const;
+  [[nodiscard]] std::string expand(const std::string& text, const SystemNode& node) const;
   // Builds a request whose URL is only the path. `input` is that of its `json`, which a null leaves out.
   Result<zonequake::HttpProbe> relative_request(const HttpTemplate& http, const SystemNode& node,
                                                 const nlohmann::json& input);

@@ -164,20 +164,12 @@ class SystemFileReader {
     return add_expression(table.string(key).value_or(JqText{standard, table.position()}));
   }
 
-  // Reports unknown placeholders. Braces around anything but a name, as in JSON, and a shell's ${name} are plain text.
+  // Reports unknown placeholders.
   std::string with_placeholders(const std::optional<TomlString>& given, Names known) {
     if (!given) return "";
     known.insert(known.end(), placeholders_.begin(), placeholders_.end());
-    const std::string& text = given->value;
-    for (auto at = text.find('{'); at != std::string::npos; at = text.find('{', at + 1)) {
-      const auto end = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_:", at + 1);
-      if (end == std::string::npos || text[end] != '}' || (at > 0 && text[at - 1] == '$')) continue;
-      const std::string name = text.substr(at + 1, end - at - 1);
-      if (contains(known, name) || !(name.starts_with("option:") || is_name(name, NameRule::kSignal))) continue;
-      report_.add_in(*given, at, "unknown placeholder '{{{}}}'{}", name,
-                     nearest_hint(name, known, "known placeholders"));
-    }
-    return text;
+    check_placeholders(*given, known, report_);
+    return given->value;
   }
 
   Names read_command(TomlTable& table, const Names& more) {

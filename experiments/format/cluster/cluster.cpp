@@ -23,6 +23,12 @@ std::optional<IpAddress> Node::host(bool v4) const {
   return std::nullopt;
 }
 
+PlaceholderValues Node::placeholders() const {
+  PlaceholderValues values{{"name", name}, {"zone", zone}, {"region", region}};
+  if (const auto address = host(true) ? host(true) : host(false)) values["ip"] = address->to_string();
+  return values;
+}
+
 std::vector<std::uint8_t> Node::address_networks() const {
   std::vector<std::uint8_t> networks;
   networks.reserve(addresses.size());

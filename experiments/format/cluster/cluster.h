@@ -11,6 +11,7 @@
 #include "agent/base/error.h"
 #include "agent/base/impairment.h"
 #include "agent/base/ip.h"
+#include "agent/base/template.h"
 #include "agent/base/time.h"
 #include "agent/toml/position.h"
 #include "experiments/format/cluster/system_traits.h"
@@ -42,6 +43,8 @@ struct Node {
   [[nodiscard]] bool has_agent() const { return agent != kNoAgent; }
   // Returns the node's first IPv4 or IPv6 host address, if it has one.
   [[nodiscard]] std::optional<IpAddress> host(bool v4) const;
+  // Returns the values of {name}, {zone}, {region} and, if the node has a host address, {ip}, which prefers IPv4.
+  [[nodiscard]] PlaceholderValues placeholders() const;
   // Returns the network of each of `addresses`: the n-th host address of an IP family is in network n; 0 = none.
   [[nodiscard]] std::vector<std::uint8_t> address_networks() const;
   // Returns the number of networks in which the node has an IPv4 or IPv6 address.

@@ -277,7 +277,7 @@ class ClusterReader {
     if (!endpoint) return;
     system.endpoint = endpoint->value;
     system.endpoint_position = endpoint->position;
-    check_placeholders(*endpoint, "endpoint", {"name", "ip", "dir"}, report_);
+    check_placeholders(*endpoint, {"name", "ip", "dir"}, report_);
     if (const std::size_t dir = endpoint->value.find("{dir}"); dir != std::string::npos && !has_testbed_) {
       report_.add_in(*endpoint, dir,
                      "'{{dir}}' is a node's directory in the testbed, but the file has no "

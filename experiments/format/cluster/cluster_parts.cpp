@@ -62,7 +62,7 @@ std::map<std::string, std::string> read_environment(TomlTable& hook, const std::
     if (entry.name.value.empty() || entry.name.value.find('=') != std::string::npos) {
       hook.report().add(entry.name.position, "'{}' is not a valid environment variable name", entry.name.value);
     }
-    check_placeholders(entry.value, entry.name.value, placeholders, hook.report());
+    check_placeholders(entry.value, placeholders, hook.report());
     environment.emplace(entry.name.value, entry.value.value);
   }
   return environment;
@@ -123,7 +123,7 @@ std::vector<std::string> read_command(TomlTable& table, std::string_view key, co
                                       const std::vector<std::string>& placeholders) {
   std::vector<std::string> command;
   for (const TomlString& word : table.strings(key)) {
-    if (!placeholders.empty()) check_placeholders(word, key, placeholders, table.report());
+    if (!placeholders.empty()) check_placeholders(word, placeholders, table.report());
     command.push_back(word.value);
   }
   if (table.has(key) && (command.empty() || command.front().empty())) {
@@ -287,7 +287,7 @@ void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file
   if (const auto context = table.string("context")) access.context = context->value;
   const auto path = table.string("kubeconfig");
   if (!path) return;
-  check_placeholders(*path, "kubeconfig", {"cluster_data"}, table.report());
+  check_placeholders(*path, {"cluster_data"}, table.report());
   access.kubeconfig = path->value.starts_with('{') ? path->value : (cluster_file.parent_path() / path->value).string();
 }
 
@@ -309,30 +309,6 @@ void read_pods_of_app(TomlTable& table, const SystemSpec& system, AppSpec& app) 
       app.name_space.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
     table.report().add(name_space->position, "'{}' is not a namespace; expected lower-case letters, digits and '-'",
                        app.name_space);
-  }
-}
-
-void check_placeholders(const TomlString& text, std::string_view key, const std::vector<std::string>& known,
-                        TomlReport& report) {
-  const std::string_view value = text.value;
-  for (std::size_t open = value.find('{'); open != std::string_view::npos; open = value.find('{', open + 1)) {
-    const std::size_t close = value.find('}', open);
-    if (close == std::string_view::npos) {
-      report.add_in(text, open, "a '{{' without its '}}' in '{}'", key);
-      continue;
-    }
-    const std::string_view word = value.substr(open + 1, close - open - 1);
-    if (contains(known, word)) continue;
-    // The message does not quote the text, which may be JSON with a password in it.
-    if (word.find_first_of("\"':=") != std::string_view::npos) {
-      report.add_in(text, open,
-                    "braces in '{}' are reserved for placeholders; if the program needs literal braces, as in JSON, "
-                    "have it read that text from a file",
-                    key);
-      continue;
-    }
-    report.add_in(text, open, "unknown placeholder '{{{}}}' in '{}'{}", word, key,
-                  nearest_hint(word, known, "known placeholders"));
   }
 }
 

@@ -33,10 +33,6 @@ void read_process_names(TomlTable& table, const Cluster& cluster, SystemSpec& sy
 // Reads `credentials`, `auth`, `ca`, `tls_verify`, `cert` and `key`. Messages never quote a value that may be a secret.
 void read_access(TomlTable& table, AccessSpec& access);
 
-// Reports every "{WORD}" in the text whose WORD is not known, and every '{' without its '}'.
-void check_placeholders(const TomlString& text, std::string_view key, const std::vector<std::string>& known,
-                        TomlReport& report);
-
 // Reads the keys `kubeconfig` and `context` of a [[system]]. A relative path starts at the cluster file's directory.
 void read_kubeconfig(TomlTable& table, const std::filesystem::path& cluster_file, AccessSpec& access);
 

@@ -173,13 +173,9 @@ class SignalReader {
   std::optional<std::string> example_of(const TomlString& text, std::string_view key) {
     // Without `from` the controller queries Prometheus, so there is no node to fill in "{ip}" and "{name}".
     const bool has_node = key != "prometheus" || table_.has("from");
-    std::string example = text.value;
-    if (has_node) replace_all(example, "{ip}", "10.0.0.1");
-    if (has_node) replace_all(example, "{name}", "node");
-    if (example.find('{') == std::string::npos) return example;
-    check_placeholders(text, key, has_node ? std::vector<std::string>{"ip", "name"} : std::vector<std::string>{},
-                       report());
-    return std::nullopt;
+    const auto known = has_node ? std::vector<std::string>{"ip", "name"} : std::vector<std::string>{};
+    if (!check_placeholders(text, known, report())) return std::nullopt;
+    return expand_template(text.value, {{"ip", "10.0.0.1"}, {"name", "node"}});
   }
 
   std::string read_url(std::string_view key) {

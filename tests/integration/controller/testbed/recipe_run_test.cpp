@@ -25,10 +25,10 @@ setup = [
   "sleep 1000 &",
 ]
 command = ["/bin/busybox", "httpd", "-f", "-p", "{ip}:8080", "-h", "{dir}/www"]
-files = { "{dir}/www/who" = "{node} of {count all}\n" }
+files = { "{dir}/www/who" = "{name} of {count all}\n" }
 [process.ready]
 http = "http://{ip}:8080/who"
-contains = "{node} of 3"
+contains = "{name} of 3"
 timeout = "20s"
 )";
 
@@ -209,7 +209,7 @@ TEST_F(RecipeRun, PassesCapturesOnAndRetries) {
 name = "make a token"
 on = "role:master"
 pick = "first"
-command = ["/bin/sh", "-c", "echo '  secret of {node} '"]
+command = ["/bin/sh", "-c", "echo '  secret of {name} '"]
 capture = "token"
 
 [[step]]

@@ -26,8 +26,8 @@ name = "server"
 on = "role:master"
 isolate = ["pid", "uts"]
 setup = ["mkdir -p {dir}/x"]
-command = ["/bin/server", "--name", "{node}", "{each role:master; ,; {ip}}"]
-env = { WHO = "{node}" }
+command = ["/bin/server", "--name", "{name}", "{each role:master; ,; {ip}}"]
+env = { WHO = "{name}" }
 files = { "{dir}/conf" = "me={ip}" }
 [process.ready]
 http = "http://{ip}:80/ok"

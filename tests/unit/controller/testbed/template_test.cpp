@@ -40,7 +40,7 @@ class Template : public ::testing::Test {
 };
 
 TEST_F(Template, FillsInTheNode) {
-  EXPECT_EQ(ok("{node} {zone} {region} {index} {ip} {ip6}"), "m1 a r 1 10.66.1.1 fd66:1::1");
+  EXPECT_EQ(ok("{name} {zone} {region} {index} {ip} {ip6}"), "m1 a r 1 10.66.1.1 fd66:1::1");
   EXPECT_EQ(ok("{dir} {data}"), "/run/zonequake/testbed/small/m1 /var/lib/zonequake/testbed/small/m1");
   EXPECT_EQ(ok("{netns} {cgroup}"), "zq-small-m1 /zonequake/small/nodes/m1");
   EXPECT_EQ(ok("{ip:1} {ip6:1}"), "10.66.1.1 fd66:1::1");
@@ -55,6 +55,7 @@ TEST_F(Template, TakesIpv6WhereThatIsAll) {
   EXPECT_EQ(ok("{ip} http://{host}:2379"), "10.66.1.1 http://10.66.1.1:2379");
   cluster_.nodes[0].addresses = {*IpPrefix::parse("fd66:1::1")};
   EXPECT_EQ(ok("{ip} http://{host}:2379"), "fd66:1::1 http://[fd66:1::1]:2379");
+  EXPECT_EQ(ok("{ip}:1 {ip6}:2 {first all; {ip}}:3"), "[fd66:1::1]:1 [fd66:1::1]:2 [fd66:1::1]:3");
 }
 
 TEST_F(Template, FillsInTheAgentAndTheCluster) {
@@ -63,10 +64,10 @@ TEST_F(Template, FillsInTheAgentAndTheCluster) {
 }
 
 TEST_F(Template, JoinsOverNodes) {
-  EXPECT_EQ(ok("{each role:master; ,; {node}=http://{ip}:2380}"), "m1=http://10.66.1.1:2380,m2=http://10.66.1.2:2380");
+  EXPECT_EQ(ok("{each role:master; ,; {name}=http://{ip}:2380}"), "m1=http://10.66.1.1:2380,m2=http://10.66.1.2:2380");
   EXPECT_EQ(ok("{each all; \n; server.{index}={ip}}"), "server.1=10.66.1.1\nserver.2=10.66.1.2\nserver.3=10.66.2.1");
-  EXPECT_EQ(ok("{each role:master | role:agent; ; {node}}"), "m1 m2 w1");
-  EXPECT_EQ(ok("{each role:master & role:agent; ,; {node}}x"), "x");
+  EXPECT_EQ(ok("{each role:master | role:agent; ; {name}}"), "m1 m2 w1");
+  EXPECT_EQ(ok("{each role:master & role:agent; ,; {name}}x"), "x");
 }
 
 TEST_F(Template, TakesTheFirstAndCounts) {
@@ -76,7 +77,7 @@ TEST_F(Template, TakesTheFirstAndCounts) {
 }
 
 TEST_F(Template, WritesDoubledBracesOnce) {
-  EXPECT_EQ(ok("{{{{.Task.ID}}}} on {node}"), "{{.Task.ID}} on m1");
+  EXPECT_EQ(ok("{{{{.Task.ID}}}} on {name}"), "{{.Task.ID}} on m1");
   EXPECT_EQ(ok("{{}}"), "{}");
 }
 
@@ -98,14 +99,14 @@ TEST_F(Template, KnowsWhatWasCaptured) {
 }
 
 TEST_F(Template, SaysWhatIsWrong) {
-  EXPECT_THAT(error("{nod}"), HasSubstr("did you mean 'node'"));
-  EXPECT_THAT(error("{node"), HasSubstr("unmatched '{'"));
-  EXPECT_THAT(error("node}"), HasSubstr("unmatched '}'"));
+  EXPECT_THAT(error("{nam}"), HasSubstr("'name'"));
+  EXPECT_THAT(error("{node}"), HasSubstr("'{node}'"));
+  EXPECT_THAT(error("{name"), HasSubstr("'}'"));
   EXPECT_THAT(error("{label:colour}"), HasSubstr("no label 'colour'"));
-  EXPECT_THAT(error("{each role:master; {node}}"), HasSubstr("SELECTOR; SEPARATOR; BODY"));
+  EXPECT_THAT(error("{each role:master; {name}}"), HasSubstr("SELECTOR; SEPARATOR; BODY"));
   EXPECT_THAT(error("{first role:master}"), HasSubstr("SELECTOR; BODY"));
   EXPECT_THAT(error("{first role:master & role:agent; {ip}}"), HasSubstr("no node"));
-  EXPECT_THAT(error("{each zone:q; ,; {node}}"), HasSubstr("q"));
+  EXPECT_THAT(error("{each zone:q; ,; {name}}"), HasSubstr("q"));
   EXPECT_THAT(error("{each zone:b; ,; {ip6}}"), HasSubstr("w1 has no IPv6 address"));
 }
 
