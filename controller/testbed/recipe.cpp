@@ -8,6 +8,7 @@
 #include "agent/base/list.h"
 #include "agent/base/text.h"
 #include "agent/toml/hint.h"
+#include "controller/systems/files.h"
 
 namespace zq::testbed {
 namespace {
@@ -272,6 +273,17 @@ class Reader {
   const std::string folder_;
 };
 
+// Prefers a file next to the including one to the built-in recipe of that name, unless it is the including file itself.
+std::string find_included(const std::filesystem::path& including, const std::string& name) {
+  const std::filesystem::path beside = including.parent_path() / name;
+  std::error_code ignored;
+  if (beside != including && std::filesystem::is_regular_file(beside, ignored)) return beside;
+  for (const auto& [built_in, path] : shipped_files("recipes")) {
+    if (name == built_in || name == built_in + ".toml") return path;
+  }
+  return beside;
+}
+
 // Reads the file's parameters first, so that its defaults override those of the files that it includes.
 Status read_recipe_file(const std::string& text, const std::string& path, RecipeDraft& draft) {
   std::error_code ignored;
@@ -283,7 +295,7 @@ Status read_recipe_file(const std::string& text, const std::string& path, Recipe
   Reader reader(report, draft, file.parent_path());
   reader.read_parameters(root);
   for (const TomlString& name : root.strings("include")) {
-    const std::string other = file.parent_path() / name.value;
+    const std::string other = find_included(file, name.value);
     if (const auto included = read_text_file(other)) {
       ZQ_RETURN_IF_ERROR(read_recipe_file(*included, other, draft));
     } else {

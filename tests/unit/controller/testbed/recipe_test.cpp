@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <fstream>
 
 #include "controller/systems/files.h"
 #include "controller/testbed/program.h"
@@ -234,6 +235,22 @@ TEST(RecipeParameters, MustBeDeclaredAndAllowed) {
   EXPECT_FALSE(parse_recipe(kWithParameters, "r.toml", {{"mood", "b"}}));
   EXPECT_FALSE(parse_recipe("choices = { mode = ['a'] }", "r.toml"));
   EXPECT_FALSE(parse_recipe("step = [{ name = 's', on = 'all', command = ['/s'], when = { a = 1 } }]", "r.toml"));
+}
+
+TEST(RecipeInclude, FindsBuiltInRecipesUnlessTheFolderHasThatFile) {
+  const std::string folder = ::testing::TempDir() + fmt::format("zq-include-{}/", ::getpid());
+  const auto processes = [&](const std::string& name, const std::string& including) {
+    const auto recipe = parse_recipe("include = ['" + name + "']", folder + including);
+    return recipe ? std::ssize(recipe->processes) : -1;
+  };
+  EXPECT_EQ(processes("etcd", "mine.toml"), 1);
+  EXPECT_EQ(processes("etcd.toml", "mine.toml"), 1);
+  EXPECT_EQ(processes("other/etcd.toml", "mine.toml"), -1);
+  std::filesystem::create_directory(folder);
+  std::ofstream(folder + "etcd.toml") << "# no process";
+  EXPECT_EQ(processes("etcd.toml", "mine.toml"), 0);
+  EXPECT_EQ(processes("etcd.toml", "etcd.toml"), 1);
+  std::filesystem::remove_all(folder);
 }
 
 TEST(RecipeInclude, ReadsEachFileOnceWithTheIncludersDefaults) {
