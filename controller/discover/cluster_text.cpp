@@ -10,25 +10,13 @@
 
 #include "agent/base/list.h"
 #include "agent/toml/names.h"
+#include "agent/toml/toml_writer.h"
 
 namespace zq {
 namespace {
 
 constexpr std::array<std::string_view, 6> kOfTheTable{"credentials", "auth", "ca", "unit", "kubeconfig", "context"};
 constexpr std::string_view kVerify = "tls_verify";  // setting written as a boolean, not a string
-
-std::string toml_string(std::string_view text) {
-  std::string result = "\"";
-  for (const char c : text) {
-    if (static_cast<unsigned char>(c) < ' ') {
-      result += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-    } else {
-      if (c == '"' || c == '\\') result += '\\';
-      result += c;
-    }
-  }
-  return result + "\"";
-}
 
 std::string or_to_fill_in(const std::string& text) {
   return toml_string(text.empty() ? kToFillIn : std::string_view(text));
