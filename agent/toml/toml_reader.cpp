@@ -76,9 +76,11 @@ std::string_view TomlReport::find_table(std::string_view key) const {
   return found == tables_.end() ? std::string_view{} : found->second;
 }
 
-const TextIndex& TomlReport::file_index() {
+Position TomlReport::position_in(const TomlString& string, std::size_t offset) {
+  const Position& first = string.position;
+  if (is_elsewhere(first)) return {first.file, first.line, first.column + static_cast<std::uint32_t>(offset)};
   if (!file_index_) file_index_.emplace(file_text_);
-  return *file_index_;
+  return position_in_string(*file_index_, first, offset);
 }
 
 void TomlReport::add_inside(const TomlString& string, const Error& error) {
@@ -92,14 +94,14 @@ void TomlReport::add_inside(const TomlString& string, const Error& error) {
     if (message.starts_with(' ')) message.remove_prefix(1);
   }
   const std::size_t offset = offset_in(string, place);
-  add_message(position_in_string(file_index(), string.position, offset), std::string(message));
+  add_message(position_in(string, offset), std::string(message));
 }
 
 Status TomlReport::status() const {
   if (problems_.empty()) return {};
   std::vector<Problem> sorted = problems_;
-  std::stable_sort(sorted.begin(), sorted.end(), [](const Problem& a, const Problem& b) {
-    return std::tie(a.position.line, a.position.column) < std::tie(b.position.line, b.position.column);
+  std::ranges::stable_sort(sorted, {}, [this](const Problem& problem) {
+    return std::tuple(is_elsewhere(problem.position), problem.position.line, problem.position.column);
   });
   std::string text;
   for (std::size_t i = 0; i < sorted.size() && i < kMostProblems; ++i) {

@@ -40,7 +40,9 @@ struct TomlNamedString {
 class TomlReport {
  public:
   // `file_text` must outlive this object. It is used to compute positions inside strings.
-  explicit TomlReport(std::string_view file_text) : file_text_(file_text) {}
+  // Pass the file's `path` if values can come from other files too. Their errors come last, with approximate columns.
+  explicit TomlReport(std::string_view file_text, std::string path = {})
+      : file_text_(file_text), path_(std::move(path)) {}
 
   template <class... Args>
   void add(const Position& position, fmt::format_string<Args...> format, Args&&... args) {
@@ -49,8 +51,7 @@ class TomlReport {
   // Reports an error at byte `offset` of the string's value.
   template <class... Args>
   void add_in(const TomlString& string, std::size_t offset, fmt::format_string<Args...> format, Args&&... args) {
-    add_message(position_in_string(file_index(), string.position, offset),
-                fmt::format(format, std::forward<Args>(args)...));
+    add_message(position_in(string, offset), fmt::format(format, std::forward<Args>(args)...));
   }
   // Reports the error of a parser that was given `string` and its position. The message may start with
   // "FILE:LINE:COLUMN: ", with columns counted in bytes.
@@ -72,9 +73,11 @@ class TomlReport {
     Position position;
     std::string message;
   };
-  const TextIndex& file_index();
+  [[nodiscard]] bool is_elsewhere(const Position& position) const { return !path_.empty() && position.file != path_; }
+  Position position_in(const TomlString& string, std::size_t offset);
 
   std::string_view file_text_;
+  std::string path_;
   std::optional<TextIndex> file_index_;  // built for the first error inside a string
   std::vector<Problem> problems_;
   std::map<std::string, std::string, std::less<>> tables_;  // titles by key

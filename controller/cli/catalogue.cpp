@@ -28,11 +28,12 @@ namespace {
 std::string topology_of(const std::string& caveat) { return caveat.substr(0, caveat.find('-')); }
 
 // Returns the distinct lines of an error message without their "FILE:LINE:COLUMN: " prefix.
-std::vector<std::string> reasons(const std::string& message, const std::string& path) {
+std::vector<std::string> reasons(const std::string& message) {
+  const std::string folder = data_dir();
   std::vector<std::string> result;
   for (std::string_view line : lines_of(message)) {
-    if (line.starts_with(path + ":")) {
-      const std::size_t text = line.find(": ", path.size());
+    if (line.starts_with(folder)) {
+      const std::size_t text = line.find(": ", folder.size());
       if (text != std::string_view::npos) line.remove_prefix(text + 2);
     }
     add_once(result, std::string(line));
@@ -100,7 +101,7 @@ Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, d
     ZQ_TRY(Experiment experiment, load_experiment(path));
     ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), timers));
     const Status placed = cluster == nullptr ? Status{} : plan_there(entry, *cluster, timers);
-    if (!placed) entry.why_not = reasons(placed.error().message, entry.experiment.path);
+    if (!placed) entry.why_not = reasons(placed.error().message);
     entries.push_back(std::move(entry));
   }
   if (entries.empty()) {

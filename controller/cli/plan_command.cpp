@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/json.h"
+#include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
@@ -29,8 +30,24 @@ struct PlanArguments {
   std::string experiment, cluster;
   std::vector<std::string> timers, leaders;
   std::optional<std::uint32_t> seed;
-  bool json = false, live = false;
+  bool json = false, live = false, expanded = false;
 };
+
+std::string describe_expectations(const Experiment& experiment) {
+  std::string text;
+  for (const Expectation& expected : experiment.expectations) {
+    text += fmt::format("  {}, during {}{}", expected.id, expected.during, fmt::join(expected.among, ", "));
+    if (!expected.through.empty()) text += " through " + expected.through;
+    text += fmt::format("\n    {} {}", kTemporalKeys[static_cast<std::size_t>(expected.temporal)],
+                        expected.condition.text());
+    if (expected.within) text += ", within " + expected.within->text();
+    if (expected.hold > Nanos{}) text += ", for " + format_duration(expected.hold);
+    if (expected.tolerate.time > Nanos{}) text += ", tolerate " + format_duration(expected.tolerate.time);
+    if (expected.tolerate.share > 0) text += ", tolerate " + format_share(expected.tolerate.share);
+    text += '\n';
+  }
+  return text.empty() ? text : "\nExpectations\n" + text;
+}
 
 // Lists the bounds (time limits) that the experiment uses and whose values are known, with their derivation.
 std::string describe_bounds(const Experiment& experiment, const std::map<std::string, double>& values,
@@ -129,6 +146,10 @@ Status check_nodes_of_recipe(const Cluster& cluster) {
 Result<int> print_plan(const PlanArguments& arguments) {
   ZQ_TRY(const Cluster cluster, find_cluster(arguments.cluster));
   ZQ_TRY(const Experiment experiment, read_experiment(arguments.experiment, arguments.seed));
+  if (arguments.expanded) {
+    fmt::print("{}", experiment.text);
+    return 0;
+  }
   ZQ_RETURN_IF_ERROR(check_against(experiment, cluster));
   ZQ_RETURN_IF_ERROR(check_systems(cluster));
   ZQ_RETURN_IF_ERROR(check_nodes_of_recipe(cluster));
@@ -161,7 +182,7 @@ Result<int> print_plan(const PlanArguments& arguments) {
     fmt::print("{}\n", document.dump(2));
     return 0;
   }
-  const std::string text = describe_plan(offline.plan, cluster, experiment) +
+  const std::string text = describe_plan(offline.plan, cluster, experiment) + describe_expectations(experiment) +
                            describe_bounds(experiment, given.timers, reading.derivations) +
                            describe_doubts(offline, experiment, cluster, given) +
                            describe_undeclared(assess_undeclared(cluster, undeclared, reading.targets));
@@ -191,6 +212,9 @@ void add_plan_command(CLI::App& app, int& exit_code) {
                  "file that talk to "
                  "both sides of a fault; --bound and --leader override the live values");
   plan->add_flag("--json", arguments->json, "Print the plan as JSON");
+  plan->add_flag("--expanded", arguments->expanded,
+                 "Print only the experiment file, with shared definitions written out")
+      ->excludes("--json");
   on_call(plan, arguments, exit_code, print_plan);
 }
 

@@ -89,7 +89,11 @@ Result<Cluster> parse_cluster_offline(std::string text, const std::string& path)
   return parse_cluster(std::move(text), path, kinds, leave_open);
 }
 
-Result<Experiment> load_experiment(const std::string& path) { return load_experiment(path, known_kinds()); }
+Result<Experiment> load_experiment(const std::string& path) {
+  std::vector<std::string> definitions;
+  for (const auto& [name, file] : shipped_files("definitions")) definitions.push_back(file);
+  return load_experiment(path, known_kinds(), definitions);
+}
 
 Result<Experiment> parse_experiment(std::string text, const std::string& path, const std::string& cluster_text) {
   return parse_experiment(std::move(text), path, kinds_including_those_of(cluster_text));

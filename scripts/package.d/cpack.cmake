@@ -4,7 +4,7 @@ install(FILES agent/package/zonequake-agent.service DESTINATION lib/systemd/syst
 install(FILES docs/reference/agent.md DESTINATION share/doc/zonequake-agent RENAME README.md COMPONENT agent)
 
 install(TARGETS zonequake RUNTIME DESTINATION bin COMPONENT controller)
-foreach(folder catalogue clusters examples gamedays guide init)
+foreach(folder catalogue clusters definitions examples gamedays guide init)
   install(DIRECTORY experiments/${folder} DESTINATION share/zonequake COMPONENT controller
           FILES_MATCHING PATTERN "*.toml")
 endforeach()

@@ -78,7 +78,7 @@ std::optional<Position> find_action_difference(std::string_view recorded, const 
     return entry.key.starts_with(kSelection) && find(before, entry.key) == nullptr;
   });
   auto place = find_difference(before, now, Position{{}, 1, 1});
-  if (place) place->file = other.path;
+  if (place) place->file = other.text == other.written_text ? other.path : other.path + " (plan --expanded)";
   return place;
 }
 

@@ -192,7 +192,8 @@ struct Experiment {
   // control = "disconnected": faults also affect the controller's connections. Disconnected agents keep running.
   bool disconnects_agents = false;
   std::string path;
-  std::string text;
+  std::string text;               // with all shared definitions written out; a run stores this
+  std::string written_text = {};  // that of the file, to which positions refer
   Needs needs;
   std::vector<NamedSelector> select;  // in file order; later ones may use earlier ones
   // The seed of random() in selectors: the file's, or else a new one on each parse. It is empty if no selector uses

@@ -291,7 +291,7 @@ class Checker {
 }  // namespace
 
 Status check_against(const Experiment& experiment, const Cluster& cluster) {
-  TomlReport report(experiment.text);
+  TomlReport report(experiment.written_text, experiment.path);
   Checker(experiment, cluster, report).check();
   return report.status();
 }

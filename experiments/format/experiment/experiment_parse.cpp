@@ -9,11 +9,14 @@
 #include <utility>
 
 #include "agent/base/list.h"
+#include "agent/base/text.h"
 #include "agent/toml/hint.h"
 #include "agent/toml/names.h"
 #include "agent/toml/toml_document.h"
 #include "agent/toml/toml_reader.h"
+#include "agent/toml/toml_writer.h"
 #include "agent/toml/value_reader.h"
+#include "experiments/format/experiment/definitions.h"
 #include "experiments/format/experiment/experiment.h"
 #include "experiments/format/experiment/fault_parse.h"
 #include "experiments/format/experiment/seed.h"
@@ -370,6 +373,26 @@ class ExperimentReader {
   std::vector<std::pair<std::size_t, TomlString>> throughs_;  // (fault's phase, its `through`)
 };
 
+Result<Experiment> read_document(const TomlValue& document, std::string text, const KnownKinds& kinds) {
+  Experiment experiment;
+  experiment.path = document.position.file;
+  experiment.written_text = text;
+  experiment.text = std::move(text);
+  TomlReport report(experiment.written_text, experiment.path);
+  ExperimentReader(experiment, kinds, report).read(TomlTable(document, "the experiment file", report));
+  ZQ_RETURN_IF_ERROR(report.status());
+  return experiment;
+}
+
+std::string opening_comment(std::string_view text) {
+  std::string comment;
+  for (const std::string_view line : lines_of(text)) {
+    if (!line.starts_with('#')) break;
+    comment += fmt::format("{}\n", line);
+  }
+  return comment;
+}
+
 }  // namespace
 
 void read_statement(TomlTable& table, Expectation& expectation) {
@@ -406,19 +429,20 @@ void read_statement(TomlTable& table, Expectation& expectation) {
 }
 
 Result<Experiment> parse_experiment(std::string text, const std::string& path, const KnownKinds& kinds) {
-  Experiment experiment;
-  experiment.path = path;
-  experiment.text = std::move(text);
-  ZQ_TRY(const TomlValue document, parse_toml(experiment.text, path));
-  TomlReport report(experiment.text);
-  ExperimentReader(experiment, kinds, report).read(TomlTable(document, "the experiment file", report));
-  ZQ_RETURN_IF_ERROR(report.status());
-  return experiment;
+  ZQ_TRY(const TomlValue document, parse_toml(text, path));
+  return read_document(document, std::move(text), kinds);
 }
 
-Result<Experiment> load_experiment(const std::string& path, const KnownKinds& kinds) {
-  ZQ_TRY(std::string text, read_file_without_secrets(path));
-  return parse_experiment(std::move(text), path, kinds);
+Result<Experiment> load_experiment(const std::string& path, const KnownKinds& kinds,
+                                   const std::vector<std::string>& definitions) {
+  ZQ_TRY(const std::string text, read_file_without_secrets(path));
+  ZQ_TRY(const TomlValue written, parse_toml(text, path));
+  if (!uses_definitions(written)) return read_document(written, text, kinds);
+  TomlReport report(text, path);
+  ZQ_TRY(const TomlValue expanded, expand_definitions(written, definitions, report));
+  ZQ_TRY(Experiment experiment, read_document(expanded, text, kinds));
+  experiment.text = opening_comment(text) + toml_text(expanded);
+  return experiment;
 }
 
 }  // namespace zq

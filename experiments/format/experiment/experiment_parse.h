@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "agent/base/error.h"
 #include "agent/toml/toml_reader.h"
@@ -9,10 +10,13 @@
 
 namespace zq {
 
-// Both read an experiment. The error lists every problem, one "FILE:LINE:COLUMN: message" per line. Each system in
-// [needs] must be in `kinds` or general_needs().
-Result<Experiment> load_experiment(const std::string& path, const KnownKinds& kinds);
+// Reads an experiment file, and expands the shared definitions that it uses. `definitions` are the paths of the
+// built-in ones. The error lists every problem, one "FILE:LINE:COLUMN: message" per line. Each system in [needs] must
+// be in `kinds` or general_needs().
+Result<Experiment> load_experiment(const std::string& path, const KnownKinds& kinds,
+                                   const std::vector<std::string>& definitions);
 
+// Like load_experiment(), for an Experiment::text. It knows no definitions, so a stored run cannot depend on them.
 Result<Experiment> parse_experiment(std::string text, const std::string& path, const KnownKinds& kinds);
 
 // Reads an expectation's temporal operator and condition, with `within`, `for` and `tolerate`.

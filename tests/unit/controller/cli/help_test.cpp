@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <sstream>
@@ -30,6 +31,7 @@
 #include "results/report/table.h"
 #include "tests/support/document.h"
 #include "tests/support/zonequake.h"
+#include "tests/unit/results/results_fixture.h"
 
 namespace zq {
 namespace {
@@ -82,11 +84,12 @@ std::vector<std::string> statements(const Snippet& snippet) {
 
 TEST(Help, EveryBlockIsOfAKindThatIsTried) {
   for (const Snippet& snippet : snippets()) {
-    EXPECT_THAT(snippet.kind, testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml experiment",
-                                             "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
-                                             "toml deviations", "toml agent", "toml defaults", "selectors",
-                                             "conditions", "times", "sh", "text presets", "text signals",
-                                             "text grammar", "text keys", "toml system", "toml system part", "python"))
+    EXPECT_THAT(snippet.kind,
+                testing::AnyOf("toml cluster", "toml cluster part", "toml nodes_from", "toml experiment",
+                               "toml experiment part", "toml gameday", "toml gameday part", "toml recipe",
+                               "toml deviations", "toml agent", "toml defaults", "selectors", "conditions", "times",
+                               "sh", "text presets", "text signals", "text grammar", "text keys", "toml system",
+                               "toml system part", "python", "toml definitions", "toml experiment with definitions"))
         << snippet.text;
   }
 }
@@ -141,6 +144,15 @@ TEST(Help, PartsOfExperimentFilesAreRead) {
                                              part.path(), known_kinds());
     EXPECT_TRUE(experiment) << experiment.error().message << "\n" << part.text;
   }
+}
+
+TEST(Help, SharedDefinitionsAreExpanded) {
+  const test::TemporaryDirectory folder;
+  std::ofstream(folder.file("shared.toml")) << snippets("toml definitions").at(0).text;
+  std::ofstream(folder.file("e.toml")) << snippets("toml experiment with definitions").at(0).text;
+  const auto experiment = load_experiment(folder.file("e.toml"), known_kinds(), {});
+  ASSERT_TRUE(experiment) << experiment.error().message;
+  EXPECT_THAT(experiment->expectations.at(0).condition.text(), HasSubstr("{to_zone=b}"));
 }
 
 // Parts may begin with keys of the file itself.

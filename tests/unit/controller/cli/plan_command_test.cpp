@@ -8,6 +8,7 @@
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
+#include "controller/systems/files.h"
 #include "results/report/table.h"
 #include "tests/unit/controller/cli/command_call.h"
 #include "tests/unit/results/results_fixture.h"
@@ -59,6 +60,14 @@ nodes = ")" << nodes << "\"\n"
  private:
   test::TemporaryDirectory folder_;
 };
+
+TEST_F(PlanCommand, ShowsWhatSharedDefinitionsExpandTo) {
+  const std::string cluster = cluster_with("endpoint = \"{ip}:2181\"");
+  EXPECT_THAT(plan(cluster, {"--leader", "keeper=a1"}).out, HasSubstr("sum(write.lost) > 0"));
+  const auto expanded = parse_experiment(plan(cluster, {"--expanded"}).out, "expanded");
+  ASSERT_TRUE(expanded) << expanded.error().message;
+  EXPECT_EQ(expanded->expectations.back().id, "nothing-acknowledged-is-lost");
+}
 
 TEST_F(PlanCommand, RefusesASystemThatARunCouldNotQuery) {
   for (const std::string wrong : {"endpoint = \"{ip}\"", "endpoint = \"http://{ip}:2181\"",
