@@ -11,6 +11,7 @@
 #include "controller/run/own_machine.h"
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/registry.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -23,8 +24,9 @@ Result<OfflinePlan> plan_with(const Experiment& experiment, const Cluster& clust
   for (const AppSpec& app : cluster.apps) {
     const SystemKind* const kind = find_kind(cluster.find_system(app.system)->kind);
     if (kind == nullptr || kind->file == nullptr || !uses_predicted_waiting(experiment)) continue;
-    return fail(ErrorCode::kInput, "{}: {} needs the capacity of the nodes, which {} cannot report from a system file",
-                experiment.path, kPredictedWaiting, app.system);
+    return fail(RefusalCode::kNeedsNotMet,
+                "{}: {} needs the capacity of the nodes, which {} cannot report from a system file", experiment.path,
+                kPredictedWaiting, app.system);
   }
   OfflinePlan result;
   // `replicas` is the total of all apps. Set it first, because the loop below sets unknown variables to kAssumedBound.

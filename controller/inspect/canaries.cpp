@@ -10,6 +10,7 @@
 #include "controller/run/signals/signal_hub.h"
 #include "controller/systems/common/json.h"
 #include "controller/systems/common/placement.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -52,8 +53,8 @@ Status Canaries::check_agents() {
     if (!node.error.empty())
       return fail(ErrorCode::kUnavailable, "cannot use the agent of {}: {}", node.node, node.error);
     if (!node.reply.holder().empty())
-      return fail(ErrorCode::kRefused, "run {} is using node {}; wait until that run has ended", node.reply.holder(),
-                  node.node);
+      return fail(RefusalCode::kNodeInUse, "run {} is using node {}; wait until that run has ended",
+                  node.reply.holder(), node.node);
   }
   return {};
 }

@@ -17,6 +17,7 @@
 #include "controller/run/agent_messages.h"
 #include "controller/run/signals/names.h"
 #include "controller/systems/kubernetes/cluster_facts.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -159,7 +160,7 @@ class Inspector {
       } else if (!node.error.empty()) {
         facts_.unchecked[id] = node.error;
       } else if (!node.reply.holder().empty()) {
-        return fail(ErrorCode::kRefused, "node {} is in use by run {}; check again after that run ends", node.node,
+        return fail(RefusalCode::kNodeInUse, "node {} is in use by run {}; check again after that run ends", node.node,
                     node.reply.holder());
       }
     }

@@ -9,6 +9,7 @@
 
 #include "agent/toml/hint.h"
 #include "controller/plan/prefix_set.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -161,7 +162,7 @@ Status check_claims(const Cluster& cluster, const Attribution& reported) {
     if (claim.node != held.node) wrong.push_back(describe_claim(cluster, reported, claim, held));
   }
   if (wrong.empty()) return {};
-  return fail(ErrorCode::kRefused,
+  return fail(RefusalCode::kAddressMisplaced,
               "the cluster file lists addresses for the wrong node: {}; correct it, and omit floating "
               "and shared addresses, which the agents report",
               join_first(std::move(wrong), kDifferencesShown));
@@ -226,7 +227,8 @@ Result<std::vector<MappedPrefix>> make_address_map(const Cluster& cluster, const
     if (!open.empty() && open.back()->node != claim.node) {
       const Node& first = cluster.nodes[open.back()->node];
       const Node& second = cluster.nodes[claim.node];
-      return fail(ErrorCode::kInput, "{}: {} of node {} overlaps {} of node {}; every address belongs to one node",
+      return fail(RefusalCode::kAddressesOverlap,
+                  "{}: {} of node {} overlaps {} of node {}; every address belongs to one node",
                   second.position.to_string(), claim.prefix.to_string(), second.name, open.back()->prefix.to_string(),
                   first.name);
     }

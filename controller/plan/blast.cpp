@@ -10,6 +10,7 @@
 
 #include "agent/base/text.h"
 #include "controller/plan/processes.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -164,14 +165,14 @@ Status check_limits(const PlanInput& input, const BlastRadius& blast) {
   const Experiment& experiment = input.experiment;
   const Limits& limits = experiment.limits;
   if (limits.max_zones_cut && blast.zones_cut.size() > *limits.max_zones_cut) {
-    return fail(ErrorCode::kRefused,
+    return fail(RefusalCode::kTooManyZones,
                 "{}: the faults cut off {} ({}), but [limits] max_zones_cut allows {}; affect "
                 "fewer zones, or set max_zones_cut = {} if that is intended",
                 experiment.path, plural(blast.zones_cut.size(), "zone"), fmt::join(blast.zones_cut, ", "),
                 *limits.max_zones_cut, blast.zones_cut.size());
   }
   if (!limits.quorum_loss && !blast.quorum_at_risk.empty()) {
-    return fail(ErrorCode::kRefused,
+    return fail(RefusalCode::kQuorumAtRisk,
                 "{}: the faults leave no majority of {} alive and connected; isolate, stop or kill fewer "
                 "voters, or set quorum_loss = true in [limits] if that is intended",
                 experiment.path, fmt::join(blast.quorum_at_risk, ", "));

@@ -10,6 +10,7 @@
 #include "agent/base/capability.h"
 #include "controller/plan/faults.h"
 #include "experiments/format/experiment/workload_nodes.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -58,7 +59,7 @@ class CapabilityCheck {
                           what.second);
       text += reason_for(what.first);
     }
-    return fail(ErrorCode::kRefused,
+    return fail(RefusalCode::kCapabilityMissing,
                 "{}: some nodes lack capabilities that the experiment needs (run `zonequake doctor` for "
                 "details):{}",
                 input_.experiment.path, text);

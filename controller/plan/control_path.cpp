@@ -7,6 +7,7 @@
 #include "controller/plan/faults.h"
 #include "controller/plan/plan.h"
 #include "controller/plan/scopes.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -104,7 +105,7 @@ std::string threat_to_pod(const Cluster& cluster, const Plan& plan, const Contro
 
 Status check_control_path(const Cluster& cluster, const Plan& plan, const ControlPath& path) {
   if (const std::string why = path.through_api ? threat_to_forwarding(cluster, plan, path) : ""; !why.empty()) {
-    return fail(ErrorCode::kRefused,
+    return fail(RefusalCode::kControllerAffected,
                 "cannot run this experiment through the API server: {}; run it as a Job of the Helm "
                 "chart, or from a machine that reaches the nodes' addresses",
                 why);
@@ -113,7 +114,7 @@ Status check_control_path(const Cluster& cluster, const Plan& plan, const Contro
   if (own == nullptr) return {};
   const std::string why = threat_to_pod(cluster, plan, *path.pod, static_cast<NodeId>(own - cluster.nodes.data()));
   if (why.empty()) return {};
-  return fail(ErrorCode::kRefused,
+  return fail(RefusalCode::kControllerAffected,
               "cannot run this experiment from a pod on {} in zone {}: {}; move the pod to a node that "
               "the faults spare, with the chart's value controller.nodeSelector",
               own->name, own->zone, why);

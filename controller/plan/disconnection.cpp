@@ -5,6 +5,7 @@
 
 #include "agent/base/list.h"
 #include "controller/plan/faults.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -53,7 +54,7 @@ Status plan_disconnection(const PlanInput& input, const FaultDemands& demands, c
   }
   for (const PlannedPhase& phase : plan.phases) {
     if (!first || phase.leaders.empty() || phase.led_at <= *first) continue;
-    return fail(ErrorCode::kInput,
+    return fail(RefusalCode::kNeedsConnection,
                 "{}: with control = \"disconnected\", the controller cannot send {} the current leader "
                 "when phase '{}' begins; put the faults that depend on a leader first, or remove "
                 "'control'",

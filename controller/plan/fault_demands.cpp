@@ -6,6 +6,7 @@
 
 #include "controller/plan/externals.h"
 #include "controller/plan/scopes.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -34,7 +35,7 @@ class Collector {
       if (status) status = add_direction(fault, lost, side_of(nodes, {}), true);
     }
     if (!status || is_enforced_) return status;
-    return fail(ErrorCode::kInput,
+    return fail(RefusalCode::kFaultNotEnforceable,
                 "{}: cannot inject the fault: none of its packets passes a node with an agent; select "
                 "more nodes, or install an agent",
                 fault.fault->position.to_string());
@@ -148,7 +149,7 @@ class Collector {
       return static_cast<std::uint64_t>(std::floor(share));
     }
     return fail(
-        ErrorCode::kInput,
+        RefusalCode::kRateTooLow,
         "{}: a cross_section (total bandwidth) of {} leaves {:.0f} bit/s for each node, less than the minimum rate "
         "of {}; raise cross_section, or select fewer nodes",
         fault.position.to_string(), format_rate(fault.cross_section_bps), share, format_rate(kMinRateBps));
@@ -156,7 +157,7 @@ class Collector {
 
   [[nodiscard]] Status check_agents(const Fault& fault, GroupId from, GroupId to) const {
     if (has_agent(from) || has_agent(to)) return {};
-    return fail(ErrorCode::kInput,
+    return fail(RefusalCode::kFaultNotEnforceable,
                 "{}: cannot inject the fault: neither {} nor {} has an agent; install one on either "
                 "side, or remove them from the fault",
                 fault.position.to_string(), name_group(cluster_, plan_, from, 3), name_group(cluster_, plan_, to, 3));

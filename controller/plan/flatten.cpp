@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "controller/plan/scopes.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -20,14 +21,15 @@ Result<LossModel> combine_losses(const LossModel& first, const LossModel& second
   if (second.kind == Kind::kNone) return first;
   const bool first_plain = is_plain(first);
   if (!first_plain && !is_plain(second)) {
-    return fail(ErrorCode::kInput, "both faults use a stateful or correlated loss model");
+    return fail(RefusalCode::kFaultsConflict, "both faults use a stateful or correlated loss model");
   }
   LossModel both = first_plain ? second : first;
   const double share = first_plain ? first.parameters[0] : second.parameters[0];
   switch (both.kind) {
     case Kind::kRandom:
       if (!is_plain(both)) {
-        return fail(ErrorCode::kInput, "the packet loss of one fault is correlated, and that of the other is not");
+        return fail(RefusalCode::kFaultsConflict,
+                    "the packet loss of one fault is correlated, and that of the other is not");
       }
       both.parameters[0] = together::either(both.parameters[0], share);
       return both;
@@ -36,7 +38,7 @@ Result<LossModel> combine_losses(const LossModel& first, const LossModel& second
       both.parameters[3] = together::either(both.parameters[3], share);
       return both;
     default:
-      return fail(ErrorCode::kInput,
+      return fail(RefusalCode::kFaultsConflict,
                   "one fault uses netem's 4-state loss model, and the other fault also drops packets");
   }
 }
@@ -190,7 +192,7 @@ class Impairments {
     for (auto current = narrow.begin(); current != narrow.end(); ++current) {
       for (auto two = std::next(current); two != narrow.end(); ++two) {
         if (!overlap(current->first, two->first)) continue;
-        return fail(ErrorCode::kInput,
+        return fail(RefusalCode::kFaultsConflict,
                     "{} impairs '{}', and {} impairs '{}' at the same time; a packet can match "
                     "both, but only one can apply; make one of them match all packets, make both "
                     "match the same packets, or give them different times",
@@ -212,7 +214,7 @@ class Impairments {
       } else if (flapping == nullptr) {
         flapping = demand;
       } else {
-        return fail(ErrorCode::kInput,
+        return fail(RefusalCode::kFaultsConflict,
                     "{} flaps while {} flaps for the same packets; only one impairment of a "
                     "packet can flap at a time",
                     flapping->fault->position.to_string(), demand->fault->position.to_string());
@@ -233,7 +235,7 @@ class Impairments {
     for (std::size_t i = 1; i < list.size(); ++i) {
       auto both = combine(all, list[i]->impairment);
       if (!both) {
-        return fail(ErrorCode::kInput,
+        return fail(RefusalCode::kFaultsConflict,
                     "{} and {} impair the same packets at the same time and cannot be combined: {}; "
                     "give them different times",
                     list[i - 1]->fault->position.to_string(), list[i]->fault->position.to_string(),
@@ -265,7 +267,8 @@ Result<Impairment> combine(const Impairment& first, const Impairment& second) {
   const Impairment& rest = first.jitter > Nanos{0} ? second : first;
   if (rest.jitter > Nanos{0} && (both.distribution != rest.distribution || both.table != rest.table ||
                                  both.delay_correlation != rest.delay_correlation)) {
-    return fail(ErrorCode::kInput, "the jitter settings of the two faults differ in distribution or correlation");
+    return fail(RefusalCode::kFaultsConflict,
+                "the jitter settings of the two faults differ in distribution or correlation");
   }
   for_each_field(
       [&](const auto& field) { both.*field.member = field.combine(first.*field.member, second.*field.member); });

@@ -20,6 +20,7 @@
 #include "controller/plan/planned_faults.h"
 #include "controller/plan/processes.h"
 #include "controller/plan/refutable.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -39,7 +40,7 @@ Result<std::vector<PlannedPhase>> plan_phases(const PlanInput& input) {
     }
     total += *seconds;
     if (*seconds <= 0 || total > kMaxSeconds) {
-      return fail(ErrorCode::kInput,
+      return fail(RefusalCode::kPhaseLength,
                   "{}: phase '{}' would last {} s; a phase must last more than 0 s, and a run "
                   "less than a year",
                   phase.lasts.position().to_string(), phase.name, *seconds);
@@ -76,7 +77,7 @@ class ScheduleMaker {
   Status add_boundary(GroupId from, GroupId to, const std::vector<FaultDemand>& demands) {
     ZQ_TRY(const std::vector<FaultSegment> all, flatten(demands, table_));
     if (all.size() > kMaxSegments) {
-      return fail(ErrorCode::kRefused,
+      return fail(RefusalCode::kScheduleTooLarge,
                   "{}: packets from {} to {} would need {} fault schedule segments (timed filter rules), but the "
                   "limit is {} for each group of peer nodes; use fewer phases or steps, or split the "
                   "experiment",
@@ -130,7 +131,7 @@ class ScheduleMaker {
       }
     }
     if (queues.size() <= kMaxQueues) return {};
-    return fail(ErrorCode::kRefused,
+    return fail(RefusalCode::kScheduleTooLarge,
                 "{}: a node like {} would need {} queues, one per group of peer nodes and "
                 "impairment (such as a delay or rate limit), but the limit per node is {}; use fewer ramp steps or "
                 "fewer different "

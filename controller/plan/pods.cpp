@@ -4,6 +4,7 @@
 
 #include "agent/base/list.h"
 #include "experiments/format/experiment/process_target.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -25,7 +26,7 @@ Status add_target_ports(const std::vector<ServicePort>& services, const std::vec
     ranges += ports->size();
   }
   if (ranges <= kMaxPortRanges) return {};
-  return fail(ErrorCode::kInput,
+  return fail(RefusalCode::kScopeTooLarge,
               "with the Services' target ports, the fault has {} ranges of ports ({}); expected at most {}", ranges,
               to_string(scope), kMaxPortRanges);
 }
@@ -57,7 +58,7 @@ Result<NodeId> node_of_filtered_pod(const Cluster& cluster, const SelectedPod& p
   const Node* const node = cluster.find_node(pod.node);
   if (!pod.host_network && node != nullptr && node->has_agent())
     return static_cast<NodeId>(node - cluster.nodes.data());
-  return fail(ErrorCode::kRefused,
+  return fail(RefusalCode::kPodProtected,
               "cannot filter the packets of pod {}: {}; exclude it with a label selector in 'pods'", pod.name,
               pod.host_network ? "it shares its node's address (hostNetwork)"
                                : "the cluster file has no agent for its node " + pod.node);
@@ -71,12 +72,12 @@ Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment
   ZQ_RETURN_IF_ERROR(part_of(cluster, fault));
   if (experiment.disconnects_agents) {
     return fail(
-        ErrorCode::kInput,
+        RefusalCode::kNeedsConnection,
         "cannot select pods: a disconnected agent would not learn when their addresses change; remove 'control'");
   }
   const std::vector<PodSelector> sets = pod_sets_of(experiment);
   if (sets.size() > kMaxPodSets) {
-    return fail(ErrorCode::kInput, "the network faults select {} different sets of pods; expected at most {}",
+    return fail(RefusalCode::kScopeTooLarge, "the network faults select {} different sets of pods; expected at most {}",
                 sets.size(), kMaxPodSets);
   }
   scope.pod_set = static_cast<std::uint8_t>(1 + (std::ranges::find(sets, fault.pods) - sets.begin()));
@@ -87,7 +88,7 @@ Result<Scope> resolve_scope(const Cluster& cluster, const Experiment& experiment
     if (pod.runs) ZQ_RETURN_IF_ERROR(node_of_filtered_pod(cluster, pod));
   }
   if (std::ranges::any_of(selected->second, &SelectedPod::runs)) return scope;
-  return fail(ErrorCode::kInput, "the fault would have no effect: there are no running {}", scope.pods);
+  return fail(RefusalCode::kNothingSelected, "the fault would have no effect: there are no running {}", scope.pods);
 }
 
 }  // namespace zq

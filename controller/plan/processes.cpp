@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "experiments/format/experiment/process_target.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -78,8 +79,8 @@ class ProcessPlanner {
         if (!pod.runs || pod.ends || pod.node != input_.cluster.nodes[node].name) continue;
         // The quorum limit can count the control plane only by its components.
         if (pod.is_ours || (pod.control_plane && part.component == nullptr)) {
-          return fail(ErrorCode::kRefused, "{}: cannot {} pod {}: {}", spec.position.to_string(), to_string(spec.verb),
-                      pod.name,
+          return fail(RefusalCode::kPodProtected, "{}: cannot {} pod {}: {}", spec.position.to_string(),
+                      to_string(spec.verb), pod.name,
                       pod.is_ours ? "it runs zonequake; exclude it with a label selector in 'pods'"
                                   : "it belongs to the control plane; name it with 'component'");
         }
@@ -89,15 +90,15 @@ class ProcessPlanner {
     if (part.component != nullptr) return step;
     std::erase_if(step.nodes, [&](NodeId node) { return !step.pods.contains(node); });
     if (!step.nodes.empty()) return step;
-    return fail(ErrorCode::kInput, "{}: the fault would have no effect: no {} run on '{}'", spec.position.to_string(),
-                step.part, spec.a.text());
+    return fail(RefusalCode::kNothingSelected, "{}: the fault would have no effect: no {} run on '{}'",
+                spec.position.to_string(), step.part, spec.a.text());
   }
 
   Status check_end(const ResolvedFault& fault) {
     if (fault.window.until < plan_.phases.back().until || fault.window.from == fault.window.until) {
       return {};
     }
-    return fail(ErrorCode::kInput,
+    return fail(RefusalCode::kFaultOutsidePhase,
                 "{}: the last phase leaves {} dead, so the killed processes would never be restarted; end with a phase "
                 "that kills no processes",
                 fault.fault->position.to_string(),
@@ -142,7 +143,7 @@ class ProcessPlanner {
           const bool other_part =
               !part.empty() && !other.part.empty() && part != other.part && !share_a_pod(stretch, other.stretch);
           if (apart || !same || other_part) continue;
-          return fail(ErrorCode::kInput,
+          return fail(RefusalCode::kFaultsConflict,
                       "{} and {} act on processes of {} at the same time; give them different "
                       "times, nodes or systems",
                       other.stretch.fault->position.to_string(), stretch.fault->position.to_string(),

@@ -6,6 +6,7 @@
 
 #include "agent/base/list.h"
 #include "experiments/format/expression/signal.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -44,7 +45,7 @@ std::vector<ExpectedWindow> windows_of(const Experiment& experiment, const Expec
 Status check_tolerance(const Expectation& expectation, const ExpectedWindow& window) {
   const Nanos excused = expectation.tolerate.of(window.lasts);
   if (excused <= Nanos{} || excused < window.lasts) return {};
-  return fail(ErrorCode::kInput,
+  return fail(RefusalCode::kNeverRefutable,
               "{}: '{}' could never be refuted: `tolerate` allows violations of {}, and phase '{}' lasts {}",
               expectation.position.to_string(), expectation.id, format_duration(excused), window.name,
               format_duration(window.lasts));
@@ -60,13 +61,13 @@ Status check_pace(const Expectation& expectation, const ExpectedWindow& window, 
   if (!is_used) return {};
   if (late + excused <= window.lasts) {
     if (signal.every <= window.shortest_fault) return {};
-    return fail(ErrorCode::kInput,
+    return fail(RefusalCode::kNeverRefutable,
                 "{}: '{}' could be confirmed without any check during a fault of phase '{}' that "
                 "lasts {}: signal '{}' ({}) runs every {}; make its `every` shorter",
                 expectation.position.to_string(), expectation.id, window.name, format_duration(window.shortest_fault),
                 signal.name, signal.position.to_string(), format_duration(signal.every));
   }
-  return fail(ErrorCode::kInput,
+  return fail(RefusalCode::kNeverRefutable,
               "{}: '{}' could never be refuted in phase '{}', which lasts {}: signal '{}' ({}) may "
               "take {} to show a failure (every {} + timeout {}){}; make the phase longer, or the "
               "signal's `every` and `timeout` shorter",
@@ -83,7 +84,7 @@ Status check_reachability(const Expectation& expectation, const ExpectedWindow& 
       !contains(expectation.condition.signals(), signals::kNetReachable)) {
     return {};
   }
-  return fail(ErrorCode::kInput,
+  return fail(RefusalCode::kNeverRefutable,
               "{}: '{}' could miss a fault of phase '{}' that lasts {}: net.reachable shows only "
               "outages of {} or more; use net.loss, or make the fault longer",
               expectation.position.to_string(), expectation.id, window.name, format_duration(window.shortest_fault),

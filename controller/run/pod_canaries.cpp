@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "controller/fleet/session.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 
@@ -12,7 +13,7 @@ Result<kubernetes::RunObjects> unused_run_objects(const Cluster& cluster, const 
   FleetSession fleet(cluster, agent_addresses(cluster, testbed), "canary-" + cluster.name);
   for (const NodeDiagnosis& node : fleet.describe(std::chrono::seconds(10))) {
     if (node.reply.holder().empty()) continue;
-    return fail(ErrorCode::kRefused, "run {} is using node {}; wait until that run has ended", node.reply.holder(),
+    return fail(RefusalCode::kNodeInUse, "run {} is using node {}; wait until that run has ended", node.reply.holder(),
                 node.node);
   }
   return kubernetes::RunObjects(std::move(client), cluster, stop);

@@ -9,6 +9,7 @@
 #include "controller/plan/shortening.h"
 #include "controller/plan/targets.h"
 #include "controller/run/own_machine.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -20,7 +21,8 @@ Status check_lengths(const Experiment& experiment, const Plan& plan) {
   for (const PlannedPhase& planned : plan.phases) {
     const Phase* phase = experiment.find_phase(planned.name);
     if (phase->faults.empty() || planned.until - planned.from >= kShortest) continue;
-    return fail(ErrorCode::kInput, "{}: phase '{}' lasts {}, too short to verify its faults; make it at least {}",
+    return fail(RefusalCode::kPhaseLength,
+                "{}: phase '{}' lasts {}, too short to verify its faults; make it at least {}",
                 phase->position.to_string(), planned.name, format_duration(planned.until - planned.from),
                 format_duration(kShortest));
   }

@@ -7,6 +7,7 @@
 #include "agent/base/capability.h"
 #include "agent/base/text.h"
 #include "controller/testbed/layout.h"
+#include "experiments/format/refusal.h"
 #include "results/records/records.h"
 
 namespace zq {
@@ -43,7 +44,7 @@ class ProcessScheduler {
     }
     // A fault that hits no process would look like one that did no harm.
     if (idle.empty() || idle.size() < step.nodes.size()) return {};
-    return fail(ErrorCode::kInput, "{} would have no effect: the testbed runs no {} on {}", step.name(),
+    return fail(RefusalCode::kNothingSelected, "{} would have no effect: the testbed runs no {} on {}", step.name(),
                 step.part.empty() ? "process" : step.part, fmt::join(idle, ", "));
   }
 
@@ -131,7 +132,7 @@ class ProcessScheduler {
     const bool pause = undo == ProcessVerb::kResume;
     const auto found = where.has_agent() ? targets : std::vector<ProcessTarget>{};
     if (found.empty() && (!testbed_ || pause || !step.system.empty())) {
-      return fail(ErrorCode::kInput, "cannot inject a process fault on {}: {}", where.name,
+      return fail(RefusalCode::kFaultNotEnforceable, "cannot inject a process fault on {}: {}", where.name,
                   !where.has_agent() ? "it has no agent; use a hook ([[hook]] in the cluster file)"
                   : testbed_         ? "this fault needs cgroup v2, which the agent cannot find"
                                      : what_to_name(node, step.system));
@@ -235,7 +236,7 @@ FindTargets targets_of_testbed(const Cluster& cluster, std::vector<Testbed::Proc
       }
       if (!targets.empty()) return targets;
     }
-    return fail(ErrorCode::kInput,
+    return fail(RefusalCode::kFaultNotEnforceable,
                 "cannot find the processes on {} that belong to system '{}'; set system = \"{}\" in "
                 "their [[process]] in the testbed's recipe",
                 name, spec->name, spec->kind);

@@ -15,6 +15,7 @@
 #include "agent/base/list.h"
 #include "agent/toml/hint.h"
 #include "controller/systems/registry.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -261,7 +262,7 @@ Status check_topology_labels(const Cluster& cluster, const std::vector<TopologyC
         "systems {}`)",
         mismatch.hint, mismatch.claim.system, cluster.find_system(mismatch.claim.system)->kind);
   }
-  return fail(ErrorCode::kRefused,
+  return fail(RefusalCode::kTopologyMismatch,
               "the cluster file and its systems disagree on the zones or regions of nodes: {}; "
               "correct the cluster file or the system's labels{}",
               join_first(std::move(texts), kShown), hint);

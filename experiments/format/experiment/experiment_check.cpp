@@ -13,6 +13,7 @@
 #include "experiments/format/experiment/workload_nodes.h"
 #include "experiments/format/expression/label_check.h"
 #include "experiments/format/expression/signal_names.h"
+#include "experiments/format/refusal.h"
 
 namespace zq {
 namespace {
@@ -293,7 +294,8 @@ class Checker {
 Status check_against(const Experiment& experiment, const Cluster& cluster) {
   TomlReport report(experiment.written_text, experiment.path);
   Checker(experiment, cluster, report).check();
-  return report.status();
+  if (report.empty()) return {};
+  return fail(RefusalCode::kNeedsNotMet, "{}", report.status().error().message);
 }
 
 }  // namespace zq

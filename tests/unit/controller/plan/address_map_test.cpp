@@ -5,6 +5,7 @@
 
 #include "controller/plan/address_moves.h"
 #include "controller/plan/prefix_set.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq::test {
@@ -58,7 +59,7 @@ struct Nodes {
   [[nodiscard]] std::string claims() const { return claims(inventories()); }
   [[nodiscard]] std::string claims(const Inventories& reported) const {
     const Status checked = check_claims(cluster, attribute_containers(cluster, reported));
-    return checked ? "" : checked.error().message;
+    return checked ? "" : message_with_code(checked.error());
   }
   [[nodiscard]] std::vector<std::string> differences(const Inventories& reported) const {
     return describe_differences(cluster, attribute_containers(cluster, reported));
@@ -146,12 +147,12 @@ TEST(AddressMap, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   Nodes nodes;
   EXPECT_EQ(nodes.claims(), "");
   std::swap(nodes.had[0], nodes.had[2]);
-  EXPECT_THAT(nodes.claims(), AllOf(HasSubstr("10.66.1.1 is listed for node a1 (zone a, cluster.toml:10:1), but b1 "
-                                              "(zone b, cluster.toml:12:1) has it;"),
+  EXPECT_THAT(nodes.claims(), AllOf(is_refusal(RefusalCode::kAddressMisplaced, "10.66.1.1",
+                                               "a1 (zone a, cluster.toml:10:1)", "b1 (zone b"),
                                     HasSubstr("10.66.2.1 is listed for node b1"), HasSubstr("a1 (zone a")));
   std::swap(nodes.had[0], nodes.had[2]);
   nodes.had[2].emplace_back("10.66.1.1", "lo");
-  EXPECT_THAT(nodes.claims(), HasSubstr("but b1 (zone b, cluster.toml:12:1) has it as well"));
+  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kAddressMisplaced, "b1 (zone b, cluster.toml:12:1)", "as well"));
   nodes.had[2].pop_back();
 
   nodes.cluster.nodes[5].addresses.push_back(*IpPrefix::parse("10.60.0.0/16"));
@@ -159,7 +160,7 @@ TEST(AddressMap, RefusesAFileThatGivesAnAddressToTheWrongNode) {
   nodes.had[5].emplace_back("10.60.9.9", "cni0");
   EXPECT_EQ(nodes.claims(), "") << "its own containers";
   nodes.had[1].emplace_back("10.60.9.8", "eth0");
-  EXPECT_THAT(nodes.claims(), HasSubstr("10.60.9.8 of 10.60.0.0/16 is listed for node c2"));
+  EXPECT_THAT(nodes.claims(), is_refusal(RefusalCode::kAddressMisplaced, "10.60.9.8 of 10.60.0.0/16", "node c2"));
 
   const Inventories reported = nodes.inventories();
   const auto plan =

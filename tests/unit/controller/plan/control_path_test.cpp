@@ -1,5 +1,6 @@
 #include "controller/plan/control_path.h"
 
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -12,7 +13,7 @@ class ControlPathTest : public testing::Test {
     tried.disconnects_agents = disconnects_;
     const Plan made = make_plan({.cluster = cluster_, .experiment = tried, .variables = {}}).value();
     const Status checked = check_control_path(cluster_, made, path);
-    EXPECT_TRUE(checked || checked.error().code == ErrorCode::kRefused);
+    EXPECT_TRUE(checked || checked.error().refusal == RefusalCode::kControllerAffected);
     return checked.has_value();
   }
   static Fault isolation(const std::string& side) { return test::fault(FaultKind::kPartition, side, "!" + side); }

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -74,12 +75,12 @@ TEST(Disconnection, RejectsLaterFaultsThatDependOnALeader) {
   const auto plan_with = [&](std::vector<Phase> phases) {
     const Experiment experiment = severing(std::move(phases));
     const auto plan = make_plan({.cluster = cluster, .experiment = experiment, .variables = {}, .live = &live});
-    return plan ? std::string() : plan.error().message;
+    return plan ? std::string() : message_with_code(plan.error());
   };
   const Phase led = phase("led", "30s", {fault(FaultKind::kPartition, "node_of(leader(store))", "zone:a")});
   EXPECT_EQ(plan_with({led}), "");
   EXPECT_THAT(plan_with({phase("cut", "30s", {cut_off("zone:b")}), phase("calm", "5s"), led}),
-              HasSubstr("the current leader when phase 'led' begins"));
+              test::is_refusal(RefusalCode::kNeedsConnection, "'led'"));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "agent/base/prefix_map.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -38,17 +39,17 @@ zone = "c"
 // Returns, for a1, b1 and c1, the addresses whose packets their gates treat on the way out, or the error.
 std::string lost_by_nodes(const std::string& fault, const std::string& select = "") {
   const auto cluster = parse_cluster(kWithExternals, "cluster.toml");
-  if (!cluster) return cluster.error().message;
+  if (!cluster) return message_with_code(cluster.error());
   const auto experiment =
       parse_experiment("title = 't'\n" + select + "\n[[phase]]\nname = 'baseline'\nlasts = '5s'\n" +
                            "[[phase]]\nname = 'off'\nlasts = '10s'\n[[phase.fault]]\n" + fault +
                            "\n[[phase]]\nname = 'recovery'\nlasts = '5s'\n[[expect]]\nid = 'x'\nduring = 'off'\n"
                            "always = 'max(net.reachable) == 1'\n",
                        "experiment.toml");
-  if (!experiment) return experiment.error().message;
-  if (const Status fits = check_against(*experiment, *cluster); !fits) return fits.error().message;
+  if (!experiment) return message_with_code(experiment.error());
+  if (const Status fits = check_against(*experiment, *cluster); !fits) return message_with_code(fits.error());
   const auto plan = test::plan_of(*cluster, *experiment);
-  if (!plan) return plan.error().message;
+  if (!plan) return message_with_code(plan.error());
   EXPECT_THAT(describe_plan(*plan, *cluster, *experiment), testing::HasSubstr("external lb"));
   EXPECT_THAT(plan_to_json(*plan, *cluster), testing::HasSubstr("external lb"));
   PrefixMap<GroupId> groups;
@@ -85,13 +86,13 @@ TEST(Externals, TheExperimentCanKeepOneReachable) {
   EXPECT_EQ(partition_of(sides, "externals = { lb = 'reachable' }"), "a1: in-b db; b1: a2 in-a; c1: a2 in-a");
   EXPECT_EQ(partition_of(sides, "externals = 'zone:a'"), "a1: in-b db; b1: a2 in-a lb; c1: a2 in-a lb");
   EXPECT_THAT(partition_of(sides, "externals = { db = 'reachable' }"),
-              testing::HasSubstr("no [[external]] 'db' without a zone"));
+              test::is_refusal(RefusalCode::kExternalSideUnknown, "'db'"));
   EXPECT_THAT(partition_of(sides, "externals = 'zone:b'"), testing::HasSubstr("is not a side"));
 }
 
 TEST(Externals, WithoutAClearlyIsolatedSideTheExperimentMustSay) {
   for (const char* sides : {"'zone:a', 'zone:b'", "'zone:a', 'zone:b', 'zone:c'"}) {
-    EXPECT_THAT(partition_of(sides), testing::HasSubstr("which side loses external 'lb'"));
+    EXPECT_THAT(partition_of(sides), test::is_refusal(RefusalCode::kExternalSideUnknown, "'lb'"));
   }
   EXPECT_EQ(partition_of("'zone:a', 'zone:b'", "externals = 'unreachable'"), "a1: in-b lb; b1: a2 in-a lb; c1:");
 }
@@ -103,8 +104,9 @@ TEST(Externals, OnlyTheWordOutsideSelectsIt) {
   EXPECT_EQ(lost_by_nodes("kind = 'one-way'\nfrom = 'zone:c'\nto = 'world'", "[select]\nworld = 'outside'"),
             "a1:; b1:; c1: lb customer");
   EXPECT_THAT(partition_of("'zone:a | outside', 'zone:b | outside'"),
-              testing::HasSubstr("two sides of the fault contain outside"));
-  EXPECT_THAT(lost_by_nodes("kind = 'kill'\nnodes = 'zone:a | outside'"), testing::HasSubstr("processes of 'outside'"));
+              test::is_refusal(RefusalCode::kSidesOverlap, "outside"));
+  EXPECT_THAT(lost_by_nodes("kind = 'kill'\nnodes = 'zone:a | outside'"),
+              test::is_refusal(RefusalCode::kFaultNotEnforceable, "'outside'"));
 }
 
 TEST(Externals, AZoneWithoutPowerLosesEverythingAndTakesItsExternalsAlong) {
@@ -114,13 +116,13 @@ TEST(Externals, AZoneWithoutPowerLosesEverythingAndTakesItsExternalsAlong) {
 TEST(Externals, AnImpairmentInsideAZoneIncludesItsSubnets) {
   EXPECT_EQ(lost_by_nodes("kind = 'impair'\ninside = 'zone:a'\ndelay = '200ms'"), "a1: a2 in-a; b1:; c1:");
   EXPECT_THAT(lost_by_nodes("kind = 'impair'\ninside = 'node:c1'\ndelay = '200ms'"),
-              testing::HasSubstr("none of its packets passes a node with an agent"));
+              test::is_refusal(RefusalCode::kFaultNotEnforceable));
 }
 
 TEST(Externals, APrefixHasOneOwner) {
   const auto error = [](const std::string& keys) {
     const auto cluster = parse_cluster(std::string(kWithExternals) + "[[external]]\nname = 'x'\n" + keys, "c.toml");
-    return cluster ? std::string() : cluster.error().message;
+    return cluster ? std::string() : message_with_code(cluster.error());
   };
   EXPECT_EQ(error("addresses = ['0.0.0.0/0']"), "");
   EXPECT_THAT(error("addresses = ['10.66.1.0/24']"), testing::HasSubstr("listed on line 8"));

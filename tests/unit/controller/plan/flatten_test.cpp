@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 
 #include "controller/plan/scopes.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -69,7 +70,7 @@ std::string refusal(std::vector<Fault> faults) {
   const auto plan = plan_of(three_zones(), experiment({phase("x", "10s", std::move(faults))}));
   if (plan) return "planned";
   EXPECT_EQ(plan.error().code, ErrorCode::kInput);
-  return plan.error().message;
+  return message_with_code(plan.error());
 }
 
 TEST(Flatten, DelaysThatMeetAddUp) {
@@ -99,7 +100,7 @@ TEST(Flatten, ScopesThatNoPacketSharesStandSideBySide) {
   two.scope.protocol = IPPROTO_TCP;
   two.position.line = 30;
   const std::string message = refusal({first, two});
-  EXPECT_THAT(message, HasSubstr("a packet can match both"));
+  EXPECT_THAT(message, test::is_refusal(RefusalCode::kFaultsConflict));
   EXPECT_THAT(message, HasSubstr("experiment.toml:20:1"));
   EXPECT_THAT(message, HasSubstr("experiment.toml:30:1"));
   two.after = 5s;
@@ -146,7 +147,7 @@ TEST(Flatten, OnlyOneFlapsAtATime) {
   Fault two = first;
   two.period = 3s;
   two.position.line = 30;
-  EXPECT_THAT(refusal({first, two}), HasSubstr("flaps while"));
+  EXPECT_THAT(refusal({first, two}), test::is_refusal(RefusalCode::kFaultsConflict, "flaps"));
   // Cuts may: either is enough.
   first.kind = two.kind = FaultKind::kPartition;
   first.one_way = two.one_way = false;
@@ -262,26 +263,26 @@ TEST(Combine, LossesAreIndependentAndTheLowerRateHolds) {
 TEST(Combine, RefusesWhatOneQueueCannotDo) {
   const auto problem = [](const Impairment& first, const Impairment& second) {
     const auto both = combine(first, second);
-    return both ? "combined" : both.error().message;
+    return both ? "combined" : message_with_code(both.error());
   };
   Impairment chain;
   chain.loss = {LossModel::Kind::kGilbertElliott, {0.1, 0.2, 0.5, 0.01}};
-  EXPECT_THAT(problem(chain, chain), HasSubstr("a stateful or correlated loss model"));
+  EXPECT_THAT(problem(chain, chain), test::is_refusal(RefusalCode::kFaultsConflict, "stateful"));
   Impairment state = chain;
   state.loss = {LossModel::Kind::kFourState, {0.1, 0.2}};
   Impairment random;
   random.loss = {LossModel::Kind::kRandom, {0.1}};
-  EXPECT_THAT(problem(state, random), HasSubstr("4-state"));
+  EXPECT_THAT(problem(state, random), test::is_refusal(RefusalCode::kFaultsConflict, "4-state"));
   Impairment correlated = random;
   correlated.loss.parameters[1] = 0.5;
-  EXPECT_THAT(problem(correlated, random), HasSubstr("correlated"));
+  EXPECT_THAT(problem(correlated, random), test::is_refusal(RefusalCode::kFaultsConflict, "correlated"));
   Impairment normal;
   normal.delay = 10ms;
   normal.jitter = 1ms;
   normal.distribution = Distribution::kNormal;
   Impairment pareto = normal;
   pareto.distribution = Distribution::kPareto;
-  EXPECT_THAT(problem(normal, pareto), HasSubstr("differ in distribution"));
+  EXPECT_THAT(problem(normal, pareto), test::is_refusal(RefusalCode::kFaultsConflict, "distribution"));
   EXPECT_EQ(problem(normal, normal), "combined");
   Impairment plain;
   plain.delay = 5ms;

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "controller/plan/blast.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -66,7 +67,7 @@ TEST(Blast, MastersWithoutAnAdapterAreAQuorum) {
   two_die.limits.quorum_loss = false;
   const auto refused = plan_of(cluster, two_die);
   ASSERT_FALSE(refused);
-  EXPECT_THAT(refused.error().message, HasSubstr("no majority of role:master"));
+  EXPECT_THAT(message_with_code(refused.error()), test::is_refusal(RefusalCode::kQuorumAtRisk, "role:master"));
   add_system(cluster, "zk", "role:master");
   EXPECT_THAT(at_risk(cluster, cut_once({apart})), ElementsAre("store", "zk"));
 }
@@ -79,13 +80,14 @@ TEST(Blast, TooManyZonesAreRefusedWithTheWayOut) {
   const auto plan = plan_of(cluster, wide);
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(plan.error().message, HasSubstr("cut off 2 zones (a, b)"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kTooManyZones, "2 zones (a, b)"));
   EXPECT_THAT(plan.error().message, HasSubstr("max_zones_cut = 2"));
   wide.limits.max_zones_cut = 2;
   EXPECT_TRUE(plan_of(cluster, wide));
   Experiment experiment = cut_once({fault(FaultKind::kPartition, "zone:a", "!zone:a")});
   experiment.limits.max_zones_cut = 0;
-  EXPECT_THAT(plan_of(cluster, experiment).error().message, HasSubstr("cut off 1 zone (a)"));
+  EXPECT_THAT(message_with_code(plan_of(cluster, experiment).error()),
+              test::is_refusal(RefusalCode::kTooManyZones, "1 zone (a)"));
 }
 
 TEST(Quorum, OneOfThreeZonesMayGo) {
@@ -167,7 +169,7 @@ TEST(Quorum, LossIsRefusedUnlessItIsMeant) {
   const auto plan = plan_of(cluster, loss);
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(plan.error().message, HasSubstr("no majority of zk"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kQuorumAtRisk, "zk"));
   EXPECT_THAT(plan.error().message, HasSubstr("quorum_loss = true"));
   loss.limits.quorum_loss = true;
   EXPECT_TRUE(plan_of(cluster, loss));

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "agent/base/capability.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -70,8 +71,8 @@ TEST(Placement, OneSideMustHaveAnAgent) {
   const auto plan = plan_of(cluster, during({fault(FaultKind::kPartition, "zone:a", "zone:b")}));
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kInput);
-  EXPECT_THAT(plan.error().message,
-              HasSubstr("experiment.toml:20:1: cannot inject the fault: neither a1 nor b1, b2 has"));
+  EXPECT_THAT(message_with_code(plan.error()),
+              test::is_refusal(RefusalCode::kFaultNotEnforceable, "experiment.toml:20:1", "a1", "b1, b2"));
 }
 
 TEST(Placement, ACrossSectionIsDividedOverTheSendersAndTheirPeers) {
@@ -90,7 +91,7 @@ TEST(Placement, ACrossSectionIsDividedOverTheSendersAndTheirPeers) {
   fault.cross_section_bps = 20'000;
   const auto small = plan_of(three_zones(), during({fault}));
   ASSERT_FALSE(small);
-  EXPECT_THAT(small.error().message, HasSubstr("leaves 5000 bit/s for each node"));
+  EXPECT_THAT(message_with_code(small.error()), test::is_refusal(RefusalCode::kRateTooLow, "5000 bit/s"));
 }
 
 TEST(Placement, ZoneDownCutsTheZoneFromAllAndFromItself) {
@@ -129,7 +130,7 @@ TEST(Placement, TooManyQueuesAreRefused) {
   const auto plan = plan_of(cluster, during(std::move(faults)));
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(plan.error().message, HasSubstr("a node like a1 would need 1200 queues"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kScheduleTooLarge, "a1", "1200 queues"));
 }
 
 std::string lacking(const std::vector<Fault>& faults, const std::set<std::string>& present,
@@ -139,7 +140,7 @@ std::string lacking(const std::vector<Fault>& faults, const std::set<std::string
   const auto plan = make_plan({cluster, experiment, {}, nullptr, capabilities});
   if (plan) return "";
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused) << plan.error().message;
-  return plan.error().message;
+  return message_with_code(plan.error());
 }
 
 TEST(Capabilities, NodesThatLosePacketsByBeingArmedAreNamed) {
@@ -148,7 +149,7 @@ TEST(Capabilities, NodesThatLosePacketsByBeingArmedAreNamed) {
   std::vector<std::set<std::string>> capabilities(cluster.nodes.size(), {capability::kGate, capability::kTcx});
   const auto describe = [&] {
     const auto plan = make_plan({cluster, experiment, {}, nullptr, capabilities});
-    return plan ? describe_plan(*plan, cluster, experiment) : plan.error().message;
+    return plan ? describe_plan(*plan, cluster, experiment) : message_with_code(plan.error());
   };
   EXPECT_THAT(describe(), Not(HasSubstr("Attaching")));
   capabilities[1].erase(capability::kTcx);
@@ -161,25 +162,28 @@ TEST(Capabilities, AreNamedWithNodeAndPurpose) {
   EXPECT_EQ(lacking(delay, {kGate, kQueues, kNetem}), "");
   EXPECT_EQ(lacking(delay, {kGate, kDelayLine}), "");
   EXPECT_THAT(lacking(delay, {kGate, kQueues, kHtb}),
-              HasSubstr("a1, a2, b1, b2: no netem and no delay-line, which a delay of packets that "
-                        "it sends needs"));
+              test::is_refusal(RefusalCode::kCapabilityMissing, "a1, a2, b1, b2: no netem", "no delay-line", "sends"));
   EXPECT_THAT(lacking(delay, {kGate, kDelayLine}, without_agents("b")),
-              HasSubstr("a1, a2: no netem, which a delay of packets that it receives needs"));
+              test::is_refusal(RefusalCode::kCapabilityMissing, "a1, a2: no netem,", "receives"));
   Impairment rate;
   rate.rate_bps = 1'000'000;
   EXPECT_EQ(lacking({impair(rate)}, {kGate, kQueues, kHtb}), "");
-  EXPECT_THAT(lacking({impair(rate)}, {kGate, kQueues}), HasSubstr("no htb, which a rate needs"));
-  EXPECT_THAT(lacking({impair(rate)}, {kGate, kHtb}), HasSubstr("no queues, which a rate needs"));
+  EXPECT_THAT(lacking({impair(rate)}, {kGate, kQueues}),
+              test::is_refusal(RefusalCode::kCapabilityMissing, "no htb", "rate"));
+  EXPECT_THAT(lacking({impair(rate)}, {kGate, kHtb}),
+              test::is_refusal(RefusalCode::kCapabilityMissing, "no queues", "rate"));
   Impairment corrupt;
   corrupt.corrupt = 0.1;
-  EXPECT_THAT(lacking({impair(corrupt)}, {kGate, kDelayLine}), HasSubstr("no netem, which corrupt needs"));
+  EXPECT_THAT(lacking({impair(corrupt)}, {kGate, kDelayLine}),
+              test::is_refusal(RefusalCode::kCapabilityMissing, "no netem", "corrupt"));
   Impairment loss;
   loss.loss = {LossModel::Kind::kRandom, {0.1}};
   EXPECT_EQ(lacking({impair(loss)}, {kGate}), "");
   Fault reject = fault(FaultKind::kPartition, "zone:a", "zone:b");
   EXPECT_EQ(lacking({reject}, {kGate}), "");
   reject.reject = true;
-  EXPECT_THAT(lacking({reject}, {kGate}), HasSubstr("no reject, which reject = true needs"));
+  EXPECT_THAT(lacking({reject}, {kGate}),
+              test::is_refusal(RefusalCode::kCapabilityMissing, "no reject", "reject = true"));
 }
 
 TEST(Capabilities, OfProcessesOutsideATestbed) {
@@ -189,9 +193,10 @@ TEST(Capabilities, OfProcessesOutsideATestbed) {
   add_system(cluster, "zk", "role:master");
   cluster.systems[0].units = {{"", "zookeeper.service"}};
   const Fault pause = fault(ProcessVerb::kPause, "node:b1");
-  EXPECT_THAT(lacking({pause}, {kGate, kSystemd}, cluster), HasSubstr("b1: no freezer, which pause needs"));
+  EXPECT_THAT(lacking({pause}, {kGate, kSystemd}, cluster),
+              test::is_refusal(RefusalCode::kCapabilityMissing, "b1: no freezer", "pause"));
   EXPECT_THAT(lacking({pause}, {kGate, kFreezer}, cluster),
-              HasSubstr("b1: no systemd, which a process fault on a systemd unit needs"));
+              test::is_refusal(RefusalCode::kCapabilityMissing, "b1: no systemd", "unit"));
   EXPECT_EQ(lacking({pause}, {kGate, kFreezer, kSystemd}, cluster), "");
   EXPECT_EQ(lacking({fault(ProcessVerb::kKill, "node:b1")}, {kGate, kSystemd}, cluster), "");
 }
@@ -205,16 +210,18 @@ TEST(Capabilities, WorkloadsNeedTheirProgramWhereTheyRun) {
   const auto refusal = [&](Workload workload) {
     experiment.workloads = {std::move(workload)};
     const auto plan = make_plan({cluster, experiment, {}, nullptr, capabilities});
-    return plan ? "" : plan.error().message;
+    return plan ? "" : message_with_code(plan.error());
   };
   Workload writes;
   writes.system = "zk";
-  EXPECT_THAT(refusal(writes), HasSubstr("a1: no zonequake-load, which [[workload]] needs"));
+  EXPECT_THAT(refusal(writes),
+              test::is_refusal(RefusalCode::kCapabilityMissing, "a1: no zonequake-load", "[[workload]]"));
   Workload bulk;
   bulk.kind = WorkloadKind::kBulk;
   bulk.from = selector("zone:a");
   bulk.to = selector("zone:b");
-  EXPECT_THAT(refusal(bulk), HasSubstr("a1: no zonequake-load"));
+  EXPECT_THAT(refusal(bulk),
+              test::is_refusal(RefusalCode::kCapabilityMissing, "a1: no zonequake-load", "[[workload]]"));
   std::swap(bulk.from, bulk.to);
   EXPECT_EQ(refusal(bulk), "") << "the receiving agent needs nothing";
 }
@@ -247,11 +254,11 @@ TEST(Processes, ANodeIsActedUponByOneFaultAtATime) {
   cluster.systems[1].kind = "etcd";
   const auto plan = [&](const Fault& first, const Fault& second) {
     const auto made = plan_of(cluster, during({first, second}));
-    return made ? "planned" : made.error().message;
+    return made ? "planned" : message_with_code(made.error());
   };
   Fault kill = fault(ProcessVerb::kKill, "zone:b");
   Fault pause = fault(ProcessVerb::kPause, "node:b1", {}, 2s);
-  EXPECT_THAT(plan(kill, pause), HasSubstr("act on processes of b1 at the same time"));
+  EXPECT_THAT(plan(kill, pause), test::is_refusal(RefusalCode::kFaultsConflict, "b1"));
   kill.lasts = 2s;
   EXPECT_EQ(plan(kill, pause), "planned");
   kill.lasts.reset();
@@ -259,7 +266,7 @@ TEST(Processes, ANodeIsActedUponByOneFaultAtATime) {
   pause.system = "etcd";
   EXPECT_EQ(plan(kill, pause), "planned");
   pause.system = "zookeeper";  // the kind of the same
-  EXPECT_THAT(plan(kill, pause), HasSubstr("act on processes of b1"));
+  EXPECT_THAT(plan(kill, pause), test::is_refusal(RefusalCode::kFaultsConflict, "b1"));
   // Equal ones are one.
   const Fault down = fault(FaultKind::kZoneDown, "zone:b");
   const auto twice = plan_of(cluster, during({fault(ProcessVerb::kKill, "node:b1"), down}));
@@ -326,17 +333,17 @@ TEST(Times, AFaultFitsIntoItsPhases) {
   Fault late = fault(FaultKind::kPartition, "zone:a", "zone:b", 10s);
   const auto message = [](const Fault& fault) {
     const auto plan = plan_of(three_zones(), during({fault}));
-    return plan ? "planned" : plan.error().message;
+    return plan ? "planned" : message_with_code(plan.error());
   };
-  EXPECT_THAT(message(late), HasSubstr("begins 10s after the start of phase 'x', which lasts only"));
+  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kFaultOutsidePhase, "begins 10s", "'x'"));
   late.after = 5s;
   late.lasts = 6s;
-  EXPECT_THAT(message(late), HasSubstr("phase 'x' ends 5s after its start"));
+  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kFaultOutsidePhase, "'x' ends 5s"));
   late.lasts = 5s;
   EXPECT_EQ(message(late), "planned");
   late.lasts.reset();
   late.through = "z";
-  EXPECT_THAT(message(late), HasSubstr("no later phase 'z'"));
+  EXPECT_THAT(message(late), test::is_refusal(RefusalCode::kFaultOutsidePhase, "'z'"));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -12,7 +13,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-std::string message_of(const Result<Plan>& plan) { return plan ? "planned" : plan.error().message; }
+std::string message_of(const Result<Plan>& plan) { return plan ? "planned" : message_with_code(plan.error()); }
 
 TEST(Plan, PartitionDropsBothDirectionsOnBothSides) {
   const Cluster cluster = three_zones();
@@ -165,25 +166,25 @@ TEST(Plan, RefusesWhatCannotBePlanned) {
   expectation.tolerate.time = 5_sec;
   const std::vector<Case> cases{
       {experiment({phase("x", "5s", {fault(FaultKind::kPartition, "zone:a", "!zone:b")})}),
-       {"experiment.toml:20:1", "share a1, a2"}},
+       {"experiment.toml:20:1", "a1, a2", "[sides-overlap]"}},
       {experiment({phase("x", "5s", {fault(FaultKind::kPartition, "zone:a & zone:b", "zone:c")})}),
-       {"experiment.toml:7:3", "zone:a & zone:b", "selects no node"}},
+       {"experiment.toml:7:3", "zone:a & zone:b", "[nothing-selected]"}},
       {experiment({phase("x", "5s", {fault(FaultKind::kOneWay, "zone:a")})}),
-       {"experiment.toml:20:1", "names no nodes"}},
-      {empty_selection, {"no-nodes", "is empty"}},
+       {"experiment.toml:20:1", "[nothing-selected]"}},
+      {empty_selection, {"no-nodes", "[nothing-selected]"}},
       {experiment({phase("x", "no_such_timer + 5s")}),
        {"phase 'x'", "experiment.toml:9:10", "no_such_timer", "reschedule_max"}},
-      {experiment({phase("x", "5s - 5s")}), {"phase 'x'", "0 s"}},
-      {experiment({phase("x", "8000h + 8000h")}), {"phase 'x'", "less than a year"}},
-      {forgiving, {"could never be refuted", "violations of 5s", "phase 'x' lasts 5s"}},
+      {experiment({phase("x", "5s - 5s")}), {"phase 'x'", "0 s", "[phase-length]"}},
+      {experiment({phase("x", "8000h + 8000h")}), {"phase 'x'", "[phase-length]"}},
+      {forgiving, {"[never-refutable]", "violations of 5s", "phase 'x' lasts 5s"}},
       {experiment({phase("x", "5s", {fault(ProcessVerb::kKill, "zone:a", {}, 5_sec)})}),
-       {"lasts only 5s", "phase 'x'"}},
+       {"[fault-outside-phase]", "5s", "phase 'x'"}},
   };
   for (const Case& each : cases) {
     const auto plan = plan_of(cluster, each.experiment, {{"reschedule_max", 1}});
     ASSERT_FALSE(plan) << each.says.front();
     EXPECT_EQ(plan.error().code, ErrorCode::kInput) << plan.error().message;
-    for (const char* part : each.says) EXPECT_THAT(plan.error().message, HasSubstr(part));
+    for (const char* part : each.says) EXPECT_THAT(message_of(plan), HasSubstr(part));
   }
 }
 
@@ -200,22 +201,22 @@ TEST(Plan, RefusesAnExpectationOfASignalThatIsTooSlowForItsPhase) {
   const auto said = [&] { return message_of(plan_of(cluster, cut)); };
   EXPECT_EQ(said(), "planned");
   good.tolerate.time = 7_sec;
-  EXPECT_THAT(said(), HasSubstr("violations of 7s are tolerated"));
+  EXPECT_THAT(said(), test::is_refusal(RefusalCode::kNeverRefutable, "7s", "'shop'"));
   good.tolerate = {};
   good.tolerate.share = 0.9;
-  EXPECT_THAT(said(), HasSubstr("violations of 7.2s are tolerated"));
+  EXPECT_THAT(said(), test::is_refusal(RefusalCode::kNeverRefutable, "7.2s"));
   good.tolerate = {.time = 8_sec};
-  EXPECT_THAT(said(), HasSubstr("`tolerate` allows violations of 8s"));
+  EXPECT_THAT(said(), test::is_refusal(RefusalCode::kNeverRefutable, "`tolerate`", "8s"));
   good.tolerate = {};
   cut.phases[1].faults = {fault(FaultKind::kPartition, "zone:a", "!zone:a")};
   cut.phases[1].faults[0].lasts = 2_sec;
   EXPECT_EQ(said(), "planned");
   shop.every = 3_sec;
-  EXPECT_THAT(said(), HasSubstr("without any check during a fault"));
+  EXPECT_THAT(said(), test::is_refusal(RefusalCode::kNeverRefutable, "`every`", "fault"));
   cut.phases[1].faults.clear();
   shop.timeout = 10_sec;
   EXPECT_THAT(said(), testing::AllOf(HasSubstr("experiment.toml:30:1"), HasSubstr("cluster.toml:15:1"),
-                                     HasSubstr("timeout 10s"), HasSubstr("make the phase longer")));
+                                     HasSubstr("timeout 10s"), test::is_refusal(RefusalCode::kNeverRefutable)));
   shop.timeout = 1_sec;
   shop.every = 10_sec;
   EXPECT_THAT(said(), HasSubstr("every 10s"));
@@ -239,7 +240,7 @@ TEST(Plan, RefusesReachabilityAsEvidenceOfAShortFault) {
   partition.on = 2_sec;
   EXPECT_EQ(message_of(plan_of(three_zones(), flapping)), "planned");
   partition.on = 1_sec;
-  EXPECT_THAT(message_of(plan_of(three_zones(), flapping)), HasSubstr("use net.loss"));
+  EXPECT_THAT(message_of(plan_of(three_zones(), flapping)), test::is_refusal(RefusalCode::kNeverRefutable, "net.loss"));
 }
 
 TEST(Plan, RefusesToEndWithDeadNodes) {
@@ -248,7 +249,7 @@ TEST(Plan, RefusesToEndWithDeadNodes) {
   kills.phases.back().faults.push_back(fault(ProcessVerb::kKill, "node:c1"));
   const auto plan = plan_of(cluster, kills);
   ASSERT_FALSE(plan);
-  EXPECT_THAT(plan.error().message, HasSubstr("leaves c1 dead"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kFaultOutsidePhase, "c1"));
 }
 
 TEST(Plan, RefusesMoreWindowsThanTheKernelHolds) {
@@ -265,7 +266,7 @@ TEST(Plan, RefusesMoreWindowsThanTheKernelHolds) {
   const auto plan = plan_of(cluster, flapping(kMaxSegments + 1));
   ASSERT_FALSE(plan);
   EXPECT_EQ(plan.error().code, ErrorCode::kRefused);
-  EXPECT_THAT(plan.error().message, HasSubstr("65 fault schedule segments"));
+  EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kScheduleTooLarge, "65"));
 }
 
 TEST(Plan, RefusesAddressesOfTwoNodesThatOverlap) {
@@ -275,7 +276,7 @@ TEST(Plan, RefusesAddressesOfTwoNodesThatOverlap) {
     const auto plan = plan_of(cluster, experiment({}));
     ASSERT_FALSE(plan) << clash;
     EXPECT_EQ(plan.error().code, ErrorCode::kInput);
-    EXPECT_THAT(plan.error().message, HasSubstr("overlaps"));
+    EXPECT_THAT(message_with_code(plan.error()), test::is_refusal(RefusalCode::kAddressesOverlap));
     EXPECT_THAT(plan.error().message, HasSubstr("c3"));
   }
   // Nested prefixes of one node are fine, and a sibling in between does not confuse the check.
@@ -327,7 +328,7 @@ TEST(Plan, AFaultCanBeOfOneOfSeveralNetworks) {
   lost.scope.network = 3;
   const auto none = plan_of(cluster, experiment({phase("lost", "5s", {lost})}));
   ASSERT_FALSE(none);
-  EXPECT_THAT(none.error().message, HasSubstr("node 'a' has no address in it"));
+  EXPECT_THAT(message_with_code(none.error()), test::is_refusal(RefusalCode::kNothingSelected, "node 'a'"));
 }
 
 }  // namespace

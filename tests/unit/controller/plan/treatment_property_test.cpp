@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/naive_faults.h"
 
 namespace zq {
@@ -265,14 +266,10 @@ TEST(TreatmentProperty, EveryPacketGetsWhatTheFaultsSayTogether) {
     const auto plan = plan_of(world.cluster, world.experiment);
     if (!plan) {
       // Only documented reasons may refuse a plan.
-      bool known = false;
-      for (const char* reason :
-           {"cannot be combined", "a packet can match both", "flaps while", "has an agent", "act on processes of"}) {
-        if (plan.error().message.find(reason) == std::string::npos) continue;
-        known = true;
-        ++refused[reason];
-      }
-      ASSERT_TRUE(known) << plan.error().message;
+      const auto code = plan.error().refusal;
+      ASSERT_TRUE(code == RefusalCode::kFaultsConflict || code == RefusalCode::kFaultNotEnforceable)
+          << plan.error().message;
+      ++refused[std::string(type_of(*code).code)];
       continue;
     }
     ++planned_worlds;

@@ -5,6 +5,7 @@
 #include "controller/plan/pod_tracker.h"
 #include "controller/run/process_schedule.h"
 #include "controller/systems/registry.h"
+#include "tests/support/refusal.h"
 #include "tests/unit/controller/plan/plan_builder.h"
 
 namespace zq {
@@ -33,9 +34,9 @@ class PodFaults : public testing::Test {
                       .capabilities = std::vector(cluster_.nodes.size(), able_),
                       .pods = reading_});
   }
-  std::optional<ErrorCode> refusal(std::vector<Fault> faults) {
+  std::optional<RefusalCode> refusal(std::vector<Fault> faults) {
     const auto made = planned(std::move(faults));
-    return made ? std::nullopt : std::optional(made.error().code);
+    return made ? std::nullopt : std::optional(made.error().refusal.value());
   }
   std::string steps_for(const Fault& fault) {
     const auto all = schedule_processes(cluster_, planned({fault}).value(), false, targets_of_systems(cluster_));
@@ -76,11 +77,11 @@ TEST_F(PodFaults, APartitionOfPodsRisksNoQuorum) {
   cut_.more.push_back(test::selector("zone:b"));
   EXPECT_EQ(planned({cut_}).value().segments().front()->scope.pod_set, 1);
   cut_.pods = {};
-  EXPECT_EQ(refusal({cut_}), ErrorCode::kRefused);
+  EXPECT_EQ(refusal({cut_}), RefusalCode::kQuorumAtRisk);
 }
 
 TEST_F(PodFaults, OnlyMastersCountTowardsTheQuorum) {
-  EXPECT_EQ(refusal({stop_of("etcd", "all")}), ErrorCode::kRefused);
+  EXPECT_EQ(refusal({stop_of("etcd", "all")}), RefusalCode::kQuorumAtRisk);
   for (Node& node : cluster_.nodes) node.roles = {"agent"};
   EXPECT_EQ(refusal({test::fault(ProcessVerb::kStop, "all")}), std::nullopt);
 }
@@ -97,17 +98,17 @@ TEST_F(PodFaults, AServicePortMeansItsTargetPorts) {
 
 TEST_F(PodFaults, PodsThatCannotBeHitAloneAreRefused) {
   pods()[0].host_network = true;
-  EXPECT_EQ(refusal({cut_}), ErrorCode::kRefused);
+  EXPECT_EQ(refusal({cut_}), RefusalCode::kPodProtected);
   EXPECT_FALSE(track(1));
   EXPECT_EQ(refusal({kill_}), std::nullopt);
   for (const auto flag : {&SelectedPod::is_ours, &SelectedPod::control_plane}) {
     pods()[0].*flag = true;
-    EXPECT_EQ(refusal({kill_}), ErrorCode::kRefused);
+    EXPECT_EQ(refusal({kill_}), RefusalCode::kPodProtected);
     pods()[0].*flag = false;
   }
   pods().clear();
-  EXPECT_EQ(refusal({cut_}), ErrorCode::kInput);
-  EXPECT_EQ(refusal({kill_}), ErrorCode::kInput);
+  EXPECT_EQ(refusal({cut_}), RefusalCode::kNothingSelected);
+  EXPECT_EQ(refusal({kill_}), RefusalCode::kNothingSelected);
 }
 
 TEST_F(PodFaults, EachNeedsItsCapability) {
@@ -117,7 +118,7 @@ TEST_F(PodFaults, EachNeedsItsCapability) {
                                       {"host", test::fault(FaultKind::kZoneDown, "zone:c")}}) {
     EXPECT_EQ(refusal({variant}), std::nullopt) << name;
     able_.erase(name);
-    EXPECT_EQ(refusal({variant}), ErrorCode::kRefused) << name;
+    EXPECT_EQ(refusal({variant}), RefusalCode::kCapabilityMissing) << name;
     able_.insert(name);
   }
 }
@@ -127,8 +128,8 @@ TEST_F(PodFaults, ATargetIsAPodOrElseAUnit) {
   EXPECT_EQ(steps_for(stop_of("kubelet", "node:c2")), "c2 stop kubelet.service; c2 start kubelet.service; ");
   reading_.pods[{"kube-system", "component=kube-scheduler"}] = {{"kube-system/scheduler", "u2", "c1"}};
   EXPECT_EQ(steps_for(stop_of("kube-scheduler", "zone:c")), "c1 stop u2; c1 resume u2; ");
-  EXPECT_EQ(refusal({stop_of("kube-scheduler", "all")}), ErrorCode::kRefused) << "quorum";
-  EXPECT_EQ(refusal({stop_of("kublet", "all")}), ErrorCode::kInput);
+  EXPECT_EQ(refusal({stop_of("kube-scheduler", "all")}), RefusalCode::kQuorumAtRisk) << "quorum";
+  EXPECT_EQ(planned({stop_of("kublet", "all")}).error().code, ErrorCode::kInput);
 }
 
 TEST_F(PodFaults, OnlyFaultsOnTheSamePodConflict) {
@@ -136,7 +137,7 @@ TEST_F(PodFaults, OnlyFaultsOnTheSamePodConflict) {
   Fault other = test::fault(ProcessVerb::kPause, "all");
   other.pods.labels = "app=web";
   reading_.pods[other.pods] = pods();
-  EXPECT_EQ(refusal({kill_, other}), ErrorCode::kInput);
+  EXPECT_EQ(refusal({kill_, other}), RefusalCode::kFaultsConflict);
 }
 
 TEST_F(PodFaults, AnAddressCountsWhileTheSameContainerHasIt) {

@@ -11,6 +11,7 @@
 #include "controller/run/process_schedule.h"
 #include "controller/run/process_steps.h"
 #include "controller/systems/files.h"
+#include "tests/support/refusal.h"
 
 namespace zq {
 namespace {
@@ -165,7 +166,7 @@ TEST(ProcessSchedule, AFaultThatWouldMeetNoProcessIsRefused) {
     plan.processes = {step(verb, {1})};
     const auto idle = schedule_processes(cluster, plan, true, only_on_a1());
     ASSERT_FALSE(idle) << to_string(verb);
-    EXPECT_THAT(idle.error().message, HasSubstr("the testbed runs no process on a2"));
+    EXPECT_THAT(message_with_code(idle.error()), test::is_refusal(RefusalCode::kNothingSelected, "a2"));
     plan.processes = {step(verb, {0, 1})};
     const auto partial = schedule_processes(cluster, plan, true, only_on_a1());
     ASSERT_TRUE(partial) << partial.error().message;
@@ -180,7 +181,8 @@ TEST(ProcessSchedule, UncontrollableNodesAreRefused) {
   plan.processes = {step(ProcessVerb::kPause, {1})};
   const auto agentless = schedule_processes(cluster, plan, false, targets_of_systems(cluster));
   ASSERT_FALSE(agentless);
-  EXPECT_THAT(agentless.error().message, HasSubstr("a2: it has no agent; use a hook"));
+  EXPECT_THAT(message_with_code(agentless.error()),
+              test::is_refusal(RefusalCode::kFaultNotEnforceable, "a2", "[[hook]]"));
   EXPECT_FALSE(schedule_processes(cluster, plan, true, cgroup_of_node()));
   // `discover` writes systems without a unit.
   Cluster unnamed = cluster;
@@ -188,7 +190,8 @@ TEST(ProcessSchedule, UncontrollableNodesAreRefused) {
   plan.processes = {step(ProcessVerb::kKill, {0})};
   const auto nameless = schedule_processes(unnamed, plan, false, targets_of_systems(unnamed));
   ASSERT_FALSE(nameless) << "a system that went on would not be down";
-  EXPECT_THAT(nameless.error().message, HasSubstr("add unit = \"NAME.service\" to system 'store' at cluster.toml:8:1"));
+  EXPECT_THAT(message_with_code(nameless.error()),
+              test::is_refusal(RefusalCode::kFaultNotEnforceable, "unit = ", "'store'", "cluster.toml:8:1"));
   plan.processes = {hook_step({1})};
   EXPECT_TRUE(schedule_processes(cluster, plan, false, targets_of_systems(cluster)));
   plan.processes[0].hook = "nothing";

@@ -7,13 +7,13 @@
 #include "controller/run/process_schedule.h"
 #include "controller/systems/files.h"
 #include "controller/testbed/recipe.h"
+#include "tests/support/refusal.h"
 
 namespace zq {
 namespace {
 
 namespace fs = std::filesystem;
 using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
 
@@ -94,7 +94,8 @@ TEST(TestbedTargets, AreNotGuessed) {
   const auto unknown = find(0, "zookeeper");
   ASSERT_FALSE(unknown);
   EXPECT_EQ(unknown.error().code, ErrorCode::kInput);
-  EXPECT_THAT(unknown.error().message, HasSubstr("set system = \"zookeeper\" in their [[process]]"));
+  EXPECT_THAT(message_with_code(unknown.error()),
+              test::is_refusal(RefusalCode::kFaultNotEnforceable, "system = \"zookeeper\""));
   EXPECT_EQ(find(1, "zookeeper").error().code, ErrorCode::kNotFound) << "nothing runs there";
 }
 

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "experiments/format/refusal.h"
 #include "tests/unit/controller/systems/support.h"
 
 namespace zq::test {
@@ -52,7 +53,7 @@ class TopologyLabelsTest : public ::testing::Test {
   [[nodiscard]] std::string refusal(const std::vector<std::string>& zones) const {
     const Status checked = check_topology_labels(cluster_, say(zones));
     if (checked) return "";
-    EXPECT_EQ(checked.error().code, ErrorCode::kRefused);
+    EXPECT_EQ(checked.error().refusal, RefusalCode::kTopologyMismatch);
     return checked.error().message;
   }
 
