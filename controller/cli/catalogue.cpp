@@ -20,6 +20,7 @@
 #include "experiments/format/experiment/experiment_check.h"
 #include "experiments/format/experiment/fault_parse.h"
 #include "experiments/format/experiment/guide.h"
+#include "experiments/format/refusal.h"
 #include "results/report/table.h"
 
 namespace zq {
@@ -101,7 +102,10 @@ Result<std::vector<CatalogueEntry>> read_catalogue(const std::map<std::string, d
     ZQ_TRY(Experiment experiment, load_experiment(path));
     ZQ_TRY(CatalogueEntry entry, entry_of(std::move(experiment), timers));
     const Status placed = cluster == nullptr ? Status{} : plan_there(entry, *cluster, timers);
-    if (!placed) entry.why_not = reasons(placed.error().message);
+    if (!placed) {
+      entry.why_not = reasons(placed.error().message);
+      entry.refusal = placed.error().refusal;
+    }
     entries.push_back(std::move(entry));
   }
   if (entries.empty()) {
@@ -193,6 +197,7 @@ nlohmann::json as_json(const CatalogueEntry& entry, bool with_cluster) {
   if (!with_cluster) return document;
   document["runs"] = entry.blast.has_value();
   document["why_not"] = entry.why_not;
+  if (entry.refusal) document["refusal"] = type_of(*entry.refusal).code;
   if (entry.blast) {
     document["zones_cut"] = entry.blast->zones_cut;
     document["nodes_impaired"] = entry.blast->nodes_impaired.size();

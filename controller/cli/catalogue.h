@@ -25,6 +25,7 @@ struct CatalogueEntry {
   // If a cluster was given: either the blast radius, or the reasons why the experiment cannot run there.
   std::optional<BlastRadius> blast = {};
   std::vector<std::string> why_not = {};
+  std::optional<RefusalCode> refusal = {};  // the code of `why_not`
   // The nodes that were assumed to be leaders, if the blast radius depends on which node leads.
   std::vector<std::string> leaders = {};
 };

@@ -13,6 +13,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
+#include "experiments/format/refusal.h"
 #include "results/records/findings.h"
 #include "results/report/table.h"
 #include "results/verdict/expectations/judge.h"
@@ -40,6 +41,9 @@ std::vector<Explanation> explanations() {
   }
   for (const InvariantType& type : invariant_types()) {
     all.push_back({type.name, "invariant", to_string(type.of), type.cause, type.remedy});
+  }
+  for (const RefusalType& type : refusal_types()) {
+    all.push_back({type.code, "refusal", "refused", type.cause, type.remedy});
   }
   return all;
 }

@@ -23,6 +23,7 @@
 #include "experiments/format/experiment/experiment_parse.h"
 #include "experiments/format/experiment/seed.h"
 #include "experiments/format/inline_secrets.h"
+#include "experiments/format/refusal.h"
 #include "results/compare/selection.h"
 #include "results/report/table.h"
 #include "results/server/server.h"
@@ -271,7 +272,7 @@ Status confirm(bool yes, const std::string& question, const std::string& otherwi
 }
 
 int report_error(const Error& error) {
-  fmt::print(stderr, "zonequake: {}\n", error.message);
+  fmt::print(stderr, "zonequake: {}\n", message_with_code(error));
   return exit_code_of(error);
 }
 

@@ -166,7 +166,7 @@ Status ResultFiles::add(const Store& store, RunId run) {
 
 void ResultFiles::add(const Error& error) {
   // Redact secrets, because CI pipelines publish these files.
-  const Error published{error.code, redact_line(error.message)};
+  const Error published{error.code, redact_line(error.message), error.refusal};
   suites_.push_back(junit_suite(published, &junit_classes_));
   sections_.push_back(render_markdown(published));
 }

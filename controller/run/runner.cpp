@@ -15,6 +15,7 @@
 #include "controller/run/probe_rate.h"
 #include "controller/run/recovery.h"
 #include "controller/run/settlement.h"
+#include "experiments/format/refusal.h"
 #include "results/store/identity.h"
 #include "results/store/inventory.h"
 
@@ -41,7 +42,7 @@ EarlyEnd end_early(const RunContext& run, const Error& error, bool is_planned, b
   EarlyEnd early{.causes = run.log.take_end_causes()};
   if (early.causes.all().empty() || error.code == ErrorCode::kCancelled) {
     early.causes = {};
-    early.causes.add({cause_of(error, is_planned, fault_was_set), error.message});
+    early.causes.add({cause_of(error, is_planned, fault_was_set), message_with_code(error)});
   }
   run.log.event(early.causes.has(FindingEffect::kAborted) ? EventKind::kAbort : EventKind::kViolation, error.message);
   run.listener.trouble(error.message);

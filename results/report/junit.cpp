@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "agent/base/text.h"
+#include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
 
@@ -115,9 +116,10 @@ std::string junit_suite(const RunReport& report, std::set<std::string>* classes)
 
 std::string junit_suite(const Error& error, std::set<std::string>* classes) {
   const std::string name = unique_name("zonequake", classes);
+  const std::string_view type = error.refusal ? type_of(*error.refusal).code : "error";
   return suite(name, {.tests = 1, .errors = 1}, {}, wall_now_ns(), "",
                test_case(name, "all requested experiments ran",
-                         fmt::format(R"(<error type="error" message="{}"/>)", escape_markup(error.message))));
+                         fmt::format(R"(<error type="{}" message="{}"/>)", type, escape_markup(error.message))));
 }
 
 std::string junit_comparison(RunVerdict verdict, const std::string& text) {

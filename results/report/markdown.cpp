@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "agent/base/text.h"
+#include "experiments/format/refusal.h"
 #include "results/report/report.h"
 #include "results/report/report_model.h"
 
@@ -74,7 +75,7 @@ std::string render_markdown(const RunReport& report) {
 }
 
 std::string render_markdown(const Error& error) {
-  return fmt::format("### ❌ not all requested experiments ran\n\n{}\n", plain(error.message));
+  return fmt::format("### ❌ not all requested experiments ran\n\n{}\n", plain(message_with_code(error)));
 }
 
 }  // namespace zq

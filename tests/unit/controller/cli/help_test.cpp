@@ -233,13 +233,17 @@ TEST(Help, ListsEveryCodeAsExplainDoes) {
   const auto explained = e2e::run_to_end({e2e::zonequake(), "explain", "--json"}, std::chrono::seconds(60));
   const nlohmann::json codes = parse_json(explained.out);
   ASSERT_TRUE(codes.is_array() && !codes.empty()) << explained.err;
-  const std::map<std::string, std::string> headings{
-      {"finding", "Findings"}, {"expectation", "Expectation results"}, {"invariant", "Invariants"}};
+  const std::map<std::string, std::string> headings{{"finding", "Findings"},
+                                                    {"expectation", "Expectation results"},
+                                                    {"invariant", "Invariants"},
+                                                    {"refusal", "Refusals"}};
   std::string text, group;
+  std::set<std::string> seen;
   for (const nlohmann::json& code : codes) {
     const auto field = [&](const char* name) { return code.at(name).get<std::string>(); };
     if (field("of") != group) text += fmt::format("## {}\n\n", headings.at(field("of")));
     group = field("of");
+    EXPECT_TRUE(seen.insert(field("code")).second) << "twice: " << field("code");
     text += hanging("",
                     fmt::format("**`{}`** ({}): {} **Remedy:** {}", field("code"), field("effect"), field("cause"),
                                 field("remedy")),

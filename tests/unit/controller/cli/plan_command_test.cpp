@@ -61,6 +61,15 @@ nodes = ")" << nodes << "\"\n"
   test::TemporaryDirectory folder_;
 };
 
+TEST_F(PlanCommand, ARefusalShowsItsCode) {
+  const std::string cluster = cluster_with("endpoint = \"{ip}:2181\"");
+  const Called planned = test::call_command(add_plan_command, {"plan", "control-scheduler", "--cluster", cluster});
+  EXPECT_EQ(planned.exit_code, kExitBadInput);
+  EXPECT_THAT(planned.err, testing::EndsWith(" [needs-not-met]\n"));
+  const Called listed = test::call_command(add_catalogue_command, {"catalogue", "--cluster", cluster, "--json"});
+  EXPECT_THAT(listed.out, HasSubstr(R"("refusal": "needs-not-met")"));
+}
+
 TEST_F(PlanCommand, ShowsWhatSharedDefinitionsExpandTo) {
   const std::string cluster = cluster_with("endpoint = \"{ip}:2181\"");
   EXPECT_THAT(plan(cluster, {"--leader", "keeper=a1"}).out, HasSubstr("sum(write.lost) > 0"));

@@ -368,6 +368,7 @@ TEST_P(WholeRunWith, HasItsFindingAndVerdict) {
   EXPECT_EQ(s.record.end_cause, test_case.ends == Ends::kAsPlanned ? std::nullopt : std::optional(test_case.code));
   EXPECT_EQ(s.record.fault_mono_ns.has_value(), test_case.ends != Ends::kBeforeFault);
   EXPECT_EQ(s.outcome.unfit, test_case.code == kExperimentUnfit);
+  EXPECT_EQ(s.outcome.reason.ends_with("[phase-length]"), test_case.code == kExperimentUnfit);
   EXPECT_EQ(s.outcome.guard, test_case.code == kGuardBroken ? "shop" : "");
   if (test_case.ends == Ends::kBeforeFault) return;
   EXPECT_GE(s.healed_after(), test_case.ends == Ends::kInFault ? 3s : 8s);
