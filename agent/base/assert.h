@@ -1,6 +1,6 @@
 // ZQ_ASSERT(condition) checks an invariant, in every build. A failure is a bug in zonequake. It throws instead of
 // aborting, because a run must still undo its hooks, heal its nodes and record that it is invalid. Do not use it in
-// destructors, in callbacks on other threads or in code that heals.
+// destructors or in code that heals.
 #pragma once
 
 #include <fmt/format.h>

@@ -12,13 +12,13 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <thread>
 #include <vector>
 
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
 #include "agent/os/bulk.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -199,7 +199,7 @@ class BulkWorkload : public RunningWorkload {
   unsigned flowing_ ZQ_GUARDED_BY(mutex_) = 0;
   std::string last_error_ ZQ_GUARDED_BY(mutex_);
 
-  std::thread thread_;  // declared last, so that it starts after all members are initialised
+  Thread thread_;  // declared last, so that it starts after all members are initialised
 };
 
 }  // namespace

@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <random>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "agent/base/time.h"
 #include "agent/base/url.h"
 #include "agent/load/launched_tasks.h"
+#include "agent/os/thread.h"
 #include "agent/probe/cloud_secrets.h"
 #include "agent/probe/event_stream.h"
 #include "agent/probe/http.h"
@@ -102,7 +102,7 @@ class LaunchWorkload : public RunningWorkload {
       masters_.emplace_back(std::move(redirect));
     }
     for (const LaunchOptions::Agent& agent : options_.agents) agents_.emplace_back(agent.state);
-    thread_ = std::thread([this] { run(); });
+    thread_ = Thread([this] { run(); });
   }
 
   ~LaunchWorkload() override {
@@ -388,7 +388,7 @@ class LaunchWorkload : public RunningWorkload {
   Mutex mutex_;
   json report_ ZQ_GUARDED_BY(mutex_) = json::object();
 
-  std::thread thread_;  // declared last, so that it starts after all members are initialised
+  Thread thread_;  // declared last, so that it starts after all members are initialised
 };
 
 }  // namespace

@@ -4,10 +4,10 @@
 #include <atomic>
 #include <functional>
 #include <random>
-#include <thread>
 
 #include "agent/load/history_log.h"
 #include "agent/load/write.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 
@@ -58,7 +58,7 @@ class SharedClient {
   std::minstd_rand random_{std::random_device()()};
   std::uint64_t values_ = 0;
   std::stop_source stop_;
-  std::thread thread_;  // declared last, because it uses the other members
+  Thread thread_;  // declared last, because it uses the other members
 };
 
 // Deletes the keys that clients of this kind use. `target` has the shared prefix. Stop all clients of this node first,

@@ -20,6 +20,7 @@
 #include "agent/load/client.h"
 #include "agent/load/shared_client.h"
 #include "agent/os/clocks.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 namespace {
@@ -198,7 +199,7 @@ class Workload : public RunningWorkload {
   void clean_at_last() {
     const MonoTime deadline = mono_now() + kLastCleaning;
     std::stop_source too_late;
-    const std::jthread clock([&](const std::stop_token& done) {
+    const Thread clock([&](const std::stop_token& done) {
       sleep_unless_stopped(kLastCleaning, done);
       too_late.request_stop();
     });
@@ -399,7 +400,7 @@ class Workload : public RunningWorkload {
   bool cleaned_ ZQ_GUARDED_BY(mutex_) = false;
   bool completion_reported_ ZQ_GUARDED_BY(mutex_) = false;
 
-  std::thread thread_;  // declared last, so that it starts after all members are initialised
+  Thread thread_;  // declared last, so that it starts after all members are initialised
 };
 
 constexpr const WriteStore* kStores[] = {&kEtcdStore, &kPatroniStore, &kRedisSentinelStore, &kZooKeeperStore};

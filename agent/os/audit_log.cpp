@@ -11,11 +11,11 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -70,7 +70,7 @@ struct AuditLog::Writer {
 
 AuditLog::AuditLog(std::string path) : writer_(std::make_shared<Writer>(std::move(path))) {
   // The thread is detached, so that a disk that hangs does not delay the process's end.
-  std::thread([writer = writer_] { writer->run(); }).detach();
+  Thread([writer = writer_] { writer->run(); }).detach();
 }
 
 AuditLog::~AuditLog() {

@@ -10,12 +10,12 @@
 #include <cctype>
 #include <condition_variable>
 #include <memory>
-#include <thread>
 #include <utility>
 
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/os/socket_address.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 namespace {
@@ -100,7 +100,7 @@ std::vector<FoundName> look_up_names(const std::vector<std::string>& names, Nano
   const std::string late = fmt::format("no response from the name servers within {}", format_duration(timeout));
   for (const std::string& name : names) shared->names.push_back({.name = name, .error = late});
   const auto deadline = std::chrono::steady_clock::now() + timeout;
-  for (std::size_t i = 0; i < std::min(names.size(), kMostAtOnce); ++i) std::thread(search, shared).detach();
+  for (std::size_t i = 0; i < std::min(names.size(), kMostAtOnce); ++i) Thread([shared] { search(shared); }).detach();
   MutexLock lock(shared->mutex);
   shared->changed.wait_until(lock, deadline,
                              [&]() ZQ_REQUIRES(shared->mutex) { return shared->found == names.size(); });

@@ -4,7 +4,7 @@
 #include <sched.h>
 
 #include <cerrno>
-#include <thread>
+#include <future>
 
 #include "agent/os/proc.h"
 
@@ -13,9 +13,7 @@ namespace {
 
 // Calls `enter` and then `work` on a new thread. `enter` returns 0 on success and sets errno otherwise.
 Status run_inside(const std::function<int()>& enter, const char* what, const std::function<Status()>& work) {
-  Status status;
-  std::thread([&] { status = enter() == 0 ? work() : fail_errno(errno, what); }).join();
-  return status;
+  return std::async(std::launch::async, [&] { return enter() == 0 ? work() : fail_errno(errno, what); }).get();
 }
 
 }  // namespace

@@ -16,10 +16,10 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
-#include <thread>
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 namespace {
@@ -233,7 +233,7 @@ Subprocess::~Subprocess() {
   if (pid_ <= 0) return;
   kill_group();
   // A child that is stuck in the kernel is reaped in the background, or it would block all probes.
-  if (!wait_until(mono_now() + kDeathTime)) std::thread(reap, pid_).detach();
+  if (!wait_until(mono_now() + kDeathTime)) Thread([pid = pid_] { reap(pid); }).detach();
 }
 
 bool Subprocess::has_ended(MonoTime deadline) const {

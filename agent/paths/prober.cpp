@@ -39,7 +39,7 @@ Result<std::unique_ptr<PathProber>> PathProber::start(const ArmOrder& order, con
   }
   ZQ_TRY(prober->sender_, PathSender::make(order, node, prober->sockets_));
   prober->receiver_ = std::make_unique<PathReceiver>(order, prober->sockets_, *prober->sender_);
-  prober->thread_ = std::jthread(std::bind_front(&PathProber::run, prober.get()));
+  prober->thread_ = Thread(std::bind_front(&PathProber::run, prober.get()));
   return prober;
 }
 

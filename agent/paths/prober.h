@@ -16,7 +16,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent.pb.h"
@@ -27,6 +26,7 @@
 #include "agent/base/schedule.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/gate/probe_balance.h"
+#include "agent/os/thread.h"
 #include "agent/paths/socket.h"
 
 namespace zq {
@@ -70,7 +70,7 @@ class PathProber {
   std::unique_ptr<PathReceiver> receiver_;  // calls sender_, so it must be destroyed first
   Mutex stage_mutex_;
   std::uint32_t stage_ ZQ_GUARDED_BY(stage_mutex_) = 0;
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace zq

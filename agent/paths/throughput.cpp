@@ -184,7 +184,7 @@ Result<std::unique_ptr<Throughput>> Throughput::start(const std::string& run, co
     ZQ_TRY(auto listener, listen_on(address, port));
     self->listeners_.push_back(std::move(listener));
   }
-  self->thread_ = std::jthread([raw = self.get()] { raw->accept_all(); });
+  self->thread_ = Thread([raw = self.get()] { raw->accept_all(); });
   return self;
 }
 

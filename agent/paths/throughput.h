@@ -7,13 +7,13 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent/base/error.h"
 #include "agent/base/ip.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -62,7 +62,7 @@ class Throughput {
   std::condition_variable idle_;
   std::set<IpAddress> under_way_ ZQ_GUARDED_BY(mutex_);
   bool ended_ ZQ_GUARDED_BY(mutex_) = false;
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace zq

@@ -6,12 +6,12 @@
 
 #include <atomic>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 #include "agent/base/text.h"
 #include "agent/base/url.h"
 #include "agent/os/names.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -122,7 +122,7 @@ class ClientAttempt : public Attempt {
       return;
     }
     try {
-      std::thread([pending, name] {
+      Thread([pending, name] {
         pending->found = look_up_name(name);
         pending->done = true;
         (void)::eventfd_write(pending->wake.get(), 1);

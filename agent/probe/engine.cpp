@@ -15,6 +15,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 #include "agent/probe/attempt.h"
 #include "agent/probe/event_stream.h"
 #include "agent/probe/http.h"
@@ -350,7 +351,7 @@ class ProbeEngine::Impl {
   MonoTime busy_until_;  // each stream event moves it ahead
 
   Mutex stop_mutex_;
-  std::thread thread_ ZQ_GUARDED_BY(stop_mutex_);  // declared last, so that all other members exist when it starts
+  Thread thread_ ZQ_GUARDED_BY(stop_mutex_);  // declared last, so that all other members exist when it starts
 };
 
 ProbeEngine::ProbeEngine(Sink sink, std::string load_program, ConnectRule rule, std::stop_token no_workloads)

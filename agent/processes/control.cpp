@@ -84,7 +84,7 @@ Status ProcessControl::add(const std::vector<ProcessAction>& actions, bool repla
   items_.splice(items_.end(), fresh);
   update_guardian();
   if (!thread_.joinable()) {
-    thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
+    thread_ = Thread([this](const std::stop_token& stop) { run(stop); });
   }
   changed_.notify_all();
   return {};

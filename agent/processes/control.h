@@ -11,13 +11,13 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent/base/error.h"
 #include "agent/base/mutex.h"
 #include "agent/base/process_action.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 #include "agent/processes/actor.h"
 
 namespace zq {
@@ -97,7 +97,7 @@ class ProcessControl {
   Items items_ ZQ_GUARDED_BY(mutex_);
   std::vector<std::string> violations_ ZQ_GUARDED_BY(mutex_);
   bool ended_ ZQ_GUARDED_BY(mutex_) = false;
-  std::jthread thread_;  // started with the first action
+  Thread thread_;  // started with the first action
 };
 
 }  // namespace zq

@@ -28,7 +28,7 @@ Result<std::unique_ptr<LeaseKeeper>> LeaseKeeper::start(Gate& gate, Nanos lease,
   std::unique_ptr<LeaseKeeper> keeper(new LeaseKeeper(gate, lease, orphan, std::move(renewed)));
   if (idle) keeper->idle_until_ = MonoTime::max();
   ZQ_RETURN_IF_ERROR(keeper->renew(lease));
-  keeper->thread_ = std::jthread([self = keeper.get()](const std::stop_token& stop) { self->run(stop); });
+  keeper->thread_ = Thread([self = keeper.get()](const std::stop_token& stop) { self->run(stop); });
   return keeper;
 }
 

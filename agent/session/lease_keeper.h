@@ -8,12 +8,12 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "agent/base/error.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/gate/gate.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 
@@ -83,7 +83,7 @@ class LeaseKeeper {
   Mutex renewing_;
   mutable Mutex mutex_;
   std::optional<std::string> failure_ ZQ_GUARDED_BY(mutex_);
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace zq

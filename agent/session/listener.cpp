@@ -115,7 +115,7 @@ Status Listener::serve(grpc::Service& service, int& port) {
   }
   if (!tcp_.empty()) spdlog::info("listening on TCP port {}", port);
   if (acceptor_) {
-    accept_thread_ = std::jthread([this](const std::stop_token& stop) { accept_connections(stop); });
+    accept_thread_ = Thread([this](const std::stop_token& stop) { accept_connections(stop); });
   }
   return {};
 }

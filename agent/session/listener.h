@@ -7,10 +7,10 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent/base/error.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -44,7 +44,7 @@ class Listener {
   std::shared_ptr<grpc::ServerCredentials> credentials_;                      // of tcp_
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;  // Unix sockets
   std::unique_ptr<grpc::Server> server_;
-  std::jthread accept_thread_;
+  Thread accept_thread_;
 };
 
 }  // namespace zq

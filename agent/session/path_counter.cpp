@@ -18,7 +18,7 @@ void PathCounter::answer(const zonequake::Beat& beat, zonequake::BeatReply& repl
   latest_ = beat;
   for (zonequake::PathsReply& paths : counted_) *reply.add_paths() = std::move(paths);
   counted_.clear();
-  if (!thread_.joinable()) thread_ = std::jthread([this](const std::stop_token& stop) { count(stop); });
+  if (!thread_.joinable()) thread_ = Thread([this](const std::stop_token& stop) { count(stop); });
 }
 
 void PathCounter::count(const std::stop_token& stop) {

@@ -3,11 +3,11 @@
 
 #include <deque>
 #include <functional>
-#include <thread>
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
 #include "agent/base/mutex.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 
@@ -27,7 +27,7 @@ class PathCounter {
   Mutex mutex_;
   zonequake::Beat latest_ ZQ_GUARDED_BY(mutex_);
   std::deque<zonequake::PathsReply> counted_ ZQ_GUARDED_BY(mutex_);
-  std::jthread thread_;
+  Thread thread_;
 };
 
 }  // namespace zq

@@ -4,8 +4,6 @@
 #include <grpc/grpc_security_constants.h>
 #include <netinet/in.h>
 
-#include <thread>
-
 #include "agent.grpc.pb.h"
 #include "agent/api/address_codec.h"
 #include "agent/api/identity.h"
@@ -19,6 +17,7 @@
 #include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/names.h"
+#include "agent/os/thread.h"
 #include "agent/probe/engine.h"
 #include "agent/session/allowance.h"
 #include "agent/session/describe.h"
@@ -268,7 +267,7 @@ class AgentService final : public zonequake::Agent::Service {
     Status refused;  // why the request-reading thread ended; set before it exits
     Mutex mutex;
     zonequake::ProbeSet running;  // guarded by `mutex`
-    std::jthread reader([&] {
+    Thread reader([&] {
       do {
         const MutexLock lock(mutex);
         refused = may_observe(*context, set, share).map([](const Caller&) {});
@@ -281,7 +280,7 @@ class AgentService final : public zonequake::Agent::Service {
       ended.request_stop();
     });
     // Rechecking permissions needs its own thread, because a client that does not read blocks this one in Write().
-    const std::jthread warden([&] {
+    const Thread warden([&] {
       watch_rights(*context, limits, ended.get_token(), [&](const Caller& now) {
         const MutexLock lock(mutex);
         return now.identity == caller->identity && settings_.permissions->check(now, running);

@@ -41,7 +41,7 @@ Result<std::unique_ptr<Session>> Session::open(const std::string& node, const st
     session->last_->ended = "the agent exited during the run and was started again";
     session->remember(*session->last_);
   }
-  session->watcher_ = std::jthread([self = session.get()](const std::stop_token& stop) { self->watch(stop); });
+  session->watcher_ = Thread([self = session.get()](const std::stop_token& stop) { self->watch(stop); });
   return session;
 }
 

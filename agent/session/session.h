@@ -11,13 +11,13 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent.pb.h"
 #include "agent/base/error.h"
 #include "agent/base/mutex.h"
 #include "agent/os/audit_log.h"
+#include "agent/os/thread.h"
 #include "agent/session/held_run.h"
 #include "agent/session/inventory.h"
 #include "agent/session/own_network.h"
@@ -133,7 +133,7 @@ class Session {
   zonequake::Disconnection disconnection_ ZQ_GUARDED_BY(mutex_);  // the latest planned one; kept after the run ends
   RunLeftovers last_remains_ ZQ_GUARDED_BY(mutex_);               // of the newest run
   ProbeSessions probe_sessions_ ZQ_GUARDED_BY(mutex_);
-  std::jthread watcher_;
+  Thread watcher_;
 };
 
 }  // namespace zq

@@ -7,7 +7,8 @@
 #include <cerrno>
 #include <csignal>
 #include <string_view>
-#include <thread>
+
+#include "agent/os/thread.h"
 
 namespace zq {
 namespace {
@@ -40,7 +41,7 @@ bool install() {
   // A closed output pipe must not end a run. SIG_IGN would be inherited by child processes, so use an empty handler.
   action.sa_handler = [](int) {};
   ::sigaction(SIGPIPE, &action, nullptr);
-  std::thread([] {
+  Thread([] {
     char byte = 0;
     while (true) {
       const ssize_t got = ::read(pipe_ends[0], &byte, 1);

@@ -6,11 +6,11 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <set>
-#include <thread>
 
 #include "agent/api/protocol.h"
 #include "agent/base/json.h"
 #include "agent/base/mutex.h"
+#include "agent/os/thread.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -227,7 +227,7 @@ Status ExperimentSeries::run(std::list<Part>& parts) {
     }
   };
   {
-    std::vector<std::jthread> others;
+    std::vector<Thread> others;
     while (others.size() + 1 < std::min<std::size_t>(arguments_.at_once, parts.size())) {
       others.emplace_back(work);
     }

@@ -10,10 +10,10 @@
 #include <span>
 #include <stop_token>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent.grpc.pb.h"
+#include "agent/os/thread.h"
 #include "controller/fleet/credentials.h"
 #include "controller/fleet/session.h"
 #include "controller/fleet/streams.h"
@@ -50,7 +50,7 @@ struct FleetSession::Connection {
   zonequake::ProbeSet probes = {};  // the latest probe set
   bool away = false;                // disconnected; see AgentStreams::hang_up()
   bool dropped = false;             // see AgentStreams::drop()
-  std::jthread disarming = {};      // of an agent that was dropped
+  Thread disarming = {};            // of an agent that was dropped
 
   void use(std::shared_ptr<grpc::Channel> opened) {
     stub = zonequake::Agent::NewStub(opened);

@@ -9,7 +9,6 @@
 #include <filesystem>
 #include <set>
 #include <stop_token>
-#include <thread>
 #include <utility>
 
 #include "agent/api/address_codec.h"
@@ -20,6 +19,7 @@
 #include "agent/base/mutex.h"
 #include "agent/os/clocks.h"
 #include "agent/os/shortage.h"
+#include "agent/os/thread.h"
 #include "agent/os/unix_socket.h"
 #include "controller/fleet/batches.h"
 #include "controller/fleet/connection.h"
@@ -112,7 +112,7 @@ class FleetSession::Streams final : public AgentStreams {
       // Planning needs a reply of every agent, and should not wait for a slow round.
       if (settings_of(i).first_exchanges == 0) agent.heartbeat->beat();
     }
-    beater_ = std::jthread([this](const std::stop_token& stop) { send_heartbeats(stop); });
+    beater_ = Thread([this](const std::stop_token& stop) { send_heartbeats(stop); });
   }
 
   void release() override {
@@ -122,7 +122,7 @@ class FleetSession::Streams final : public AgentStreams {
     }
     if (connections_.size() < kLargeFleet) return Connection::end(connections_, &Connection::heartbeat);
     // Closing thousands of connections takes seconds, in which the run can be judged.
-    closer_ = std::jthread([open = std::exchange(connections_, {})]() mutable {
+    closer_ = Thread([open = std::exchange(connections_, {})]() mutable {
       Connection::end(open, &Connection::heartbeat);
       open.clear();
     });
@@ -139,7 +139,7 @@ class FleetSession::Streams final : public AgentStreams {
     agent.dropped = true;
     if (agent.observe) agent.observe->cancel();
     // If only the connection broke, the agent would keep its faults until its orphan timeout.
-    agent.disarming = std::jthread([channel = agent.channel, run = session_.run_](const std::stop_token& stop) {
+    agent.disarming = Thread([channel = agent.channel, run = session_.run_](const std::stop_token& stop) {
       grpc::ClientContext context;
       context.set_wait_for_ready(true);
       context.set_deadline(std::chrono::system_clock::now() + FaultControl::kDisarmTimeout);
@@ -301,7 +301,7 @@ class FleetSession::Streams final : public AgentStreams {
   std::vector<Connection>& connections_;
   mutable Mutex calling_back_;  // held while a heartbeat stream is replaced
   ObservationSink sink_;
-  std::jthread beater_, closer_;
+  Thread beater_, closer_;
 };
 
 class FleetSession::Faults final : public FaultControl {

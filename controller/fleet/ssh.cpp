@@ -7,12 +7,12 @@
 #include <atomic>
 #include <chrono>
 #include <span>
-#include <thread>
 
 #include "agent/base/text.h"
 #include "agent/os/clocks.h"
 #include "agent/os/file.h"
 #include "agent/os/subprocess.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -54,7 +54,7 @@ std::vector<Result<std::string>> run_by_ssh(const std::vector<SshCommand>& comma
                                             const std::stop_token& stop) {
   std::vector<Result<std::string>> results(commands.size());
   std::atomic<std::size_t> next = 0;
-  std::vector<std::jthread> workers;
+  std::vector<Thread> workers;
   for (std::size_t i = 0; i < std::min(kAtOnce, commands.size()); ++i) {
     workers.emplace_back([&] {
       for (std::size_t mine = next++; mine < commands.size(); mine = next++) {
@@ -69,7 +69,7 @@ std::vector<Result<std::string>> run_by_ssh(const std::vector<SshCommand>& comma
 
 void forward_by_ssh(const std::vector<Forward>& forwards, const std::string& config, const std::stop_token& stop,
                     const std::function<void(std::size_t, const std::string&)>& on_ended) {
-  std::vector<std::jthread> workers;
+  std::vector<Thread> workers;
   for (std::size_t i = 0; i < forwards.size(); ++i) {
     workers.emplace_back([&, i] {
       const Forward& forward = forwards[i];

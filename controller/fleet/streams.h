@@ -14,6 +14,7 @@
 #include "agent.grpc.pb.h"
 #include "agent/api/address_map_codec.h"
 #include "agent/base/mutex.h"
+#include "agent/os/thread.h"
 #include "controller/fleet/fleet.h"
 #include "controller/fleet/pushed_paths.h"
 #include "controller/verify/clock.h"
@@ -109,7 +110,7 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
       this->RemoveHold();
       return;
     }
-    handle(incoming_);
+    trap_exceptions([this] { handle(incoming_); });
     this->StartRead(&incoming_);
   }
 
@@ -122,7 +123,7 @@ class BidiStream : public grpc::ClientBidiReactor<Request, Reply> {
   }
 
   void OnDone(const grpc::Status& status) override {
-    ended(status);
+    trap_exceptions([&] { ended(status); });
     const MutexLock lock(mutex_);
     end_ = status;
     finished_.notify_all();

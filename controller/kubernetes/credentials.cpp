@@ -67,7 +67,7 @@ Result<std::shared_ptr<const Credentials>> Credentials::make(Context context) {
     return fail(ErrorCode::kInput, "cannot get the credentials for {}: {}", made->context_.server,
                 wait.error().message);
   }
-  if (*wait) made->renewer_ = std::jthread(std::bind_front(&Credentials::keep_renewing, made.get()), **wait);
+  if (*wait) made->renewer_ = Thread(std::bind_front(&Credentials::keep_renewing, made.get(), **wait));
   return made;
 }
 
@@ -95,7 +95,7 @@ Result<std::optional<Nanos>> Credentials::renew(const std::stop_token& stop) {
   return wait;
 }
 
-void Credentials::keep_renewing(const std::stop_token& stop, Nanos first_wait) {
+void Credentials::keep_renewing(Nanos first_wait, const std::stop_token& stop) {
   for (std::optional<Nanos> wait = first_wait; wait; wait = renew(stop).value_or(kShortestRenewal)) {
     if (!sleep_unless_stopped(*wait, stop)) return;
   }

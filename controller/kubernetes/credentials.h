@@ -4,11 +4,11 @@
 #include <memory>
 #include <optional>
 #include <stop_token>
-#include <thread>
 
 #include "agent.pb.h"
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 #include "controller/kubernetes/kubeconfig.h"
 
 namespace zq::kubernetes {
@@ -31,13 +31,13 @@ class Credentials {
   explicit Credentials(Context context) : context_(std::move(context)) {}
   // Returns how long to wait before the next renewal, or nullopt if none is needed.
   Result<std::optional<Nanos>> renew(const std::stop_token& stop);
-  void keep_renewing(const std::stop_token& stop, Nanos first_wait);
+  void keep_renewing(Nanos first_wait, const std::stop_token& stop);
 
   const Context context_;
   mutable Mutex mutex_;
   ClientIdentity identity_ ZQ_GUARDED_BY(mutex_);
   std::uint64_t revision_ ZQ_GUARDED_BY(mutex_) = 0;
-  std::jthread renewer_;  // declared last, because it uses the other members
+  Thread renewer_;  // declared last, because it uses the other members
 };
 
 }  // namespace zq::kubernetes

@@ -30,7 +30,7 @@ void Announcer::work() {
     const News next = std::move(news_.front());
     news_.pop_front();
     lock.unlock();
-    next.deliver();
+    trap_exceptions(next.deliver);
     lock.lock();
   }
 }

@@ -6,10 +6,10 @@
 #include <deque>
 #include <functional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent/base/mutex.h"
+#include "agent/os/thread.h"
 #include "controller/run/runner.h"
 
 namespace zq {
@@ -47,7 +47,7 @@ class Announcer final : public RunListener {
   std::condition_variable changed_;
   std::deque<News> news_ ZQ_GUARDED_BY(mutex_);
   bool ends_ ZQ_GUARDED_BY(mutex_) = false;
-  std::thread thread_;  // declared last, because it uses the other members
+  Thread thread_;  // declared last, because it uses the other members
 };
 
 }  // namespace zq

@@ -5,6 +5,7 @@
 #include <stop_token>
 #include <string>
 
+#include "agent/os/thread.h"
 #include "controller/fleet/fleet.h"
 #include "controller/run/run_log.h"
 #include "controller/run/signals/signal_hub.h"
@@ -24,6 +25,7 @@ struct RunContext : RunWorld {
   SignalHub& hub;
   RunLog& log;
   RunRecords& records;
+  ExceptionTrap exceptions = {};  // of the other threads
 
   // Writes the samples that have arrived since the last call to the store.
   void record_samples() const;

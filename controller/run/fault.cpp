@@ -348,7 +348,7 @@ class FaultPhases {
       });
       Status watched;
       do {
-        watched = watch_.wait(run_.clock.now() + kWatchEach, progress(phase));
+        watched = catch_exceptions([&] { return watch_.wait(run_.clock.now() + kWatchEach, progress(phase)); });
       } while (watched && replies.wait_for(std::chrono::seconds(0)) != std::future_status::ready);
       if (!watched) ended.request_stop();  // a hung agent must not delay healing
       const PerAgent<double> throughput = replies.get();

@@ -220,6 +220,7 @@ Result<LiveReading> read_live(const Experiment& experiment, const Cluster& clust
   // The health checks keep running, so that the addresses they connect to are observed too.
   ZQ_TRY(reading.far_ends, listen_to_nodes(run));
   reading.targets = find_probe_targets(run);
+  ZQ_RETURN_IF_ERROR(run.exceptions.status());
   return reading;
 }
 

@@ -49,16 +49,6 @@ EarlyEnd end_early(const RunContext& run, const Error& error, bool is_planned, b
   return early;
 }
 
-// An exception in a phase, such as that of a failed ZQ_ASSERT, must not keep the nodes from being healed.
-template <class Phase>
-auto guarded(const Phase& phase) -> decltype(phase()) {
-  try {
-    return phase();
-  } catch (const std::exception& error) {
-    return fail(ErrorCode::kInternal, "internal error: {}", error.what());
-  }
-}
-
 // Returns how the faults have ended, as far as the findings show so far.
 FaultUpdate::State state_after(const RunContext& run, const HealResult& healed, bool ended_early) {
   const std::vector<FindingCode> codes = run.log.findings().codes();
@@ -72,17 +62,17 @@ struct RunProgress {
   std::optional<EarlyEnd> early;
 };
 
-// Runs all phases in order. Afterwards no node is armed.
+// Runs all phases in order. Afterwards no node is armed, even if a phase has thrown an exception.
 RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   Watch watch(run);
-  Result<Preparation> preparation = guarded([&]() -> Result<Preparation> {
+  Result<Preparation> preparation = catch_exceptions([&]() -> Result<Preparation> {
     ZQ_TRY(LiveReading live, read_live(run, watch));
     return prepare(run, std::move(live));
   });
   if (!preparation) return {.early = end_early(run, preparation.error(), false, false)};
 
   std::optional<FaultInForce> fault;
-  const Status sustained = guarded([&]() -> Status {
+  const Status sustained = catch_exceptions([&]() -> Status {
     ZQ_TRY(Baseline baseline, measure_baseline(run, watch, *preparation));
     fault = set_fault(run, *preparation, std::move(baseline));
     const auto notify = [&](const Watch::Turn& turn) -> Status {
@@ -105,7 +95,7 @@ RunProgress conduct(const RunContext& run, FaultNotices& notices) {
   if (fault && early) {
     prove_healed(run, watch, preparation->plan, healed);
   } else if (fault) {
-    const Status recovered = guarded([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
+    const Status recovered = catch_exceptions([&] { return watch_recovery(run, watch, *preparation, *fault, healed); });
     if (!recovered) early = end_early(run, recovered.error(), true, true);
   }
   if (fault && healed.everywhere && healed.at < fault->at) {  // the fault never started
@@ -137,6 +127,8 @@ void record_end(const RunContext& run, const RunProgress& conducted) {
   for (const ObserverProblem& problem : run.hub.summary().problems) {  // those since Watch's last turn
     if (problem.is_final && !conducted.early) run.log.add({FindingCode::kObserverBroken, problem.text});
   }
+  const Status threads = run.exceptions.status();
+  if (!threads && !conducted.early) run.log.add({FindingCode::kRunError, threads.error().message});
   // Until the read-back ends, lost writes go unnoticed.
   if (!conducted.early) run.log.merge(run.hub.unfinished_read_backs());
   // The verdict reads the findings from these events.

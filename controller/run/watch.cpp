@@ -47,6 +47,7 @@ ClockEstimate clock_by_arrival(const zonequake::ObservationBatch& batch, MonoTim
 }  // namespace
 
 Watch::Watch(const RunContext& run) : run_(run) {
+  const auto check_threads = [this](const Turn&) { return run_.exceptions.status(); };
   const auto follow = [this](const Turn& turn) {
     return addresses_ && run_.fleet.faults().may_be_armed() ? addresses_->follow(turn.health, churn_) : Status();
   };
@@ -84,7 +85,8 @@ Watch::Watch(const RunContext& run) : run_(run) {
     run_.listener.tick(phase, turn.now - from, planned, series);
     return Status();
   };
-  monitors_ = {{.check = std::bind_front(&Watch::check_agents, this), .in_polls = true},
+  monitors_ = {{.check = check_threads, .in_polls = true},
+               {.check = std::bind_front(&Watch::check_agents, this), .in_polls = true},
                {.check = follow, .in_polls = true},
                {.check = check_site, .in_polls = true},
                {.check = follow_probes, .in_pauses = true},

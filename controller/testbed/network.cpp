@@ -10,8 +10,8 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <set>
-#include <thread>
 
 #include "agent/os/file.h"
 #include "agent/os/netns.h"
@@ -88,14 +88,14 @@ Status create_netns(const std::string& name, const Sysctls& sysctls, std::set<st
   const std::string path = std::string(kNetnsDir) + "/" + name;
   const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0444));
   if (!file) return fail_errno(errno, fmt::format("creating {}", path));
-  Status made;
-  std::thread([&] {
+  std::future<Status> made = std::async(std::launch::async, [&]() -> Status {
     if (::unshare(CLONE_NEWNET) != 0 ||
         ::mount("/proc/thread-self/ns/net", path.c_str(), "none", MS_BIND, nullptr) != 0) {
-      made = fail_errno(errno, fmt::format("creating the network namespace {}", name));
+      return fail_errno(errno, fmt::format("creating the network namespace {}", name));
     }
-  }).join();
-  ZQ_RETURN_IF_ERROR(made);
+    return {};
+  });
+  ZQ_RETURN_IF_ERROR(made.get());
   return in_named(name, [&](Netlink& netlink) -> Status {
     for (const auto& [key, value] : sysctls) {
       ZQ_TRY(const bool known, set_sysctl(key, value));

@@ -38,7 +38,7 @@ Status check_packet_socket() {
 
 bool realtime_is_granted() {
   bool granted = false;
-  std::thread([&] { granted = run_in_real_time(Urgency::kDelayLine); }).join();
+  Thread([&] { granted = run_in_real_time(Urgency::kDelayLine); }).join();
   return granted;
 }
 
@@ -78,7 +78,7 @@ Result<std::unique_ptr<DelayLine>> DelayLine::start(const Options& options) {
     ZQ_TRY(LineUplink opened, LineUplink::open(uplink, line->pool_, line->counters_));
     line->uplinks_.push_back(std::move(opened));
   }
-  line->thread_ = std::thread([&line = *line] { line.run(); });
+  line->thread_ = Thread([&line = *line] { line.run(); });
   line->set_classes({});  // waits until the delay thread runs
   return line;
 }

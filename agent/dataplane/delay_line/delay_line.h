@@ -14,7 +14,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "agent/base/capability.h"
@@ -27,6 +26,7 @@
 #include "agent/dataplane/gate/uplink.h"
 #include "agent/dataplane/netlink/tap.h"
 #include "agent/dataplane/queues/shaper_numbers.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -129,7 +129,7 @@ class DelayLine {
   std::atomic<std::uint64_t> requested_{0}, caught_up_{0};
   std::atomic<bool> stop_{false}, running_{true}, gone_{false}, realtime_{false};
   std::atomic<std::int64_t> served_ns_{0};  // when the thread last finished a loop iteration
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace zq

@@ -44,7 +44,7 @@ Result<std::unique_ptr<Rejector>> Rejector::start(int ring_fd) {
       },
       rejector.get(), nullptr));
   if (!rejector->ring_) return fail_errno(errno, "cannot read the buffer of packets to reject");
-  rejector->thread_ = std::thread([&self = *rejector] { self.run(); });
+  rejector->thread_ = Thread([&self = *rejector] { self.run(); });
   return rejector;
 }
 

@@ -9,12 +9,12 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <thread>
 #include <vector>
 
 #include "agent/base/error.h"
 #include "agent/base/time.h"
 #include "agent/dataplane/bpf/gate_shared.h"
+#include "agent/os/thread.h"
 #include "agent/os/unique_fd.h"
 
 namespace zq {
@@ -52,7 +52,7 @@ class Rejector {
   MonoTime filled_{};
   std::atomic<std::uint64_t> answered_{0}, silent_{0}, excess_{0}, failed_{0};
   std::unique_ptr<ring_buffer, FreedBy<ring_buffer__free>> ring_;
-  std::thread thread_;
+  Thread thread_;
 };
 
 }  // namespace zq

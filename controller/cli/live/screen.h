@@ -5,11 +5,11 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 #include "controller/cli/live/texts.h"
 
 namespace zq {
@@ -43,7 +43,7 @@ class LiveScreen {
   const std::function<std::vector<std::string>()> lines_;
   Mutex mutex_;  // guards painted_ and the output
   std::size_t painted_ ZQ_GUARDED_BY(mutex_) = 0;
-  std::jthread thread_;  // declared last, because the thread uses the fields above
+  Thread thread_;  // declared last, because the thread uses the fields above
 };
 
 }  // namespace zq

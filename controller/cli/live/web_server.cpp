@@ -113,7 +113,7 @@ Result<std::unique_ptr<WebServer>> WebServer::open(const ListenArguments& argume
   ZQ_TRY(web->server_, HttpServer::listen(place, std::bind_front(&WebServer::answer, web.get())));
   const bool v6 = place.address.find(':') != std::string::npos;
   web->url_ = fmt::format("http://{}{}{}:{}/", v6 ? "[" : "", place.address, v6 ? "]" : "", web->server_->port());
-  web->thread_ = std::jthread([self = web.get()] {
+  web->thread_ = Thread([self = web.get()] {
     (void)::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), kNice);
     self->server_->serve();
   });

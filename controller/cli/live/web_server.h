@@ -4,9 +4,9 @@
 
 #include <CLI/CLI.hpp>
 #include <atomic>
-#include <thread>
 
 #include "agent/os/http_server.h"
+#include "agent/os/thread.h"
 #include "controller/cli/live/runs.h"
 #include "controller/cli/live/standings.h"
 
@@ -66,7 +66,7 @@ class WebServer {
   std::atomic<MonoTime> polled_at_{};
   std::atomic<bool> is_closing_ = false;
   std::optional<HttpServer> server_;
-  std::jthread thread_;  // declared last, because the thread uses the fields above
+  Thread thread_;  // declared last, because the thread uses the fields above
 };
 
 }  // namespace zq

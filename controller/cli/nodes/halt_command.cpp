@@ -7,12 +7,12 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <thread>
 #include <utility>
 
 #include "agent/base/mutex.h"
 #include "agent/base/shell_word.h"
 #include "agent/os/clocks.h"
+#include "agent/os/thread.h"
 #include "agent/toml/hint.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
@@ -94,7 +94,7 @@ class HaltProgress {
     for (const Node& node : cluster.nodes) {
       if (node.has_agent()) silent_.insert(node.name);
     }
-    printer_ = std::jthread([this](const std::stop_token& stop) { print_pending(stop); });
+    printer_ = Thread([this](const std::stop_token& stop) { print_pending(stop); });
   }
   ~HaltProgress() {
     printer_ = {};
@@ -127,7 +127,7 @@ class HaltProgress {
   Mutex mutex_;
   std::set<std::string> silent_ ZQ_GUARDED_BY(mutex_);
   std::vector<NodeMessage> unprinted_ ZQ_GUARDED_BY(mutex_);
-  std::jthread printer_;
+  Thread printer_;
 };
 
 Result<int> halt(const HaltArguments& arguments) {

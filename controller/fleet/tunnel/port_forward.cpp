@@ -12,11 +12,11 @@
 #include <boost/beast/websocket/stream.hpp>
 #include <map>
 #include <stdexcept>
-#include <thread>
 
 #include "agent/base/mutex.h"
 #include "agent/base/text.h"
 #include "agent/base/url.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 namespace {
@@ -98,7 +98,7 @@ struct PortForwarder::Impl {
   Mutex mutex{};
   std::map<std::string, std::string> failures ZQ_GUARDED_BY(mutex){};  // by pod
   asio::io_context io{};
-  std::jthread thread{};
+  Thread thread{};
 
   void set_failure(const std::string& pod, const std::string& why) {
     const MutexLock lock(mutex);
@@ -162,7 +162,7 @@ struct PortForwarder::Impl {
 
 PortForwarder::PortForwarder(kubernetes::Context context, std::function<kubernetes::ClientIdentity()> identity)
     : impl_(new Impl{std::move(context), std::move(identity)}) {
-  impl_->thread = std::jthread([&io = impl_->io] {
+  impl_->thread = Thread([&io = impl_->io] {
     const auto work = asio::make_work_guard(io);
     io.run();
   });

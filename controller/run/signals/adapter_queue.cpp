@@ -9,8 +9,8 @@ void AdapterQueue::post(Job job, std::size_t bytes) {
   if (done_ == 0 && jobs_.empty() && std::this_thread::get_id() == owner_ && adapters_.try_lock()) {
     const MutexLock round(adapters_, std::adopt_lock);
     lock.unlock();
-    job();
-    return publish_();
+    trap_exceptions(job);
+    return trap_exceptions(publish_);
   }
   has_overflowed_ = has_overflowed_ || bytes_ + bytes > kMostBytes;
   if (has_overflowed_ && bytes > 0) return;
@@ -49,9 +49,9 @@ void AdapterQueue::work(const std::stop_token& stop) {
       const Job job = std::move(jobs_[taken].job);
       bytes_ -= jobs_[taken++].bytes;
       lock.unlock();
-      job();
+      trap_exceptions(job);
     }
-    publish_();
+    trap_exceptions(publish_);
     round.unlock();
     lock.lock();
     jobs_.erase(jobs_.begin(), jobs_.begin() + static_cast<std::ptrdiff_t>(taken));

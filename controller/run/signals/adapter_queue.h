@@ -9,6 +9,7 @@
 
 #include "agent/base/mutex.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 
 namespace zq {
 
@@ -17,7 +18,8 @@ class AdapterQueue {
   using Job = std::function<void()>;
   static constexpr std::size_t kMostBytes = std::size_t{512} << 20;
 
-  // Jobs run in rounds. Each round holds `adapters`, and ends with a call of `publish`.
+  // Jobs run in rounds. Each round holds `adapters`, and ends with a call of `publish`. Exceptions go to the
+  // ExceptionTrap, and the queue continues, so that catch_up() still returns.
   AdapterQueue(Mutex& adapters, Job publish) : adapters_(adapters), publish_(std::move(publish)) {}
 
   // Queues a job that holds `bytes` of memory. Until another thread has posted one, the thread that created the queue
@@ -48,7 +50,7 @@ class AdapterQueue {
   std::size_t bytes_ ZQ_GUARDED_BY(mutex_) = 0;
   std::size_t done_ ZQ_GUARDED_BY(mutex_) = 0;
   bool has_overflowed_ ZQ_GUARDED_BY(mutex_) = false;
-  std::jthread thread_{[this](const std::stop_token& stop) { work(stop); }};
+  Thread thread_{[this](const std::stop_token& stop) { work(stop); }};
 };
 
 }  // namespace zq

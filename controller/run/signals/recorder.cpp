@@ -98,7 +98,7 @@ void Recorder::work() {
     if (pending_.empty()) return;
     PendingWrite& next = pending_.front();  // push_back() on a deque keeps references valid
     lock.unlock();
-    const Status written = next.write();
+    const Status written = catch_exceptions(next.write);
     lock.lock();
     // Another program's lock on the database file is temporary, so the write is retried.
     const bool locked = !written && written.error().code == ErrorCode::kUnavailable;

@@ -13,7 +13,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -21,6 +20,7 @@
 #include "agent/base/mutex.h"
 #include "agent/base/operation.h"
 #include "agent/base/time.h"
+#include "agent/os/thread.h"
 #include "results/records/records.h"
 #include "results/store/store.h"
 
@@ -98,7 +98,7 @@ class Recorder {
   std::vector<std::string> problems_ ZQ_GUARDED_BY(mutex_);
   std::set<std::string_view> failed_ ZQ_GUARDED_BY(mutex_);   // kinds of records that could not be written
   std::optional<MonoTime> give_up_at_ ZQ_GUARDED_BY(mutex_);  // set by finish()
-  std::thread thread_;                                        // declared last, because it uses the other members
+  Thread thread_;                                             // declared last, because it uses the other members
 };
 
 }  // namespace zq

@@ -6,9 +6,11 @@
 
 #include <atomic>
 #include <filesystem>
+#include <latch>
 #include <thread>
 
 #include "agent.grpc.pb.h"
+#include "agent/os/thread.h"
 #include "controller/fleet/session.h"
 
 namespace zq {
@@ -85,6 +87,21 @@ TEST_F(Streams, ThatCannotBeReadAnyMoreAreReported) {
   };
   EXPECT_EQ(blind_after("whole", std::chrono::seconds(2)), "");
   EXPECT_EQ(blind_after("broken", std::chrono::seconds(20)), "cannot parse a message from the agent");
+}
+
+TEST_F(Streams, TrapTheExceptionOfASinkAndStillEnd) {
+  const ExceptionTrap trap;
+  Cluster cluster;
+  cluster.nodes.resize(1);
+  std::latch called(1);
+  FleetSession fleet(cluster, {address_}, "test");
+  fleet.streams().start_observing(std::vector<zonequake::ProbeSet>(1), [&](auto, const auto&) {
+    called.count_down();
+    throw std::runtime_error("a bug");
+  });
+  called.wait();
+  fleet.streams().stop_observing();
+  EXPECT_FALSE(trap.status());
 }
 
 TEST_F(Streams, EndNothingOfTheirsOnGrpcsThreads) {

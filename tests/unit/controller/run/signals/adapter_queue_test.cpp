@@ -4,6 +4,8 @@
 
 #include <latch>
 
+#include "agent/base/assert.h"
+
 namespace zq {
 namespace {
 
@@ -24,6 +26,24 @@ TEST(AdapterQueue, KeepsTheOrderAndAcceptsNoObservationAfterAGap) {
   queue.catch_up();
   EXPECT_THAT(published, testing::ElementsAre(1, 2));
   EXPECT_EQ(queue.lag(), Nanos{0});
+}
+
+TEST(AdapterQueue, TrapsExceptionsAndContinuesOnEitherThread) {
+  for (const bool is_queued : {false, true}) {
+    for (const bool in_publish : {false, true}) {
+      const ExceptionTrap trap;
+      Mutex adapters;
+      AdapterQueue queue(adapters, [&] { ZQ_ASSERT(!in_publish); });
+      if (is_queued) std::thread([&] { queue.post([] {}); }).join();
+      queue.post([&] { ZQ_ASSERT(in_publish); });
+      queue.catch_up();
+      EXPECT_FALSE(trap.status());
+      std::optional<bool> was_queued;
+      queue.post([&, caller = std::this_thread::get_id()] { was_queued = std::this_thread::get_id() != caller; });
+      queue.catch_up();
+      EXPECT_EQ(was_queued, is_queued);
+    }
+  }
 }
 
 }  // namespace

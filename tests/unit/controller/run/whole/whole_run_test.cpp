@@ -190,6 +190,10 @@ struct Case {
 };
 void PrintTo(const Case& test_case, std::ostream* out) { *out << test_case.name; }
 
+void throw_on_another_thread() {
+  Thread([] { throw std::runtime_error("a bug"); }).join();
+}
+
 void edit_windows(Scenario& s, void (*edit)(zonequake::WindowEvidence&)) {
   s.does.edit_evidence = [edit](zonequake::EvidenceReply& reply) {
     std::ranges::for_each(*reply.mutable_windows(), edit);
@@ -299,6 +303,9 @@ const Case kCases[] = {
      }},
     {"AssertionFails", kRunError, Ends::kInFault,
      [](Scenario& s) { s.does.later = [&s] { s.does.edit_all_health = [](auto& all) { all.pop_back(); }; }; }},
+    {"ThreadThrows", kRunError, Ends::kInFault, [](Scenario& s) { s.does.later = throw_on_another_thread; }},
+    {"ThreadThrowsAfterTheLastWait", kRunError, Ends::kAsPlanned,
+     [](Scenario& s) { s.does.edit_disarm = [](auto&) { throw_on_another_thread(); }; }},
     {"GatesLeak", kProbeLeak, Ends::kInFault, [](Scenario& s) { s.does.later = [&s] { s.does.gates_leak = true; }; },
      4200ms},
     // Impairments are evaluated shortly before their phase ends.
