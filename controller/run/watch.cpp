@@ -47,55 +47,68 @@ ClockEstimate clock_by_arrival(const zonequake::ObservationBatch& batch, MonoTim
 }  // namespace
 
 Watch::Watch(const RunContext& run) : run_(run) {
-  const auto check_threads = [this](const Turn&) { return run_.exceptions.status(); };
-  const auto follow = [this](const Turn& turn) {
-    return addresses_ && run_.fleet.faults().may_be_armed() ? addresses_->follow(turn.health, churn_) : Status();
+  const auto call = [this](Status (Watch::*monitor)(const Turn&)) { return std::bind_front(monitor, this); };
+  // These may end the run, so they come before the monitors of the phase.
+  monitors_ = {
+      {.check = [this](const Turn&) { return run_.exceptions.status(); }, .in_polls = true},
+      {.check = call(&Watch::check_agents), .in_polls = true},
+      {.check = call(&Watch::check_addresses), .in_polls = true},
+      // The run is valid only while the testbed's emulated network between the zones is up.
+      {.check = [this](const Turn&) { return run_.site.environment_alive(); }, .in_polls = true},
+      {.check = call(&Watch::follow_probes), .in_pauses = true},
+      {.check = call(&Watch::check_observers)},
+      {.check = call(&Watch::check_churn), .every = kChurnInterval},
+      {.check = call(&Watch::check_findings)},
   };
-  // The run is valid only while the testbed's emulated network between the zones is up.
-  const auto check_site = [this](const Turn&) { return run_.site.environment_alive(); };
-  // A fault is pointless once a finding has made the run invalid.
-  const auto check_findings = [this](const Turn&) {
-    return run_.fleet.faults().may_be_faulty() ? run_.log.end_if_invalid() : Status();
+  // These only measure and report, and may be slow.
+  const std::vector<Monitor> last = {
+      {.check = call(&Watch::poll_if_due)},
+      {.check = call(&Watch::record_progress), .every = kRecordInterval, .in_pauses = true},
   };
-  // Without its signals the run cannot pass, and its abort_if is blind.
-  const auto check_observers = [this](const Turn&) -> Status {
-    const std::vector<ObserverProblem> problems = run_.hub.summary().problems;
-    if (problems.empty() || !problems.front().is_final) return {};
-    return run_.log.end_with({FindingCode::kObserverBroken, problems.front().text});
-  };
-  const auto check_churn = [this](const Turn&) -> Status {
-    if (auto refused = churn_.review(/*is_last=*/false)) return run_.log.end_with(std::move(*refused));
-    return {};
-  };
-  const auto follow_probes = [this](const Turn&) {
-    update_probes();
-    return Status();
-  };
-  const auto poll_if_due = [this](const Turn& turn) {
-    take_pushed_paths();
-    if (!pushed_from_ && run_.fleet.faults().may_be_armed() && turn.now >= last_poll_at_ + kPollInterval) poll_paths();
-    return Status();
-  };
-  const auto record = [this](const Turn& turn) {
-    run_.record_samples();
-    const auto& [phase, from, planned] = turn.progress;
-    if (phase.empty() || turn.now < progress_due_) return Status();
-    const std::vector<Series> series = run_.hub.series().at(run_.clock.now());
-    progress_due_ = turn.now + std::ssize(series) * kProgressPerSeries;
-    run_.listener.tick(phase, turn.now - from, planned, series);
-    return Status();
-  };
-  monitors_ = {{.check = check_threads, .in_polls = true},
-               {.check = std::bind_front(&Watch::check_agents, this), .in_polls = true},
-               {.check = follow, .in_polls = true},
-               {.check = check_site, .in_polls = true},
-               {.check = follow_probes, .in_pauses = true},
-               {.check = check_observers},
-               {.check = check_churn, .every = kChurnInterval},
-               {.check = check_findings},
-               {.check = poll_if_due},
-               {.check = record, .every = kRecordInterval, .in_pauses = true}};
-  after_phase_ = std::prev(monitors_.end(), 2);
+  after_phase_ = monitors_.insert(monitors_.end(), last.begin(), last.end());
+}
+
+Status Watch::check_addresses(const Turn& turn) {
+  if (!addresses_ || !run_.fleet.faults().may_be_armed()) return {};
+  return addresses_->follow(turn.health, churn_);
+}
+
+Status Watch::follow_probes(const Turn&) {
+  update_probes();
+  return {};
+}
+
+// Without its signals the run cannot pass, and its abort_if is blind.
+Status Watch::check_observers(const Turn&) {
+  const std::vector<ObserverProblem> problems = run_.hub.summary().problems;
+  if (problems.empty() || !problems.front().is_final) return {};
+  return run_.log.end_with({FindingCode::kObserverBroken, problems.front().text});
+}
+
+Status Watch::check_churn(const Turn&) {
+  if (auto refused = churn_.review(/*is_last=*/false)) return run_.log.end_with(std::move(*refused));
+  return {};
+}
+
+// A fault is pointless once a finding has made the run invalid.
+Status Watch::check_findings(const Turn&) {
+  return run_.fleet.faults().may_be_faulty() ? run_.log.end_if_invalid() : Status();
+}
+
+Status Watch::poll_if_due(const Turn& turn) {
+  take_pushed_paths();
+  if (!pushed_from_ && run_.fleet.faults().may_be_armed() && turn.now >= last_poll_at_ + kPollInterval) poll_paths();
+  return {};
+}
+
+Status Watch::record_progress(const Turn& turn) {
+  run_.record_samples();
+  const auto& [phase, from, planned] = turn.progress;
+  if (phase.empty() || turn.now < progress_due_) return {};
+  const std::vector<Series> series = run_.hub.series().at(run_.clock.now());
+  progress_due_ = turn.now + std::ssize(series) * kProgressPerSeries;
+  run_.listener.tick(phase, turn.now - from, planned, series);
+  return {};
 }
 
 void Watch::observe() {

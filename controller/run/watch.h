@@ -106,7 +106,17 @@ class Watch {
   // Runs the periodic checks that are due, up to the first error. With `only`, it skips those that lack this flag.
   Status take_turn(MonoTime now, const Progress& progress, bool Monitor::*only = nullptr);
   void update_probes();
+
+  // The monitors of every phase.
   Status check_agents(const Turn& turn);
+  Status check_addresses(const Turn& turn);
+  Status follow_probes(const Turn& turn);
+  Status check_observers(const Turn& turn);
+  Status check_churn(const Turn& turn);
+  Status check_findings(const Turn& turn);
+  Status poll_if_due(const Turn& turn);
+  Status record_progress(const Turn& turn);
+
   // Records jumps of the nodes' and the controller's clocks, and fails if an armed run has stalled for too long.
   Status check_clocks(const std::vector<AgentHealth>& health);
   PathSnapshot poll(std::optional<std::uint32_t> begins_stage, std::optional<MonoTime> complete_until);
