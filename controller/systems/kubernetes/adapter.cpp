@@ -53,6 +53,15 @@ constexpr ElectedComponent kScheduler{"scheduler", "https://127.0.0.1:10259", si
 
 std::optional<double> value_if(bool known, bool value) { return known ? std::optional<double>(value) : std::nullopt; }
 
+enum class ElectedRole { kUnknown, kStandby, kLeader };
+
+// The probe of a component's metrics returns only the line that says that it leads.
+ElectedRole role_in(const zonequake::Observation& metrics) {
+  if (metrics.outcome() == zonequake::Observation::REFUSED) return ElectedRole::kStandby;  // it does not run
+  if (!is_ok(metrics)) return ElectedRole::kUnknown;
+  return metrics.body().empty() ? ElectedRole::kStandby : ElectedRole::kLeader;
+}
+
 // The values of a node's member.* series.
 struct NodeValues {
   std::optional<double> ready, unreachable, no_schedule, no_execute;
@@ -70,9 +79,9 @@ struct Server {
   SystemNode node;
   ApiView view = {};
   std::vector<std::string> streams = {};  // the names of its stream probes
-  // By ElectedComponent::name: the holder of the lease, and whether the local process was a standby when last seen.
+  // By ElectedComponent::name: the holder of the lease, and the role that the local process last reported.
   std::map<std::string_view, const SystemNode*> holders = {};
-  std::map<std::string_view, bool> was_standby = {};
+  std::map<std::string_view, ElectedRole> last_roles = {};
   std::optional<ManagerSettings> manager = {};
   std::optional<ElectionSettings> scheduler = {};
   int config_attempts = 0;
@@ -303,15 +312,19 @@ class KubernetesAdapter final : public SystemAdapter {
   }
 
   Samples take_belief(Server& server, const ElectedComponent& component, const Answer& answer) {
-    const zonequake::Observation& seen = answer.observation;
-    std::optional<double> leads =
-        value_if(is_ok(seen) || seen.outcome() == zonequake::Observation::REFUSED, !seen.body().empty());
-    // An isolated component cannot check credentials, so it refuses its metrics. But a standby does not start to lead
-    // while the lease names another node.
-    bool& was_standby = server.was_standby[component.name];
+    ElectedRole role = role_in(answer.observation);
+    ElectedRole& last_role = server.last_roles[component.name];
     const std::optional<NodeId> holder = holder_of(component);
-    if (leads || holder == server.node.id) was_standby = leads == 0;
-    if (was_standby && holder) leads = 0;
+    if (role != ElectedRole::kUnknown) {
+      last_role = role;
+    } else if (holder == server.node.id) {
+      last_role = ElectedRole::kUnknown;  // it may have taken over
+    } else if (holder.has_value() && last_role == ElectedRole::kStandby) {
+      // An isolated component cannot check credentials, so it refuses its metrics. But a standby does not start to lead
+      // while the lease names another node.
+      role = ElectedRole::kStandby;
+    }
+    const std::optional<double> leads = value_if(role != ElectedRole::kUnknown, role == ElectedRole::kLeader);
     return series_.settle(answer, {{node_series(component.leads_signal, server.node, system_), leads}});
   }
 
