@@ -8,7 +8,7 @@
 #include "agent/os/file.h"
 #include "controller/fleet/authority.h"
 #include "controller/fleet/credentials.h"
-#include "controller/systems/common/json.h"
+#include "controller/systems/kubernetes/fields.h"
 
 namespace zq {
 namespace {
@@ -48,16 +48,9 @@ HelmRelease saved_release(const std::string& text) {
   return release;
 }
 
-// Kubernetes applies the first toleration that matches a taint.
-bool tolerates_forever(const json& pod, const std::string& taint) {
-  for (const json& toleration : json_list(pod, {"spec", "tolerations"})) {
-    auto fields = json_texts(toleration, {});
-    if ((fields["key"].empty() || fields["key"] == taint) && fields["value"].empty() &&
-        (fields["effect"].empty() || fields["effect"] == "NoExecute")) {
-      return !json_number(toleration, {"tolerationSeconds"});
-    }
-  }
-  return false;
+bool tolerates_node_loss(const json& pod) {
+  using namespace kubernetes::fields;
+  return !seconds_until_eviction(pod, kUnreachableTaint) && !seconds_until_eviction(pod, kNotReadyTaint);
 }
 
 }  // namespace
@@ -79,9 +72,7 @@ std::map<std::string, AgentPod> agent_pods(const json& pods) {
 }
 
 ControllerPod controller_pod(const json& pod) {
-  return {.node = json_string(pod, {"spec", "nodeName"}).value_or(""),
-          .tolerates_node_loss = tolerates_forever(pod, "node.kubernetes.io/unreachable") &&
-                                 tolerates_forever(pod, "node.kubernetes.io/not-ready")};
+  return {.node = json_string(pod, {"spec", "nodeName"}).value_or(""), .tolerates_node_loss = tolerates_node_loss(pod)};
 }
 
 Result<HelmRelease> read_release(kubernetes::Client client, const std::string& name_space) {

@@ -11,6 +11,8 @@ namespace zq::kubernetes::fields {
 using Path = std::initializer_list<std::string_view>;
 
 inline constexpr const char* kZoneKey = "topology.kubernetes.io/zone";
+inline constexpr const char* kUnreachableTaint = "node.kubernetes.io/unreachable";
+inline constexpr const char* kNotReadyTaint = "node.kubernetes.io/not-ready";
 inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringExecution";
 
 [[nodiscard]] inline std::string text_at(const nlohmann::json& root, Path path) {
@@ -40,6 +42,22 @@ inline constexpr const char* kRequired = "requiredDuringSchedulingIgnoredDuringE
         .value_or(text_at(node, {"metadata", "labels", "failure-domain.beta.kubernetes.io/" + level}));
   };
   return {.by = "label", .zone = label("zone"), .region = label("region")};
+}
+// Returns the pod's first toleration that matches the taint, which is the one that Kubernetes applies, or null.
+[[nodiscard]] inline const nlohmann::json* toleration_for(const nlohmann::json& pod, const nlohmann::json& taint) {
+  for (const nlohmann::json& toleration : json_list(pod, {"spec", "tolerations"})) {
+    const auto same = [&](const char* key) { return text_at(toleration, {key}) == text_at(taint, {key}); };
+    const auto covers = [&](const char* key) { return same(key) || text_at(toleration, {key}).empty(); };
+    if (covers("key") && covers("effect") && (same("value") || text_at(toleration, {"operator"}) == "Exists"))
+      return &toleration;
+  }
+  return nullptr;
+}
+// Returns how long the pod may stay on a node that has the NoExecute taint `key`; nullopt means forever.
+[[nodiscard]] inline std::optional<double> seconds_until_eviction(const nlohmann::json& pod, const char* key) {
+  const nlohmann::json* const toleration = toleration_for(pod, {{"key", key}, {"effect", "NoExecute"}});
+  if (toleration == nullptr) return 0;
+  return json_number(*toleration, {"tolerationSeconds"});
 }
 
 }  // namespace zq::kubernetes::fields

@@ -8,10 +8,8 @@
 namespace zq::kubernetes {
 namespace {
 
-using fields::text_at;
+using namespace fields;
 using nlohmann::json;
-
-constexpr std::string_view kUnreachableTaint = "node.kubernetes.io/unreachable";
 
 std::string condition_of(const json& object, std::string_view type) {
   for (const json& condition : json_list(object, {"status", "conditions"})) {
@@ -75,16 +73,6 @@ std::vector<PodQuery> queries_of(const json& pod, const IpAddress& address) {
   return probed.empty() ? first : probed;
 }
 
-// The taint eviction controller uses the first toleration that matches the taint, and evicts at once if there is none.
-std::optional<double> toleration_of(const json& pod) {
-  for (const json& toleration : json_list(pod, {"spec", "tolerations"})) {
-    const std::string key = text_at(toleration, {"key"}), effect = text_at(toleration, {"effect"});
-    if ((key.empty() || key == kUnreachableTaint) && (effect.empty() || effect == "NoExecute"))
-      return json_number(toleration, {"tolerationSeconds"});
-  }
-  return 0;
-}
-
 std::string state_of(const json& pod) {
   const std::string phase = text_at(pod, {"status", "phase"});
   if (phase == "Succeeded" || phase == "Failed") return "ended";
@@ -106,7 +94,7 @@ NodeState NodeState::parse(const json& object) {
   node.ready = condition_of(object, "Ready");
   for (const json& taint : json_list(object, {"spec", "taints"})) {
     const std::string key = text_at(taint, {"key"});
-    if (key == kUnreachableTaint || key == "node.kubernetes.io/not-ready" || key == "node.kubernetes.io/out-of-service")
+    if (key == kUnreachableTaint || key == kNotReadyTaint || key == "node.kubernetes.io/out-of-service")
       node.taint_effects.insert(text_at(taint, {"effect"}));
   }
   return node;
@@ -131,7 +119,7 @@ PodState PodState::parse(const json& object) {
   if (pod.has_address) pod.queries = queries_of(object, *address);
   for (const json& status : json_list(object, {"status", "containerStatuses"}))
     pod.restarts += json_number(status, {"restartCount"}).value_or(0);
-  pod.toleration_s = toleration_of(object);
+  pod.toleration_s = seconds_until_eviction(object, kUnreachableTaint);
   pod.stop_grace_s = json_number(object, {"spec", "terminationGracePeriodSeconds"}).value_or(0);
   return pod;
 }

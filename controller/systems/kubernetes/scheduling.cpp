@@ -51,21 +51,6 @@ bool meets_all(const LabelMap& labels, const json& expressions) {
   });
 }
 
-// Returns the pod's toleration of a taint, or null.
-const json* toleration_for(const json& pod, const json& taint) {
-  for (const json& toleration : json_list(pod, {"spec", "tolerations"})) {
-    const auto same = [&](const char* key) { return text_at(toleration, {key}) == text_at(taint, {key}); };
-    const auto covers = [&](const char* key) { return same(key) || text_at(toleration, {key}).empty(); };
-    if (covers("key") && covers("effect") && (same("value") || text_at(toleration, {"operator"}) == "Exists"))
-      return &toleration;
-  }
-  return nullptr;
-}
-
-const json* unreachable_toleration(const json& pod, const char* effect) {
-  return toleration_for(pod, {{"key", "node.kubernetes.io/unreachable"}, {"effect", effect}});
-}
-
 bool tolerates_node(const json& pod, const json& node) {
   return std::ranges::all_of(json_list(node, {"spec", "taints"}), [&](const json& taint) {
     return text_at(taint, {"effect"}) == "PreferNoSchedule" || toleration_for(pod, taint) != nullptr;
@@ -83,7 +68,8 @@ SpreadLimit spread_limit(const json& pod, const json& rule, const json& nodes) {
   SpreadLimit limit{.field = text_at(rule, {"topologyKey"}),
                     .max_skew = static_cast<unsigned>(json_number(rule, {"maxSkew"}).value_or(1)),
                     .min_domains = static_cast<unsigned>(json_number(rule, {"minDomains"}).value_or(1)),
-                    .counts_lost = !honors_taints || unreachable_toleration(pod, "NoSchedule") != nullptr};
+                    .counts_lost = !honors_taints || toleration_for(pod, {{"key", kUnreachableTaint},
+                                                                          {"effect", "NoSchedule"}}) != nullptr};
   for (const json& node : nodes) {
     if (json_at(node, {"metadata", "labels", limit.field}) != nullptr &&
         (!honors_taints || tolerates_node(pod, node)) &&
@@ -139,8 +125,7 @@ void read_placement(const PodList& pods, const PodList& neighbours, const json& 
   for (const json& node : nodes) {
     if (!selects_node(pod, node) || !tolerates_node(pod, node)) app.excluded.insert(object_name(node));
   }
-  if (const json* const stays = unreachable_toleration(pod, "NoExecute");
-      stays != nullptr && !stays->contains("tolerationSeconds"))
+  if (!seconds_until_eviction(pod, kUnreachableTaint))
     app.stays_because = "its pods tolerate unreachable nodes forever";
   const auto counts_own_pods = [&](const json& rule, const char* what) {
     const auto is_selected = [&](const json* other) {

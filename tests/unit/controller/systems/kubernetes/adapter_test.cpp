@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "controller/systems/kubernetes/canary.h"
+#include "controller/systems/kubernetes/fields.h"
 #include "controller/systems/kubernetes/objects.h"
 #include "tests/unit/controller/systems/support.h"
 
@@ -398,6 +399,19 @@ TEST(KubernetesPod, IsQueriedWhereItsProbesPoint) {
             "tcp://[fd66::5]:9");
   EXPECT_EQ(url_with(R"({"ports": [{"protocol": "TCP", "containerPort": 5432}]})"), "tcp://[fd66::5]:5432");
   EXPECT_EQ(url_with(R"({"ports": [{"protocol": "UDP", "containerPort": 53}]})"), "");
+}
+
+TEST(KubernetesTolerations, TheFirstThatMatchesDecidesTheEviction) {
+  const auto seconds = [](const std::vector<json>& tolerations) {
+    return kubernetes::fields::seconds_until_eviction({{"spec", {{"tolerations", tolerations}}}}, "lost");
+  };
+  const json all{{"operator", "Exists"}};
+  const json limited{{"key", "lost"}, {"tolerationSeconds", 30}};
+  const json other_value{{"key", "lost"}, {"value", "other"}};
+  const json other_effect{{"key", "lost"}, {"effect", "NoSchedule"}};
+  EXPECT_EQ(seconds({all, limited}), std::nullopt);
+  EXPECT_EQ(seconds({limited, all}), 30);
+  EXPECT_EQ(seconds({other_value, other_effect}), 0);
 }
 
 }  // namespace
