@@ -16,10 +16,12 @@ using SeriesValues = std::map<SeriesId, std::optional<double>>;
 
 // Returns the initial value of a signal that is a count: 0 if `known` (there is data to count), else nullopt (unknown).
 [[nodiscard]] inline std::optional<double> zero_if(bool known) { return known ? std::optional(0.0) : std::nullopt; }
-inline void add_one(SeriesValues& values, const SeriesId& id) {
-  std::optional<double>& count = values[id];
-  count = count.value_or(0) + 1;
-}
+
+// Stands for the zone of a node that is not in the cluster file. It is never the label of a series.
+inline constexpr const char* kUnknownZone = "?";
+// Adds to a count, which starts at 0 and stays unknown once it is. What is in kUnknownZone may be in any zone, so it
+// makes the count unknown in each zone that `values` has.
+void add_count(SeriesValues& values, SeriesId id, std::optional<double> count = 1);
 
 class SeriesTracker {
  public:

@@ -71,7 +71,7 @@ class SystemAdapter : public Adapter {
   void identify_process(const SystemNode& node, const std::string& identity);
 
   // These return the ids of series reported by the node `seen_by`: a member's state, an app's instances in a zone
-  // ("" if unknown), and an app's unscheduled instances. `source` is "scheduler", "master" or "node".
+  // ("" if on no node), and an app's unscheduled instances. `source` is "scheduler", "master" or "node".
   [[nodiscard]] SeriesId member_series(const std::string& signal, const SystemNode& member,
                                        const SystemNode& seen_by) const;
   [[nodiscard]] SeriesId instance_series(const std::string& app, const std::string& zone, const std::string& state,
@@ -104,6 +104,9 @@ class SystemAdapter : public Adapter {
   std::vector<Contact> contacts_;
   std::map<std::pair<NodeId, NodeId>, MonoTime> last_contact_;
 };
+
+// Returns the zone for add_count(). `node` is null if it is not in the cluster file.
+[[nodiscard]] inline std::string zone_of(const SystemNode* node) { return node != nullptr ? node->zone : kUnknownZone; }
 
 // Sets the request's URL and Unix socket.
 zonequake::HttpProbe& address_to(zonequake::HttpProbe& request, const HttpEndpoint& endpoint, std::string_view path);

@@ -47,6 +47,19 @@ std::vector<std::string> hosts_in(const json& entry, const char* key) {
 
 std::string id_in(const json& entry) { return entry.contains("id") ? entry["id"].dump() : ""; }
 
+// Returns the labels that an entry of a list must give. If one were missing, the entry would belong to a series that
+// no expectation selects.
+Result<Labels> labels_in(const json& entry, const SignalInfo& signal) {
+  Labels labels;
+  for (const std::string_view label : signal.labels) {
+    if (label == "node" || label == "zone" || label == "system" || label == "seen_by") continue;
+    const std::optional<std::string> text = json_string(entry, {label});
+    if (!text) return wrong_form(entry, fmt::format("objects with a string '{}'", label));
+    labels.emplace(label, *text);
+  }
+  return labels;
+}
+
 bool is_zero_in_silence(const Reading& reading) {
   return signals::is_liveness(reading.name) || signals::is_service(reading.name);
 }
@@ -240,13 +253,16 @@ Status DescribedAdapter::take_list(const SignalInfo& signal, const json& list, T
   for (const json& entry : list) {
     if (!entry.contains("value")) return wrong_form(entry, "objects with labels and a 'value'");
     ZQ_TRY(const std::optional<double> value, signal_value(entry["value"], signal));
-    Labels labels = json_texts(entry, {});
-    for (const char* const ours : {"node", "zone", "system", "seen_by"}) labels.erase(ours);
+    ZQ_TRY(Labels labels, labels_in(entry, signal));
+    if (of_apps && !contains(apps_, labels["app"])) continue;
     const SystemNode* const node = contains(signal.labels, "zone") ? node_in(entry) : &turn.node;
-    if (node == nullptr || (of_apps && !contains(apps_, labels["app"]))) continue;
-    names_a_node = true;
-    std::optional<double>& total = values.try_emplace(series(*node, labels), 0).first->second;
-    total = !is_count ? value : total && value ? std::optional(*total + *value) : std::nullopt;
+    names_a_node = names_a_node || node != nullptr;
+    if (is_count) {
+      labels["zone"] = zone_of(node);
+      add_count(values, series(node != nullptr ? *node : turn.node, labels), value);
+    } else if (node != nullptr) {
+      values[series(*node, labels)] = value;
+    }
   }
   if (list.is_array() && !of_apps && !names_a_node) return wrong_form(list, "a 'node' that is in the cluster file");
   previous = values;

@@ -415,18 +415,18 @@ class KubernetesAdapter final : public SystemAdapter {
     const AppView& app = view.apps.at(name);
     const bool known = view.is_fresh(app.pods) && view.is_fresh(view.nodes);
     const SeriesId waiting = waiting_series(name, server.node);
-    const auto instances = [&](const std::string& zone, const std::string& state) -> auto& {
-      return values[instance_series(name, zone, state, "scheduler", server.node)];
+    const auto instances = [&](const std::string& zone, const std::string& state) {
+      return instance_series(name, zone, state, "scheduler", server.node);
     };
-    const auto endpoints = [&](const std::string& zone) -> auto& {
+    const auto endpoints = [&](const std::string& zone) {
       Labels labels = waiting.second;
       labels["zone"] = zone;
-      return values[{signals::kAppEndpoints, labels}];
+      return SeriesId{signals::kAppEndpoints, labels};
     };
     for (const auto& [zone, size] : zones_) {
       for (const char* const state : {"running", "unready", "pending", "terminating"})
-        instances(zone, state) = zero_if(known);
-      endpoints(zone) = zero_if(known && view.is_fresh(app.slices));
+        values[instances(zone, state)] = zero_if(known);
+      values[endpoints(zone)] = zero_if(known && view.is_fresh(app.slices));
     }
     values[waiting] = zero_if(known);
     values[{signals::kAppBlocked, waiting.second}] = value_if(
@@ -436,15 +436,14 @@ class KubernetesAdapter final : public SystemAdapter {
     values[waiting] = app.unschedulable;
     std::map<std::string, AppView::OnNode> by_zone;
     for (const auto& [host, pods] : app.nodes) {
-      const SystemNode* const node = node_of(host);
-      if (node == nullptr) continue;
-      AppView::OnNode& sum = by_zone[node->zone];
+      if (host.empty()) continue;  // not scheduled yet
+      AppView::OnNode& sum = by_zone[zone_of(node_of(host))];
       for (const auto& [state, count] : pods.in_state) sum.in_state[state] += count;
       sum.ready_endpoints += pods.ready_endpoints;
     }
     for (const auto& [zone, sum] : by_zone) {
-      for (const auto& [state, count] : sum.in_state) instances(zone, state) = count;
-      if (endpoints(zone)) endpoints(zone) = sum.ready_endpoints;
+      for (const auto& [state, count] : sum.in_state) add_count(values, instances(zone, state), count);
+      add_count(values, endpoints(zone), sum.ready_endpoints);
     }
   }
 

@@ -150,11 +150,6 @@ class MarathonAdapter final : public SystemAdapter {
     update.set_method("PUT");
   }
 
-  std::string zone_of(const std::string& host) const {
-    const SystemNode* const node = hosts_.find(host);
-    return node == nullptr ? "" : node->zone;
-  }
-
   std::vector<Sample> port(const Answer& answer, const SystemNode& node) {
     return make_samples(answer, node, {{signals::kSchedulerUp, answers(answer.observation)}});
   }
@@ -193,7 +188,7 @@ class MarathonAdapter final : public SystemAdapter {
     }
     if (app) {
       for (const MarathonTask& task : app->tasks) {
-        add_one(values, instance_series(name, zone_of(task.host), task.state, "scheduler", node));
+        add_count(values, instance_series(name, zone_of(hosts_.find(task.host)), task.state, "scheduler", node));
       }
     }
     return series_.settle(answer, values, app || absent ? Unnamed::kGone : Unnamed::kUnknown);
@@ -219,7 +214,7 @@ class MarathonAdapter final : public SystemAdapter {
       inactive.erase(event->instance);
       const auto app = apps_.app_of_path(event->app);
       if (app && event->condition == "UnreachableInactive") {
-        inactive[event->instance] = {*app, zone_of(event->host)};
+        inactive[event->instance] = {*app, zone_of(hosts_.find(event->host))};
       }
     }
     SeriesValues values;
@@ -230,7 +225,7 @@ class MarathonAdapter final : public SystemAdapter {
     }
     if (!event) return series_.settle(answer, values);
     for (const auto& [id, where] : inactive) {
-      add_one(values, instance_series(where.first, where.second, "unreachable_inactive", "scheduler", node));
+      add_count(values, instance_series(where.first, where.second, "unreachable_inactive", "scheduler", node));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }

@@ -302,12 +302,11 @@ class MesosAdapter final : public SystemAdapter {
     }
     std::map<std::array<std::string, 3>, double> counts;
     for (const auto& [key, task] : known.all()) {
-      const SystemNode* const where = members_.of(task.agent);
-      ++counts[{task.app, where == nullptr ? "" : where->zone, task.state}];
+      ++counts[{task.app, zone_of(members_.of(task.agent)), task.state}];
     }
     for (const auto& [what, count] : counts) {
       const auto& [app, zone, state] = what;
-      values[instance_series(app, zone, state, "master", node)] = count;
+      add_count(values, instance_series(app, zone, state, "master", node), count);
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }
@@ -335,7 +334,7 @@ class MesosAdapter final : public SystemAdapter {
     for (const MesosTask& task : *state) {
       const auto app = apps_.app_of_task(task.id, task.name);
       if (!app) continue;
-      add_one(values, instance_series(*app, node.zone, task.state, "node", node));
+      add_count(values, instance_series(*app, node.zone, task.state, "node", node));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }

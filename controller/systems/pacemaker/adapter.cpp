@@ -113,12 +113,12 @@ class PacemakerAdapter final : public SystemAdapter {
       for (const std::string& app : apps_) {
         if (!is_instance_of(resource.id, app)) continue;
         const auto add = [&](const std::string& zone, const char* source) {
-          add_one(values, instance_series(app, zone, resource.state, source, node));
+          add_count(values, instance_series(app, zone, resource.state, source, node));
         };
         if (resource.nodes.empty()) add("", "scheduler");
         for (const std::string& name : resource.nodes) {
           const SystemNode* const where = members_.find(name);
-          add(where == nullptr ? "" : where->zone, "scheduler");
+          add(zone_of(where), "scheduler");
           if (where == &node) add(node.zone, "node");
         }
       }

@@ -254,8 +254,8 @@ class SlurmAdapter final : public SystemAdapter {
       for (const SlurmJob& job : reported->jobs) {
         if (job.name != app) continue;
         const auto where = std::ranges::find(nodes_, job.node, &SystemNode::name);
-        const std::string zone = where == nodes_.end() ? "" : where->zone;
-        add_one(values, instance_series(app, zone, job.state, "scheduler", seen_by));
+        const std::string zone = where == nodes_.end() ? kUnknownZone : where->zone;
+        add_count(values, instance_series(app, job.node.empty() ? "" : zone, job.state, "scheduler", seen_by));
       }
     }
   }

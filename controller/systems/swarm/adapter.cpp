@@ -206,7 +206,7 @@ class SwarmAdapter final : public SystemAdapter {
     if (!counts) return series_.settle(answer, values);
     for (const auto& [key, count] : *counts) {
       const auto& [app, zone, state] = key;
-      values[instance_series(app, zone, state, "scheduler", node)] = count;
+      add_count(values, instance_series(app, zone, state, "scheduler", node), count);
       // A pending task without a node is one that the scheduler cannot place.
       if (zone.empty() && state == "pending") values[waiting_series(app, node)] = count;
     }
@@ -233,7 +233,7 @@ class SwarmAdapter final : public SystemAdapter {
       if (!task.node_id.empty()) {
         const auto node = node_ids_.find(task.node_id);
         if (node == node_ids_.end()) return std::nullopt;
-        if (node->second != nullptr) zone = node->second->zone;
+        zone = zone_of(node->second);
       }
       ++counts[{service->name, zone, task.state}];
     }
@@ -270,7 +270,7 @@ class SwarmAdapter final : public SystemAdapter {
     if (!list) return series_.settle(answer, values);
     for (const SwarmContainer& container : *list) {
       if (!apps_.contains(container.service)) continue;
-      add_one(values, instance_series(container.service, node.zone, container.state, "node", node));
+      add_count(values, instance_series(container.service, node.zone, container.state, "node", node));
     }
     return series_.settle(answer, values, Unnamed::kGone);
   }

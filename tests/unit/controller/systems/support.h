@@ -128,6 +128,12 @@ inline std::optional<double> value_of(const std::vector<Sample>& samples, const 
   return found == nullptr ? std::nullopt : found->value;
 }
 
+// Gives a node another name and address, so that recorded answers mention a node that the cluster file lacks.
+inline void disguise_node(Cluster& cluster, const std::string& name) {
+  Node& node = *std::ranges::find(cluster.nodes, name, &Node::name);
+  node = make_node("disguised", node.zone, node.roles, "10.99.99.99");
+}
+
 inline bool all_unknown(const std::vector<Sample>& samples) {
   for (const Sample& sample : samples) {
     if (sample.value) return false;

@@ -132,10 +132,27 @@ TEST_F(SystemFileTest, AMemberThatIsNotListedIsUnknown) {
 TEST_F(SystemFileTest, InstancesAreCountedAndZeroOnceGone) {
   cluster_.apps = swarm_cluster().apps;
   cluster_.apps[0].system = "acme";
-  ASSERT_EQ(describe(R"(signals.app.instances = '.body | map({app: ., node: "n2", state: "lost", value: 1})')"), "");
+  ASSERT_EQ(describe("signals.app.instances = '.body | "
+                     R"(map({app: ., node: "n2", state: "lost", source: "scheduler", value: 1})')"),
+            "");
   EXPECT_EQ(value_of(read(R"(["web","web","other"])"), "app.instances", {{"state", "lost"}}), 2);
   EXPECT_TRUE(all_unknown(read("", 500)));
   EXPECT_EQ(value_of(read("[]"), "app.instances", {{"state", "lost"}}), 0);
+}
+
+TEST_F(SystemFileTest, AnInstanceThatCannotBeAttributedIsNotZero) {
+  cluster_.apps = swarm_cluster().apps;
+  cluster_.apps[0].system = "acme";
+  ASSERT_EQ(describe("signals.app.instances = '"
+                     R"({app: "web", node: "n2", state: "running", source: "scheduler", value: 1} as $good)"
+                     " | [$good, $good + .body, $good]'"),
+            "");
+  for (const char* const change : {R"({"node":"elsewhere"})", R"({"node":null})", R"({"app":null})", R"({"app":7})",
+                                   R"({"state":null})", R"({"source":null})"}) {
+    EXPECT_TRUE(all_unknown(read(change))) << change;
+    EXPECT_EQ(value_of(read("{}"), "app.instances", {{"zone", "b"}}), 3);
+  }
+  EXPECT_EQ(value_of(read(R"({"node":"elsewhere","app":"other"})"), "app.instances", {{"zone", "b"}}), 2);
 }
 
 TEST_F(SystemFileTest, BoundsUseTheLongestTimeout) {

@@ -153,6 +153,19 @@ TEST_F(Kubernetes, TheCountsFollowEventsOfPodsAndSlicesInAnyOrder) {
   EXPECT_EQ(running_and_endpoints(), std::pair(0.0, 0.0));
 }
 
+TEST_F(Kubernetes, APodOnAnUnknownNodeMayBeInAnyZone) {
+  list_all();
+  const Labels running{{"zone", "c"}, {"state", "running"}};
+  json pod = recorded_item("pods", kPodOnC1);
+  pod["spec"]["nodeName"] = "elsewhere";
+  event("pods/web", "MODIFIED", pod);
+  EXPECT_EQ(value_of(state(), "app.instances", running), std::nullopt);
+  EXPECT_EQ(value_of(state(), "app.endpoints", {{"zone", "c"}}), std::nullopt);
+  EXPECT_EQ(value_of(state(), "app.instances", {{"zone", "c"}, {"state", "terminating"}}), 0);
+  event("pods/web", "DELETED", pod);
+  EXPECT_EQ(value_of(state(), "app.instances", running), 0);
+}
+
 TEST_F(Kubernetes, AChangedPodChangesOnlyItsNodesProbe) {
   list_all();
   EXPECT_GT(adapter_->take_changed_probes().size(), 1U);

@@ -347,5 +347,13 @@ TEST_F(MarathonTest, TasksSayWhereTheirNodesAre) {
   EXPECT_TRUE(members[2].where.empty());
 }
 
+TEST_F(MarathonTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
+  disguise_node(cluster_, "a1");
+  adapter_ = make_adapter(cluster_, cluster_.systems[1]).value();
+  const auto samples = ask(kM1, "app/web", app_with(kAtOnce));
+  const Labels running{{"zone", "a"}, {"state", "running"}, {"source", "scheduler"}};
+  EXPECT_EQ(value_of(samples, "app.instances", running), std::nullopt);
+}
+
 }  // namespace
 }  // namespace zq::test

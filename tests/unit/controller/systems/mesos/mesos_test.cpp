@@ -194,6 +194,7 @@ TEST_F(MesosTest, TasksFollowTheStream) {
 }
 
 TEST_F(MesosTest, UnreachableTasksAreCountedWhateverTheirFramework) {
+  ask(kM1, "events", fixture("mesos/master-subscribed.json"));  // an unreachable agent is listed only by its ID
   for (const char* const how : {"events", "tasks"}) {
     const auto samples = ask(kM1, how,
                              fixture(std::string(how) == "events" ? "mesos/master-subscribed-unreachable.json"
@@ -356,6 +357,14 @@ TEST(MesosAnswers, ReadHostsOfAddresses) {
   EXPECT_EQ(host_of_address("10.0.1.5:8080"), "10.0.1.5");
   EXPECT_EQ(host_of_address(""), "");
   EXPECT_EQ(host_of_address("master@[fd66"), "");
+}
+
+TEST_F(MesosTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
+  disguise_node(cluster_, "a1");
+  adapter_ = adapter_of(cluster_);
+  const auto samples = ask(kM1, "events", fixture("mesos/master-subscribed.json"));
+  const Labels running{{"app", "pa-31"}, {"zone", "a"}, {"state", "running"}, {"source", "master"}};
+  EXPECT_EQ(value_of(samples, "app.instances", running), std::nullopt);
 }
 
 }  // namespace

@@ -100,5 +100,13 @@ TEST(PacemakerResources, BelongToAppsByName) {
   }
 }
 
+TEST_F(PacemakerTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
+  disguise_node(cluster_, "p2");
+  adapter_ = adapter_of(cluster_);
+  const auto samples = state(0, fixture("pacemaker-crm-mon.xml"));
+  const Labels running{{"zone", "a"}, {"state", "running"}, {"source", "scheduler"}};
+  EXPECT_EQ(value_of(samples, "app.instances", running), std::nullopt);
+}
+
 }  // namespace
 }  // namespace zq::test

@@ -157,5 +157,13 @@ TEST(SlurmAnswers, StatesOfWorkers) {
   EXPECT_FALSE(view->nodes[3].healthy || view->nodes[3].down);
 }
 
+TEST_F(SlurmTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
+  disguise_node(cluster_, "a1");
+  adapter_ = adapter_of(cluster_);
+  const auto samples = ask(kM1, "view", fixture("slurm-view.txt"));
+  const Labels running{{"zone", "a"}, {"state", "running"}, {"source", "scheduler"}};
+  EXPECT_EQ(value_of(samples, "app.instances", running), std::nullopt);
+}
+
 }  // namespace
 }  // namespace zq::test

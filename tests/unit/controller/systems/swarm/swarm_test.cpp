@@ -322,5 +322,14 @@ TEST_F(SwarmTest, IgnoresAnswersThatAreNotItsOwn) {
   EXPECT_TRUE(adapter_->interpret(answer(kA1, "swarm/", "{}")).empty());
 }
 
+TEST_F(SwarmTest, AnInstanceOnAnUnknownNodeMayBeInAnyZone) {
+  disguise_node(cluster_, "a1");
+  adapter_ = adapter_of(cluster_);
+  introduce();
+  const auto samples = adapter_->interpret(answer(kM1, "swarm/tasks", fixture("swarm-tasks.json")));
+  const Labels running{{"zone", "a"}, {"state", "running"}, {"source", "scheduler"}};
+  EXPECT_EQ(value_of(samples, "app.instances", running), std::nullopt);
+}
+
 }  // namespace
 }  // namespace zq::test
