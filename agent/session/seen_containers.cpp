@@ -76,7 +76,7 @@ std::string SeenContainers::name_container_port(const std::vector<Link>& links, 
   const Link* container_port = find_link(links, device);
   if (container_port == nullptr) return "";
   // A tap device counts as a VM's NIC if it is a bridge port, or if our packet filter is not attached to it.
-  const bool is_tap = container_port->kind == "tun" && container_port->framing == Framing::kEthernet;
+  const bool is_tap = container_port->kind == "tun" && container_port->framing == LinkFraming::kEthernet;
   const bool is_machine = is_tap && (container_port->master != 0 || !gates_.contains(device));
   if (!is_machine && way_out(links, gates_, device) != WayOut::kUngated) return "";
   return find_link(links, joined_by(links, device))->name;

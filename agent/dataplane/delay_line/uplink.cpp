@@ -56,7 +56,7 @@ Result<LineUplink> LineUplink::open(const Uplink& uplink, FramePool& pool, LineC
   ZQ_TRY(auto netlink, NetlinkSocket::open());
   ZQ_TRY(const auto links, list_links(netlink));
   const Link* link = find_link(links, uplink.index);
-  const bool bare = link != nullptr && link->framing == Framing::kBare;
+  const bool bare = link != nullptr && link->framing == LinkFraming::kBare;
   return LineUplink(std::move(fd), bare, pool, counters);
 }
 

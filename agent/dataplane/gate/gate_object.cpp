@@ -160,7 +160,7 @@ Result<std::vector<unsigned>> list_bare(const std::vector<Uplink>& uplinks) {
   ZQ_TRY(const auto links, list_links(socket));
   for (const Uplink& uplink : uplinks) {
     const Link* link = find_link(links, uplink.index);
-    if (link != nullptr && link->framing == Framing::kBare) bare.push_back(uplink.index);
+    if (link != nullptr && link->framing == LinkFraming::kBare) bare.push_back(uplink.index);
   }
   return bare;
 }

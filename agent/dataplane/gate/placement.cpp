@@ -71,7 +71,7 @@ class Placement {
     // that lead to no node, because they belong to VMs.
     for (const Route& route : around_.routes) {
       const Link* const link = find_link(around_.links, route.device);
-      if (link != nullptr && link->framing == Framing::kBare) used.insert(route.device);
+      if (link != nullptr && link->framing == LinkFraming::kBare) used.insert(route.device);
     }
     std::set<unsigned> tunnels = select(used, Nature::kTunnel);
     std::erase_if(tunnels, [&](unsigned tunnel) {

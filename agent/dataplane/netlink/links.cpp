@@ -51,11 +51,11 @@ void decode_kind(nlattr* nest, Link& link) {
 constexpr unsigned short kIp6Gre = 823;  // from linux/if_arp.h, which conflicts with net/if.h
 
 // Returns the link-layer header of a device type (ARPHRD_*). The types without one are as in dev_is_mac_header_xmit().
-Framing framing_of(unsigned short type) {
+LinkFraming framing_of(unsigned short type) {
   switch (type) {
     case ARPHRD_ETHER:
     case ARPHRD_LOOPBACK:
-      return Framing::kEthernet;
+      return LinkFraming::kEthernet;
     case ARPHRD_TUNNEL:
     case ARPHRD_TUNNEL6:
     case ARPHRD_SIT:
@@ -65,9 +65,9 @@ Framing framing_of(unsigned short type) {
     case ARPHRD_NONE:
     case ARPHRD_RAWIP:
     case ARPHRD_PPP:
-      return Framing::kBare;
+      return LinkFraming::kBare;
     default:
-      return Framing::kOther;
+      return LinkFraming::kOther;
   }
 }
 

@@ -19,7 +19,7 @@ namespace zq {
 inline constexpr int kNoNetns = -1;
 
 // The link-layer header of a device's packets.
-enum class Framing {
+enum class LinkFraming {
   kEthernet,
   kBare,  // no header, as on most tunnels
   kOther,
@@ -36,7 +36,7 @@ struct Link {
   bool lower_away = false;    // the parent or peer is in another namespace
   int away_netns = kNoNetns;  // the id of that namespace
   unsigned away_index = 0;    // the index of the parent or peer in that namespace
-  Framing framing = Framing::kEthernet;
+  LinkFraming framing = LinkFraming::kEthernet;
   std::optional<IpAddress> by_hardware;     // see address_by_hardware()
   std::string kind;                         // such as "veth"; "" for physical devices and loopback
   std::vector<IpAddress> far_ends;          // remote ends of a tunnel that our filter cannot parse

@@ -182,7 +182,7 @@ Status Shaper::inspect_uplinks() {
     if (link == nullptr && uplink.may_go) continue;
     if (link == nullptr) return fail(ErrorCode::kKernel, "device {} went away", uplink.device);
     largest_frame_ = std::max(largest_frame_, link->mtu + kLinkHeaders);
-    if (link->framing == Framing::kOther) odd_uplink_ = uplink.device;
+    if (link->framing == LinkFraming::kOther) odd_uplink_ = uplink.device;
   }
   return {};
 }

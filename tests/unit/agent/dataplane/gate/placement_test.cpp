@@ -44,7 +44,7 @@ class Network {
     link.lower = device.on.empty() ? 0 : index(device.on);
     link.master = device.port_of.empty() ? 0 : index(device.port_of);
     link.lower_away = device.away;
-    if (device.name.starts_with("tun") || device.kind == "wireguard") link.framing = Framing::kBare;
+    if (device.name.starts_with("tun") || device.kind == "wireguard") link.framing = LinkFraming::kBare;
     for (const std::string& end : device.leads_to) link.far_ends.push_back(*IpAddress::parse(end));
     around_.links.push_back(link);
     return *this;
