@@ -146,7 +146,9 @@ class Workload : public RunningWorkload {
     std::ranges::for_each(shared, &SharedClient::request_stop);
     shared.clear();
     // A new process cannot answer the reads from what it remembers of the writes.
-    if (is_described()) target_ = *open_target(options_, options_.prefix, stop_.get_token());
+    if (is_described()) {
+      if (auto fresh = open_or_stop(options_.prefix)) target_ = std::move(fresh);
+    }
     while (!stop_.stop_requested() && !read_all()) wait_until(mono_now() + kReadRetry, false);
     if (!stop_.stop_requested() && !options_.clients.empty()) clean_shared();
     if (!stop_.stop_requested()) sweep_earlier();
@@ -159,6 +161,14 @@ class Workload : public RunningWorkload {
     target_.reset();
   }
 
+  // Returns another connection. If it cannot be opened, returns null and ends the workload as broken.
+  std::unique_ptr<WriteTarget> open_or_stop(const std::string& prefix) {
+    auto target = open_target(options_, prefix, stop_.get_token());
+    if (target) return std::move(*target);
+    note_error({ErrorCode::kInternal, "cannot open another connection: " + target.error().message});
+    return nullptr;
+  }
+
   std::list<SharedClient> start_shared() {
     std::list<SharedClient> clients;
     const std::vector<std::string_view> path = split(options_.prefix, '/');
@@ -169,15 +179,17 @@ class Workload : public RunningWorkload {
                                            std::string(path[path.size() - 2]),
                                            options_.interval};
     for (const ClientKind kind : options_.clients) {
-      for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i)
-        clients.emplace_back(kind, *open_target(options_, options_.shared_prefix, stop_.get_token()), shared);
+      for (int i = 0; i < (kind == ClientKind::kFlood ? kFloodClients : 1); ++i) {
+        if (auto target = open_or_stop(options_.shared_prefix)) clients.emplace_back(kind, std::move(target), shared);
+      }
     }
     return clients;
   }
 
   // After a failure, the owner of the shared prefix deletes these keys, in this run or the next.
   void clean_shared() {
-    const auto target = *open_target(options_, options_.shared_prefix, stop_.get_token());
+    const auto target = open_or_stop(options_.shared_prefix);
+    if (!target) return;
     for (const ClientKind kind : options_.clients) (void)delete_shared_keys(kind, *target);
   }
 
