@@ -80,8 +80,8 @@ jv run_in(jq_state* state, jv input) {
   return reply_with("error", jv_invalid_get_msg(next));
 }
 
-// A request is a program as a JSON string, [INDEX, INPUT], or an INDEX for the previous input. A reply has a "value" or
-// an "error".
+// A request is a program as a JSON string, or [INDEX, INPUT, SHARED], whose missing elements keep their previous
+// values. A reply has a "value" or an "error".
 int serve_expressions() {
   jq_state* const state = jq_init();
   if (state == nullptr || !confine()) return 1;
@@ -98,8 +98,11 @@ int serve_expressions() {
     const jv request = jv_parse(line);
     const jv_kind kind = jv_get_kind(request);
     if (kind == JV_KIND_INVALID) return 1;
-    if (kind == JV_KIND_ARRAY) jv_free(std::exchange(input, request));
-    if (kind == JV_KIND_NUMBER) input = jv_array_set(input, 0, request);
+    if (kind == JV_KIND_ARRAY) {
+      for (int i = 0; i < jv_array_length(jv_copy(request)); ++i)
+        input = jv_array_set(input, i, jv_array_get(jv_copy(request), i));
+      jv_free(request);
+    }
     jv_dump(kind == JV_KIND_STRING ? compile_in(state, request) : run_in(state, jv_copy(input)), 0);
     budget -= std::chrono::microseconds(std::clock() - began);
     if (budget.count() <= 0) std::raise(SIGPROF);
@@ -144,7 +147,7 @@ std::string Jq::whole_program() const {
   std::string program = kFunctions + functions_ + "\n", choice;
   for (std::size_t i = 0; i < expressions_.size(); ++i) {
     program += fmt::format("def _zq{}: {}\n;", i, expressions_[i]);
-    choice += fmt::format(" elif .[0] == {0} then .[1] | _zq{0}", i);
+    choice += fmt::format(" elif .[0] == {0} then .[2] + .[1] | _zq{0}", i);
   }
   return program + " if false then empty" + choice + " else empty end";
 }
@@ -202,7 +205,10 @@ Result<json> Jq::evaluate(const std::string& expression, const std::string& inpu
     return fail(ErrorCode::kRefused, "{}", compiled.error().message);
   }
   const auto index = std::ranges::find(expressions_, expression) - expressions_.begin();
-  auto result = send(input == input_ ? std::to_string(index) : fmt::format("[{},{}]", index, input));
+  std::string request = std::to_string(index);
+  if (input != input_ || !unsent_shared_.empty()) request += "," + input;
+  if (!unsent_shared_.empty()) request += "," + std::exchange(unsent_shared_, {});
+  auto result = send("[" + request + "]");
   input_ = input;
   is_stopped_ = !child_;
   return result;

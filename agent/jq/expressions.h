@@ -27,6 +27,8 @@ class Jq {
   // Compiles the expressions, and returns the first mistake in them. Fails if the child process does.
   Result<std::optional<Mistake>> check();
 
+  // Adds the keys of a JSON object to the input of all later evaluations. The child parses it only once.
+  void share(std::string object) { unsent_shared_ = std::move(object); }
   // Returns the result of one of the expressions for the JSON text `input`, or null if it has none. Fails with kInput
   // for an error of jq or several results. Fails with kRefused if it exceeds a limit, and then evaluates no more.
   Result<nlohmann::json> evaluate(const std::string& expression, const std::string& input);
@@ -40,6 +42,7 @@ class Jq {
   std::vector<std::string> expressions_;
   std::optional<Coprocess> child_;
   std::string input_;  // the input that the child has parsed
+  std::string unsent_shared_;
   bool is_stopped_ = false;
 };
 

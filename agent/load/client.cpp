@@ -145,6 +145,7 @@ class TemplateClient final : public DescribedClient {
   explicit TemplateClient(WriteTargetOptions options)
       : DescribedClient(std::move(options)), jq_(spec().functions(), expressions_of(spec())) {
     http_.set_names(options_.names);
+    if (const json context = parse_json(spec().context()); context.is_object()) jq_.share(context.dump());
   }
 
  private:
@@ -161,7 +162,6 @@ class TemplateClient final : public DescribedClient {
     fill(*http.mutable_url());
     fill(*http.mutable_body());
     for (auto& [header, text] : *http.mutable_headers()) fill(text);
-    if (const json context = parse_json(spec().context()); context.is_object()) request.update(context);
     if (!form.json().empty()) {
       ZQ_TRY(const json body, evaluate(form.json(), request));
       http.set_body(body.dump());

@@ -102,7 +102,9 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
                 evaluator.file.path, client.command(0));
   }
   client.set_functions(evaluator.file.functions.value);
-  client.set_context(evaluator.context(node).dump());
+  json context = evaluator.context(node);
+  if (client.command().empty()) context.update(evaluator.shared_context());  // a program has no expressions
+  client.set_context(context.dump());
   for (const HttpTemplate& http : spec.requests) {
     ZQ_TRY(*writer.settings.add_requests(), evaluator.request(http, node, nullptr));
   }

@@ -55,14 +55,19 @@ Result<Evaluator> Evaluator::make(const Cluster& cluster, const SystemSpec& syst
   const SystemFile& file = *find_kind(system.kind)->file;
   ZQ_TRY(std::vector<SystemNode> nodes, nodes_with_endpoints(cluster, system));
   ZQ_TRY(Jq jq, compile(file));
-  return Evaluator{file, system, std::move(options), std::move(nodes), std::move(jq)};
+  Evaluator evaluator{file, system, std::move(options), std::move(nodes), std::move(jq)};
+  evaluator.jq.share(evaluator.shared_context().dump());
+  return evaluator;
+}
+
+json Evaluator::shared_context() const {
+  json all = json::array();
+  for (const SystemNode& node : nodes) all.push_back(node_json(node));
+  return {{"nodes", std::move(all)}};
 }
 
 json Evaluator::context(const SystemNode& node) const {
   json input{{"node", node_json(node)}, {"options", json::object()}};
-  if (file.text.find(".nodes") != std::string::npos) {  // it is costly in a large cluster
-    for (const SystemNode& other : nodes) input["nodes"].push_back(node_json(other));
-  }
   for (const Option& option : file.options) {
     json& value = input["options"][std::string(option.key)] = options.text(option.key);
     if (option.type == Option::Type::kBoolean) {

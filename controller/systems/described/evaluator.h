@@ -21,7 +21,9 @@ class Evaluator {
   std::vector<SystemNode> nodes;
   Jq jq;
 
-  // Returns what every expression gets: {node, nodes, options}.
+  // Returns {nodes}, which evaluate() adds to every input. It is too large to be sent each time.
+  [[nodiscard]] nlohmann::json shared_context() const;
+  // Returns what else every expression gets: {node, options}.
   [[nodiscard]] nlohmann::json context(const SystemNode& node) const;
   // Like Jq::evaluate(), with the expression's position in an error. An empty expression gives null.
   Result<nlohmann::json> evaluate(const JqText& expression, const std::string& input);

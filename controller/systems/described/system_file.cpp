@@ -222,7 +222,8 @@ class SystemFileReader {
       report_.add(table.position(), "a probe needs exactly one of 'http', 'tcp' and 'command'");
     probe.when = expression(table, "when");
     read_readings(table, probe);
-    const auto uses_kept = [](const JqText& text) { return text.value.find(".kept") != std::string::npos; };
+    // The word alone counts, because {kept} and .["kept"] read it too.
+    const auto uses_kept = [](const JqText& text) { return text.value.find("kept") != std::string::npos; };
     probe.uses_kept = uses_kept(file_.functions) ||
                       std::any_of(file_.expressions.begin() + first_expression, file_.expressions.end(), uses_kept);
     if (table.boolean("liveness").value_or(false)) file_.liveness_probes.push_back(store(probe.name));

@@ -155,6 +155,18 @@ TEST_F(SystemFileTest, AnInstanceThatCannotBeAttributedIsNotZero) {
   EXPECT_EQ(value_of(read(R"({"node":"elsewhere","app":"other"})"), "app.instances", {{"zone", "b"}}), 2);
 }
 
+TEST_F(SystemFileTest, EverySpellingReadsTheNodesAndWhatIsKept) {
+  for (const std::string spelling : {".KEY", R"(.["KEY"])", "{KEY}[]", ". as {$KEY} | $KEY"}) {
+    for (const auto& [key, length] : {std::pair{"nodes", 3}, {"kept", 1}}) {
+      std::string expression = spelling;
+      replace_all(expression, "KEY", key);
+      ASSERT_EQ(describe(fmt::format("keep = '1'\nsignals.master.up = '{} | length == {}'", expression, length)), "");
+      read("1");
+      EXPECT_EQ(value_of(read("2"), "master.up", {}), 1) << expression;
+    }
+  }
+}
+
 TEST_F(SystemFileTest, BoundsUseTheLongestTimeout) {
   ASSERT_EQ(describe("timeouts.lease = '.body'\n[bounds]\nelection_max = '2 * lease + polling_delay'"), "");
   read("5000000000");
