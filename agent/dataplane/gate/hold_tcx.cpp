@@ -16,6 +16,7 @@ constexpr unsigned kMaxOvertakes = 20;
 class TcxHold : public Hold {
  public:
   explicit TcxHold(const GateObject& object) : object_(object) {}
+  ~TcxHold() override { (void)TcxHold::let_go(); }
 
   // Returns false if this kernel has no tcx.
   Result<bool> attach(const std::vector<Uplink>& uplinks) {
@@ -66,8 +67,11 @@ class TcxHold : public Hold {
   }
 
   Status let_go() override {
-    places_.clear();
-    return {};
+    Status status;
+    for (const Place& place : std::exchange(places_, {})) {
+      if (Status detached = detach_tcx(place.link); !detached) status = std::move(detached);
+    }
+    return status;
   }
 
  private:
@@ -78,15 +82,14 @@ class TcxHold : public Hold {
     unsigned overtakes = 0;
   };
 
-  // Attaches a new link before closing the old one, so a packet may pass the gate twice but never bypasses it.
+  // Attaches a new link before detaching the old one, so a packet may pass the gate twice but never bypasses it.
   Status overtake(Place& place) const {
     ZQ_TRY(const UniqueFd program, object_.make_front(place.hook.direction));
     ZQ_TRY(const std::uint32_t id, program_id(program.get()));
     ZQ_TRY(auto link, attach_by_tcx(place.hook, program.get()));
     if (!link) return fail(ErrorCode::kInternal, "the kernel now rejects tcx hooks");
-    place.link = std::move(*link);
     place.program = id;
-    return {};
+    return detach_tcx(std::exchange(place.link, std::move(*link)));
   }
 
   const GateObject& object_;

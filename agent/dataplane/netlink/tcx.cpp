@@ -55,6 +55,11 @@ Result<std::optional<UniqueFd>> attach_by_tcx(const Hook& hook, int program_fd) 
   return fail_errno(error, "cannot attach a BPF program to " + to_string(hook));
 }
 
+Status detach_tcx(const UniqueFd& link) {
+  if (bpf_link_detach(link.get()) != 0) return fail_errno(errno, "cannot detach a BPF program");
+  return {};
+}
+
 bool is_attached(const UniqueFd& link) {
   bpf_link_info info{};
   std::uint32_t size = sizeof info;

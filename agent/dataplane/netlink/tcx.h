@@ -19,6 +19,9 @@ namespace zq {
 // Attaches a program in front of all others on a hook. It stays until the descriptor is closed, even if the device
 // moves to another namespace. Returns nullopt without tcx. Fails with kKernel if the program is already attached.
 Result<std::optional<UniqueFd>> attach_by_tcx(const Hook& hook, int program_fd);
+// Detaches the link's program now. Closing the descriptor does not while a forked child still has a copy. Succeeds if
+// the program is no longer attached. Works from any namespace.
+Status detach_tcx(const UniqueFd& link);
 // Returns whether the link's program is still attached. Works from any namespace.
 [[nodiscard]] bool is_attached(const UniqueFd& link);
 

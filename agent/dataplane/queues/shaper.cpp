@@ -219,7 +219,8 @@ Status Shaper::send_to(Direction direction, std::uint32_t shaping_device) const 
 Status Shaper::make_exit() {
   if (exit_) return {};
   return in_netns(netns_.get(), [&]() -> Status {
-    ZQ_TRY(exit_, ShapingExit::make(programs_.leave_fd));
+    ZQ_TRY(ShapingExit made, ShapingExit::make(programs_.leave_fd));
+    exit_ = std::make_unique<ShapingExit>(std::move(made));
     return {};
   });
 }
@@ -339,20 +340,21 @@ Status Shaper::wait_until_empty(Nanos time_limit) {
   }
 }
 
+// Closing a TAP device's descriptor does not remove it while a forked child still has a copy.
 Status Shaper::remove_shaping_device(ShapingDevice& shaping_device) {
-  if (shaping_device.line) {
-    shaping_device.line.reset();  // this also removes the TAP device
-    return {};
-  }
-  ZQ_TRY([[maybe_unused]] const bool was_there, remove_link(socket_, shaping_device.index));
+  shaping_device.line.reset();
+  ZQ_RETURN_IF_ERROR(remove_link(socket_, shaping_device.index));
+  return {};
+}
+
+Status Shaper::remove_exit() {
+  if (exit_) ZQ_RETURN_IF_ERROR(remove_link(socket_, exit_->index()));
+  exit_.reset();
   return {};
 }
 
 Status Shaper::remove(Nanos time_limit) {
-  if (shaping_devices_.empty()) {
-    exit_.reset();
-    return {};
-  }
+  if (shaping_devices_.empty()) return remove_exit();
   std::string errors;
   const auto note = [&](const auto& result) {
     if (!result) errors += (errors.empty() ? "" : "; ") + result.error().message;
@@ -370,9 +372,8 @@ Status Shaper::remove(Nanos time_limit) {
   for (ShapingDevice& shaping_device : shaping_devices_) note(remove_shaping_device(shaping_device));
   if (!errors.empty()) return fail(ErrorCode::kKernel, "cannot remove the queues: {}", errors);
   shaping_devices_.clear();
-  exit_.reset();
   known_.clear();
-  return {};
+  return remove_exit();
 }
 
 }  // namespace zq

@@ -99,6 +99,7 @@ class Shaper {
   [[nodiscard]] Result<QueueStates> states() const;
   Status wait_until_empty(Nanos time_limit);
   Status remove_shaping_device(ShapingDevice& shaping_device);
+  Status remove_exit();
 
   mutable NetlinkSocket socket_;
   UniqueFd netns_;
@@ -108,7 +109,7 @@ class Shaper {
   std::optional<QueueSupport> support_;
   std::uint32_t largest_frame_ = 0;
   std::string odd_uplink_;  // a non-Ethernet interface, if any; prevents ingress queueing
-  std::optional<ShapingExit> exit_;
+  std::unique_ptr<ShapingExit> exit_;
   std::vector<QueueClass> known_;
   // Packets go to the last device of their direction. Earlier devices remain so that they can drain.
   std::vector<ShapingDevice> shaping_devices_;

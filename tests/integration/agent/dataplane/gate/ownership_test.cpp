@@ -10,6 +10,7 @@
 #include "agent/dataplane/gate/hooks.h"
 #include "agent/dataplane/gate/removal.h"
 #include "agent/dataplane/netlink/traffic_control.h"
+#include "tests/integration/agent/dataplane/delay_line/forked.h"
 #include "tests/integration/agent/dataplane/gate/foreign.h"
 
 namespace zq::test {
@@ -51,6 +52,29 @@ TEST(Ownership, DumpsBeforeAndAfterAreTheSame) {
   EXPECT_EQ(dump(nodes), before) << "the destructor detaches, too";
   EXPECT_FALSE(journal_exists(nodes));
   EXPECT_THAT(nodes.a.run([] { return value_of(dump_everything()); }), testing::HasSubstr("link lo"));
+}
+
+// A command probe holds copies of all the agent's descriptors from its fork until it has closed them.
+TEST(Ownership, AForkedChildKeepsNothingOfADetachedGate) {
+  for (const bool avoid_tcx : {false, true}) {
+    const TwoNodes nodes;
+    const auto dump_all = [&] { return nodes.a.run([] { return value_of(dump_everything()); }); };
+    const std::string before = dump_all();
+    GateConfig config = nodes.config();
+    config.avoid_tcx = avoid_tcx;
+    Gate gate = nodes.attach(config);
+    // Both need a TAP device: the exit of the queues, and without netem the delay line.
+    Impairment rate, delay;
+    rate.rate_bps = 1'000'000;
+    delay.delay = 10ms;
+    const FaultSegment slow{.window = {Nanos{0}, since_boot() + 60s}, .treatment = Treatment::kImpair};
+    FaultSegment late = slow;
+    late.impairment = 1;
+    check(gate.load({{{kEgress, 1, {late}}, {kIngress, 1, {slow}}}, {rate, delay}}));
+    const Forked child(::pause);
+    check(gate.detach());
+    EXPECT_THAT(changes_between(before, dump_all()).left, testing::IsEmpty());
+  }
 }
 
 // Devices that a dead agent has left must not look like another program's changes.
