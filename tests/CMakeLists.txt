@@ -94,6 +94,9 @@ function(zq_test name)
 endfunction()
 
 zq_test(base_test DIRS unit/agent/base unit/agent/jq unit/agent/os LINK zq_jq LABELS unit)
+add_test(NAME base.dropped_result COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/unit/agent/base/dropped_result_test
+                                          ${CMAKE_CXX_COMPILER})
+set_tests_properties(base.dropped_result PROPERTIES LABELS unit)
 zq_test(codec_test DIRS unit/agent/api LINK zq_codec LABELS unit)
 zq_test(processes_test DIRS unit/agent/processes unit/agent/session LINK zq_agent LABELS unit)
 zq_test(dataplane_unit_test DIRS unit/agent/dataplane LINK zq_dataplane LABELS unit)
