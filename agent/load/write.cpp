@@ -338,9 +338,14 @@ class Workload : public RunningWorkload {
     while (recent_.front().at < now - std::chrono::seconds(2)) recent_.pop_front();
   }
 
+  [[nodiscard]] std::size_t attempted() const {
+    const MutexLock lock(mutex_);
+    return acknowledged_.size();
+  }
+
   // Continues with the first key that has not been read back.
   bool read_all() {
-    for (; next_read_ < acknowledged_.size(); ++next_read_) {
+    for (; next_read_ < attempted(); ++next_read_) {
       const std::string name = name_of(next_read_);
       const auto found = get(name);
       const MutexLock lock(mutex_);
@@ -366,8 +371,7 @@ class Workload : public RunningWorkload {
   }
 
   Status delete_each() {
-    for (; next_deleted_ < acknowledged_.size(); ++next_deleted_)
-      ZQ_RETURN_IF_ERROR(target_->clean(name_of(next_deleted_)));
+    for (; next_deleted_ < attempted(); ++next_deleted_) ZQ_RETURN_IF_ERROR(target_->clean(name_of(next_deleted_)));
     return target_->clean(test_name());
   }
 

@@ -98,10 +98,10 @@ bool is_host_name(std::string_view text) {
 std::vector<FoundName> look_up_names(const std::vector<std::string>& names, Nanos timeout) {
   const auto shared = std::make_shared<NameSearch>();
   const std::string late = fmt::format("no response from the name servers within {}", format_duration(timeout));
+  MutexLock lock(shared->mutex);
   for (const std::string& name : names) shared->names.push_back({.name = name, .error = late});
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   for (std::size_t i = 0; i < std::min(names.size(), kMostAtOnce); ++i) Thread([shared] { search(shared); }).detach();
-  MutexLock lock(shared->mutex);
   shared->changed.wait_until(lock, deadline,
                              [&]() ZQ_REQUIRES(shared->mutex) { return shared->found == names.size(); });
   shared->next = names.size();  // keeps the threads from starting more lookups

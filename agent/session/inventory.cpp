@@ -121,8 +121,9 @@ Status InventoryKeeper::take_notices() {
   ZQ_TRY(const std::set<int> of_links, link_notices_.changed_namespaces());
   // Ignore changes in namespaces that are not containers of this node.
   const auto concern_us = [this](const std::set<int>& changed_namespaces) {
-    return std::ranges::any_of(changed_namespaces,
-                               [this](int teller) { return teller == kNoNetns || containers_.contains(teller); });
+    return std::ranges::any_of(changed_namespaces, [this](int teller) ZQ_REQUIRES(mutex_) {
+      return teller == kNoNetns || containers_.contains(teller);
+    });
   };
   const bool links = concern_us(of_links);
   own_changed_ = own_changed_ || of_addresses.contains(kNoNetns) || of_links.contains(kNoNetns);

@@ -265,15 +265,17 @@ class AgentService final : public zonequake::Agent::Service {
     Observer& observer = (*probe_session)->observer;
     std::stop_source ended;
     Status refused;  // why the request-reading thread ended; set before it exits
-    Mutex mutex;
-    zonequake::ProbeSet running;  // guarded by `mutex`
+    struct {
+      Mutex mutex;
+      zonequake::ProbeSet probes ZQ_GUARDED_BY(mutex);
+    } running;
     Thread reader([&] {
       do {
-        const MutexLock lock(mutex);
+        const MutexLock lock(running.mutex);
         refused = may_observe(*context, set, share).map([](const Caller&) {});
         audit_probes(refused);
         if (!refused || set.hangs_up()) break;
-        running = set;
+        running.probes = set;
         observer.keep_only(set);
         (*probe_session)->engine.set_probes(set);
       } while (stream->Read(&set));
@@ -282,8 +284,8 @@ class AgentService final : public zonequake::Agent::Service {
     // Rechecking permissions needs its own thread, because a client that does not read blocks this one in Write().
     const Thread warden([&] {
       watch_rights(*context, limits, ended.get_token(), [&](const Caller& now) {
-        const MutexLock lock(mutex);
-        return now.identity == caller->identity && settings_.permissions->check(now, running);
+        const MutexLock lock(running.mutex);
+        return now.identity == caller->identity && settings_.permissions->check(now, running.probes);
       });
     });
     while (!ended.stop_requested()) {

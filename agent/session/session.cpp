@@ -35,6 +35,7 @@ Result<std::unique_ptr<Session>> Session::open(const std::string& node, const st
   ZQ_TRY(auto inventory, InventoryKeeper::open());
   std::unique_ptr<Session> session(
       new Session(node, state_dir, std::move(network), std::move(permissions), std::move(inventory)));
+  const MutexLock lock(session->mutex_);
   session->last_ = read_last_run(state_dir);
   session->halt_ = read_last_halt(state_dir);
   if (session->last_ && session->last_->ended.empty()) {
@@ -178,9 +179,11 @@ Result<zonequake::ArmReply> Session::arm(const zonequake::ArmRequest& request,
   ZQ_TRY(auto run, HeldRun::begin(std::move(order), request, node_, network_, *inventory_, state_dir_));
   // The record of the run must be on disk before any fault begins. Only the thread that holds turn_ changes last_.
   LastRun held{run->order.run, run->order.epoch, run->uplinks, "", by, {}, operator_name};
+  MutexLock lock(mutex_);
   if (last_) held = last_->followed_by(std::move(held));
+  lock.unlock();
   ZQ_RETURN_IF_ERROR(write_last_run(state_dir_, held, Durable::kYes));
-  const MutexLock lock(mutex_);
+  lock.lock();
   run_ = std::move(run);
   wake_.notify_all();
   release_at_ = {};
@@ -372,7 +375,7 @@ Result<zonequake::HaltReply> Session::halt(const std::string& why, const std::st
     }
   }
   // Record the halt even if the cleanup failed.
-  ZQ_RETURN_IF_ERROR(write_last_halt(state_dir_, *halt_));
+  ZQ_RETURN_IF_ERROR(write_last_halt(state_dir_, *last_halt()));
   ZQ_RETURN_IF_ERROR(ended);
   return reply;
 }

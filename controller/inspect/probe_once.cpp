@@ -52,16 +52,21 @@ Status check_names(const NodeProbe& probe, const NameErrors& errors) {
   return {};
 }
 
+struct CollectedAnswers {
+  using Key = std::pair<std::size_t, std::string>;  // the node and the probe's ID
+
+  Mutex mutex;
+  std::condition_variable arrived;
+  std::map<Key, zonequake::Observation> latest ZQ_GUARDED_BY(mutex);
+  std::set<Key> settled ZQ_GUARDED_BY(mutex);
+};
+
 }  // namespace
 
 std::vector<Result<zonequake::Observation>> probe_once(
     FleetSession& fleet, const Cluster& cluster, const std::vector<NodeProbe>& probes, const std::stop_token& stop,
     const std::function<bool(const zonequake::Observation&)>& is_interim) {
-  Mutex mutex;
-  std::condition_variable arrived;
-  std::map<std::pair<std::size_t, std::string>, zonequake::Observation> answers;
-  std::set<std::pair<std::size_t, std::string>> settled;
-
+  CollectedAnswers collected;
   std::vector<zonequake::ProbeSet> sets(cluster.nodes.size());
   for (auto& set : sets) *set.mutable_run() = fleet.run();
   const std::vector<NameErrors> unknown = look_up_names_of(fleet, probes, sets);
@@ -76,27 +81,28 @@ std::vector<Result<zonequake::Observation>> probe_once(
     ++requested;
   }
   const auto collect = [&](std::size_t node, const zonequake::ObservationBatch& batch) {
-    const MutexLock lock(mutex);
+    const MutexLock lock(collected.mutex);
     for (const auto& observation : batch.observations()) {
-      if (settled.contains({node, observation.probe()})) continue;
-      answers[{node, observation.probe()}] = observation;
-      if (!is_interim || !is_interim(observation)) settled.emplace(node, observation.probe());
+      if (collected.settled.contains({node, observation.probe()})) continue;
+      collected.latest[{node, observation.probe()}] = observation;
+      if (!is_interim || !is_interim(observation)) collected.settled.emplace(node, observation.probe());
     }
-    arrived.notify_all();
+    collected.arrived.notify_all();
   };
   fleet.streams().start_observing(std::move(sets), collect);
   {
     const MonoTime deadline = mono_now() + longest + kSlack;
-    MutexLock lock(mutex);
-    while (settled.size() < requested && mono_now() < deadline && !stop.stop_requested())
-      arrived.wait_for(lock, kStopPollInterval);
+    MutexLock lock(collected.mutex);
+    while (collected.settled.size() < requested && mono_now() < deadline && !stop.stop_requested())
+      collected.arrived.wait_for(lock, kStopPollInterval);
   }
   const std::vector<AgentHealth> health = fleet.streams().health();
   fleet.streams().stop_observing();
+  const MutexLock lock(collected.mutex);
   std::vector<Result<zonequake::Observation>> results;
   for (const NodeProbe& probe : probes) {
-    const auto found = answers.find({probe.node, probe.probe.id()});
-    if (found != answers.end())
+    const auto found = collected.latest.find({probe.node, probe.probe.id()});
+    if (found != collected.latest.end())
       results.emplace_back(std::move(found->second));
     else if (stop.stop_requested())
       results.emplace_back(fail(ErrorCode::kCancelled, "stopped by the user"));
