@@ -5,6 +5,7 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 
+#include "controller/explore/draft.h"
 #include "results/report/table.h"
 
 namespace zq::explore {
@@ -73,30 +74,13 @@ class Climber {
 
   [[nodiscard]] std::string file(double value) const {
     const Dimension& dimension = ladder_.dimension;
-    const std::string phase = fmt::format(R"([[phase]]
-name  = "impaired"
-lasts = "{}"
-[[phase.fault]]
-kind    = "impair"
-between = ["{}"]
-{:7} = "{:g}{}"
-
-)",
-                                          format_duration(rung_length(subject_)), fmt::join(sides_, "\", \""),
-                                          dimension.key, value, dimension.suffix);
-    const std::string expectations = fmt::format(R"([[expect]]
-id       = "clients-are-served"
-during   = "impaired"
-always   = {}
-tolerate = "{}%"
-
-[[expect]]
-invariant = "not-recovered"
-)",
-                                                 toml_string(subject_.serves), kToleratedPercent);
-    const std::string title =
-        fmt::format("A {} of {:g} {} between {}", dimension.name, value, dimension.unit, fmt::join(sides_, ", "));
-    return experiment_file(subject_, {title, "", phase, expectations});
+    FaultDraft fault{.kind = "impair", .sides = sides_};
+    fault.impairments[dimension.key] = fmt::format("{:g}{}", value, dimension.suffix);
+    ExperimentDraft draft{.title = fmt::format("A {} of {:g} {} between {}", dimension.name, value, dimension.unit,
+                                               fmt::join(sides_, ", "))};
+    draft.phases.push_back({.name = "impaired", .lasts = format_duration(rung_length(subject_)), .faults = {fault}});
+    draft.expectations.push_back({"clients-are-served", "impaired", subject_.serves, kToleratedPercent});
+    return experiment_file(subject_, draft);
   }
 
   const Subject& subject_;

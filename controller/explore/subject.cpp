@@ -3,8 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cmath>
-#include <nlohmann/json.hpp>
 
 #include "controller/systems/registry.h"
 
@@ -69,55 +67,6 @@ Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::
   subject.sees_crashes = signals.contains(signals::kProcessUp) && !subject.traits.promises.exits_by_design;
   if (subject.steady.empty()) subject.steady = std::move(steady);
   return {};
-}
-
-std::string toml_string(const std::string& text) { return nlohmann::json(text).dump(); }
-
-std::string experiment_file(const Subject& subject, const ExperimentParts& parts) {
-  // The recovery ends when the cluster is steady. Its full length must show that a cluster stays damaged.
-  std::string recovery;
-  double seconds = 10;
-  for (const char* name : {"reregister_max", "election_max", "start_max", "reschedule_max"}) {
-    if (!subject.bounds.contains(name)) continue;
-    recovery += fmt::format("{} + ", name);
-    seconds += subject.bounds.at(name);
-  }
-  std::string text = fmt::format("title = {}\n\n", toml_string(parts.title));
-  if (!parts.select.empty()) text += fmt::format("[select]\n{}\n", parts.select);
-  text += fmt::format("[limits]\nquorum_loss = {}\n", subject.allowed.quorum_loss);
-  if (const auto most = subject.allowed.max_zones_cut) text += fmt::format("max_zones_cut = {}\n", *most);
-  // The planner's check of the quorum assumes that no server is down, other than by the fault.
-  if (!subject.allowed.quorum_loss && subject.sees_crashes) {
-    text += fmt::format("abort_if = \"count(known process.up{{system={}}} == 0) > {}\"\n", subject.system,
-                        parts.kills ? (subject.voters - 1) / 2 : 0);
-  }
-  text += "\n[steady]\nholds = [\n";
-  for (const std::string& condition : subject.steady) text += fmt::format("  {},\n", toml_string(condition));
-  text += fmt::format("]\nfor     = \"{}\"\ntimeout = \"{}s\"\n\n", format_duration(subject.steady_for),
-                      std::ceil(seconds + to_seconds(subject.steady_for)));
-  if (subject.traits.writes) {
-    std::vector<std::string> clients;
-    for (const ClientKind client : parts.clients) clients.push_back(fmt::format("\"{}\"", to_string(client)));
-    text += fmt::format("[[workload]]\nsystem  = \"{}\"\nclients = [{}]\nevery   = \"400ms\"\ntimeout = \"{}\"\n\n",
-                        subject.system, fmt::join(clients, ", "), format_duration(subject.client_timeout));
-  }
-  return text + fmt::format(R"([[phase]]
-name  = "baseline"
-lasts = "500ms"
-
-{}[[phase]]
-name  = "recovery"
-lasts = "{}10s"
-
-{})",
-                            parts.phases, recovery, parts.expectations);
-}
-
-std::string survey_file() {
-  return R"toml(title = "Survey of the cluster's timeouts and signals"
-phase  = [{ name = "baseline", lasts = "2s" }, { name = "recovery", lasts = "3s" }]
-expect = [{ id = "network-works", during = "recovery", always = "min(net.reachable) == 1" }]
-)toml";
 }
 
 }  // namespace zq::explore

@@ -46,16 +46,4 @@ Result<Subject> choose_subject(const Cluster& cluster, const std::string& system
 // system lacks a necessary bound.
 Status take_survey(Subject& subject, std::map<std::string, double> bounds, std::span<const Series> series);
 
-// The parts of a generated experiment file, as TOML.
-struct ExperimentParts {
-  std::string title, select, phases, expectations;
-  std::vector<ClientKind> clients = {};
-  bool kills = false;  // the phases kill servers
-};
-// Returns an experiment file: the parts, with the limits, steady state, workload, baseline and recovery of the subject.
-[[nodiscard]] std::string experiment_file(const Subject& subject, const ExperimentParts& parts);
-[[nodiscard]] std::string survey_file();
-// Returns the text as a TOML string.
-[[nodiscard]] std::string toml_string(const std::string& text);
-
 }  // namespace zq::explore

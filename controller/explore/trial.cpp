@@ -7,6 +7,7 @@
 
 #include "agent/base/list.h"
 #include "agent/base/text.h"
+#include "controller/explore/draft.h"
 
 namespace zq::explore {
 namespace {
@@ -69,61 +70,59 @@ std::optional<StepLength> step_length(const Subject& subject, const Step& step) 
   return StepLength{{}, to_seconds(*time)};
 }
 
-// Returns the keys that a kind adds to a fault on packets.
-std::string settings_of(const Subject& subject, const Step& step) {
+FaultDraft fault_on(const Subject& subject, const Step& step, const Shape& shape, const Shape::Sides& sides) {
+  if (step.kind == "pause" || step.kind == "kill") return {.kind = step.kind, .sides = {sides.front()}};
+  FaultDraft fault{.kind = shape.one_way ? "one-way" : "partition",
+                   .sides = sides,
+                   .one_way = shape.one_way,
+                   .port = shape.port,
+                   .reject = step.kind == "reject"};
   const double election = subject.bounds.at("election_max");
-  if (step.kind == "reject") return "reject  = true\n";
-  if (step.kind == "delay") return fmt::format("delay   = \"{:.0f}ms\"\n", std::min(election / 8, 1.0) * 1000);
-  if (step.kind == "loss") return "loss    = \"30%\"\n";
-  if (step.kind == "rate") return "rate    = \"500kbit\"\n";
-  if (step.kind == "gray") return "gray    = \"50%\"\n";
-  if (step.kind != "flap") return "";
-  const double period = std::min(election, to_seconds(length_of(subject, {step})) / 2);
-  return fmt::format("flap    = {{ period = \"{:.0f}ms\", duty = \"65%\" }}\n", period * 1000);
+  if (impairs({step})) fault.kind = "impair";
+  if (step.kind == "delay") fault.impairments["delay"] = fmt::format("{:.0f}ms", std::min(election / 8, 1.0) * 1000);
+  if (step.kind == "loss") fault.impairments["loss"] = "30%";
+  if (step.kind == "rate") fault.impairments["rate"] = "500kbit";
+  if (step.kind == "gray") fault.impairments["gray"] = "50%";
+  if (step.kind == "flap") fault.flap_period = std::min(from_seconds(election), length_of(subject, {step}) / 2);
+  return fault;
 }
 
-std::string faults_of(const Subject& subject, const Step& step) {
+// Adds the names that a selector of ours refers to.
+void add_names(const std::string& selector, std::set<std::string>& used) {
+  const std::vector<std::string> names = Selector::parse(selector, {}).value_or(Selector()).referenced_names();
+  used.insert(names.begin(), names.end());
+}
+
+// Adds the step's faults and the condition for their end to its phase, and the names that they refer to to `used`.
+void add_faults(const Subject& subject, const Step& step, PhaseDraft& phase, std::set<std::string>& used) {
   const Shape shape = shape_of(subject, step);
-  if (step.kind == "pause" || step.kind == "kill") {
-    return fmt::format("[[phase.fault]]\nkind  = \"{}\"\nnodes = \"{}\"\n", step.kind, shape.links[0][0]);
-  }
-  std::string text;
-  if (step.kind == "flood") {
-    text = fmt::format("until = \"sum(write.flooded) >= baseline + {:.0f}\"\n",
-                       kFloodMargin * subject.traits.promises.log_entries);
-  } else if (step.length == "failover") {
-    text =
-        fmt::format("until = \"count({} == 1) == 1 and max({}) == 0\"\n", subject.leads(), subject.leads("node=lead"));
-  }
   for (const Shape::Sides& sides : shape.links) {
-    text += fmt::format("[[phase.fault]]\nkind    = \"{}\"\n", impairs({step}) ? "impair"
-                                                               : shape.one_way ? "one-way"
-                                                                               : "partition");
-    text += shape.one_way ? fmt::format("from    = \"{}\"\nto      = \"{}\"\n", sides[0], sides[1])
-                          : fmt::format("between = [\"{}\"]\n", fmt::join(sides, "\", \""));
-    if (shape.port != 0) text += fmt::format("protocol = \"tcp\"\nside_ports = [\"{}\", \"\"]\n", shape.port);
-    text += settings_of(subject, step);
+    phase.faults.push_back(fault_on(subject, step, shape, sides));
+    for (const std::string& side : sides) add_names(side, used);
   }
-  return text;
+  if (step.kind == "flood") {
+    phase.until =
+        fmt::format("sum(write.flooded) >= baseline + {:.0f}", kFloodMargin * subject.traits.promises.log_entries);
+  } else if (step.length == "failover" && step.kind != "pause" && step.kind != "kill") {
+    phase.until = fmt::format("count({} == 1) == 1 and max({}) == 0", subject.leads(), subject.leads("node=lead"));
+    used.insert("lead");
+  }
 }
 
-// Defines the names that `phases` uses, and those that they depend on.
-std::string selections_for(const Subject& subject, const std::string& phases) {
+// Defines the names in `used`, and those that they depend on.
+ExperimentDraft::Selections selections_for(const Subject& subject, std::set<std::string> used) {
   const std::string leader = fmt::format("node_of(leader({}))", subject.system);
-  std::vector<std::pair<std::string, std::string>> all{
-      {"voters", fmt::format("majority({0}) | minority({0})", subject.system)},
-      {"lead", leader},
-      {"successor", leader},
-      {"worker", "one(!voters)"}};
+  ExperimentDraft::Selections all{{"voters", fmt::format("majority({0}) | minority({0})", subject.system)},
+                                  {"lead", leader},
+                                  {"successor", leader},
+                                  {"worker", "one(!voters)"}};
   for (std::size_t i = 1; i < subject.voters; ++i)
     all.emplace_back(voter(i), fmt::format("one(voters & !{})", fmt::join(voters_from(0, i), " & !")));
-  std::string text, used = phases;
   for (auto entry = all.rbegin(); entry != all.rend(); ++entry) {
-    if (used.find(entry->first) == std::string::npos) continue;
-    text.insert(0, fmt::format("{:9} = \"{}\"\n", entry->first, entry->second));
-    if (entry->second != leader) used += entry->second;
+    if (used.contains(entry->first)) add_names(entry->second, used);
   }
-  return text;
+  std::erase_if(all, [&](const auto& entry) { return !used.contains(entry.first); });
+  return all;
 }
 
 }  // namespace
@@ -241,23 +240,20 @@ bool impairs(const Trial& trial) {
 
 std::string trial_file(const Subject& subject, const Trial& trial, Invariant expected, bool faults) {
   if (trial.empty()) return trial_file(subject, {{"leader", "drop", "election"}}, expected, false);
-  std::string phases;
+  ExperimentDraft draft{.title = title_of(subject, faults ? trial : Trial()), .invariant = expected};
+  std::set<std::string> used;
   for (std::size_t i = 0; i < trial.size(); ++i) {
     auto [terms, seconds] = *step_length(subject, trial[i]);
     terms.push_back(short_number(seconds) + "s");
-    phases += fmt::format("[[phase]]\nname  = \"step-{}\"\nlasts = \"{}\"\n{}\n", i + 1, fmt::join(terms, " + "),
-                          faults ? faults_of(subject, trial[i]) : "");
+    draft.phases.push_back({fmt::format("step-{}", i + 1), fmt::to_string(fmt::join(terms, " + "))});
+    if (faults) add_faults(subject, trial[i], draft.phases.back(), used);
   }
-  ExperimentParts parts{.title = title_of(subject, faults ? trial : Trial()),
-                        .select = selections_for(subject, phases),
-                        .phases = phases,
-                        .expectations = fmt::format("[[expect]]\ninvariant = \"{}\"\n", to_string(expected))};
+  draft.select = selections_for(subject, used);
   for (const ClientKind client : {ClientKind::kRegisters, ClientKind::kWatches, ClientKind::kLocks}) {
-    if (subject.traits.promises.supports(client)) parts.clients.push_back(client);
+    if (subject.traits.promises.supports(client)) draft.clients.push_back(client);
   }
-  if (std::ranges::count(trial, "flood", &Step::kind) > 0) parts.clients.push_back(ClientKind::kFlood);
-  parts.kills = faults && std::ranges::count(trial, "kill", &Step::kind) > 0;
-  return experiment_file(subject, parts);
+  if (std::ranges::count(trial, "flood", &Step::kind) > 0) draft.clients.push_back(ClientKind::kFlood);
+  return experiment_file(subject, draft);
 }
 
 }  // namespace zq::explore

@@ -12,6 +12,7 @@
 #include "controller/cli/result_files.h"
 #include "controller/cli/terminal.h"
 #include "controller/discover/current_nodes.h"
+#include "controller/explore/draft.h"
 #include "controller/plan/evaluate.h"
 #include "controller/run/abandoned.h"
 #include "experiments/format/experiment/experiment_check.h"

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 
+#include "agent/base/list.h"
 #include "controller/cli/offline_plan.h"
 #include "controller/explore/ladder.h"
 #include "controller/explore/space.h"
@@ -35,6 +36,7 @@ class SimulatedLab : public Lab {
     const bool is_control = key.purpose == Purpose::kControl;
     EXPECT_EQ(file.find("[[phase.fault]]") == std::string::npos, is_control);
     if (key.purpose == Purpose::kRung) {
+      EXPECT_TRUE(parse_experiment(file, "rung")) << file;
       record.met = serves(std::stod(key.trial.substr(key.trial.find('/') + 1)));
     } else if (is_unusable) {
       record.unusable = "invalid";
@@ -93,6 +95,16 @@ TEST(Explore, EveryTrialIsAnExperimentThatCanBePlanned) {
       EXPECT_EQ(plan->plan.fault_end(), length_of(lab.subject, trial));
     }
   }
+}
+
+TEST(Explore, ATrialDefinesOnlyTheSelectionsThatItNeeds) {
+  const SimulatedLab lab;
+  const auto selected = [&](const Step& step) {
+    return names_of(parse_experiment(trial_file(lab.subject, {step}, lab.code), "trial").value().select);
+  };
+  EXPECT_THAT(selected({"successor", "kill", "brief"}), testing::ElementsAre("successor"));
+  EXPECT_THAT(selected({"successor", "drop", "failover"}), testing::ElementsAre("lead", "successor"));
+  EXPECT_THAT(selected({"follower", "loss", "brief"}), testing::ElementsAre("voters", "lead", "follower1"));
 }
 
 TEST(Explore, TheExamplesOfFindingsFitTheirClusters) {

@@ -1,0 +1,98 @@
+#include "controller/explore/draft.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cmath>
+#include <nlohmann/json.hpp>
+
+namespace zq::explore {
+namespace {
+
+std::string toml_string(const std::string& text) { return nlohmann::json(text).dump(); }
+
+std::string fault_table(const FaultDraft& fault) {
+  std::string text = fmt::format("[[phase.fault]]\nkind    = \"{}\"\n", fault.kind);
+  if (fault.sides.size() == 1) {
+    text += fmt::format("nodes   = \"{}\"\n", fault.sides[0]);
+  } else if (fault.one_way) {
+    text += fmt::format("from    = \"{}\"\nto      = \"{}\"\n", fault.sides[0], fault.sides[1]);
+  } else {
+    text += fmt::format("between = [\"{}\"]\n", fmt::join(fault.sides, "\", \""));
+  }
+  if (fault.port != 0) text += fmt::format("protocol = \"tcp\"\nside_ports = [\"{}\", \"\"]\n", fault.port);
+  if (fault.reject) text += "reject  = true\n";
+  for (const auto& [key, value] : fault.impairments) text += fmt::format("{:7} = \"{}\"\n", key, value);
+  if (fault.flap_period > Nanos{})
+    text +=
+        fmt::format("flap    = {{ period = \"{:.0f}ms\", duty = \"65%\" }}\n", to_seconds(fault.flap_period) * 1000);
+  return text;
+}
+
+std::string phase_table(const PhaseDraft& phase) {
+  std::string text = fmt::format("[[phase]]\nname  = \"{}\"\nlasts = \"{}\"\n", phase.name, phase.lasts);
+  if (!phase.until.empty()) text += fmt::format("until = {}\n", toml_string(phase.until));
+  for (const FaultDraft& fault : phase.faults) text += fault_table(fault);
+  return text + "\n";
+}
+
+std::string limits_table(const Subject& subject, const ExperimentDraft& draft) {
+  std::string text = fmt::format("[limits]\nquorum_loss = {}\n", subject.allowed.quorum_loss);
+  if (const auto most = subject.allowed.max_zones_cut) text += fmt::format("max_zones_cut = {}\n", *most);
+  // The planner's check of the quorum assumes that no server is down, other than by the fault.
+  if (!subject.allowed.quorum_loss && subject.sees_crashes) {
+    const bool kills = std::ranges::any_of(draft.phases, [](const PhaseDraft& phase) {
+      return std::ranges::count(phase.faults, "kill", &FaultDraft::kind) > 0;
+    });
+    text += fmt::format("abort_if = \"count(known process.up{{system={}}} == 0) > {}\"\n", subject.system,
+                        kills ? (subject.voters - 1) / 2 : 0);
+  }
+  return text + "\n";
+}
+
+}  // namespace
+
+std::string experiment_file(const Subject& subject, const ExperimentDraft& draft) {
+  // The recovery ends when the cluster is steady. Its full length must show that a cluster stays damaged.
+  std::string recovery;
+  double seconds = 10;
+  for (const char* name : {"reregister_max", "election_max", "start_max", "reschedule_max"}) {
+    if (!subject.bounds.contains(name)) continue;
+    recovery += fmt::format("{} + ", name);
+    seconds += subject.bounds.at(name);
+  }
+  std::string text = fmt::format("title = {}\n\n", toml_string(draft.title));
+  if (!draft.select.empty()) {
+    text += "[select]\n";
+    for (const auto& [name, selector] : draft.select) text += fmt::format("{:9} = \"{}\"\n", name, selector);
+    text += "\n";
+  }
+  text += limits_table(subject, draft);
+  text += "[steady]\nholds = [\n";
+  for (const std::string& condition : subject.steady) text += fmt::format("  {},\n", toml_string(condition));
+  text += fmt::format("]\nfor     = \"{}\"\ntimeout = \"{}s\"\n\n", format_duration(subject.steady_for),
+                      std::ceil(seconds + to_seconds(subject.steady_for)));
+  if (subject.traits.writes) {
+    std::vector<std::string> clients;
+    for (const ClientKind client : draft.clients) clients.push_back(fmt::format("\"{}\"", to_string(client)));
+    text += fmt::format("[[workload]]\nsystem  = \"{}\"\nclients = [{}]\nevery   = \"400ms\"\ntimeout = \"{}\"\n\n",
+                        subject.system, fmt::join(clients, ", "), format_duration(subject.client_timeout));
+  }
+  text += phase_table({"baseline", "500ms"});
+  for (const PhaseDraft& phase : draft.phases) text += phase_table(phase);
+  text += phase_table({"recovery", recovery + "10s"});
+  for (const ExpectationDraft& expected : draft.expectations) {
+    text += fmt::format("[[expect]]\nid       = \"{}\"\nduring   = \"{}\"\nalways   = {}\ntolerate = \"{}%\"\n\n",
+                        expected.id, expected.during, toml_string(expected.always), expected.tolerated_percent);
+  }
+  return text + fmt::format("[[expect]]\ninvariant = \"{}\"\n", to_string(draft.invariant));
+}
+
+std::string survey_file() {
+  return R"toml(title = "Survey of the cluster's timeouts and signals"
+phase  = [{ name = "baseline", lasts = "2s" }, { name = "recovery", lasts = "3s" }]
+expect = [{ id = "network-works", during = "recovery", always = "min(net.reachable) == 1" }]
+)toml";
+}
+
+}  // namespace zq::explore
