@@ -4,7 +4,7 @@ zq_library(zq_verify DIRS verify LINK zq_codec zq_plan zq_records)
 zq_library(zq_kubernetes DIRS kubernetes LINK zq_plan zq_systems zq_probe zq_results yaml-cpp absl::time)
 zq_library(zq_systems DIRS systems LINK zq_codec zq_jq zq_plan zq_records)
 target_compile_definitions(zq_systems PRIVATE ZQ_DATA_DIR="${PROJECT_SOURCE_DIR}/experiments")
-zq_library(zq_testbed DIRS testbed LINK zq_base zq_systems zq_probe PkgConfig::NL
+zq_library(zq_testbed DIRS testbed LINK zq_base zq_systems zq_probe OpenSSL::Crypto PkgConfig::NL
            nlohmann_json::nlohmann_json)
 zq_library(zq_fleet DIRS fleet LINK zq_base zq_kubernetes zq_codec zq_verify OpenSSL::SSL)
 zq_library(zq_run DIRS run LINK zq_codec zq_probe zq_fleet zq_check zq_systems zq_judge zq_results zq_testbed

@@ -216,6 +216,8 @@ Result<RunOutcome> run_experiment(const Experiment& experiment, const Cluster& c
   record.cluster_path = cluster.path;
   record.cluster_text = cluster.text;
   record.labels = options.labels;
+  record.setup = options.setup;
+  record.setup_hash = setup_hash(options.setup);
   record.session = fleet.run().run();
   record.controller_pid = self.pid;
   record.controller_start_ticks = self.start_ticks;

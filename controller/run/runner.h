@@ -66,6 +66,7 @@ struct RunOptions {
   bool until_decided = false;
   RunPace pace = {};
   std::vector<NoticeSpec> notices = {};  // a game day's receivers, besides the cluster's
+  RunSetup setup = {};                   // stored with the run
 };
 
 // Receives a run's progress, from one thread. It may block without prolonging a fault.

@@ -289,6 +289,7 @@ Status read_recipe_file(const std::string& text, const std::string& path, Recipe
   std::error_code ignored;
   const auto file = std::filesystem::weakly_canonical(std::filesystem::absolute(path, ignored), ignored);
   if (!draft.files.insert(file).second) return {};
+  draft.recipe.sources.insert({SetupKind::kRecipe, file.filename(), digest_of(text), text});
   ZQ_TRY(const TomlValue document, parse_toml(text, path));
   TomlReport report(text);
   TomlTable root(document, "the recipe", report);
@@ -317,6 +318,7 @@ Result<Recipe> parse_recipe(const std::string& text, const std::string& path, co
                 nearest_hint(key, draft.declared, "parameters"));
   }
   Recipe& recipe = draft.recipe;
+  for (const auto& [key, value] : draft.values) recipe.sources.insert({SetupKind::kParameter, key, value});
   const auto inherit_env = [&recipe](auto& entries) {
     for (auto& entry : entries) entry.env.insert(entry.env.begin(), recipe.env.begin(), recipe.env.end());
   };

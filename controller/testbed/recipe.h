@@ -12,6 +12,7 @@
 #include "agent/base/time.h"
 #include "controller/testbed/template.h"
 #include "experiments/format/expression/selector.h"
+#include "results/records/setup.h"
 
 namespace zq::testbed {
 
@@ -67,6 +68,7 @@ struct Recipe {
   std::vector<ProcessRecipe> processes;
   std::vector<StepRecipe> steps;
   std::vector<StepRecipe> before_run;
+  RunSetup sources;  // its files, and the values of all its parameters
 };
 
 // These read a recipe and the files that it includes, and replace {param:NAME} and {recipe_dir}. `given` overrides the

@@ -81,6 +81,7 @@ Status save_state(const State& state) {
   nlohmann::json json{{"version", kVersion},      {"cluster", state.cluster},       {"complete", state.complete},
                       {"netns", state.netns},     {"agents", state.agents},         {"launches", state.launches},
                       {"bin_dir", state.bin_dir}, {"parameters", state.parameters}, {"env", state.env}};
+  for (const SetupPart& part : state.setup) json["setup"].push_back({part.kind, part.name, part.value, part.text});
   if (state.environment) json["environment"] = *state.environment;
   return write_file(Layout{state.cluster}.state_file(), json.dump(1) + "\n");
 }
@@ -106,6 +107,8 @@ Result<State> load_state(const std::string& cluster) {
     if (const auto environment = json.find("environment"); environment != json.end()) {
       state.environment = environment->get<Launch>();
     }
+    for (const nlohmann::json& part : json.value("setup", nlohmann::json::array()))
+      state.setup.insert(SetupPart{part.at(0).get<SetupKind>(), part.at(1), part.at(2), part.at(3)});
     state.bin_dir = json.value("bin_dir", "");
     state.parameters = json.value("parameters", state.parameters);
     state.env = json.value("env", state.env);

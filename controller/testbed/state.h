@@ -23,6 +23,7 @@ struct State {
   std::string bin_dir = {};           // absolute path of --bin-dir; empty if not given
   Parameters parameters = {};         // those that were given to the recipe
   std::vector<std::string> env = {};  // the recipe's [env], as "NAME=value"
+  RunSetup setup = {};
 };
 
 Status save_state(const State& state);

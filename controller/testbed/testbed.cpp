@@ -17,6 +17,7 @@
 #include "controller/testbed/program.h"
 #include "controller/testbed/readiness.h"
 #include "controller/testbed/recipe.h"
+#include "controller/testbed/setup.h"
 #include "controller/testbed/spawn.h"
 #include "controller/testbed/state.h"
 #include "controller/testbed/steps.h"
@@ -74,7 +75,7 @@ Result<Startup> plan_startup(const Cluster& cluster, const testbed::TemplateCont
   ZQ_RETURN_IF_ERROR(testbed::check_families(startup.recipe, *context.cluster));
   ZQ_RETURN_IF_ERROR(testbed::check_needs(startup.recipe, context.bin_dir));
   ZQ_RETURN_IF_ERROR(testbed::check_bin_dir(startup.recipe, context));
-  ZQ_RETURN_IF_ERROR(testbed::check_steps(startup.recipe, context));
+  ZQ_TRY(startup.state.setup, testbed::setup_of(startup.recipe, context));
   const Layout layout{cluster.testbed_name()};
   startup.state.cluster = layout.cluster;
   startup.state.bin_dir = context.bin_dir;
@@ -219,9 +220,9 @@ Testbed::Testbed(Testbed&&) noexcept = default;
 Testbed& Testbed::operator=(Testbed&&) noexcept = default;
 Testbed::~Testbed() = default;
 
-Status Testbed::check(const Cluster& cluster, const TestbedOptions& options) {
-  ZQ_RETURN_IF_ERROR(plan_startup(cluster, context_of(cluster, options)));
-  return {};
+Result<RunSetup> Testbed::check(const Cluster& cluster, const TestbedOptions& options) {
+  ZQ_TRY(const Startup startup, plan_startup(cluster, context_of(cluster, options)));
+  return startup.state.setup;
 }
 
 Result<Testbed> Testbed::up(const Cluster& cluster, const TestbedOptions& options) {
@@ -275,6 +276,7 @@ Result<std::vector<std::string>> Testbed::names() {
   return std::vector<std::string>(names.begin(), names.end());
 }
 
+const RunSetup& Testbed::setup() const { return impl_->state.setup; }
 const std::string& Testbed::bin_dir() const { return impl_->state.bin_dir; }
 std::string Testbed::agent_endpoint(const std::string& node) const { return "unix:" + node_dir(node) + "/agent.sock"; }
 std::string Testbed::node_dir(const std::string& node) const { return impl_->layout.node_dir(node); }

@@ -13,6 +13,7 @@
 #include "agent/base/time.h"
 #include "controller/testbed/site.h"
 #include "experiments/format/cluster/cluster.h"
+#include "results/records/setup.h"
 
 namespace zq {
 
@@ -28,8 +29,8 @@ class Testbed final : public Site {
   // Creates the testbed and waits until every process is ready and the recipe's steps are done. Tears it down again on
   // error. Returns kExists if a testbed with this name is already up.
   static Result<Testbed> up(const Cluster& cluster, const TestbedOptions& options);
-  // Validates the cluster, its recipe and the options like up(), but changes nothing.
-  static Status check(const Cluster& cluster, const TestbedOptions& options);
+  // Validates the cluster, its recipe and the options like up(), but changes nothing. Returns its future setup().
+  static Result<RunSetup> check(const Cluster& cluster, const TestbedOptions& options);
   // Opens the cluster's running testbed. Returns kNotFound if there is none and kRefused if it is incomplete.
   static Result<Testbed> open(const Cluster& cluster);
   static Result<Testbed> open(const std::string& name);
@@ -52,6 +53,8 @@ class Testbed final : public Site {
   [[nodiscard]] Status environment_alive() const override;
   [[nodiscard]] std::optional<Nanos> cpu_wait() const override;
 
+  // Returns the recipe, parameters and programs as up() found them.
+  [[nodiscard]] const RunSetup& setup() const;
   // Returns the TestbedOptions::bin_dir that was given to up(), which prepare_run() also uses.
   [[nodiscard]] const std::string& bin_dir() const;
   // Returns the address of the node's agent: "unix:/run/zonequake/testbed/NAME/NODE/agent.sock".

@@ -46,6 +46,14 @@ struct RecordTable<NodeRecord> {
 };
 
 template <>
+struct RecordTable<SetupPart> {
+  using R = SetupPart;
+  static constexpr std::string_view kName = "setup", kOrder = "kind, name";
+  static constexpr std::tuple kColumns{Column{"kind", &R::kind}, Column{"name", &R::name}, Column{"value", &R::value},
+                                       Column{"text", &R::text}};
+};
+
+template <>
 struct RecordTable<PhaseRecord> {
   using R = PhaseRecord;
   static constexpr std::string_view kName = "phases", kOrder = "position";

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "experiments/format/inline_secrets.h"
 #include "results/store/database.h"
 #include "results/store/identity.h"
 #include "results/store/liveness.h"
@@ -18,7 +19,7 @@ namespace {
 constexpr std::string_view kHeaderColumns =
     "id, title, caveat, experiment_path, cluster_name, cluster_path, started_wall_ns, "
     "started_mono_ns, ended_wall_ns, fault_mono_ns, uncertainty_ns, verdict, reason, "
-    "controller_pid, controller_start_ticks, boot_id, session, end_cause";
+    "controller_pid, controller_start_ticks, boot_id, session, end_cause, setup_hash";
 
 // Reads the columns of kHeaderColumns.
 RunRecord read_header_columns(SQLite::Database& database, Row& row) {
@@ -41,6 +42,7 @@ RunRecord read_header_columns(SQLite::Database& database, Row& row) {
   row.read(record.boot_id);
   row.read(record.session);
   row.read(record.end_cause);
+  row.read(record.setup_hash);
   if (record.goes_on() && lacks_controller(database, record)) {
     record.verdict = RunVerdict::kInterrupted;
     record.reason = fmt::format(
@@ -61,6 +63,17 @@ RunRecord read_header(SQLite::Database& database, Row& row) {
   RunRecord record = read_header_columns(database, row);
   add_maps(database, {&record, 1});
   return record;
+}
+
+// Unlike cluster and experiment files, recipes and their parameters may contain secrets.
+std::vector<SetupPart> without_secrets(const RunSetup& setup) {
+  std::vector<SetupPart> parts(setup.begin(), setup.end());
+  for (SetupPart& part : parts) {
+    part.text = redact_line(part.text);
+    const std::string setting = part.name + "=" + part.value;
+    if (part.kind == SetupKind::kParameter && redact_line(setting) != setting) part.value = kRedacted;
+  }
+  return parts;
 }
 
 }  // namespace
@@ -203,16 +216,17 @@ Result<RunId> Store::begin_run(const RunRecord& record) {
     SQLite::Statement insert(database,
                              "INSERT INTO runs (title, caveat, experiment_path, experiment_text, cluster_name, "
                              "cluster_path, cluster_text, plan_json, started_wall_ns, started_mono_ns, fault_mono_ns, "
-                             "uncertainty_ns, verdict, controller_pid, controller_start_ticks, boot_id, session) "
-                             "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, ?)");
+                             "uncertainty_ns, verdict, controller_pid, controller_start_ticks, boot_id, session, "
+                             "setup_hash) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'running', ?, ?, ?, ?, ?)");
     execute(insert, record.title, record.caveat, record.experiment_path, record.experiment_text, record.cluster_name,
             record.cluster_path, record.cluster_text, record.plan_json, record.started_wall_ns, record.started_mono_ns,
             record.fault_mono_ns, record.uncertainty_ns, record.controller_pid, record.controller_start_ticks,
-            record.boot_id, record.session);
+            record.boot_id, record.session, record.setup_hash);
     const RunId run = database.getLastInsertRowid();
     replace_map(database, "run_labels", run, record.labels);
     replace_map(database, "run_variables", run, record.variables);
     replace_map(database, "run_versions", run, record.versions);
+    insert_records<SetupPart>(database, run, without_secrets(record.setup));
     return run;
   };
   return impl_->sync([&] { return impl_->write("cannot begin a run", insert_run); });
@@ -284,6 +298,8 @@ Result<RunRecord> Store::run(RunId run) const {
   if (found.empty()) {
     return fail(ErrorCode::kNotFound, "there is no run {} in {}; `zonequake runs` lists the runs", run, impl_->path);
   }
+  ZQ_TRY(const std::vector<SetupPart> setup, impl_->get<SetupPart>(run));
+  found.front().setup = {setup.begin(), setup.end()};
   return std::move(found.front());
 }
 

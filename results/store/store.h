@@ -17,6 +17,7 @@
 #include "agent/base/time.h"
 #include "experiments/format/expression/signal.h"
 #include "results/records/records.h"
+#include "results/records/setup.h"
 #include "results/store/events.h"
 #include "results/store/run_verdict.h"
 
@@ -57,6 +58,9 @@ struct RunRecord {
   std::int64_t controller_pid = 0;
   std::uint64_t controller_start_ticks = 0;
   std::string boot_id;
+  // Both are empty for runs of older versions. Store::runs() leaves out `setup`, like the texts.
+  std::string setup_hash = {};
+  RunSetup setup = {};
 
   // Returns whether a live controller is still writing this run to this file. It is false in a backup.
   [[nodiscard]] bool goes_on() const { return verdict == RunVerdict::kRunning && reason.empty(); }

@@ -119,7 +119,7 @@ Result<std::vector<Variant>> parse_variants(const std::vector<std::string>& argu
 Status check_variant(const Variant& variant, const Cluster& cluster) {
   if (variant.name.empty() || !variant.testbed.make) return {};
   ZQ_TRY(const Cluster configured, with_parameters(cluster, variant.testbed.settings));
-  const Status checked = Testbed::check(configured, testbed_options(variant.testbed, {}));
+  const auto checked = Testbed::check(configured, testbed_options(variant.testbed, {}));
   if (checked) return {};
   return fail(checked.error().code, "variant {}: {}", variant.name, checked.error().message);
 }

@@ -18,6 +18,7 @@ class WholeRun : public ResultsTest {
   RunId recorded(int observations = 3) {
     constexpr std::int64_t kOneSecond = 1'000'000'000;
     RunRecord as = record();
+    as.setup.insert({SetupKind::kParameter, "pre_vote", "false"});
     as.started_wall_ns += 60 * kOneSecond * recorded_;
     as.started_mono_ns += 60 * kOneSecond * recorded_++;
     const RunId run = store().begin_run(as).value_or(0);
