@@ -238,6 +238,25 @@ void warn_of_drift(ComparedExperiment& experiment) {
   }
 }
 
+void find_setup_differences(std::vector<Side>& sides) {
+  std::map<SetupPart, std::size_t> runs_with;
+  std::size_t runs = 0;
+  for (const Side& side : sides) {
+    for (const RunRecord& run : side.runs) {
+      if (!run.setup.empty()) ++runs;  // older versions stored none
+      for (const SetupPart& part : run.setup) ++runs_with[part];
+    }
+  }
+  for (Side& side : sides) {
+    RunSetup parts;
+    for (const RunRecord& run : side.runs) parts.insert(run.setup.begin(), run.setup.end());
+    for (const SetupPart& part : parts) {
+      if (runs_with[part] < runs)
+        side.setup_differences.push_back(fmt::format("{} {}", zq::to_string(part.kind), part.describe()));
+    }
+  }
+}
+
 void add_warnings(ComparedExperiment& experiment) {
   warn_of_clusters(experiment);
   warn_of_order(experiment);
@@ -430,6 +449,7 @@ Result<Comparison> compare_runs(const Store& store, std::span<const std::string>
     for (QuantityValues& quantity : quantities_of(measured)) {
       experiment.quantities.push_back(compare_sides(std::move(quantity), strict));
     }
+    find_setup_differences(experiment.sides);
     experiment.judged_differently = judged_differently(measured);
     comparison.experiments.push_back(std::move(experiment));
   }

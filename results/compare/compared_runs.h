@@ -29,6 +29,8 @@ struct Side {
   // remaining ones give too good a picture.
   std::size_t ended_by_limit = 0;
   std::vector<RunId> judged_again = {}, ended_early = {};  // subsets of `runs`
+  // The parts of its runs' setups that some compared run lacks, such as "parameter pre_vote=false".
+  std::vector<std::string> setup_differences = {};
 };
 
 struct ComparedExperiment {

@@ -20,6 +20,7 @@ json run_json(const RunRecord& run) {
           {"verdict", zq::to_string(run.verdict)},
           {"cluster", run.cluster_name},
           {"labels", run.labels},
+          {"setup_hash", run.setup_hash},
           {"versions", run.versions}};
 }
 
@@ -27,7 +28,10 @@ json side_json(const Side& side, std::size_t index) {
   json runs = json::array(), left_out = json::array();
   for (const RunRecord& run : side.runs) runs.push_back(run_json(run));
   for (const ExcludedRuns& omitted : side.left_out) left_out.push_back({{"why", omitted.why}, {"runs", omitted.runs}});
-  return {{"side", letter(index)}, {"runs", std::move(runs)}, {"left_out", std::move(left_out)}};
+  return {{"side", letter(index)},
+          {"runs", std::move(runs)},
+          {"left_out", std::move(left_out)},
+          {"setup_differences", side.setup_differences}};
 }
 
 json difference_json(const Difference& difference) {

@@ -296,6 +296,11 @@ std::string render_side(const Comparison& comparison, const ComparedExperiment& 
     left_out.push_back(fmt::format("{} {}", omitted.runs.size(), omitted.why));
   }
   if (!left_out.empty()) text += fmt::format("; excluded: {}", fmt::join(left_out, ", "));
+  std::set<std::string> hashes;
+  for (const RunRecord& run : side.runs) hashes.insert(run.setup_hash);
+  hashes.erase("");
+  if (!hashes.empty()) text += fmt::format("; setup {}", fmt::join(hashes, " and "));
+  if (!side.setup_differences.empty()) text += fmt::format(" with {}", fmt::join(side.setup_differences, ", "));
   return hanging(fmt::format("  {:<3}", letter(index)), text, width);
 }
 

@@ -64,6 +64,15 @@ std::string render_title(const RunReport& report) {
                  report.width);
 }
 
+std::string render_setup_parts(const RunReport& report) {
+  std::map<SetupKind, std::vector<std::string>> parts;
+  for (const SetupPart& part : report.run.setup) parts[part.kind].push_back(part.describe());
+  std::string text = parts.empty() ? "" : report.heading("Inputs, with the setup hash " + report.run.setup_hash);
+  for (const auto& [kind, texts] : parts)
+    text += field(report, to_string(kind), fmt::to_string(fmt::join(texts, ", ")));
+  return text;
+}
+
 std::string render_setup(const RunReport& report) {
   const RunRecord& run = report.run;
   std::string text = report.heading("Setup");
@@ -94,6 +103,7 @@ std::string render_setup(const RunReport& report) {
   std::map<std::string, std::string> variables;
   for (const auto& [name, value] : run.variables) variables[name] = short_number(value);
   text += field(report, "variables", join_map(variables, "="));
+  text += render_setup_parts(report);
   std::string bounds;
   for (const EventRecord& event : report.events) {
     if (event.kind == EventKind::kBound) bounds += hanging("  ", event.text, report.width);
@@ -226,7 +236,7 @@ std::span<const SectionInfo> sections() {
       SectionInfo{Section::kFaults, "faults", "packet counters, measurements and process steps"},
       SectionInfo{Section::kPaths, "paths", "probe results between the zones for each stage"},
       SectionInfo{Section::kNodes, "nodes", "node capabilities and network configuration changes"},
-      SectionInfo{Section::kSetup, "setup", "files, versions, bounds and labels"}};
+      SectionInfo{Section::kSetup, "setup", "files, programs, parameters, bounds and labels"}};
   return kSections;
 }
 

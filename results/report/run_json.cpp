@@ -60,6 +60,12 @@ json node_json(const NodeRecord& node, bool dumps) {
   return object;
 }
 
+json setup_part_json(const SetupPart& part, bool with_text) {
+  json object = record_json(part);
+  if (!with_text) object.erase("text");
+  return object;
+}
+
 // Each segment (time range with one value) is [from, last, value], in monotonic nanoseconds. A null value is unknown.
 json series_json(const Series& series) {
   json segments = json::array();
@@ -106,6 +112,7 @@ json run_header(const RunRecord& run) {
           {"reason", run.reason},
           {"end_cause", value_json(run.end_cause)},
           {"session", run.session},
+          {"setup_hash", run.setup_hash},
           {"controller",
            {{"pid", run.controller_pid}, {"start_ticks", run.controller_start_ticks}, {"boot_id", run.boot_id}}}};
 }
@@ -134,7 +141,8 @@ Result<RunRecord> parse_run_header(std::string_view text) {
     read("uncertainty_ns", run.uncertainty_ns);
     run.verdict = parse_run_verdict(header.at("verdict").get<std::string>()).value_or(RunVerdict::kInvalid);
     read("reason", run.reason);
-    // A results server may hold runs from older versions, which lack `session` and `end_cause`.
+    // A results server may hold runs from older versions, which lack the following keys.
+    run.setup_hash = header.value("setup_hash", "");
     run.session = header.value("session", "");
     if (const json cause = header.value("end_cause", json()); cause.is_string()) {
       run.end_cause = parse_finding_code(cause.get<std::string>());
@@ -155,6 +163,7 @@ json run_document(const RunReport& all, const ReportModel& model, bool texts) {
                    {"zonequake_version", ZQ_VERSION},
                    {"run", run_header(all.run)},
                    {"report", model_json(model)},
+                   {"setup", list(all.run.setup, [&](const SetupPart& part) { return setup_part_json(part, texts); })},
                    {"phases", list(all.phases, record_json<PhaseRecord>)},
                    {"nodes", list(all.nodes, [&](const NodeRecord& node) { return node_json(node, texts); })},
                    {"verdicts", list(all.verdicts, record_json<VerdictRecord>)},

@@ -39,7 +39,12 @@ export interface Quantity {
 interface Experiment {
   title: string;
   caveat: string;
-  sides: { side: string; runs: { id: number; verdict: string }[]; left_out: { why: string; runs: number[] }[] }[];
+  sides: {
+    side: string;
+    runs: { id: number; verdict: string }[];
+    left_out: { why: string; runs: number[] }[];
+    setup_differences?: string[];
+  }[];
   quantities: Quantity[];
   warnings: string[];
 }
@@ -265,6 +270,7 @@ function experiment(one: Experiment, comparison: Comparison): HTMLElement {
       ': ',
       ...verdicts(side.runs),
       ...out,
+      side.setup_differences?.length ? `; with ${side.setup_differences.join(', ')}` : '',
     );
   });
   const compared = one.quantities.filter(quantity => telling(quantity) || single);

@@ -119,6 +119,7 @@ export interface Path {
 export interface Document {
   format?: 'zonequake-run';
   zonequake_version: string;
+  setup?: { kind: string; name: string; value: string; text: string }[];
   run: {
     id: number;
     title: string;
@@ -130,6 +131,7 @@ export interface Document {
     cluster_name: string;
     cluster_path: string;
     cluster_text: string;
+    setup_hash?: string;
     labels: Record<string, string>;
     variables: Record<string, number>;
     versions: Record<string, string>;

@@ -144,7 +144,7 @@ function table(run: Run, story: Story): HTMLElement {
 }
 
 function files(run: Run): HTMLElement {
-  const { run: record, events, zonequake_version } = run.document;
+  const { run: record, events, setup = [], zonequake_version } = run.document;
   const pairs = (object: Record<string, string>) =>
     Object.entries(object).flatMap(([name, value], i) => [i ? ' · ' : '', `${name} `, h('b', {}, value)]);
   const file = (path: string, text: string) =>
@@ -169,6 +169,8 @@ function files(run: Run): HTMLElement {
       { class: 'files' },
       file(record.experiment_path || 'the experiment', record.experiment_text),
       file(record.cluster_path || 'the cluster', record.cluster_text),
+      ...setup.map(part => file(`${part.kind} ${part.name}`, part.text)),
+      file(`Setup ${record.setup_hash}`, setup.map(part => `${part.kind} ${part.name} = ${part.value}`).join('\n')),
       log.length > 0 &&
         h(
           'details',
