@@ -10,8 +10,8 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
-#include "controller/cli/offline_plan.h"
 #include "controller/cli/owned_testbed.h"
+#include "controller/run/offline_plan.h"
 
 namespace zq {
 namespace {

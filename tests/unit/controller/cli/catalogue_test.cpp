@@ -9,9 +9,9 @@
 #include <map>
 #include <set>
 
-#include "controller/cli/offline_plan.h"
 #include "controller/plan/describe.h"
 #include "controller/plan/evaluate.h"
+#include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
 
 namespace zq {

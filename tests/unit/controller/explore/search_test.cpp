@@ -7,11 +7,11 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/base/list.h"
-#include "controller/cli/offline_plan.h"
 #include "controller/explore/ladder.h"
 #include "controller/explore/space.h"
 #include "controller/explore/summary.h"
 #include "controller/plan/evaluate.h"
+#include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
 

@@ -1,4 +1,4 @@
-#include "controller/cli/offline_plan.h"
+#include "controller/run/offline_plan.h"
 
 #include <fmt/ranges.h>
 
