@@ -11,8 +11,9 @@ zq_library(zq_run DIRS run LINK zq_codec zq_probe zq_fleet zq_check zq_systems z
            zq_plan nlohmann_json::nlohmann_json OpenSSL::Crypto)
 zq_library(zq_inspect DIRS inspect LINK zq_run)
 zq_library(zq_discover DIRS discover LINK zq_inspect)
+zq_library(zq_campaign DIRS campaign LINK zq_discover)
 zq_library(zq_gameday DIRS gameday LINK zq_run absl::time PkgConfig::ICAL)
-zq_library(zq_explore DIRS explore LINK zq_systems zq_results)
+zq_library(zq_explore DIRS explore LINK zq_campaign)
 zq_library(zq_web DIRS web LINK zq_explore zq_gameday zq_server)
 zq_library(zq_cli DIRS cli LINK zq_run zq_discover zq_web zq_usage OpenSSL::Crypto)
 # `zonequake help` prints the pages of docs/reference, and lists them in this order.

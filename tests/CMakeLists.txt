@@ -119,7 +119,7 @@ zq_test(run_test DIRS unit/controller/inspect unit/controller/run unit/controlle
               unit/controller/verify/path_request_test.cpp)  # their seconds() is not that of plan_builder.h
 zq_test(discover_test DIRS unit/controller/discover unit/controller/kubernetes LINK zq_discover LABELS unit)
 zq_test(gameday_test DIRS unit/controller/gameday LINK zq_gameday LABELS unit)
-zq_test(cli_test DIRS unit/controller/cli unit/controller/explore LINK zq_cli LABELS unit)
+zq_test(cli_test DIRS unit/controller/cli unit/controller/campaign unit/controller/explore LINK zq_cli LABELS unit)
 add_dependencies(cli_test zonequake zonequake-agent)
 zq_test(testbed_unit_test DIRS unit/controller/testbed LINK zq_testbed zq_systems LABELS unit)
 foreach(script ctest_twice house_rules setup_kubernetes)

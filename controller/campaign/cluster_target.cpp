@@ -1,0 +1,100 @@
+#include "controller/campaign/cluster_target.h"
+
+#include <filesystem>
+
+#include "controller/discover/current_nodes.h"
+#include "controller/run/abandoned.h"
+#include "controller/run/live_reading.h"
+#include "controller/systems/described/system_file.h"
+#include "controller/systems/registry.h"
+#include "controller/testbed/setup.h"
+
+namespace zq {
+namespace {
+
+Result<RunSetup> setup_without_testbed(const Cluster& cluster) {
+  ZQ_TRY(SetupPart controller, testbed::identify_file("/proc/self/exe"));
+  controller.name = "zonequake";
+  RunSetup setup{controller, {SetupKind::kCluster, cluster.name, digest_of(cluster.text)}};
+  // In the portable archive, the program is a launcher that hardly changes.
+  setup.insert({SetupKind::kVersion, "zonequake", ZQ_VERSION});
+  for (const SystemSpec& system : cluster.systems) {
+    ZQ_TRY(const SystemKind* kind, require_kind(system.kind));
+    if (kind->file == nullptr) continue;
+    setup.insert({SetupKind::kSystem, system.kind + ".toml", digest_of(kind->file->text), kind->file->text});
+  }
+  return setup;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<ClusterTarget>> ClusterTarget::open(Cluster cluster, Lifetime lifetime, TestbedOptions options,
+                                                           std::unique_ptr<Testbed> running) {
+  std::unique_ptr<ClusterTarget> target(new ClusterTarget());
+  ZQ_TRY(target->own_setup_, setup_without_testbed(cluster));
+  if (lifetime != Lifetime::kExisting) {
+    ZQ_TRY(target->planned_setup_, Testbed::check(cluster, options));
+  }
+  target->current_ = cluster;
+  target->configured_ = std::move(cluster);
+  target->lifetime_ = lifetime;
+  target->options_ = std::move(options);
+  target->testbed_ = std::move(running);
+  return target;
+}
+
+ClusterTarget::~ClusterTarget() {
+  if (const Status removed = release(); !removed) fmt::print(stderr, "zonequake: {}\n", removed.error().message);
+}
+
+RunSetup ClusterTarget::setup() const {
+  RunSetup setup = testbed_ ? testbed_->setup() : planned_setup_;
+  setup.insert(own_setup_.begin(), own_setup_.end());
+  return setup;
+}
+
+Result<RunTarget::Versions> ClusterTarget::live_versions(const CampaignContext& context, const Experiment& experiment,
+                                                         RunListener& listener) {
+  if (current_.testbed || current_.systems.empty()) return Versions();
+  // The interrupted run that is being resumed may still hold the agents.
+  ZQ_RETURN_IF_ERROR(start(context));
+  ZQ_TRY(const LiveReading reading, read_live(experiment, current_, nullptr, listener, context.stop));
+  return reading.versions;
+}
+
+Status ClusterTarget::start(const CampaignContext& context) {
+  if (is_disposable() && !testbed_) {
+    ZQ_TRY(Testbed created, Testbed::up(configured_, options_in(context)));
+    testbed_ = std::make_unique<Testbed>(std::move(created));
+  }
+  ZQ_TRY(current_, refresh_nodes(configured_));
+  end_abandoned(context.store, current_, testbed_.get(), context.print);
+  return {};
+}
+
+Status ClusterTarget::prepare(const CampaignContext& context) {
+  return testbed_ ? testbed_->prepare_run(configured_, options_in(context)) : Status();
+}
+
+Result<RunOutcome> ClusterTarget::run(const CampaignContext& context, const Experiment& experiment,
+                                      const RunOptions& options, RunListener& listener) {
+  return run_experiment(experiment, current_, testbed_.get(), context.store, options, listener, context.stop);
+}
+
+void ClusterTarget::save_logs(const std::string& folder) const {
+  if (!testbed_) return;
+  for (const Node& node : current_.nodes) {
+    const std::filesystem::path copies = std::filesystem::path(folder) / node.name;
+    std::error_code ignored;
+    std::filesystem::create_directories(copies, ignored);
+    for (const auto& entry : std::filesystem::directory_iterator(testbed_->node_dir(node.name), ignored)) {
+      if (entry.path().extension() == ".log") std::filesystem::copy(entry, copies, ignored);
+    }
+  }
+}
+
+Status ClusterTarget::discard() {
+  return is_disposable() && testbed_ ? std::exchange(testbed_, nullptr)->down() : Status();
+}
+
+}  // namespace zq

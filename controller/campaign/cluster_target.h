@@ -1,0 +1,55 @@
+// A real cluster or a testbed as the target of a campaign.
+#pragma once
+
+#include <memory>
+
+#include "controller/campaign/target.h"
+
+namespace zq {
+
+class ClusterTarget final : public RunTarget {
+ public:
+  enum class Lifetime {
+    kExisting,   // a real cluster, or a testbed that was up before
+    kTemporary,  // a testbed that is created for the first run, and removed by the destructor at the latest
+    kKept,       // a testbed that is created for the first run, and stays up
+  };
+
+  // Reads the setup and changes nothing. `running` is the testbed of kExisting, if there is one. Fails like
+  // Testbed::check().
+  static Result<std::unique_ptr<ClusterTarget>> open(Cluster cluster, Lifetime lifetime, TestbedOptions options,
+                                                     std::unique_ptr<Testbed> running);
+  ~ClusterTarget() override;
+
+  [[nodiscard]] const Cluster& cluster() const override { return current_; }
+  [[nodiscard]] RunSetup setup() const override;
+  Result<Versions> live_versions(const CampaignContext& context, const Experiment& experiment,
+                                 RunListener& listener) override;
+  [[nodiscard]] bool is_disposable() const override { return lifetime_ != Lifetime::kExisting; }
+  Status start(const CampaignContext& context) override;
+  Status prepare(const CampaignContext& context) override;
+  Result<RunOutcome> run(const CampaignContext& context, const Experiment& experiment, const RunOptions& options,
+                         RunListener& listener) override;
+  void save_logs(const std::string& folder) const override;
+  Status discard() override;
+  Status release() override { return lifetime_ == Lifetime::kKept ? Status() : discard(); }
+
+  // Returns null for a real cluster, and while a disposable testbed is not up.
+  [[nodiscard]] const Testbed* testbed() const { return testbed_.get(); }
+
+ private:
+  ClusterTarget() = default;
+  [[nodiscard]] TestbedOptions options_in(const CampaignContext& context) const {
+    return {options_.agent_binary, options_.bin_dir, context.print, context.stop};
+  }
+
+  Cluster configured_;  // as given to open()
+  Cluster current_;     // with the nodes that start() has found
+  Lifetime lifetime_{};
+  TestbedOptions options_;
+  std::unique_ptr<Testbed> testbed_;
+  RunSetup own_setup_;      // the cluster file, its system files and this program
+  RunSetup planned_setup_;  // of a testbed that is not up yet
+};
+
+}  // namespace zq

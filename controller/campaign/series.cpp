@@ -1,0 +1,151 @@
+#include "controller/campaign/series.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "experiments/format/expression/signal_names.h"
+#include "results/store/recorded_context.h"
+
+namespace zq {
+namespace {
+
+Result<SeriesRun> read_series_run(const Store& store, const RunRecord& record) {
+  SeriesRun run{.outcome = {.id = record.id, .verdict = record.verdict, .reason = record.reason},
+                .took = Nanos{record.ended_wall_ns.value_or(record.started_wall_ns) - record.started_wall_ns}};
+  ZQ_TRY(run.left_out, comparison::why_left_out(store, record));
+  ZQ_TRY(const std::vector<PhaseRecord> phases, store.phases(record.id));
+  ZQ_TRY(const std::vector<Series> waits, store.series(record.id, std::vector<std::string>{signals::kCpuWait}));
+  run.short_of_cpu = ran_short_of_cpu(record, phases, waits);
+  return run;
+}
+
+const std::string& variant_of(const SeriesEntry& entry) { return entry.request.options.labels.at(kVariantLabel); }
+
+}  // namespace
+
+Nanos SeriesEntry::took() const {
+  Nanos sum{};
+  for (const SeriesRun& run : runs) sum += run.took;
+  return sum;
+}
+
+Result<RunSeries> RunSeries::open(Campaign& campaign, const SeriesPlan& plan, std::vector<SeriesEntry> entries) {
+  RunSeries series(campaign, plan, std::move(entries));
+  for (SeriesEntry& entry : series.entries_) {
+    if (plan.resume) ZQ_RETURN_IF_ERROR(series.take_recorded(entry));
+  }
+  return series;
+}
+
+Status RunSeries::take_recorded(SeriesEntry& entry) {
+  ZQ_TRY(const std::vector<RunRecord> recorded, campaign_.recorded(entry.request));
+  for (const RunRecord& record : recorded) {
+    ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), record));
+    const bool counts = run.left_out.empty() && entry.done < plan_.repeat;
+    if (counts) ++entry.done;
+    // A comparison must mention the runs that it leaves out.
+    if (counts || plan_.compares) entry.runs.insert(entry.runs.begin(), std::move(run));
+  }
+  return {};
+}
+
+std::vector<RunSeries::Turn> RunSeries::turns() {
+  std::vector<Turn> turns;
+  for (std::size_t round = 0; round < plan_.repeat; ++round) {
+    for (SeriesEntry& entry : entries_) turns.push_back({&entry, round});
+  }
+  const std::size_t last_side = entries_.back().side;
+  std::ranges::sort(turns, {}, [&](const Turn& turn) {
+    const SeriesEntry& entry = *turn.entry;
+    if (!plan_.compares) return std::array{entry.side, turn.round, entry.position};
+    return std::array{turn.round, entry.position, turn.round % 2 == 0 ? entry.side : last_side - entry.side};
+  });
+  return turns;
+}
+
+Status RunSeries::run(SeriesListener& listener) {
+  for (const auto& [entry, round] : turns()) {
+    for (std::size_t tries = 1; entry->done <= round && !entry->is_skipped; ++tries) {
+      ZQ_RETURN_IF_ERROR(run_once(*entry, listener));
+      if (entry->done <= round && tries == kMostTries) abandon(*entry);
+    }
+  }
+  ZQ_RETURN_IF_ERROR(campaign_.release());
+  if (done() > 0 || plan_.compares) return {};
+  return fail(ErrorCode::kInput, "no experiment was run: the cluster's timeouts rule out each of them");
+}
+
+Status RunSeries::run_once(SeriesEntry& entry, SeriesListener& listener) {
+  const MonoTime began = mono_now();
+  ZQ_TRY(const RunOutcome outcome, campaign_.run(entry.request, listener.begins(entry)));
+  ZQ_TRY(const RunRecord record, campaign_.store().run(outcome.id));
+  ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), record));
+  run.outcome = outcome;
+  run.took = mono_now() - began;  // with the testbed's start, which an estimate must include
+  entry.is_skipped = outcome.unfit && plan_.skips_unfit;
+  if (!entry.is_skipped) {
+    entry.runs.push_back(run);
+    if (run.left_out.empty() || !plan_.compares) ++entry.done;
+  }
+  ZQ_RETURN_IF_ERROR(listener.ended(entry, run));
+  if (!plan_.compares) return {};
+  if (outcome.unfit) return fail(ErrorCode::kInput, "cannot run the variant {}: {}", variant_of(entry), outcome.reason);
+  return campaign_.release();
+}
+
+void RunSeries::abandon(const SeriesEntry& entry) {
+  for (SeriesEntry& other : entries_) other.is_skipped |= other.position == entry.position;
+  const SeriesRun& last = entry.runs.back();
+  abandoned_.push_back(
+      fmt::format("{}: {} runs in a row of the variant {} did not count (run {}: {}); remove the cause, "
+                  "and repeat the command with --resume",
+                  entry.request.experiment.title, kMostTries, variant_of(entry), last.outcome.id, last.left_out));
+}
+
+Result<ComparedVariants> RunSeries::compare() const {
+  std::vector<std::set<RunId>> runs(entries_.back().side + 1);
+  for (const SeriesEntry& entry : entries_) {
+    for (const SeriesRun& run : entry.runs) runs[entry.side].insert(run.outcome.id);
+  }
+  std::vector<std::string> selectors, names;
+  for (std::size_t side = 0; side < runs.size(); ++side) {
+    if (runs[side].empty()) return fail(ErrorCode::kUnavailable, "cannot compare: {}", fmt::join(abandoned_, "\n"));
+    const std::string& name = variant_of(*std::ranges::find(entries_, side, &SeriesEntry::side));
+    names.push_back(fmt::format("{}={}", kVariantLabel, name));
+    // Other commands may have used the same name for other programs.
+    const RunFilter filter{.labels = {{kVariantLabel, name}}, .caveat = {}, .limit = RunFilter::kAll};
+    ZQ_TRY(const std::vector<RunRecord> named, campaign_.store().runs(filter));
+    selectors.push_back(named.size() == runs[side].size() ? names.back() : fmt::to_string(fmt::join(runs[side], ",")));
+  }
+  ZQ_TRY(comparison::Comparison found, comparison::compare_runs(campaign_.store(), selectors, false));
+  found.arguments = std::move(names);
+  found.incomplete = abandoned_;
+  return ComparedVariants{std::move(found), std::move(selectors)};
+}
+
+std::size_t RunSeries::planned() const {
+  std::size_t runs = 0;
+  for (const SeriesEntry& entry : entries_) runs += entry.is_skipped ? entry.done : plan_.repeat;
+  return runs;
+}
+
+std::size_t RunSeries::done() const {
+  std::size_t runs = 0;
+  for (const SeriesEntry& entry : entries_) runs += entry.done;
+  return runs;
+}
+
+std::optional<Nanos> RunSeries::time_left() const {
+  const auto all_done = static_cast<Nanos::rep>(done());
+  if (all_done == 0) return std::nullopt;
+  Nanos spent{}, left{};
+  for (const SeriesEntry& entry : entries_) spent += entry.took();
+  for (const SeriesEntry& entry : entries_) {
+    const Nanos each = entry.done > 0 ? entry.took() / static_cast<Nanos::rep>(entry.done) : spent / all_done;
+    if (!entry.is_skipped) left += each * static_cast<Nanos::rep>(plan_.repeat - entry.done);
+  }
+  return left;
+}
+
+}  // namespace zq

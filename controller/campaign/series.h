@@ -1,0 +1,96 @@
+// A series runs lists of experiments a number of times: on one cluster after another, or on variants in turns.
+#pragma once
+
+#include "controller/campaign/campaign.h"
+#include "results/compare/compared_runs.h"
+
+namespace zq {
+
+// The label with the name of a run's variant.
+inline constexpr const char* kVariantLabel = "variant";
+
+struct SeriesPlan {
+  std::size_t repeat = 1;
+  bool resume = false;       // recorded runs that `compare` would use count towards `repeat`
+  bool skips_unfit = false;  // an experiment that the live cluster's timeouts rule out is skipped
+  // The sides are variants with the same experiments, and have kVariantLabel. They take turns as A B B A, so that a
+  // drift over time affects them alike. Each run gets a new testbed, and is replaced if `compare` would not use it.
+  bool compares = false;
+};
+
+struct SeriesRun {
+  RunOutcome outcome;
+  Nanos took{};
+  std::string left_out = {};  // why `compare` would not use it; empty if it would
+  bool short_of_cpu = false;
+};
+
+// One experiment on one side, which is a cluster or a variant.
+struct SeriesEntry {
+  RunRequest request;
+  std::size_t side = 0, position = 0;  // the indices of the side, and of the experiment in the side's list
+  std::vector<SeriesRun> runs = {};    // oldest first, including resumed and replaced ones
+  std::size_t done = 0;                // the runs that count towards `repeat`
+  bool is_skipped = false;             // it gets no further run
+
+  [[nodiscard]] Nanos took() const;  // all its runs
+};
+
+// Shows a series. An error ends the series.
+class SeriesListener {
+ public:
+  virtual ~SeriesListener() = default;
+  // Returns the listener of the entry's next run, which must be valid until ended(), or null.
+  virtual RunListener* begins(const SeriesEntry& entry) = 0;
+  // The entry already has the run, unless that has shown that the experiment must be skipped.
+  virtual Status ended(const SeriesEntry& entry, const SeriesRun& run) = 0;
+};
+
+struct ComparedVariants {
+  comparison::Comparison comparison;
+  std::vector<std::string> selectors;  // select the same runs for `compare` and `report`
+};
+
+class RunSeries {
+ public:
+  // A comparison abandons an experiment after this many successive runs on one variant that do not count.
+  static constexpr std::size_t kMostTries = 3;
+
+  // Takes over the recorded runs if the plan resumes. `entries` are ordered by side, and must not be empty. The
+  // campaign must outlive the series.
+  static Result<RunSeries> open(Campaign& campaign, const SeriesPlan& plan, std::vector<SeriesEntry> entries);
+
+  // Performs the missing runs. Fails like Campaign::run(), and with kInput if every experiment was skipped or one does
+  // not fit a variant. The runs so far remain in entries().
+  Status run(SeriesListener& listener);
+  // Compares the runs of this series only. Fails with kUnavailable if a variant has none.
+  [[nodiscard]] Result<ComparedVariants> compare() const;
+
+  [[nodiscard]] const SeriesPlan& plan() const { return plan_; }
+  [[nodiscard]] const std::vector<SeriesEntry>& entries() const { return entries_; }
+  // These return the number of runs that the series should have, without skipped ones, and how many of them it has.
+  [[nodiscard]] std::size_t planned() const;
+  [[nodiscard]] std::size_t done() const;
+  // Estimates the time for the missing runs and their replacements. Returns nothing before a run has counted.
+  [[nodiscard]] std::optional<Nanos> time_left() const;
+
+ private:
+  struct Turn {
+    SeriesEntry* entry;
+    std::size_t round;
+  };
+
+  RunSeries(Campaign& campaign, const SeriesPlan& plan, std::vector<SeriesEntry> entries)
+      : campaign_(campaign), plan_(plan), entries_(std::move(entries)) {}
+  Status take_recorded(SeriesEntry& entry);
+  [[nodiscard]] std::vector<Turn> turns();
+  Status run_once(SeriesEntry& entry, SeriesListener& listener);
+  void abandon(const SeriesEntry& entry);
+
+  Campaign& campaign_;
+  SeriesPlan plan_;
+  std::vector<SeriesEntry> entries_;
+  std::vector<std::string> abandoned_;  // a sentence for each experiment
+};
+
+}  // namespace zq
