@@ -10,7 +10,7 @@
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
-#include "controller/cli/owned_testbed.h"
+#include "controller/cli/testbed_arguments.h"
 #include "controller/run/offline_plan.h"
 
 namespace zq {

@@ -4,7 +4,7 @@
 #include "agent/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
-#include "controller/cli/explore/cluster_lab.h"
+#include "controller/cli/explore/search_session.h"
 #include "controller/cli/result_files.h"
 #include "controller/explore/search.h"
 #include "controller/explore/summary.h"

@@ -3,7 +3,7 @@
 #include "agent/base/list.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
-#include "controller/cli/explore/cluster_lab.h"
+#include "controller/cli/explore/search_session.h"
 #include "controller/explore/findings.h"
 #include "controller/explore/ladder.h"
 #include "results/report/table.h"

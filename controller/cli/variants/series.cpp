@@ -7,7 +7,7 @@
 
 #include "controller/cli/run_series.h"
 #include "controller/cli/terminal.h"
-#include "controller/cli/variants/variant.h"
+#include "controller/cli/variants.h"
 #include "results/compare/comparison_text.h"
 #include "results/report/report.h"
 #include "results/report/table.h"

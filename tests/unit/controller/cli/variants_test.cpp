@@ -1,10 +1,11 @@
+#include "controller/cli/variants.h"
+
 #include <gmock/gmock.h>
 
 #include <filesystem>
 #include <fstream>
 
 #include "controller/cli/variants/series.h"
-#include "controller/cli/variants/variant.h"
 #include "tests/unit/results/compare/recorded_series.h"
 
 namespace zq {

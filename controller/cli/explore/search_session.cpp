@@ -1,4 +1,4 @@
-#include "controller/cli/explore/cluster_lab.h"
+#include "controller/cli/explore/search_session.h"
 
 #include <fmt/ranges.h>
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "controller/cli/owned_testbed.h"
+#include "controller/cli/testbed_arguments.h"
 
 namespace zq {
 

@@ -1,4 +1,4 @@
-#include "controller/cli/owned_testbed.h"
+#include "controller/cli/testbed_arguments.h"
 
 #include <fmt/format.h>
 #include <unistd.h>

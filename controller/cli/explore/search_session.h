@@ -3,7 +3,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "controller/cli/owned_testbed.h"
+#include "controller/cli/testbed_arguments.h"
 #include "controller/explore/lab.h"
 #include "controller/explore/subject.h"
 #include "controller/run/runner.h"

@@ -1,4 +1,4 @@
-#include "controller/cli/variants/variant.h"
+#include "controller/cli/variants.h"
 
 #include <fmt/ranges.h>
 
