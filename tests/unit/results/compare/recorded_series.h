@@ -34,6 +34,7 @@ class RecordedSeries : public ResultsTest {
     std::string cluster_text = {};
     std::optional<double> lost = {};  // write.lost
     std::map<std::string, std::string> labels = {};
+    RunSetup setup = {};
   };
 
   // Runs begin a minute after one another.
@@ -45,6 +46,8 @@ class RecordedSeries : public ResultsTest {
     run.cluster_name = as.cluster;
     if (!as.cluster_text.empty()) run.cluster_text = as.cluster_text;
     run.labels = as.labels;
+    run.setup = as.setup;
+    if (!as.setup.empty()) run.setup_hash = setup_hash(as.setup);
     run.labels["release"] = as.release;
     run.versions = {{"etcd", as.etcd}};
     run.started_wall_ns += 60'000'000'000 * ++recorded_;

@@ -1,0 +1,84 @@
+#include <gmock/gmock.h>
+
+#include "results/report/run_json.h"
+#include "tests/unit/controller/campaign/simulated_campaign.h"
+
+namespace zq {
+namespace {
+
+using test::failure_code;
+using Campaigns = test::SimulatedCampaign;
+
+TEST_F(Campaigns, InjectNoFaultAfterOneThatWasNotUndone) {
+  for (const FindingCode code :
+       {FindingCode::kNotRestored, FindingCode::kHealFailed, FindingCode::kStepFailed, FindingCode::kStoreFailed}) {
+    Campaign& campaign = new_campaign();
+    findings_[runs_ + 1] = code;
+    ASSERT_TRUE(campaign.run({targets_[0], experiments_[0]}, nullptr));
+    ASSERT_TRUE(campaign.release());
+    // Another cluster file may describe the same machines.
+    for (Target& target : targets_)
+      EXPECT_EQ(failure_code(campaign.run({target, experiments_[1]}, nullptr)), ErrorCode::kUnavailable);
+    EXPECT_EQ(log_, "A") << to_string(code);
+  }
+}
+
+TEST_F(Campaigns, ReplaceOnlyADamagedTestbed) {
+  targets_[0].disposable = true;
+  findings_ = {{1, FindingCode::kFaultNotHit}, {2, FindingCode::kNotRestored}};
+  ASSERT_TRUE(series_of({.repeat = 4}, 1, 1).run(*this));
+  EXPECT_EQ(log_, "(AA)(AA)");
+}
+
+TEST_F(Campaigns, DoNotRunOnABusyTestbedOrWithABadRecipe) {
+  for (const ErrorCode code : {ErrorCode::kExists, ErrorCode::kInput, ErrorCode::kCancelled}) {
+    targets_[0].prepared = fail(code, "no");
+    EXPECT_EQ(failure_code(new_campaign().run({targets_[0], experiments_[0]}, nullptr)), code);
+  }
+  EXPECT_EQ(runs_, 0);
+  targets_[0].prepared = fail(ErrorCode::kTimeout, "a step is slow");
+  EXPECT_TRUE(new_campaign().run({targets_[0], experiments_[0]}, nullptr)) << "the steady state decides";
+}
+
+TEST_F(Campaigns, ReuseOnlyRunsWithTheSameSetupLabelsAndVersions) {
+  RunRequest same{targets_[0], experiments_[0]};
+  same.options.labels["series"] = "x";
+  ASSERT_TRUE(new_campaign().run(same, nullptr));
+  const auto reuses = [&](const RunRequest& request) { return !new_campaign().recorded(request).value().empty(); };
+  EXPECT_TRUE(reuses(same));
+  EXPECT_TRUE(reuses({targets_[0], experiments_[0]}));
+  EXPECT_FALSE(reuses({targets_[1], experiments_[0]}));
+  Experiment edited = experiments_[0];
+  edited.text += "#";
+  EXPECT_FALSE(reuses({targets_[0], edited}));
+  RunRequest seeded = same, labelled = same;
+  seeded.options.setup.insert({SetupKind::kOption, "--seed", "1"});
+  EXPECT_FALSE(reuses(seeded));
+  labelled.options.labels["series"] = "y";
+  EXPECT_FALSE(reuses(labelled));
+  targets_[0].versions = {{"etcd", "3.4"}};
+  EXPECT_TRUE(reuses(same));
+  targets_[0].versions = {{"etcd", "3.5"}};
+  EXPECT_FALSE(reuses(same));
+}
+
+TEST_F(Campaigns, GiveAllGeneratedExperimentsOneHash) {
+  ASSERT_TRUE(new_campaign().run({targets_[0], experiments_[0], {}, true}, nullptr));
+  EXPECT_EQ(new_campaign().recorded({targets_[0], experiments_[1], {}, true}).value().size(), 1U);
+  EXPECT_EQ(new_campaign().recorded({targets_[0], experiments_[0]}).value().size(), 0U);
+}
+
+TEST_F(Campaigns, StoreAndShowTheSetupWithoutItsSecrets) {
+  targets_[0].parts = {{SetupKind::kParameter, "password", "hunter22"},
+                       {SetupKind::kParameter, "pre_vote", "false"},
+                       {SetupKind::kRecipe, "shop.toml", "1234", "env = { DB_PASSWORD = \"hunter22\" }"}};
+  ASSERT_TRUE(new_campaign().run({targets_[0], experiments_[0]}, nullptr));
+  const std::string hash = store().run(1).value().setup_hash;
+  for (const std::string& text : {export_json(store(), 1).value(), test::whole_report(store(), 1, 80)}) {
+    for (const char* shown : {hash.c_str(), "pre_vote", "shop.toml"}) EXPECT_THAT(text, testing::HasSubstr(shown));
+    EXPECT_THAT(text, testing::Not(testing::HasSubstr("hunter22")));
+  }
+}
+
+}  // namespace
+}  // namespace zq

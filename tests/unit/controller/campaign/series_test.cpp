@@ -1,0 +1,110 @@
+#include <gmock/gmock.h>
+
+#include "tests/unit/controller/campaign/simulated_campaign.h"
+
+namespace zq {
+namespace {
+
+using test::failure_code;
+using testing::ElementsAre;
+
+class SeriesOfRuns : public test::SimulatedCampaign {
+ protected:
+  // Returns the log of a series. An x in `results` marks a run that is invalid.
+  std::string turns_of(const SeriesPlan& plan, std::size_t sides, std::size_t experiments,
+                       const std::string& results = "") {
+    for (RunId run = runs_; const char result : results)
+      special_[++run].verdict = result == 'x' ? RunVerdict::kInvalid : RunVerdict::kPassed;
+    EXPECT_TRUE(series_of(plan, sides, experiments).run(*this));
+    return log_;
+  }
+
+  Result<ComparedVariants> compare(bool resume) {
+    RunSeries series = series_of({.repeat = 5, .resume = resume, .compares = true}, 2, 1);
+    ZQ_RETURN_IF_ERROR(series.run(*this));
+    return series.compare();
+  }
+};
+
+TEST_F(SeriesOfRuns, KeepsATestbedForAllRunsOfAClusterButNotOfAVariant) {
+  for (Target& target : targets_) target.disposable = true;
+  EXPECT_EQ(turns_of({.repeat = 2}, 2, 2, ".x"), "(AaAa)(BbBb)");
+  EXPECT_EQ(turns_of({.repeat = 2, .compares = true}, 2, 1), "(A)(B)(B)(A)");
+}
+
+TEST_F(SeriesOfRuns, ResumesOnlyWhatAComparisonWouldUse) {
+  special_[2].verdict = RunVerdict::kFailed;
+  special_[3].verdict = RunVerdict::kInvalid;
+  special_[4].verdict = RunVerdict::kAborted;
+  special_[5].unproven = "no packet";
+  special_[6].cpu_wait = 0.6;
+  EXPECT_EQ(turns_of({.repeat = 6}, 1, 1), "AAAAAA");
+  EXPECT_EQ(series_of({.resume = true}, 1, 1).entries()[0].runs.at(0).outcome.verdict, RunVerdict::kFailed);
+  EXPECT_EQ(turns_of({.repeat = 3, .resume = true}, 1, 2), "aaAa");
+  EXPECT_EQ(turns_of({.repeat = 3, .resume = true}, 1, 2), "");
+}
+
+TEST_F(SeriesOfRuns, SkipsWhatDoesNotFitButNotEverything) {
+  for (const RunId run : {1, 4, 5}) special_[run].end_cause = FindingCode::kExperimentUnfit;
+  EXPECT_EQ(turns_of({.repeat = 2, .skips_unfit = true}, 1, 2), "Aaa");
+  EXPECT_EQ(failure_code(series_of({.skips_unfit = true}, 1, 1).run(*this)), ErrorCode::kInput);
+  EXPECT_EQ(failure_code(compare(false)), ErrorCode::kInput);
+}
+
+TEST_F(SeriesOfRuns, BalancesVariants) {
+  EXPECT_EQ(turns_of({.repeat = 4, .compares = true}, 2, 1), "ABBAABBA");
+  EXPECT_EQ(turns_of({.repeat = 2, .compares = true}, 3, 2), "ABCabcCBAcba");
+}
+
+TEST_F(SeriesOfRuns, ReplacesRunsOfVariantsButNotForever) {
+  EXPECT_EQ(turns_of({.repeat = 2, .compares = true}, 2, 1, "xx...xx"), "AAABBAAA");
+  EXPECT_EQ(turns_of({.repeat = 2, .compares = true}, 2, 2, ".xxx"), "ABBBabba");
+}
+
+TEST_F(SeriesOfRuns, EstimatesFromEachVariantsRunsAndReplacements) {
+  using std::chrono::minutes;
+  std::vector<SeriesEntry> entries = series_of({}, 2, 1).entries();
+  const auto time_left = [&] { return RunSeries::open(new_campaign(), {.repeat = 3}, entries).value().time_left(); };
+  EXPECT_FALSE(time_left());
+  entries[0].runs.assign(1, {{}, minutes(1)});
+  entries[0].done = 1;
+  EXPECT_EQ(time_left(), minutes(5));
+  entries[1].runs.assign(2, {{}, minutes(2)});
+  entries[1].done = 1;
+  EXPECT_EQ(time_left(), minutes(10));
+}
+
+TEST_F(SeriesOfRuns, NamesOnlyWhatDiffersBetweenVariants) {
+  const auto sides = compare(false).value().comparison.experiments.at(0).sides;
+  EXPECT_THAT(sides.at(0).setup_differences, ElementsAre("parameter side=A"));
+  EXPECT_THAT(sides.at(1).setup_differences, ElementsAre("parameter side=B"));
+}
+
+TEST_F(SeriesOfRuns, VariantsResumeOnlyTheRunsOfTheSameBuild) {
+  special_[2].cpu_wait = 0.6;
+  special_[5] = {.verdict = RunVerdict::kAborted, .end_cause = FindingCode::kStopped};
+  ASSERT_EQ(compare(false).error().code, ErrorCode::kCancelled);
+  const ComparedVariants resumed = compare(true).value();
+  EXPECT_EQ(runs_, 12);
+  EXPECT_EQ(resumed.comparison.verdict(true), RunVerdict::kPassed);
+  EXPECT_THAT(resumed.selectors, ElementsAre("variant=A", "variant=B"));
+  targets_[1].parts.insert({SetupKind::kProgram, "etcd", "2"});
+  EXPECT_THAT(compare(true).value().selectors, ElementsAre("variant=A", "13,14,15,16,17"));
+  EXPECT_EQ(compare(false).value().selectors[0], "18,21,22,25,26");
+}
+
+TEST_F(SeriesOfRuns, VariantsDoNotPassByReplacingARunThatALimitEnded) {
+  special_[2] = {.verdict = RunVerdict::kAborted, .end_cause = FindingCode::kAbortLimit};
+  for (const bool resume : {false, true})
+    EXPECT_EQ(compare(resume).value().comparison.verdict(true), RunVerdict::kInconclusive);
+}
+
+TEST_F(SeriesOfRuns, VariantsDoNotPassWithMissingRuns) {
+  for (const RunId run : {10, 11, 12, 14, 15, 16}) special_[run].verdict = RunVerdict::kInvalid;
+  EXPECT_THAT(compare(false).value().comparison.doubts(), testing::SizeIs(1));
+  EXPECT_EQ(compare(true).value().comparison.verdict(true), RunVerdict::kPassed);
+  EXPECT_EQ(compare(false).error().code, ErrorCode::kUnavailable);
+}
+
+}  // namespace
+}  // namespace zq
