@@ -1,4 +1,3 @@
-#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -9,28 +8,21 @@
 
 #include "agent/api/protocol.h"
 #include "agent/base/json.h"
-#include "agent/base/mutex.h"
-#include "agent/os/thread.h"
+#include "agent/base/list.h"
 #include "controller/cli/catalogue.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/inputs.h"
 #include "controller/cli/interrupt.h"
 #include "controller/cli/live/web_server.h"
-#include "controller/cli/prefixed_output.h"
 #include "controller/cli/result_files.h"
-#include "controller/cli/run_series.h"
-#include "controller/cli/terminal.h"
+#include "controller/cli/series_screen.h"
 #include "controller/cli/testbed_arguments.h"
 #include "controller/cli/variants.h"
-#include "controller/cli/variants/series.h"
-#include "controller/discover/current_nodes.h"
-#include "controller/run/abandoned.h"
 #include "controller/run/offline_plan.h"
-#include "controller/run/runner.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "experiments/format/experiment/seed.h"
 #include "results/compare/comparison_json.h"
-#include "results/report/report.h"
 #include "results/report/run_json.h"
 
 namespace zq {
@@ -48,9 +40,8 @@ struct RunArguments {
   std::string lease = "3s", orphan = "10s";
   std::optional<double> probe_rate;
   std::optional<std::uint32_t> seed;
-  unsigned repeat = 1, at_once = 1;
-  bool json = false, resume = false;
-  bool all = false, until_decided = false;
+  unsigned repeat = 1;
+  bool json = false, resume = false, all = false;
   ResultFiles files;
 
   // Returns whether to run all matching experiments of the catalogue instead of named ones.
@@ -64,29 +55,8 @@ struct Part {
   Variant variant;
   Cluster cluster;
   std::vector<Experiment> experiments;
-  OwnedTestbed testbed;
-  std::vector<const Experiment*> runs;  // still to run, in order
-  // Requested runs that are already recorded (--resume).
-  std::vector<std::pair<const Experiment*, RunRecord>> done;
-  RunOutcome last;  // of the latest run
+  std::unique_ptr<ClusterTarget> target;  // null if it has no experiments
 };
-
-// Fills part.runs with the whole experiment list once for each repetition, minus the runs that --resume finds.
-Status divide_runs(const RunArguments& arguments, const Store& store, const RunOptions& options, Part& part) {
-  std::vector<std::size_t> done(part.experiments.size(), 0);
-  for (std::size_t i = 0; i < done.size() && arguments.resume; ++i) {
-    const Experiment& experiment = part.experiments[i];
-    ZQ_TRY(std::vector<RunRecord> runs, runs_done(store, experiment, part.cluster, options.labels, arguments.repeat));
-    done[i] = runs.size();
-    for (RunRecord& run : runs) part.done.emplace_back(&experiment, std::move(run));
-  }
-  for (unsigned round = 0; round < arguments.repeat; ++round) {
-    for (std::size_t i = 0; i < done.size(); ++i) {
-      if (round >= done[i]) part.runs.push_back(&part.experiments[i]);
-    }
-  }
-  return {};
-}
 
 Result<std::vector<Experiment>> load_named(const RunArguments& arguments, const Cluster& cluster) {
   std::vector<Experiment> experiments;
@@ -113,10 +83,31 @@ Result<std::vector<Experiment>> load_catalogue(const RunArguments& arguments, co
     if (!entry.blast) {
       unfit.push_back(std::move(entry));
     } else if (taken.insert(entry.name).second) {
+      if (arguments.seed) set_seed(entry.experiment, *arguments.seed);
       experiments.push_back(std::move(entry.experiment));
     }
   }
   return experiments;
+}
+
+// Fails with kInput if `chosen` is empty or a --select value matches none of it, so that a CI job cannot pass without
+// running what it selected. The message says why the matching experiments in `unfit` cannot run on `clusters`.
+Status check_all_selected_run(const std::vector<std::string>& selection, const std::vector<std::string>& clusters,
+                              const std::vector<const Experiment*>& chosen, const std::vector<CatalogueEntry>& unfit) {
+  // An empty selection matches every experiment.
+  const auto check = [&](const std::vector<std::string>& word) -> Status {
+    const auto is_meant = [&](const Experiment* experiment) { return is_selected(*experiment, word); };
+    if (std::ranges::any_of(chosen, is_meant)) return {};
+    std::vector<std::string> lacks;
+    for (const CatalogueEntry& entry : unfit) {
+      if (is_meant(&entry.experiment)) add_once(lacks, entry.why_not.front());
+    }
+    return fail(ErrorCode::kInput, "{}no selected experiment can run on {}{}{}",
+                word.empty() ? "" : fmt::format("--select {}: ", word.front()), fmt::join(clusters, " or "),
+                lacks.empty() ? "" : ": ", fmt::join(lacks, "; "));
+  };
+  for (const std::string& word : selection) ZQ_RETURN_IF_ERROR(check({word}));
+  return check({});
 }
 
 Status check_arguments(const RunArguments& arguments) {
@@ -150,191 +141,13 @@ Result<std::list<Part>> plan_parts(const RunArguments& arguments) {
   }
   ZQ_RETURN_IF_ERROR(check_all_selected_run(arguments.select, arguments.clusters, chosen, unfit));
   for (Part& part : parts) {
-    if (!part.experiments.empty()) ZQ_RETURN_IF_ERROR(check_testbed(part.variant.testbed, part.cluster, part.testbed));
-    ZQ_RETURN_IF_ERROR(check_variant(part.variant, part.cluster));
+    if (part.experiments.empty()) continue;
+    auto target = open_target(part.variant.testbed, part.cluster);
+    if (!target && arguments.variants.given())
+      return tl::unexpected(std::move(target).error().with_context("variant " + part.variant.name));
+    ZQ_TRY(part.target, std::move(target));
   }
   return parts;
-}
-
-// The runs of one command on all its clusters, and their results so far.
-class ExperimentSeries {
- public:
-  // `page` may be null. Runs are added to `files`.
-  ExperimentSeries(const RunArguments& arguments, const RunOptions& options, WebServer* page, std::size_t planned,
-                   ResultFiles& files)
-      : arguments_(arguments), options_(options), page_(page), runs_(planned), files_(files) {}
-
-  // Counts the recorded runs as if they had just run, so that with --resume the results cover all requested runs.
-  Status take_over(const Store& store, const Part& part);
-  // Runs the experiments of every cluster (one Part each). After an error, no further cluster starts.
-  Status run(std::list<Part>& parts);
-  // Runs the variants (one Part each) in turns, prints their comparison, and returns its exit code.
-  Result<int> compare(std::list<Part>& parts, const Store& store);
-
-  [[nodiscard]] std::string summary() const {
-    const int fd = ::fileno(arguments_.out());
-    return runs_.summary(mono_now() - began_, terminal_width(fd), wants_color(fd));
-  }
-  [[nodiscard]] int exit_code() const { return worst_; }
-  [[nodiscard]] const nlohmann::json& results() const { return results_; }
-  [[nodiscard]] Status check_tried() const { return runs_.check_tried(); }
-
- private:
-  // Runs the experiments of one cluster and prints their progress to `out`.
-  Status run_part(Part& part, std::FILE* out);
-  // Runs one experiment and prints its report.
-  Status run_one(const Experiment& experiment, Part& part, Store& store, std::FILE* out);
-
-  const RunArguments& arguments_;
-  const RunOptions& options_;
-  WebServer* const page_;
-  const MonoTime began_ = mono_now();
-  Mutex mutex_;
-  RunSeries runs_;
-  int worst_ = kExitPassed;
-  nlohmann::json results_ = nlohmann::json::array();
-  ResultFiles& files_;
-};
-
-Status ExperimentSeries::take_over(const Store& store, const Part& part) {
-  for (const auto& [experiment, run] : part.done) {
-    runs_.begin();
-    runs_.add(*experiment, part.cluster, run.verdict,
-              Nanos{run.ended_wall_ns.value_or(run.started_wall_ns) - run.started_wall_ns});
-    worst_ = worse_exit_code(worst_, exit_code_of(run.verdict));
-    ZQ_RETURN_IF_ERROR(files_.add(store, run.id));
-    if (!arguments_.json) continue;
-    ZQ_TRY(const std::string text, run_json(store, run.id));
-    results_.push_back(parse_json(text));
-  }
-  return {};
-}
-
-Status ExperimentSeries::run(std::list<Part>& parts) {
-  Status status;
-  auto next = parts.begin();
-  const auto work = [&] {
-    while (true) {
-      MutexLock lock(mutex_);
-      if (!status || next == parts.end()) return;
-      Part& part = *next++;
-      lock.unlock();
-      std::optional<PrefixedOutput> output;
-      if (arguments_.at_once > 1) output.emplace(arguments_.out(), part.cluster.name + ": ");
-      const Status done = run_part(part, output ? output->get() : arguments_.out());
-      lock.lock();
-      if (status) status = done;
-    }
-  };
-  {
-    std::vector<Thread> others;
-    while (others.size() + 1 < std::min<std::size_t>(arguments_.at_once, parts.size())) {
-      others.emplace_back(work);
-    }
-    work();
-  }
-  return status;
-}
-
-Result<int> ExperimentSeries::compare(std::list<Part>& parts, const Store& store) {
-  const auto run_turn = [&](VariantOrder::Turn turn) -> Result<RunOutcome> {
-    Part& part = *std::next(parts.begin(), static_cast<std::ptrdiff_t>(turn.variant));
-    part.runs = {&part.experiments[turn.experiment]};
-    ZQ_RETURN_IF_ERROR(run_part(part, arguments_.out()));
-    return part.last;
-  };
-  VariantSeries series{.experiments = parts.front().experiments,
-                       .repeat = arguments_.repeat,
-                       .resume = arguments_.resume,
-                       .run = run_turn,
-                       .stop = interrupt_token(),
-                       .out = arguments_.out()};
-  for (const Part& part : parts) series.sides.push_back({part.cluster, part.variant.labels_with(options_.labels)});
-  files_.write_so_far();
-  ZQ_TRY(const ComparedVariants compared, compare_variants(series, store));
-  if (arguments_.json) {
-    const nlohmann::json document{{"db", std::filesystem::absolute(arguments_.db).string()},
-                                  {"runs", results_},
-                                  {"comparison", parse_json(comparison_json(compared.comparison))}};
-    fmt::print("{}\n", document.dump(2));
-  }
-  const RunVerdict verdict = compared.comparison.verdict(arguments_.variants.fail_on == "failure");
-  report_variants(compared, verdict, own_invocation(arguments_.db), arguments_.out(), files_);
-  return exit_code_of(verdict);
-}
-
-Status ExperimentSeries::run_part(Part& part, std::FILE* out) {
-  const std::stop_token stop = interrupt_token();
-  ZQ_TRY(Store store, open_store(arguments_.db));
-  if (arguments_.testbed.make && !part.runs.empty() && !stop.stop_requested()) {
-    ZQ_RETURN_IF_ERROR(make_testbed(part.variant.testbed, part.cluster, part.testbed, printing_to(out)));
-  }
-  end_abandoned(store, part.cluster, part.testbed.get(), printing_to(out));
-  for (const Experiment* experiment : part.runs) {
-    if (stop.stop_requested()) {  // the remaining runs are skipped
-      const MutexLock lock(mutex_);
-      worst_ = worse_exit_code(worst_, kExitAborted);
-      files_.add(
-          Error{ErrorCode::kCancelled, fmt::format("stopped before all runs on {} had started", part.cluster.name)});
-      break;
-    }
-    if (Testbed* testbed = part.testbed.get()) {
-      // If preparing the testbed fails, run anyway: the run's steady-state check then fails and records that.
-      const Status prepared = testbed->prepare_run(part.cluster, testbed_options(arguments_.testbed, printing_to(out)));
-      if (!prepared && prepared.error().code == ErrorCode::kInput) return prepared;
-      if (!prepared) fmt::print(out, "  {}\n", prepared.error().message);
-    }
-    ZQ_RETURN_IF_ERROR(run_one(*experiment, part, store, out));
-  }
-  return part.testbed.take_down();
-}
-
-Status ExperimentSeries::run_one(const Experiment& experiment, Part& part, Store& store, std::FILE* out) {
-  std::string place;
-  {
-    const MutexLock lock(mutex_);
-    place = runs_.begin();
-  }
-  const MonoTime began = mono_now();
-  ZQ_TRY(const Cluster cluster, refresh_nodes(part.cluster));
-  RunOptions options = options_;
-  options.labels = part.variant.labels_with(options.labels);
-  RunOutcome& outcome = part.last;
-  {
-    const std::string caveat = experiment.caveat.empty() ? "" : experiment.caveat + ": ";
-    TerminalListener terminal(out,
-                              fmt::format("{}{}{}", place.empty() ? "" : "[" + place + "] ", caveat, experiment.title));
-    std::optional<LiveListener> live;
-    if (page_ != nullptr) live.emplace(page_->runs(), experiment, cluster, terminal);
-    RunListener& listener = live ? static_cast<RunListener&>(*live) : terminal;
-    ZQ_TRY(outcome,
-           run_experiment(experiment, cluster, part.testbed.get(), store, options, listener, interrupt_token()));
-    if (live) live->over(outcome);
-  }
-  const Nanos took = mono_now() - began;
-  std::FILE* const whole = arguments_.out();  // no line prefix: the report names its cluster
-  const int fd = ::fileno(whole);
-  ZQ_TRY(const std::string report,
-         render_run(store, outcome.id, {}, own_invocation(arguments_.db), wants_color(fd), terminal_width(fd)));
-  print_now(whole, "\n" + report + (place.empty() ? "" : "\n"));
-  nlohmann::json document;
-  if (arguments_.json) {
-    ZQ_TRY(const std::string text, run_json(store, outcome.id));
-    document = parse_json(text);
-  }
-  const MutexLock lock(mutex_);
-  if (arguments_.json) results_.push_back(std::move(document));
-  if (arguments_.variants.given()) return {};  // only their comparison passes or fails
-  // Some catalogue experiments need other timeouts than this cluster has. Skipping them is not a failure.
-  if (arguments_.from_catalogue() && outcome.unfit) {
-    runs_.leave_out(experiment, part.cluster);
-    return {};
-  }
-  ZQ_RETURN_IF_ERROR(files_.add(store, outcome.id));
-  files_.write_so_far();
-  runs_.add(experiment, part.cluster, outcome.verdict, took);
-  worst_ = worse_exit_code(worst_, exit_code_of(outcome));
-  return {};
 }
 
 Result<Nanos> duration_up_to(Nanos most, const std::string& text, std::string_view option) {
@@ -344,45 +157,92 @@ Result<Nanos> duration_up_to(Nanos most, const std::string& text, std::string_vi
               format_duration(most));
 }
 
-Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
+Result<RunOptions> run_options(const RunArguments& arguments) {
   RunOptions options;
   ZQ_TRY(options.labels, parse_pairs(arguments.labels, "--label"));
   ZQ_TRY(options.arm.lease, duration_up_to(kLongestLease, arguments.lease, "--lease"));
   ZQ_TRY(options.arm.orphan, duration_up_to(kLongestOrphan, arguments.orphan, "--orphan"));
-  const auto at_once = std::clamp<std::size_t>(arguments.clusters.size(), 1, arguments.at_once);
   options.arm.probe_rate = arguments.probe_rate;
-  if (!arguments.probe_rate && arguments.testbed.make && at_once > 1)
-    options.arm.probe_rate = kProbeRate / static_cast<double>(at_once);
-  options.until_decided = arguments.until_decided;
+  if (arguments.probe_rate)
+    options.setup.insert({SetupKind::kOption, "--probe-rate", fmt::to_string(*arguments.probe_rate)});
   ZQ_TRY(options.deviations, known_deviations());
-  ZQ_TRY(std::list<Part> parts, plan_parts(arguments));
-  ZQ_TRY(Store store, open_store(arguments.db));
-  std::size_t requested = 0, missing = 0;
-  for (Part& part : parts) {
-    if (arguments.variants.given()) break;  // their runs are chosen one at a time
-    ZQ_RETURN_IF_ERROR(divide_runs(arguments, store, options, part));
-    requested += arguments.repeat * part.experiments.size();
-    missing += part.runs.size();
-  }
+  return options;
+}
 
-  if (missing < requested) {
-    fmt::print(arguments.out(), "{} of {} runs are already recorded\n", requested - missing, requested);
+std::vector<SeriesEntry> series_entries(const RunArguments& arguments, const std::list<Part>& parts,
+                                        const RunOptions& options) {
+  std::vector<SeriesEntry> entries;
+  std::size_t side = 0;
+  for (const Part& part : parts) {
+    for (std::size_t position = 0; position < part.experiments.size(); ++position) {
+      RunRequest request{*part.target, part.experiments[position], options};
+      if (arguments.variants.given()) request.options.labels[kVariantLabel] = part.variant.name;
+      if (const auto seed = request.experiment.seed; seed && arguments.seed)
+        request.options.setup.insert({SetupKind::kOption, "--seed", fmt::to_string(*seed)});
+      entries.push_back({std::move(request), side, position});
+    }
+    ++side;
   }
+  return entries;
+}
+
+// Prints the document of --json, if that is requested. `compared` may be null.
+Status print_series_json(const RunArguments& arguments, const RunSeries& series, const Store& store,
+                         const ComparedVariants* compared) {
+  if (!arguments.json) return {};
+  std::set<RunId> runs;
+  for (const SeriesEntry& entry : series.entries()) {
+    for (const SeriesRun& run : entry.runs) runs.insert(run.outcome.id);
+  }
+  nlohmann::json document{{"db", std::filesystem::absolute(arguments.db).string()}, {"runs", nlohmann::json::array()}};
+  for (const RunId run : runs) {
+    ZQ_TRY(const std::string text, run_json(store, run));
+    document["runs"].push_back(parse_json(text));
+  }
+  if (compared != nullptr) document["comparison"] = parse_json(comparison_json(compared->comparison));
+  fmt::print("{}\n", document.dump(2));
+  return {};
+}
+
+Result<int> run_all(const RunArguments& arguments, ResultFiles& files) {
+  ZQ_TRY(const RunOptions options, run_options(arguments));
+  ZQ_TRY(const std::list<Part> parts, plan_parts(arguments));
+  ZQ_TRY(Store store, open_store(arguments.db));
   // It must be destroyed before the experiments in `parts`.
   ZQ_TRY(const auto page, WebServer::open_live(arguments.listen, arguments.db, arguments.out()));
-  ExperimentSeries series(arguments, options, page.get(), requested, files);
-  if (arguments.variants.given()) return series.compare(parts, store);
-  for (const Part& part : parts) ZQ_RETURN_IF_ERROR(series.take_over(store, part));
-  files.write_so_far();
-  const Status status = series.run(parts);
-  print_now(arguments.out(), series.summary());
-  ZQ_RETURN_IF_ERROR(status);
-  ZQ_RETURN_IF_ERROR(series.check_tried());
-  if (arguments.json) {
-    const std::string db = std::filesystem::absolute(arguments.db).string();
-    fmt::print("{}\n", nlohmann::json{{"db", db}, {"runs", series.results()}}.dump(2));
+  Campaign campaign(store, interrupt_token(), printing_to(arguments.out()));
+  const SeriesPlan plan{.repeat = arguments.repeat,
+                        .resume = arguments.resume,
+                        .skips_unfit = arguments.from_catalogue(),
+                        .compares = arguments.variants.given()};
+  ZQ_TRY(RunSeries series, RunSeries::open(campaign, plan, series_entries(arguments, parts, options)));
+  SeriesScreen screen(series, store,
+                      {arguments.out(), page ? &page->runs() : nullptr, files, own_invocation(arguments.db)});
+  ZQ_RETURN_IF_ERROR(screen.start());
+  Status ended = series.run(screen);
+  if (!ended && ended.error().code == ErrorCode::kCancelled) {
+    ended = fail(ErrorCode::kCancelled, "stopped after {} of {} runs; repeat the command with --resume to continue",
+                 series.done(), series.planned());
   }
-  return series.exit_code();
+
+  if (plan.compares) {
+    ZQ_RETURN_IF_ERROR(ended);
+    ZQ_TRY(const ComparedVariants compared, series.compare());
+    ZQ_RETURN_IF_ERROR(print_series_json(arguments, series, store, &compared));
+    const RunVerdict verdict = compared.comparison.verdict(arguments.variants.fail_on == "failure");
+    screen.show_comparison(compared, verdict);
+    return exit_code_of(verdict);
+  }
+  screen.show_table();
+  if (series.done() == 0) ZQ_RETURN_IF_ERROR(ended);
+  ZQ_RETURN_IF_ERROR(print_series_json(arguments, series, store, nullptr));
+  // The error that ends a series must not hide a failed run before it.
+  if (!ended) files.add(ended.error());
+  int code = ended ? kExitPassed : report_error(ended.error());
+  for (const SeriesEntry& entry : series.entries()) {
+    for (const SeriesRun& run : entry.runs) code = worse_exit_code(code, exit_code_of(run.outcome));
+  }
+  return code;
 }
 
 Result<int> run_and_write(const RunArguments& arguments) {
@@ -402,7 +262,8 @@ void add_run_command(CLI::App& app, int& exit_code) {
   run->footer(fmt::format(
       "Exit code: 0 passed, 1 failed, 2 invalid or inconclusive, 3 aborted, 64 bad input or the experiment "
       "exceeds its limits, 70 internal error; several runs exit with the worst, in the order {}.\n"
-      "Several runs end with a table of their verdicts, even if they are interrupted.\n"
+      "Several runs end with a table of their verdicts, even if they are interrupted. If a run cannot restore the "
+      "cluster, no further run starts; with --testbed, the next gets a new testbed.\n"
       "Ctrl-C heals every node and records the run as aborted. Nodes that the experiment disconnects from the "
       "controller heal automatically at the planned end, which is printed.",
       fmt::join(kWorstFirst, ", ")));
@@ -418,9 +279,6 @@ void add_run_command(CLI::App& app, int& exit_code) {
                   std::string(kClusterHelp) + "; may be repeated to run on each cluster in turn")
       ->required()
       ->allow_extra_args(false);
-  run->add_option("--at-once", arguments->at_once, "Number of clusters to run on in parallel")
-      ->check(CLI::Range(1U, 64U))
-      ->capture_default_str();
   arguments->testbed.add_options(*run);
   run->add_option("--testbed-name", arguments->testbed_name,
                   "Name of the testbed (default: the cluster's name), so that one cluster file can have several");
@@ -433,20 +291,13 @@ void add_run_command(CLI::App& app, int& exit_code) {
   arguments->variants.add_options(*run);
   run->add_flag(
       "--resume", arguments->resume,
-      "Count recorded runs towards --repeat and run only the missing ones. A recorded run counts if it has "
-      "identical experiment and cluster files and all labels given here, and `compare` would use it. The exit "
-      "code, the table and the result files include the recorded runs");
-  run->add_flag(
-      "--until-decided", arguments->until_decided,
-      "End the last fault phase as soon as all its expectations are met. The phase keeps its planned length if "
-      "an expectation must hold throughout, if it has packet loss, delay or rate limits, if it disconnects nodes "
-      "from the controller, or if its writes are counted later. Recovery is then tested after a shorter fault, "
-      "and `compare` omits quantities that depend on the fault's duration");
+      "Count recorded runs towards --repeat and run only the missing ones. A run counts if it has the same setup "
+      "(files, parameters and programs) and all labels given here, and `compare` would use it. The exit code, the "
+      "table and the result files include the recorded runs");
   run->add_option("--seed", arguments->seed, kSeedHelp);
   run->add_option("--probe-rate", arguments->probe_rate,
                   fmt::format("Path probes per second from each node to each of its targets "
-                              "(default: {0}, divided by the number of testbeds that run at once; fewer for partitions "
-                              "of large clusters)",
+                              "(default: {0}; fewer for partitions of large clusters)",
                               kProbeRate))
       ->check(CLI::Range(1.0, 5000.0));
   run->add_option("--lease", arguments->lease, "Faults expire this long after the agent stops renewing them")

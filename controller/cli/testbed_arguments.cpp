@@ -7,21 +7,10 @@
 #include <filesystem>
 #include <utility>
 
-#include "controller/cli/interrupt.h"
 #include "controller/cli/terminal.h"
+#include "controller/run/offline_plan.h"
 
 namespace zq {
-
-OwnedTestbed::~OwnedTestbed() {
-  if (Status down = take_down(); !down) fmt::print(stderr, "zonequake: {}\n", down.error().message);
-}
-
-void OwnedTestbed::hold(std::unique_ptr<Testbed> testbed, bool owned) {
-  testbed_ = std::move(testbed);
-  owned_ = owned;
-}
-
-Status OwnedTestbed::take_down() { return std::exchange(owned_, false) ? testbed_->down() : Status{}; }
 
 void TestbedArguments::add_options(CLI::App& command) {
   command.add_flag("--testbed", make,
@@ -46,21 +35,16 @@ Result<Cluster> with_parameters(Cluster cluster, const std::vector<std::string>&
   return cluster;
 }
 
-std::function<void(const std::string&)> printing_to(std::FILE* out) {
+PrintLine printing_to(std::FILE* out) {
   return [out](const std::string& line) { print_now(out, "  " + line + "\n"); };
 }
 
-TestbedOptions testbed_options(const TestbedArguments& arguments,
-                               const std::function<void(const std::string&)>& print) {
+Result<std::unique_ptr<ClusterTarget>> open_target(const TestbedArguments& arguments, const Cluster& cluster) {
+  using Lifetime = ClusterTarget::Lifetime;
+  ZQ_RETURN_IF_ERROR(check_systems(cluster));
   TestbedOptions options;
   options.agent_binary = std::filesystem::absolute(arguments.agent).string();
   options.bin_dir = arguments.bin_dir;
-  options.progress = print;
-  options.stop = interrupt_token();
-  return options;
-}
-
-Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster, OwnedTestbed& testbed) {
   if (!arguments.make) {
     ZQ_TRY(std::unique_ptr<Testbed> running, running_testbed(cluster, "add --testbed to create it for this run, or "));
     if (running) ZQ_RETURN_IF_ERROR(running->check_environment(cluster));
@@ -73,8 +57,7 @@ Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster, 
           "testbed up`, or add --testbed",
           arguments.bin_dir);
     }
-    testbed.hold(std::move(running), false);
-    return {};
+    return ClusterTarget::open(cluster, Lifetime::kExisting, options, std::move(running));
   }
   if (!cluster.testbed) {
     return fail(ErrorCode::kInput,
@@ -84,15 +67,9 @@ Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster, 
   }
   if (::geteuid() != 0) return fail(ErrorCode::kInput, "--testbed requires root; try sudo");
   ZQ_RETURN_IF_ERROR(find_agent(arguments.agent));
-  return {};
-}
-
-Status make_testbed(const TestbedArguments& arguments, const Cluster& cluster, OwnedTestbed& testbed,
-                    const std::function<void(const std::string&)>& print) {
-  ZQ_TRY(const Cluster configured, with_parameters(cluster, arguments.settings));
-  ZQ_TRY(Testbed up, Testbed::up(configured, testbed_options(arguments, print)));
-  testbed.hold(std::make_unique<Testbed>(std::move(up)), !arguments.keep);
-  return {};
+  ZQ_TRY(Cluster configured, with_parameters(cluster, arguments.settings));
+  return ClusterTarget::open(std::move(configured), arguments.keep ? Lifetime::kKept : Lifetime::kTemporary, options,
+                             nullptr);
 }
 
 }  // namespace zq

@@ -1,37 +1,18 @@
-// The testbed of a command that runs experiments: either already up, or created and removed by the command.
+// The options that say whether a command uses a cluster that is up, or creates and removes a testbed.
 #pragma once
 
 #include <CLI/CLI.hpp>
 #include <cstdio>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "agent/base/error.h"
+#include "controller/campaign/cluster_target.h"
 #include "controller/cli/inputs.h"
-#include "controller/testbed/testbed.h"
 #include "experiments/format/cluster/cluster.h"
 
 namespace zq {
-
-// Holds a testbed, and removes it on destruction if it owns it.
-class OwnedTestbed {
- public:
-  OwnedTestbed() = default;
-  OwnedTestbed(const OwnedTestbed&) = delete;
-  OwnedTestbed& operator=(const OwnedTestbed&) = delete;
-  ~OwnedTestbed();
-
-  Testbed* get() { return testbed_.get(); }
-  // Takes the testbed. It is removed later only if `owned` is true.
-  void hold(std::unique_ptr<Testbed> testbed, bool owned);
-  Status take_down();
-
- private:
-  std::unique_ptr<Testbed> testbed_;
-  bool owned_ = false;
-};
 
 // The command-line options --testbed, --keep, --agent, --bin-dir and --set.
 struct TestbedArguments {
@@ -46,16 +27,10 @@ struct TestbedArguments {
 Result<Cluster> with_parameters(Cluster cluster, const std::vector<std::string>& settings);
 
 // Returns a function that prints each line to `out`, indented.
-[[nodiscard]] std::function<void(const std::string&)> printing_to(std::FILE* out);
+[[nodiscard]] PrintLine printing_to(std::FILE* out);
 
-// Returns options that report each step to `print` and stop when the command is interrupted.
-[[nodiscard]] TestbedOptions testbed_options(const TestbedArguments& arguments,
-                                             const std::function<void(const std::string&)>& print);
-
-// Validates the testbed options, and opens the running testbed unless one is to be created. Fails with kInput.
-Status check_testbed(const TestbedArguments& arguments, const Cluster& cluster, OwnedTestbed& testbed);
-// Creates the testbed. Fails like Testbed::up().
-Status make_testbed(const TestbedArguments& arguments, const Cluster& cluster, OwnedTestbed& testbed,
-                    const std::function<void(const std::string&)>& print);
+// Validates the options, the cluster's systems and its recipe, and opens the running testbed unless one is to be
+// created. Fails with kInput.
+Result<std::unique_ptr<ClusterTarget>> open_target(const TestbedArguments& arguments, const Cluster& cluster);
 
 }  // namespace zq

@@ -1,13 +1,8 @@
 #include "controller/cli/variants.h"
 
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
-#include <set>
-
-#include "agent/base/text.h"
 
 namespace zq {
 namespace {
@@ -34,17 +29,6 @@ Status add_to_variant(Variant& variant, const std::string& what) {
   return {};
 }
 
-// Like make, this takes a file with the same size and modification time as unchanged.
-std::string hash_of_setup(const TestbedArguments& testbed) {
-  std::set<std::string> files;
-  std::error_code error;
-  for (const auto& file : std::filesystem::directory_iterator(testbed.bin_dir, error)) {
-    files.insert(fmt::format("{} {} {}", std::filesystem::canonical(file, error).string(), file.file_size(error),
-                             file.last_write_time(error).time_since_epoch().count()));
-  }
-  return fmt::format("{:016x}", short_hash(fmt::format("{} {}", files, testbed.settings)));
-}
-
 bool is_variant_name(const std::string& name) {
   return !name.empty() && std::ranges::all_of(name, [](unsigned char letter) {
     return std::isalnum(letter) != 0 || letter == '.' || letter == '-' || letter == '_';
@@ -52,13 +36,6 @@ bool is_variant_name(const std::string& name) {
 }
 
 }  // namespace
-
-std::map<std::string, std::string> Variant::labels_with(std::map<std::string, std::string> others) const {
-  if (name.empty()) return others;
-  others[kVariantLabel] = name;
-  others["variant_hash"] = hash;
-  return others;
-}
 
 void VariantArguments::add_options(CLI::App& run) {
   run.add_option(
@@ -68,7 +45,7 @@ void VariantArguments::add_options(CLI::App& run) {
          "--repeat usable runs (10 is a good number). The exit code and the result files are those of the comparison")
       ->option_text("NAME=WHAT")
       ->allow_extra_args(false)
-      ->excludes("--all", "--select", "--at-once", "--keep");
+      ->excludes("--all", "--select", "--keep");
   run.add_option(
          "--fail-on", fail_on,
          "With --variant: 'regression' exits with 1 only on a regression; 'failure' (default) also if a run of the "
@@ -111,17 +88,8 @@ Result<std::vector<Variant>> parse_variants(const std::vector<std::string>& argu
     }
     if (variant.cluster.empty()) variant.cluster = clusters.front();
     if (variant.testbed.bin_dir.empty()) variant.testbed.bin_dir = testbed.bin_dir;
-    variant.hash = hash_of_setup(variant.testbed);
   }
   return variants;
-}
-
-Status check_variant(const Variant& variant, const Cluster& cluster) {
-  if (variant.name.empty() || !variant.testbed.make) return {};
-  ZQ_TRY(const Cluster configured, with_parameters(cluster, variant.testbed.settings));
-  const auto checked = Testbed::check(configured, testbed_options(variant.testbed, {}));
-  if (checked) return {};
-  return fail(checked.error().code, "variant {}: {}", variant.name, checked.error().message);
 }
 
 }  // namespace zq

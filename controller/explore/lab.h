@@ -13,8 +13,7 @@
 
 namespace zq::explore {
 
-// Labels of each trial: a hash of the cluster file, settings and versions, and the system that is tested.
-inline constexpr const char* kSetupLabel = "setup";
+// The label with the system that a search tests.
 inline constexpr const char* kSubjectLabel = "subject";
 
 // kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake
@@ -43,6 +42,8 @@ struct TrialRecord {
   std::string damage = {};       // why the cluster may not be as it was before the trial
   bool crashed_before = false;   // a server exited before the faults, so they explain nothing
 };
+// Returns whether the run is a trial of a search. Its survey is none.
+[[nodiscard]] inline bool is_trial(const RunRecord& run) { return run.labels.contains("trial"); }
 // Reads a run that has the labels of a TrialKey.
 Result<TrialRecord> read_trial(const Store& store, RunId run);
 

@@ -43,6 +43,10 @@ class GameDayRunner {
     ZQ_RETURN_IF_ERROR(begin());
     if (!goes_on()) return std::move(record_);
     for (; goes_on() && next_ < runs_.size(); ++next_) {
+      if (const Status restored = world_.restore(); !restored) {
+        end(GameDayEnd::kStopped, restored.error().message);
+        break;
+      }
       needs_ = runs_[next_].lasts;
       pause();
       for (bool was_run = false; goes_on() && !was_run;) {

@@ -34,6 +34,7 @@ struct GameDayWorld {
   std::function<ClusterUse()> use;
   // Runs the experiment with this index. An error means that no run was recorded.
   std::function<Result<RunOutcome>(std::size_t)> run;
+  std::function<Status()> restore;   // like Campaign::restore(): an error forbids further experiments
   std::function<void(Nanos)> sleep;  // may return early, and does so on a stop request
   std::stop_token stop;
 };

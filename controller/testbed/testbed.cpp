@@ -385,6 +385,10 @@ Result<int> Testbed::exec(const std::string& node, const std::vector<std::string
   return code;
 }
 
+std::optional<int> Testbed::other_user() const {
+  return impl_->used ? std::nullopt : testbed::user_of_testbed(impl_->layout.cluster);
+}
+
 Status Testbed::check_unused(const std::string& name) {
   ZQ_RETURN_IF_ERROR(testbed::check_name("testbed", name, Position{}));
   const std::optional<int> user = testbed::user_of_testbed(name);

@@ -68,6 +68,8 @@ class Testbed final : public Site {
   // Runs a command in a node's network namespace on the caller's terminal and returns its exit code.
   Result<int> exec(const std::string& node, const std::vector<std::string>& argv) const;
 
+  // Returns the PID of another process that has reserved the testbed.
+  [[nodiscard]] std::optional<int> other_user() const;
   // Returns kRefused if another process has a run on the testbed.
   static Status check_unused(const std::string& name);
   // Removes processes, mounts, namespaces, cgroups and files. Idempotent.

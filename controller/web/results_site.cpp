@@ -31,9 +31,8 @@ std::string page_name(const GameDayRecord& day) { return fmt::format("gameday-{}
 // Returns the page of the exploration that the run is a trial of, or an empty string.
 std::string exploration_of(const RunRecord& run) {
   const std::string name = label_value(run, "explore");
-  const std::string setup = label_value(run, explore::kSetupLabel);
-  if (name.empty() || setup.empty()) return "";
-  return fmt::format("explore-{:x}.html", short_hash(setup + name));
+  if (name.empty() || !explore::is_trial(run)) return "";
+  return fmt::format("explore-{:x}.html", short_hash(run.setup_hash + name));
 }
 
 Result<std::vector<RunRecord>> selected(std::span<const std::string> selections, std::vector<RunRecord> runs) {

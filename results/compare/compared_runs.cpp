@@ -265,7 +265,7 @@ void add_warnings(ComparedExperiment& experiment) {
                "judged again by `zonequake judge`. If it used another `for` duration in an expectation, that alone may "
                "explain different verdicts");
   warn_of_runs(experiment, &Side::ended_early,
-               "ended early by --until-decided. Quantities that depend on the fault's duration are "
+               "a phase ended early. Quantities that depend on the fault's duration are "
                "unknown for them, and they recovered from a shorter fault");
 }
 

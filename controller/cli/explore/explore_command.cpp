@@ -22,17 +22,18 @@ struct ExploreArguments {
   bool report = false;
 };
 
-Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, ClusterLab& lab) {
-  if (lab.is_real() && (!arguments.max_zones_cut || arguments.lab.longest_fault.empty() || arguments.kinds.empty())) {
+Result<explore::SearchOptions> search_options(const ExploreArguments& arguments, SearchSession& session) {
+  if (session.is_real() &&
+      (!arguments.max_zones_cut || arguments.lab.longest_fault.empty() || arguments.kinds.empty())) {
     return fail(ErrorCode::kInput,
                 "cannot explore {} without limits, because it is a real cluster; add for example --max-zones-cut 1 "
                 "--longest-fault 30s --kinds drop,delay",
-                lab.cluster().name);
+                session.cluster().name);
   }
-  lab.subject().allowed.max_zones_cut = arguments.max_zones_cut;
-  lab.subject().allowed.kinds = arguments.kinds;
+  session.subject().allowed.max_zones_cut = arguments.max_zones_cut;
+  session.subject().allowed.kinds = arguments.kinds;
   explore::SearchOptions options{
-      .seed = arguments.seed, .until = find_invariant(arguments.until), .may_damage = !lab.is_real()};
+      .seed = arguments.seed, .until = find_invariant(arguments.until), .may_damage = !session.is_real()};
   ZQ_TRY(options.time, parse_duration_of("--for", arguments.time));
   const std::vector<std::string_view> numbers = split(arguments.shard, '/');
   const std::size_t shard = parse_integer<unsigned>(numbers.front()).value_or(0);
@@ -41,7 +42,7 @@ Result<explore::SearchOptions> search_options(const ExploreArguments& arguments,
     return fail(ErrorCode::kInput, "cannot use --shard {}; write I/N with I from 1 to N, like 2/4", arguments.shard);
   options.shard = shard - 1;
   for (const std::string& name : arguments.only) {
-    ZQ_TRY(options.only.emplace_back(), explore::parse_trial(lab.subject(), name));
+    ZQ_TRY(options.only.emplace_back(), explore::parse_trial(session.subject(), name));
   }
   return options;
 }
@@ -57,26 +58,26 @@ int exploration_exit_code(const explore::Summary& summary, bool needs_faults) {
 }
 
 Result<int> run_exploration(const ExploreArguments& arguments) {
-  ClusterLab lab(arguments.lab, "explore");
-  ZQ_RETURN_IF_ERROR(lab.prepare());
+  SearchSession session(arguments.lab, "explore");
+  ZQ_RETURN_IF_ERROR(session.prepare());
   Status ended;
   if (arguments.report) {
-    ZQ_RETURN_IF_ERROR(lab.load_recorded());
+    ZQ_RETURN_IF_ERROR(session.load_recorded());
   } else {
-    ZQ_TRY(const explore::SearchOptions options, search_options(arguments, lab));
-    ZQ_RETURN_IF_ERROR(lab.start());
-    ended = explore::search(lab.subject(), options, lab);
-    if (lab.records().empty()) ZQ_RETURN_IF_ERROR(ended);
+    ZQ_TRY(const explore::SearchOptions options, search_options(arguments, session));
+    ZQ_RETURN_IF_ERROR(session.start());
+    ended = explore::search(session.subject(), options, session.lab());
+    if (session.search().trials.empty()) ZQ_RETURN_IF_ERROR(ended);
   }
-  const explore::Summary summary = explore::summarise(lab.subject(), lab.records());
+  const explore::Summary summary = explore::summarise(session.subject(), session.search().trials);
   for (const explore::Discovery& finding : summary.findings) {
     const std::string file = summary.reproducer_file(finding);
     if (!file.empty())
-      ZQ_RETURN_IF_ERROR(write_results(fmt::format("{}/{}.toml", lab.folder(), finding.signature), file));
+      ZQ_RETURN_IF_ERROR(write_results(fmt::format("{}/{}.toml", session.folder(), finding.signature), file));
   }
-  const int fd = ::fileno(lab.out());
+  const int fd = ::fileno(session.out());
   ZQ_RETURN_IF_ERROR(
-      lab.finish(ended, summary.text(lab.folder(), terminal_width(fd), wants_color(fd)), summary.json()));
+      session.finish(ended, summary.text(session.folder(), terminal_width(fd), wants_color(fd)), summary.json()));
   return worse_exit_code(exploration_exit_code(summary, !contains(arguments.only, "none")),
                          ended ? kExitPassed : exit_code_of(ended.error()));
 }

@@ -19,20 +19,21 @@ struct LimitsArguments {
 
 // Validates the arguments and starts the lab. Returns the selectors of the zones or regions.
 Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments, const std::string& between,
-                                              ClusterLab& lab) {
+                                              SearchSession& session) {
   std::vector<std::string> sides;
-  for (const Node& node : lab.cluster().nodes)
+  for (const Node& node : session.cluster().nodes)
     add_once(sides, between == "zones" ? "zone:" + node.zone : "region:" + node.region);
   if (sides.size() < 2)
-    return fail(ErrorCode::kInput, "cannot impair the links between {}: {} has only one", between, lab.cluster().name);
-  if (lab.is_real() && (!arguments.lab.quorum_loss || arguments.lab.longest_fault.empty())) {
+    return fail(ErrorCode::kInput, "cannot impair the links between {}: {} has only one", between,
+                session.cluster().name);
+  if (session.is_real() && (!arguments.lab.quorum_loss || arguments.lab.longest_fault.empty())) {
     return fail(ErrorCode::kInput,
                 "cannot measure the limits of the real cluster {}: that takes its service down; add --quorum-loss and "
                 "--longest-fault if you intend that",
-                lab.cluster().name);
+                session.cluster().name);
   }
-  ZQ_RETURN_IF_ERROR(lab.start(between));
-  const explore::Subject& subject = lab.subject();
+  ZQ_RETURN_IF_ERROR(session.start({SetupPart{SetupKind::kOption, "--between", between}}));
+  const explore::Subject& subject = session.subject();
   if (subject.serves.empty())
     return fail(ErrorCode::kInput, "cannot tell whether {} serves clients; add a [client] to its system file",
                 subject.system);
@@ -43,18 +44,18 @@ Result<std::vector<std::string>> start_limits(const LimitsArguments& arguments, 
 }
 
 Result<int> run_limits(const LimitsArguments& arguments) {
-  ClusterLab lab(arguments.lab, "limits");
-  ZQ_RETURN_IF_ERROR(lab.prepare());
-  const std::string between = !arguments.between.empty()         ? arguments.between
-                              : lab.cluster().regions.size() > 1 ? "regions"
-                                                                 : "zones";
-  ZQ_TRY(const std::vector<std::string> sides, start_limits(arguments, between, lab));
-  const int fd = ::fileno(lab.out());
-  const std::string criterion = criterion_of(lab.subject());
+  SearchSession session(arguments.lab, "limits");
+  ZQ_RETURN_IF_ERROR(session.prepare());
+  const std::string between = !arguments.between.empty()             ? arguments.between
+                              : session.cluster().regions.size() > 1 ? "regions"
+                                                                     : "zones";
+  ZQ_TRY(const std::vector<std::string> sides, start_limits(arguments, between, session));
+  const int fd = ::fileno(session.out());
+  const std::string criterion = criterion_of(session.subject());
   std::string text =
       hanging("",
               fmt::format("Limits of {} between {}, in addition to the network's own latency and loss. {}.",
-                          lab.subject().system, between, criterion),
+                          session.subject().system, between, criterion),
               terminal_width(fd));
   nlohmann::json ladders = nlohmann::json::array(), violations = nlohmann::json::array();
   Status ended;
@@ -62,25 +63,25 @@ Result<int> run_limits(const LimitsArguments& arguments) {
   for (const explore::Dimension& dimension : explore::dimensions()) {
     if (!ended || !contains(arguments.of, dimension.name)) continue;
     explore::Ladder ladder{dimension};
-    ended = climb(lab.subject(), sides, lab, ladder);
+    ended = climb(session.subject(), sides, session.lab(), ladder);
     text += "\n" + ladder.text(terminal_width(fd), wants_color(fd));
     ladders.push_back(ladder.json());
     const auto is_open = [](const explore::LadderPoint& point) { return !point.serves().has_value(); };
     if (ladder.changes().empty() && std::ranges::any_of(ladder.points, is_open)) code = kExitUndecided;
   }
-  for (const explore::Discovery& finding : explore::findings_of(lab.records())) {
+  for (const explore::Discovery& finding : explore::findings_of(session.search().trials)) {
     if (type_of(finding.violation.code).of == InvariantClass::kOutage) continue;
     text += "\n" +
             hanging("! ", fmt::format("{} (run {})", finding.violation.full_text(), finding.run), terminal_width(fd));
     violations.push_back(violation_json(finding.violation));
     if (finding.violation.fails_run()) code = kExitFailed;
   }
-  ZQ_RETURN_IF_ERROR(lab.finish(ended, text,
-                                {{"format", "zonequake-limits"},
-                                 {"between", between},
-                                 {"criterion", criterion},
-                                 {"ladders", ladders},
-                                 {"violations", violations}}));
+  ZQ_RETURN_IF_ERROR(session.finish(ended, text,
+                                    {{"format", "zonequake-limits"},
+                                     {"between", between},
+                                     {"criterion", criterion},
+                                     {"ladders", ladders},
+                                     {"violations", violations}}));
   return ended ? code : worse_exit_code(code, exit_code_of(ended.error()));
 }
 

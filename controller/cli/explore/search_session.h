@@ -1,12 +1,10 @@
-// Runs the trials of `explore` and `limits` on a testbed or a real cluster, and prints a line for each.
+// The arguments and screens that `explore` and `explore limits` share.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
 
 #include "controller/cli/testbed_arguments.h"
-#include "controller/explore/lab.h"
-#include "controller/explore/subject.h"
-#include "controller/run/runner.h"
+#include "controller/explore/cluster_lab.h"
 
 namespace zq {
 
@@ -21,41 +19,31 @@ struct LabArguments {
   void add_options(CLI::App& command);
 };
 
-class ClusterLab final : public explore::Lab {
+class SearchSession {
  public:
-  // `command` is the key of the label that names the search. The arguments must outlive the lab.
-  ClusterLab(const LabArguments& arguments, std::string command)
+  // `command` is the key of the label that names the search. The arguments must outlive the session.
+  SearchSession(const LabArguments& arguments, std::string command)
       : arguments_(arguments), command_(std::move(command)) {}
 
   // Reads the cluster file and the options, without contacting the cluster. Fails with kInput.
   Status prepare();
-  // Creates the testbed if requested, surveys the cluster, and loads the recorded trials of this search that had the
-  // same cluster file, settings, versions and `variant`.
-  Status start(const std::string& variant = "");
+  // Starts the lab. `options` are those of this command that belong to the setup of its trials.
+  Status start(RunSetup options = {});
   // Loads the recorded trials that belong to the newest one, instead of start().
   Status load_recorded();
   // Removes the testbed, writes the web page, and prints the text or the JSON. `ended` is the result of the search.
   Status finish(const Status& ended, const std::string& text, nlohmann::json document);
 
-  Status run(const explore::TrialKey& key, const std::string& file, bool brisk) override;
-  [[nodiscard]] Status check(const std::string& file) const override;
-  [[nodiscard]] std::span<const explore::TrialRecord> records() const override { return records_; }
-  [[nodiscard]] MonoTime now() const override { return mono_now(); }
-
+  [[nodiscard]] explore::Lab& lab() { return *lab_; }  // only after start()
+  [[nodiscard]] const explore::RecordedSearch& search() const { return lab_ ? lab_->search() : recorded_; }
   [[nodiscard]] explore::Subject& subject() { return subject_; }
   [[nodiscard]] const Cluster& cluster() const { return cluster_; }
-  // A cluster file with the address of any agent may reach machines outside of its testbed.
-  [[nodiscard]] bool is_real() const;
+  [[nodiscard]] bool is_real() const { return explore::is_real(cluster_); }
   [[nodiscard]] std::string folder() const;  // of the result files
   [[nodiscard]] std::FILE* out() const { return arguments_.json ? stderr : stdout; }
 
  private:
-  Result<RunOutcome> run_file(const explore::TrialKey& key, const std::string& file, bool brisk);
-  Status read_survey(RunId run);
-  Status read_records();
-  void print_progress() const;
-  // Fails if the search must not go on after the last trial. It replaces a damaged testbed that it has created.
-  Status check_cluster();
+  void print_progress(const explore::TrialRecord& record) const;
 
   const LabArguments& arguments_;
   const std::string command_;
@@ -63,11 +51,11 @@ class ClusterLab final : public explore::Lab {
   Cluster cluster_;
   explore::Subject subject_;
   RunOptions options_;
-  OwnedTestbed testbed_;
+  std::unique_ptr<ClusterTarget> target_;
   std::optional<Store> store_;
-  std::map<std::string, std::string> versions_;
-  std::vector<explore::TrialRecord> records_;
-  std::size_t unusable_in_a_row_ = 0;
+  std::optional<Campaign> campaign_;
+  std::optional<explore::ClusterLab> lab_;
+  explore::RecordedSearch recorded_;  // from load_recorded()
 };
 
 }  // namespace zq

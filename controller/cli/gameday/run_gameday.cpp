@@ -7,6 +7,7 @@
 #include "agent/base/shell_word.h"
 #include "agent/os/clocks.h"
 #include "agent/os/names.h"
+#include "controller/campaign/campaign.h"
 #include "controller/cli/exit_code.h"
 #include "controller/cli/gameday/planned.h"
 #include "controller/cli/gameday/progress.h"
@@ -43,6 +44,19 @@ ClusterUse query_cluster_use(const Cluster& cluster, const Testbed* testbed) {
   return cluster_use(nodes, wall_now_ns());
 }
 
+// Returns who else uses the cluster, after healing the nodes of a run whose controller has died.
+ClusterUse current_use(const ClusterTarget& target, const Store& store, const PrintLine& print) {
+  const Testbed* const testbed = target.testbed();
+  if (target.is_disposable() && testbed == nullptr) return {};
+  const Cluster cluster = refresh_nodes(target.cluster()).value_or(target.cluster());
+  ClusterUse use = query_cluster_use(cluster, testbed);
+  if (!use.holder.empty() && end_abandoned(store, cluster, testbed, print)) use = query_cluster_use(cluster, testbed);
+  // Another campaign keeps a testbed reserved between its runs.
+  const std::optional<int> user = testbed == nullptr ? std::nullopt : testbed->other_user();
+  if (user && use.holder.empty()) use.holder = fmt::format("of process {}", *user);
+  return use;
+}
+
 // Returns the worst exit code of the runs. A game day that ended early counts as aborted, or undecided if blocked.
 int exit_code_of(const GameDayRecord& day) {
   int code = kExitPassed;
@@ -55,7 +69,7 @@ int exit_code_of(const GameDayRecord& day) {
 
 // Runs the game day. The caller holds the lock that keeps it from running twice at once.
 Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const PlannedGameDay& planned,
-                                  OwnedTestbed& testbed, Store& store, LiveRuns& live, std::FILE* out) {
+                                  ClusterTarget& target, Store& store, LiveRuns& live, std::FILE* out) {
   const std::stop_token stop = interrupt_token();
   RunOptions options;
   ZQ_TRY(options.deviations, known_deviations());
@@ -70,6 +84,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
   options.labels["gameday"] = std::filesystem::path(planned.day.path).stem().string();
   GameDayProgress progress(out, planned, live, arguments.db, options.deviations, stop);
   const auto print = [&progress](const std::string& line) { progress.print("  " + line); };
+  Campaign campaign(store, stop, print);
 
   std::vector<ExpectedRun> runs;
   for (const CatalogueEntry& experiment : planned.experiments) {
@@ -78,31 +93,13 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
   const GameDayWorld world{
       .wall_now = wall_now_ns,
       .may_run = [&](std::chrono::sys_seconds now, Nanos lasts) { return may_run(planned.day, now, lasts); },
-      .use = [&]() -> ClusterUse {
-        const bool is_there = !arguments.testbed.make || testbed.get() != nullptr;
-        if (!is_there) return {};
-        const Cluster cluster = refresh_nodes(planned.cluster).value_or(planned.cluster);
-        ClusterUse use = query_cluster_use(cluster, testbed.get());
-        if (use.holder.empty()) return use;
-        const bool ended = end_abandoned(store, cluster, testbed.get(), print);
-        return ended ? query_cluster_use(cluster, testbed.get()) : use;
-      },
-      .run = [&](std::size_t i) -> Result<RunOutcome> {
-        // Create the testbed late, because it is not needed until an allowed time window opens.
-        if (arguments.testbed.make && testbed.get() == nullptr) {
-          ZQ_RETURN_IF_ERROR(make_testbed(arguments.testbed, planned.cluster, testbed, print));
-        }
-        if (Testbed* const made = testbed.get()) {
-          // Only print a testbed error: the run's steady-state check will then fail and record it.
-          const Status prepared = made->prepare_run(planned.cluster, testbed_options(arguments.testbed, print));
-          if (!prepared) print(prepared.error().message);
-        }
-        ZQ_TRY(const Cluster cluster, refresh_nodes(planned.cluster));
-        return progress.follow(i, [&](RunListener& listener) {
-          return run_experiment(planned.experiments[i].experiment, cluster, testbed.get(), store, options, listener,
-                                stop);
-        });
-      },
+      .use = [&] { return current_use(target, store, print); },
+      .run =
+          [&](std::size_t i) {
+            const RunRequest request{target, planned.experiments[i].experiment, options};
+            return progress.follow(i, [&](RunListener& listener) { return campaign.run(request, &listener); });
+          },
+      .restore = [&] { return campaign.restore(); },
       .sleep = [&stop](Nanos length) { sleep_unless_stopped(length, stop); },
       .stop = stop};
   return run_game_day(planned.day, planned.cluster.name, runs, arguments.waits, store, world, progress);
@@ -128,8 +125,7 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   ZQ_TRY(const PlannedGameDay planned, plan_game_day(arguments.file));
   const GameDay& day = planned.day;
   ZQ_RETURN_IF_ERROR(check_notices(day, /*now=*/true));
-  OwnedTestbed testbed;
-  ZQ_RETURN_IF_ERROR(check_testbed(arguments.testbed, planned.cluster, testbed));
+  ZQ_TRY(const auto target, open_target(arguments.testbed, planned.cluster));
   ZQ_TRY(const UniqueFd lock, lock_game_day(day.path));
   ZQ_TRY(Store store, open_store(arguments.db));
   ZQ_TRY(const std::optional<Interruption> interrupted, interrupted_game_day(store, day, wall_now_ns()));
@@ -152,8 +148,8 @@ Result<int> run_file(const GameDayRunArguments& arguments) {
   }
 
   LiveRuns unserved;
-  ZQ_TRY(GameDayRecord record, run_planned(arguments, planned, testbed, store, web ? web->runs() : unserved, out));
-  const Status removed = testbed.take_down();
+  ZQ_TRY(GameDayRecord record, run_planned(arguments, planned, *target, store, web ? web->runs() : unserved, out));
+  const Status removed = target->release();
   const std::string text = render_game_day(store, record, width, wants_color(::fileno(out))) + "\n" +
                            next_steps(record, own_invocation(arguments.db), width);
   print_now(out, "\n" + text);

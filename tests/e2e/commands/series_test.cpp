@@ -13,11 +13,10 @@ using std::chrono::seconds;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-class AtOnce : public testing::Test {
+class TwoClusters : public testing::Test {
  protected:
   [[nodiscard]] std::vector<std::string> command(const std::string& duration) const {
-    return one_.run_command(one_.file("e.toml", partition_experiment(duration)),
-                            {"--cluster", other_.cluster_file(), "--at-once", "2"});
+    return one_.run_command(one_.file("e.toml", partition_experiment(duration)), {"--cluster", other_.cluster_file()});
   }
 
   [[nodiscard]] std::vector<RunRecord> runs() const { return value_of(one_.store().runs({})); }
@@ -31,29 +30,18 @@ class AtOnce : public testing::Test {
   Workspace one_{"bare-3-zones.toml"}, other_{"bare-3-zones.toml"};
 };
 
-TEST_F(AtOnce, RunsOnBothClustersAndSaysWhichIsWhich) {
+TEST_F(TwoClusters, RunOneAfterTheOther) {
   const Finished done = run_to_end(command("5s"), seconds(120));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   const auto runs = this->runs();
   ASSERT_EQ(runs.size(), 2U);
   EXPECT_NE(runs[0].cluster_name, runs[1].cluster_name);
-  EXPECT_LT(runs[0].started_wall_ns, runs[1].ended_wall_ns) << "one after the other";
-  EXPECT_LT(runs[1].started_wall_ns, runs[0].ended_wall_ns) << "one after the other";
-  for (const Workspace* work : {&one_, &other_}) {
-    EXPECT_THAT(done.out, HasSubstr("\n" + work->name() + ": partition for 5s\n"));
-  }
+  EXPECT_LT(runs[1].ended_wall_ns, runs[0].started_wall_ns);
   EXPECT_THAT(done.out, HasSubstr("2 of 2 runs in "));
-  // They share this machine's CPUs, and so what one testbed would send: 50 a second.
-  for (const RunRecord& run : runs) {
-    for (const PathRecord& path : value_of(one_.store().paths(run.id))) {
-      if (path.stage != "during:partition") continue;
-      EXPECT_LT(path.sent, 5 * 35U) << path.from << " to " << path.to;
-    }
-  }
   expect_nothing_left();
 }
 
-using Variants = AtOnce;
+using Variants = TwoClusters;
 
 TEST_F(Variants, RunOnTheirOwnClustersAndEndWithTheComparison) {
   const std::string junit = one_.file("junit.xml", "");
@@ -69,16 +57,14 @@ TEST_F(Variants, RunOnTheirOwnClustersAndEndWithTheComparison) {
   expect_nothing_left();
 }
 
-TEST_F(AtOnce, StopsBothOnInterrupt) {
+TEST_F(TwoClusters, AnInterruptSkipsTheSecond) {
   Running running(command("60s"));
-  for (const Workspace* work : {&one_, &other_}) {
-    ASSERT_TRUE(running.wait_for_output(work->name() + ": partition for", seconds(90))) << running.output();
-  }
+  ASSERT_TRUE(running.wait_for_output("partition for", seconds(90))) << running.output();
   running.signal(SIGINT);
   EXPECT_EQ(running.wait(seconds(60)).exit_code, 3);
   const auto runs = this->runs();
-  ASSERT_EQ(runs.size(), 2U);
-  for (const RunRecord& run : runs) EXPECT_EQ(run.verdict, RunVerdict::kAborted);
+  ASSERT_EQ(runs.size(), 1U);
+  EXPECT_EQ(runs[0].verdict, RunVerdict::kAborted);
   expect_nothing_left();
 }
 

@@ -124,6 +124,7 @@ TEST_F(Processes, AreUndoneWhereTheFaultsEndEarly) {
   const std::string phases = R"([[phase]]
 name = "off"
 lasts = "100s"
+until = "min(net.reachable) == 1"
 [[phase.fault]]
 kind = "pause"
 nodes = "zone:b"
@@ -142,10 +143,9 @@ eventually = "min(net.reachable) == 1"
 within = "10s"
 )";
   const std::string file = work.file("e.toml", experiment(phases) + whole);
-  const auto done = run_to_end(work.run_command(file, {"--until-decided"}), seconds(90));
+  const auto done = run_to_end(work.run_command(file), seconds(90));
   ASSERT_EQ(done.exit_code, 0) << done.out << done.err;
   const Store store = work.store();
-  EXPECT_THAT(done.out, HasSubstr("Ended early: phase 'off' lasted "));
   std::map<std::string, std::size_t> steps;
   for (const ProcessRecord& process : value_of(store.processes(1))) {
     EXPECT_EQ(process.error, "") << process.node << " " << process.step;

@@ -192,7 +192,7 @@ TEST_F(WrittenResults, SayThatASignalKeptRunsFromBeginning) {
     ::_exit(called.exit_code);
   };
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_EXIT(run_after_signal(), testing::ExitedWithCode(kExitAborted), "<error .*stopped before all runs");
+  EXPECT_EXIT(run_after_signal(), testing::ExitedWithCode(kExitAborted), "<error .*stopped after 0");
 }
 
 TEST_F(WrittenResults, SayWhyNothingWasRun) {

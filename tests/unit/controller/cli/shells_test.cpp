@@ -16,7 +16,7 @@ using testing::HasSubstr;
 constexpr std::array<std::pair<const char*, const char*>, 11> kCompletions{{
     {"cata", "catalogue"},
     {"testbed do", "down"},
-    {"run --until", "--until-decided"},
+    {"run --probe", "--probe-rate"},
     {"testbed down --fo", "--force"},
     {"run --testbed t2-c6-coordinator-leader-zon", "t2-c6-coordinator-leader-zone"},
     {"run -c pacem", "pacemaker-3"},

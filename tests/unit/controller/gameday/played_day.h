@@ -50,6 +50,7 @@ class PlayedDay : public ::testing::Test {
     world_.may_run = [](std::chrono::sys_seconds, Nanos) { return WindowAnswer{true, "", std::nullopt}; };
     world_.use = [this] { return use_; };
     world_.run = [this](std::size_t experiment) { return run(experiment); };
+    world_.restore = [] { return Status(); };
     world_.sleep = [this](Nanos length) {
       now_ += length.count();
       if (asleep_) asleep_();

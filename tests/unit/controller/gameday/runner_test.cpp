@@ -55,6 +55,16 @@ class GameDayRun : public test::PlayedDay {
   std::vector<GameDayRecord> recorded() { return game_days(store_).value_or(std::vector<GameDayRecord>{}); }
 };
 
+TEST_F(GameDayRun, EndsWithoutAPauseIfTheClusterWasNotRestored) {
+  day_.experiments[0].pause = 30min;
+  during_ = [this](std::size_t) { world_.restore = []() -> Status { return fail(ErrorCode::kUnavailable, "a1"); }; };
+  const GameDayRecord record = play();
+  EXPECT_EQ(record.end, GameDayEnd::kStopped);
+  EXPECT_EQ(record.reason, "a1");
+  EXPECT_FALSE(record.experiments.at(1).began_wall_ns);
+  EXPECT_EQ(minutes_since_start(), 10);
+}
+
 TEST_F(GameDayRun, RunsOneAfterTheOtherAndRecordsIt) {
   day_.experiments[0].pause = 5min;
   day_.experiments[2].pause = 5min;

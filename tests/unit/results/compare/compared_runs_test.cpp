@@ -310,7 +310,7 @@ TEST_F(ComparedRuns, RunsThatEndedTheirFaultsEarlyAreMarked) {
   for (const char* const release : {"1", "2", "1"}) record({.release = release});
   ASSERT_TRUE(store().add_event(2, {1, EventKind::kEarlyEnd, "", "all was decided"}));
   EXPECT_THAT(compare({"release=1", "release=2"}).experiments.at(0).warnings,
-              ElementsAre(HasSubstr("1 run of B: ended early by --until-decided")));
+              ElementsAre(HasSubstr("1 run of B: a phase ended early")));
 }
 
 TEST_F(ComparedRuns, DriftWithinASideIsSaidOfWhatIsNamed) {

@@ -591,6 +591,15 @@ TEST(WholeRun, EndsTheFaultOnceTheVerdictsAreDecided) {
   EXPECT_LT(s.healed_after(), 2min);
 }
 
+TEST(WholeRun, DoesNotEndTheFaultWhileSomethingHasToHold) {
+  Scenario s;
+  s.lasts = "2m";
+  s.expects = "always = 'min(process.up) == 1'";
+  s.options.until_decided = true;
+  ASSERT_NO_FATAL_FAILURE(expect_pass(s));
+  EXPECT_GE(s.healed_after(), 2min);
+}
+
 TEST(WholeRun, APhaseEndsAtItsEvent) {
   Scenario s;
   s.lasts = "5m\"\nuntil = \"min(shop.ok) == 0";

@@ -1,5 +1,4 @@
-#include "controller/cli/run_series.h"
-
+#include <absl/cleanup/cleanup.h>
 #include <gmock/gmock.h>
 
 #include <filesystem>
@@ -7,9 +6,12 @@
 #include "agent/os/file.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/exit_code.h"
+#include "controller/cli/series_screen.h"
 #include "controller/run/judging.h"
 #include "controller/systems/files.h"
+#include "controller/systems/registry.h"
 #include "results/report/table.h"
+#include "tests/unit/controller/campaign/simulated_campaign.h"
 #include "tests/unit/controller/cli/command_call.h"
 
 namespace zq {
@@ -42,94 +44,65 @@ RunRecord record_of(const Experiment& experiment, const Cluster& cluster) {
   return record;
 }
 
-TEST(RunSeries, ResumesAfterRunsOfExactlyThisThatSaidSomething) {
-  const std::string file = testing::TempDir() + "zq_run_series_test.db";
-  std::filesystem::remove(file);
-  auto store = Store::open(file);
-  ASSERT_TRUE(store) << store.error().message;
-  const Experiment experiment = experiment_of("t2-c5-follower-zone");
-  const Cluster cluster = swarm();
-  const auto add = [&](RunRecord record, RunVerdict verdict) {
-    const auto id = store->begin_run(record);
-    ASSERT_TRUE(id);
-    ASSERT_TRUE(store->finish_run(*id, verdict, ""));
-  };
-  const RunRecord same = record_of(experiment, cluster);
-  add(same, RunVerdict::kPassed);
-  add(same, RunVerdict::kFailed);
-  add(same, RunVerdict::kInvalid);
-  add(same, RunVerdict::kAborted);
-  // What `compare` leaves out has to be run again: an unproven fault, and a testbed short of CPU.
-  add(same, RunVerdict::kInconclusive);
-  ASSERT_TRUE(store->add_event(5, finding_event(1, {FindingCode::kFaultNotHit, "no packet"})));
-  add(same, RunVerdict::kPassed);
-  constexpr std::int64_t kTen = 10'000'000'000;
-  ASSERT_TRUE(store->put_phases(
-      6, std::vector<PhaseRecord>{{"baseline", -kTen, 0, 0, kTen}, {"recovery", 0, kTen, kTen, 2 * kTen}}));
-  for (const double second : {10.0, 20.0}) {
-    const Sample waited{signals::kCpuWait, {}, MonoTime{from_seconds(second)}, second};
-    ASSERT_TRUE(store->add_samples(6, std::vector<Store::SeriesSample>{{&waited, Nanos{kTen}}}));
+// Runs a catalogue of one experiment on a cluster whose agents do not exist, which records an invalid run.
+class RunWithoutAgents : public test::ResultsTest {
+ protected:
+  test::Called run_catalogue(std::vector<std::string> arguments) {
+    const std::string cluster = data_.file("cluster.toml");
+    std::ofstream(cluster) << R"(name = "gone"
+[[region]]
+name = "r"
+[[region.zone]]
+name = "a"
+node = [{ name = "a1", addresses = ["10.66.0.1"], agent = "unix:/nonexistent/a1" }]
+[[region.zone]]
+name = "b"
+node = [{ name = "b1", addresses = ["10.66.1.1"], agent = "unix:/nonexistent/b1" }]
+)";
+    std::filesystem::create_directory(data_.file("catalogue"));
+    std::ofstream(data_.file("catalogue/any.toml")) << R"toml(title = "Any node"
+caveat = "T1-C2"
+select = { cut = "random(1, zone:a)" }
+phase = [{ name = "baseline", lasts = "3s" },
+         { name = "apart", lasts = "5s", fault = [{ kind = "partition", between = ["cut", "!cut"] }] },
+         { name = "recovery", lasts = "5s" }]
+expect = [{ id = "healed", during = "recovery", eventually = "min(net.reachable) == 1", within = "4s" }]
+)toml";
+    (void)known_kinds();  // reads the built-in systems for the rest of the process
+    const absl::Cleanup restore = [before = data_dir()] { ::setenv("ZONEQUAKE_DATA", before.c_str(), 1); };
+    ::setenv("ZONEQUAKE_DATA", data_.file("").c_str(), 1);
+    arguments.insert(arguments.begin(), {"run", "--all", "--cluster", cluster, "--db", path()});
+    return test::call_command(add_run_command, arguments);
   }
-  RunRecord edited = same;
-  edited.experiment_text += "# edited\n";
-  add(edited, RunVerdict::kPassed);
-  RunRecord elsewhere = same;
-  elsewhere.cluster_text += "# edited\n";
-  add(elsewhere, RunVerdict::kPassed);
-  RunRecord unlabelled = same;
-  unlabelled.labels = {};
-  add(unlabelled, RunVerdict::kPassed);
-  const auto done = [&](const std::map<std::string, std::string>& labels) {
-    return runs_done(*store, experiment, cluster, labels, 9)->size();
-  };
-  EXPECT_EQ(done({{"series", "x"}}), 2U);
-  EXPECT_EQ(done({{"series", "y"}}), 0U);
-  EXPECT_EQ(done({}), 3U);
+
+  test::TemporaryDirectory data_;
+};
+
+TEST_F(RunWithoutAgents, GivesTheSeedToTheCatalogueAndResumesOnlyWithIt) {
+  const test::Called first = run_catalogue({"--seed", "7"});
+  ASSERT_EQ(first.exit_code, kExitUndecided) << first.err;
+  EXPECT_TRUE(store().run(1).value().setup.contains({SetupKind::kOption, "--seed", "7"}));
   // What failed before stays failed, for the pipeline as well.
-  const std::string junit = file + ".xml";
-  const test::Called resumed = test::call_command(
-      add_run_command, {"run", "t2-c5-follower-zone", "--cluster", cluster.path, "--db", file, "--label", "series=x",
-                        "--repeat", "2", "--resume", "--testbed", "--agent", "/bin/true", "--junit", junit});
-  EXPECT_EQ(resumed.exit_code, kExitFailed) << resumed.err;
-  EXPECT_THAT(resumed.out, AllOf(HasSubstr("2 of 2 runs are already recorded"), HasSubstr("passed, failed")));
+  ASSERT_TRUE(store().finish_run(1, RunVerdict::kFailed, ""));
+  const std::string junit = data_.file("junit.xml");
+  EXPECT_EQ(run_catalogue({"--seed", "7", "--resume", "--junit", junit}).exit_code, kExitFailed);
   EXPECT_THAT(read_file(junit).value_or(""), HasSubstr("<testsuite "));
-  std::filesystem::remove(junit);
-  std::filesystem::remove(file);
+  EXPECT_EQ(run_catalogue({"--seed", "8", "--resume"}).exit_code, kExitUndecided);
+  EXPECT_EQ(store().runs({}).value().size(), 2U);
 }
 
-TEST(RunSeries, SaysWhereItStandsAndWhatCameOut) {
-  const Experiment experiment = experiment_of("t2-c5-follower-zone");
-  const Experiment other = experiment_of("control-scheduler");
-  RunSeries series(4);
-  EXPECT_EQ(series.begin(), "1 of 4");
-  EXPECT_EQ(series.begin(), "2 of 4") << "beside the first";
-  series.add(experiment, swarm(), RunVerdict::kPassed, seconds(90));
-  series.add(other, swarm(), RunVerdict::kPassed, seconds(30));
-  series.add(experiment, swarm(), RunVerdict::kFailed, seconds(91));
-  EXPECT_EQ(series.begin(), "3 of 4");
-  const std::string summary = series.summary(seconds(215), kWholeLines, false);
-  EXPECT_THAT(summary, HasSubstr("swarm-cross-zone  t2-c5-follower-zone"));
-  EXPECT_THAT(summary, HasSubstr("passed, failed"));
-  EXPECT_THAT(summary, HasSubstr("3m01s"));
-  EXPECT_THAT(summary, HasSubstr("3 of 4 runs in 3m35s; not run: 1"));
-  series.leave_out(experiment_of("t1-c2-short-cut"), swarm());
-  EXPECT_EQ(series.begin(), "3 of 3");
-  EXPECT_THAT(series.summary(seconds(215), kWholeLines, false), HasSubstr("3 of 3 runs in 3m35s; skipped: "
-                                                                          "t1-c2-short-cut cannot run on "
-                                                                          "swarm-cross-zone\n"));
-  EXPECT_TRUE(series.check_tried());
-  EXPECT_EQ(RunSeries(1).begin(), "");
-  EXPECT_EQ(RunSeries(1).summary(seconds(1), kWholeLines, false), "");
-}
+using SeriesTable = test::SimulatedCampaign;
 
-TEST(RunSeries, ThatTriedNothingIsNoSuccess) {
-  RunSeries series(1);
-  EXPECT_TRUE(series.check_tried()) << "nothing was left to do";
-  series.begin();
-  series.leave_out(experiment_of("t1-c2-short-cut"), swarm());
-  const Status tried = series.check_tried();
-  ASSERT_FALSE(tried);
-  EXPECT_EQ(tried.error().message, "no experiment was run: t1-c2-short-cut cannot run on swarm-cross-zone");
+TEST_F(SeriesTable, AccountsForEveryRun) {
+  special_[2].end_cause = FindingCode::kExperimentUnfit;
+  special_[3] = {.verdict = RunVerdict::kFailed, .cpu_wait = 0.6};
+  findings_[3] = FindingCode::kNotRestored;
+  RunSeries series = series_of({.repeat = 3, .skips_unfit = true}, 1, 2);
+  ASSERT_FALSE(series.run(*this));
+  EXPECT_THAT(series_table(series, seconds(215), kWholeLines, false),
+              AllOf(HasSubstr("passed, failed"), HasSubstr("2 of 3"), HasSubstr("3m35s"), HasSubstr("not run: 1"),
+                    HasSubstr("CPU: 1 (run 3)"), HasSubstr("skipped: second")));
+  EXPECT_EQ(series_table(series_of({}, 1, 1), seconds(1), kWholeLines, false), "");
 }
 
 TEST(RunCommand, SaysWhatTheClusterLacksForAllThatIsSelected) {

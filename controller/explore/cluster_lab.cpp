@@ -1,0 +1,108 @@
+#include "controller/explore/cluster_lab.h"
+
+#include "controller/explore/draft.h"
+#include "controller/plan/evaluate.h"
+#include "controller/run/offline_plan.h"
+#include "controller/systems/files.h"
+#include "experiments/format/experiment/experiment_check.h"
+#include "results/report/report.h"
+
+namespace zq::explore {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr double kTrialProbeRate = 20;  // enough to verify a fault of two seconds
+constexpr std::size_t kMostUnusableInARow = 10;
+constexpr Nanos kBriskLead = 300ms;
+constexpr RunPace kBriskPace{.paths_before = 400ms, .paths_after = 1s, .steady_again = 500ms, .recheck = 100ms};
+constexpr RunPace kCarefulPace{.paths_after = 2s, .steady_again = 1s, .recheck = 250ms};
+
+}  // namespace
+
+bool is_real(const Cluster& cluster) {
+  const auto is_given = [](const std::string& address) { return !address.empty(); };
+  return !cluster.testbed || std::ranges::any_of(agent_addresses(cluster, nullptr), is_given);
+}
+
+Result<RecordedSearch> read_search(const Store& store, RunId survey, std::span<const RunRecord> runs,
+                                   Subject& subject) {
+  ZQ_TRY(const RunRecord record, store.run(survey));
+  ZQ_TRY(const std::vector<Series> series, store.series(survey));
+  ZQ_RETURN_IF_ERROR(take_survey(subject, record.variables, series));
+  RecordedSearch search{record.versions, {}};
+  for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
+    ZQ_TRY(search.trials.emplace_back(), read_trial(store, run->id));
+  }
+  return search;
+}
+
+Status ClusterLab::start() {
+  ZQ_TRY(const RunOutcome outcome, run_file({Purpose::kSurvey}, survey_file(), false));
+  if (!says_something(outcome.verdict)) {
+    return fail(outcome.verdict == RunVerdict::kAborted ? ErrorCode::kCancelled : ErrorCode::kUnavailable,
+                "cannot survey {}: {}", target_.cluster().name, outcome.reason);
+  }
+  ZQ_TRY(const RunRecord survey, campaign_.store().run(outcome.id));
+  RunSetup& setup = settings_.options.setup;
+  for (const auto& [name, version] : survey.versions) setup.insert({SetupKind::kVersion, name, version});
+  setup.insert({SetupKind::kOption, "--system", subject_.system});
+  setup.insert({SetupKind::kOption, "--timeout", format_duration(subject_.client_timeout)});
+  ZQ_TRY(const Experiment any_trial, parse_experiment(survey_file(), "survey"));
+  ZQ_TRY(const auto trials, campaign_.recorded({target_, any_trial, settings_.options, /*is_generated=*/true}));
+  ZQ_TRY(search_, read_search(campaign_.store(), survey.id, trials, subject_));
+  return {};
+}
+
+Status ClusterLab::check(const std::string& file) const {
+  ZQ_TRY(const Experiment experiment, parse_experiment(file, "trial"));
+  ZQ_RETURN_IF_ERROR(check_against(experiment, target_.cluster()));
+  std::map<std::string, double> bounds;
+  for (const std::string& name : bounds_of(experiment)) bounds[name] = subject_.bounds.at(name);
+  return plan_for_any_leader(experiment, target_.cluster(), bounds).map([](const auto&) {});
+}
+
+Result<RunOutcome> ClusterLab::run_file(const TrialKey& key, const std::string& file, bool brisk) {
+  std::string name = key.trial.empty() ? "survey" : key.trial;
+  std::ranges::replace(name, '/', '-');
+  ZQ_TRY(const Experiment experiment, parse_experiment(file, name + ".toml"));
+  ZQ_RETURN_IF_ERROR(check_against(experiment, target_.cluster()));
+  RunOptions options = settings_.options;
+  options.labels.merge(key.labels());
+  options.labels[kSubjectLabel] = subject_.system;
+  options.arm.probe_rate = kTrialProbeRate;
+  options.pace = brisk ? kBriskPace : kCarefulPace;
+  if (brisk && !is_real(target_.cluster())) options.lead = kBriskLead;
+  return campaign_.run({target_, experiment, std::move(options), /*is_generated=*/true}, nullptr);
+}
+
+Status ClusterLab::run(const TrialKey& key, const std::string& file, bool brisk) {
+  ZQ_TRY(const RunOutcome outcome, run_file(key, file, brisk));
+  ZQ_TRY(const TrialRecord record, read_trial(campaign_.store(), outcome.id));
+  search_.trials.push_back(record);
+  settings_.show(record);
+  if (outcome.verdict != RunVerdict::kAborted && outcome.guard.empty()) return check_cluster(record);
+  if (record.damage.empty()) return fail(ErrorCode::kCancelled, "{}", outcome.reason);
+  return fail(ErrorCode::kCancelled, "{}. {}; check the cluster before you resume", outcome.reason, record.damage);
+}
+
+Status ClusterLab::check_cluster(const TrialRecord& record) {
+  unusable_in_a_row_ = record.unusable.empty() ? 0 : unusable_in_a_row_ + 1;
+  if (unusable_in_a_row_ == kMostUnusableInARow)
+    return fail(ErrorCode::kUnavailable, "{} trials in a row were unusable: {}", kMostUnusableInARow, record.unusable);
+  std::string damage = record.damage;
+  for (const auto& [signature, violation] : record.violations) {
+    if (is_real(target_.cluster()) && type_of(violation.code).of == InvariantClass::kSafety) damage = violation.text;
+  }
+  if (damage.empty()) return {};
+  if (target_.is_disposable()) {
+    // The logs go with the testbed, and are the only evidence of why a server crashed.
+    const std::string logs = fmt::format("{}/logs-of-run-{}", settings_.folder, record.run);
+    target_.save_logs(logs);
+    damage += "; its logs are in " + logs;
+  }
+  campaign_.report_damage(record.run, damage);
+  return campaign_.restore();
+}
+
+}  // namespace zq::explore
