@@ -79,6 +79,13 @@ Result<TrialRecord> read_trial(const Store& store, RunId run) {
   if (record.unusable.empty() && !report.verdicts.empty() &&
       report.verdicts.front().verdict != to_string(VerdictKind::kInconclusive))
     record.met = report.verdicts.front().verdict == to_string(VerdictKind::kConfirmed);
+  // Finding nothing means nothing if a check was undecided. A rung needs only its first expectation, and the control of
+  // a finding expects an invariant that may not apply without a fault.
+  const bool is_follow_up_control = record.key.purpose == Purpose::kControl && !record.key.signature.empty();
+  const bool needs_all_checks = record.key.purpose != Purpose::kRung && !is_follow_up_control;
+  if (needs_all_checks && report.run.verdict == RunVerdict::kInconclusive && record.violations.empty() &&
+      record.unusable.empty())
+    record.unusable = "a check was undecided: " + report.run.reason;
   return record;
 }
 

@@ -14,6 +14,7 @@
 #include "controller/run/offline_plan.h"
 #include "controller/systems/files.h"
 #include "experiments/format/experiment/experiment_check.h"
+#include "tests/unit/results/compare/recorded_series.h"
 
 namespace zq::explore {
 namespace {
@@ -220,6 +221,25 @@ TEST(Explore, UnusableTrialsCoverNothing) {
   lab.explore({.time = 5min});
   EXPECT_EQ(lab.trials(Purpose::kSearch).count("leader/drop/election"), 2U);
   for (const CoverageCell& cell : summarise(lab.subject, lab.all).cells) EXPECT_EQ(cell.trials, 0U);
+}
+
+using RecordedTrials = test::RecordedSeries;
+
+TEST_F(RecordedTrials, ThatAreUndecidedAreNeitherCoverageNorMisses) {
+  const SimulatedLab lab;
+  const TrialKey searching{Purpose::kSearch, "leader/drop/2s"},
+      confirming{Purpose::kConfirm, "leader/drop/2s", "defect"};
+  RunId run = 0;
+  for (const RunVerdict verdict : {RunVerdict::kPassed, RunVerdict::kInconclusive}) {
+    std::vector<TrialRecord> trials;
+    for (const TrialKey& key : {searching, confirming}) {
+      record({.verdict = verdict, .labels = key.labels()});
+      trials.push_back(read_trial(store(), ++run).value());
+    }
+    const std::size_t counted = verdict == RunVerdict::kPassed ? 1 : 0;
+    EXPECT_EQ(summarise(lab.subject, trials).cells.front().trials, counted) << trials[0].unusable;
+    EXPECT_EQ(rate_of(trials, confirming).usable, counted);
+  }
 }
 
 Ladder climb_latency(SimulatedLab& lab) {
