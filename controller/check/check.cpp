@@ -138,7 +138,8 @@ const std::vector<Entry> kEntries{
      rules::dedicated_links,
      "if dedicated links connect the regions, label the nodes of each region in the cluster file (labels = { link = "
      "\"dedicated\" }), and "
-     "give all masters the same region in their fault domain, or none; `zonequake limits` measures which latency, loss "
+     "give all masters the same region in their fault domain, or none; `zonequake explore limits` measures which "
+     "latency, loss "
      "and bandwidth this cluster needs"},
     {"P-13",
      "spread over zones",

@@ -18,7 +18,7 @@ void add_fleet_command(CLI::App& app, int& exit_code);
 void add_gameday_command(CLI::App& app, int& exit_code);
 void add_halt_commands(CLI::App& app, int& exit_code);  // halt, resume
 void add_init_command(CLI::App& app, int& exit_code);   // in setup_commands.cpp
-void add_limits_command(CLI::App& app, int& exit_code);
+void add_limits_command(CLI::App& parent, int& exit_code);
 void add_pki_command(CLI::App& app, int& exit_code);
 void add_plan_command(CLI::App& app, int& exit_code);
 void add_report_command(CLI::App& app, int& exit_code);

@@ -48,10 +48,11 @@ std::string describe_mistake(const CLI::App* app, const CLI::Error& error) {
   std::vector<std::string> known;
   for (const CLI::App* inner : visible_commands(*command)) known.push_back(inner->get_name());
   const std::vector<std::string> unknown = app->remaining(true);
-  if (!known.empty() && unknown.empty()) return command->help();
+  const bool needs_command = command->get_require_subcommand_min() > 0;
+  if (needs_command && unknown.empty()) return command->help();
   // CLI11 reports an unknown command as a missing one.
   const std::string fallback =
-      known.empty() ? error.what() : fmt::format("there is no command or option '{}'", unknown.front());
+      !needs_command ? error.what() : fmt::format("there is no command or option '{}'", unknown.front());
   for (const CLI::Option* option : visible_options(*command)) {
     if (!option->get_positional()) known.push_back("--" + option->get_single_name());
   }

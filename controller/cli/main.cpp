@@ -25,8 +25,8 @@ void add_commands(CLI::App& app, int& exit_code) {
     for (const auto add : all) add(app, exit_code);
   };
   group("Get started", {add_init_command, add_catalogue_command, add_testbed_command});
-  group("Run experiments", {add_plan_command, add_run_command, add_explore_command, add_limits_command,
-                            add_gameday_command, add_halt_commands});
+  group("Run experiments",
+        {add_plan_command, add_run_command, add_explore_command, add_gameday_command, add_halt_commands});
   group("Read results",
         {add_results_commands, add_report_command, add_serve_command, add_compare_command, add_explain_command});
   group("Prepare a real cluster", {add_discover_command, add_pki_command, add_fleet_command, add_doctor_command,

@@ -17,7 +17,7 @@ namespace zq::explore {
 inline constexpr const char* kSubjectLabel = "subject";
 
 // kControl has no fault. kRate measures how often a shrunk trial shows its finding. kRung belongs to `zonequake
-// limits`.
+// explore limits`.
 enum class Purpose { kSurvey, kControl, kSearch, kConfirm, kShrink, kRate, kRung };
 [[nodiscard]] std::string_view to_string(Purpose purpose);
 

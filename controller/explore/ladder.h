@@ -1,4 +1,5 @@
-// The search of `zonequake limits`: up to which latency, loss or bandwidth between its sites a cluster serves clients.
+// The search of `zonequake explore limits`: up to which latency, loss or bandwidth between its sites a cluster serves
+// clients.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -87,16 +87,16 @@ Result<int> run_limits(const LimitsArguments& arguments) {
 
 }  // namespace
 
-void add_limits_command(CLI::App& app, int& exit_code) {
+void add_limits_command(CLI::App& parent, int& exit_code) {
   auto arguments = std::make_shared<LimitsArguments>();
   CLI::App* command =
-      app.add_subcommand("limits", "Find the latency, loss and bandwidth up to which a cluster serves its clients");
+      parent.add_subcommand("limits", "Find the latency, loss and bandwidth up to which a cluster serves its clients");
   command->footer(
       "It impairs all links between the zones or regions, from mild to severe, and bisects each change. Each "
       "measurement is a recorded run with the label limits=NAME, so `zonequake compare limits=A limits=B` compares two "
       "clusters. See `zonequake help explore`.\n"
       "Exit code: 0 measured; 1 a run violated safety; 2 undecided; 3 stopped; 64 bad input.\n\n"
-      "Example:\nsudo zonequake limits -c cluster.toml --testbed --of latency");
+      "Example:\nsudo zonequake explore limits -c cluster.toml --testbed --of latency");
   command->add_option("--of", arguments->of, "Any of latency, loss and bandwidth, separated by commas (default: all)")
       ->delimiter(',')
       ->check(CLI::IsMember(names_of(explore::dimensions())))
@@ -105,6 +105,8 @@ void add_limits_command(CLI::App& app, int& exit_code) {
       ->check(CLI::IsMember({"zones", "regions"}))
       ->option_text("SITES");
   arguments->lab.add_options(*command);
+  // An option before the word "limits", such as a guard, would be ignored.
+  for (CLI::Option* option : parent.get_options()) command->excludes(option);
   on_call(command, arguments, exit_code, run_limits);
 }
 

@@ -1,4 +1,4 @@
-// Renders the result of `zonequake limits`: for each kind of impairment, the share of runs in which the cluster served.
+// Renders the result of `zonequake explore limits`: for each kind of impairment, the share of runs in which the cluster served.
 import { h, headedTable, s, showPage } from './dom';
 import { number, sentence, upper } from './words';
 

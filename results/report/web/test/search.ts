@@ -1,4 +1,4 @@
-// Results of `zonequake explore` and `zonequake limits`.
+// Results of `zonequake explore` and `zonequake explore limits`.
 import type { Violation, WitnessOperation } from '../src/data';
 import type { Exploration, Finding } from '../src/exploration';
 import type { Limits } from '../src/limits';
