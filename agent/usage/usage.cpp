@@ -101,7 +101,7 @@ Usage usage_of(const CLI::App& command) {
     add_entry(usage, "Arguments", entry_of(*option));
   }
   for (const CLI::Option* option : visible_options(command)) {
-    if (!option->get_positional()) add_entry(usage, "Options", entry_of(*option));
+    if (!option->get_positional()) add_entry(usage, option->get_group(), entry_of(*option));
   }
   return usage;
 }

@@ -1,4 +1,3 @@
-
 #include <algorithm>
 #include <filesystem>
 #include <list>
@@ -268,6 +267,10 @@ void add_run_command(CLI::App& app, int& exit_code) {
       "controller heal automatically at the planned end, which is printed.",
       fmt::join(kWorstFirst, ", ")));
   run->add_option("experiment", arguments->experiments, "Experiment files, or names from the catalogue");
+  run->add_option("--cluster,-c", arguments->clusters,
+                  std::string(kClusterHelp) + "; may be repeated to run on each cluster in turn")
+      ->required()
+      ->allow_extra_args(false);
   run->add_flag("--all", arguments->all,
                 "Run the whole catalogue, each experiment on the first cluster that supports it");
   run->add_option(
@@ -275,25 +278,32 @@ void add_run_command(CLI::App& app, int& exit_code) {
          "Only experiments with this topology (T2), caveat of the DC/OS guide (T2-C6) or tag. May be repeated; each "
          "value must match an experiment that can run. Without experiment names, selects from the catalogue")
       ->allow_extra_args(false);
-  run->add_option("--cluster,-c", arguments->clusters,
-                  std::string(kClusterHelp) + "; may be repeated to run on each cluster in turn")
-      ->required()
-      ->allow_extra_args(false);
+
+  run->option_defaults()->group("Testbed");
   arguments->testbed.add_options(*run);
   run->add_option("--testbed-name", arguments->testbed_name,
                   "Name of the testbed (default: the cluster's name), so that one cluster file can have several");
+
+  run->option_defaults()->group("Results");
   run->add_option("--db", arguments->db, kDbHelp);
   run->add_option("--label,-l", arguments->labels, "KEY=VALUE label for finding and comparing runs; may be repeated")
       ->allow_extra_args(false);
+  run->add_flag("--json", arguments->json, "Print the results as JSON on stdout, progress on stderr");
+  arguments->files.add_options(*run);
+  arguments->listen.add_options(*run);
+
+  run->option_defaults()->group("Repeating and comparing");
   run->add_option("--repeat", arguments->repeat, "Run the whole list this many times")
       ->check(CLI::Range(1U, 10000U))
       ->capture_default_str();
-  arguments->variants.add_options(*run);
   run->add_flag(
       "--resume", arguments->resume,
       "Count recorded runs towards --repeat and run only the missing ones. A run counts if it has the same setup "
       "(files, parameters and programs) and all labels given here, and `compare` would use it. The exit code, the "
       "table and the result files include the recorded runs");
+  arguments->variants.add_options(*run);
+
+  run->option_defaults()->group("Rarely needed");
   run->add_option("--seed", arguments->seed, kSeedHelp);
   run->add_option("--probe-rate", arguments->probe_rate,
                   fmt::format("Path probes per second from each node to each of its targets "
@@ -307,9 +317,7 @@ void add_run_command(CLI::App& app, int& exit_code) {
                   "Agents heal all faults when the controller has been silent for this long")
       ->option_text("DURATION")
       ->capture_default_str();
-  arguments->listen.add_options(*run);
-  run->add_flag("--json", arguments->json, "Print the results as JSON on stdout, progress on stderr");
-  arguments->files.add_options(*run);
+  run->get_option("--testbed")->group("Options");
   on_call(run, arguments, exit_code, run_and_write);
 }
 
