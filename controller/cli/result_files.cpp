@@ -18,7 +18,6 @@
 #include "agent/os/unique_fd.h"
 #include "controller/testbed/files.h"
 #include "results/report/junit.h"
-#include "results/report/markdown.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -70,10 +69,6 @@ void take_back(const std::string& path, const std::string& end) {
       .seekg(static_cast<std::streamoff>(size - end.size()))
       .read(found.data(), static_cast<std::streamsize>(found.size()));
   if (found == end) std::filesystem::resize_file(path, size - end.size(), error);
-}
-
-std::string markdown_document(const std::vector<std::string>& sections) {
-  return fmt::format("{}\n", fmt::join(sections, "\n"));
 }
 
 // Returns the number in an environment variable such as SUDO_UID, or `otherwise` if it is unset or invalid.
@@ -160,7 +155,7 @@ Status ResultFiles::add(const Store& store, RunId run) {
   if (junit_.empty() && markdown_.empty()) return {};
   ZQ_TRY(const RunReport report, RunReport::load(store, run));
   suites_.push_back(junit_suite(report, &junit_classes_));
-  sections_.push_back(render_markdown(report));
+  sections_.push_back(markdown_section(report));
   return {};
 }
 
@@ -168,14 +163,14 @@ void ResultFiles::add(const Error& error) {
   // Redact secrets, because CI pipelines publish these files.
   const Error published{error.code, redact_line(error.message), error.refusal};
   suites_.push_back(junit_suite(published, &junit_classes_));
-  sections_.push_back(render_markdown(published));
+  sections_.push_back({render_markdown(published)});
 }
 
 void ResultFiles::add_comparison(RunVerdict verdict, const std::string& text) {
   suites_.push_back(junit_comparison(verdict, text));
   // Unlike a fenced code block, an indented one cannot be ended by its content.
   sections_.push_back(
-      fmt::format("### Comparison: {}\n\n    {}\n", to_string(verdict), fmt::join(lines_of(text), "\n    ")));
+      {fmt::format("### Comparison: {}\n\n    {}\n", to_string(verdict), fmt::join(lines_of(text), "\n    "))});
 }
 
 void ResultFiles::write_so_far() {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "agent/base/error.h"
+#include "results/report/markdown.h"
 #include "results/store/store.h"
 
 namespace zq {
@@ -39,7 +40,8 @@ class ResultFiles {
 
  private:
   std::string junit_, markdown_;  // paths
-  std::vector<std::string> suites_, sections_;
+  std::vector<std::string> suites_;
+  std::vector<MarkdownSection> sections_;
   std::set<std::string> junit_classes_;
   std::string so_far_;  // what write_so_far() has appended to the Markdown
 };

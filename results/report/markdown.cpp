@@ -78,4 +78,39 @@ std::string render_markdown(const Error& error) {
   return fmt::format("### ❌ not all requested experiments ran\n\n{}\n", plain(message_with_code(error)));
 }
 
+MarkdownSection markdown_section(const RunReport& report) {
+  const RunRecord& run = report.run;
+  const ReportModel model = make_report_model(report);
+  std::vector<std::string> notes = model.remarks;
+  for (const InvariantViolation& violation : merged_violations(report, model)) notes.push_back(violation.full_text());
+  // The text of any other run follows the table.
+  const std::string note = run.verdict == RunVerdict::kPassed ? fmt::to_string(fmt::join(notes, " · ")) : "see below";
+  return {.text = render_markdown(report),
+          .verdict = run.verdict,
+          .row = fmt::format("| {} | {} | {} | {} | {} |\n", icon_of(run.verdict), run.id, plain(run.title),
+                             plain(run.cluster_name), plain(note))};
+}
+
+std::string markdown_document(std::span<const MarkdownSection> sections) {
+  std::map<RunVerdict, std::size_t> counts;
+  std::size_t runs = 0;
+  std::string rows, all, not_passed;
+  for (const MarkdownSection& section : sections) {
+    all += section.text + "\n";
+    if (section.verdict != RunVerdict::kPassed) not_passed += section.text + "\n";
+    if (!section.verdict) continue;
+    ++runs;
+    ++counts[*section.verdict];
+    rows += section.row;
+  }
+  if (runs < 2) return all;
+  std::vector<std::string> totals;
+  for (const auto& [verdict, count] : counts) totals.push_back(fmt::format("{} {}", count, to_string(verdict)));
+  RunVerdict worst = not_passed.empty() ? RunVerdict::kPassed : RunVerdict::kInconclusive;
+  if (counts.contains(RunVerdict::kFailed)) worst = RunVerdict::kFailed;
+  return fmt::format("## {} {} runs: {}{}\n\n| | run | experiment | cluster | notes |\n|---|---|---|---|---|\n{}\n{}",
+                     icon_of(worst), runs, fmt::join(totals, ", "), runs < sections.size() ? "; incomplete" : "", rows,
+                     not_passed);
+}
+
 }  // namespace zq

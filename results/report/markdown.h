@@ -13,4 +13,15 @@ namespace zq {
 // Renders an error that ended a command.
 [[nodiscard]] std::string render_markdown(const Error& error);
 
+// What a run or an error contributes to the document of a command.
+struct MarkdownSection {
+  std::string text;
+  std::optional<RunVerdict> verdict = {};  // only for a run
+  std::string row = {};                    // the run's line in the table of a series
+};
+[[nodiscard]] MarkdownSection markdown_section(const RunReport& report);
+// Joins the sections. With several runs, it begins with their total and a table, and omits the text of those that
+// passed.
+[[nodiscard]] std::string markdown_document(std::span<const MarkdownSection> sections);
+
 }  // namespace zq

@@ -197,6 +197,23 @@ TEST_F(PipelinesTest, AVerdictThatWasReplacedSaysSo) {
   EXPECT_THAT(render_markdown(loaded(run)), HasSubstr("Was judged again under mine.toml: failed -\\> passed"));
 }
 
+TEST_F(PipelinesTest, TheMarkdownOfASeriesBeginsWithItsTotal) {
+  const auto section = [&](RunVerdict verdict) {
+    const RunId run = recorded();
+    finish(run, verdict, "");
+    return markdown_section(loaded(run));
+  };
+  const MarkdownSection passed = section(RunVerdict::kPassed), failed = section(RunVerdict::kFailed);
+  const auto document = [](const std::vector<MarkdownSection>& sections) { return markdown_document(sections); };
+  using testing::StartsWith;
+  EXPECT_EQ(document({passed}), passed.text + "\n");
+  EXPECT_THAT(document({passed, passed}), StartsWith("## ✅ 2 runs: 2 passed\n"));
+  EXPECT_THAT(document({passed, failed}), AllOf(StartsWith("## ❌ 2 runs: 1 passed, 1 failed\n"), HasSubstr(passed.row),
+                                                HasSubstr(failed.text), Not(HasSubstr(passed.text))));
+  EXPECT_THAT(document({passed, section(RunVerdict::kInvalid)}), StartsWith("## ❔"));
+  EXPECT_THAT(document({passed, passed, {"stopped"}}), AllOf(StartsWith("## ❔"), HasSubstr("stopped")));
+}
+
 TEST_F(PipelinesTest, GoldenMarkdownShowsWhatDidNotHoldAndFoldsTheRest) {
   const RunId run = recorded();
   finish(run, RunVerdict::kFailed, "refuted: apps-continue");
