@@ -41,11 +41,15 @@ Result<RunSeries> RunSeries::open(Campaign& campaign, const SeriesPlan& plan, st
 Status RunSeries::take_recorded(SeriesEntry& entry) {
   ZQ_TRY(const std::vector<RunRecord> recorded, campaign_.recorded(entry.request));
   for (const RunRecord& record : recorded) {
+    // After `judge --save`, the verdict may be that of other expectations than the setup's.
+    ZQ_TRY(const std::vector<EventRecord> events, campaign_.store().events(record.id));
+    if (has_event(events, EventKind::kJudged)) continue;
     ZQ_TRY(SeriesRun run, read_series_run(campaign_.store(), record));
     const bool counts = run.left_out.empty() && entry.done < plan_.repeat;
     if (counts) ++entry.done;
-    // A comparison must mention the runs that it leaves out.
-    if (counts || plan_.compares) entry.runs.insert(entry.runs.begin(), std::move(run));
+    // A comparison must mention the runs that it leaves out, and a replacement must not hide a proven failure.
+    const bool is_replaced_failure = record.verdict == RunVerdict::kFailed && !run.left_out.empty();
+    if (counts || plan_.compares || is_replaced_failure) entry.runs.insert(entry.runs.begin(), std::move(run));
   }
   return {};
 }

@@ -44,6 +44,20 @@ TEST_F(SeriesOfRuns, ResumesOnlyWhatAComparisonWouldUse) {
   EXPECT_EQ(turns_of({.repeat = 3, .resume = true}, 1, 2), "");
 }
 
+TEST_F(SeriesOfRuns, ResumingKeepsTheFailureOfARunThatDoesNotCount) {
+  special_[1].verdict = RunVerdict::kFailed;
+  special_[1].cpu_wait = 0.6;
+  EXPECT_EQ(turns_of({}, 1, 1), "A");
+  EXPECT_EQ(turns_of({.resume = true}, 1, 1), "A");
+  EXPECT_EQ(series_of({.resume = true}, 1, 1).entries()[0].runs.at(0).outcome.verdict, RunVerdict::kFailed);
+}
+
+TEST_F(SeriesOfRuns, DoesNotResumeARunWhoseVerdictWasReplaced) {
+  EXPECT_EQ(turns_of({}, 1, 1), "A");
+  ASSERT_TRUE(store().add_event(1, {1, EventKind::kJudged, "", "failed -> passed"}));
+  EXPECT_EQ(turns_of({.resume = true}, 1, 1), "A");
+}
+
 TEST_F(SeriesOfRuns, SkipsWhatDoesNotFitButNotEverything) {
   for (const RunId run : {1, 4, 5}) special_[run].end_cause = FindingCode::kExperimentUnfit;
   EXPECT_EQ(turns_of({.repeat = 2, .skips_unfit = true}, 1, 2), "Aaa");
