@@ -1,7 +1,11 @@
 // What the cluster did during a run, derived from the changes of its signals.
 #pragma once
 
+#include <set>
+#include <span>
+
 #include "results/report/run_report.h"
+#include "results/verdict/proofs/proofs.h"
 
 namespace zq {
 
@@ -14,5 +18,19 @@ struct ClusterEvent {
 // Returns the elections, the members marked unreachable, and the servers and instances that started or stopped, in
 // order of time. The text says so if a change was found only after a time without data.
 [[nodiscard]] std::vector<ClusterEvent> cluster_events(const RunReport& report);
+
+// The events of one kind in one phase, for a summary. Each leader has milestones of its own.
+struct Milestone {
+  std::string_view kind;  // such as "elected"; results/report/web/src/data.ts lists all kinds
+  std::string subject;    // the system or the app
+  MonoTime first, last;   // when a probe first saw the first and the last event
+  std::set<std::string> nodes = {};
+  std::size_t events = 0;
+  bool follows_gap = false;  // An event was found after a time without data, so it may have happened earlier.
+};
+
+// Returns the milestones from the start of the faults on, in order of time. What the nodes that `faults` hit report
+// about other members is left out, unless all nodes that report were hit.
+[[nodiscard]] std::vector<Milestone> milestones(const RunReport& report, std::span<const FaultProof> faults);
 
 }  // namespace zq

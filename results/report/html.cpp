@@ -12,6 +12,7 @@
 
 #include "results/records/digest.h"
 #include "results/records/gate_records.h"
+#include "results/report/cluster_events.h"
 #include "results/report/dump_difference.h"
 #include "results/report/html_template.h"
 #include "results/report/report_model.h"
@@ -117,6 +118,20 @@ json series_for_page(const Series& series, std::int64_t zero_ns) {
           {"segments", std::move(numbers)}};
 }
 
+json milestones_for_page(const RunReport& report, const ReportModel& model) {
+  json all = json::array();
+  for (const Milestone& milestone : milestones(report, model.proofs)) {
+    all.push_back({{"kind", milestone.kind},
+                   {"subject", milestone.subject},
+                   {"first_mono_ns", to_ns(milestone.first)},
+                   {"last_mono_ns", to_ns(milestone.last)},
+                   {"nodes", milestone.nodes},
+                   {"events", milestone.events},
+                   {"follows_gap", milestone.follows_gap}});
+  }
+  return all;
+}
+
 std::string without_machine_prefix(std::string_view path) {
   constexpr std::string_view kFolder = "/experiments/";
   if (path.starts_with('/') && path.ends_with(".toml")) {
@@ -169,6 +184,7 @@ Result<json> report_document(const Store& store, RunId run) {
   for (NodeRecord& node : report.nodes) node.capabilities.clear();
   if (const Digest digest(report.nodes); digest.is_large()) condense(digest, report, model);
   json document = run_document(report, model, /*texts=*/true);
+  document["milestones"] = milestones_for_page(report, model);
   describe_dumps(document["nodes"]);
   keep_only(document["nodes"], {"name", "zone", "group", "roles", "addresses", "agentless", "dumps_taken",
                                 "dumps_equal", "difference", "clock_uncertainty_ns"});

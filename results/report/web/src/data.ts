@@ -1,4 +1,4 @@
-// The run as results/report/html.cpp embeds it. The keys are those of `zonequake export`, except for the series.
+// The run as results/report/html.cpp embeds it. Most keys are those of results/run.schema.json.
 
 export interface Segment {
   from_ns: number;
@@ -85,6 +85,22 @@ export interface Report {
   alerts: { summary: string; rules: { signal: string; alertname: string; severity: string; state: string }[] };
 }
 
+// The Milestone of results/report/cluster_events.h.
+export interface Milestone {
+  kind:
+    | `${'' | 'scheduler-'}${'elected' | 'deposed'}`
+    | `${'instance' | 'server'}-${'started' | 'stopped'}`
+    | 'marked'
+    | 'unmarked'
+    | 'active';
+  subject: string;
+  first_mono_ns: number;
+  last_mono_ns: number;
+  nodes: string[];
+  events: number;
+  follows_gap: boolean;
+}
+
 export interface Node {
   name: string;
   zone: string;
@@ -141,6 +157,7 @@ export interface Document {
     fault_mono_ns: number | null;
   };
   report: Report;
+  milestones: Milestone[];
   plan: Plan | null;
   phases: {
     name: string;

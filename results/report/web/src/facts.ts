@@ -1,5 +1,5 @@
-// Derives facts from the signals: leaders, members that were marked unreachable, and health checks.
-import { groupBy, once } from './groups';
+// Selects the lines that the timeline draws: leaders, members that were marked unreachable, and health checks.
+import { groupBy, has, once } from './groups';
 import { count, length, Line, type Span } from './line';
 import type { Run } from './model';
 import { list } from './words';
@@ -35,23 +35,13 @@ export const leaders = once((run: Run) => {
 export const accepting = once((run: Run) => roles(run, '.accepts').filter(role => role.signal !== 'launch.accepts'));
 export const serving = once((run: Run) => roles(run, '.serves').filter(role => role.signal !== 'component.serves'));
 
-// The members' states as reported by the nodes that no fault affected.
-const views = once((run: Run) => {
-  const reported = run.signals.includes('member.unreachable');
-  const all = run.series(reported ? 'member.unreachable' : 'member.state');
-  const spared = new Set(run.spared);
-  const outside = all.filter(one => spared.has(one.labels.seen_by));
-  return { reported, seen: outside.length ? outside : all };
-});
-// Returns a name for the nodes that report the members' states.
-export const judges = once((run: Run) =>
-  views(run).seen.every(({ labels }) => run.nodes.get(labels.seen_by)?.roles.includes('master')) ? 'masters' : 'other nodes',
-);
 // Returns a line for each member that is 1 while it is marked unreachable. A value of 0 does not prove that it is
 // alive.
 export const unreachable = once((run: Run): NodeLine[] => {
-  const { reported, seen } = views(run);
-  const members = groupBy(seen, one => one.labels.node);
+  const reported = run.signals.includes('member.unreachable');
+  const views = run.series(reported ? 'member.unreachable' : 'member.state');
+  const unaffected = views.filter(view => has(run.spared, view.labels.seen_by));
+  const members = groupBy(unaffected.length ? unaffected : views, one => one.labels.node);
   return [...members].map(([node, all]) => ({ node, line: agreed(all.map(one => one.line), reported) }));
 });
 
@@ -137,5 +127,3 @@ export function leadersAt(role: Role, time: number): string {
   if (now.length) return list(now).join('');
   return role.nodes.some(one => Number.isNaN(one.line.at(time))) ? 'unknown' : 'none';
 }
-
-export const longest = (spans: Span[]) => Math.max(0, ...spans.map(length));

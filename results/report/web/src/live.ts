@@ -7,7 +7,7 @@ import { entry, type GameDay } from './gameday';
 import { has } from './groups';
 import { sidesMap } from './map';
 import { Run } from './model';
-import { Story } from './story';
+import { moments } from './story';
 import { Timeline } from './timeline';
 import { span, upper } from './words';
 
@@ -91,7 +91,7 @@ function render(live: Live, into: HTMLElement) {
     const run = new Run(live.run);
     useZones(run.zones);
     document.title = `${run.verdict}: ${live.run.run.title}`;
-    const timeline = new Timeline(run, new Story(run).moments);
+    const timeline = new Timeline(run, moments(run));
     timeline.element.inert = true; // each update would undo a zoom
     into.append(h('div', { class: 'stage' }, runView(run, live), timeline.element));
     timeline.start();

@@ -1,22 +1,20 @@
-// Adds the summary sentences about writes, path probes and the user's health checks.
+// Puts into words what the timeline draws of writes, path probes and the user's health checks.
 import type { Path } from './data';
-import { longest, ownSignals, unseen } from './facts';
+import { ownSignals, unseen } from './facts';
 import { has } from './groups';
 import { kCountedEach, length, sum, type Span } from './line';
-import type { Rich, Run } from './model';
+import { strong, type Rich, type Run } from './model';
 import { isCutOff } from './proof';
-import { strong, type Story } from './story';
+import type { Sentence } from './story';
 import { list, number, span } from './words';
 
-export function writes({ run, sentences }: Story) {
+export function writes(run: Run): Sentence | undefined {
   const counters = (signal: string, nodes: string[]) =>
     run.series(signal, labels => has(nodes, labels.node)).map(one => one.line.known);
   const all = [...run.nodes.keys()];
   const { spared } = run;
   const acknowledged = sum(counters('write.acknowledged', spared));
   if (acknowledged.t.length < 2) return;
-  const losses = counters('write.lost', all).filter(line => line.t.length);
-  const lost = sum(losses).at(run.end);
   // Collect the gaps between acknowledgements. Writes are attempted until the heal, so the last gap ends there.
   const gaps: Span[] = [];
   let before = run.start;
@@ -50,19 +48,11 @@ export function writes({ run, sentences }: Story) {
     const off = isCutOff(run, hit) ? ', partitioned,' : '';
     text.push('; ', ...run.place(hit), `${off} ${last < run.heal - 3 ? until : 'kept acknowledging writes'}`);
   }
-  if (losses.length)
-    text.push('. Of the acknowledged writes, ', lost > 0 ? strong(`${number(lost)} were lost`) : 'none was lost');
-  text.push('.');
-  sentences.push({
-    at: paused ? worst.from : 0.01,
-    weight: lost > 0 ? 98 : paused ? 72 : 48,
-    bad: lost > 0,
-    text,
-  });
+  return { at: paused ? worst.from : 0.01, weight: paused ? 72 : 48, text: [...text, '.'] };
 }
 
-// Adds a sentence on the RTT and loss of the probes during an impairment.
-export function network({ run, sentences }: Story) {
+// Returns a sentence on the RTT and loss of the probes during an impairment.
+export function network(run: Run): Sentence | undefined {
   const impaired = run.faults.filter(fault => fault.kind === 'impair');
   const crossing = run.document.paths.filter(path => run.isImpaired(path.from, path.to));
   const paths = crossing.filter(path => !path.expected_cut && path.received > 0);
@@ -74,10 +64,10 @@ export function network({ run, sentences }: Story) {
   const lost = Math.max(0, 1 - total('received') / total('sent'));
   const trips = `The RTT on those paths was ${number(slowest(during))} ms instead of ${number(slowest(before))} ms`;
   const losses = lost > 0.001 ? `, and ${number(lost * 100)} % of the probes were lost` : '';
-  sentences.push({ at: impaired[0].from + 0.01, weight: 58, text: [`${trips}${losses}.`] });
+  return { at: impaired[0].from + 0.01, weight: 58, text: [`${trips}${losses}.`] };
 }
 
-export function ownService({ run, sentences }: Story) {
+export function ownService(run: Run): Sentence | undefined {
   const bad = ownSignals(run)
     .filter(one => one.yesOrNo)
     .map(one => ({ ...one, spans: one.line.spans(v => v === 0, run.start, run.end) }))
@@ -85,15 +75,15 @@ export function ownService({ run, sentences }: Story) {
   if (!bad.length) return;
   const all = bad.flatMap(one => one.spans).sort((a, b) => a.from - b.from);
   const names = bad.length > 4 ? `${bad.length} signals` : list(bad.map(one => one.name)).join('');
-  sentences.push({
+  return {
     at: all[0].from,
     weight: 85,
     text: [
       strong('Your own service was unhealthy'),
-      `: ${names}, first ${run.when(all[0].from)}, for up to ${span(longest(all))}.`,
+      `: ${names}, first ${run.when(all[0].from)}, for up to ${span(Math.max(...all.map(length)))}.`,
     ],
     look: { from: all[0].from - 3, until: all.at(-1)!.until + 3 },
-  });
+  };
 }
 
 // Returns a table row for each user-defined signal: its name, when it was unhealthy, when it had no data, and its

@@ -208,4 +208,5 @@ export class Run {
   }
 }
 
+export const strong = (text: string) => ({ text, strong: true });
 export const plain = (rich: Rich) => rich.map(part => (typeof part === 'string' ? part : part.text)).join('');

@@ -2,18 +2,18 @@
 import type { Violation } from './data';
 import { foldedRows, h, headedTable, rich, useZones } from './dom';
 import { done } from './done';
-import { unreachable, judges, leaders, leadersAt, nodesWhere } from './facts';
+import { unreachable, leaders, leadersAt, nodesWhere } from './facts';
 import { map } from './map';
 import { ownSignalRows } from './measures';
 import { plain, type Run } from './model';
 import { expectations } from './expectations';
 import { nodeTable, proof, reachability } from './proof';
-import { Story, type Sentence } from './story';
+import { moments, summary, type Sentence } from './story';
 import { Timeline } from './timeline';
 import { witness } from './witness';
 import { span } from './words';
 
-function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | string): HTMLElement {
+function header(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLElement {
   const record = run.document.run;
   const started = new Date(record.started_wall_ns / 1e6);
   const day = started.toLocaleString('en-GB', {
@@ -26,6 +26,7 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
   });
   const took = record.ended_wall_ns ? ` · took ${span((record.ended_wall_ns - record.started_wall_ns) / 1e9)}` : '';
   const { score, reason, codes, remarks } = run.document.report;
+  const sentences = summary(run);
   const why = reason && codes.length ? `${reason} [${codes.join(', ')}]` : reason;
   return h(
     'header',
@@ -57,11 +58,11 @@ function header(run: Run, story: Story, show: (one: Sentence) => HTMLElement | s
         ...done(run).map(sentence => h('p', { class: 'done' }, ...rich(sentence))),
         run.document.report.alerts.summary && h('p', { class: 'done' }, run.document.report.alerts.summary),
         map(run),
-        story.best.length > 0 &&
+        sentences.length > 0 &&
           h(
             'ol',
             { class: 'story' },
-            ...story.best.map(one => h('li', { class: one.bad ? 'bad' : '' }, ...rich(one.text), ' ', show(one))),
+            ...sentences.map(one => h('li', { class: one.bad ? 'bad' : '' }, ...rich(one.text), ' ', show(one))),
           ),
       ),
       proof(run),
@@ -99,14 +100,14 @@ function violations(run: Run, show: (one: Sentence) => HTMLElement | string): HT
 }
 
 // Renders the timeline as a table, for screen readers.
-function table(run: Run, story: Story): HTMLElement {
+function table(run: Run): HTMLElement {
   const zones = run.series('app.answers').length ? run.zones.slice(0, 12) : [];
   const role = leaders(run)[0];
   const members = unreachable(run);
   const named = (nodes: string[]) => (run.isLarge ? plain(run.place(nodes)) : nodes.join(', '));
   const marked = (at: number) =>
     named(nodesWhere(members, at, v => v > 0)) || (nodesWhere(members, at, Number.isNaN).length ? 'unknown' : 'none');
-  const rows = story.moments.map(({ at, label }) =>
+  const rows = moments(run).map(({ at, label }) =>
     h(
       'tr',
       {},
@@ -125,7 +126,7 @@ function table(run: Run, story: Story): HTMLElement {
     'what',
     role && `${role.system} leader`,
     ...zones.map(zone => `instances in ${zone}`),
-    members.length > 0 && `marked unreachable by ${judges(run)}`,
+    members.length > 0 && 'marked unreachable',
   ].filter(head => typeof head === 'string');
   const ownRows = foldedRows(ownSignalRows(run), run.isLarge ? 0 : Infinity, 'series', ([name, ...cells]) =>
     h('tr', {}, h('th', { scope: 'row' }, name), ...cells.map(text => h('td', {}, text))),
@@ -191,8 +192,7 @@ export function showRun(run: Run, into: HTMLElement) {
   useZones(run.zones);
   const { run: record } = run.document;
   document.title = `${run.verdict}: ${record.title} (${[record.caveat, `run ${record.id}`].filter(Boolean).join(', ')})`;
-  const story = new Story(run);
-  const timeline = new Timeline(run, story.moments);
+  const timeline = new Timeline(run, moments(run));
   const show = (one: Sentence) => {
     if (!one.look) return '';
     const button = h(
@@ -211,7 +211,7 @@ export function showRun(run: Run, into: HTMLElement) {
   const reach = reachability(run),
     beside = reach && !reach.classList.contains('broad');
   into.replaceChildren(
-    header(run, story, show),
+    header(run, show),
     violations(run, show),
     timeline.element,
     beside ? h('div', { class: 'two' }, reach, expectations(run)) : expectations(run),
@@ -219,6 +219,6 @@ export function showRun(run: Run, into: HTMLElement) {
     nodeTable(run),
     files(run),
   );
-  timeline.element.append(table(run, story));
+  timeline.element.append(table(run));
   timeline.start();
 }

@@ -70,13 +70,15 @@ function faults(run: Run): Section {
 // Shows the leaders, with one row per system. Simultaneous leaders are stacked bars, and an overlap that is too short
 // to see gets a magnified inset.
 function leading(run: Run): Section {
+  // Bars can overlap merely because of the polling interval, so only the invariant says that there were two leaders.
+  const hadTwo = run.document.report.violations.some(violation => violation.code === 'two-leaders');
   const rows: Row[] = [];
   for (const role of leaders(run)) {
     const bars = stacked(
       role.nodes.flatMap(({ node, line }) => line.spans(v => v > 0, run.start, run.end).map(one => ({ ...one, node }))),
     );
     if (!bars.length) continue;
-    const both = overlaps(role, run.end).filter(one => one.until > run.start);
+    const both = hadTwo ? overlaps(role, run.end).filter(one => one.until > run.start) : [];
     rows.push({
       label: role.system,
       height: depth(bars) * (kBar + 1) + 3,

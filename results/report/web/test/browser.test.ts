@@ -11,7 +11,7 @@ import type { Document } from '../src/data';
 import type { Exploration } from '../src/exploration';
 import type { Limits } from '../src/limits';
 import { comparison, difference, quantity } from './comparison';
-import { instance, large, recorded, signal } from './run';
+import { large, milestone, recorded, signal } from './run';
 import { exploration, finding, limits, violation } from './search';
 
 const pictures = 'build/pictures';
@@ -108,7 +108,7 @@ test('what zonequake writes is what the report reads', async () => {
   const text = await page.locator('main').innerText();
   for (const part of [
     'For 30 s, zone b (b1) was partitioned from zone a.',
-    'One instance in zone b kept answering',
+    'one instance of web stopped answering on b1',
     "Proven: partition in phase 'partition'",
     '500 packets dropped, none passed',
     'Other software changed the network of b1',
@@ -160,8 +160,8 @@ test('every row of a phone’s timeline has a name of its own, whole', async () 
 });
 
 test('what happened stands whole above the timeline, however wide it is', async () => {
-  const ended = ['m1', 'm2', 'm3', 'a1'].map(node => instance(`of ${node}`, node, [-10, 1], [12, 0]));
-  const page = await open(recorded(({ series }) => series.push(...ended)));
+  const ended = milestone('marked', 'swarm', 12, 'm1', 'm2', 'm3', 'b1', 'c1');
+  const page = await open(recorded(({ milestones }) => milestones.push(ended)));
   for (let width = 500; width < 700; width += 4) {
     await page.setViewportSize({ width, height: 800 });
     const over = await page.evaluate(async () => {

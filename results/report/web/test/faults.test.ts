@@ -4,7 +4,8 @@ import type { Document, Segment } from '../src/data';
 import { plain, Run } from '../src/model';
 import { done, label } from '../src/done';
 import { map } from '../src/map';
-import { Story } from '../src/story';
+import { isCutOff } from '../src/proof';
+import { moments } from '../src/story';
 import { cut, phase, plan, proofOf, recorded } from './run';
 
 const say = (made: ReturnType<typeof plan>) => {
@@ -69,6 +70,7 @@ test('a port only', () => {
 });
 
 test('a part of the packets only, or a part of the time, is not cut off', () => {
+  assert.ok(isCutOff(new Run(recorded()), ['b1']));
   const described = (more: Partial<Segment>) => {
     const made = recorded(document => {
       const part = [cut(0, 30, more)];
@@ -80,10 +82,8 @@ test('a part of the packets only, or a part of the time, is not cut off', () => 
       ]);
     });
     const run = new Run(made);
-    const story = new Story(run).sentences.map(one => plain(one.text)).join();
     assert.equal(map(run), null);
-    assert.match(story, /kept answering/);
-    assert.doesNotMatch(story, /partitioned/);
+    assert.ok(!isCutOff(run, ['b1']));
     return plain(done(run)[0]);
   };
   assert.match(described({ scope: { network: 2 } }), /partitioned from zones a and c in network 2\.$/);
@@ -273,10 +273,9 @@ test('only what is proven is stated as a fact', () => {
   };
   for (const [why, change] of Object.entries(unproven)) {
     const run = new Run(recorded(change));
-    const story = new Story(run);
     assert.match(plain(done(run)[0]), /^Planned, but not proven: for 30 s, /, why);
     assert.match(label(run, run.faults[0]), / \(not proven\)$/, why);
-    assert.doesNotMatch(story.sentences.map(one => plain(one.text)).join(), /partitioned/, why);
+    assert.ok(!isCutOff(run, ['b1']), why);
   }
 });
 
@@ -294,7 +293,7 @@ test('each node is dead until its own processes are started again', () => {
     'For 30 s, every process on b2 and c1 was dead.',
   ]);
   // They were killed at the same moment.
-  assert.equal(new Story(run).moments[0].label, 'zones b and c: every process killed');
+  assert.equal(moments(run)[0].label, 'zones b and c: every process killed');
 });
 
 test('a run in which only the network was watched has its fault', () => {

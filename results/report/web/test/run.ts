@@ -1,6 +1,6 @@
 // A small run as results/report/html.cpp writes it. Zone b (b1, b2) is partitioned from zones a (m1, m2, m3, a1) and c
 // (c1) for 30 s, and six instances answer. Each test changes the parts that it needs.
-import type { Document, Proof, Segment } from '../src/data';
+import type { Document, Milestone, Proof, Segment } from '../src/data';
 
 const kZero = 100e9; // T on the controller's clock
 const kZones: Record<string, string[]> = { a: ['m1', 'm2', 'm3', 'a1'], b: ['b1', 'b2'], c: ['c1'] };
@@ -79,6 +79,15 @@ export const proofOf = (from: number, until: number, more: Partial<Proof> = {}):
   status: 'proven',
   findings: [],
   ...more,
+});
+export const milestone = (kind: Milestone['kind'], subject: string, at: number, ...nodes: string[]): Milestone => ({
+  kind,
+  subject,
+  first_mono_ns: kZero + at * 1e9,
+  last_mono_ns: kZero + at * 1e9,
+  nodes,
+  events: nodes.length,
+  follows_gap: false,
 });
 const result = (title: string, measured: string, bound: string, used: number | null) => {
   return { expectation: title.replaceAll(' ', '-'), title, verdict: 'confirmed', code: 'held', measured, bound, used };
@@ -159,6 +168,12 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
       violations: [],
       invariants_held: ['there were never two leaders'],
     },
+    milestones: [
+      milestone('marked', 'swarm', 3.5, 'b1', 'b2'),
+      milestone('instance-started', 'web', 4.5, 'a1', 'c1'),
+      milestone('active', 'swarm', 31, 'b1', 'b2'),
+      milestone('instance-stopped', 'web', 34, 'b1', 'b2'),
+    ],
     plan: plan(
       [
         ['m1', 'm2', 'm3', 'a1', 'c1'],

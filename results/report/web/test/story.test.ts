@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Document } from '../src/data';
+import type { Violation } from '../src/data';
 import { count, Line } from '../src/line';
 import { ownSignalRows } from '../src/measures';
 import { plain, Run } from '../src/model';
 import { readOut, sections } from '../src/rows';
-import { Story } from '../src/story';
+import { moments, summary } from '../src/story';
 import { number } from '../src/words';
-import { instance, phase, recorded, signal, steps } from './run';
+import { milestone, recorded, signal, steps } from './run';
 import { violation } from './search';
 
 const read = (...changes: Parameters<typeof steps>) => Line.read(JSON.parse(`[${steps(...changes)}]`), 1000);
-const story = (change?: Parameters<typeof recorded>[0]) => new Story(new Run(recorded(change)));
+const story = (change?: Parameters<typeof recorded>[0]) => summary(new Run(recorded(change))).map(sentence => plain(sentence.text));
 
 test('a value counts until the next one, and is unknown once stale', () => {
   const line = Line.read([0, 100, 1, 5000, 0, 0], 1000);
@@ -33,31 +33,24 @@ test('several lines are counted together', () => {
   );
 });
 
-test('three sentences in order of time', () => {
-  assert.deepEqual(
-    story().best.map(one => plain(one.text)),
-    [
-      'Two instances in zone b kept answering while partitioned; the masters marked zone b unreachable after 3.5 s, until 1 s after the heal.',
-      'After 4.5 s, replacements answered in zones a and c: 8 instances where 6 were requested.',
-      '4 s after the heal, the duplicates had stopped and 6 answered again.',
-    ],
-  );
+test('the milestones are worded and marked in order of time', () => {
+  assert.deepEqual(story(), [
+    'After 3.5 s, swarm marked zone b unreachable.',
+    'After 4.5 s, two instances of web started answering on a1 and c1.',
+    '1 s after the heal, swarm listed zone b as active.',
+    '4 s after the heal, two instances of web stopped answering on b1 and b2.',
+  ]);
+  assert.deepEqual(moments(new Run(recorded())).map(moment => moment.at), [0, 3.5, 4.5, 30, 34]);
 });
 
-test('fewer instances are described in full: all that ended together, the fewest, and for how long', () => {
-  const described = (...last: Parameters<typeof steps>) =>
-    story(document => {
-      document.series = [
-        instance('1', 'a1', [-10, 1], [11.8, 0]),
-        instance('2', 'c1', [-10, 1], [12, 0]),
-        instance('3', 'c1', [-10, 1], [20, 0]),
-        instance('4', 'a1', [5, 1], [30, 0]),
-        ...[1, 2, 3].map(i => instance(`new ${i}`, 'm1', [35, 1], ...last)),
-      ];
-    }).best.map(one => plain(one.text))[0];
-  const two = 'After 12 s, two instances on a1 and c1 stopped, although the partition did not affect them: fewer than 3 answered in zones a and c';
-  assert.equal(described(), `${two} for 23 s, 0 at the lowest.`);
-  assert.equal(described([50, 0]), `${two} for 33 s in total, 0 at the lowest, and still at the end.`);
+test('the page derives no event from the signals', () => {
+  assert.deepEqual(story(document => (document.milestones = [])), []);
+  assert.deepEqual(story(document => Object.assign(document, { milestones: [], series: [] })), ['Only the network was observed.']);
+});
+
+test('many elections leave room for other milestones', () => {
+  const elections = ['m2', 'm3', 'm1', 'm2'].map((node, i) => milestone('elected', 'swarm', 40 + i, node));
+  assert.equal(story(({ milestones }) => milestones.push(...elections)).filter(text => /leader/.test(text)).length, 2);
 });
 
 test('a node that is not marked unreachable is not called a member', () => {
@@ -79,10 +72,10 @@ const writes = (until: number, from: number) =>
 
 test('how long writes paused, also if none came after it', () => {
   const described = (until: number, from: number) =>
-    story(({ series }) => {
+    story(({ series, milestones }) => {
+      milestones.length = 0;
       series.splice(0, series.length, writes(until, from));
     })
-      .sentences.map(one => plain(one.text))
       .join();
   assert.equal(described(60, 60), 'Writes continued in zones a and c, never more than 1 s apart.');
   assert.equal(described(5, 12), 'For 7 s no write was acknowledged in zones a and c, from 5 s on.');
@@ -91,11 +84,11 @@ test('how long writes paused, also if none came after it', () => {
 
 test('the time of a count is not taken for that of the last write', () => {
   const described = (last: number) =>
-    story(({ series }) => {
+    story(({ series, milestones }) => {
+      milestones.length = 0;
       const counts = [-3, -2, -1, 0].map((before, i): [number, number] => [last + before, i * 10]);
       series.splice(0, series.length, writes(60, 60), signal('write.acknowledged', { node: 'b1' }, ...counts));
     })
-      .sentences.map(one => plain(one.text))
       .join();
   assert.match(described(0.5), /stopped acknowledging within a second/);
   assert.match(described(4.5), /acknowledged its last write after 4.5 s, or up to a second earlier/);
@@ -110,60 +103,37 @@ test('a rate changes only in the seconds in which its counter did', () => {
   );
 });
 
-test('lost writes are always described', () => {
-  const { best } = story(({ series }) =>
-    series.push(writes(60, 60), signal('write.lost', { node: 'm1', system: 'etcd' }, [50, 3])),
-  );
-  assert.ok(best.some(one => plain(one.text).includes('3 were lost')));
-});
-
 test('a run that was copied while it went on has no end', () => {
   const reason = 'it was still running when this copy was made';
   const run = new Run(recorded(document => Object.assign(document.run, { verdict: 'running', reason })));
   assert.equal(run.verdict, 'unfinished');
 });
 
-test('a run whose record ends during its partition has no recovery', () => {
-  const broken = story(document => {
-    document.run.verdict = 'interrupted';
-    document.phases = [phase('baseline', -10, 0), phase('partition', 0, 30, [0, 4]), phase('recovery', 30, 60, null)];
-  });
-  // Nothing is described twice.
-  assert.deepEqual(
-    broken.best.map(one => plain(one.text)),
-    ['Two instances in zone b kept answering while partitioned; the masters marked zone b unreachable after 3.5 s.'],
-  );
-});
-
-test('where nothing happened, only what was seen is called healthy', () => {
-  const described = (...series: Document['series']) => {
-    const { best } = story(document => (document.series = series));
-    return best.map(one => plain(one.text)).join(' ');
-  };
-  assert.equal(described(), 'Only the network was observed.');
-  assert.equal(described(checkout('a1', [-10, 1])), 'No problem was observed.');
-  assert.equal(described(signal('checkout.latency_ms', { node: 'a1' }, [-10, 3])), 'No problem was observed.');
-  const silent = violation({ code: 'check-silent', class: 'note', text: 'no data', witness: [] });
-  assert.deepEqual(story(document => ((document.series = []), document.report.violations.push(silent))).best, []);
-});
-
 test('a refutation is always described', () => {
-  const { best } = story(({ verdicts, report }) => {
+  const sentences = story(({ verdicts, report }) => {
     verdicts[0].at_mono_ns = 112e9;
     report.expectations[0].verdict = 'refuted';
   });
-  assert.ok(best.some(one => one.bad && plain(one.text).includes('“apps kept running in zone b” did not hold')));
+  assert.ok(sentences.some(text => text.includes('“apps kept running in zone b” did not hold')));
 });
 
-test('an old leader is reported as the leader for as long as that was seen', () => {
-  const { best } = story(document => {
-    document.series = document.series.filter(one => one.signal !== 'master.leads');
-    document.series.push(
-      signal('master.leads', { node: 'b1', system: 'swarm' }, [-10, 1], [12, null], [25, 0]),
-      signal('master.leads', { node: 'm2', system: 'swarm' }, [-10, 0], [15, 1]),
-    );
-  });
-  assert.match(best.map(one => plain(one.text)).join(' '), /m2 took over as leader after 15 s; b1, partitioned, still claimed to be the leader until 12 s/);
+test('a change that was found after a gap in the data has no exact time', () => {
+  const deposed = { ...milestone('deposed', 'swarm', 25, 'b1'), follows_gap: true };
+  assert.deepEqual(story(document => (document.milestones = [deposed])), ['After 25 s or earlier, b1 stopped leading swarm.']);
+});
+
+test('overlapping bars are magnified as two leaders only if the invariant found two', () => {
+  const rows = (...violations: Violation[]) => {
+    const run = recorded(document => {
+      document.report.violations = violations;
+      document.series = [
+        signal('master.leads', { node: 'b1', system: 'swarm' }, [-10, 1], [15.1, 0]),
+        signal('master.leads', { node: 'm2', system: 'swarm' }, [-10, 0], [15, 1]),
+      ];
+    });
+    return sections(new Run(run)).find(section => section.title === 'Leaders')!.rows.length;
+  };
+  assert.deepEqual([rows(), rows(violation({ code: 'two-leaders' }))], [1, 2]);
 });
 
 test('numbers of any size are short, and none is 0 that is not', () => {
