@@ -31,7 +31,7 @@ if (process.argv[2] === '--test') {
     (await build({ ...options, entryPoints: [`src/${entry}`], minify: true, write: false, target: 'es2022' })).outputFiles[0].text.trim();
   // scripts/house-rules compares this hash with the sources, which detects an outdated page without Node.js.
   const sources = createHash('sha256');
-  for (const name of [...readdirSync('src').map(one => `src/${one}`), 'build.mjs', 'package-lock.json'].sort())
+  for (const name of [...readdirSync('src').map(file => `src/${file}`), 'build.mjs', 'package-lock.json'].sort())
     sources.update(readFileSync(name));
   const SOURCES = sources.digest('hex');
   for (const [name, { entry, ...page }] of Object.entries(pages)) {

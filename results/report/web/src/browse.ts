@@ -156,11 +156,11 @@ function compareForm(runs: Listed[], served: boolean): HTMLElement[] {
 }
 
 function linkList<T extends Linked>(items: T[], head: string, cell: (item: T) => (Node | string)[], none: string): HTMLElement {
-  const row = (one: T) => [
-    h('td', { class: 'long title' }, h('a', { href: one.page }, one.title)),
-    h('td', { class: 'long' }, one.cluster),
-    h('td', { class: 'long pairs' }, ...cell(one)),
-    time(one.started),
+  const row = (item: T) => [
+    h('td', { class: 'long title' }, h('a', { href: item.page }, item.title)),
+    h('td', { class: 'long' }, item.cluster),
+    h('td', { class: 'long pairs' }, ...cell(item)),
+    time(item.started),
   ];
   return longTable('rows listing', ['name', 'cluster', head, 'started (UTC)'], items.sort((a, b) => order(b.started, a.started)), row, none);
 }
@@ -176,7 +176,7 @@ export function showIndex(index: Index, served: boolean, into: HTMLElement) {
       case 'days':
         return ['Game days', linkList(index.days, 'result', day => [h('span', {}, day.end), ...tally(day.verdicts)], 'These results have no game day.')];
       case 'explorations':
-        return ['Explorations', linkList(index.explorations, 'size', one => [count(one.trials, 'trial')], 'These results have no exploration.')];
+        return ['Explorations', linkList(index.explorations, 'size', search => [count(search.trials, 'trial')], 'These results have no exploration.')];
       default:
         return ['Runs', ...filtered('runs', query, runs)];
     }

@@ -70,8 +70,8 @@ export interface Comparison {
 }
 
 const kWords = ['regression', 'improvement', 'same', 'no evidence', 'too few runs'];
-const rank = (one: { word: string }) => kWords.indexOf(one.word);
-const doubt = (one: Difference) => (one.word === 'same' ? kWords.length : rank(one));
+const rank = (compared: { word: string }) => kWords.indexOf(compared.word);
+const doubt = (difference: Difference) => (difference.word === 'same' ? kWords.length : rank(difference));
 // Returns a quantity's most important difference. A series is the same only if all its steps are. A single side has none.
 const telling = ({ differences }: Quantity): Difference | undefined =>
   [...differences].sort((a, b) => doubt(a) - doubt(b) || (b.within ?? 0) - (a.within ?? 0))[0];
@@ -81,7 +81,7 @@ const signed = (value: number) => (value > 0 ? '+' : value < 0 ? '−' : '') + n
 const isConstant = ({ sides, expectation }: Quantity) => {
   if (expectation && sides.some(side => side.unknown)) return false;
   const seen = new Set(
-    sides.flatMap(side => side.values.flatMap(one => [one.value, one.not_within].filter(value => value !== null))),
+    sides.flatMap(side => side.values.flatMap(sample => [sample.value, sample.not_within].filter(value => value !== null))),
   );
   return seen.size <= 1;
 };
@@ -89,7 +89,7 @@ const isConstant = ({ sides, expectation }: Quantity) => {
 // Returns two to five round values that enclose the range.
 function ticks(from: number, to: number): number[] {
   const least = (to - from || Math.abs(to) || 1) / 3;
-  const step = [1, 2, 5, 10].map(n => n * 10 ** Math.floor(Math.log10(least))).find(one => one >= least)!;
+  const step = [1, 2, 5, 10].map(n => n * 10 ** Math.floor(Math.log10(least))).find(size => size >= least)!;
   const first = Math.floor(from / step);
   const length = Math.max(2, Math.ceil(to / step) - first + 1);
   return Array.from({ length }, (_, i) => Number(((first + i) * step).toPrecision(12)));
@@ -101,7 +101,7 @@ function dots(quantity: Quantity): SVGElement {
     left = 14,
     right = width - 24,
     row = 13;
-  const values = quantity.sides.flatMap(side => side.values.flatMap(one => one.value ?? []));
+  const values = quantity.sides.flatMap(side => side.values.flatMap(sample => sample.value ?? []));
   const most = Math.max(...values, ...quantity.sides.map(side => side.median ?? 0)),
     least = Math.min(...values, most);
   const axis = ticks(least < most / 3 ? Math.min(0, least) : least, most);
@@ -121,18 +121,18 @@ function dots(quantity: Quantity): SVGElement {
       return [
         s('path', { d: `M${left} ${y}H${right}`, class: 'ground' }),
         quantity.sides.length > 1 && s('text', { x: 0, y: y + 4, class: 't' + tint(side.side) }, side.side),
-        ...side.values.map(one =>
-          one.value !== null
+        ...side.values.map(sample =>
+          sample.value !== null
             ? s(
                 'circle',
-                { cx: x(one.value).toFixed(1), cy: y, r: 3, class: tint(side.side) },
-                s('title', {}, `run ${one.run}: ${one.not_ended ? 'at least ' : ''}${unit(one.value, quantity)}`),
+                { cx: x(sample.value).toFixed(1), cy: y, r: 3, class: tint(side.side) },
+                s('title', {}, `run ${sample.run}: ${sample.not_ended ? 'at least ' : ''}${unit(sample.value, quantity)}`),
               )
-            : one.not_within !== null
+            : sample.not_within !== null
               ? s(
                   'path',
                   { d: `M${right + 3} ${y - 4}l7 4l-7 4z`, class: `never ${tint(side.side)}` },
-                  s('title', {}, `run ${one.run}: not within ${unit(one.not_within, quantity)}`),
+                  s('title', {}, `run ${sample.run}: not within ${unit(sample.not_within, quantity)}`),
                 )
               : null,
         ),
@@ -149,7 +149,7 @@ const usual = ({ median }: OfSide, quantity: Quantity) =>
 function summary(side: OfSide, quantity: Quantity): (HTMLElement | string)[] {
   if (quantity.expectation)
     return [
-      side.runs ? ` held in ${side.values.filter(one => one.value === 0).length} of ${side.runs}` : '',
+      side.runs ? ` held in ${side.values.filter(sample => sample.value === 0).length} of ${side.runs}` : '',
       side.unknown ? `${side.runs ? ', ' : ' '}${side.unknown} unknown` : '',
     ];
   const parts = [usual(side, quantity)];
@@ -173,8 +173,8 @@ function judged(quantity: Quantity, main: Difference): HTMLElement[] {
   // With more than two sides, name the sides that differ.
   const series = quantity.sides.length > 2;
   const between = quantity.differences
-    .filter(one => series && rank(one) < 2)
-    .map(one => `${one.word === word ? '' : `${one.word} `}${one.from} to ${one.to}`);
+    .filter(difference => series && rank(difference) < 2)
+    .map(difference => `${difference.word === word ? '' : `${difference.word} `}${difference.from} to ${difference.to}`);
   const more = word === 'too few runs' && main.more_runs ? `${main.more_runs} more runs per side needed` : '';
   const within = main.within === null ? '' : `within ${unit(main.within, quantity)}`;
   const size =
@@ -239,16 +239,16 @@ function verdicts(runs: { id: number; verdict: string }[]) {
 // Renders what fails on each side.
 function failures(comparison: Comparison): HTMLElement {
   const several = comparison.experiments.length + comparison.not_compared.length > 1;
-  const item = (one: Failure) =>
+  const item = (failure: Failure) =>
     h(
       'li',
-      { class: one.fails_run && 'fails' },
-      h('strong', {}, `${one.fails_run ? 'Failed' : 'Reported'} in ${one.runs.length} of ${one.of}: `),
-      one.text,
-      h('small', {}, several && ` ${one.experiment}`, ...which(one.runs)),
+      { class: failure.fails_run && 'fails' },
+      h('strong', {}, `${failure.fails_run ? 'Failed' : 'Reported'} in ${failure.runs.length} of ${failure.of}: `),
+      failure.text,
+      h('small', {}, several && ` ${failure.experiment}`, ...which(failure.runs)),
     );
   const boxes = comparison.sides.map(({ side, argument }) => {
-    const own = comparison.failures.filter(one => one.side === side);
+    const own = comparison.failures.filter(failure => failure.side === side);
     const head = own.length ? count(own.length, 'failure') : 'no failure found';
     return h('div', {}, h('h2', {}, h('b', { class: tint(side) }, argument), `: ${head}`), h('ul', {}, ...own.map(item)));
   });
@@ -256,7 +256,7 @@ function failures(comparison: Comparison): HTMLElement {
 }
 
 const importance = (quantity: Quantity) => rank(telling(quantity) ?? { word: '' });
-const best = (one: Experiment) => Math.min(...one.quantities.map(importance));
+const best = (experiment: Experiment) => Math.min(...experiment.quantities.map(importance));
 
 function experiment(one: Experiment, comparison: Comparison): HTMLElement {
   const single = comparison.sides.length === 1;
@@ -277,7 +277,7 @@ function experiment(one: Experiment, comparison: Comparison): HTMLElement {
   const rows = compared.filter(quantity => !isConstant(quantity)).sort((a, b) => importance(a) - importance(b));
   const same = compared.filter(isConstant).map(quantity => {
     const { title, expectation, sides } = quantity;
-    const value = sides.flatMap(side => side.values).find(one => one.value !== null)?.value;
+    const value = sides.flatMap(side => side.values).find(sample => sample.value !== null)?.value;
     if (expectation) return `“${title}” ${value ? 'did not hold' : 'held'}`;
     return `“${title}”: ${value === undefined || value === null ? 'not in time' : unit(value, quantity)}`;
   });
@@ -294,7 +294,7 @@ function experiment(one: Experiment, comparison: Comparison): HTMLElement {
 
 // Returns the differences to count for a quantity: all significant ones, or else the most important one.
 const counted = (quantity: Quantity) => {
-  const changed = quantity.differences.filter(one => rank(one) < 2);
+  const changed = quantity.differences.filter(difference => rank(difference) < 2);
   return changed.length ? changed : [telling(quantity)];
 };
 
@@ -305,7 +305,7 @@ function changes(comparison: Comparison, word: string): HTMLElement[] {
       counted(quantity).flatMap(main => {
         if (main?.word !== word) return [];
         const [from, to] = [main.from, main.to].map(name => {
-          const side = quantity.sides.find(one => one.side === name)!;
+          const side = quantity.sides.find(side => side.side === name)!;
           const text = quantity.expectation ? summary(side, quantity)[0] : usual(side, quantity) || 'not in time';
           return h('b', { class: tint(name) }, String(text).trim());
         });
@@ -330,24 +330,24 @@ function changes(comparison: Comparison, word: string): HTMLElement[] {
 
 export function showComparison(comparison: Comparison, into: HTMLElement) {
   useZones(comparison.sides.map(side => side.side));
-  const quantities = comparison.experiments.flatMap(one => one.quantities);
-  const all = quantities.filter(one => !isConstant(one)).flatMap(counted);
-  const many = (word: string) => all.filter(one => one?.word === word).length;
+  const quantities = comparison.experiments.flatMap(experiment => experiment.quantities);
+  const all = quantities.filter(quantity => !isConstant(quantity)).flatMap(counted);
+  const many = (word: string) => all.filter(difference => difference?.word === word).length;
   const regressions = many('regression'),
     improvements = many('improvement');
   const names = comparison.sides.map(side => side.argument);
   const single = names.length === 1;
-  const runs = comparison.experiments.flatMap(one => one.sides.flatMap(side => side.runs));
+  const runs = comparison.experiments.flatMap(experiment => experiment.sides.flatMap(side => side.runs));
   const passed = runs.filter(run => run.verdict === 'passed').length;
   // A run that abort_if or a guard ended is not measured, but counts as not passed.
   const tried = runs.length + comparison.ended_by_limit;
-  const last = comparison.failures.filter(one => one.side === comparison.sides.at(-1)!.side);
+  const last = comparison.failures.filter(failure => failure.side === comparison.sides.at(-1)!.side);
   const problems = [last.length && count(last.length, 'failure'), regressions && count(regressions, 'regression')].filter(Boolean);
   const answers: [unknown, string][] = [
     [single, `${passed} of ${tried} passed`],
     [problems.length, problems.join(', ')],
     [!comparison.experiments.length, 'nothing to compare'],
-    [quantities.every(one => one.differences.every(({ more_runs }) => more_runs)), 'too few runs'],
+    [quantities.every(quantity => quantity.differences.every(({ more_runs }) => more_runs)), 'too few runs'],
     [comparison.doubts.length, 'not all could be compared'],
     [improvements, 'better'],
     [many('same') === all.length, 'the same'],
@@ -399,7 +399,7 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
         'section',
         {},
         h('h2', {}, single ? 'Excluded' : 'Not compared'),
-        h('ul', {}, ...comparison.not_compared.map(one => h('li', {}, `${one.title}: ${one.why}.`))),
+        h('ul', {}, ...comparison.not_compared.map(skipped => h('li', {}, `${skipped.title}: ${skipped.why}.`))),
       )) ||
       '',
     h('footer', {}, `Made by zonequake ${comparison.zonequake_version}. This file needs no network and sends nothing.`),

@@ -12,8 +12,8 @@ export function done(run: Run): Rich[] {
   const merged = together(faults, [...run.nodes.keys()]);
   const same = (a: Fault, b: Fault) =>
     Math.abs(a.from - b.from) < 1 && Math.abs(a.until - b.until) < 1 && a.hit.join() === b.hit.join();
-  const cut = merged.find(one => one.kind === 'drop' && isWhole(one) && !areApart(one));
-  const killed = cut && merged.find(one => one.what === 'kill' && same(one, cut));
+  const cut = merged.find(fault => fault.kind === 'drop' && isWhole(fault) && !areApart(fault));
+  const killed = cut && merged.find(fault => fault.what === 'kill' && same(fault, cut));
   if (cut && killed && merged.length === 2) {
     const down = ' was down: all its processes were killed and all its packets were dropped.';
     return [asProven(run, [cut, killed], [`For ${lasted(run, cut)}, `, ...whom(run, cut), down])];
@@ -34,7 +34,7 @@ function asProven(run: Run, faults: Fault[], [first, ...rest]: Rich): Rich {
 function nothing({ planned, verdict, document }: Run): string {
   const goesOn = verdict === 'running';
   // The timeline draws only faults between nodes.
-  if (document.report.proofs.some(one => one.status !== 'not-injected')) return document.report.injected;
+  if (document.report.proofs.some(proof => proof.status !== 'not-injected')) return document.report.injected;
   if (!document.plan) {
     if (document.run.fault_mono_ns !== null) return 'The run’s faults were not recorded.';
     return goesOn ? 'Nothing is planned yet.' : 'No fault was injected: the run ended before it had a plan.';
@@ -84,11 +84,11 @@ function describe(run: Run, fault: Fault): Rich {
     const [from, to] = fault.reversed ? [others, who] : [who, others];
     // The reverse direction may have its own fault, with another duration.
     const shut = run.faults.some(
-      one =>
-        (one.kind === 'drop' || one.kind === 'reject') &&
-        one.reversed !== fault.reversed &&
-        one.hit.join() === fault.hit.join() &&
-        overlaps(one, fault),
+      other =>
+        (other.kind === 'drop' || other.kind === 'reject') &&
+        other.reversed !== fault.reversed &&
+        other.hit.join() === fault.hit.join() &&
+        overlaps(other, fault),
     );
     const back = shut ? '' : '; the reverse direction was open';
     return [time, 'nothing that ', ...from, ' sent reached ', ...to, `${what}${now}${refused}${back}.`];

@@ -20,19 +20,19 @@ function bar(used: number): HTMLElement {
 }
 
 function line(run: Run, result: Expectation, open: boolean): HTMLElement {
-  const one = run.document.verdicts.find(({ expectation }) => expectation === result.expectation)!;
-  const [mark, meaning] = kMarks[one.verdict] ?? ['·', one.verdict];
+  const verdict = run.document.verdicts.find(({ expectation }) => expectation === result.expectation)!;
+  const [mark, meaning] = kMarks[verdict.verdict] ?? ['·', verdict.verdict];
   const { measured: said, bound: limit, used } = result;
-  const phase = run.document.phases.find(({ name }) => name === one.during);
+  const phase = run.document.phases.find(({ name }) => name === verdict.during);
   const began = phase?.from_mono_ns ? run.seconds(phase.from_mono_ns) : 0;
   const label = {
     refuted: 'Did not hold: ',
     inconclusive: 'Inconclusive: ',
     'known-deviation': 'Known deviation: ',
-  }[one.verdict];
+  }[verdict.verdict];
   return h(
     'li',
-    { class: one.verdict },
+    { class: verdict.verdict },
     h(
       'details',
       { open },
@@ -53,11 +53,11 @@ function line(run: Run, result: Expectation, open: boolean): HTMLElement {
       h(
         'div',
         { class: 'more' },
-        one.quote && h('p', {}, 'The documentation says:'),
-        one.quote && h('blockquote', {}, one.quote),
-        h('p', {}, 'Checked: ', h('code', {}, one.definition), one.during && ` during “${one.during}”`),
-        h('p', {}, 'Observed: ', one.evidence, ' ', h('code', {}, result.code)),
-        began < -0.05 && h('p', {}, `Times with + count from the start of “${one.during}”, ${run.when(began)}.`),
+        verdict.quote && h('p', {}, 'The documentation says:'),
+        verdict.quote && h('blockquote', {}, verdict.quote),
+        h('p', {}, 'Checked: ', h('code', {}, verdict.definition), verdict.during && ` during “${verdict.during}”`),
+        h('p', {}, 'Observed: ', verdict.evidence, ' ', h('code', {}, result.code)),
+        began < -0.05 && h('p', {}, `Times with + count from the start of “${verdict.during}”, ${run.when(began)}.`),
       ),
     ),
   );
@@ -67,7 +67,7 @@ export function expectations(run: Run): HTMLElement {
   const rank = ['refuted', 'inconclusive', 'known-deviation'];
   const order = ({ verdict }: Expectation) => (rank.includes(verdict) ? rank.indexOf(verdict) : rank.length);
   const sorted = [...run.document.report.expectations].sort((a, b) => order(a) - order(b));
-  const timed = sorted.some(one => one.used !== null);
+  const timed = sorted.some(result => result.used !== null);
   return h(
     'section',
     { 'aria-labelledby': 'h-pred' },
@@ -79,7 +79,7 @@ export function expectations(run: Run): HTMLElement {
       h('span', { class: 'tip' }, 'Expand a row for its condition and evidence.'),
     ),
     sorted.length
-      ? h('ul', { class: 'pred' }, ...sorted.map((one, i) => line(run, one, i === 0 && one.verdict === 'refuted')))
+      ? h('ul', { class: 'pred' }, ...sorted.map((result, i) => line(run, result, i === 0 && result.verdict === 'refuted')))
       : h('p', {}, 'Nothing was judged.'),
   );
 }

@@ -44,7 +44,7 @@ export interface Exploration {
   not_covered: string[];
 }
 
-const isDefect = (one: Finding) => ['proven', 'confirmed', 'without-fault'].includes(one.status) && !one.documented;
+const isDefect = (finding: Finding) => ['proven', 'confirmed', 'without-fault'].includes(finding.status) && !finding.documented;
 const codes = (names: string[]) => names.flatMap((name, i) => [i ? ', ' : '', h('code', {}, name)]);
 
 function reproducer({ trial, title, steps, k, n, low, high, file, text }: NonNullable<Finding['reproducer']>, search: string) {
@@ -86,13 +86,13 @@ function finding(one: Finding, index: number, search: string): HTMLElement {
 
 function coverage({ coverage: { shapes, kinds, cells }, findings }: Exploration): HTMLElement {
   const cell = (shape: string, kind: string) => {
-    const found = cells.find(one => one.shape === shape && one.kind === kind);
+    const found = cells.find(coverage => coverage.shape === shape && coverage.kind === kind);
     if (!found) return h('td', { 'aria-label': 'does not apply' });
     if (!found.trials) return h('td', { class: 'untried' }, 'not tried');
-    const seen = findings.filter(one => found.signatures.includes(one.signature));
-    const links = seen.flatMap(one => {
-      const n = findings.indexOf(one) + 1;
-      return [' ', h('a', { href: `#finding-${n}`, title: one.signature }, `#${n}`)];
+    const seen = findings.filter(finding => found.signatures.includes(finding.signature));
+    const links = seen.flatMap(finding => {
+      const n = findings.indexOf(finding) + 1;
+      return [' ', h('a', { href: `#finding-${n}`, title: finding.signature }, `#${n}`)];
     });
     return h('td', { class: seen.some(isDefect) ? 'found' : 'tried' }, number(found.trials), ...links);
   };
@@ -109,7 +109,7 @@ function coverage({ coverage: { shapes, kinds, cells }, findings }: Exploration)
 export function showExploration(data: Exploration, into: HTMLElement) {
   const { findings } = data;
   const defects = findings.filter(isDefect).length;
-  const documented = findings.filter(one => one.documented).length;
+  const documented = findings.filter(finding => finding.documented).length;
   const open = findings.length - defects - documented;
   const counts = [findings.length && count(findings.length, 'finding'), documented && `${documented} documented`, open && `${open} not confirmed`];
   const nothing = data.coverage.cells.some(cell => cell.trials) ? 'nothing found' : 'no fault tried';

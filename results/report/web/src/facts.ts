@@ -18,7 +18,7 @@ function roles(run: Run, ending: string): Role[] {
   const found: Role[] = [];
   for (const signal of run.signals.filter(name => name.endsWith(ending)))
     for (const { labels, line } of run.series(signal)) {
-      let role = found.find(one => one.signal === signal && one.system === labels.system);
+      let role = found.find(role => role.signal === signal && role.system === labels.system);
       if (!role) found.push((role = { signal, system: labels.system ?? '', nodes: [] }));
       role.nodes.push({ node: labels.node ?? '', line });
     }
@@ -30,7 +30,7 @@ function roles(run: Run, ending: string): Role[] {
 export const leaders = once((run: Run) => {
   const all = roles(run, '.leads');
   // A master that is also a scheduler has both signals, so keep one role per system.
-  return all.filter((one, i) => all.findIndex(other => other.system === one.system) === i);
+  return all.filter((role, i) => all.findIndex(other => other.system === role.system) === i);
 });
 export const accepting = once((run: Run) => roles(run, '.accepts').filter(role => role.signal !== 'launch.accepts'));
 export const serving = once((run: Run) => roles(run, '.serves').filter(role => role.signal !== 'component.serves'));
@@ -41,8 +41,8 @@ export const unreachable = once((run: Run): NodeLine[] => {
   const reported = run.signals.includes('member.unreachable');
   const views = run.series(reported ? 'member.unreachable' : 'member.state');
   const unaffected = views.filter(view => has(run.spared, view.labels.seen_by));
-  const members = groupBy(unaffected.length ? unaffected : views, one => one.labels.node);
-  return [...members].map(([node, all]) => ({ node, line: agreed(all.map(one => one.line), reported) }));
+  const members = groupBy(unaffected.length ? unaffected : views, series => series.labels.node);
+  return [...members].map(([node, all]) => ({ node, line: agreed(all.map(series => series.line), reported) }));
 });
 
 // Combines the observers' views. The result is 1 only if all observers with data agree, as in expectations.
@@ -86,7 +86,7 @@ export const unseen = (run: Run, line: Line) =>
   [
     { from: run.start, until: Math.min(line.t[0] ?? run.end, run.end) },
     ...line.spans(Number.isNaN, run.start, run.end),
-  ].filter(one => length(one) > 1);
+  ].filter(stretch => length(stretch) > 1);
 
 export interface Overlap extends Span {
   role: Role;
@@ -96,14 +96,14 @@ export interface Overlap extends Span {
 
 // Returns the time ranges in which several nodes claim to be the leader.
 export function overlaps(role: Role, until: number): Overlap[] {
-  const lines = role.nodes.map(one => one.line);
+  const lines = role.nodes.map(member => member.line);
   return count(lines, 'above')
     .spans(n => n > 1, -Infinity, until)
     .map(span => {
-      const both = role.nodes.filter(one => one.line.at(span.from) > 0);
+      const both = role.nodes.filter(member => member.line.at(span.from) > 0);
       // The new leader may have started right after its last sample as a follower.
       const began = Math.max(...both.map(({ line }) => line.seen[line.index(span.from) - 1] ?? -Infinity));
-      return { ...span, role, nodes: both.map(one => one.node), most: span.until - Math.min(began, span.from) };
+      return { ...span, role, nodes: both.map(member => member.node), most: span.until - Math.min(began, span.from) };
     });
 }
 
@@ -115,7 +115,7 @@ export function replicas(run: Run): number {
 
 // Returns the nodes whose value at that time passes the test.
 export const nodesWhere = (lines: NodeLine[], time: number, test: (value: number) => boolean) =>
-  lines.filter(one => test(one.line.at(time))).map(one => one.node);
+  lines.filter(member => test(member.line.at(time))).map(member => member.node);
 
 // Returns whether the node led the first system just before that time.
 export const ledBefore = (run: Run, node: string, time: number) =>
@@ -125,5 +125,5 @@ export const ledBefore = (run: Run, node: string, time: number) =>
 export function leadersAt(role: Role, time: number): string {
   const now = nodesWhere(role.nodes, time, v => v > 0);
   if (now.length) return list(now).join('');
-  return role.nodes.some(one => Number.isNaN(one.line.at(time))) ? 'unknown' : 'none';
+  return role.nodes.some(member => Number.isNaN(member.line.at(time))) ? 'unknown' : 'none';
 }

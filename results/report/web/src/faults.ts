@@ -198,12 +198,12 @@ export function together(faults: Fault[], nodes: string[], apart = 1): Fault[] {
   const merged: Fault[] = [];
   for (const fault of faults) {
     const same = merged.find(
-      one =>
-        one.kind === 'process' &&
+      other =>
+        other.kind === 'process' &&
         fault.kind === 'process' &&
-        one.what === fault.what &&
-        Math.abs(one.from - fault.from) < 1 &&
-        Math.abs(one.until - fault.until) < apart,
+        other.what === fault.what &&
+        Math.abs(other.from - fault.from) < 1 &&
+        Math.abs(other.until - fault.until) < apart,
     );
     if (same)
       Object.assign(same, {

@@ -29,15 +29,15 @@ export const entry = (day: GameDay, { verdict, run, title }: GameDay['experiment
 ];
 
 export function showGameDay(day: GameDay, into: HTMLElement) {
-  const failed = day.experiments.filter(one => one.verdict === 'failed').length;
-  const experiments = day.experiments.map(one =>
+  const failed = day.experiments.filter(experiment => experiment.verdict === 'failed').length;
+  const experiments = day.experiments.map(experiment =>
     h(
       'li',
       {},
-      ...entry(day, one),
-      one.hypothesis && h('p', { class: 'hint' }, `Expected: ${one.hypothesis}`),
-      ...(one.refuted.length ? one.refuted : [one.reason]).map(text => text && h('p', {}, text)),
-      ...one.known_deviations.map(text => h('p', {}, `Known deviation: ${text}`)),
+      ...entry(day, experiment),
+      experiment.hypothesis && h('p', { class: 'hint' }, `Expected: ${experiment.hypothesis}`),
+      ...(experiment.refuted.length ? experiment.refuted : [experiment.reason]).map(text => text && h('p', {}, text)),
+      ...experiment.known_deviations.map(text => h('p', {}, `Known deviation: ${text}`)),
     ),
   );
   showPage(

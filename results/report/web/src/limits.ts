@@ -41,7 +41,7 @@ const letter = (index: number) => String.fromCharCode(65 + index);
 
 // Horizontal positions are percentages, so that the texts keep their size at any width.
 function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement {
-  const { place, ticks } = logAxis([...points, ...guide].map(one => one.value));
+  const { place, ticks } = logAxis([...points, ...guide].map(rung => rung.value));
   const x = (value: number) => `${place(value)}%`;
   const y = ({ served, failed }: Ladder['points'][0]) =>
     served + failed ? kNone + ((kAll - kNone) * served) / (served + failed) : kUndecided;
@@ -61,11 +61,11 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
     ...ticks.flatMap(tick => [upright(tick, ''), s('text', { x: x(tick), y: kAxis + 15 }, number(tick))]),
     s('text', { x: '50%', y: kAxis + 35 }, `${unit === 'ms' ? 'RTT' : name} in ${unit} (log scale)`),
     ...guide.flatMap(({ value }, i) => [upright(value, 'guide'), s('text', { x: x(value), y: 14 }, letter(i))]),
-    ...points.map(one =>
+    ...points.map(rung =>
       s(
         'circle',
-        { class: one.failed ? 'fails' : one.served ? 'serves' : '', cx: x(one.value), cy: y(one), r: 5 },
-        s('title', {}, `${number(one.value)} ${unit}: ${one.served} served, ${one.failed} failed, ${one.undecided} undecided`),
+        { class: rung.failed ? 'fails' : rung.served ? 'serves' : '', cx: x(rung.value), cy: y(rung), r: 5 },
+        s('title', {}, `${number(rung.value)} ${unit}: ${rung.served} served, ${rung.failed} failed, ${rung.undecided} undecided`),
       ),
     ),
   );

@@ -47,7 +47,7 @@ function zones(run: Run): HTMLElement {
 }
 
 function progress(run: Run): HTMLElement {
-  const phase = run.document.phases.findLast(one => one.from_mono_ns !== null);
+  const phase = run.document.phases.findLast(phase => phase.from_mono_ns !== null);
   if (!phase) return h('b', { class: 'score' }, 'preparing');
   const max = (phase.planned_until_ns - phase.planned_from_ns) / 1e9;
   const value = Math.min(max, Math.ceil(run.end - run.seconds(phase.from_mono_ns!)));
@@ -74,7 +74,7 @@ function runView(run: Run, live: Live): HTMLElement {
     ),
     h('h1', {}, record.title),
     goesOn && zones(run),
-    ...[...problems.slice(-3), ...(goesOn ? [] : report.violations.map(one => one.text))].map(text => text && h('p', { class: 'warning' }, text)),
+    ...[...problems.slice(-3), ...(goesOn ? [] : report.violations.map(violation => violation.text))].map(text => text && h('p', { class: 'warning' }, text)),
     h('ul', { class: 'standings' }, ...standings.map(item)),
   );
 }
@@ -83,7 +83,7 @@ function render(live: Live, into: HTMLElement) {
   const { day } = live;
   const links = () => [...into.querySelectorAll('a')];
   const focused = links().findIndex(link => link === document.activeElement);
-  const agenda = day && h('p', { class: 'tally' }, h('a', { href: day.page }, h('b', {}, `${day.title}: ${day.end}`)), ...day.experiments.map(one => h('span', {}, ...entry(day, one))));
+  const agenda = day && h('p', { class: 'tally' }, h('a', { href: day.page }, h('b', {}, `${day.title}: ${day.end}`)), ...day.experiments.map(experiment => h('span', {}, ...entry(day, experiment))));
   // The timeline has no height until it is drawn, which would reset the scroll position.
   into.style.minHeight = `${into.offsetHeight}px`;
   into.replaceChildren(agenda ?? '', day?.reason ? h('p', { class: 'warning' }, day.reason) : '');

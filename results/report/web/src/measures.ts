@@ -10,7 +10,7 @@ import { list, number, span } from './words';
 
 export function writes(run: Run): Sentence | undefined {
   const counters = (signal: string, nodes: string[]) =>
-    run.series(signal, labels => has(nodes, labels.node)).map(one => one.line.known);
+    run.series(signal, labels => has(nodes, labels.node)).map(series => series.line.known);
   const all = [...run.nodes.keys()];
   const { spared } = run;
   const acknowledged = sum(counters('write.acknowledged', spared));
@@ -69,12 +69,12 @@ export function network(run: Run): Sentence | undefined {
 
 export function ownService(run: Run): Sentence | undefined {
   const bad = ownSignals(run)
-    .filter(one => one.yesOrNo)
-    .map(one => ({ ...one, spans: one.line.spans(v => v === 0, run.start, run.end) }))
-    .filter(one => one.spans.length);
+    .filter(own => own.yesOrNo)
+    .map(own => ({ ...own, spans: own.line.spans(v => v === 0, run.start, run.end) }))
+    .filter(check => check.spans.length);
   if (!bad.length) return;
-  const all = bad.flatMap(one => one.spans).sort((a, b) => a.from - b.from);
-  const names = bad.length > 4 ? `${bad.length} signals` : list(bad.map(one => one.name)).join('');
+  const all = bad.flatMap(check => check.spans).sort((a, b) => a.from - b.from);
+  const names = bad.length > 4 ? `${bad.length} signals` : list(bad.map(check => check.name)).join('');
   return {
     at: all[0].from,
     weight: 85,
@@ -90,7 +90,7 @@ export function ownService(run: Run): Sentence | undefined {
 // range.
 export function ownSignalRows(run: Run): string[][] {
   const times = (spans: Span[]) => {
-    const first = spans.slice(0, 5).map(one => `${run.when(one.from)} for ${span(length(one))}`);
+    const first = spans.slice(0, 5).map(stretch => `${run.when(stretch.from)} for ${span(length(stretch))}`);
     return [...first, ...(spans.length > 5 ? [`${spans.length - 5} more times`] : [])].join('; ') || 'never';
   };
   return ownSignals(run).flatMap(({ name, line, yesOrNo }) => {

@@ -63,11 +63,11 @@ export class Run {
     this.late = faults[0]?.from ?? 0;
     for (const node of document.nodes) this.nodes.set(node.name, node);
     this.zones = [...new Set(document.nodes.map(node => node.zone))];
-    for (const one of document.series) {
-      const known = this.bySignal.get(one.signal);
-      const series = new Series(one, this.late);
+    for (const recorded of document.series) {
+      const known = this.bySignal.get(recorded.signal);
+      const series = new Series(recorded, this.late);
       if (known) known.push(series);
-      else this.bySignal.set(one.signal, [series]);
+      else this.bySignal.set(recorded.signal, [series]);
     }
     this.start = this.seconds(Math.min(...times));
     this.end = Math.max(this.start + 1, this.seconds(Math.max(...times)));
@@ -108,7 +108,7 @@ export class Run {
     return [...this.bySignal.keys()];
   }
   series(signal: string, test: (labels: Record<string, string>) => boolean = () => true): Series[] {
-    return (this.bySignal.get(signal) ?? []).filter(one => test(one.labels));
+    return (this.bySignal.get(signal) ?? []).filter(series => test(series.labels));
   }
 
   // Returns whether a fault was in force during `when`, or up to `late` seconds before.
@@ -198,7 +198,7 @@ export class Run {
     if (!line) {
       const wanted = new Set(nodes);
       const own = this.series('app.answers', labels => wanted.has(labels.node));
-      line = sum(own.map(one => one.line.mortal));
+      line = sum(own.map(series => series.line.mortal));
       this.answers.set(key, line);
     }
     return line;

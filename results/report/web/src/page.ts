@@ -13,7 +13,7 @@ import { Timeline } from './timeline';
 import { witness } from './witness';
 import { span } from './words';
 
-function header(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLElement {
+function header(run: Run, show: (sentence: Sentence) => HTMLElement | string): HTMLElement {
   const record = run.document.run;
   const started = new Date(record.started_wall_ns / 1e6);
   const day = started.toLocaleString('en-GB', {
@@ -62,7 +62,7 @@ function header(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLEl
           h(
             'ol',
             { class: 'story' },
-            ...sentences.map(one => h('li', { class: one.bad ? 'bad' : '' }, ...rich(one.text), ' ', show(one))),
+            ...sentences.map(sentence => h('li', { class: sentence.bad ? 'bad' : '' }, ...rich(sentence.text), ' ', show(sentence))),
           ),
       ),
       proof(run),
@@ -70,23 +70,23 @@ function header(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLEl
   );
 }
 
-function violations(run: Run, show: (one: Sentence) => HTMLElement | string): HTMLElement | string {
+function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string): HTMLElement | string {
   const { violations: found, invariants_held: held } = run.document.report;
   const lead = `${found.length ? 'Invariants that held' : 'No invariant violations'}${run.isOpen ? ' up to the end of the record' : ''}: `;
   const rest = held.length ? h('p', { class: 'hint look' }, h('b', {}, lead), `${held.join(', ')}.`) : '';
   if (!found.length) return rest;
-  const fails = (one: Violation) => one.class === 'safety' && !one.documented;
-  const item = (one: Violation) => {
-    const look = { from: run.seconds(one.from_mono_ns) - 3, until: run.seconds(one.until_mono_ns) + 3 };
+  const fails = (violation: Violation) => violation.class === 'safety' && !violation.documented;
+  const item = (violation: Violation) => {
+    const look = { from: run.seconds(violation.from_mono_ns) - 3, until: run.seconds(violation.until_mono_ns) + 3 };
     return h(
       'li',
       {},
-      `${one.text}. `,
-      fails(one) && run.document.run.verdict === 'failed' && h('strong', {}, 'This fails the run. '),
-      h('span', { class: 'hint' }, one.system && `${one.system} · `, `${one.class} · `, h('code', {}, one.code), ' '),
-      show({ at: look.from, weight: 0, text: [one.text], look }),
-      one.documented && h('p', {}, h('b', {}, 'Documented: '), one.documented),
-      witness(one.witness, -run.seconds(0) * 1e9),
+      `${violation.text}. `,
+      fails(violation) && run.document.run.verdict === 'failed' && h('strong', {}, 'This fails the run. '),
+      h('span', { class: 'hint' }, violation.system && `${violation.system} · `, `${violation.class} · `, h('code', {}, violation.code), ' '),
+      show({ at: look.from, weight: 0, text: [violation.text], look }),
+      violation.documented && h('p', {}, h('b', {}, 'Documented: '), violation.documented),
+      witness(violation.witness, -run.seconds(0) * 1e9),
     );
   };
   return h(
@@ -193,15 +193,15 @@ export function showRun(run: Run, into: HTMLElement) {
   const { run: record } = run.document;
   document.title = `${run.verdict}: ${record.title} (${[record.caveat, `run ${record.id}`].filter(Boolean).join(', ')})`;
   const timeline = new Timeline(run, moments(run));
-  const show = (one: Sentence) => {
-    if (!one.look) return '';
+  const show = (sentence: Sentence) => {
+    if (!sentence.look) return '';
     const button = h(
       'button',
-      { type: 'button', class: 'see', 'aria-label': `Show this in the timeline: ${plain(one.text)}` },
+      { type: 'button', class: 'see', 'aria-label': `Show this in the timeline: ${plain(sentence.text)}` },
       'show',
     );
     button.onclick = () => {
-      timeline.show(one.look!);
+      timeline.show(sentence.look!);
       const still = matchMedia('(prefers-reduced-motion: reduce)').matches;
       timeline.element.scrollIntoView({ behavior: still ? 'auto' : 'smooth', block: 'start' });
     };

@@ -36,7 +36,7 @@ export class Pen {
   label(span: Span, y: number, words: string[], style: string) {
     if (!this.visible(span)) return;
     const [a, b] = this.px(span);
-    const fits = words.find(one => b - a > wide(one, true) + 7);
+    const fits = words.find(text => b - a > wide(text, true) + 7);
     if (fits) this.text(a + 4, y, fits, style);
   }
   text(x: number, y: number, words: string, style = '', anchor?: string) {

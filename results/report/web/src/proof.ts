@@ -11,13 +11,13 @@ const sum = <T>(items: T[], value: (item: T) => number) => items.reduce((total, 
 // Returns whether the report model has proven all of the experiment's faults that make up this drawn fault.
 export function isProven(run: Run, fault: Fault): boolean {
   const slack = 0.02; // seconds; faults that only touch do not overlap
-  const own = run.document.report.proofs.filter(one => {
-    if (one.from_mono_ns === null || one.until_mono_ns === null) return false;
-    const [from, until] = [run.seconds(one.from_mono_ns), run.seconds(one.until_mono_ns)];
+  const own = run.document.report.proofs.filter(proof => {
+    if (proof.from_mono_ns === null || proof.until_mono_ns === null) return false;
+    const [from, until] = [run.seconds(proof.from_mono_ns), run.seconds(proof.until_mono_ns)];
     const overlap = Math.abs(from - fault.from) < slack || (from < fault.until - slack && fault.from < until - slack);
-    return overlap && (fault.kind === 'process' ? one.processes && fault.hit.some(node => has(one.nodes, node)) : one.packets);
+    return overlap && (fault.kind === 'process' ? proof.processes && fault.hit.some(node => has(proof.nodes, node)) : proof.packets);
   });
-  return own.length > 0 && own.every(one => one.status === 'proven');
+  return own.length > 0 && own.every(proof => proof.status === 'proven');
 }
 
 // Returns whether these nodes were completely partitioned from all others by a proven fault.
@@ -37,10 +37,10 @@ const kStatus: Record<Proof['status'], [string, string]> = {
 
 export function points({ document: { report } }: Run): { style: string; what: string; detail: string }[] {
   const points = Object.entries(kStatus).flatMap(([status, [style, word]]) => {
-    const own = report.proofs.filter(one => one.status === status);
+    const own = report.proofs.filter(proof => proof.status === status);
     if (!own.length) return [];
-    const names = [...new Set(own.map(one => one.name))];
-    const codes = new Map(own.flatMap(one => one.findings).map(one => [one.code, `${one.text} [${one.code}]`]));
+    const names = [...new Set(own.map(proof => proof.name))];
+    const codes = new Map(own.flatMap(proof => proof.findings).map(finding => [finding.code, `${finding.text} [${finding.code}]`]));
     const what = `${word}: ${names.length > 3 ? some(own.length, 'fault') : names.join(', ')}`;
     return [{ style, what, detail: [...codes.values()].join('; ') }];
   });
@@ -65,7 +65,7 @@ function places(run: Run): Map<string, string> {
     const groups = groupBy(nodes, node => node.group);
     for (const node of nodes) {
       const alike = groups.get(node.group)!;
-      const name = alike.length > 2 ? `${alike[0].name} +${alike.length - 1}` : alike.map(one => one.name).join(' ');
+      const name = alike.length > 2 ? `${alike[0].name} +${alike.length - 1}` : alike.map(node => node.name).join(' ');
       names.set(node.name, groups.size === 1 ? zone : name);
     }
   }
@@ -127,7 +127,7 @@ export function pictures(run: Run, where = places(run)): Picture[] {
     if (before?.look === look && isDuring(stage) && isDuring(before.stages[0])) before.stages.push(stage);
     else found.push({ stages: [stage], look, between });
   }
-  const single = found.filter(one => isDuring(one.stages[0])).length === 1;
+  const single = found.filter(matrix => isDuring(matrix.stages[0])).length === 1;
   return found.map(({ stages, between }) => {
     if (!isDuring(stages[0])) return { title: upper(stages[0]), between };
     return { title: `During ${single ? `the ${run.noun}` : list(stages.map(phaseIn)).join('')}`, between };
@@ -182,21 +182,21 @@ function outliers(nodes: Node[], packets: (node: Node) => number): Node[] {
 
 export function nodeTable(run: Run): HTMLElement {
   const { evidence, nodes } = run.document;
-  const impairs = evidence.some(one => one.impaired_packets > 0);
-  const counters = groupBy(evidence, one => one.node);
-  const dropped = (node: Node) => sum(counters.get(node.name) ?? [], one => one.dropped_packets);
-  const impaired = (node: Node) => sum(counters.get(node.name) ?? [], one => one.impaired_packets);
+  const impairs = evidence.some(evidence => evidence.impaired_packets > 0);
+  const counters = groupBy(evidence, evidence => evidence.node);
+  const dropped = (node: Node) => sum(counters.get(node.name) ?? [], evidence => evidence.dropped_packets);
+  const impaired = (node: Node) => sum(counters.get(node.name) ?? [], evidence => evidence.impaired_packets);
   // Renders one node, or the totals of a zone.
   const row = (all: Node[]) => {
     const node = all.length === 1 && all[0];
     const states = groupBy(all, afterwards);
-    const clocks = all.filter(one => !one.agentless).map(one => one.clock_uncertainty_ns);
+    const clocks = all.filter(node => !node.agentless).map(node => node.clock_uncertainty_ns);
     return h(
       'tr',
       {},
       h('th', { scope: 'row', class: 't' + tint(all[0].zone) }, node ? node.name : count(all.length, 'node')),
       h('td', {}, all[0].zone),
-      h('td', {}, [...new Set(all.flatMap(one => one.roles.split(/, */)))].filter(Boolean).join(', ')),
+      h('td', {}, [...new Set(all.flatMap(node => node.roles.split(/, */)))].filter(Boolean).join(', ')),
       h('td', {}, node && node.addresses.split(/[ ,]+/)[0]),
       h('td', { class: 'num' }, number(sum(all, dropped))),
       impairs && h('td', { class: 'num' }, number(sum(all, impaired))),

@@ -75,10 +75,10 @@ function leading(run: Run): Section {
   const rows: Row[] = [];
   for (const role of leaders(run)) {
     const bars = stacked(
-      role.nodes.flatMap(({ node, line }) => line.spans(v => v > 0, run.start, run.end).map(one => ({ ...one, node }))),
+      role.nodes.flatMap(({ node, line }) => line.spans(v => v > 0, run.start, run.end).map(stretch => ({ ...stretch, node }))),
     );
     if (!bars.length) continue;
-    const both = hadTwo ? overlaps(role, run.end).filter(one => one.until > run.start) : [];
+    const both = hadTwo ? overlaps(role, run.end).filter(overlap => overlap.until > run.start) : [];
     rows.push({
       label: role.system,
       height: depth(bars) * (kBar + 1) + 3,
@@ -88,11 +88,11 @@ function leading(run: Run): Section {
           pen.bar(bar, top, kBar, `fill ${tint(run.zoneOf(bar.node))}`);
           pen.label(bar, top + kBaseline, [bar.node], 'inverse');
         }
-        for (const one of both) pen.bar(one, y, depth(bars) * (kBar + 1) + 1, 'outline bad');
+        for (const overlap of both) pen.bar(overlap, y, depth(bars) * (kBar + 1) + 1, 'outline bad');
       },
     });
     const whole = new Scale(wholeRun(run), 0, 1000);
-    const tiny = (one: Span) => whole.x(one.until) - whole.x(one.from) < 14;
+    const tiny = (stretch: Span) => whole.x(stretch.until) - whole.x(stretch.from) < 14;
     const magnified = rows.some(row => row.label === '');
     const worst = both.sort((a, b) => b.most - a.most)[0];
     if (worst && worst.from > run.start + 1 && tiny(worst) && !magnified) rows.push(magnifier(run, worst));
@@ -100,25 +100,25 @@ function leading(run: Run): Section {
   return { title: 'Leaders', hint: 'coloured by zone', rows };
 }
 
-function magnifier(run: Run, one: ReturnType<typeof overlaps>[0]): Row {
-  const two = `${many(one.nodes.length)} leaders`;
-  const long = `${two} for ${length(one) < one.most * 0.9 ? `about ${span(length(one))}, at most ${span(one.most)}` : span(length(one))}`;
+function magnifier(run: Run, overlap: ReturnType<typeof overlaps>[0]): Row {
+  const two = `${many(overlap.nodes.length)} leaders`;
+  const long = `${two} for ${length(overlap) < overlap.most * 0.9 ? `about ${span(length(overlap))}, at most ${span(overlap.most)}` : span(length(overlap))}`;
   return {
     label: '',
     height: 2 * (kBar + 2) + 18,
     draw(pen, y) {
       const { scale } = pen;
-      if (!pen.visible(one) || scale.x(one.until) - scale.x(one.from) > 16) return;
-      const x = scale.x(one.from),
+      if (!pen.visible(overlap) || scale.x(overlap.until) - scale.x(overlap.from) > 16) return;
+      const x = scale.x(overlap.from),
         width = Math.min(230, (scale.right - scale.left) * 0.5);
       const left = Math.min(Math.max(scale.left, x - width / 2), scale.right - width);
-      const around = Math.max(one.most, length(one)) * 2;
-      const close = new Scale([{ from: one.from - around, until: one.until + around, share: 1 }], left, left + width);
-      pen.draw(`M${x} ${y - 2}L${left} ${y + 9}H${left + width}L${scale.x(one.until)} ${y - 2}z`, 'wedge');
+      const around = Math.max(overlap.most, length(overlap)) * 2;
+      const close = new Scale([{ from: overlap.from - around, until: overlap.until + around, share: 1 }], left, left + width);
+      pen.draw(`M${x} ${y - 2}L${left} ${y + 9}H${left + width}L${scale.x(overlap.until)} ${y - 2}z`, 'wedge');
       const high = 2 * (kBar + 2) + 4;
       pen.draw(`M${left} ${y + 9}h${width}v${high}h${-width}z`, 'outline bad thin');
-      for (const [track, node] of one.nodes.entries()) {
-        const line = one.role.nodes.find(other => other.node === node)!.line;
+      for (const [track, node] of overlap.nodes.entries()) {
+        const line = overlap.role.nodes.find(other => other.node === node)!.line;
         for (const held of line.spans(v => v > 0, close.from, close.until)) {
           const a = close.x(held.from),
             b = close.x(held.until);
@@ -127,10 +127,10 @@ function magnifier(run: Run, one: ReturnType<typeof overlaps>[0]): Row {
           if (b - a > wide(node, true) + 7) pen.text(a + 4, top + kBaseline, node, 'inverse');
         }
       }
-      pen.draw(`M${close.x(one.from)} ${y + 9}H${close.x(one.until)}v${high}H${close.x(one.from)}z`, 'outline bad');
+      pen.draw(`M${close.x(overlap.from)} ${y + 9}H${close.x(overlap.until)}v${high}H${close.x(overlap.from)}z`, 'outline bad');
       const behind = scale.right - left - width - 6,
         before = left - 6;
-      const words = [long, `${two} ≤ ${span(one.most)}`, `both ≤ ${span(one.most)}`].find(
+      const words = [long, `${two} ≤ ${span(overlap.most)}`, `both ≤ ${span(overlap.most)}`].find(
         text => wide(text, true) < Math.max(behind, before),
       );
       if (!words) return;
@@ -158,11 +158,11 @@ function state(
     zone,
     height: kBar + 2,
     draw(pen, y) {
-      for (const one of good) pen.bar(one, y + 7.5, 3, `fill ${tint(zone)}`);
-      for (const one of wrong) {
-        const hit = isFaulty(one);
-        pen.bar(one, y + 1, kBar, hit ? `quiet ${tint(zone)}` : 'fill bad');
-        pen.label(one, y + 1 + kBaseline, words, hit ? 'in' : 'inverse');
+      for (const stretch of good) pen.bar(stretch, y + 7.5, 3, `fill ${tint(zone)}`);
+      for (const stretch of wrong) {
+        const hit = isFaulty(stretch);
+        pen.bar(stretch, y + 1, kBar, hit ? `quiet ${tint(zone)}` : 'fill bad');
+        pen.label(stretch, y + 1 + kBaseline, words, hit ? 'in' : 'inverse');
       }
     },
   };
@@ -172,7 +172,7 @@ function withGaps(run: Run, line: Line, row: Row): Row {
   const gaps = unseen(run, line);
   const draw = (pen: Pen, y: number) => {
     row.draw(pen, y);
-    for (const one of gaps) pen.label(one, y + 1 + kBaseline, ['no data'], 'soft');
+    for (const stretch of gaps) pen.label(stretch, y + 1 + kBaseline, ['no data'], 'soft');
   };
   return { ...row, draw };
 }
@@ -188,25 +188,25 @@ interface Member {
 // or healthy for a very different time than their zone's median.
 function byZone(run: Run, members: Member[], fine: (value: number) => boolean, words: string[]) {
   const isWrong = (value: number) => value === value && !fine(value);
-  const notFine = ({ line }: Member) => line.spans(fine, run.start, run.end).reduce((rest, one) => rest - length(one), run.end - run.start);
+  const notFine = ({ line }: Member) => line.spans(fine, run.start, run.end).reduce((rest, stretch) => rest - length(stretch), run.end - run.start);
   const rows: Row[] = [];
   const outliers: (Member & { loud: boolean; off: number })[] = [];
-  for (const [zone, all] of groupBy(members, one => one.zone)) {
-    const wrong = add(all.map(one => one.line), value => Number(isWrong(value)));
+  for (const [zone, all] of groupBy(members, member => member.zone)) {
+    const wrong = add(all.map(member => member.line), value => Number(isWrong(value)));
     const say = (most: number) => `${number(most)}/${number(all.length)}`;
     const row = band(`zone ${zone}`, [wrong], say, zone, all.length);
     const usual = median(all.map(notFine));
     if (row.most > 0) rows.push({ ...row, caption: say(row.most) });
-    for (const one of all) {
-      const loud = !one.line.spans(isWrong, run.start, run.end).every(one.isFaulty);
-      const off = Math.abs(notFine(one) - usual);
-      if (loud || off > Math.max(2, usual / 2)) outliers.push({ ...one, loud, off });
+    for (const member of all) {
+      const loud = !member.line.spans(isWrong, run.start, run.end).every(member.isFaulty);
+      const off = Math.abs(notFine(member) - usual);
+      if (loud || off > Math.max(2, usual / 2)) outliers.push({ ...member, loud, off });
     }
   }
   outliers.sort((a, b) => Number(b.loud) - Number(a.loud) || b.off - a.off);
   for (const { name, zone, line, isFaulty } of outliers.slice(0, kOutliers))
     rows.push(withGaps(run, line, state(run, name, zone, line, fine, words, isFaulty)));
-  const gaps = members.filter(one => unseen(run, one.line).length).length;
+  const gaps = members.filter(member => unseen(run, member.line).length).length;
   const hints = [
     rows.length ? 'the unhealthy share of each zone, and its peak' : gaps < members.length && `no problem on ${count(members.length - gaps, 'node')}`,
     outliers.length && `then ${outliers.length > kOutliers ? `${kOutliers} of ` : ''}${count(outliers.length, 'outlier')}`,
@@ -231,12 +231,12 @@ function states(
     return { title, ...byZone(run, members, fine, words) };
   }
   const unhealthy = (line: Line) => line.spans(v => v === v && !fine(v), run.start, run.end);
-  const wrong = lines.filter(one => unhealthy(one.line).length);
-  const known = lines.filter(one => !wrong.includes(one) && one.line.spans(fine, run.start, run.end).length);
+  const wrong = lines.filter(member => unhealthy(member.line).length);
+  const known = lines.filter(member => !wrong.includes(member) && member.line.spans(fine, run.start, run.end).length);
   const shown = wrong.slice(0, kMostRows);
   const more = wrong.length - shown.length;
-  const others = known.length > 6 ? `${known.length} nodes` : list(known.map(one => one.node)).join('');
-  const loud = shown.some(({ node, line }) => unhealthy(line).some(one => !run.isTouched(node, one, line, fine)));
+  const others = known.length > 6 ? `${known.length} nodes` : list(known.map(member => member.node)).join('');
+  const loud = shown.some(({ node, line }) => unhealthy(line).some(stretch => !run.isTouched(node, stretch, line, fine)));
   const gaps = known.some(({ line }) => unseen(run, line).length);
   const hint = [
     loud ? 'red: no fault affected the node at that time' : '',
@@ -257,10 +257,10 @@ function instances(run: Run): Section {
   const bars = run.series('app.answers').flatMap(({ labels, line }) =>
     line
       .spans(v => v > 0, run.start, run.end)
-      .map(one => ({
-        ...one,
+      .map(stretch => ({
+        ...stretch,
         zone: labels.zone ?? run.zoneOf(labels.node),
-        late: one.from > 0.01 && run.faults.length > 0,
+        late: stretch.from > 0.01 && run.faults.length > 0,
       })),
   );
   const rows = run.zones
@@ -315,7 +315,7 @@ function total(run: Run): Section {
           labelled = sum;
         }
       });
-      for (const one of none) pen.bar(one, y + 8, height - 8, 'fill bad');
+      for (const stretch of none) pen.bar(stretch, y + 8, height - 8, 'fill bad');
       pen.draw(`M${pen.scale.left} ${base - wanted * unit}H${pen.scale.right}`, 'requested');
       pen.text(pen.scale.left - 6, base - wanted * unit + 4, String(wanted), '', 'end');
     },
@@ -368,7 +368,7 @@ function network(run: Run): Section {
     const paths = run.series(signal, ({ from, to }) => signal === 'net.throughput_mbps' || run.isImpaired(from, to));
     const pairs = groupBy(paths, ({ labels }) => `${labels.from_zone} → ${labels.to_zone}`);
     for (const [pair, all] of [...pairs].slice(0, 6)) {
-      const row = band(pair, all.map(one => one.line), say);
+      const row = band(pair, all.map(series => series.line), say);
       if (row.most > 0) rows.push(row);
     }
   }
@@ -377,26 +377,26 @@ function network(run: Run): Section {
 
 // Returns a section for each signal that many nodes poll, and one for all others.
 function ownSections(run: Run): Section[] {
-  const signals = [...groupBy(ownSignals(run), one => one.signal).values()];
+  const signals = [...groupBy(ownSignals(run), own => own.signal).values()];
   const isWide = (all: OwnSignal[]) => run.isLarge && all.length > kMostRows;
   const zoned = signals.filter(isWide).map((all): Section => {
     const [{ signal, yesOrNo, late }] = all;
     if (yesOrNo) {
-      const members = all.map((one): Member => ({ ...one, isFaulty: when => run.isExplained(when, late) }));
+      const members = all.map((own): Member => ({ ...own, isFaulty: when => run.isExplained(when, late) }));
       return { title: signal, ...byZone(run, members, v => v > 0, ['unhealthy', '✗']) };
     }
-    const rows = [...groupBy(all, one => one.zone)].map(([zone, its]) => band(`zone ${zone}`, its.map(one => one.line), number, zone));
+    const rows = [...groupBy(all, own => own.zone)].map(([zone, its]) => band(`zone ${zone}`, its.map(own => own.line), number, zone));
     return { title: signal, hint: 'the range over each zone’s nodes', rows: rows.filter(row => row.most > -Infinity) };
   });
   return [own(run, signals.filter(all => !isWide(all)).flat()), ...zoned];
 }
 
 function own(run: Run, all: OwnSignal[]): Section {
-  const isBad = (one: (typeof all)[0]) =>
-    one.yesOrNo && one.line.spans(v => v === 0, run.start, run.end).length > 0;
+  const isBad = (own: (typeof all)[0]) =>
+    own.yesOrNo && own.line.spans(v => v === 0, run.start, run.end).length > 0;
   const more = Math.max(0, all.length - 2 * kMostRows);
   // If not all signals fit, the unhealthy ones come first.
-  const shown = more ? [...all.filter(isBad), ...all.filter(one => !isBad(one))].slice(0, -more) : all;
+  const shown = more ? [...all.filter(isBad), ...all.filter(own => !isBad(own))].slice(0, -more) : all;
   const rows = shown.flatMap(({ name, zone, line, yesOrNo, late }): Row[] => {
     if (!yesOrNo) {
       // A check without values gets no row here. Its health row shows the gaps in its data.
@@ -406,7 +406,7 @@ function own(run: Run, all: OwnSignal[]): Section {
     return [withGaps(run, line, state(run, name, zone, line, v => v > 0, ['unhealthy', '✗'], when => run.isExplained(when, late)))];
   });
   const loud = all.some(
-    one => one.yesOrNo && one.line.spans(v => v === 0, run.start, run.end).some(when => !run.isExplained(when, one.late)),
+    own => own.yesOrNo && own.line.spans(v => v === 0, run.start, run.end).some(when => !run.isExplained(when, own.late)),
   );
   const hints = [
     ...(loud ? ['red: unhealthy while no fault was in force'] : []),
@@ -466,10 +466,10 @@ export function readOut(run: Run, time: number): string[] {
 
 export const changes = (run: Run): number[] => {
   const lines = [...leaders(run), ...accepting(run)]
-    .flatMap(role => role.nodes.map(one => one.line))
+    .flatMap(role => role.nodes.map(member => member.line))
     .concat(
-      unreachable(run).map(one => one.line),
-      ownSignals(run).flatMap(one => (one.yesOrNo ? [one.line] : [])),
+      unreachable(run).map(member => member.line),
+      ownSignals(run).flatMap(own => (own.yesOrNo ? [own.line] : [])),
       run.answering([...run.nodes.keys()]),
     );
   const times = new Set<number>();

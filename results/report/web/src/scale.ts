@@ -36,16 +36,16 @@ export class Scale {
   }
   // Returns the x positions at which the scale changes.
   get breaks() {
-    return this.stretches.slice(1).map(one => one.left);
+    return this.stretches.slice(1).map(stretch => stretch.left);
   }
 
   x(time: number): number {
-    const one = this.stretches.find(part => time < part.until) ?? this.stretches.at(-1)!;
-    return one.left + ((time - one.from) / (one.until - one.from)) * (one.right - one.left);
+    const stretch = this.stretches.find(part => time < part.until) ?? this.stretches.at(-1)!;
+    return stretch.left + ((time - stretch.from) / (stretch.until - stretch.from)) * (stretch.right - stretch.left);
   }
   time(x: number): number {
-    const one = this.stretches.find(part => x < part.right) ?? this.stretches.at(-1)!;
-    return one.from + ((x - one.left) / (one.right - one.left)) * (one.until - one.from);
+    const stretch = this.stretches.find(part => x < part.right) ?? this.stretches.at(-1)!;
+    return stretch.from + ((x - stretch.left) / (stretch.right - stretch.left)) * (stretch.until - stretch.from);
   }
 
   // Returns the axis ticks. Labels count from the fault, or from the heal if they have a plus sign.
@@ -55,7 +55,7 @@ export class Scale {
     const apart = this.right - this.left < 500 ? 50 : 84; // pixels
     for (const part of this.stretches) {
       const perPixel = (part.until - part.from) / (part.right - part.left);
-      const step = kSteps.find(one => one / perPixel >= apart) ?? kSteps.at(-1)!;
+      const step = kSteps.find(size => size / perPixel >= apart) ?? kSteps.at(-1)!;
       for (const [zero, from, until] of healed
         ? [
             [0, part.from, Math.min(part.until, run.heal)],
@@ -103,7 +103,7 @@ export function wholeRun(run: Run): (Span & { share: number })[] {
     if (last && from < last.until + 30) last.until = Math.max(last.until, until);
     else if (until > from) close.push({ from, until });
   }
-  const seconds = (spans: Span[]) => spans.reduce((sum, one) => sum + one.until - one.from, 0);
+  const seconds = (spans: Span[]) => spans.reduce((sum, stretch) => sum + stretch.until - stretch.from, 0);
   if (close.length > 4 || all.until - all.from < 2.5 * seconds(close)) return [{ ...all, share: 1 }];
   const parts: (Span & { share: number })[] = [];
   const far = all.until - all.from - seconds(close);
@@ -112,9 +112,9 @@ export function wholeRun(run: Run): (Span & { share: number })[] {
     if (until - now > 0.5) parts.push({ from: now, until, share: share * (until - now) });
     now = Math.max(now, until);
   };
-  for (const one of close) {
-    put(one.from, 0.42 / far);
-    put(one.until, 0.58 / seconds(close));
+  for (const stretch of close) {
+    put(stretch.from, 0.42 / far);
+    put(stretch.until, 0.58 / seconds(close));
   }
   put(all.until, 0.42 / far);
   return parts;

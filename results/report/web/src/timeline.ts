@@ -176,9 +176,9 @@ export class Timeline {
       : 'Time since the start';
     this.element.querySelector('#scale')!.textContent =
       since + (scale.breaks.length ? '; the scale changes at each //' : '');
-    for (const one of this.buttons) {
-      const same = Math.abs(one.view.from - view.from) < 0.01 && Math.abs(one.view.until - view.until) < 0.01;
-      one.button.setAttribute('aria-pressed', String(same));
+    for (const zoom of this.buttons) {
+      const same = Math.abs(zoom.view.from - view.from) < 0.01 && Math.abs(zoom.view.until - view.until) < 0.01;
+      zoom.button.setAttribute('aria-pressed', String(same));
     }
     this.point(this.cursor);
   }
@@ -189,7 +189,7 @@ export class Timeline {
     const rank = { fault: 0, bad: 1, plain: 2 };
     const ends: [number, number][][] = [];
     const placed: { x: number; row: number; moment: Moment; text: number; left: boolean }[] = [];
-    const shown = this.moments.filter(one => one.at >= scale.from && one.at <= scale.until);
+    const shown = this.moments.filter(moment => moment.at >= scale.from && moment.at <= scale.until);
     for (const moment of shown.sort((a, b) => rank[a.kind] - rank[b.kind] || a.at - b.at)) {
       const x = scale.x(moment.at),
         width = wide(moment.label + ' ', moment.kind === 'bad') + wide(this.time(moment), true) + 10;

@@ -14,24 +14,24 @@ function spread(instants: number[]): Map<number, number> {
 
 const length = (ns: number) => (ns < 1e9 ? `${number(ns / 1e6)} ms` : span(ns / 1e9));
 // An operation with an unknown outcome can take effect after its timeout.
-const endOf = (one: WitnessOperation) => (one.outcome === 'unknown' ? null : one.end_mono_ns);
+const endOf = (operation: WitnessOperation) => (operation.outcome === 'unknown' ? null : operation.end_mono_ns);
 
 // Times are relative to `origin`, the zero of the timeline, or else to the first operation.
 export function witness(operations: WitnessOperation[], origin: number | null = null): HTMLElement | false {
   if (!operations.length) return false;
-  const places = spread(operations.flatMap(one => [one.start_mono_ns, endOf(one) ?? one.start_mono_ns]));
+  const places = spread(operations.flatMap(operation => [operation.start_mono_ns, endOf(operation) ?? operation.start_mono_ns]));
   const zero = origin ?? Math.min(...places.keys());
-  const row = (one: WitnessOperation) => {
-    const end = endOf(one);
-    const left = places.get(one.start_mono_ns)!;
+  const row = (operation: WitnessOperation) => {
+    const end = endOf(operation);
+    const left = places.get(operation.start_mono_ns)!;
     const right = end === null ? 100 : places.get(end)!;
     const result =
-      end === null ? 'outcome unknown' : `${one.outcome === 'ok' ? 'took' : 'failed after'} ${length(end - one.start_mono_ns)}`;
-    const time = `at ${((one.start_mono_ns - zero) / 1e9).toFixed(3)} s${one.op === 'event' ? '' : `, ${result}`}`;
+      end === null ? 'outcome unknown' : `${operation.outcome === 'ok' ? 'took' : 'failed after'} ${length(end - operation.start_mono_ns)}`;
+    const time = `at ${((operation.start_mono_ns - zero) / 1e9).toFixed(3)} s${operation.op === 'event' ? '' : `, ${result}`}`;
     return h(
       'div',
-      { class: `operation ${one.outcome}`, style: `--left: ${left}%; --width: ${right - left}%` },
-      h('p', {}, h('span', {}, h('b', {}, one.text), ' ', h('small', {}, time))),
+      { class: `operation ${operation.outcome}`, style: `--left: ${left}%; --width: ${right - left}%` },
+      h('p', {}, h('span', {}, h('b', {}, operation.text), ' ', h('small', {}, time))),
       h('i'),
     );
   };
@@ -44,13 +44,13 @@ export function witness(operations: WitnessOperation[], origin: number | null = 
         'div',
         {},
         ...[...places.values()].map(place => h('span', { class: 'instant', style: `left: ${place}%` })),
-        ...operations.filter(one => one.node === node).map(row),
+        ...operations.filter(operation => operation.node === node).map(row),
       ),
     );
   return h(
     'figure',
     { class: 'witness' },
-    ...[...new Set(operations.map(one => one.node))].sort().map(track),
+    ...[...new Set(operations.map(operation => operation.node))].sort().map(track),
     h(
       'figcaption',
       { class: 'hint' },

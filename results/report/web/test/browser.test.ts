@@ -84,7 +84,7 @@ test('the report says what happened', async () => {
 
 test('a large cluster is shown by zone, names its outliers, and does not grow with its nodes', async () => {
   const [small, page] = [await open(large(100)), await open(large(1665))];
-  const elements = (one: Page) => one.locator('main *').count();
+  const elements = (opened: Page) => opened.locator('main *').count();
   assert.ok((await elements(page)) < (await elements(small)) * 1.1);
   const named = async (selector: string) => (await page.locator(selector).allTextContents()).join(' ').match(/[abc]-\d+/g);
   assert.deepEqual(await named('#chart .name'), ['a-7', 'b-8', 'a-7', 'c-5', 'b-8']);
@@ -98,7 +98,7 @@ test('a large cluster is shown by zone, names its outliers, and does not grow wi
 
 test('nodes of a large cluster without data are not called healthy', async () => {
   const document = large(10);
-  for (const one of document.series) if (one.signal === 'shop.ok') one.segments = '0,0,null';
+  for (const series of document.series) if (series.signal === 'shop.ok') series.segments = '0,0,null';
   const chart = await (await open(document)).locator('#chart').textContent();
   assert.match(chart!, /shop\.ok30 nodes had gaps in the data/);
 });
@@ -128,7 +128,7 @@ test('names and texts of a hostile cluster stay text', async () => {
         .replace(/^(An agent-only.*|it held|partition|three|web|20\.10|apps kept.*)$/, `$1${evil}`);
     if (Array.isArray(value)) return value.map(poison);
     return value && typeof value === 'object'
-      ? Object.fromEntries(Object.entries(value).map(([key, one]) => [key, poison(one)]))
+      ? Object.fromEntries(Object.entries(value).map(([key, child]) => [key, poison(child)]))
       : value;
   };
   const page = await open(poison(recorded()) as Document);
@@ -168,7 +168,7 @@ test('what happened stands whole above the timeline, however wide it is', async 
       const chart = document.querySelector<SVGSVGElement>('#chart')!;
       while (chart.viewBox.baseVal.width !== chart.clientWidth) await new Promise(requestAnimationFrame);
       const flags = [...chart.querySelectorAll<SVGTextElement>('text.flag')];
-      return Math.max(...flags.map(one => one.getBBox().x + one.getBBox().width)) - chart.clientWidth;
+      return Math.max(...flags.map(flag => flag.getBBox().x + flag.getBBox().width)) - chart.clientWidth;
     });
     assert.ok(over <= 0, `${over} pixels too long in a window of ${width}`);
   }
@@ -206,12 +206,12 @@ test('a sentence leads to its place in the timeline, and dragging moves it', asy
 test('a million observations open', async context => {
   const many = recorded(({ series }) => {
     for (let i = 0; i < 100; i++) {
-      const one = signal('write.latency_ms', { node: 'm1', system: `etcd${i}` }, [-10, 1]);
-      one.segments = Array.from(
+      const latency = signal('write.latency_ms', { node: 'm1', system: `etcd${i}` }, [-10, 1]);
+      latency.segments = Array.from(
         { length: 10000 },
         (_, n) => `${n ? 7 : -10000},0,${((n * 7919 + i * 31) % 997) / 10}`,
       ).join();
-      series.push(one);
+      series.push(latency);
     }
   });
   const began = performance.now();
@@ -385,7 +385,7 @@ function site(text: string) {
   };
   const experiment = { title: text, hypothesis: text, verdict: 'failed', reason: text, run: 7, refuted: [], known_deviations: [] };
   const day = { ...linked, format: 'zonequake-gameday', end: 'running', reason: '', experiments: [experiment], events: [{ at_local: '10:00', text }] };
-  const run = { ...recorded(one => (one.run.title = text)), format: 'zonequake-run', part_of: linked };
+  const run = { ...recorded(run => (run.run.title = text)), format: 'zonequake-run', part_of: linked };
   const running = (seconds: number) =>
     recorded(({ run, phases }) => {
       Object.assign(run, { verdict: 'running', title: text });
@@ -424,7 +424,7 @@ test('the keyboard leads from the one failure in the matrix to its run, its game
   const page = await openSite(site('a&b?#').pages, 'index.html#matrix');
   const tabTo = async (selector: string) => {
     const target = page.locator(selector).first();
-    for (let tabs = 0; !(await target.evaluate(one => one === document.activeElement)); tabs++) {
+    for (let tabs = 0; !(await target.evaluate(element => element === document.activeElement)); tabs++) {
       assert.ok(tabs < 40, `the keyboard cannot reach ${selector}`);
       await page.keyboard.press('Tab');
     }
@@ -480,7 +480,7 @@ async function onBothScreens(data: Parameters<typeof open>[0], name: string, che
   }
 }
 const boxes = (page: Page, selector: string) =>
-  page.locator(selector).evaluateAll(all => all.map(one => one.getBoundingClientRect().toJSON() as DOMRect));
+  page.locator(selector).evaluateAll(all => all.map(element => element.getBoundingClientRect().toJSON() as DOMRect));
 
 test('a witness keeps short operations readable and in order', async () => {
   const others = [violation({ documented: 'reads are local', witness: [] }), violation({ class: 'outage', witness: [] })];

@@ -44,12 +44,12 @@ test('two zones that lose each other while a third reaches both', () => {
 });
 
 test('one direction only', () => {
-  const one = [cut(0, 30)];
+  const segments = [cut(0, 30)];
   assert.equal(
     say(
       plan(groups, [
-        [0, 1, one],
-        [2, 1, one],
+        [0, 1, segments],
+        [2, 1, segments],
       ]),
     ),
     'For 30 s, nothing that zones a and c sent reached zone b (b1 and b2); the reverse direction was open.',
@@ -114,7 +114,7 @@ test('all sides apart, whether one is larger or not', () => {
     const made = recorded(document => {
       document.plan = plan(parts, pairs);
       document.nodes = document.nodes.filter(node => parts.flat().includes(node.name));
-      for (const one of document.evidence) Object.assign(one, { treatment: fault.treatment, impaired_packets: 9 });
+      for (const evidence of document.evidence) Object.assign(evidence, { treatment: fault.treatment, impaired_packets: 9 });
     });
     const run = new Run(made);
     assert.deepEqual(run.faults[0].sides, parts);

@@ -15,7 +15,7 @@ test('each reachability matrix covers its own stages', () => {
       ];
     });
     return pictures(new Run(run))
-      .map(one => one.title)
+      .map(picture => picture.title)
       .join('; ');
   };
   assert.equal(titles(['a', true]), 'Before; During the partition; After');

@@ -37,7 +37,7 @@ export const exploration = (findings: Finding[]): Exploration => ({
     shapes: [{ name: 'leader', title: 'The leader is isolated' }, { name: 'bridge', title: 'The leader loses one follower' }],
     kinds: ['drop', 'reject', 'flap', 'delay', 'loss', 'pause', 'kill'],
     cells: ['drop', 'reject', 'flap', 'delay', 'loss'].flatMap((kind, i) => [
-      { shape: 'leader', kind, trials: 5 - i, signatures: findings.slice(i, 3 - i).map(one => one.signature) },
+      { shape: 'leader', kind, trials: 5 - i, signatures: findings.slice(i, 3 - i).map(finding => finding.signature) },
       { shape: 'bridge', kind, trials: i < 3 ? 1 : 0, signatures: [] },
     ]),
   },

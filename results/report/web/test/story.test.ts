@@ -54,7 +54,7 @@ test('many elections leave room for other milestones', () => {
 });
 
 test('a node that is not marked unreachable is not called a member', () => {
-  const [members] = sections(new Run(recorded())).filter(one => one.hint.includes('a1 and c1'));
+  const [members] = sections(new Run(recorded())).filter(section => section.hint.includes('a1 and c1'));
   assert.equal(`${members.title}: ${members.hint}`, 'Marked unreachable: a1 and c1: never');
 });
 
@@ -161,7 +161,7 @@ test('the table beside the timeline has the rows of the user’s own service', (
 
 test('the cursor names what is not known', () => {
   const unseen = recorded(({ series }) => {
-    for (const one of series) one.segments = one.segments.replace(/(-?\d+,\d+),\d+/g, '$1,null');
+    for (const recorded of series) recorded.segments = recorded.segments.replace(/(-?\d+,\d+),\d+/g, '$1,null');
   });
   assert.equal(readOut(new Run(unseen), 5).join('; '), 'swarm leader: unknown; answering instances: unknown');
 });
