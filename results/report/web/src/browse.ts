@@ -25,8 +25,10 @@ const order = new Intl.Collator('en', { numeric: true }).compare;
 const distinct = (values: string[]) => [...new Set(values)].sort(order);
 const keyOf = (pair: string) => pair.slice(0, pair.indexOf('='));
 const ofSystems = (run: Listed) => run.version.filter(pair => !pair.startsWith('agent'));
-const time = (at: number | string) => h('td', { class: 'hint' }, new Date(at).toISOString().slice(0, 16).replace('T', ' '));
-const options = (values: string[], chosen = '') => values.map(value => h('option', { value, selected: value === chosen }, value));
+const time = (at: number | string) =>
+  h('td', { class: 'hint' }, new Date(at).toISOString().slice(0, 16).replace('T', ' '));
+const options = (values: string[], chosen = '') =>
+  values.map(value => h('option', { value, selected: value === chosen }, value));
 
 function listed({ descriptions, runs }: Index): Listed[] {
   const pairs = (all: Pairs) => Object.entries(all).map(pair => pair.join('='));
@@ -37,7 +39,12 @@ function listed({ descriptions, runs }: Index): Listed[] {
     label: pairs(labels),
     version: pairs(versions),
   }));
-  return runs.map(([id, started, verdict, description]) => ({ id, started, verdict: [verdict], ...shared[description] }));
+  return runs.map(([id, started, verdict, description]) => ({
+    id,
+    started,
+    verdict: [verdict],
+    ...shared[description],
+  }));
 }
 
 // Puts each item into the group of each of its keys.
@@ -59,7 +66,13 @@ function tally(verdicts: string[]): HTMLElement[] {
 }
 
 // Renders a table's rows in portions, because a browser needs seconds for thousands.
-function longTable<T>(style: string, heads: string[], items: T[], row: (item: T) => HTMLElement[], none: string): HTMLElement {
+function longTable<T>(
+  style: string,
+  heads: string[],
+  items: T[],
+  row: (item: T) => HTMLElement[],
+  none: string,
+): HTMLElement {
   if (!items.length) return h('p', {}, none);
   const table = headedTable(style, heads, []);
   const body = table.querySelector('tbody')!;
@@ -115,18 +128,29 @@ function matrix(runs: Listed[], chosen: Choice[], by: string): HTMLElement {
     'div',
     {},
     longTable('coverage', heads, rows, row, 'No run with a version matches.'),
-    all.length > kColumns && h('p', { class: 'warning' }, `Only the ${kColumns} most recently run of ${all.length} columns are shown.`),
-    h('p', { class: 'hint' }, 'A run with a known deviation or a documented weakness counts as passed; its page names them.'),
+    all.length > kColumns &&
+      h('p', { class: 'warning' }, `Only the ${kColumns} most recently run of ${all.length} columns are shown.`),
+    h(
+      'p',
+      { class: 'hint' },
+      'A run with a known deviation or a documented weakness counts as passed; its page names them.',
+    ),
   );
 }
 
 function filtered(view: string, query: URLSearchParams, all: Listed[]): HTMLElement[] {
   const chosen = [...query].filter((pair): pair is Choice => kFilters.includes(pair[0] as Filter));
-  const matching = (choices: Choice[]) => all.filter(run => choices.every(([name, value]) => run[name].includes(value)));
+  const matching = (choices: Choice[]) =>
+    all.filter(run => choices.every(([name, value]) => run[name].includes(value)));
   const select = (name: string, first: string, values: string[]) => {
     // A link can choose several labels at once.
     const value = distinct(query.getAll(name)).join(' and ');
-    const input = h('select', { id: name }, h('option', { value: '' }, first), ...options(distinct(value ? [...values, value] : values), value));
+    const input = h(
+      'select',
+      { id: name },
+      h('option', { value: '' }, first),
+      ...options(distinct(value ? [...values, value] : values), value),
+    );
     input.onchange = () => {
       if (input.value) query.set(name, input.value);
       else query.delete(name);
@@ -134,35 +158,76 @@ function filtered(view: string, query: URLSearchParams, all: Listed[]): HTMLElem
     };
     return h('div', {}, h('label', { for: name }, name), input);
   };
-  const inputs = kFilters.map(name => select(name, 'all', matching(chosen.filter(([other]) => other !== name)).flatMap(run => run[name])));
+  const inputs = kFilters.map(name =>
+    select(
+      name,
+      'all',
+      matching(chosen.filter(([other]) => other !== name)).flatMap(run => run[name]),
+    ),
+  );
   const runs = matching(chosen);
-  if (view === 'matrix') inputs.push(select('columns', 'versions', distinct(runs.flatMap(run => run.label)).map(keyOf)));
+  if (view === 'matrix')
+    inputs.push(select('columns', 'versions', distinct(runs.flatMap(run => run.label)).map(keyOf)));
   return [
     h('div', { class: 'filters', role: 'search' }, ...inputs),
-    h('p', { class: 'tally', role: 'status' }, h('b', {}, count(runs.length, 'run')), ...tally(runs.map(run => run.verdict[0]))),
+    h(
+      'p',
+      { class: 'tally', role: 'status' },
+      h('b', {}, count(runs.length, 'run')),
+      ...tally(runs.map(run => run.verdict[0])),
+    ),
     view === 'matrix' ? matrix(runs, chosen, query.get('columns') ?? '') : runList(runs),
   ];
 }
 
 function compareForm(runs: Listed[], served: boolean): HTMLElement[] {
-  if (!served) return [h('p', {}, 'To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --site DIR A B'))];
+  if (!served)
+    return [
+      h('p', {}, 'To add a comparison, name two groups of runs: ', h('code', {}, 'zonequake report --site DIR A B')),
+    ];
   const side = (name: string, text: string) =>
-    h('div', {}, h('label', { for: name }, text), h('input', { id: name, name, list: 'groups', required: true, autocomplete: 'off' }));
+    h(
+      'div',
+      {},
+      h('label', { for: name }, text),
+      h('input', { id: name, name, list: 'groups', required: true, autocomplete: 'off' }),
+    );
   return [
-    h('form', { class: 'filters', action: 'compare.html' }, side('a', 'baseline'), side('b', 'candidate'), h('button', {}, 'Compare')),
+    h(
+      'form',
+      { class: 'filters', action: 'compare.html' },
+      side('a', 'baseline'),
+      side('b', 'candidate'),
+      h('button', {}, 'Compare'),
+    ),
     h('datalist', { id: 'groups' }, ...options(distinct(runs.flatMap(run => [...ofSystems(run), ...run.label])))),
-    h('p', { class: 'hint' }, 'Select runs by label or version (release=7,team=db), by number (12..21), by date (2026-12-01..2026-12-07), or with last:10.'),
+    h(
+      'p',
+      { class: 'hint' },
+      'Select runs by label or version (release=7,team=db), by number (12..21), by date (2026-12-01..2026-12-07), or with last:10.',
+    ),
   ];
 }
 
-function linkList<T extends Linked>(items: T[], head: string, cell: (item: T) => (Node | string)[], none: string): HTMLElement {
+function linkList<T extends Linked>(
+  items: T[],
+  head: string,
+  cell: (item: T) => (Node | string)[],
+  none: string,
+): HTMLElement {
   const row = (item: T) => [
     h('td', { class: 'long title' }, h('a', { href: item.page }, item.title)),
     h('td', { class: 'long' }, item.cluster),
     h('td', { class: 'long pairs' }, ...cell(item)),
     time(item.started),
   ];
-  return longTable('rows listing', ['name', 'cluster', head, 'started (UTC)'], items.sort((a, b) => order(b.started, a.started)), row, none);
+  return longTable(
+    'rows listing',
+    ['name', 'cluster', head, 'started (UTC)'],
+    items.sort((a, b) => order(b.started, a.started)),
+    row,
+    none,
+  );
 }
 
 export function showIndex(index: Index, served: boolean, into: HTMLElement) {
@@ -174,9 +239,25 @@ export function showIndex(index: Index, served: boolean, into: HTMLElement) {
       case 'compare':
         return ['Compare two groups of runs', ...compareForm(runs, served)];
       case 'days':
-        return ['Game days', linkList(index.days, 'result', day => [h('span', {}, day.end), ...tally(day.verdicts)], 'These results have no game day.')];
+        return [
+          'Game days',
+          linkList(
+            index.days,
+            'result',
+            day => [h('span', {}, day.end), ...tally(day.verdicts)],
+            'These results have no game day.',
+          ),
+        ];
       case 'explorations':
-        return ['Explorations', linkList(index.explorations, 'size', search => [count(search.trials, 'trial')], 'These results have no exploration.')];
+        return [
+          'Explorations',
+          linkList(
+            index.explorations,
+            'size',
+            search => [count(search.trials, 'trial')],
+            'These results have no exploration.',
+          ),
+        ];
       default:
         return ['Runs', ...filtered('runs', query, runs)];
     }
@@ -188,7 +269,8 @@ export function showIndex(index: Index, served: boolean, into: HTMLElement) {
     document.title = `${title} · zonequake`;
     into.replaceChildren(h('h1', {}, title), ...body);
     if (focused) document.getElementById(focused)?.focus();
-    for (const link of document.querySelectorAll<HTMLAnchorElement>('nav a')) link.ariaCurrent = link.hash === `#${view}` ? 'page' : null;
+    for (const link of document.querySelectorAll<HTMLAnchorElement>('nav a'))
+      link.ariaCurrent = link.hash === `#${view}` ? 'page' : null;
   };
   addEventListener('hashchange', show);
   show();

@@ -81,7 +81,9 @@ const signed = (value: number) => (value > 0 ? '+' : value < 0 ? '−' : '') + n
 const isConstant = ({ sides, expectation }: Quantity) => {
   if (expectation && sides.some(side => side.unknown)) return false;
   const seen = new Set(
-    sides.flatMap(side => side.values.flatMap(sample => [sample.value, sample.not_within].filter(value => value !== null))),
+    sides.flatMap(side =>
+      side.values.flatMap(sample => [sample.value, sample.not_within].filter(value => value !== null)),
+    ),
   );
   return seen.size <= 1;
 };
@@ -113,7 +115,11 @@ function dots(quantity: Quantity): SVGElement {
     { class: 'dots', viewBox: `0 0 ${width} ${height}`, width, height, 'aria-hidden': 'true' },
     ...axis.flatMap((tick, i) => [
       s('path', { d: `M${x(tick).toFixed(1)} 0V${bottom}`, class: 'ground' }),
-      s('text', { x: x(tick).toFixed(1), y: height - 2, class: 'scale' }, `${tick} ${i + 1 < axis.length ? '' : quantity.unit}`.trim()),
+      s(
+        'text',
+        { x: x(tick).toFixed(1), y: height - 2, class: 'scale' },
+        `${tick} ${i + 1 < axis.length ? '' : quantity.unit}`.trim(),
+      ),
     ]),
     ...quantity.sides.flatMap((side, i) => {
       const y = i * row + row / 2 + 1;
@@ -126,7 +132,11 @@ function dots(quantity: Quantity): SVGElement {
             ? s(
                 'circle',
                 { cx: x(sample.value).toFixed(1), cy: y, r: 3, class: tint(side.side) },
-                s('title', {}, `run ${sample.run}: ${sample.not_ended ? 'at least ' : ''}${unit(sample.value, quantity)}`),
+                s(
+                  'title',
+                  {},
+                  `run ${sample.run}: ${sample.not_ended ? 'at least ' : ''}${unit(sample.value, quantity)}`,
+                ),
               )
             : sample.not_within !== null
               ? s(
@@ -174,7 +184,9 @@ function judged(quantity: Quantity, main: Difference): HTMLElement[] {
   const series = quantity.sides.length > 2;
   const between = quantity.differences
     .filter(difference => series && rank(difference) < 2)
-    .map(difference => `${difference.word === word ? '' : `${difference.word} `}${difference.from} to ${difference.to}`);
+    .map(
+      difference => `${difference.word === word ? '' : `${difference.word} `}${difference.from} to ${difference.to}`,
+    );
   const more = word === 'too few runs' && main.more_runs ? `${main.more_runs} more runs per side needed` : '';
   const within = main.within === null ? '' : `within ${unit(main.within, quantity)}`;
   const size =
@@ -186,7 +198,12 @@ function judged(quantity: Quantity, main: Difference): HTMLElement[] {
         ];
   return [
     h('span', { class: 'shift' }, ...size),
-    h('span', { class: 'word' }, h('b', {}, within ? 'the same' : word), h('small', {}, between.join(', ') || within || more)),
+    h(
+      'span',
+      { class: 'word' },
+      h('b', {}, within ? 'the same' : word),
+      h('small', {}, between.join(', ') || within || more),
+    ),
   ];
 }
 
@@ -250,7 +267,12 @@ function failures(comparison: Comparison): HTMLElement {
   const boxes = comparison.sides.map(({ side, argument }) => {
     const own = comparison.failures.filter(failure => failure.side === side);
     const head = own.length ? count(own.length, 'failure') : 'no failure found';
-    return h('div', {}, h('h2', {}, h('b', { class: tint(side) }, argument), `: ${head}`), h('ul', {}, ...own.map(item)));
+    return h(
+      'div',
+      {},
+      h('h2', {}, h('b', { class: tint(side) }, argument), `: ${head}`),
+      h('ul', {}, ...own.map(item)),
+    );
   });
   return h('div', { class: 'failures' }, ...boxes.reverse());
 }
@@ -261,7 +283,11 @@ const best = (experiment: Experiment) => Math.min(...experiment.quantities.map(i
 function experiment(one: Experiment, comparison: Comparison): HTMLElement {
   const single = comparison.sides.length === 1;
   const sides = one.sides.map(side => {
-    const out = side.left_out.flatMap(({ why, runs }, i) => [i ? ', ' : '; excluded: ', `${runs.length} ${why}`, ...which(runs)]);
+    const out = side.left_out.flatMap(({ why, runs }, i) => [
+      i ? ', ' : '; excluded: ',
+      `${runs.length} ${why}`,
+      ...which(runs),
+    ]);
     const { argument } = comparison.sides.find(other => other.side === side.side)!;
     return h(
       'li',
@@ -342,7 +368,10 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
   // A run that abort_if or a guard ended is not measured, but counts as not passed.
   const tried = runs.length + comparison.ended_by_limit;
   const last = comparison.failures.filter(failure => failure.side === comparison.sides.at(-1)!.side);
-  const problems = [last.length && count(last.length, 'failure'), regressions && count(regressions, 'regression')].filter(Boolean);
+  const problems = [
+    last.length && count(last.length, 'failure'),
+    regressions && count(regressions, 'regression'),
+  ].filter(Boolean);
   const answers: [unknown, string][] = [
     [single, `${passed} of ${tried} passed`],
     [problems.length, problems.join(', ')],
@@ -390,7 +419,8 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
         'p',
         { class: 'hint' },
         `A dot is a run, and a bar is the median. An arrow at the right edge is a run in which the event did not happen in time. `,
-        !single && `A difference is the median over all pairs of runs, with its 95 % confidence interval. ${comparison.promise}`,
+        !single &&
+          `A difference is the median over all pairs of runs, with its 95 % confidence interval. ${comparison.promise}`,
       ),
     ),
     ...order.map(one => experiment(one, comparison)),

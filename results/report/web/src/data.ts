@@ -13,7 +13,15 @@ export interface Plan {
   groups: { group: number; nodes: string[]; schedule: { direction: string; peer: number; segments: Segment[] }[] }[];
   impairments: { text: string }[];
   phases: { name: string; from_ns: number; until_ns: number }[];
-  processes: { what: string; nodes: string[]; system: string; part?: string; hook: string; at_ns: number; undo_at_ns: number }[];
+  processes: {
+    what: string;
+    nodes: string[];
+    system: string;
+    part?: string;
+    hook: string;
+    at_ns: number;
+    undo_at_ns: number;
+  }[];
   selections: Record<string, string[]>;
 }
 

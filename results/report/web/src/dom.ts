@@ -49,7 +49,12 @@ type Heading = { verdict: string; failed: boolean; title: string; meta: string[]
 // Renders the page of a search, which `ended` early for this reason unless that is empty.
 export function showPage(into: HTMLElement, { verdict, failed, title, meta, ended }: Heading, ...body: Child[]) {
   document.title = `${verdict}: ${title}`;
-  const top = h('p', { class: 'meta' }, h('span', { class: 'verdict' }, verdict), h('span', {}, meta.filter(Boolean).join(' · ')));
+  const top = h(
+    'p',
+    { class: 'meta' },
+    h('span', { class: 'verdict' }, verdict),
+    h('span', {}, meta.filter(Boolean).join(' · ')),
+  );
   fill(into, { class: failed && 'failed' }, [
     h('header', {}, top, h('h1', {}, title), ended && h('p', { class: 'warning' }, `Ended: ${ended}`)),
     ...body,

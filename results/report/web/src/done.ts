@@ -19,7 +19,8 @@ export function done(run: Run): Rich[] {
     return [asProven(run, [cut, killed], [`For ${lasted(run, cut)}, `, ...whom(run, cut), down])];
   }
   const sentences = merged.slice(0, 4).map(fault => asProven(run, [fault], describe(run, fault)));
-  if (merged.length > 4) sentences.push([`${upper(some(merged.length - 4, 'more fault'))} followed: see the timeline.`]);
+  if (merged.length > 4)
+    sentences.push([`${upper(some(merged.length - 4, 'more fault'))} followed: see the timeline.`]);
   return sentences;
 }
 

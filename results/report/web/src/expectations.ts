@@ -79,7 +79,11 @@ export function expectations(run: Run): HTMLElement {
       h('span', { class: 'tip' }, 'Expand a row for its condition and evidence.'),
     ),
     sorted.length
-      ? h('ul', { class: 'pred' }, ...sorted.map((result, i) => line(run, result, i === 0 && result.verdict === 'refuted')))
+      ? h(
+          'ul',
+          { class: 'pred' },
+          ...sorted.map((result, i) => line(run, result, i === 0 && result.verdict === 'refuted')),
+        )
       : h('p', {}, 'Nothing was judged.'),
   );
 }

@@ -19,7 +19,17 @@ export interface Finding extends Pick<Violation, 'code' | 'class' | 'documented'
   seen_in: string[];
   confirmation: { k: number; n: number; control_k: number; control_n: number; p: number } | null;
   // `low` and `high` bound the rate, from 0 to 1.
-  reproducer: { trial: string; title: string; steps: number; k: number; n: number; low: number; high: number; file: string; text: string } | null;
+  reproducer: {
+    trial: string;
+    title: string;
+    steps: number;
+    k: number;
+    n: number;
+    low: number;
+    high: number;
+    file: string;
+    text: string;
+  } | null;
 }
 
 export interface Exploration {
@@ -44,18 +54,37 @@ export interface Exploration {
   not_covered: string[];
 }
 
-const isDefect = (finding: Finding) => ['proven', 'confirmed', 'without-fault'].includes(finding.status) && !finding.documented;
+const isDefect = (finding: Finding) =>
+  ['proven', 'confirmed', 'without-fault'].includes(finding.status) && !finding.documented;
 const codes = (names: string[]) => names.flatMap((name, i) => [i ? ', ' : '', h('code', {}, name)]);
 
-function reproducer({ trial, title, steps, k, n, low, high, file, text }: NonNullable<Finding['reproducer']>, search: string) {
+function reproducer(
+  { trial, title, steps, k, n, low, high, file, text }: NonNullable<Finding['reproducer']>,
+  search: string,
+) {
   const rate = `It occurred in ${k} of ${count(n, 'run')} (95% confidence interval: ${Math.round(low * 100)} to ${Math.round(high * 100)}%).`;
   return h(
     'div',
     {},
-    h('p', {}, h('b', {}, `Reproducer, ${count(steps, 'step')}: `), `${title}. ${n ? rate : 'Its rate was not measured.'}`),
+    h(
+      'p',
+      {},
+      h('b', {}, `Reproducer, ${count(steps, 'step')}: `),
+      `${title}. ${n ? rate : 'Its rate was not measured.'}`,
+    ),
     text
       ? h('details', {}, h('summary', {}, h('code', {}, file || trial)), h('pre', { tabindex: 0 }, text))
-      : h('p', {}, runsLink([['label', `explore=${search}`], ['label', `trial=${trial}`]], 'Its runs, each with the experiment file')),
+      : h(
+          'p',
+          {},
+          runsLink(
+            [
+              ['label', `explore=${search}`],
+              ['label', `trial=${trial}`],
+            ],
+            'Its runs, each with the experiment file',
+          ),
+        ),
   );
 }
 
@@ -65,20 +94,34 @@ function finding(one: Finding, index: number, search: string): HTMLElement {
     'article',
     { class: `look some ${isDefect(one) ? '' : 'mild'}`, id: `finding-${index + 1}` },
     h('h3', {}, `${index + 1}. ${one.text}`),
-    h('p', { class: 'hint' }, h('b', {}, one.status.replace('-', ' ')), ` · ${one.class} · `, h('code', {}, one.signature)),
+    h(
+      'p',
+      { class: 'hint' },
+      h('b', {}, one.status.replace('-', ' ')),
+      ` · ${one.class} · `,
+      h('code', {}, one.signature),
+    ),
     one.documented && h('p', {}, h('b', {}, 'Documented: '), one.documented),
     witness(one.witness),
     h(
       'p',
       {},
       kStatuses[one.status],
-      runs && ` With the fault: ${runs.k} of ${runs.n}; without: ${runs.control_k} of ${runs.control_n} (p = ${number(runs.p)}).`,
+      runs &&
+        ` With the fault: ${runs.k} of ${runs.n}; without: ${runs.control_k} of ${runs.control_n} (p = ${number(runs.p)}).`,
     ),
     one.reproducer && reproducer(one.reproducer, search),
     h(
       'details',
       { class: 'hint' },
-      h('summary', {}, `First seen after ${span(first.seconds)}, in trial ${first.number} (`, runLink(first.run, `run ${first.run}`), '): ', ...codes([first.trial])),
+      h(
+        'summary',
+        {},
+        `First seen after ${span(first.seconds)}, in trial ${first.number} (`,
+        runLink(first.run, `run ${first.run}`),
+        '): ',
+        ...codes([first.trial]),
+      ),
       h('p', {}, 'Seen in ', ...codes(one.seen_in), !one.seen_in.length && 'control trials'),
     ),
   );
@@ -111,7 +154,11 @@ export function showExploration(data: Exploration, into: HTMLElement) {
   const defects = findings.filter(isDefect).length;
   const documented = findings.filter(finding => finding.documented).length;
   const open = findings.length - defects - documented;
-  const counts = [findings.length && count(findings.length, 'finding'), documented && `${documented} documented`, open && `${open} not confirmed`];
+  const counts = [
+    findings.length && count(findings.length, 'finding'),
+    documented && `${documented} documented`,
+    open && `${open} not confirmed`,
+  ];
   const nothing = data.coverage.cells.some(cell => cell.trials) ? 'nothing found' : 'no fault tried';
   const versions = Object.entries(data.versions).map(pair => pair.join(' '));
   showPage(
@@ -123,12 +170,21 @@ export function showExploration(data: Exploration, into: HTMLElement) {
       meta: [data.name, ...versions, `took ${span(data.seconds)}`],
       ended: data.ended,
     },
-    h('p', {}, `${count(data.trials, 'trial')}. Controls: ${data.controls}; sequences of faults: ${data.sequences}; unusable: ${data.unusable}.`),
+    h(
+      'p',
+      {},
+      `${count(data.trials, 'trial')}. Controls: ${data.controls}; sequences of faults: ${data.sequences}; unusable: ${data.unusable}.`,
+    ),
     h('h2', {}, 'Findings'),
     ...findings.map((one, i) => finding(one, i, data.name)),
-    !findings.length && h('p', {}, 'No trial violated an invariant. Other faults, or the same ones with other timing, still can.'),
+    !findings.length &&
+      h('p', {}, 'No trial violated an invariant. Other faults, or the same ones with other timing, still can.'),
     h('h2', {}, 'Coverage'),
-    h('p', { class: 'hint' }, 'A cell counts the trials that end with this fault, and links to their findings. An empty cell does not apply.'),
+    h(
+      'p',
+      { class: 'hint' },
+      'A cell counts the trials that end with this fault, and links to their findings. An empty cell does not apply.',
+    ),
     coverage(data),
     h('p', { class: 'hint' }, 'Invariants checked: ', ...codes(data.checked), !data.checked.length && 'none'),
     h('h2', {}, 'Not covered'),

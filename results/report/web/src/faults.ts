@@ -31,7 +31,10 @@ export const isWhole = ({ kind, what, oneWay, partial, repeats }: Fault) =>
 const kProtocols: Record<number, string> = { 1: 'ICMP', 6: 'TCP', 17: 'UDP', 58: 'ICMPv6', 132: 'SCTP' };
 
 function scope(segment: Segment): string {
-  const { protocol, ports, source_ports, destination_ports, network, larger_than, pods } = segment.scope as Record<string, any>;
+  const { protocol, ports, source_ports, destination_ports, network, larger_than, pods } = segment.scope as Record<
+    string,
+    any
+  >;
   const ranges: number[][] = [ports, source_ports, destination_ports].flat().filter(Boolean);
   const name = protocol ? (kProtocols[protocol] ?? `protocol ${protocol}`) : '';
   const texts = ranges.map(([a, b]) => (a === b ? `${a}` : `${a} to ${b}`));
@@ -39,7 +42,12 @@ function scope(segment: Segment): string {
   const packets = texts.length
     ? `on ${name ? name + ' ' : ''}port${several ? 's' : ''} ${texts.join(', ')}`
     : name && `by ${name}`;
-  return [pods && `for ${pods}`, packets, larger_than && `over ${larger_than} bytes`, network && `in network ${network}`]
+  return [
+    pods && `for ${pods}`,
+    packets,
+    larger_than && `over ${larger_than} bytes`,
+    network && `in network ${network}`,
+  ]
     .filter(Boolean)
     .join(' ');
 }
@@ -81,7 +89,8 @@ function boundaries(plan: Plan, actual: (ns: number) => number, over: number): B
         ]);
         let boundary = found.get(key);
         const text = (plan.impairments[segment.impairment ?? -1]?.text ?? '').replaceAll('+-', '±');
-        if (!boundary) found.set(key, (boundary = { segment: { ...segment }, edges: new Set(), steps: [{ at, text }] }));
+        if (!boundary)
+          found.set(key, (boundary = { segment: { ...segment }, edges: new Set(), steps: [{ at, text }] }));
         boundary.edges.add(
           entry.direction === 'egress' ? `${group.group}>${entry.peer}` : `${entry.peer}>${group.group}`,
         );

@@ -45,14 +45,21 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
   const x = (value: number) => `${place(value)}%`;
   const y = ({ served, failed }: Ladder['points'][0]) =>
     served + failed ? kNone + ((kAll - kNone) * served) / (served + failed) : kUndecided;
-  const upright = (value: number, style: string) => s('line', { class: style, x1: x(value), x2: x(value), y1: 20, y2: kAxis });
+  const upright = (value: number, style: string) =>
+    s('line', { class: style, x1: x(value), x2: x(value), y1: 20, y2: kAxis });
   const levels = { 'all served': kAll, 'none served': kNone, undecided: kUndecided };
   const picture = s(
     'svg',
     { role: 'img', 'aria-label': text, height: kAxis + 40 },
     ...changes.map(({ from, to, recovers }) => {
       const width = `${Math.abs(place(to) - place(from))}%`;
-      return s('rect', { class: recovers ? 'serves' : 'fails', x: x(Math.min(from, to)), width, y: 20, height: kAxis - 20 });
+      return s('rect', {
+        class: recovers ? 'serves' : 'fails',
+        x: x(Math.min(from, to)),
+        width,
+        y: 20,
+        height: kAxis - 20,
+      });
     }),
     ...Object.entries(levels).flatMap(([label, at]) => [
       s('line', { x2: '100%', y1: at, y2: at }),
@@ -65,7 +72,11 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
       s(
         'circle',
         { class: rung.failed ? 'fails' : rung.served ? 'serves' : '', cx: x(rung.value), cy: y(rung), r: 5 },
-        s('title', {}, `${number(rung.value)} ${unit}: ${rung.served} served, ${rung.failed} failed, ${rung.undecided} undecided`),
+        s(
+          'title',
+          {},
+          `${number(rung.value)} ${unit}: ${rung.served} served, ${rung.failed} failed, ${rung.undecided} undecided`,
+        ),
       ),
     ),
   );
@@ -87,7 +98,12 @@ function ladder(one: Ladder): HTMLElement {
       'ul',
       {},
       ...one.changes.map(({ from, to, recovers }) =>
-        h('li', {}, h('i', { class: recovers ? 'serves' : 'fails' }), `${recovers ? 'Serves again' : 'Stops serving'} between ${number(from)} and ${amount(to)}`),
+        h(
+          'li',
+          {},
+          h('i', { class: recovers ? 'serves' : 'fails' }),
+          `${recovers ? 'Serves again' : 'Stops serving'} between ${number(from)} and ${amount(to)}`,
+        ),
       ),
       ...one.guide.map(({ label, value, serves }, i) =>
         h(
@@ -95,7 +111,11 @@ function ladder(one: Ladder): HTMLElement {
           {},
           h('i', {}, letter(i)),
           `DC/OS guide, ${label} (${amount(value)}): `,
-          h('b', { class: serves === false && 'bad' }, serves === null ? 'unknown' : serves ? 'serves' : 'does not serve'),
+          h(
+            'b',
+            { class: serves === false && 'bad' },
+            serves === null ? 'unknown' : serves ? 'serves' : 'does not serve',
+          ),
         ),
       ),
     ),
@@ -114,7 +134,11 @@ export function showLimits(data: Limits, into: HTMLElement) {
     into,
     { verdict: data.ended ? 'incomplete' : 'measured', failed: false, title, meta: [data.cluster], ended: data.ended },
     h('p', {}, sentence(data.criterion)),
-    h('p', { class: 'hint' }, 'A dot is a tested value, and its height is the share of runs that served. Values between the dots were not tested.'),
+    h(
+      'p',
+      { class: 'hint' },
+      'A dot is a tested value, and its height is the share of runs that served. Values between the dots were not tested.',
+    ),
     ...data.ladders.map(ladder),
   );
 }

@@ -51,16 +51,30 @@ function progress(run: Run): HTMLElement {
   if (!phase) return h('b', { class: 'score' }, 'preparing');
   const max = (phase.planned_until_ns - phase.planned_from_ns) / 1e9;
   const value = Math.min(max, Math.ceil(run.end - run.seconds(phase.from_mono_ns!)));
-  return h('b', { class: 'score' }, `${phase.name}: ${span(value)} of ${span(max)} `, h('progress', { max, value, 'aria-hidden': 'true' }));
+  return h(
+    'b',
+    { class: 'score' },
+    `${phase.name}: ${span(value)} of ${span(max)} `,
+    h('progress', { max, value, 'aria-hidden': 'true' }),
+  );
 }
 
 function runView(run: Run, live: Live): HTMLElement {
   const { run: record, report, events } = run.document;
   const goesOn = run.verdict === 'running';
-  const standings = goesOn ? live.standings : report.expectations.map(({ title, verdict }) => ({ title, standing: verdict }));
-  const problems = goesOn ? events.filter(event => event.kind === 'violation').map(event => event.text) : [report.reason];
+  const standings = goesOn
+    ? live.standings
+    : report.expectations.map(({ title, verdict }) => ({ title, standing: verdict }));
+  const problems = goesOn
+    ? events.filter(event => event.kind === 'violation').map(event => event.text)
+    : [report.reason];
   const item = ({ title, standing }: Live['standings'][0]) =>
-    h('li', { class: ['did not come true', 'refuted'].includes(standing) && 'bad' }, h('b', {}, `${standing}: `), title);
+    h(
+      'li',
+      { class: ['did not come true', 'refuted'].includes(standing) && 'bad' },
+      h('b', {}, `${standing}: `),
+      title,
+    );
   const others = live.running.filter(id => id !== record.id).flatMap(id => [' · ', runLink(id, `also run ${id}`)]);
   return h(
     'header',
@@ -70,11 +84,19 @@ function runView(run: Run, live: Live): HTMLElement {
       { class: 'meta' },
       h('span', { class: 'verdict' }, run.verdict),
       goesOn ? progress(run) : h('b', { class: 'score' }, report.score),
-      h('span', {}, `${record.cluster_name} · ${new Date(record.started_wall_ns / 1e6).toLocaleString('en-GB')} · `, runLink(record.id, `run ${record.id}`), ...others),
+      h(
+        'span',
+        {},
+        `${record.cluster_name} · ${new Date(record.started_wall_ns / 1e6).toLocaleString('en-GB')} · `,
+        runLink(record.id, `run ${record.id}`),
+        ...others,
+      ),
     ),
     h('h1', {}, record.title),
     goesOn && zones(run),
-    ...[...problems.slice(-3), ...(goesOn ? [] : report.violations.map(violation => violation.text))].map(text => text && h('p', { class: 'warning' }, text)),
+    ...[...problems.slice(-3), ...(goesOn ? [] : report.violations.map(violation => violation.text))].map(
+      text => text && h('p', { class: 'warning' }, text),
+    ),
     h('ul', { class: 'standings' }, ...standings.map(item)),
   );
 }
@@ -83,7 +105,14 @@ function render(live: Live, into: HTMLElement) {
   const { day } = live;
   const links = () => [...into.querySelectorAll('a')];
   const focused = links().findIndex(link => link === document.activeElement);
-  const agenda = day && h('p', { class: 'tally' }, h('a', { href: day.page }, h('b', {}, `${day.title}: ${day.end}`)), ...day.experiments.map(experiment => h('span', {}, ...entry(day, experiment))));
+  const agenda =
+    day &&
+    h(
+      'p',
+      { class: 'tally' },
+      h('a', { href: day.page }, h('b', {}, `${day.title}: ${day.end}`)),
+      ...day.experiments.map(experiment => h('span', {}, ...entry(day, experiment))),
+    );
   // The timeline has no height until it is drawn, which would reset the scroll position.
   into.style.minHeight = `${into.offsetHeight}px`;
   into.replaceChildren(agenda ?? '', day?.reason ? h('p', { class: 'warning' }, day.reason) : '');

@@ -62,7 +62,9 @@ function header(run: Run, show: (sentence: Sentence) => HTMLElement | string): H
           h(
             'ol',
             { class: 'story' },
-            ...sentences.map(sentence => h('li', { class: sentence.bad ? 'bad' : '' }, ...rich(sentence.text), ' ', show(sentence))),
+            ...sentences.map(sentence =>
+              h('li', { class: sentence.bad ? 'bad' : '' }, ...rich(sentence.text), ' ', show(sentence)),
+            ),
           ),
       ),
       proof(run),
@@ -83,7 +85,14 @@ function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string
       {},
       `${violation.text}. `,
       fails(violation) && run.document.run.verdict === 'failed' && h('strong', {}, 'This fails the run. '),
-      h('span', { class: 'hint' }, violation.system && `${violation.system} · `, `${violation.class} · `, h('code', {}, violation.code), ' '),
+      h(
+        'span',
+        { class: 'hint' },
+        violation.system && `${violation.system} · `,
+        `${violation.class} · `,
+        h('code', {}, violation.code),
+        ' ',
+      ),
       show({ at: look.from, weight: 0, text: [violation.text], look }),
       violation.documented && h('p', {}, h('b', {}, 'Documented: '), violation.documented),
       witness(violation.witness, -run.seconds(0) * 1e9),

@@ -15,7 +15,10 @@ export function isProven(run: Run, fault: Fault): boolean {
     if (proof.from_mono_ns === null || proof.until_mono_ns === null) return false;
     const [from, until] = [run.seconds(proof.from_mono_ns), run.seconds(proof.until_mono_ns)];
     const overlap = Math.abs(from - fault.from) < slack || (from < fault.until - slack && fault.from < until - slack);
-    return overlap && (fault.kind === 'process' ? proof.processes && fault.hit.some(node => has(proof.nodes, node)) : proof.packets);
+    return (
+      overlap &&
+      (fault.kind === 'process' ? proof.processes && fault.hit.some(node => has(proof.nodes, node)) : proof.packets)
+    );
   });
   return own.length > 0 && own.every(proof => proof.status === 'proven');
 }
@@ -40,7 +43,9 @@ export function points({ document: { report } }: Run): { style: string; what: st
     const own = report.proofs.filter(proof => proof.status === status);
     if (!own.length) return [];
     const names = [...new Set(own.map(proof => proof.name))];
-    const codes = new Map(own.flatMap(proof => proof.findings).map(finding => [finding.code, `${finding.text} [${finding.code}]`]));
+    const codes = new Map(
+      own.flatMap(proof => proof.findings).map(finding => [finding.code, `${finding.text} [${finding.code}]`]),
+    );
     const what = `${word}: ${names.length > 3 ? some(own.length, 'fault') : names.join(', ')}`;
     return [{ style, what, detail: [...codes.values()].join('; ') }];
   });
@@ -175,7 +180,9 @@ function outliers(nodes: Node[], packets: (node: Node) => number): Node[] {
   const found = new Set([
     ...['changed', 'not checked'].flatMap(state => nodes.filter(node => afterwards(node) === state)),
     ...groups.flatMap(all => (median(all.map(packets)) > 0 ? all.filter(node => !packets(node)) : [])),
-    ...nodes.filter(node => node.clock_uncertainty_ns > clock).sort((a, b) => b.clock_uncertainty_ns - a.clock_uncertainty_ns),
+    ...nodes
+      .filter(node => node.clock_uncertainty_ns > clock)
+      .sort((a, b) => b.clock_uncertainty_ns - a.clock_uncertainty_ns),
   ]);
   return [...found];
 }
@@ -214,7 +221,10 @@ export function nodeTable(run: Run): HTMLElement {
   const zones = run.isLarge ? [...groupBy(nodes, node => node.zone).values()] : [];
   const first = run.isLarge ? outliers(nodes, node => dropped(node) + impaired(node)) : nodes;
   const shown = Math.min(first.length, run.isLarge ? kOutliers : Infinity);
-  const rows = [...zones.map(row), ...foldedRows([...new Set([...first, ...nodes])], shown, 'nodes', node => row([node]))];
+  const rows = [
+    ...zones.map(row),
+    ...foldedRows([...new Set([...first, ...nodes])], shown, 'nodes', node => row([node])),
+  ];
   const hint = `${count(first.length, 'outlier')}: nodes that were not restored, counted no packets or had a very uncertain clock.`;
   const heads = [
     'node',

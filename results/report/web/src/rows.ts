@@ -1,7 +1,20 @@
 // Builds the rows of the timeline. A row that never changed is only mentioned in its section's hint.
 import { label } from './done';
 import { tint, wide } from './dom';
-import { accepting, unreachable, leaders, leadersAt, nodesWhere, overlaps, ownSignals, replicas, serving, unseen, type NodeLine, type OwnSignal } from './facts';
+import {
+  accepting,
+  unreachable,
+  leaders,
+  leadersAt,
+  nodesWhere,
+  overlaps,
+  ownSignals,
+  replicas,
+  serving,
+  unseen,
+  type NodeLine,
+  type OwnSignal,
+} from './facts';
 import { together } from './faults';
 import { groupBy, median } from './groups';
 import { add, length, Line, type Span } from './line';
@@ -75,7 +88,9 @@ function leading(run: Run): Section {
   const rows: Row[] = [];
   for (const role of leaders(run)) {
     const bars = stacked(
-      role.nodes.flatMap(({ node, line }) => line.spans(v => v > 0, run.start, run.end).map(stretch => ({ ...stretch, node }))),
+      role.nodes.flatMap(({ node, line }) =>
+        line.spans(v => v > 0, run.start, run.end).map(stretch => ({ ...stretch, node })),
+      ),
     );
     if (!bars.length) continue;
     const both = hadTwo ? overlaps(role, run.end).filter(overlap => overlap.until > run.start) : [];
@@ -113,7 +128,11 @@ function magnifier(run: Run, overlap: ReturnType<typeof overlaps>[0]): Row {
         width = Math.min(230, (scale.right - scale.left) * 0.5);
       const left = Math.min(Math.max(scale.left, x - width / 2), scale.right - width);
       const around = Math.max(overlap.most, length(overlap)) * 2;
-      const close = new Scale([{ from: overlap.from - around, until: overlap.until + around, share: 1 }], left, left + width);
+      const close = new Scale(
+        [{ from: overlap.from - around, until: overlap.until + around, share: 1 }],
+        left,
+        left + width,
+      );
       pen.draw(`M${x} ${y - 2}L${left} ${y + 9}H${left + width}L${scale.x(overlap.until)} ${y - 2}z`, 'wedge');
       const high = 2 * (kBar + 2) + 4;
       pen.draw(`M${left} ${y + 9}h${width}v${high}h${-width}z`, 'outline bad thin');
@@ -127,7 +146,10 @@ function magnifier(run: Run, overlap: ReturnType<typeof overlaps>[0]): Row {
           if (b - a > wide(node, true) + 7) pen.text(a + 4, top + kBaseline, node, 'inverse');
         }
       }
-      pen.draw(`M${close.x(overlap.from)} ${y + 9}H${close.x(overlap.until)}v${high}H${close.x(overlap.from)}z`, 'outline bad');
+      pen.draw(
+        `M${close.x(overlap.from)} ${y + 9}H${close.x(overlap.until)}v${high}H${close.x(overlap.from)}z`,
+        'outline bad',
+      );
       const behind = scale.right - left - width - 6,
         before = left - 6;
       const words = [long, `${two} ≤ ${span(overlap.most)}`, `both ≤ ${span(overlap.most)}`].find(
@@ -188,7 +210,8 @@ interface Member {
 // or healthy for a very different time than their zone's median.
 function byZone(run: Run, members: Member[], fine: (value: number) => boolean, words: string[]) {
   const isWrong = (value: number) => value === value && !fine(value);
-  const notFine = ({ line }: Member) => line.spans(fine, run.start, run.end).reduce((rest, stretch) => rest - length(stretch), run.end - run.start);
+  const notFine = ({ line }: Member) =>
+    line.spans(fine, run.start, run.end).reduce((rest, stretch) => rest - length(stretch), run.end - run.start);
   const rows: Row[] = [];
   const outliers: (Member & { loud: boolean; off: number })[] = [];
   for (const [zone, all] of groupBy(members, member => member.zone)) {
@@ -208,8 +231,11 @@ function byZone(run: Run, members: Member[], fine: (value: number) => boolean, w
     rows.push(withGaps(run, line, state(run, name, zone, line, fine, words, isFaulty)));
   const gaps = members.filter(member => unseen(run, member.line).length).length;
   const hints = [
-    rows.length ? 'the unhealthy share of each zone, and its peak' : gaps < members.length && `no problem on ${count(members.length - gaps, 'node')}`,
-    outliers.length && `then ${outliers.length > kOutliers ? `${kOutliers} of ` : ''}${count(outliers.length, 'outlier')}`,
+    rows.length
+      ? 'the unhealthy share of each zone, and its peak'
+      : gaps < members.length && `no problem on ${count(members.length - gaps, 'node')}`,
+    outliers.length &&
+      `then ${outliers.length > kOutliers ? `${kOutliers} of ` : ''}${count(outliers.length, 'outlier')}`,
     outliers[0]?.loud && 'red: no fault explains it',
     gaps && `${count(gaps, 'node')} had gaps in the data`,
   ];
@@ -236,7 +262,9 @@ function states(
   const shown = wrong.slice(0, kMostRows);
   const more = wrong.length - shown.length;
   const others = known.length > 6 ? `${known.length} nodes` : list(known.map(member => member.node)).join('');
-  const loud = shown.some(({ node, line }) => unhealthy(line).some(stretch => !run.isTouched(node, stretch, line, fine)));
+  const loud = shown.some(({ node, line }) =>
+    unhealthy(line).some(stretch => !run.isTouched(node, stretch, line, fine)),
+  );
   const gaps = known.some(({ line }) => unseen(run, line).length);
   const hint = [
     loud ? 'red: no fault affected the node at that time' : '',
@@ -299,7 +327,9 @@ function total(run: Run): Section {
     height: height + 2,
     draw(pen, y) {
       const base = y + height;
-      const times = [all, ...byZone].flatMap(line => [...line.t]).filter(t => t > pen.scale.from && t < pen.scale.until);
+      const times = [all, ...byZone]
+        .flatMap(line => [...line.t])
+        .filter(t => t > pen.scale.from && t < pen.scale.until);
       const steps = [pen.scale.from, ...new Set(times)].sort((a, b) => a - b);
       let labelled = NaN;
       steps.forEach((from, i) => {
@@ -325,7 +355,13 @@ function total(run: Run): Section {
 }
 
 // Draws values over time as a band from their minimum to their maximum, on a scale up to at least `top`.
-function band(label: string, lines: Line[], say: (most: number) => string, zone?: string, top = 0): Row & { most: number } {
+function band(
+  label: string,
+  lines: Line[],
+  say: (most: number) => string,
+  zone?: string,
+  top = 0,
+): Row & { most: number } {
   let most = -Infinity;
   for (const line of lines) for (const value of line.v) if (value > most) most = value;
   return {
@@ -385,7 +421,14 @@ function ownSections(run: Run): Section[] {
       const members = all.map((own): Member => ({ ...own, isFaulty: when => run.isExplained(when, late) }));
       return { title: signal, ...byZone(run, members, v => v > 0, ['unhealthy', '✗']) };
     }
-    const rows = [...groupBy(all, own => own.zone)].map(([zone, its]) => band(`zone ${zone}`, its.map(own => own.line), number, zone));
+    const rows = [...groupBy(all, own => own.zone)].map(([zone, its]) =>
+      band(
+        `zone ${zone}`,
+        its.map(own => own.line),
+        number,
+        zone,
+      ),
+    );
     return { title: signal, hint: 'the range over each zone’s nodes', rows: rows.filter(row => row.most > -Infinity) };
   });
   return [own(run, signals.filter(all => !isWide(all)).flat()), ...zoned];
@@ -403,10 +446,25 @@ function own(run: Run, all: OwnSignal[]): Section {
       const row = band(name, [line], number, zone);
       return row.most > -Infinity ? [row] : [];
     }
-    return [withGaps(run, line, state(run, name, zone, line, v => v > 0, ['unhealthy', '✗'], when => run.isExplained(when, late)))];
+    return [
+      withGaps(
+        run,
+        line,
+        state(
+          run,
+          name,
+          zone,
+          line,
+          v => v > 0,
+          ['unhealthy', '✗'],
+          when => run.isExplained(when, late),
+        ),
+      ),
+    ];
   });
   const loud = all.some(
-    own => own.yesOrNo && own.line.spans(v => v === 0, run.start, run.end).some(when => !run.isExplained(when, own.late)),
+    own =>
+      own.yesOrNo && own.line.spans(v => v === 0, run.start, run.end).some(when => !run.isExplained(when, own.late)),
   );
   const hints = [
     ...(loud ? ['red: unhealthy while no fault was in force'] : []),
@@ -422,7 +480,11 @@ function alerts(run: Run): Section {
       .series(`${signal}.firing`, labels => labels.alertname === alertname && (labels.severity ?? '') === severity)
       .map(({ line }) => state(run, alertname, undefined, line, v => v === 0, ['firing'], () => true)),
   );
-  return { title: 'Alerts', hint: fired.length > kMostRows ? `${fired.length - kMostRows} more are not shown` : '', rows };
+  return {
+    title: 'Alerts',
+    hint: fired.length > kMostRows ? `${fired.length - kMostRows} more are not shown` : '',
+    rows,
+  };
 }
 
 export function sections(run: Run): Section[] {
@@ -452,10 +514,15 @@ export function readOut(run: Run, time: number): string[] {
     const known = zones.filter(([, n]) => !Number.isNaN(n));
     const least = `${number(known.reduce((sum, [, n]) => sum + n, 0))}${known.length < zones.length ? ' or more' : ''}`;
     const where = known.filter(([, n]) => n > 0).map(([zone, n]) => `${zone} ${n}`);
-    parts.push(known.length ? `answering instances: ${least} (${where.join(', ') || 'none'})` : 'answering instances: unknown');
+    parts.push(
+      known.length ? `answering instances: ${least} (${where.join(', ') || 'none'})` : 'answering instances: unknown',
+    );
   }
   const note = (what: string, names: string[]) =>
-    names.length && parts.push(`${what}: ${names.slice(0, 6).join(', ')}${names.length > 6 ? ` and ${number(names.length - 6)} more` : ''}`);
+    names.length &&
+    parts.push(
+      `${what}: ${names.slice(0, 6).join(', ')}${names.length > 6 ? ` and ${number(names.length - 6)} more` : ''}`,
+    );
   const checks = ownSignals(run).flatMap(({ name, line, yesOrNo }) => (yesOrNo ? [{ node: name, line }] : []));
   note('refusing changes', nodesWhere(accepting(run)[0]?.nodes ?? [], time, v => v === 0));
   note('marked unreachable', nodesWhere(unreachable(run), time, v => v > 0));

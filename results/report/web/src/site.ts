@@ -7,7 +7,9 @@ import { showLive } from './live';
 import { embedded, showReport, type AnyReport } from './show';
 import { sentence, upper } from './words';
 
-type SitePage = (AnyReport | Index | GameDay | { format: 'zonequake-live' } | { format: 'zonequake-error'; message: string }) & {
+type SitePage = (
+  AnyReport | Index | GameDay | { format: 'zonequake-live' } | { format: 'zonequake-error'; message: string }
+) & {
   served: boolean;
   has_comparison?: boolean;
   part_of?: { page: string; title: string };
@@ -36,7 +38,10 @@ const related = (...links: (HTMLElement | undefined)[]) => main.before(h('p', { 
 function showRunPage(page: Document) {
   const { id, title, verdict, reason } = page.run;
   if (data.served && verdict === 'running' && !reason) return location.replace(`live.html?run=${id}`);
-  related(data.part_of && link(data.part_of.page, data.part_of.title), runsLink([['experiment', title]], 'All runs of this experiment'));
+  related(
+    data.part_of && link(data.part_of.page, data.part_of.title),
+    runsLink([['experiment', title]], 'All runs of this experiment'),
+  );
   showReport(page, main);
 }
 

@@ -40,15 +40,27 @@ function wording(run: Run, { kind, subject, nodes, events }: Milestone): { weigh
     case 'scheduler-deposed':
       return { weight: 20, text: [...names, ` stopped leading the schedulers of ${subject}`] };
     case 'marked':
-      return { weight: 55, text: [`${subject} marked `, ...place, ' unreachable'], flag: `${plain(place)} marked unreachable` };
+      return {
+        weight: 55,
+        text: [`${subject} marked `, ...place, ' unreachable'],
+        flag: `${plain(place)} marked unreachable`,
+      };
     case 'unmarked':
       return { weight: 30, text: [`${subject} no longer marked `, ...place, ' unreachable'] };
     case 'active':
       return { weight: 30, text: [`${subject} listed `, ...place, ' as active'] };
     case 'instance-started':
-      return { weight: 70, text: [`${instances} of ${subject} started answering on `, ...names], flag: `${instances} started` };
+      return {
+        weight: 70,
+        text: [`${instances} of ${subject} started answering on `, ...names],
+        flag: `${instances} started`,
+      };
     case 'instance-stopped':
-      return { weight: 75, text: [`${instances} of ${subject} stopped answering on `, ...names], flag: `${instances} stopped` };
+      return {
+        weight: 75,
+        text: [`${instances} of ${subject} stopped answering on `, ...names],
+        flag: `${instances} stopped`,
+      };
     case 'server-started':
       return { weight: 25, text: [`${subject} started listening on `, ...names] };
     case 'server-stopped':
@@ -88,7 +100,10 @@ function firstRefutation(run: Run): Sentence | undefined {
   const [first, ...others] = refutations(run);
   if (!first) return;
   const later = others.length ? `, and later ${some(others.length, 'other expectation')} did not` : '';
-  const text = [strong(`${upper(run.when(first.at))}, an expectation failed`), `: “${first.title}” did not hold${later}.`];
+  const text = [
+    strong(`${upper(run.when(first.at))}, an expectation failed`),
+    `: “${first.title}” did not hold${later}.`,
+  ];
   return { at: first.at, weight: 100, bad: true, text };
 }
 

@@ -19,14 +19,18 @@ const endOf = (operation: WitnessOperation) => (operation.outcome === 'unknown' 
 // Times are relative to `origin`, the zero of the timeline, or else to the first operation.
 export function witness(operations: WitnessOperation[], origin: number | null = null): HTMLElement | false {
   if (!operations.length) return false;
-  const places = spread(operations.flatMap(operation => [operation.start_mono_ns, endOf(operation) ?? operation.start_mono_ns]));
+  const places = spread(
+    operations.flatMap(operation => [operation.start_mono_ns, endOf(operation) ?? operation.start_mono_ns]),
+  );
   const zero = origin ?? Math.min(...places.keys());
   const row = (operation: WitnessOperation) => {
     const end = endOf(operation);
     const left = places.get(operation.start_mono_ns)!;
     const right = end === null ? 100 : places.get(end)!;
     const result =
-      end === null ? 'outcome unknown' : `${operation.outcome === 'ok' ? 'took' : 'failed after'} ${length(end - operation.start_mono_ns)}`;
+      end === null
+        ? 'outcome unknown'
+        : `${operation.outcome === 'ok' ? 'took' : 'failed after'} ${length(end - operation.start_mono_ns)}`;
     const time = `at ${((operation.start_mono_ns - zero) / 1e9).toFixed(3)} s${operation.op === 'event' ? '' : `, ${result}`}`;
     return h(
       'div',

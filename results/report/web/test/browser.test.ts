@@ -29,7 +29,10 @@ after(async () => {
 });
 
 // Opens the run from a file, offline, and fails if the report logs an error or makes a request.
-async function open(document: Document | Comparison | Exploration | Limits, options: BrowserContextOptions = {}): Promise<Page> {
+async function open(
+  document: Document | Comparison | Exploration | Limits,
+  options: BrowserContextOptions = {},
+): Promise<Page> {
   const file = join(folder, 'report.html');
   const data = JSON.stringify(document).replaceAll('<', '\\u003c');
   writeFileSync(
@@ -86,7 +89,8 @@ test('a large cluster is shown by zone, names its outliers, and does not grow wi
   const [small, page] = [await open(large(100)), await open(large(1665))];
   const elements = (opened: Page) => opened.locator('main *').count();
   assert.ok((await elements(page)) < (await elements(small)) * 1.1);
-  const named = async (selector: string) => (await page.locator(selector).allTextContents()).join(' ').match(/[abc]-\d+/g);
+  const named = async (selector: string) =>
+    (await page.locator(selector).allTextContents()).join(' ').match(/[abc]-\d+/g);
   assert.deepEqual(await named('#chart .name'), ['a-7', 'b-8', 'a-7', 'c-5', 'b-8']);
   assert.deepEqual(await named('[aria-label=Nodes] th'), ['c-9']);
   assert.match(await page.locator('main').innerText(), /1,665 restored, 1 changed/);
@@ -180,7 +184,10 @@ test('keys step from change to change and zoom', async () => {
     now = page.locator('#now');
   await chart.focus();
   await page.keyboard.press('ArrowRight');
-  assert.match(await now.innerText(), /^After 3\.5 s · swarm leader: m1 · answering instances: 6 .* marked unreachable: b1, b2$/);
+  assert.match(
+    await now.innerText(),
+    /^After 3\.5 s · swarm leader: m1 · answering instances: 6 .* marked unreachable: b1, b2$/,
+  );
   await page.keyboard.press('ArrowRight');
   assert.match(await now.innerText(), /^After 4\.5 s .* answering instances: 8 /);
   await page.keyboard.press('+');
@@ -245,7 +252,9 @@ test('a million observations open', async context => {
     }
     return times.sort((a, b) => a - b);
   });
-  context.diagnostic(`moved to the side in ${Math.round(steps[20])} ms, at most ${Math.round(steps[36])} in nine of ten`);
+  context.diagnostic(
+    `moved to the side in ${Math.round(steps[20])} ms, at most ${Math.round(steps[36])} in nine of ten`,
+  );
   // However many there are, a picture has a thousand pixels.
   const longest = await page.evaluate(() =>
     Math.max(...[...document.querySelectorAll('#chart path')].map(path => path.getAttribute('d')?.length ?? 0)),
@@ -299,8 +308,15 @@ test('a comparison names what changed, beside the runs', async () => {
 test('a comparison is the same only if that is shown and nothing fails', async () => {
   const of = (word: string, within: number | null) =>
     comparison(
-      [['v=1', verdicts(0)], ['v=2', verdicts(0)]],
-      [quantity('a leader was elected', [ten(3.1, 3.5), ten(3.2, 3.3)], { differences: [difference(word, 0, -0.3, 0.2, { within })] })],
+      [
+        ['v=1', verdicts(0)],
+        ['v=2', verdicts(0)],
+      ],
+      [
+        quantity('a leader was elected', [ten(3.1, 3.5), ten(3.2, 3.3)], {
+          differences: [difference(word, 0, -0.3, 0.2, { within })],
+        }),
+      ],
     );
   const same = await open(of('same', 0.3));
   assert.match(await same.title(), /^the same:/);
@@ -310,7 +326,10 @@ test('a comparison is the same only if that is shown and nothing fails', async (
   const lost = { experiment: '', text: '450 acknowledged writes were lost', fails_run: true, runs: [2, 4], of: 10 };
   const both = await open({ ...of('same', 0.3), failures: ['B', 'A'].map(side => ({ ...lost, side })) });
   assert.match(await both.title(), /^1 failure:/);
-  assert.match(await both.locator('.failures').innerText(), /^v=2[^]*2 of 10: 450 acknowledged.*runs 2, 4[^]*v=1[^]*450/);
+  assert.match(
+    await both.locator('.failures').innerText(),
+    /^v=2[^]*2 of 10: 450 acknowledged.*runs 2, 4[^]*v=1[^]*450/,
+  );
 });
 
 test('a series over versions counts each change', async () => {
@@ -329,8 +348,16 @@ test('a series over versions counts each change', async () => {
 });
 
 test('a comparison that may hide a regression says so first', async () => {
-  const times = quantity('zone b was unreachable', [ten(3), ten(3)], { differences: [difference('no evidence', 0, 0, 0)] });
-  const data = comparison([['v=1', verdicts(0)], ['v=2', verdicts(0)]], [times]);
+  const times = quantity('zone b was unreachable', [ten(3), ten(3)], {
+    differences: [difference('no evidence', 0, 0, 0)],
+  });
+  const data = comparison(
+    [
+      ['v=1', verdicts(0)],
+      ['v=2', verdicts(0)],
+    ],
+    [times],
+  );
   const page = await open({ ...data, doubts: ['A partition: B has no run of it.'] });
   assert.match(await page.title(), /^not all could be compared/);
   assert.match(await page.locator('header').innerText(), /B has no run of it/);
@@ -357,7 +384,11 @@ test('what zonequake writes of a comparison is what the report reads', async () 
 });
 
 // Opens a page of the site. `pages` has each document by its name, and may change.
-async function openSite(pages: Record<string, object>, name: string, options: BrowserContextOptions = {}): Promise<Page> {
+async function openSite(
+  pages: Record<string, object>,
+  name: string,
+  options: BrowserContextOptions = {},
+): Promise<Page> {
   const page = await browser.newPage(options);
   page.setDefaultTimeout(120_000);
   page.on('pageerror', error => assert.fail(error));
@@ -366,7 +397,10 @@ async function openSite(pages: Record<string, object>, name: string, options: Br
     if (!pages[wanted]) return route.abort();
     if (wanted.endsWith('.json')) return route.fulfill({ json: pages[wanted] });
     const data = JSON.stringify({ served: true, ...pages[wanted] }).replaceAll('<', '\\u003c');
-    return route.fulfill({ contentType: 'text/html', body: readFileSync('site.html', 'utf8').replace('{{run}}', () => data) });
+    return route.fulfill({
+      contentType: 'text/html',
+      body: readFileSync('site.html', 'utf8').replace('{{run}}', () => data),
+    });
   });
   await page.goto(`http://127.0.0.1/${name}`);
   await page.locator('h1').waitFor();
@@ -383,8 +417,23 @@ function site(text: string) {
     days: [{ ...linked, end: 'completed', verdicts: ['failed'] }],
     explorations: [{ ...linked, trials: 3 }],
   };
-  const experiment = { title: text, hypothesis: text, verdict: 'failed', reason: text, run: 7, refuted: [], known_deviations: [] };
-  const day = { ...linked, format: 'zonequake-gameday', end: 'running', reason: '', experiments: [experiment], events: [{ at_local: '10:00', text }] };
+  const experiment = {
+    title: text,
+    hypothesis: text,
+    verdict: 'failed',
+    reason: text,
+    run: 7,
+    refuted: [],
+    known_deviations: [],
+  };
+  const day = {
+    ...linked,
+    format: 'zonequake-gameday',
+    end: 'running',
+    reason: '',
+    experiments: [experiment],
+    events: [{ at_local: '10:00', text }],
+  };
   const run = { ...recorded(run => (run.run.title = text)), format: 'zonequake-run', part_of: linked };
   const running = (seconds: number) =>
     recorded(({ run, phases }) => {
@@ -483,8 +532,13 @@ const boxes = (page: Page, selector: string) =>
   page.locator(selector).evaluateAll(all => all.map(element => element.getBoundingClientRect().toJSON() as DOMRect));
 
 test('a witness keeps short operations readable and in order', async () => {
-  const others = [violation({ documented: 'reads are local', witness: [] }), violation({ class: 'outage', witness: [] })];
-  const data = recorded(({ run, report }) => ((run.verdict = 'failed'), report.violations.push(violation(), ...others)));
+  const others = [
+    violation({ documented: 'reads are local', witness: [] }),
+    violation({ class: 'outage', witness: [] }),
+  ];
+  const data = recorded(
+    ({ run, report }) => ((run.verdict = 'failed'), report.violations.push(violation(), ...others)),
+  );
   await onBothScreens(data, 'witness', async page => {
     const items = await page.locator('.look li').allInnerTexts();
     assert.deepEqual(items.map(text => text.includes('fails the run')), [true, false, false]);
@@ -502,15 +556,35 @@ test('an exploration shows findings, then coverage', async () => {
   const data = exploration([
     finding(),
     finding({
-      signature: 'needless-election', class: 'outage', status: 'confirmed', text: 'The leader <img src=x> was deposed', witness: [],
+      signature: 'needless-election',
+      class: 'outage',
+      status: 'confirmed',
+      text: 'The leader <img src=x> was deposed',
+      witness: [],
       confirmation: { k: 5, n: 5, control_k: 0, control_n: 5, p: 0.00397 },
     }),
-    finding({ signature: 'writes-lost', documented: 'replication is asynchronous', witness: violation().witness.slice(1, 2), reproducer: null }),
+    finding({
+      signature: 'writes-lost',
+      documented: 'replication is asynchronous',
+      witness: violation().witness.slice(1, 2),
+      reproducer: null,
+    }),
   ]);
   await onBothScreens(data, 'exploration', async page => {
     assert.equal(await page.title(), '3 findings, 1 documented: Exploration of etcd on etcd-3');
-    assert.match(await page.locator('main').innerText(), /9 of 10 runs.*56 to 100%[^]*<img[^]*5 of 5; without: 0 of 5[^]*Coverage[^]*Not covered\s+Faults of disks/);
-    assert.deepEqual(await page.locator('.coverage tr:last-child td').allInnerTexts(), ['1', '1', '1', 'not tried', 'not tried', '', '']);
+    assert.match(
+      await page.locator('main').innerText(),
+      /9 of 10 runs.*56 to 100%[^]*<img[^]*5 of 5; without: 0 of 5[^]*Coverage[^]*Not covered\s+Faults of disks/,
+    );
+    assert.deepEqual(await page.locator('.coverage tr:last-child td').allInnerTexts(), [
+      '1',
+      '1',
+      '1',
+      'not tried',
+      'not tried',
+      '',
+      '',
+    ]);
     await page.locator('.coverage a').last().click();
     assert.match(await page.locator(':target').innerText(), /was deposed/);
   });
@@ -528,7 +602,10 @@ test('an exploration claims no more than it has shown', async () => {
 
 test('limits are plotted on a log axis, with their intervals and the figures of the guide', async () => {
   await onBothScreens(limits(), 'limits', async page => {
-    assert.match(await page.locator('main').innerText(), /between 436 and 476 ms[^]*100 ms\): unknown[^]*does not serve[^]*Serves again/);
+    assert.match(
+      await page.locator('main').innerText(),
+      /between 436 and 476 ms[^]*100 ms\): unknown[^]*does not serve[^]*Serves again/,
+    );
     const dots = await boxes(page, '.plot circle');
     const middle = (box: DOMRect) => box.x + box.width / 2;
     const near = (a: number, b: number) => assert.ok(Math.abs(a - b) < 1.5, `${a} is not ${b}`);

@@ -114,7 +114,8 @@ test('all sides apart, whether one is larger or not', () => {
     const made = recorded(document => {
       document.plan = plan(parts, pairs);
       document.nodes = document.nodes.filter(node => parts.flat().includes(node.name));
-      for (const evidence of document.evidence) Object.assign(evidence, { treatment: fault.treatment, impaired_packets: 9 });
+      for (const evidence of document.evidence)
+        Object.assign(evidence, { treatment: fault.treatment, impaired_packets: 9 });
     });
     const run = new Run(made);
     assert.deepEqual(run.faults[0].sides, parts);
@@ -133,7 +134,10 @@ test('all sides apart, whether one is larger or not', () => {
         'zones a, b and c: delay 50ms',
     );
   }
-  assert.match(described([['b1', 'c1'], ['m1', 'a1'], ['m2']], cut(0, 30)), /^For 30 s, zones b\+c, m1\+a1 and m2 were partitioned/);
+  assert.match(
+    described([['b1', 'c1'], ['m1', 'a1'], ['m2']], cut(0, 30)),
+    /^For 30 s, zones b\+c, m1\+a1 and m2 were partitioned/,
+  );
 });
 
 test('simultaneous partitions are described separately', () => {

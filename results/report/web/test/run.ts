@@ -157,7 +157,8 @@ export function recorded(change: (document: Document) => void = () => {}): Docum
       codes: [],
       remarks: [],
       proofs: [proofOf(0, 1000, { processes: true, nodes: nodes.map(node => node.name) })],
-      injected: 'The partition between a+c and b was in force on all 7 nodes for 30 s: 3,500 packets dropped, none passed.',
+      injected:
+        'The partition between a+c and b was in force on all 7 nodes for 30 s: 3,500 packets dropped, none passed.',
       cleanup: "Every node's network was restored.",
       restored: true,
       expectations: [
@@ -239,7 +240,9 @@ export const large = (perZone: number) =>
         const away: [number, number][] = group ? [[3 + lag, 0], [31 + lag, Number(node !== 'b-8')]] : [];
         if (node === 'a-7') away.push([42, 0], [50, 1]);
         document.series.push(
-          ...['m1', 'm2', 'm3'].map(seen_by => signal('member.state', { node, zone, seen_by, system: 'swarm' }, [-10, 1], ...away)),
+          ...['m1', 'm2', 'm3'].map(seen_by =>
+            signal('member.state', { node, zone, seen_by, system: 'swarm' }, [-10, 1], ...away),
+          ),
           signal('app.answers', { app: 'web', instance: node, node, zone }, [-10, 1]),
           signal('shop.ok', { node, zone }, [-10, node === 'c-5' ? null : 1], ...away),
           signal('shop.latency_ms', { node, zone }, [-10, 2 + lag], [0, 2 + 3 * lag], [30, 2 + lag]),

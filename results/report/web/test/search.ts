@@ -34,7 +34,10 @@ export const exploration = (findings: Finding[]): Exploration => ({
   format: 'zonequake-exploration', name: 'nightly', cluster: 'etcd-3', system: 'etcd', versions: { etcd: '3.4.23' },
   seconds: 1800, trials: 112, controls: 8, unusable: 2, sequences: 30, ended: '', findings,
   coverage: {
-    shapes: [{ name: 'leader', title: 'The leader is isolated' }, { name: 'bridge', title: 'The leader loses one follower' }],
+    shapes: [
+      { name: 'leader', title: 'The leader is isolated' },
+      { name: 'bridge', title: 'The leader loses one follower' },
+    ],
     kinds: ['drop', 'reject', 'flap', 'delay', 'loss', 'pause', 'kill'],
     cells: ['drop', 'reject', 'flap', 'delay', 'loss'].flatMap((kind, i) => [
       { shape: 'leader', kind, trials: 5 - i, signatures: findings.slice(i, 3 - i).map(finding => finding.signature) },
@@ -53,10 +56,21 @@ export const limits = (): Limits => ({
   criterion: 'The cluster serves if its writes succeed within 1 s',
   ladders: [
     {
-      name: 'latency', unit: 'ms', text: 'etcd serves up to 436 ms RTT',
-      points: [...points([0, 10, 25, 50, 100, 200, 400, 436], 3, 0), ...points([476], 1, 2), ...points([566, 800, 1600], 0, 3), ...points([3200], 0, 0)],
+      name: 'latency',
+      unit: 'ms',
+      text: 'etcd serves up to 436 ms RTT',
+      points: [
+        ...points([0, 10, 25, 50, 100, 200, 400, 436], 3, 0),
+        ...points([476], 1, 2),
+        ...points([566, 800, 1600], 0, 3),
+        ...points([3200], 0, 0),
+      ],
       changes: [{ from: 436, to: 476, recovers: false }],
-      guide: [{ label: 'zones', value: 10, serves: true }, { label: 'near regions', value: 100, serves: null }, { label: 'far regions', value: 500, serves: false }],
+      guide: [
+        { label: 'zones', value: 10, serves: true },
+        { label: 'near regions', value: 100, serves: null },
+        { label: 'far regions', value: 500, serves: false },
+      ],
     },
     {
       name: 'bandwidth', unit: 'Mbit/s', text: 'etcd serves down to 1 Mbit/s.', guide: [],

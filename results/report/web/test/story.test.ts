@@ -11,7 +11,8 @@ import { milestone, recorded, signal, steps } from './run';
 import { violation } from './search';
 
 const read = (...changes: Parameters<typeof steps>) => Line.read(JSON.parse(`[${steps(...changes)}]`), 1000);
-const story = (change?: Parameters<typeof recorded>[0]) => summary(new Run(recorded(change))).map(sentence => plain(sentence.text));
+const story = (change?: Parameters<typeof recorded>[0]) =>
+  summary(new Run(recorded(change))).map(sentence => plain(sentence.text));
 
 test('a value counts until the next one, and is unknown once stale', () => {
   const line = Line.read([0, 100, 1, 5000, 0, 0], 1000);
@@ -44,8 +45,14 @@ test('the milestones are worded and marked in order of time', () => {
 });
 
 test('the page derives no event from the signals', () => {
-  assert.deepEqual(story(document => (document.milestones = [])), []);
-  assert.deepEqual(story(document => Object.assign(document, { milestones: [], series: [] })), ['Only the network was observed.']);
+  assert.deepEqual(
+    story(document => (document.milestones = [])),
+    [],
+  );
+  assert.deepEqual(
+    story(document => Object.assign(document, { milestones: [], series: [] })),
+    ['Only the network was observed.'],
+  );
 });
 
 test('many elections leave room for other milestones', () => {
@@ -119,7 +126,10 @@ test('a refutation is always described', () => {
 
 test('a change that was found after a gap in the data has no exact time', () => {
   const deposed = { ...milestone('deposed', 'swarm', 25, 'b1'), follows_gap: true };
-  assert.deepEqual(story(document => (document.milestones = [deposed])), ['After 25 s or earlier, b1 stopped leading swarm.']);
+  assert.deepEqual(
+    story(document => (document.milestones = [deposed])),
+    ['After 25 s or earlier, b1 stopped leading swarm.'],
+  );
 });
 
 test('overlapping bars are magnified as two leaders only if the invariant found two', () => {
