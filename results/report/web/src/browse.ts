@@ -204,7 +204,8 @@ function compareForm(runs: Listed[], served: boolean): HTMLElement[] {
     h(
       'p',
       { class: 'hint' },
-      'Select runs by label or version (release=7,team=db), by number (12..21), by date (2026-12-01..2026-12-07), or with last:10.',
+      'Select runs by label or version (release=7,team=db), by number (12..21), ' +
+        'by date (2026-12-01..2026-12-07), or with last:10.',
     ),
   ];
 }

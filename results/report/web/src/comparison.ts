@@ -72,7 +72,8 @@ export interface Comparison {
 const kWords = ['regression', 'improvement', 'same', 'no evidence', 'too few runs'];
 const rank = (compared: { word: string }) => kWords.indexOf(compared.word);
 const doubt = (difference: Difference) => (difference.word === 'same' ? kWords.length : rank(difference));
-// Returns a quantity's most important difference. A series is the same only if all its steps are. A single side has none.
+// Returns a quantity's most important difference. A series is the same only if all its steps are.
+// A single side has none.
 const telling = ({ differences }: Quantity): Difference | undefined =>
   [...differences].sort((a, b) => doubt(a) - doubt(b) || (b.within ?? 0) - (a.within ?? 0))[0];
 const unit = (value: number, { unit }: Quantity) => `${number(value)}${unit && `\u00a0${unit}`}`;
@@ -280,9 +281,9 @@ function failures(comparison: Comparison): HTMLElement {
 const importance = (quantity: Quantity) => rank(telling(quantity) ?? { word: '' });
 const best = (experiment: Experiment) => Math.min(...experiment.quantities.map(importance));
 
-function experiment(one: Experiment, comparison: Comparison): HTMLElement {
+function experimentSection(experiment: Experiment, comparison: Comparison): HTMLElement {
   const single = comparison.sides.length === 1;
-  const sides = one.sides.map(side => {
+  const sides = experiment.sides.map(side => {
     const out = side.left_out.flatMap(({ why, runs }, i) => [
       i ? ', ' : '; excluded: ',
       `${runs.length} ${why}`,
@@ -299,7 +300,7 @@ function experiment(one: Experiment, comparison: Comparison): HTMLElement {
       side.setup_differences?.length ? `; with ${side.setup_differences.join(', ')}` : '',
     );
   });
-  const compared = one.quantities.filter(quantity => telling(quantity) || single);
+  const compared = experiment.quantities.filter(quantity => telling(quantity) || single);
   const rows = compared.filter(quantity => !isConstant(quantity)).sort((a, b) => importance(a) - importance(b));
   const same = compared.filter(isConstant).map(quantity => {
     const { title, expectation, sides } = quantity;
@@ -310,9 +311,9 @@ function experiment(one: Experiment, comparison: Comparison): HTMLElement {
   return h(
     'section',
     {},
-    h('h2', {}, one.caveat ? `${one.title} (${one.caveat})` : one.title),
+    h('h2', {}, experiment.caveat ? `${experiment.title} (${experiment.caveat})` : experiment.title),
     h('ul', { class: 'sides' }, ...sides),
-    ...one.warnings.map(warning => h('p', { class: 'warning' }, warning)),
+    ...experiment.warnings.map(warning => h('p', { class: 'warning' }, warning)),
     rows.length > 0 && h('ul', { class: single ? 'changes single' : 'changes' }, heads(!single), ...rows.map(line)),
     same.length > 0 && h('p', { class: 'hint' }, `The same in all runs: ${same.join('; ')}.`),
   );
@@ -418,12 +419,13 @@ export function showComparison(comparison: Comparison, into: HTMLElement) {
       h(
         'p',
         { class: 'hint' },
-        `A dot is a run, and a bar is the median. An arrow at the right edge is a run in which the event did not happen in time. `,
+        `A dot is a run, and a bar is the median. ` +
+          `An arrow at the right edge is a run in which the event did not happen in time. `,
         !single &&
           `A difference is the median over all pairs of runs, with its 95 % confidence interval. ${comparison.promise}`,
       ),
     ),
-    ...order.map(one => experiment(one, comparison)),
+    ...order.map(experiment => experimentSection(experiment, comparison)),
     (comparison.not_compared.length > 0 &&
       h(
         'section',

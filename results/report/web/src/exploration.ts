@@ -62,7 +62,8 @@ function reproducer(
   { trial, title, steps, k, n, low, high, file, text }: NonNullable<Finding['reproducer']>,
   search: string,
 ) {
-  const rate = `It occurred in ${k} of ${count(n, 'run')} (95% confidence interval: ${Math.round(low * 100)} to ${Math.round(high * 100)}%).`;
+  const interval = `${Math.round(low * 100)} to ${Math.round(high * 100)}%`;
+  const rate = `It occurred in ${k} of ${count(n, 'run')} (95% confidence interval: ${interval}).`;
   return h(
     'div',
     {},
@@ -88,29 +89,30 @@ function reproducer(
   );
 }
 
-function finding(one: Finding, index: number, search: string): HTMLElement {
-  const { first, confirmation: runs } = one;
+function findingSection(finding: Finding, index: number, search: string): HTMLElement {
+  const { first, confirmation: runs } = finding;
   return h(
     'article',
-    { class: `look some ${isDefect(one) ? '' : 'mild'}`, id: `finding-${index + 1}` },
-    h('h3', {}, `${index + 1}. ${one.text}`),
+    { class: `look some ${isDefect(finding) ? '' : 'mild'}`, id: `finding-${index + 1}` },
+    h('h3', {}, `${index + 1}. ${finding.text}`),
     h(
       'p',
       { class: 'hint' },
-      h('b', {}, one.status.replace('-', ' ')),
-      ` · ${one.class} · `,
-      h('code', {}, one.signature),
+      h('b', {}, finding.status.replace('-', ' ')),
+      ` · ${finding.class} · `,
+      h('code', {}, finding.signature),
     ),
-    one.documented && h('p', {}, h('b', {}, 'Documented: '), one.documented),
-    witness(one.witness),
+    finding.documented && h('p', {}, h('b', {}, 'Documented: '), finding.documented),
+    witness(finding.witness),
     h(
       'p',
       {},
-      kStatuses[one.status],
+      kStatuses[finding.status],
       runs &&
-        ` With the fault: ${runs.k} of ${runs.n}; without: ${runs.control_k} of ${runs.control_n} (p = ${number(runs.p)}).`,
+        ` With the fault: ${runs.k} of ${runs.n}; ` +
+          `without: ${runs.control_k} of ${runs.control_n} (p = ${number(runs.p)}).`,
     ),
-    one.reproducer && reproducer(one.reproducer, search),
+    finding.reproducer && reproducer(finding.reproducer, search),
     h(
       'details',
       { class: 'hint' },
@@ -122,7 +124,7 @@ function finding(one: Finding, index: number, search: string): HTMLElement {
         '): ',
         ...codes([first.trial]),
       ),
-      h('p', {}, 'Seen in ', ...codes(one.seen_in), !one.seen_in.length && 'control trials'),
+      h('p', {}, 'Seen in ', ...codes(finding.seen_in), !finding.seen_in.length && 'control trials'),
     ),
   );
 }
@@ -173,10 +175,11 @@ export function showExploration(data: Exploration, into: HTMLElement) {
     h(
       'p',
       {},
-      `${count(data.trials, 'trial')}. Controls: ${data.controls}; sequences of faults: ${data.sequences}; unusable: ${data.unusable}.`,
+      `${count(data.trials, 'trial')}. Controls: ${data.controls}; ` +
+        `sequences of faults: ${data.sequences}; unusable: ${data.unusable}.`,
     ),
     h('h2', {}, 'Findings'),
-    ...findings.map((one, i) => finding(one, i, data.name)),
+    ...findings.map((finding, i) => findingSection(finding, i, data.name)),
     !findings.length &&
       h('p', {}, 'No trial violated an invariant. Other faults, or the same ones with other timing, still can.'),
     h('h2', {}, 'Coverage'),

@@ -83,21 +83,21 @@ function plot({ name, unit, text, points, changes, guide }: Ladder): HTMLElement
   return h('div', { class: 'plot' }, picture);
 }
 
-function ladder(one: Ladder): HTMLElement {
-  const amount = (value: number) => `${number(value)} ${one.unit}`;
-  const rows = one.points.map(({ value, served, failed, undecided, runs }) =>
+function ladderSection(ladder: Ladder): HTMLElement {
+  const amount = (value: number) => `${number(value)} ${ladder.unit}`;
+  const rows = ladder.points.map(({ value, served, failed, undecided, runs }) =>
     h('tr', {}, ...[amount(value), served, failed, undecided, runs.join(', ')].map(cell => h('td', {}, String(cell)))),
   );
   return h(
     'section',
     { class: 'ladder' },
-    h('h2', {}, upper(one.name)),
-    h('p', {}, sentence(one.text)),
-    rows.length > 0 && plot(one),
+    h('h2', {}, upper(ladder.name)),
+    h('p', {}, sentence(ladder.text)),
+    rows.length > 0 && plot(ladder),
     h(
       'ul',
       {},
-      ...one.changes.map(({ from, to, recovers }) =>
+      ...ladder.changes.map(({ from, to, recovers }) =>
         h(
           'li',
           {},
@@ -105,7 +105,7 @@ function ladder(one: Ladder): HTMLElement {
           `${recovers ? 'Serves again' : 'Stops serving'} between ${number(from)} and ${amount(to)}`,
         ),
       ),
-      ...one.guide.map(({ label, value, serves }, i) =>
+      ...ladder.guide.map(({ label, value, serves }, i) =>
         h(
           'li',
           {},
@@ -123,7 +123,7 @@ function ladder(one: Ladder): HTMLElement {
       'details',
       {},
       h('summary', { class: 'hint' }, 'Show the runs as a table'),
-      h('div', { class: 'scroll' }, headedTable('rows', [one.name, 'served', 'failed', 'undecided', 'runs'], rows)),
+      h('div', { class: 'scroll' }, headedTable('rows', [ladder.name, 'served', 'failed', 'undecided', 'runs'], rows)),
     ),
   );
 }
@@ -137,8 +137,9 @@ export function showLimits(data: Limits, into: HTMLElement) {
     h(
       'p',
       { class: 'hint' },
-      'A dot is a tested value, and its height is the share of runs that served. Values between the dots were not tested.',
+      'A dot is a tested value, and its height is the share of runs that served. ' +
+        'Values between the dots were not tested.',
     ),
-    ...data.ladders.map(ladder),
+    ...data.ladders.map(ladderSection),
   );
 }

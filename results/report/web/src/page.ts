@@ -1,4 +1,4 @@
-// Renders the report of one run: the summary, the fault proofs, invariant violations, the timeline and the expectations.
+// Renders the report of one run: its summary, fault proofs, invariant violations, timeline and expectations.
 import type { Violation } from './data';
 import { foldedRows, h, headedTable, rich, useZones } from './dom';
 import { done } from './done';
@@ -74,7 +74,8 @@ function header(run: Run, show: (sentence: Sentence) => HTMLElement | string): H
 
 function violations(run: Run, show: (sentence: Sentence) => HTMLElement | string): HTMLElement | string {
   const { violations: found, invariants_held: held } = run.document.report;
-  const lead = `${found.length ? 'Invariants that held' : 'No invariant violations'}${run.isOpen ? ' up to the end of the record' : ''}: `;
+  const extent = run.isOpen ? ' up to the end of the record' : '';
+  const lead = `${found.length ? 'Invariants that held' : 'No invariant violations'}${extent}: `;
   const rest = held.length ? h('p', { class: 'hint look' }, h('b', {}, lead), `${held.join(', ')}.`) : '';
   if (!found.length) return rest;
   const fails = (violation: Violation) => violation.class === 'safety' && !violation.documented;
@@ -192,7 +193,8 @@ function files(run: Run): HTMLElement {
     h(
       'footer',
       {},
-      `Made by zonequake ${zonequake_version ?? ''} from run ${record.id}. This file needs no network and sends nothing.`,
+      `Made by zonequake ${zonequake_version ?? ''} from run ${record.id}. ` +
+        `This file needs no network and sends nothing.`,
     ),
   );
 }
@@ -200,7 +202,8 @@ function files(run: Run): HTMLElement {
 export function showRun(run: Run, into: HTMLElement) {
   useZones(run.zones);
   const { run: record } = run.document;
-  document.title = `${run.verdict}: ${record.title} (${[record.caveat, `run ${record.id}`].filter(Boolean).join(', ')})`;
+  const which = [record.caveat, `run ${record.id}`].filter(Boolean).join(', ');
+  document.title = `${run.verdict}: ${record.title} (${which})`;
   const timeline = new Timeline(run, moments(run));
   const show = (sentence: Sentence) => {
     if (!sentence.look) return '';

@@ -225,7 +225,9 @@ export function nodeTable(run: Run): HTMLElement {
     ...zones.map(row),
     ...foldedRows([...new Set([...first, ...nodes])], shown, 'nodes', node => row([node])),
   ];
-  const hint = `${count(first.length, 'outlier')}: nodes that were not restored, counted no packets or had a very uncertain clock.`;
+  const hint =
+    `${count(first.length, 'outlier')}: ` +
+    `nodes that were not restored, counted no packets or had a very uncertain clock.`;
   const heads = [
     'node',
     'zone',

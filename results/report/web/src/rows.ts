@@ -117,7 +117,9 @@ function leading(run: Run): Section {
 
 function magnifier(run: Run, overlap: ReturnType<typeof overlaps>[0]): Row {
   const two = `${many(overlap.nodes.length)} leaders`;
-  const long = `${two} for ${length(overlap) < overlap.most * 0.9 ? `about ${span(length(overlap))}, at most ${span(overlap.most)}` : span(length(overlap))}`;
+  const seen = span(length(overlap));
+  const isUncertain = length(overlap) < overlap.most * 0.9;
+  const long = isUncertain ? `${two} for about ${seen}, at most ${span(overlap.most)}` : `${two} for ${seen}`;
   return {
     label: '',
     height: 2 * (kBar + 2) + 18,
@@ -350,7 +352,9 @@ function total(run: Run): Section {
       pen.text(pen.scale.left - 6, base - wanted * unit + 4, String(wanted), '', 'end');
     },
   };
-  const hint = `dashed: the ${wanted} requested${hitZones.length ? `; zone ${hitZones.join(', ')} on top` : ''}${none.length ? '; full-height bar: none answers on the unaffected nodes' : ''}`;
+  let hint = `dashed: the ${wanted} requested`;
+  if (hitZones.length) hint += `; zone ${hitZones.join(', ')} on top`;
+  if (none.length) hint += '; full-height bar: none answers on the unaffected nodes';
   return { title: 'Instance count', hint, rows: [row] };
 }
 

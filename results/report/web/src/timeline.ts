@@ -28,7 +28,8 @@ export class Timeline {
     role: 'application',
     'aria-roledescription': 'timeline',
     'aria-label':
-      'Timeline. Left and right arrows go from change to change and read out the state; with Shift they pan the chart; plus, minus and zero zoom.',
+      'Timeline. Left and right arrows go from change to change and read out the state; ' +
+      'with Shift they pan the chart; plus, minus and zero zoom.',
   });
   private readonly now = h('p', { id: 'now', role: 'status' }, ...help());
   private readonly cursorLine = s('path', { class: 'cursor' });

@@ -31,7 +31,8 @@ export function witness(operations: WitnessOperation[], origin: number | null = 
       end === null
         ? 'outcome unknown'
         : `${operation.outcome === 'ok' ? 'took' : 'failed after'} ${length(end - operation.start_mono_ns)}`;
-    const time = `at ${((operation.start_mono_ns - zero) / 1e9).toFixed(3)} s${operation.op === 'event' ? '' : `, ${result}`}`;
+    const start = (operation.start_mono_ns - zero) / 1e9;
+    const time = `at ${start.toFixed(3)} s${operation.op === 'event' ? '' : `, ${result}`}`;
     return h(
       'div',
       { class: `operation ${operation.outcome}`, style: `--left: ${left}%; --width: ${right - left}%` },
@@ -58,7 +59,8 @@ export function witness(operations: WitnessOperation[], origin: number | null = 
     h(
       'figcaption',
       { class: 'hint' },
-      `Times ${origin === null ? 'count from the first operation' : 'are those of the timeline'}. The bars keep their order, but are not to scale.`,
+      `Times ${origin === null ? 'count from the first operation' : 'are those of the timeline'}. ` +
+        `The bars keep their order, but are not to scale.`,
     ),
   );
 }

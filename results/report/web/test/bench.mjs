@@ -53,6 +53,6 @@ const all = [];
 for (const db of files) all.push(await measure(db));
 await browser.close();
 for (const row of Object.keys(all[0])) {
-  const cells = all.map(one => one[row].toFixed(row === 'nodes' ? 0 : 2).padStart(10));
+  const cells = all.map(result => result[row].toFixed(row === 'nodes' ? 0 : 2).padStart(10));
   console.log(`${row.padEnd(38)}${cells.join('')}${(all.at(-1)[row] / all[0][row]).toFixed(1).padStart(9)}x`);
 }
