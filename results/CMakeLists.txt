@@ -21,7 +21,7 @@ configure_file(store/migrations.cpp.in ${CMAKE_CURRENT_BINARY_DIR}/migrations.cp
 target_sources(zq_results PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/migrations.cpp)
 
 # The web pages are committed with their sources in report/web, so this build does not need Node.js.
-foreach(page report site history)
+foreach(page report site)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/report/web/${page}.html)
   file(READ report/web/${page}.html ZQ_PAGE_${page})
 endforeach()

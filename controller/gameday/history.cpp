@@ -141,14 +141,6 @@ bool is_of(const GameDayRecord& day, const GameDayHistory& history) {
 
 }  // namespace
 
-const GameDayExperimentRecord* record_of(const GameDayRecord& day, const ExperimentHistory& experiment) {
-  std::size_t before = experiment.turn;
-  for (const GameDayExperimentRecord& record : day.experiments) {
-    if (record.name == experiment.name && before-- == 0) return &record;
-  }
-  return nullptr;
-}
-
 Result<std::vector<GameDayHistory>> game_day_histories(const Store& store, const std::optional<std::string>& path,
                                                        std::int64_t now_wall_ns, Nanos overdue) {
   ZQ_TRY(std::vector<GameDayRecord> days, game_days(store));

@@ -43,9 +43,6 @@ struct GameDayHistory {
   std::vector<ExperimentHistory> experiments;  // in file order, then those that were removed
 };
 
-// Returns the experiment's record in a game day, or null if that game day did not include it.
-[[nodiscard]] const GameDayExperimentRecord* record_of(const GameDayRecord& day, const ExperimentHistory& experiment);
-
 // Returns the history of each recorded game day file, most recently run first, or only that of `path`, even if it never
 // ran. Records of a deleted file are assigned to the file that now has the same title. An experiment is overdue after
 // `overdue` without a valid run. Fails with kInput if `path` is unreadable and has no records.

@@ -44,10 +44,13 @@ std::string render_experiment(const GameDayHistory& history, const ExperimentHis
     text += line_of(i == 0 ? "changed" : "", experiment.changed[i], width);
   }
   text += line_of("expected", experiment.hypothesis, width);
-  const std::string where = where_to_write(history, experiment);
   std::string learned = experiment.learned;  // the user's notes, joined into one line below
   std::ranges::replace(learned, '\n', ' ');
-  return text + line_of("learned", where.empty() ? learned : "no notes yet: add `learned` in " + where, width);
+  if (learned.empty() && !experiment.trials.empty() && experiment.line != 0) {
+    learned = fmt::format("no notes yet: add `learned` in {}, line {}",
+                          std::filesystem::path(history.path).filename().string(), experiment.line);
+  }
+  return text + line_of("learned", learned, width);
 }
 
 std::string render_briefly(const GameDayRecord& day, std::size_t width) {
@@ -77,11 +80,6 @@ std::string render_trials(const std::vector<Trial>& trials, const std::string& t
     text += fmt::format(" {}", mark(trials[i].verdict));
   }
   return text;
-}
-
-std::string where_to_write(const GameDayHistory& history, const ExperimentHistory& experiment) {
-  if (experiment.trials.empty() || !experiment.learned.empty() || experiment.line == 0) return "";
-  return fmt::format("{}, line {}", std::filesystem::path(history.path).filename().string(), experiment.line);
 }
 
 std::string render_histories(const Store& store, const std::vector<GameDayHistory>& histories, bool whole,

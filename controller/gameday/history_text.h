@@ -17,7 +17,4 @@ namespace zq {
 // Renders the newest verdicts by month, with the year where it changes: "Sep 2026 ok, Oct ok FAIL, Jan 2027 ok".
 [[nodiscard]] std::string render_trials(const std::vector<Trial>& trials, const std::string& timezone);
 
-// Returns where to add the missing `learned` key ("autumn.toml, line 31"), or "" if none is missing.
-[[nodiscard]] std::string where_to_write(const GameDayHistory& history, const ExperimentHistory& experiment);
-
 }  // namespace zq

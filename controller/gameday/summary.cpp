@@ -110,6 +110,16 @@ Refutations refuted_in(const Store& store, std::optional<RunId> run) {
   return {expectations_with(model, "refuted"), expectations_with(model, "known-deviation")};
 }
 
+// An entry in a game day's timeline: an experiment or an event. Experiments that did not run come last.
+struct Happening {
+  std::optional<std::int64_t> at_wall_ns;
+  std::string verdict = {};  // the experiment's verdict or "not run"; empty for an event
+  Style style = Style::kPlain;
+  std::string what;
+  // Refuted expectations and known bugs, or the verdict's reason.
+  std::vector<std::string> why = {};
+};
+
 Happening happening_of(const Store& store, const GameDayRecord& day, const GameDayExperimentRecord& experiment) {
   const bool goes_on = day.end == GameDayEnd::kRunning;
   Happening happening{.at_wall_ns = experiment.began_wall_ns,
@@ -134,35 +144,7 @@ Happening happening_of(const Store& store, const GameDayRecord& day, const GameD
   return happening;
 }
 
-json instant(const std::optional<std::int64_t>& wall_ns) {
-  return wall_ns ? json(format_wall(*wall_ns)) : json(nullptr);
-}
-
-}  // namespace
-
-LocalMoment local_moment(const std::string& timezone, std::int64_t wall_ns) {
-  GameDay day;
-  day.timezone = timezone;
-  const auto at = std::chrono::floor<std::chrono::seconds>(std::chrono::sys_time<Nanos>(Nanos{wall_ns}));
-  const LocalClock clock = LocalClock::find(timezone).value_or(LocalClock());
-  return {.whole = local_time(day, at),
-          .date = clock.text("%a %-d %B %Y", at),
-          .time = clock.text("%H:%M", at),
-          .zone = clock.text("%Z", at),
-          .day = clock.text("%-d", at),
-          .month = clock.text("%b", at),
-          .year = clock.text("%Y", at)};
-}
-
-std::string describe_end(const GameDayRecord& day) {
-  const std::string_view end = end_of(day);
-  const std::size_t invalid = count_invalid(day);
-  return end != to_string(GameDayEnd::kCompleted) || invalid == 0
-             ? std::string(end)
-             : fmt::format("{} with {} of {} invalid", end, invalid, day.experiments.size());
-}
-
-Style style_of(const GameDayRecord& day) {
+Style style_of_end(const GameDayRecord& day) {
   if (day.end == GameDayEnd::kRunning) return Style::kStrong;
   return day.end == GameDayEnd::kCompleted && count_invalid(day) == 0 ? Style::kGood : Style::kWarning;
 }
@@ -183,11 +165,38 @@ std::vector<Happening> happenings(const Store& store, const GameDayRecord& day) 
   return all;
 }
 
+json instant(const std::optional<std::int64_t>& wall_ns) {
+  return wall_ns ? json(format_wall(*wall_ns)) : json(nullptr);
+}
+
+}  // namespace
+
+LocalMoment local_moment(const std::string& timezone, std::int64_t wall_ns) {
+  GameDay day;
+  day.timezone = timezone;
+  const auto at = std::chrono::floor<std::chrono::seconds>(std::chrono::sys_time<Nanos>(Nanos{wall_ns}));
+  const LocalClock clock = LocalClock::find(timezone).value_or(LocalClock());
+  return {.whole = local_time(day, at),
+          .date = clock.text("%a %-d %B %Y", at),
+          .time = clock.text("%H:%M", at),
+          .zone = clock.text("%Z", at),
+          .month = clock.text("%b", at),
+          .year = clock.text("%Y", at)};
+}
+
+std::string describe_end(const GameDayRecord& day) {
+  const std::string_view end = end_of(day);
+  const std::size_t invalid = count_invalid(day);
+  return end != to_string(GameDayEnd::kCompleted) || invalid == 0
+             ? std::string(end)
+             : fmt::format("{} with {} of {} invalid", end, invalid, day.experiments.size());
+}
+
 std::string render_game_day(const Store& store, const GameDayRecord& day, std::size_t width, bool color) {
   std::string end = describe_end(day);
   for (char& letter : end) letter = static_cast<char>(std::toupper(letter));
   std::string text = hanging(end + "  ", fmt::format("{} on {}{}", day.title, day.cluster_name, took(day)), width);
-  text.replace(0, end.size(), styled(end, style_of(day), color));
+  text.replace(0, end.size(), styled(end, style_of_end(day), color));
   text += hanging(std::string(end.size() + 2, ' '), local_moment(day.timezone, day.started_wall_ns).whole, width);
   if (!day.reason.empty()) text += hanging("Reason: ", day.reason, width);
 

@@ -19,29 +19,17 @@ namespace zq {
 
 // An instant, formatted in the game day's time zone.
 struct LocalMoment {
-  std::string whole;             // "Tue 5 January 2027, 10:00 CET"
-  std::string date;              // "Tue 5 January 2027"
-  std::string time;              // "10:00"
-  std::string zone;              // "CET"
-  std::string day, month, year;  // "5", "Jan", "2027"
+  std::string whole;        // "Tue 5 January 2027, 10:00 CET"
+  std::string date;         // "Tue 5 January 2027"
+  std::string time;         // "10:00"
+  std::string zone;         // "CET"
+  std::string month, year;  // "Jan", "2027"
 };
 [[nodiscard]] LocalMoment local_moment(const std::string& timezone, std::int64_t wall_ns);
 
 // Describes how the game day ended: "completed", "completed with 1 of 3 invalid", "not run" if it was blocked before
 // any experiment, "invalid" if no experiment was valid, and so on.
 [[nodiscard]] std::string describe_end(const GameDayRecord& day);
-[[nodiscard]] Style style_of(const GameDayRecord& day);
-
-// An entry in a game day's timeline: an experiment or an event. Experiments that did not run come last.
-struct Happening {
-  std::optional<std::int64_t> at_wall_ns;
-  std::string verdict = {};  // the experiment's verdict or "not run"; empty for an event
-  Style style = Style::kPlain;
-  std::string what;
-  // Refuted expectations and known bugs, or the verdict's reason.
-  std::vector<std::string> why = {};
-};
-[[nodiscard]] std::vector<Happening> happenings(const Store& store, const GameDayRecord& day);
 
 // Renders how the game day ended, followed by its timeline.
 [[nodiscard]] std::string render_game_day(const Store& store, const GameDayRecord& day, std::size_t width, bool color);

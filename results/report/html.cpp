@@ -170,7 +170,8 @@ void hide_machine_paths(json& value) {
 
 std::string html_page(std::string_view data, std::string_view page) {
   // In JSON, '<' occurs only inside strings. Escaping it keeps the data from closing the script element.
-  return fill_page(page, "{{run}}", absl::StrReplaceAll(std::string(data), {{"<", "\\u003c"}}));
+  const std::string escaped = absl::StrReplaceAll(std::string(data), {{"<", "\\u003c"}});
+  return absl::StrReplaceAll(std::string(page), {{"{{run}}", escaped}});
 }
 
 Result<json> report_document(const Store& store, RunId run) {

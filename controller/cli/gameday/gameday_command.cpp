@@ -9,10 +9,8 @@
 #include "controller/cli/gameday/run_gameday.h"
 #include "controller/cli/gameday/schedule_command.h"
 #include "controller/cli/inputs.h"
-#include "controller/cli/result_files.h"
 #include "controller/cli/terminal.h"
 #include "controller/gameday/history.h"
-#include "controller/gameday/history_page.h"
 #include "controller/gameday/history_text.h"
 #include "controller/gameday/notice.h"
 #include "controller/gameday/schedule.h"
@@ -60,25 +58,15 @@ Result<int> print_game_day(const GameDayPlanArguments& arguments) {
 }
 
 struct GameDayHistoryArguments {
-  std::string db = default_db(), file, html, overdue = "90d";
+  std::string db = default_db(), file, overdue = "90d";
   bool json = false, whole = false;
 };
-
-// Fails if the directory of the --html file does not exist. That is usually a typo, so it is not created.
-Status check_page_folder(const std::string& page) {
-  if (page.empty() || page == "-") return {};
-  std::error_code error;
-  const std::filesystem::path folder = std::filesystem::absolute(page).parent_path();
-  if (std::filesystem::is_directory(folder, error)) return {};
-  return fail(ErrorCode::kInput, "--html: directory {} does not exist", folder.string());
-}
 
 Result<int> print_history(const GameDayHistoryArguments& arguments) {
   if (ResultsServer::is_address(arguments.db)) {
     return fail(ErrorCode::kInput, "game days are not stored on a results server; pass an SQLite file with --db");
   }
   ZQ_TRY(const Nanos overdue, parse_age_of("--overdue", arguments.overdue));
-  ZQ_RETURN_IF_ERROR(check_page_folder(arguments.html));
   std::error_code error;
   if (!arguments.file.empty() && !std::filesystem::exists(arguments.db, error)) {
     ZQ_TRY(const GameDay day, read_game_day(game_day_file(arguments.file)));
@@ -89,12 +77,7 @@ Result<int> print_history(const GameDayHistoryArguments& arguments) {
   std::optional<std::string> file;
   if (!arguments.file.empty()) file = game_day_file(arguments.file);
   ZQ_TRY(const std::vector<GameDayHistory> histories, game_day_histories(store, file, wall_now_ns(), overdue));
-  if (arguments.html == "-") {
-    fmt::print("{}", histories_page(store, histories));
-  } else if (!arguments.html.empty()) {
-    ZQ_RETURN_IF_ERROR(write_results(arguments.html, histories_page(store, histories)));
-    fmt::print("wrote the history to {} (self-contained HTML; open it in a browser)\n", arguments.html);
-  } else if (arguments.json) {
+  if (arguments.json) {
     fmt::print("{}\n", histories_json(store, histories).dump(2));
   } else {
     fmt::print("{}", render_histories(store, histories, arguments.whole, own_invocation(arguments.db), terminal_width(),
@@ -123,9 +106,8 @@ void add_gameday_history(CLI::App& gameday, int& exit_code) {
       "Lessons come from the `learned` key of each [[experiment]] in the current game day file. Changes are the "
       "differences between an experiment's last two runs, as computed by 'zonequake compare'. Times are in the "
       "file's time zone.\n\n"
-      "Examples:\n"
-      "zonequake gameday history autumn.toml\n"
-      "zonequake gameday history --html gamedays.html");
+      "Example:\n"
+      "zonequake gameday history autumn.toml");
   history->add_option("file", arguments->file, "Only game days of this file; default: all");
   history->add_flag("--all", arguments->whole, "Show every game day in full, not only the newest ones");
   history
@@ -133,7 +115,6 @@ void add_gameday_history(CLI::App& gameday, int& exit_code) {
                    "Flag experiments that have had no valid run for longer than this, such as 90d")
       ->capture_default_str();
   history->add_option("--db", arguments->db, kDbHelp);
-  history->add_option("--html", arguments->html, "Write a web page to this file, or to stdout with -");
   history->add_flag("--json", arguments->json, "Print as JSON, with all events");
   on_call(history, arguments, exit_code, print_history, report_results_error);
 }

@@ -1,18 +1,15 @@
-// Builds the self-contained pages that results/report/html_template.h embeds: the report, the site, and the
-// history of game days. `--test` builds the tests instead.
+// Builds the self-contained pages that results/report/html_template.h embeds: the report and the site.
+// `--test` builds the tests instead.
 import { build } from 'esbuild';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 
 process.chdir(import.meta.dirname);
 const options = { bundle: true, logLevel: 'warning', charset: 'utf8', legalComments: 'none' };
-// The parts of src/page.html that differ. The C++ code replaces the {{placeholders}}.
-const main = '<main><noscript>This page needs JavaScript. <code>zonequake show</code> prints the same in a terminal.</noscript></main>';
-const BODY = `${main}\n<script id="data" type="application/json">{{run}}</script>`;
+// The parts of src/page.html that differ. The C++ code replaces {{run}}.
 const pages = {
-  report: { entry: 'main.ts', BODY },
-  site: { entry: 'site.ts', BODY, ALLOWED: "connect-src 'self'; ", FORMS: 'self' },
-  history: { TITLE: '{{title}}', BODY: '<main>\n{{main}}</main>' },
+  report: { entry: 'main.ts', CONNECT: 'none' },
+  site: { entry: 'site.ts', CONNECT: 'self' },
 };
 
 if (process.argv[2] === '--test') {
@@ -27,21 +24,21 @@ if (process.argv[2] === '--test') {
     packages: 'external',
   });
 } else {
-  const bundle = async entry =>
-    (await build({ ...options, entryPoints: [`src/${entry}`], minify: true, write: false, target: 'es2022' })).outputFiles[0].text.trim();
+  const bundle = async entry => {
+    const built = await build({ ...options, entryPoints: [entry], minify: true, write: false, target: 'es2022' });
+    return built.outputFiles[0].text.trim();
+  };
   // scripts/house-rules compares this hash with the sources, which detects an outdated page without Node.js.
   const sources = createHash('sha256');
   for (const name of [...readdirSync('src').map(file => `src/${file}`), 'build.mjs', 'package-lock.json'].sort())
     sources.update(readFileSync(name));
   const SOURCES = sources.digest('hex');
-  for (const [name, { entry, ...page }] of Object.entries(pages)) {
-    const parts = { SOURCES, TITLE: 'zonequake', ALLOWED: '', FORMS: 'none', STYLE: await bundle(`${name}.css`), ...page };
-    if (entry) {
-      const script = await bundle(entry);
-      if (/<\/script|<!--/i.test(script)) throw new Error('the script would end its own element');
-      parts.ALLOWED += `script-src 'sha256-${createHash('sha256').update(script).digest('base64')}'; `;
-      parts.BODY += `\n<script>${script}</script>`;
-    }
-    writeFileSync(`${name}.html`, readFileSync('src/page.html', 'utf8').replace(/@([A-Z_]+)@/g, (_, part) => parts[part]));
+  const template = readFileSync('src/page.html', 'utf8');
+  for (const [name, { entry, CONNECT }] of Object.entries(pages)) {
+    const SCRIPT = await bundle(`src/${entry}`);
+    if (/<\/script|<!--/i.test(SCRIPT)) throw new Error('the script would end its own element');
+    const HASH = createHash('sha256').update(SCRIPT).digest('base64');
+    const parts = { SOURCES, CONNECT, SCRIPT, HASH, STYLE: await bundle(`src/${name}.css`) };
+    writeFileSync(`${name}.html`, template.replace(/@([A-Z_]+)@/g, (_, part) => parts[part]));
   }
 }

@@ -6,7 +6,6 @@
 #include <fstream>
 
 #include "agent/base/text.h"
-#include "controller/gameday/history_page.h"
 #include "controller/gameday/history_text.h"
 #include "controller/gameday/summary.h"
 #include "results/report/table.h"
@@ -148,7 +147,6 @@ TEST_F(History, KeepsApartWhatAFileHasTwice) {
   EXPECT_EQ(first.trials[1].verdict, RunVerdict::kPassed);
   ASSERT_THAT(last.trials, SizeIs(2));
   EXPECT_EQ(last.trials[1].verdict, RunVerdict::kFailed);
-  EXPECT_EQ(record_of(history.days[0], last), &history.days[0].experiments[2]);
 }
 
 TEST_F(History, RemindsOfWhatWasPlannedLongAgoAndNeverRun) {
@@ -243,7 +241,7 @@ TEST_F(History, IsReportedInThreeLines) {
   EXPECT_EQ(outcome.details["experiments"][0]["verdict"], "failed");
 }
 
-// The command, its history, its page, mails and webhooks must all agree on this.
+// The command, its history, mails and webhooks must all agree on this.
 TEST_F(History, CallsNothingCompletedThatWasNotTried) {
   const auto reported = [this](const GameDayRecord& record) {
     const Outcome outcome = outcome_of(store_, record, "");
@@ -262,9 +260,6 @@ TEST_F(History, CallsNothingCompletedThatWasNotTried) {
   EXPECT_THAT(reported(play()), AllOf(HasSubstr("NOT RUN  Autumn"), HasSubstr("\nnot run on production"),
                                       HasSubstr(": the cluster is in use by run prod-1 of bob"),
                                       HasSubstr("No expectation was tested."), HasSubstr(R"("end":"not run")")));
-  EXPECT_THAT(histories_page(store_, {history()}),
-              AllOf(HasSubstr(">completed with 1 of 3 invalid<"), HasSubstr(">invalid</span> on "),
-                    HasSubstr(">not run</span> on ")));
 }
 
 TEST_F(History, ClaimsNothingOfWhatWasNotFoundOut) {
@@ -272,16 +267,6 @@ TEST_F(History, ClaimsNothingOfWhatWasNotFoundOut) {
   EXPECT_EQ(outcome_of(store_, play(), "").lines[1], "No expectation was tested.");
   world_.may_run = [](std::chrono::sys_seconds, Nanos) { return WindowAnswer{true, "", {}}; };
   EXPECT_EQ(outcome_of(store_, play(), "").lines[1], "No expectation was refuted.");
-}
-
-TEST_F(History, IsAPageWithoutMarkupOrFoldersOfOthers) {
-  runs_[0].title = "<script>alert(1)</script>";
-  outcomes_[1] = {.id = 0, .verdict = RunVerdict::kInvalid, .reason = "/root/secret/cut.toml is bad"};
-  play_on(0, 15);
-  const std::string page = histories_page(store_, {history()});
-  EXPECT_THAT(page, AllOf(HasSubstr("<title>Autumn</title>"), HasSubstr("&lt;script&gt;"), HasSubstr("cut.toml is bad"),
-                          HasSubstr("<th>22 Dec<br>2026</th>")));
-  EXPECT_THAT(page, AllOf(Not(HasSubstr("<script")), Not(HasSubstr("/root/secret")), Not(HasSubstr("{{"))));
 }
 
 TEST_F(History, IsJsonForPrograms) {

@@ -145,14 +145,6 @@ TEST_F(GameDayCommand, ResultsThatAreLockedAreNoVerdict) {
   EXPECT_THAT(run.err, HasSubstr("another program keeps the database locked"));
 }
 
-TEST_F(GameDayCommand, MakesNoFolderForAPage) {
-  const std::string db = folder_.file("results.db");
-  { ASSERT_TRUE(Store::open(db)); }
-  const Called page = call({"history", "--db", db, "--html", folder_.file("none") + "/page.html"});
-  EXPECT_EQ(page.exit_code, kExitBadInput);
-  EXPECT_FALSE(std::filesystem::exists(folder_.file("none")));
-}
-
 TEST_F(GameDayCommand, SaysWhenItStartsByItself) {
   const auto plan = [&](const std::string& schedule) {
     return call(
@@ -180,9 +172,6 @@ TEST_F(GameDayCommand, HasNoHistoryBeforeItsFirstGameDay) {
   const Called none = call({"history", "--db", db});
   EXPECT_EQ(none.exit_code, kExitPassed) << none.err;
   EXPECT_THAT(none.out, HasSubstr("no game days yet"));
-  const Called page = call({"history", "--db", db, "--html", folder_.file("history.html")});
-  EXPECT_EQ(page.exit_code, kExitPassed) << page.err;
-  EXPECT_TRUE(std::filesystem::exists(folder_.file("history.html")));
 }
 
 }  // namespace
