@@ -233,7 +233,6 @@ class GameDayRunner {
     experiment = planned(next_);  // discard the record of an interrupted attempt
     experiment.began_wall_ns = world_.wall_now();
     ZQ_RETURN_IF_ERROR(save());
-    listener_.began(next_);
     const Result<RunOutcome> outcome = world_.run(next_);
     experiment.ended_wall_ns = world_.wall_now();
     if (!outcome) {

@@ -43,7 +43,6 @@ struct GameDayWorld {
 class GameDayListener {
  public:
   virtual ~GameDayListener() = default;
-  virtual void began(std::size_t experiment) = 0;
   virtual void ended(std::size_t experiment, const GameDayExperimentRecord& record) = 0;
   virtual void waits(const std::string& why, std::int64_t until_wall_ns) = 0;
   virtual void note(const std::string& text) = 0;

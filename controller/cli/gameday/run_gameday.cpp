@@ -82,7 +82,7 @@ Result<GameDayRecord> run_planned(const GameDayRunArguments& arguments, const Pl
                 window.why);
   };
   options.labels["gameday"] = std::filesystem::path(planned.day.path).stem().string();
-  GameDayProgress progress(out, planned, live, arguments.db, options.deviations, stop);
+  GameDayProgress progress(out, planned, live);
   const auto print = [&progress](const std::string& line) { progress.print("  " + line); };
   Campaign campaign(store, stop, print);
 
@@ -166,7 +166,7 @@ void add_gameday_run(CLI::App& gameday, int& exit_code) {
   CLI::App* run = gameday.add_subcommand("run", "Run the experiments of a game day in order");
   run->footer(fmt::format(
       "Shows the plan and prompts once for confirmation. An experiment starts only if the file's time windows allow "
-      "it and its guards hold. A violated guard ends the game day, and so do the h key, Ctrl-C and 'zonequake "
+      "it and its guards hold. A violated guard ends the game day, and so do Ctrl-C and 'zonequake "
       "halt'. 'zonequake gameday history' shows the results.\n"
       "If the controller is killed, the nodes heal automatically and the next start reports the interruption. It "
       "continues only if the file has interrupted = \"continue\".\n"

@@ -1,36 +1,20 @@
 #include "controller/cli/live/runs.h"
 
-#include <fmt/ranges.h>
-
-#include <algorithm>
-
-#include "agent/base/list.h"
-#include "controller/plan/targets.h"
-#include "experiments/format/experiment/fault_parse.h"
-
 namespace zq {
 namespace {
 
-// Minimum interval between updates of the signal values in /metrics and on the live screen.
+// Minimum interval between updates of the signal values in /metrics.
 constexpr Nanos kShowEach = std::chrono::seconds(1);
-constexpr std::size_t kTroublesKept = 20;
 
-struct BegunFault {
-  const Fault* fault;
-  const Phase* phase;  // the experiment phase that injects the fault
-};
-
-// Returns the faults that are active in phase `name`, including those that continue from earlier phases.
-std::vector<BegunFault> faults_in(const Experiment& experiment, const std::string& name) {
-  std::vector<BegunFault> lasting;
+// Counts the faults that are active in phase `name`, including those that continue from earlier phases.
+std::size_t count_faults_in(const Experiment& experiment, const std::string& name) {
+  std::vector<const Fault*> lasting;
   for (const Phase& phase : experiment.phases) {
-    for (const Fault& fault : phase.faults) lasting.push_back({&fault, &phase});
-    if (phase.name == name) return lasting;
-    std::erase_if(lasting, [&](const BegunFault& begun) {
-      return begun.fault->through.empty() || begun.fault->through == phase.name;
-    });
+    for (const Fault& fault : phase.faults) lasting.push_back(&fault);
+    if (phase.name == name) return lasting.size();
+    std::erase_if(lasting, [&](const Fault* fault) { return fault->through.empty() || fault->through == phase.name; });
   }
-  return {};
+  return 0;
 }
 
 }  // namespace
@@ -55,7 +39,7 @@ std::vector<LiveRuns::Moment> LiveRuns::snapshots() const {
 }
 
 LiveListener::LiveListener(LiveRuns& runs, const Experiment& experiment, const Cluster& cluster, RunListener& next)
-    : runs_(runs), cluster_(cluster), next_(next) {
+    : runs_(runs), next_(next) {
   now_.experiment = &experiment;
   now_.cluster = cluster.name;
 }
@@ -65,65 +49,18 @@ void LiveListener::show() {
   (void)runs_.show(std::make_shared<const LiveMoment>(now_));  // best effort; another follows
 }
 
-std::string LiveListener::with_zones(const Selector& side, const std::string& phase) const {
-  const std::string& text = side.text();
-  if (text.find("zone:") != std::string::npos) return text;
-  const auto known = std::ranges::find(phases_, phase, &PlannedPhase::name);
-  const PlannedPhase planned = known == phases_.end() ? PlannedPhase{} : *known;
-  std::map<std::string, NodeSet> named = planned.selections;
-  named.insert(selections_.begin(), selections_.end());
-  const LiveCluster live{.leader = [&](const std::string& system) -> Result<NodeId> {
-    const auto leader = planned.leaders.find(system);
-    if (leader != planned.leaders.end()) return leader->second;
-    return fail(ErrorCode::kNotFound, "the leader of {} is not known yet", system);
-  }};
-  const auto nodes = side.resolve(cluster_, named, &live);
-  std::vector<std::string> zones;
-  for (const NodeId node : nodes.value_or(NodeSet{})) {
-    add_once(zones, cluster_.nodes[node].zone);
-  }
-  return zones.empty() ? text : fmt::format("{} in {}", text, fmt::join(zones, ", "));
-}
-
-std::vector<std::string> LiveListener::faults() const {
-  std::vector<std::string> texts;
-  for (const auto& [fault, phase] : faults_in(*now_.experiment, now_.phase)) {
-    std::vector<std::string> sides;
-    for (const Selector* const side : selectors_of(*fault)) {
-      sides.push_back(with_zones(*side, phase->name));
-    }
-    texts.push_back(fmt::format("{}: {}", kind_name(*fault), fmt::join(sides, " | ")));
-  }
-  return texts;
-}
-
 void LiveListener::run_started(RunId run) {
   next_.run_started(run);
   now_.run = run;
   show();
 }
 
-void LiveListener::step(const std::string& text) {
-  next_.step(text);
-  now_.step = text;
-  show();
-}
-
-void LiveListener::planned(const Plan& plan) {
-  next_.planned(plan);
-  phases_ = plan.phases;
-  selections_ = plan.selections;
-  now_.faults = faults();  // fault targets may have changed with the cluster's leader
-  show();
-}
-
 void LiveListener::phase(const std::string& name, Nanos planned) {
   next_.phase(name, planned);
-  now_.step.clear();
   now_.phase = name;
   now_.phase_from = mono_now();
   now_.phase_planned = planned;
-  now_.faults = faults();
+  now_.faults = count_faults_in(*now_.experiment, name);
   show();
 }
 
@@ -138,18 +75,9 @@ void LiveListener::tick(const std::string& phase, Nanos elapsed, Nanos planned, 
   show();
 }
 
-void LiveListener::trouble(const std::string& text) {
-  next_.trouble(text);
-  now_.troubles.push_back(text);
-  if (now_.troubles.size() > kTroublesKept) now_.troubles.erase(now_.troubles.begin());
-  show();
-}
-
 void LiveListener::over(const RunOutcome& outcome) {
   now_.outcome = outcome;
   now_.series.clear();
-  now_.step.clear();
-  now_.faults.clear();
   now_.at = mono_now();
   runs_.end(std::make_shared<const LiveMoment>(now_));
 }

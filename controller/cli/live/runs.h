@@ -1,4 +1,4 @@
-// Snapshots of the runs in progress, shared between the runs and /metrics or the live screen.
+// Snapshots of the runs in progress, shared between the runs and /metrics.
 #pragma once
 
 #include <map>
@@ -18,12 +18,10 @@ struct LiveMoment {
   RunId run = 0;
   const Experiment* experiment = nullptr;  // outlives the command's runs
   std::string cluster;
-  std::string step;  // current activity between phases
   std::string phase;
   MonoTime phase_from{};
   Nanos phase_planned{};
-  std::vector<std::string> faults;    // planned for the phase
-  std::vector<std::string> troubles;  // newest last
+  std::size_t faults = 0;  // planned for the phase
   MonoTime at{};
   std::vector<Series> series;         // signal values at time `at`
   std::optional<RunOutcome> outcome;  // set once the run has ended
@@ -52,26 +50,19 @@ class LiveListener final : public RunListener {
   LiveListener(LiveRuns& runs, const Experiment& experiment, const Cluster& cluster, RunListener& next);
 
   void run_started(RunId run) override;
-  void step(const std::string& text) override;
-  void planned(const Plan& plan) override;
+  void step(const std::string& text) override { next_.step(text); }
+  void planned(const Plan& plan) override { next_.planned(plan); }
   void phase(const std::string& name, Nanos planned) override;
   void tick(const std::string& phase, Nanos elapsed, Nanos planned, const std::vector<Series>& series) override;
-  void trouble(const std::string& text) override;
+  void trouble(const std::string& text) override { next_.trouble(text); }
 
   void over(const RunOutcome& outcome);
 
  private:
   void show();
-  // Describes each active fault as "KIND: SELECTOR in ZONES", with " | " between the node selectors of its sides.
-  [[nodiscard]] std::vector<std::string> faults() const;
-  // Returns the selector's text with the zones of its nodes. `phase` is the phase that injects the fault.
-  [[nodiscard]] std::string with_zones(const Selector& side, const std::string& phase) const;
 
   LiveRuns& runs_;
-  const Cluster& cluster_;
   RunListener& next_;
-  std::vector<PlannedPhase> phases_;           // empty until the run has been planned
-  std::map<std::string, NodeSet> selections_;  // from the latest plan
   LiveMoment now_;
   MonoTime copied_at_{};  // when the signal values were last copied for display
 };

@@ -69,7 +69,7 @@ std::string live_metrics(std::span<const LiveView> views, MonoTime now) {
     info.add(about, 1);
     passed.add(run, elapsed(moment, now));
     planned.add(run, to_seconds(moment.phase_planned));
-    faults.add(run, static_cast<double>(moment.faults.size()));
+    faults.add(run, static_cast<double>(moment.faults));
     std::map<std::string, double> standings;
     for (const Standing standing : view.standings) ++standings[std::string(to_string(standing))];
     for (const auto& [standing, count] : standings) {

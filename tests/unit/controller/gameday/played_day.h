@@ -20,7 +20,6 @@ constexpr std::int64_t kMinute = 60 * kSecond;
 // Records the calls that it receives.
 class NotingListener final : public GameDayListener {
  public:
-  void began(std::size_t experiment) override { add("began " + std::to_string(experiment)); }
   void ended(std::size_t experiment, const GameDayExperimentRecord& record) override {
     add(fmt::format("{} {}", record.verdict ? to_string(*record.verdict) : "not run", experiment));
   }
@@ -97,6 +96,7 @@ class PlayedDay : public ::testing::Test {
 
  private:
   Result<RunOutcome> run(std::size_t experiment) {
+    listener_.reported.push_back("began " + std::to_string(experiment));
     const RunId id = begin_run(experiment);
     if (during_) during_(experiment);
     now_ += 10 * kMinute;

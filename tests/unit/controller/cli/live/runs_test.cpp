@@ -10,19 +10,10 @@ namespace zq {
 namespace {
 
 using namespace std::chrono_literals;
-using testing::ElementsAre;
 
-// Nodes a1, b1 and c1 in zones of their own.
 class ShownFaults : public ::testing::Test {
  protected:
-  ShownFaults() {
-    for (const char* const zone : {"a", "b", "c"}) {
-      Node& node = cluster_.nodes.emplace_back();
-      node.name = std::string(zone) + "1";
-      node.zone = zone;
-    }
-  }
-  [[nodiscard]] std::vector<std::string> shown() const { return runs_.snapshots().back()->faults; }
+  [[nodiscard]] std::size_t shown() const { return runs_.snapshots().back()->faults; }
 
   Cluster cluster_;
   LiveRuns runs_;
@@ -30,7 +21,7 @@ class ShownFaults : public ::testing::Test {
   TerminalListener next_{out_.get(), ""};
 };
 
-TEST_F(ShownFaults, NameTheZonesOfTheSelectedNodes) {
+TEST_F(ShownFaults, AreThoseOfTheCurrentPhase) {
   const auto experiment = parse_experiment(R"toml(title = "The leader is cut off"
 [select]
 cut = "node_of(leader(etcd))"
@@ -55,16 +46,12 @@ always = "count(coordinator.leads) <= 1"
   ASSERT_TRUE(experiment) << experiment.error().message;
   LiveListener listener(runs_, *experiment, cluster_, next_);
   listener.run_started(1);
-  Plan plan;
-  plan.selections = {{"cut", {1}}};
-  listener.planned(plan);
   listener.phase("baseline", 10s);
-  EXPECT_THAT(shown(), ElementsAre());
+  EXPECT_EQ(shown(), 0U);
   listener.phase("split", 60s);
-  EXPECT_THAT(shown(), ElementsAre("partition: cut in b | !cut in a, c"));
-  plan.phases = {{.name = "split", .selections = {{"cut", {2}}}}};
-  listener.planned(plan);
-  EXPECT_THAT(shown(), ElementsAre("partition: cut in c | !cut in a, b")) << "another leads now";
+  EXPECT_EQ(shown(), 1U);
+  listener.phase("recovery", 10s);
+  EXPECT_EQ(shown(), 0U);
 }
 
 }  // namespace
