@@ -39,7 +39,7 @@ struct ArmOrder {
 // Validates every value against its limits and the address map against its hash, before the agent acts on the request.
 // Errors are kInput and name the field.
 Result<ArmOrder> read_arm(const zonequake::ArmRequest& request);
-// Moves the address map to `compressed_address_map`, which agents know from protocol 10 on.
+// Moves the address map to `compressed_address_map`.
 void compress_address_map(zonequake::ArmRequest& request);
 
 }  // namespace zq

@@ -103,7 +103,8 @@ class AgentService final : public zonequake::Agent::Service {
 
   grpc::Status Describe(grpc::ServerContext* context, const zonequake::DescribeRequest* request,
                         zonequake::DescribeReply* reply) override {
-    if (match_protocols(kProtocol, request->protocol()) == ProtocolMatch::kControllerTooOld) {
+    // A newer controller gets a reply, so that it can name this agent's version when it refuses it.
+    if (request->protocol() < kProtocol) {
       return {grpc::StatusCode::INVALID_ARGUMENT, fmt::format("cannot serve a controller of protocol {}: this agent "
                                                               "(version {}) uses protocol {}; upgrade the controller",
                                                               request->protocol(), ZQ_VERSION, kProtocol)};

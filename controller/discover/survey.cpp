@@ -71,8 +71,7 @@ Result<std::vector<AgentNode>> describe_agents(const std::vector<std::string>& a
   for (const NodeDiagnosis& reported : fleet.describe(kDescribeTimeout)) {
     const zonequake::DescribeReply& reply = reported.reply;
     const bool is_another = reported.node != kUnnamed && reported.node != reply.node();
-    const bool is_compatible = match_protocols(reply.protocol()) == ProtocolMatch::kCompatible;
-    if (reply.node().empty() || !is_compatible || is_another) {
+    if (reply.node().empty() || reply.protocol() != kProtocol || is_another) {
       notes.push_back(fmt::format("the agent at {} did not describe its node: {}", reported.address, reported.error));
       continue;
     }

@@ -42,7 +42,6 @@ constexpr Rpc<zonequake::ProcessReply> kControlProcesses{"ControlProcesses"};
 constexpr Rpc<zonequake::HaltReply> kHalt{"Halt"};
 constexpr Rpc<zonequake::ResumeReply> kResume{"Resume"};
 
-constexpr std::uint32_t kFirstProtocolThatPushes = 10;
 // A large fleet's heartbeats go out in this many steps. In one burst they would queue, which spoils the clock
 // estimates.
 constexpr std::size_t kBeatSteps = 200;
@@ -311,7 +310,7 @@ class FleetSession::Faults final : public FaultControl {
   PerAgent<zonequake::ArmReply> arm(const ArmRequests& requests, bool needs_all, const std::stop_token& stop) override {
     armed_ = true;
     zonequake::ArmRequest shared = requests.common;
-    if (session_.pushed_) compress_address_map(shared);  // all agents have protocol 10
+    if (session_.pushed_) compress_address_map(shared);  // only a large fleet's map is worth it
     const auto request_for = [&, common = grpc::Slice(shared.SerializeAsString())](std::size_t node) {
       return buffer_of({common, requests.own[node].SerializeAsString()});
     };
@@ -575,10 +574,7 @@ std::vector<NodeDiagnosis> FleetSession::describe(Nanos timeout, std::chrono::mi
   }
   // A call without wait-for-ready reports why the connection fails, such as a rejected certificate.
   Connection::call_some(connections_, timed_out, kDescribe, to_all(request), {kAnswerTime}, replies);
-  const bool can_push = std::ranges::all_of(replies, [](const auto& reply) {
-    return reply ? reply->protocol() >= kFirstProtocolThatPushes : reply.error().code == ErrorCode::kNotFound;
-  });
-  if (is_large && can_push && !pushed_)
+  if (is_large && !pushed_)
     pushed_ = std::make_unique<PushedPaths>(cluster_, mono_now(), beat_interval(connections_.size()));
   auto nodes = diagnose(cluster_, addresses, std::move(replies));
   for (std::size_t i = 0; i < nodes.size(); ++i) {

@@ -16,13 +16,10 @@
 #include "controller/run/watch.h"
 #include "controller/systems/topology_labels.h"
 #include "experiments/format/expression/leader_name.h"
-#include "results/verdict/invariants/invariants.h"
 
 namespace zq {
 namespace {
 
-constexpr std::uint32_t kFirstProtocolWithPods = 10;
-constexpr std::uint32_t kFirstProtocolWithCrashes = 10;
 constexpr Nanos kAgentsTimeout = std::chrono::seconds(10);
 constexpr int kDescribeAttempts = 3;  // an agent may be slow to test its kernel's features
 constexpr Nanos kSystemsReadyTimeout = std::chrono::seconds(60);
@@ -79,17 +76,12 @@ Result<std::vector<std::set<std::string>>> describe_nodes(const RunContext& run)
       unfit.push_back({node.name + ": the cluster file has no address for its agent", node.name});
     const zonequake::DescribeReply& reply = described[i].reply;
     if (reply.version().empty()) continue;  // it did not answer
-    if (reply.protocol() < kFirstProtocolWithPods && kubernetes::pod_system(run.cluster) != nullptr)
-      unfit.push_back({node.name + ": its agent is too old to observe Kubernetes; upgrade it", node.name});
     capabilities[i] = capability_names(reply);
     record.capabilities = capabilities_text(reply);
     record.kernel = reply.kernel();
     record.agent_version = reply.version();
     record.boot_id = reply.boot_id();
     agent_versions.insert(reply.version());
-    if (reply.protocol() < kFirstProtocolWithCrashes) {
-      run.records.update([&](RunRecord& own) { own.versions[kOldAgentProtocol] = std::to_string(reply.protocol()); });
-    }
   }
   run.records.update(
       [&](RunRecord& record) { record.versions["agent"] = fmt::format("{}", fmt::join(agent_versions, " ")); });

@@ -164,11 +164,10 @@ std::vector<NodeDiagnosis> diagnose(const Cluster& cluster, const std::vector<st
       continue;
     }
     node.reply = std::move(*replies[i]);
-    const ProtocolMatch match = match_protocols(node.reply.protocol());
-    if (match != ProtocolMatch::kCompatible) {
+    if (node.reply.protocol() != kProtocol) {
       node.error = fmt::format("{}: its agent {} uses protocol {}, but this controller uses {}; upgrade the {}",
                                node.node, node.reply.version(), node.reply.protocol(), kProtocol,
-                               match == ProtocolMatch::kAgentTooOld ? "agent" : "controller");
+                               node.reply.protocol() < kProtocol ? "agent" : "controller");
     } else if (node.reply.node() != node.node) {
       node.error =
           fmt::format("the agent at {} belongs to node {}, not {}", node.address, node.reply.node(), node.node);

@@ -85,7 +85,6 @@ Result<WriteClient> client_on(const SystemNode& node, Evaluator& evaluator) {
   if (!spec.builtin.empty()) {
     writer.store = spec.builtin;
     writer.endpoint = evaluator.expand(spec.endpoint, node);
-    // Defaults are left out, because an older agent refuses an option that it does not know.
     for (const auto& [name, value] : evaluator.system.options) {
       if (contains(spec.options, name)) writer.endpoint += fmt::format(" {}={}", name, value);
     }

@@ -114,7 +114,7 @@ std::vector<ServerExit> crashes_of(const Evaluation& run, const RecordedSystem& 
 }  // namespace
 
 void check_crashes(Evaluation& run, const RecordedSystem& system) {
-  if (system.promises.exits_by_design || run.recorded.run.versions.contains(kOldAgentProtocol)) return;
+  if (system.promises.exits_by_design) return;
   for (const auto& [node, server] : servers_of(run, system)) {
     run.observed(Invariant::kProcessCrashed, server.up->at(run.whole.until - Nanos{1}) > 0.0);
     const std::vector<ServerExit> crashes = crashes_of(run, system, node, server);

@@ -14,10 +14,6 @@
 
 namespace zq {
 
-// RunRecord::versions has this key if an agent is too old to tell a closed connection from a closed port. Crashes are
-// then undecided, because a running server may close connections.
-inline constexpr const char* kOldAgentProtocol = "agent protocol";
-
 struct InvariantViolation {
   Invariant code{};
   std::string text;                                  // A sentence with its numbers, without a final period.

@@ -1,5 +1,5 @@
-// Keeps the promise that a controller can use agents of the previous protocol. The files protocol-N.txt beside this one
-// list the wire format of each accepted protocol. Never edit the file of a protocol that has been released.
+// Ties the protocol version to the wire format, which protocol-N.txt beside this file lists. Never edit the file of a
+// protocol that has been released.
 #include "agent/api/protocol.h"
 
 #include <fmt/format.h>
@@ -26,9 +26,6 @@ namespace {
 using google::protobuf::DescriptorProto;
 using google::protobuf::FieldDescriptorProto;
 using google::protobuf::FileDescriptorProto;
-
-// The first protocol that later controllers accept, that of release 0.2.0.
-constexpr std::uint32_t kFirstPromisedProtocol = 9;
 
 // One line for each call, field and enum value. It has their names too, to detect two fields that swap their numbers.
 using WireFormat = std::set<std::string>;
@@ -88,29 +85,8 @@ std::vector<std::string> only_in(const WireFormat& first, const WireFormat& seco
   return lines;
 }
 
-TEST(Protocol, AControllerAcceptsAgentsFromItsOldestProtocolToItsOwn) {
-  constexpr std::uint32_t kController = 12;
-  constexpr std::uint32_t kOldest = 11;
-  EXPECT_EQ(match_protocols(0, kController, kOldest), ProtocolMatch::kAgentTooOld);
-  EXPECT_EQ(match_protocols(10, kController, kOldest), ProtocolMatch::kAgentTooOld);
-  EXPECT_EQ(match_protocols(11, kController, kOldest), ProtocolMatch::kCompatible);
-  EXPECT_EQ(match_protocols(12, kController, kOldest), ProtocolMatch::kCompatible);
-  EXPECT_EQ(match_protocols(13, kController, kOldest), ProtocolMatch::kControllerTooOld);
-}
-
-TEST(Protocol, ThisControllerAcceptsThePreviousOne) {
-  EXPECT_EQ(match_protocols(std::max(kProtocol - 1, kFirstPromisedProtocol)), ProtocolMatch::kCompatible);
-  // Protocol 8 had another name for one call, and did not report the addresses that checks connect to.
-  EXPECT_EQ(match_protocols(kFirstPromisedProtocol - 1), ProtocolMatch::kAgentTooOld);
-}
-
-TEST(Protocol, EveryAcceptedWireFormatIsStillSupported) {
-  for (std::uint32_t protocol = kOldestProtocol; protocol <= kProtocol; ++protocol) {
-    const WireFormat recorded = recorded_format(protocol);
-    EXPECT_FALSE(recorded.empty()) << format_file(protocol) << " is missing";
-    EXPECT_THAT(only_in(recorded, wire_format()), testing::IsEmpty())
-        << "agent.proto has removed or changed these parts of protocol " << protocol;
-  }
+TEST(Protocol, ARemovalOrChangeNeedsANewProtocolNumber) {
+  EXPECT_THAT(only_in(recorded_format(kProtocol), wire_format()), testing::IsEmpty());
 }
 
 // Without a new number, a controller could not know which agents ignore a new field.

@@ -127,7 +127,7 @@ TEST(Diagnosis, TheMissingPieceIsNamedAndASilentAgentToo) {
   EXPECT_EQ(document["nodes"][2]["error"], "b1: no answer");
 }
 
-TEST(Diagnosis, AcceptsAgentsFromTheOldestProtocolToItsOwn) {
+TEST(Diagnosis, AcceptsOnlyAgentsOfItsOwnProtocol) {
   Cluster cluster;
   cluster.nodes.emplace_back().name = "a1";
   const auto obstacles_with = [&](std::uint32_t protocol) {
@@ -135,8 +135,7 @@ TEST(Diagnosis, AcceptsAgentsFromTheOldestProtocolToItsOwn) {
     described.set_protocol(protocol);
     return diagnose(cluster, {"unix:/a1"}, {described})[0].obstacles();
   };
-  EXPECT_THAT(obstacles_with(kOldestProtocol - 1), ElementsAre(HasSubstr("upgrade the agent")));
-  EXPECT_THAT(obstacles_with(kOldestProtocol), IsEmpty());
+  EXPECT_THAT(obstacles_with(kProtocol - 1), ElementsAre(HasSubstr("upgrade the agent")));
   EXPECT_THAT(obstacles_with(kProtocol), IsEmpty());
   EXPECT_THAT(obstacles_with(kProtocol + 1), ElementsAre(HasSubstr("upgrade the controller")));
 }

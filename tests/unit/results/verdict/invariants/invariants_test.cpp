@@ -167,9 +167,6 @@ TEST_F(InvariantsTest, AnExitIsACrashUnlessAFaultOrTheDesignExplainsIt) {
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
   set("process.up", "b", 1, {{5, 0}});
   EXPECT_EQ(state_of(kProcessCrashed), "violated");
-  versions_[kOldAgentProtocol] = "9";
-  EXPECT_EQ(state_of(kProcessCrashed), "undecided");
-  versions_.erase(kOldAgentProtocol);
   system_.promises.exits_by_design = true;
   EXPECT_EQ(state_of(kProcessCrashed), "undecided");
 }
