@@ -71,7 +71,7 @@ Result<std::optional<ProcessJournal>> read_process_journal(const std::string& st
     ProcessJournal journal;
     journal.life = document.at("life").get<std::string>();
     journal.boot_id = document.at("boot_id").get<std::string>();
-    for (const auto& undo_record : document.at("debts")) {  // former name
+    for (const auto& undo_record : document.at("undo_records")) {
       const auto what = undo_record.at("what").get<std::string>();
       journal.undo_records.push_back(
           {what == "paused" ? ProcessUndoRecord::What::kPaused : ProcessUndoRecord::What::kStopped,
@@ -99,7 +99,7 @@ Status write_process_journal(const std::string& state_dir, const ProcessJournal&
                             {"from_mono_ns", to_ns(undo_record.from)}});
   }
   const nlohmann::json document{
-      {"life", journal.life}, {"boot_id", journal.boot_id}, {"debts", std::move(undo_records)}};  // former name
+      {"life", journal.life}, {"boot_id", journal.boot_id}, {"undo_records", std::move(undo_records)}};
   return replace_file(journal_path(state_dir), document.dump(2) + "\n");
 }
 

@@ -7,7 +7,7 @@
 
 namespace zq {
 
-// The documentation of one command as unwrapped text. Hidden commands and options, and deprecated aliases, are omitted.
+// The documentation of one command as unwrapped text. Hidden commands and options are omitted.
 struct Usage {
   struct Entry {
     std::string term, text;  // "-c, --cluster CLUSTER" and its description

@@ -337,8 +337,8 @@ void add_catalogue_command(CLI::App& app, int& exit_code) {
       ->add_option("--select", arguments->select,
                    "Only experiments with this tag, or this topology or caveat of the DC/OS guide (see --guide)")
       ->allow_extra_args(false);
-  catalogue->add_option(kBoundOption, arguments->timers, kBoundHelp)->allow_extra_args(false);
-  catalogue->add_flag("--guide,--page", arguments->page, "List the statements of the DC/OS guide and what tests each");
+  catalogue->add_option("--bound", arguments->timers, kBoundHelp)->allow_extra_args(false);
+  catalogue->add_flag("--guide", arguments->page, "List the statements of the DC/OS guide and what tests each");
   catalogue->add_flag("--json", arguments->json, "Print as a JSON array");
   on_call(catalogue, arguments, exit_code, print_catalogue);
 }

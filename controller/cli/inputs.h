@@ -72,7 +72,6 @@ Result<std::map<std::string, std::string>> parse_pairs(const std::vector<std::st
 
 // Parses a duration such as "10s". The error names `option`.
 Result<Nanos> parse_duration_of(std::string_view option, const std::string& text);
-inline constexpr const char* kBoundOption = "--bound,--timer";
 inline constexpr const char* kBoundHelp =
     "NAME=DURATION: value of a bound that depends on the cluster's timeouts, such as unreachable_max=30s";
 // Parses the NAME=DURATION arguments of --bound into seconds.

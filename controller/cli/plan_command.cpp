@@ -202,7 +202,7 @@ void add_plan_command(CLI::App& app, int& exit_code) {
       "internal error.");
   plan->add_option("experiment", arguments->experiment, "Experiment file, or a name from the catalogue")->required();
   plan->add_option("--cluster,-c", arguments->cluster, kClusterHelp)->required();
-  plan->add_option(kBoundOption, arguments->timers, kBoundHelp)->allow_extra_args(false);
+  plan->add_option("--bound", arguments->timers, kBoundHelp)->allow_extra_args(false);
   plan->add_option("--leader", arguments->leaders,
                    "SYSTEM=NODE: the node to assume as leader, for faults that target a leader")
       ->allow_extra_args(false);

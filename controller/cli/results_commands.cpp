@@ -222,9 +222,7 @@ void add_results_commands(CLI::App& app, int& exit_code) {
   show->add_option("run", arguments->run, "Number of the run, or 'last'")->capture_default_str();
   for (const SectionInfo& info : sections()) {
     show->add_flag_callback(
-        fmt::format("--{}{}", info.name,
-                    info.name == "expectations" ? ",--predictions" : ""),  // former name
-        [arguments, section = info.section] { arguments->sections.insert(section); },
+        fmt::format("--{}", info.name), [arguments, section = info.section] { arguments->sections.insert(section); },
         fmt::format("Show {}", info.contents));
   }
   show->add_flag_callback(
