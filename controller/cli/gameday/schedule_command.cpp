@@ -29,8 +29,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view kInEnvironment = "env:";
-
 struct ScheduleArguments {
   std::string file, database = default_db(), environment_file;
   bool remove = false, list = false, dry_run = false, json = false;
@@ -50,46 +48,19 @@ std::map<std::string, std::string> kept_environment(const ScheduleArguments& arg
   return kept;
 }
 
-// Maps each environment variable that holds a secret to the file position that refers to it.
-std::map<std::string, std::string> secret_variables(const GameDay& day, const Cluster& cluster) {
-  std::map<std::string, std::string> needed;
-  const auto add = [&](std::string_view word, const std::string& who) {
-    const std::string_view reference = secret_reference_in(word);
-    if (reference.starts_with(kInEnvironment)) needed.emplace(reference.substr(kInEnvironment.size()), who);
-  };
-  std::vector<NoticeSpec> notices = day.notices;
-  notices.insert(notices.end(), cluster.notices.begin(), cluster.notices.end());
-  for (const NoticeSpec& notice : notices) {
-    for (const std::string& word : secret_settings(notice)) add(word, notice.position.to_string());
-  }
-  for (const SystemSpec& system : cluster.systems) add(system.access.credentials, system.position.to_string());
-  for (const SignalSpec& signal : cluster.signals) {
-    add(signal.access.credentials, signal.position.to_string());
-    for (const auto& [name, value] : signal.headers) add(value, signal.position.to_string());
-    for (const std::string& word : signal.command) add(word, signal.position.to_string());
-  }
-  for (const HookSpec& hook : cluster.hooks) {
-    for (const std::string& word : hook.run) add(word, hook.position.to_string());
-    for (const std::string& word : hook.undo) add(word, hook.position.to_string());
-    for (const std::string& word : hook.witness) add(word, hook.position.to_string());
-    for (const auto& [name, value] : hook.env) add(value, hook.position.to_string());
-  }
-  return needed;
-}
-
 Status check_secrets(const PlannedGameDay& planned, const std::string& environment_file) {
   std::string text;
   if (!environment_file.empty()) {
     ZQ_TRY(text, read_file(environment_file));
   }
   const std::vector<std::string_view> lines = lines_of(text);
-  for (const auto& [name, who] : secret_variables(planned.day, planned.cluster)) {
+  for (const auto& [name, position] : secret_variables(planned.cluster, planned.day.notices)) {
     const bool given = std::ranges::any_of(lines, [&](std::string_view line) { return line.starts_with(name + "="); });
     if (given) continue;
     return fail(ErrorCode::kInput,
                 "{}: the systemd service cannot read the secret in variable {}; refer to it as \"file:/PATH\", or pass "
                 "--environment-file FILE with a line {}=...",
-                who, name, name);
+                position.to_string(), name, name);
   }
   return {};
 }

@@ -144,13 +144,6 @@ std::string notice_signature(std::string_view key, std::chrono::sys_seconds at, 
   return fmt::format("t={},v1={:02x}", time, fmt::join(digest.begin(), digest.begin() + size, ""));
 }
 
-std::vector<std::string> secret_settings(const NoticeSpec& notice) {
-  std::vector<std::string> settings = notice.command;
-  settings.insert(settings.end(), {notice.webhook, notice.slack, notice.secret, notice.access.credentials,
-                                   notice.access.cert, notice.access.key});
-  return settings;
-}
-
 std::string cannot_notify(const NoticeSpec& notice, std::string_view cause) {
   return fmt::format("cannot notify {}: {}", receiver_name(notice), cause);
 }

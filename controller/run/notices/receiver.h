@@ -20,9 +20,6 @@ struct Outcome {
   nlohmann::json details;          // machine-readable details
 };
 
-// Returns the values of a [[notice]] that may refer to secrets.
-[[nodiscard]] std::vector<std::string> secret_settings(const NoticeSpec& notice);
-
 // Fails if the receiver's program or secret is missing. Set `now` if this process will send the notifications; the
 // secrets must then also be readable.
 [[nodiscard]] Status check_notice(const NoticeSpec& notice, bool now);

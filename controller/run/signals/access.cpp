@@ -8,6 +8,7 @@
 #include "agent/base/base64.h"
 #include "agent/base/json.h"
 #include "controller/run/clock.h"
+#include "experiments/format/cluster/secret_reference.h"
 #include "results/store/redact.h"
 
 namespace zq {
@@ -36,14 +37,13 @@ class AccessReader {
   AccessReader(const AccessSpec& spec, const Position& position, std::string whose, const Login& login)
       : spec_(spec), position_(position), whose_(std::move(whose)), login_(login) {}
 
-  // `words` are the values of the setting `key`, which may refer to secrets.
+  // `words` are the table's secret_settings(). Errors name `key` for those that are not part of the AccessSpec.
   Result<Access> read(const char* key = "", const std::vector<std::string>& words = {}) {
     const AccessSpec& spec = spec_;
     if (!spec.kubeconfig.empty()) {
       ZQ_TRY(access_.kubeconfig_,
              kubernetes::load_context(spec.kubeconfig, spec.context).and_then(kubernetes::Credentials::make));
     }
-    if (Status read = access_.secrets_.read(words); !read) return wrong(key, std::move(read).error());
     ZQ_TRY(access_.cert_pem_, read_pem("cert", spec.cert, "-----BEGIN CERTIFICATE-----"));
     ZQ_TRY(access_.key_pem_, read_pem("key", spec.key, "PRIVATE KEY-----"));
     access_.insecure_ = !spec.tls_verify;
@@ -54,10 +54,12 @@ class AccessReader {
         return wrong("ca", {ErrorCode::kInput, spec.ca + " contains no certificate in PEM format"});
       access_.ca_pem_ = std::move(*pem);
     }
-    if (spec.credentials.empty()) return access_;
-    const auto secret = read_secret(spec.credentials);
-    if (!secret) return wrong("credentials", secret.error());
-    if (Status read = take_secret(*secret); !read) return wrong("credentials", std::move(read).error());
+    if (!spec.credentials.empty()) {
+      const auto secret = read_secret(spec.credentials);
+      if (!secret) return wrong("credentials", secret.error());
+      if (Status read = take_secret(*secret); !read) return wrong("credentials", std::move(read).error());
+    }
+    if (Status read = access_.secrets_.read(words); !read) return wrong(key, std::move(read).error());
     return access_;
   }
 
@@ -162,10 +164,8 @@ void Access::attach(zonequake::HttpProbe& request) const {
 }
 
 Result<Access> resolve_access(const SystemSpec& system, const Login& login) {
-  std::vector<std::string> options;
-  for (const auto& [name, value] : system.options) options.push_back(value);
   return AccessReader(system.access, system.position, fmt::format("system '{}'", system.name), login)
-      .read("options", options);
+      .read("options", secret_settings(system));
 }
 
 Result<Access> resolve_access(const SystemSpec& system) { return resolve_access(system, call_http); }
@@ -173,10 +173,7 @@ Result<Access> resolve_access(const SystemSpec& system) { return resolve_access(
 Result<Access> resolve_access(const SignalSpec& signal) {
   const Login login = call_http;
   AccessReader reader(signal.access, signal.position, fmt::format("signal '{}'", signal.name), login);
-  if (!signal.command.empty()) return reader.read("command", signal.command);
-  std::vector<std::string> words;
-  for (const auto& [name, value] : signal.headers) words.push_back(value);
-  return reader.read("headers", words);
+  return reader.read(signal.command.empty() ? "headers" : "command", secret_settings(signal));
 }
 
 Result<Access> resolve_access(const NoticeSpec& notice) {

@@ -4,12 +4,28 @@
 #include <cctype>
 
 namespace zq {
+namespace {
+
+constexpr std::string_view kVariablePrefix = "env:";
+
+std::vector<std::string> secret_settings(const AccessSpec& access) {
+  return {access.credentials, access.cert, access.key};
+}
+
+std::vector<std::string> secret_settings(const HookSpec& hook) {
+  std::vector<std::string> settings = hook.run;
+  settings.insert(settings.end(), hook.undo.begin(), hook.undo.end());
+  settings.insert(settings.end(), hook.witness.begin(), hook.witness.end());
+  for (const auto& [name, value] : hook.env) settings.push_back(value);
+  return settings;
+}
+
+}  // namespace
 
 bool is_secret_reference(std::string_view text) {
-  constexpr std::string_view kEnvironment = "env:";
   if (text.starts_with("file:/")) return true;
-  if (!text.starts_with(kEnvironment)) return false;
-  text.remove_prefix(kEnvironment.size());
+  if (!text.starts_with(kVariablePrefix)) return false;
+  text.remove_prefix(kVariablePrefix.size());
   return !text.empty() && std::isdigit(static_cast<unsigned char>(text.front())) == 0 &&
          std::all_of(text.begin(), text.end(),
                      [](unsigned char letter) { return std::isalnum(letter) != 0 || letter == '_'; });
@@ -19,6 +35,43 @@ std::string_view secret_reference_in(std::string_view word) {
   const std::size_t equals = word.find('=');
   if (word.starts_with('-') && equals != std::string_view::npos) word.remove_prefix(equals + 1);
   return is_secret_reference(word) && !word.starts_with("file://") ? word : std::string_view{};
+}
+
+std::vector<std::string> secret_settings(const SystemSpec& system) {
+  std::vector<std::string> settings = secret_settings(system.access);
+  for (const auto& [name, value] : system.options) settings.push_back(value);
+  return settings;
+}
+
+std::vector<std::string> secret_settings(const SignalSpec& signal) {
+  std::vector<std::string> settings = secret_settings(signal.access);
+  settings.insert(settings.end(), signal.command.begin(), signal.command.end());
+  for (const auto& [name, value] : signal.headers) settings.push_back(value);
+  return settings;
+}
+
+std::vector<std::string> secret_settings(const NoticeSpec& notice) {
+  std::vector<std::string> settings = secret_settings(notice.access);
+  settings.insert(settings.end(), notice.command.begin(), notice.command.end());
+  settings.insert(settings.end(), {notice.webhook, notice.slack, notice.secret});
+  return settings;
+}
+
+std::map<std::string, Position> secret_variables(const Cluster& cluster, std::span<const NoticeSpec> more_notices) {
+  std::map<std::string, Position> variables;
+  const auto add = [&variables](const auto& table) {
+    for (const std::string& setting : secret_settings(table)) {
+      const std::string_view reference = secret_reference_in(setting);
+      if (reference.starts_with(kVariablePrefix))
+        variables.emplace(reference.substr(kVariablePrefix.size()), table.position);
+    }
+  };
+  std::ranges::for_each(cluster.systems, add);
+  std::ranges::for_each(cluster.signals, add);
+  std::ranges::for_each(cluster.hooks, add);
+  std::ranges::for_each(cluster.notices, add);
+  std::ranges::for_each(more_notices, add);
+  return variables;
 }
 
 }  // namespace zq

@@ -162,6 +162,59 @@ TEST_F(GameDayCommand, SaysWhenItStartsByItself) {
   EXPECT_THAT(wrong.err, HasSubstr("schedule: "));
 }
 
+TEST_F(GameDayCommand, IsScheduledOnlyIfItsServiceCanReadEverySecret) {
+  std::ofstream(folder_.file("production.toml")) << R"(name = "production"
+[[region]]
+name = "r"
+zone = [{ name = "a", node = [{ name = "a1", addresses = ["10.66.1.1"], agent = "unix:/a1" }] },
+        { name = "b", node = [{ name = "b1", addresses = ["10.66.2.1"], agent = "unix:/b1" }] }]
+[[system]]
+name = "etcd"
+kind = "etcd"
+nodes = "zone:a"
+endpoint = "https://{ip}:2379"
+credentials = "env:SECRET_A"
+cert = "env:SECRET_B"
+key = "env:SECRET_C"
+options = { api = "env:SECRET_D" }
+[[signal]]
+name = "shop"
+http = "https://shop.example/"
+cert = "env:SECRET_E"
+key = "env:SECRET_F"
+headers = { X-Token = "env:SECRET_G" }
+[[signal]]
+name = "queue"
+command = ["/bin/true", "--token=env:SECRET_H"]
+[[hook]]
+name = "power"
+run = ["/bin/true", "env:SECRET_I"]
+undo = ["/bin/true", "env:SECRET_J"]
+witness = ["/bin/true", "env:SECRET_K"]
+env = { TOKEN = "env:SECRET_L" }
+[[notice]]
+webhook = "env:SECRET_M"
+secret = "env:SECRET_N"
+)";
+  const std::string day = folder_.file("day.toml"), environment = folder_.file("environment");
+  std::ofstream(day) << "title = \"Day\"\ncluster = \"production.toml\"\nschedule = \"Tue 10:00\"\ntimezone = \"UTC\"\n"
+                        "[[notice]]\nslack = \"env:SECRET_O\"\n"
+                        "[[experiment]]\nrun = \"" ZQ_SOURCE_DIR "/experiments/examples/reject.toml\"\n";
+  std::ofstream variables(environment);
+  const auto schedule = [&] {
+    return call({"schedule", day, "--dry-run", "--environment-file", environment, "--db", folder_.file("results.db")});
+  };
+  for (char letter = 'A'; letter <= 'O'; ++letter) {
+    const std::string assignment = fmt::format("SECRET_{}=", letter);
+    const Called refused = schedule();
+    EXPECT_EQ(refused.exit_code, kExitBadInput);
+    ASSERT_THAT(refused.err, HasSubstr(assignment));
+    variables << assignment << "x\n" << std::flush;
+  }
+  const Called accepted = schedule();
+  EXPECT_EQ(accepted.exit_code, kExitPassed) << accepted.err;
+}
+
 TEST_F(GameDayCommand, HasNoHistoryBeforeItsFirstGameDay) {
   const std::string db = folder_.file("results.db");
   EXPECT_EQ(call({"history", "--db", db}).exit_code, kExitBadInput);
